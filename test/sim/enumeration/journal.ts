@@ -117,7 +117,10 @@ async function examine(
   const broken = brokenIn(first, point)
   await first.journal.append([topicRecord(1_000)]).committed
   disk.cutPower(variant)
-  const { journal, store, stop } = await start(world, disk)
+  // The cut ends only the operations in flight. A snapshot between two of them goes on, and must not reach the next life.
+  const afterCut = worldlyDisk(world)
+  afterCut.takeOver(disk)
+  const { journal, store, stop } = await start(world, afterCut)
   const committed = [...point.committed, 'topic-1000']
   const epoch = first.journal.leaderEpoch
   broken.push(...brokenIn({ journal, store }, { ...point, committed, epoch }))
