@@ -1,11 +1,13 @@
 import { join } from 'node:path'
 import { KafkaError } from '#protocol'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import { Log, type LogSlice } from '../log/log.ts'
+import type { AppendResult } from '../log/append-result.ts'
+import { type AppendOrigin, Log, type LogSlice } from '../log/log.ts'
 import { type LogEnv, makeContext } from '../log/log-context.ts'
 import { OwnCheckpoints } from '../log/own-checkpoints.ts'
 import { resetLog } from '../log/reset-log.ts'
 import { CLUSTER_METADATA_FOLDER, CLUSTER_METADATA_TOPIC } from '../metadata/internal-topics.ts'
+import { LogOrigin } from './log-origin.ts'
 import { LogShape } from './log-shape.ts'
 import { MetadataLogError } from './metadata-log-error.ts'
 import { readQuorumState, writeQuorumState } from './quorum-state.ts'
@@ -40,6 +42,7 @@ export interface StoredMetadata {
 /** The metadata on disk: votes, log and snapshots. */
 export class MetadataStorage {
   readonly snapshots: SnapshotFiles
+  readonly origin: LogOrigin
   readonly #options: MetadataStorageOptions
   readonly #path: string
   #log: Log | undefined
@@ -52,6 +55,7 @@ export class MetadataStorage {
     this.#isClean = options.wasClean ?? false
     this.#path = join(options.directory, CLUSTER_METADATA_FOLDER)
     this.snapshots = new SnapshotFiles({ disk, clock, logger, directory: this.#path })
+    this.origin = new LogOrigin(disk, this.#path)
   }
 
   get log(): Log {
@@ -101,6 +105,7 @@ export class MetadataStorage {
    */
   async open(isReplaceable: boolean): Promise<StoredMetadata> {
     let log = await this.#openLog()
+    this.origin.read()
     const snapshot = this.snapshots.readNewest()
     if (snapshot !== undefined && isReplaceable && !continues(log, snapshot.id)) {
       log = await this.#reopenAt(log, snapshot.id)
@@ -130,16 +135,23 @@ export class MetadataStorage {
             `${this.#path} is damaged: offset ${batch.baseOffset} follows where ${offset} should`,
           )
         }
+        if (offset === 0) this.origin.beginsWith(batch.bytes)
         offset = batch.endOffset
         yield batch
       }
     }
   }
 
+  append(batch: Buffer, source: AppendOrigin, epoch: number): AppendResult {
+    if (this.log.logEndOffset === 0) this.origin.beginsWith(batch)
+    return this.log.append(batch, source, epoch)
+  }
+
   /** Replaces the log with the snapshot: everything before and after it is discarded. */
   async replaceLog(id: SnapshotId): Promise<void> {
     const { log } = this
     this.#log = undefined
+    this.origin.beginsWith(undefined)
     this.#log = await this.#reopenAt(log, id)
   }
 
@@ -163,6 +175,7 @@ export class MetadataStorage {
 
   /** Resolves to true if the next start need not check the log. */
   async close(): Promise<boolean> {
+    await this.origin.idle()
     await this.#log?.close()
     return this.#log?.isClean ?? this.#isClean
   }

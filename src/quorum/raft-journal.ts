@@ -7,8 +7,10 @@ import {
   KafkaError,
   type MetadataRecord,
   requireAccepted,
+  toNumber,
 } from '#protocol'
 import { assert } from '../base/assert.ts'
+import { hostPort } from '../base/host-port.ts'
 import type { Peers } from '../client/peers.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { DiskError, type Env, NetworkError, type Timer } from '../env/env.ts'
@@ -82,6 +84,8 @@ const FETCH_WAIT_MS = 500
 const APPEND_RETRY_MS = 200
 /** How long a stopping leader waits for the others to be told. */
 const LAST_REQUESTS_MS = 500
+const BEGUN_ANEW =
+  'the controller has begun a new metadata log, which this node does not follow; restart it with its former data directory'
 
 /**
  * The metadata log as one replica of a quorum, which may have a single voter. It drives `Raft` and carries out its actions
@@ -102,6 +106,8 @@ export class RaftJournal implements MetadataJournal {
   #raft: Raft | undefined
   #listener: JournalListener | undefined
   #announcedLeaderId = -1
+  /** Origin of the last foreign log that was reported. */
+  #reportedOrigin: string | undefined
   #queue: RaftAction[] = []
   #working = false
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
@@ -237,7 +243,7 @@ export class RaftJournal implements MetadataJournal {
     const { errorCode, baseOffset, message } =
       this.#queue.length > 0
         ? refused(ErrorCode.KAFKA_STORAGE_ERROR)
-        : this.#storage.log.append(batch, 'coordinator', raft.epoch)
+        : this.#storage.append(batch, 'coordinator', raft.epoch)
     if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR && raft.voters.size > 1) {
       this.#options.env.clock.endOfTick(() => this.#run(raft.resign(this.#nowMs)))
       throw notController()
@@ -464,7 +470,10 @@ export class RaftJournal implements MetadataJournal {
     const lane = isFetch ? 'fetch' : 'urgent'
     const exchange = this.#transport
       .send(to.endpoint, lane, requestToWire(request, limits), timeoutMs)
-      .then((message) => responseFromWire(request, message))
+      .then((message) => {
+        this.#checkOrigin(message, to)
+        return responseFromWire(request, message)
+      })
       .then(
         (response) => this.#run(this.raft.response(to.id, request, response, this.#nowMs)),
         (error: unknown) => {
@@ -479,7 +488,30 @@ export class RaftJournal implements MetadataJournal {
     if (!isFetch) this.#underWay.add(exchange)
   }
 
+  /** Throws if the leader has another log, which would replace the only true metadata. Otherwise learns the origin from it. */
+  #checkOrigin({ quorumFetch }: ControlResponse, { endpoint }: Destination): void {
+    const id = quorumFetch?.logOrigin
+    if (!id || this.#stopped) return
+    const { origin } = this.#storage
+    const isCommitted = toNumber(quorumFetch.highWatermark ?? 0) > 0
+    if (origin.isForeign(id)) {
+      if (isCommitted && id !== this.#reportedOrigin) {
+        this.#reportedOrigin = id
+        const controller = hostPort(endpoint.host, endpoint.port)
+        this.#options.env.logger.error({ controller }, BEGUN_ANEW)
+      }
+      throw new KafkaError(ErrorCode.INCONSISTENT_CLUSTER_ID, BEGUN_ANEW)
+    }
+    if (!isCommitted) return
+    origin.commit(id).catch((error: unknown) => {
+      if (!isPassing(error)) this.#fail(error)
+    })
+  }
+
   #answer(token: number, response: ControlResponseBody): void {
+    if (response.quorumFetch && this.raft.role === 'leader') {
+      response.quorumFetch.logOrigin = this.#storage.origin.id ?? null
+    }
     this.#asked.get(token)?.answer(response)
     this.#asked.delete(token)
   }
@@ -523,7 +555,7 @@ export class RaftJournal implements MetadataJournal {
     const { records, epoch } = action
     const { log } = this.#storage
     const batch = controlBatch(records, this.raft.voters, this.#options.env.clock.now())
-    const { errorCode } = log.append(batch, 'coordinator', epoch)
+    const { errorCode } = this.#storage.append(batch, 'coordinator', epoch)
     if (errorCode !== ErrorCode.NONE) return this.#retryLater(action)
     const endOffset = log.logEndOffset
     const { baseOffset } = action
@@ -545,7 +577,6 @@ export class RaftJournal implements MetadataJournal {
   }
 
   #appendFetched(batches: readonly BatchShape[]): Promise<void> | undefined {
-    const { log } = this.#storage
     for (const [index, { bytes }] of batches.entries()) {
       // Decoded before they are stored, since a majority that has stored records which it cannot read would never start again,
       // and not when they are committed, since applying thousands of them occupies that turn long enough.
@@ -553,7 +584,7 @@ export class RaftJournal implements MetadataJournal {
         const records = batch.records()
         return { ...batch, sizeBytes: bytes.length, records: () => records }
       })
-      const { errorCode } = log.append(bytes, 'replication', this.raft.epoch)
+      const { errorCode } = this.#storage.append(bytes, 'replication', this.raft.epoch)
       if (errorCode !== ErrorCode.NONE) {
         return this.#retryLater({ type: 'append', batches: batches.slice(index) })
       }

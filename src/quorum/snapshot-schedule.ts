@@ -43,11 +43,13 @@ export class SnapshotSchedule {
     // There are only control records since the last snapshot.
     if (endOffset <= (raft.log.snapshot?.endOffset ?? 0)) return
     const id = { endOffset, epoch: raft.log.epochAt(endOffset - 1) }
-    const { log, snapshots } = this.#storage
+    const { log, origin, snapshots } = this.#storage
     try {
       // The others may have committed records that are not on this disk yet, and a log that ends before its snapshot
       // counts as damaged.
       if (log.recoveryPoint < endOffset) await log.flush()
+      // No later start reads the first batch.
+      await origin.commit()
       await snapshots.write(id, records, raft.voterHistory.below(endOffset))
     } catch (error) {
       // A log that has failed for good reports that itself.

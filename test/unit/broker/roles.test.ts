@@ -1,5 +1,7 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, it, onTestFinished } from 'vitest'
+import type { Broker } from '../../../src/broker/broker.ts'
+import { MemoryDisk } from '../../../src/env/memory/memory-disk.ts'
 import { connected } from '../../connected.ts'
 import { HOST } from '../../host.ts'
 import { startTestBroker } from '../../start-broker.ts'
@@ -102,6 +104,56 @@ it('new nodes that name the same controllers form a cluster without a given id',
   )
   for (const broker of brokers) onTestFinished(() => broker.close())
   await expect.poll(() => brokers[0]?.rooms.metadata.current.brokers.size).toBe(2)
+}, 60_000)
+
+it('a broker keeps its records while the only controller lacks its disk', async () => {
+  const port = await freePort()
+  const shared = { 'controller.quorum.voters': `1@${HOST}:${port}` }
+  const ofController = {
+    ...shared,
+    'node.id': '1',
+    'process.roles': 'controller',
+    listeners: `CONTROLLER://${HOST}:${port}`,
+    'metadata.log.max.record.bytes.between.snapshots': '1',
+  }
+  const ofBroker = {
+    ...shared,
+    'node.id': '2',
+    'process.roles': 'broker',
+    listeners: 'PLAINTEXT://127.0.0.1:0',
+  }
+  const [controllerDisk, disk] = [new MemoryDisk(), new MemoryDisk()]
+  const lines: LogLine[] = []
+  const logger = recordingLogger(lines)
+  const logged = (text: string) =>
+    expect
+      .poll(() => lines.map(({ message }) => message), { timeout: 30_000 })
+      .toContainEqual(expect.stringContaining(text))
+  const kafkaAt = ({ listeners }: Broker) =>
+    new Kafka({ brokers: [`127.0.0.1:${listeners[0]?.port}`], logLevel: logLevel.NOTHING })
+  // After a restart from a snapshot, the controller has not read the first batch of its log.
+  const first = await startNode(ofController, { disk: controllerDisk, logger })
+  await (await startNode({ ...ofBroker, 'node.id': '3' })).stop()
+  await expect
+    .poll(() => first.rooms.metadata.current.brokers.get(3)?.fenced, { timeout: 30_000 })
+    .toBe(true)
+  await logged('snapshot written')
+  await first.stop()
+  const controller = await startNode(ofController, { disk: controllerDisk })
+  const broker = await startNode(ofBroker, { disk })
+  const producer = await connected(kafkaAt(broker).producer())
+  await producer.send({ topic: 'orders', messages: [{ value: 'a' }] })
+  await broker.stop()
+  await controller.stop()
+
+  const unmounted = await startNode(ofController)
+  const restarting = startNode(ofBroker, { disk, logger })
+  await logged('has begun a new metadata log')
+  await unmounted.stop()
+
+  await startNode(ofController, { disk: controllerDisk })
+  const admin = await connected(kafkaAt(await restarting).admin())
+  expect(await admin.fetchTopicOffsets('orders')).toMatchObject([{ high: '1' }])
 }, 60_000)
 
 it('controllers that all look for a cluster say how one begins', async () => {
