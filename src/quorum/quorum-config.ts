@@ -21,6 +21,7 @@ export interface QuorumPlace {
 export const CONTROLLER_NAME = 'CONTROLLER'
 /** Endpoint of a quorum of one node that no other can reach. */
 const NOWHERE: NodeEndpoint = { name: CONTROLLER_NAME, host: 'localhost', port: 0 }
+const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 
 /**
  * Without any key the node is a quorum of its own. `controller.quorum.voters` names the first voters, while
@@ -37,15 +38,16 @@ export function quorumPlace(
   const configured = configuredVoters(config)
   const bootstrap = configuredServers(config)
   const own = controllerListeners[0] ?? NOWHERE
+  const told = advertised(config, own)
   const named = configured.find(({ id }) => id === nodeId)
-  const endpoint = isController ? (named?.endpoint ?? reachable(own)) : undefined
+  const endpoint = isController ? (named?.endpoint ?? reachable(told)) : undefined
   if (configured.length > 0) {
     requireRoleToFit(config, isController, named)
     const alone = configured.length === 1 && named !== undefined
     const voters = alone ? [{ ...named, directoryId }] : configured
     return { endpoint, voters: new VoterSet(voters), bootstrap }
   }
-  if (endpoint !== undefined && isOwnQuorum(bootstrap, endpoint)) {
+  if (endpoint !== undefined && isOwnQuorum(bootstrap, [own, told])) {
     return {
       endpoint,
       voters: new VoterSet([{ id: nodeId, directoryId, endpoint }]),
@@ -82,8 +84,20 @@ export function newClusterIdOf(config: BrokerConfig): string | undefined {
 }
 
 /** Kafka's example configuration names the node itself as the place to ask. That is still a single node. */
-function isOwnQuorum(bootstrap: readonly NodeEndpoint[], { port }: NodeEndpoint): boolean {
-  return bootstrap.length === 0 || (bootstrap.length === 1 && bootstrap[0]?.port === port)
+function isOwnQuorum(bootstrap: readonly NodeEndpoint[], own: readonly NodeEndpoint[]): boolean {
+  const [server, ...others] = bootstrap
+  if (server === undefined) return true
+  if (others.length > 0 || own.every(({ port }) => port !== server.port)) return false
+  const host = server.host.toLowerCase()
+  const ownHosts = own.map(({ host }) => host.toLowerCase())
+  // A node that only knows that it listens on all interfaces may have any name.
+  return [...LOOPBACK, ...ownHosts].includes(host) || ownHosts.every(isAllInterfaces)
+}
+
+/** Returns the address of a listener in `advertised.listeners`, or else the one that it is bound to. */
+function advertised(config: BrokerConfig, bound: NodeEndpoint): NodeEndpoint {
+  const told = listenersOf(config).find(({ name }) => name === bound.name)?.advertised
+  return { name: bound.name, host: told?.host ?? bound.host, port: told?.port || bound.port }
 }
 
 function requireRoleToFit(
