@@ -74,6 +74,11 @@ async function format(given: Given, context: ToolContext): Promise<void> {
   const users = given.all('add-scram').map((text) => credentialOf(text, world))
   const disk = new NodeDisk()
   const nodeId = config.get('node.id')
+  if (given.has('standalone')) requireSameVoters(config, 'standalone', [nodeId])
+  if (listed !== undefined) {
+    const ids = listed.map(({ id }) => id)
+    requireSameVoters(config, 'initial-controllers', ids)
+  }
   const directories = directoriesOf(config)
   const unformatted = directories.filter((directory) => {
     const meta = metaOf(disk, directory)
@@ -105,6 +110,15 @@ async function format(given: Given, context: ToolContext): Promise<void> {
     }
     await writeMetaProperties(disk, directory, { clusterId, nodeId, directoryId })
   }
+}
+
+/** The voters in the directory replace the configured ones, so each node could begin a cluster of its own (KAFKA-19489). */
+function requireSameVoters(config: BrokerConfig, option: string, ids: readonly number[]): void {
+  const configured = config.get('controller.quorum.voters').map((text) => Number.parseInt(text, 10))
+  if (configured.length === 0 || configured.sort().join() === [...ids].sort().join()) return
+  throw new ToolFailure(
+    `controller.quorum.voters names other controllers than --${option}. Remove the option, or use controller.quorum.bootstrap.servers instead.`,
+  )
 }
 
 /** Parses `1@host:9093:MvDxzVmcRsaTz33bUuRU6A`. */

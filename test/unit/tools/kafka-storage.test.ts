@@ -150,6 +150,29 @@ describe('kafka-storage', () => {
     }, 30_000)
   })
 
+  it('the first controllers must be those of controller.quorum.voters, if that names any', async () => {
+    const withVoters = (voters: string, ...options: string[]) => {
+      const lines = ['node.id=1', `log.dirs=${directory}/one`, `controller.quorum.voters=${voters}`]
+      writeFileSync(config, lines.join('\n'))
+      return format('--ignore-formatted', ...options)
+    }
+    const [first, second] = [`1@a:9093:${IDS[0]}`, `2@b:9093:${IDS[1]}`]
+    for (const refused of [
+      await withVoters('1@a:9093,2@b:9093', '--standalone'),
+      await withVoters('1@a:9093,2@b:9093', '--initial-controllers', first),
+      await withVoters('1@a:9093', '--initial-controllers', `${first},${second}`),
+    ]) {
+      expect(refused).toMatchObject({ code: 1, stdout: '' })
+      expect(refused.stderr).toMatch(/^controller.quorum.voters names other controllers than --/)
+    }
+    expect(readdirSync(directory)).toEqual(['server.properties'])
+    expect(await withVoters('1@a:9093', '--standalone')).toMatchObject({ code: 0, stderr: '' })
+    expect(await withVoters('2@b:9093,1@a:9093', '-I', `${first},${second}`)).toMatchObject({
+      code: 0,
+      stderr: '',
+    })
+  })
+
   it('an invalid user is refused, and its password is not printed', async () => {
     for (const user of [
       'SCRAM-SHA-1=[name=a,password=secret]',
