@@ -77,6 +77,9 @@ async function format(given: Given, context: ToolContext): Promise<void> {
   if (given.has('standalone')) requireSameVoters(config, 'standalone', [nodeId])
   if (listed !== undefined) {
     const ids = listed.map(({ id }) => id)
+    if (new Set(ids).size < ids.length) {
+      throw new UsageError('--initial-controllers names a node twice')
+    }
     requireSameVoters(config, 'initial-controllers', ids)
   }
   const directories = directoriesOf(config)
@@ -127,6 +130,14 @@ function controllerOf(text: string): Voter {
   if (match === null)
     throw new UsageError(`--initial-controllers: "${text}" is not ID@HOST:PORT:DIRECTORY`)
   const [, id, address, name = '', port, directoryId = ''] = match
+  const invalid = (part: string) =>
+    new UsageError(`--initial-controllers: "${text}" has an invalid ${part}`)
+  if (Number(id) >= 2 ** 31) throw invalid('node id')
+  if (Number(port) > 65_535) throw invalid('port')
+  // The last character has four spare bits. The log drops them, and the node would not find itself among the voters.
+  if (Buffer.from(directoryId, 'base64url').toString('base64url') !== directoryId) {
+    throw invalid('directory id; kafka-storage random-uuid prints a valid one')
+  }
   const endpoint = { name: CONTROLLER_NAME, host: address ?? name, port: Number(port) }
   return { id: Number(id), directoryId, endpoint }
 }

@@ -173,6 +173,17 @@ describe('kafka-storage', () => {
     })
   })
 
+  it.each([
+    [`1@a:99999:${IDS[0]}`, 'has an invalid port'],
+    [`2147483648@a:9093:${IDS[0]}`, 'has an invalid node id'],
+    ['1@a:9093:MvDxzVmcRsaTz33bUuRU6B', 'has an invalid directory id'],
+    [`1@a:9093:${IDS[0]},1@b:9093:${IDS[1]}`, 'names a node twice'],
+  ])('--initial-controllers %s is refused: it %s', async (controllers, reason) => {
+    const { code, stderr } = await format('--initial-controllers', controllers)
+    expect([code, stderr]).toEqual([1, expect.stringContaining(reason)])
+    expect(readdirSync(directory)).toEqual(['server.properties'])
+  })
+
   it('an invalid user is refused, and its password is not printed', async () => {
     for (const user of [
       'SCRAM-SHA-1=[name=a,password=secret]',
