@@ -31,7 +31,7 @@ export interface SettingsDefaults {
   readonly clientId: string
   readonly softwareVersion: string
   readonly patienceMs: number
-  /** A JAAS file, whose section KafkaClient stands in for sasl.jaas.config. */
+  /** A JAAS file, whose section KafkaClient stands in for sasl.jaas.config if the properties have no credentials. */
   readonly jaasFile?: string | undefined
 }
 
@@ -197,14 +197,17 @@ function saslOf(properties: ClientProperties, jaas: ReadonlyMap<string, string>)
   return { mechanism: known, username, password, isToken: jaas.get('tokenauth') === 'true' }
 }
 
-/** Returns the options of the login module in `sasl.jaas.config`, or else in the JAAS file. */
+/** Returns the options of the login module in `sasl.jaas.config`, or in the JAAS file if the properties have no credentials. */
 function jaasOptions(
   properties: ClientProperties,
   readFile: (path: string) => Buffer,
   file: string | undefined,
 ): ReadonlyMap<string, string> {
   const inline = properties.get('sasl.jaas.config')
-  if (inline === undefined && file === undefined) return new Map()
+  const hasCredentials =
+    (properties.has('sasl.username') && properties.has('sasl.password')) ||
+    properties.has('sasl.oauthbearer.token')
+  if (inline === undefined && (file === undefined || hasCredentials)) return new Map()
   try {
     const entries =
       inline === undefined

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { startTestBroker } from '../../start-broker.ts'
 import { tool } from './tool-run.ts'
 
-it('the user of a tool may be in the JAAS file that KAFKA_OPTS names', async () => {
+it('the user of a tool may be in the JAAS file that KAFKA_OPTS names, unless the properties have one', async () => {
   const broker = await startTestBroker({
     listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
     'sasl.enabled.mechanisms': 'PLAIN',
@@ -29,6 +29,12 @@ it('the user of a tool may be in the JAAS file that KAFKA_OPTS names', async () 
     )
   expect((await create(`${jaas}.missing`)).stdout).toContain('jaas.conf.missing cannot be read')
   expect((await create(jaas)).stdout).toBe('Created topic orders.\n')
+
+  writeFileSync(
+    client,
+    'security.protocol=SASL_PLAINTEXT\nsasl.username=ada\nsasl.password=secret\n',
+  )
+  expect((await create(`${jaas}.missing`)).stdout).toContain('already exists')
 }, 30_000)
 
 it('a delegation token stands for its owner until it is expired', async () => {
