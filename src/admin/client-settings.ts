@@ -194,7 +194,8 @@ function saslOf(properties: ClientProperties, jaas: ReadonlyMap<string, string>)
   if (username === undefined || password === undefined) {
     throw new ClientSettingsError('SASL needs sasl.jaas.config, or sasl.username and sasl.password')
   }
-  return { mechanism: known, username, password, isToken: jaas.get('tokenauth') === 'true' }
+  const isToken = jaas.get('tokenauth')?.toLowerCase() === 'true'
+  return { mechanism: known, username, password, isToken }
 }
 
 /** Returns the options of the login module in `sasl.jaas.config`, or in the JAAS file if the properties have no credentials. */

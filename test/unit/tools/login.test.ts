@@ -65,13 +65,14 @@ it('a delegation token stands for its owner until it is expired', async () => {
   expect((await asAda('--describe --owner-principal User:ada')).stdout).toContain(
     `\n${id} ${hmac} `,
   )
-  const list = () =>
+  const list = (tokenauth = 'true') =>
     run(
       'kafka-topics --list',
       'SCRAM-SHA-256',
-      `username="${id}" password="${hmac}" tokenauth="true"`,
+      `username="${id}" password="${hmac}" tokenauth="${tokenauth}"`,
     )
   expect(await list()).toMatchObject({ code: 0, stderr: '' })
+  expect(await list('TRUE')).toMatchObject({ code: 0, stderr: '' })
   const renewed = await asAda(`--renew --renew-time-period -1 --hmac ${hmac}`)
   expect(renewed.stdout).toMatch(
     /\nCompleted renew operation\. New expiry date : [\d-]+T\d\d:\d\d\n$/m,
