@@ -5,6 +5,7 @@ import {
   expireToken,
   renewToken,
 } from '../../admin/delegation-tokens.ts'
+import { UsageError } from '../../cli/usage-error.ts'
 import { dateAt } from '../../env/node/date-at.ts'
 import { principalOf } from '../acl-words.ts'
 import { type Column, grid } from './columns.ts'
@@ -20,7 +21,10 @@ export const kafkaDelegationTokens: KafkaTool = {
     renew: { doc: 'renew the token of --hmac' },
     expire: { doc: 'end the token of --hmac' },
     describe: { doc: 'show all tokens, or those of --owner-principal' },
-    'owner-principal': { argument: 'User:NAME', doc: 'an owner (default: you); repeatable' },
+    'owner-principal': {
+      argument: 'User:NAME',
+      doc: 'an owner (default: you); repeatable with --describe',
+    },
     'renewer-principal': {
       argument: 'User:NAME',
       doc: 'who else may renew and end the token; repeatable',
@@ -37,6 +41,7 @@ export const kafkaDelegationTokens: KafkaTool = {
     const action = chosenAction(given, ACTIONS, '--create, --renew, --expire or --describe')
     const owners = given.all('owner-principal').map(principalOf)
     if (action === 'create') {
+      if (owners.length > 1) throw new UsageError('--create takes only one --owner-principal')
       const renewers = given.all('renewer-principal').map(principalOf)
       const lifetimeMs = given.requiredNumber('max-life-time-period', -1)
       print(

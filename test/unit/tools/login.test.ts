@@ -59,6 +59,12 @@ it('a delegation token stands for its owner until it is expired', async () => {
   }
   const asAda = (options: string) =>
     run(`kafka-delegation-tokens ${options}`, 'PLAIN', 'username="ada" password="secret"')
+  const owners = '--owner-principal User:ada --owner-principal User:bob'
+  expect(await asAda(`--create --max-life-time-period -1 ${owners}`)).toMatchObject({
+    code: 1,
+    stdout: '',
+    stderr: expect.stringMatching(/^--create takes only one --owner-principal\n/),
+  })
   const created = await asAda('--create --max-life-time-period -1 --renewer-principal User:bob')
   const [, id = '', hmac = ''] =
     /^(\S{22}) (\S+) User:ada +User:ada +\[User:bob\] /m.exec(created.stdout) ?? []
