@@ -20,6 +20,23 @@ describe('compileRe2', () => {
     ['a repeated group with a named class', '(?:[[:alpha:])]abcdefghijk){1000}'],
     ['a repeated group with quoted text', '(?:\\Q)abcdefghijk\\E){1000}'],
     ['a repeated group with an escape', '(?:\\)abcdefghijk){900,}'],
+    ['a repetition after flags', '(?:abcdefghijk)(?i){1000}'],
+    ['a repetition after empty quoted text', '(?:abcdefghijk)\\Q\\E{1000}'],
+    ['a repetition of a repetition', '(?:abcdefghijk){100}(?i){10}'],
+    ['a repetition of a star', '(?:abcdefghijk)*(?i){1000}'],
+    ['repetitions after an endless number', `{0${'9'.repeat(310)}}${'x{1000}'.repeat(20)}`],
+    [
+      'repetitions after an endless length',
+      `x${'{0}(?i){999}(?i)'.repeat(110)}{1}${'x{1000}'.repeat(20)}`,
+    ],
+    [
+      'repetitions after a range that ends like a named class',
+      `[+-[:alpha:]${'x{1000}'.repeat(20)}`,
+    ],
+    [
+      'a repeated group with a named class after a range',
+      '(?:[!-\\x41-[:alpha:])]abcdefghijk){1000}',
+    ],
     ['many wide ranges', '(?i)[!-\uffff]'.repeat(20)],
     ['many wide ranges in hexadecimal', '(?i)[!-\\x{ffff}]'.repeat(20)],
     ['many Unicode classes', '\\pL\\PL'.repeat(10)],
