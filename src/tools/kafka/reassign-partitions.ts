@@ -158,7 +158,7 @@ async function execute(cluster: Cluster, given: Given, context: ToolContext): Pr
     )
   }
   if (replicationRate >= 0) {
-    await throttleReplication(cluster, { active, current, wanted }, replicationRate)
+    await throttleReplication(cluster, { active, current, wanted }, replicationRate, context)
     print(`The inter-broker throttle limit was set to ${replicationRate} B/s`)
   }
   if (moveRate >= 0) {

@@ -1,5 +1,5 @@
 import type { Cluster } from '../../admin/cluster.ts'
-import { describeCluster } from '../../admin/cluster-info.ts'
+import { describeCluster, isController } from '../../admin/cluster-info.ts'
 import { alterConfigs, type ConfigChange, ResourceType } from '../../admin/configs.ts'
 import type { Assigned, Reassignment } from '../../admin/reassignments.ts'
 import { byTopic, partitionKey } from '../../admin/topic-partition.ts'
@@ -25,6 +25,7 @@ export async function throttleReplication(
   cluster: Cluster,
   { active, current, wanted }: Throttled,
   bytesPerSecond: number,
+  context: ToolContext,
 ): Promise<void> {
   const sources = new Map(current.map((each) => [partitionKey(each), each.replicas]))
   for (const each of active) {
@@ -48,7 +49,8 @@ export async function throttleReplication(
       { name: FOLLOWERS, operation: 'set', value: followers.sort().join() },
     ])
   }
-  await setRates(cluster, brokers, REPLICATION_RATES, bytesPerSecond)
+  const available = await availableOf(cluster, [...brokers], context)
+  await setRates(cluster, new Set(available), REPLICATION_RATES, bytesPerSecond)
 }
 
 /** Throttles moves between the log directories of these brokers. */
@@ -77,10 +79,12 @@ async function setRates(
 export async function clearThrottles(
   cluster: Cluster,
   wanted: readonly Assigned[],
-  { print }: ToolContext,
+  context: ToolContext,
 ): Promise<void> {
-  const available = (await describeCluster(cluster)).brokers.map(({ id }) => id)
-  const brokers = [...new Set([...available, ...wanted.flatMap(({ replicas }) => replicas)])]
+  const { print } = context
+  const listed = (await describeCluster(cluster)).brokers.map(({ id }) => id)
+  const all = new Set([...listed, ...wanted.flatMap(({ replicas }) => replicas)])
+  const brokers = await availableOf(cluster, [...all], context)
   brokers.sort((left, right) => left - right)
   print(`Clearing broker-level throttles on broker${brokers.length === 1 ? '' : 's'} ${brokers}`)
   for (const id of brokers) {
@@ -93,6 +97,20 @@ export async function clearThrottles(
     const resource = { type: ResourceType.topic, name }
     await alterConfigs(cluster, resource, [LEADERS, FOLLOWERS].map(deletion))
   }
+}
+
+/** Leaves out, with a warning, the brokers that are down. Controllers accept the configuration of every broker. */
+async function availableOf(
+  cluster: Cluster,
+  ids: number[],
+  { terminal }: ToolContext,
+): Promise<number[]> {
+  if (isController(await cluster.anyBroker())) return ids
+  const available = new Set((await describeCluster(cluster)).brokers.map(({ id }) => id))
+  for (const id of ids.filter((each) => !available.has(each))) {
+    terminal.complain(`Warning: broker ${id} is not available, so its throttles are not changed.\n`)
+  }
+  return ids.filter((id) => available.has(id))
 }
 
 function deletion(name: string): ConfigChange {

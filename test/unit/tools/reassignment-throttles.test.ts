@@ -8,7 +8,8 @@ import { tool } from './tool-run.ts'
 
 const RATES = ['follower.replication.throttled.rate', 'leader.replication.throttled.rate']
 
-it('kafka-reassign-partitions --throttle limits a reassignment until it is complete', async () => {
+/** Starts broker 1, which is the controller, and broker 2. `moveTo` returns the command for new replicas of t-0. */
+async function twoBrokers() {
   const controller = await freePort()
   const node = (id: string, more: object) =>
     startNode({
@@ -23,11 +24,12 @@ it('kafka-reassign-partitions --throttle limits a reassignment until it is compl
     'process.roles': 'broker,controller',
     listeners: `CONTROLLER://${HOST}:${controller},${open}`,
   })
-  await node('2', { 'process.roles': 'broker', listeners: open })
+  const second = await node('2', { 'process.roles': 'broker', listeners: open })
   const { port } = listeners.find(({ name }) => name === 'PLAINTEXT') ?? {}
+  const call = (line: string) =>
+    tool([...line.split(' '), '--bootstrap-server', `127.0.0.1:${port}`])
   const run = async (line: string) => {
-    const words = [...line.split(' '), '--bootstrap-server', `127.0.0.1:${port}`]
-    const { code, stdout, stderr } = await tool(words)
+    const { code, stdout, stderr } = await call(line)
     expect([code, stderr], line).toEqual([0, ''])
     return stdout
   }
@@ -39,10 +41,17 @@ it('kafka-reassign-partitions --throttle limits a reassignment until it is compl
   const folder = mkdtempSync(join(tmpdir(), 'ottla-throttles-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const file = join(folder, 'moves.json')
-  const partitions = [{ topic: 't', partition: 0, replicas: [2] }]
-  writeFileSync(file, JSON.stringify({ version: 1, partitions }))
-  const reassign = (words: string) =>
-    run(`kafka-reassign-partitions ${words} --reassignment-json-file ${file}`)
+  const moveTo = (replicas: readonly number[]) => {
+    const partitions = [{ topic: 't', partition: 0, replicas }]
+    writeFileSync(file, JSON.stringify({ version: 1, partitions }))
+    return `kafka-reassign-partitions --reassignment-json-file ${file}`
+  }
+  return { second, call, run, configured, moveTo }
+}
+
+it('kafka-reassign-partitions --throttle limits a reassignment until it is complete', async () => {
+  const { run, configured, moveTo } = await twoBrokers()
+  const reassign = (words: string) => run(`${moveTo([2])} ${words}`)
 
   await run('kafka-topics --create --topic t --replica-assignment 1,1')
   await run('kafka-producer-perf-test --topic t --num-records 200 --record-size 10000')
@@ -74,3 +83,19 @@ it('kafka-reassign-partitions --throttle limits a reassignment until it is compl
     expect(await configured(entity)).toEqual([])
   }
 }, 60_000)
+
+it('throttles are set and cleared without a broker that is down', async () => {
+  const { second, call, run, configured, moveTo } = await twoBrokers()
+  await run('kafka-topics --create --topic t --replica-assignment 1:2')
+  await second.stop()
+  await expect.poll(() => run('kafka-cluster list-endpoints')).not.toMatch(/^2 /m)
+  const warned = { code: 0, stderr: expect.stringMatching(/^Warning: broker 2 is not available/) }
+
+  expect(await call(`${moveTo([1])} --execute --throttle 1000`)).toMatchObject(warned)
+  await expect.poll(() => run('kafka-topics --describe --topic t')).toMatch(/Replicas: 1\s/)
+  expect(await configured('--broker 1')).toEqual(RATES.map((rate) => `${rate}=1000`))
+  for (const action of ['--verify', '--cancel']) {
+    expect(await call(`${moveTo([1, 2])} ${action}`)).toMatchObject(warned)
+    for (const entity of ['--topic t', '--broker 1']) expect(await configured(entity)).toEqual([])
+  }
+}, 30_000)
