@@ -288,6 +288,9 @@ function movesOf(given: Given, context: ToolContext): Wanted[] {
     if (replicas === undefined) {
       throw new ToolFailure(`${path}: ${topic}-${partition} has no "replicas"`)
     }
+    if (new Set(replicas).size < replicas.length) {
+      throw new ToolFailure(`${path}: ${topic}-${partition} has a broker twice in "replicas"`)
+    }
     if (logDirs.length > 0 && logDirs.length !== replicas.length) {
       throw new ToolFailure(`${path}: ${topic}-${partition} needs one of "log_dirs" per replica`)
     }

@@ -99,3 +99,11 @@ it('throttles are set and cleared without a broker that is down', async () => {
     for (const entity of ['--topic t', '--broker 1']) expect(await configured(entity)).toEqual([])
   }
 }, 30_000)
+
+it('a replica that is named twice is refused before throttles are set', async () => {
+  const { call, run, configured, moveTo } = await twoBrokers()
+  await run('kafka-topics --create --topic t --replica-assignment 1')
+  const { code, stdout } = await call(`${moveTo([1, 1])} --execute --throttle 1000`)
+  for (const entity of ['--topic t', '--broker 1']) expect(await configured(entity)).toEqual([])
+  expect([code, stdout]).toEqual([1, expect.stringContaining('t-0 has a broker twice')])
+}, 30_000)
