@@ -48,6 +48,15 @@ export async function activeController(cluster: Cluster): Promise<BrokerConnecti
   return cluster.connectTo(active)
 }
 
+/** Connects to the broker with this id, or to the controller if the bootstrap servers are controllers. */
+export async function nodeWithId(cluster: Cluster, nodeId: number): Promise<BrokerConnection> {
+  if (!isController(await cluster.anyBroker())) return cluster.broker(nodeId)
+  const controller = (await describeCluster(cluster)).brokers.find(({ id }) => id === nodeId)
+  if (controller !== undefined) return cluster.connectTo(controller)
+  const reason = `node ${nodeId} is not a controller: connect to a broker to reach brokers`
+  throw new Refusal(ErrorCode.INVALID_REQUEST, reason)
+}
+
 /** Controllers have no metadata for clients. */
 export function isController(connection: BrokerConnection): boolean {
   return connection.versionOf('Metadata') === undefined

@@ -1,7 +1,7 @@
 import type { DescribeConfigsResponseResourceResult } from '#protocol'
 import { groupBy } from '../base/group-by.ts'
 import type { Cluster } from './cluster.ts'
-import { activeController, isController } from './cluster-info.ts'
+import { activeController, isController, nodeWithId } from './cluster-info.ts'
 import { accepted } from './refusal.ts'
 
 /** Kafka's codes for configurable resources. */
@@ -34,8 +34,8 @@ export const ConfigSource = {
 export type ConfigEntry = DescribeConfigsResponseResourceResult
 
 /**
- * Returns the entries of each resource, in the order of `resources`. The configuration of a single broker is
- * requested from that broker.
+ * Returns the entries of each resource, in the order of `resources`. The configuration of a single node is
+ * requested from that node.
  */
 export async function describeConfigs(
   cluster: Cluster,
@@ -52,10 +52,10 @@ export async function describeConfigs(
       includeSynonyms: true,
     }
     await cluster.patiently(async () => {
-      const { results } =
-        owner === undefined
-          ? await cluster.ask('DescribeConfigs', request)
-          : await cluster.askBroker(owner, 'DescribeConfigs', request)
+      const connection = await (owner === undefined
+        ? cluster.anyBroker()
+        : nodeWithId(cluster, owner))
+      const { results } = await connection.request('DescribeConfigs', request)
       for (const result of results) {
         accepted(result)
         entries.set(`${result.resourceType} ${result.resourceName}`, result.configs)
@@ -113,10 +113,11 @@ export async function alterConfigs(
     validateOnly: false,
   }
   await cluster.patiently(async () => {
-    // Controllers accept the configuration of every broker.
+    // Controllers accept the configuration of every broker, but each node has its own loggers.
     const any = await activeController(cluster)
-    const isForAny = owner === undefined || isController(any)
-    const connection = isForAny ? any : await cluster.broker(owner)
+    const isForAny =
+      owner === undefined || (isController(any) && resource.type === ResourceType.broker)
+    const connection = isForAny ? any : await nodeWithId(cluster, owner)
     const { responses } = await connection.request('IncrementalAlterConfigs', request)
     for (const response of responses) accepted(response)
   })

@@ -1,4 +1,5 @@
 import type { Cluster } from '../../admin/cluster.ts'
+import { describeCluster } from '../../admin/cluster-info.ts'
 import {
   alterConfigs,
   type ConfigChange,
@@ -14,6 +15,7 @@ import { listTopics } from '../../admin/topics.ts'
 import { UsageError } from '../../cli/usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import type { Given } from '../options.ts'
+import { PlainFailure } from '../tool-failure.ts'
 import {
   alterClients,
   type Changes,
@@ -106,6 +108,11 @@ export const kafkaConfigs: KafkaTool = {
       return
     }
     const clients = clientsOf(entities)
+    if (!isAlteration && given.has('bootstrap-controller')) {
+      throw new PlainFailure(
+        'Controllers do not describe users, clients or ips: use --bootstrap-server.',
+      )
+    }
     if (isAlteration) await alterClients(cluster, clients, changesOf(given, context), context)
     else await describeClients(cluster, clients, context)
   },
@@ -222,7 +229,10 @@ async function describe(
   { print }: ToolContext,
 ): Promise<void> {
   const describesAll = given.has('all')
-  const existing = name === undefined || !describesAll ? await namesOf(cluster, kind) : [name]
+  const asksControllers = given.has('bootstrap-controller')
+  const list = asksControllers ? namesAtControllers : namesOf
+  const isTakenAsGiven = name !== undefined && (describesAll || asksControllers)
+  const existing = isTakenAsGiven ? [name] : await list(cluster, kind)
   if (name !== undefined && !existing.includes(name)) {
     print(`The ${kind.slice(0, -1)} '${name}' doesn't exist and doesn't have dynamic config.`)
     return
@@ -255,6 +265,17 @@ async function namesOf(cluster: Cluster, kind: ResourceKind): Promise<string[]> 
   }
   const nodes = await cluster.patiently(() => cluster.nodes())
   const ids = nodes.map(({ id }) => String(id))
+  return kind === 'brokers' ? [...ids, ''] : ids
+}
+
+/** Controllers list only themselves (KIP-919). */
+async function namesAtControllers(cluster: Cluster, kind: ResourceKind): Promise<string[]> {
+  if (kind !== 'brokers' && kind !== 'broker-loggers') {
+    throw new PlainFailure(
+      `Controllers do not list ${kind}: use --entity-name or --bootstrap-server.`,
+    )
+  }
+  const ids = (await describeCluster(cluster)).brokers.map(({ id }) => String(id))
   return kind === 'brokers' ? [...ids, ''] : ids
 }
 
