@@ -1,4 +1,5 @@
 import type { Cluster } from './cluster.ts'
+import { activeController } from './cluster-info.ts'
 import { accepted, type Refusal, refusalIn } from './refusal.ts'
 import { byTopic, type TopicPartition } from './topic-partition.ts'
 
@@ -35,7 +36,8 @@ export async function reassignPartitions(
     })),
   }
   return cluster.patiently(async () => {
-    const response = await cluster.ask('AlterPartitionReassignments', request)
+    const controller = await activeController(cluster)
+    const response = await controller.request('AlterPartitionReassignments', request)
     accepted(response)
     return response.responses.flatMap(({ name: topic, partitions }) =>
       partitions.map((answer) => ({
@@ -51,7 +53,8 @@ export async function reassignPartitions(
 export function listReassignments(cluster: Cluster): Promise<readonly Reassignment[]> {
   return cluster.patiently(async () => {
     const request = { timeoutMs: TIMEOUT_MS, topics: null }
-    const response = await cluster.ask('ListPartitionReassignments', request)
+    const controller = await activeController(cluster)
+    const response = await controller.request('ListPartitionReassignments', request)
     accepted(response)
     return response.topics.flatMap(({ name, partitions }) =>
       partitions.map(({ partitionIndex, replicas, addingReplicas, removingReplicas }) => ({

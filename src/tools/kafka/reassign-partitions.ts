@@ -13,7 +13,7 @@ import { describeTopics } from '../../admin/topics.ts'
 import type { ToolContext } from '../context.ts'
 import { partitionsInFile, topicsInFile } from '../json-file.ts'
 import type { Given } from '../options.ts'
-import { ToolFailure } from '../tool-failure.ts'
+import { PlainFailure, ToolFailure } from '../tool-failure.ts'
 import {
   type Action,
   chosenAction,
@@ -29,6 +29,10 @@ export const kafkaReassignPartitions: KafkaTool = {
   summary: 'Moves partitions between brokers.',
   options: {
     ...controllerOptions,
+    'bootstrap-controller': {
+      ...controllerOptions['bootstrap-controller'],
+      doc: 'with --list or --cancel: controllers to connect to, in place of brokers',
+    },
     generate: { doc: 'propose an assignment for the partitions of topics' },
     execute: { doc: 'start the reassignment in the file' },
     verify: { doc: 'show the progress of the reassignment in the file' },
@@ -61,6 +65,11 @@ export const kafkaReassignPartitions: KafkaTool = {
   async run(given, context) {
     const list = '--generate, --execute, --verify, --cancel, --list'
     const action = chosenAction(given, ACTIONS, list)
+    if (given.has('bootstrap-controller') && action !== 'list' && action !== 'cancel') {
+      throw new PlainFailure(
+        `--${action} needs --bootstrap-server: controllers only take --list and --cancel.`,
+      )
+    }
     if (action === 'generate') {
       given.required('topics-to-move-json-file')
       given.required('broker-list')
@@ -194,6 +203,12 @@ async function startMoves(
 
 async function cancel(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
   const wanted = movesOf(given, context)
+  const placements = wanted.flatMap(placementsOf)
+  if (given.has('bootstrap-controller') && placements.length > 0) {
+    throw new PlainFailure(
+      'Controllers do not know "log_dirs": remove them, or use --bootstrap-server.',
+    )
+  }
   const meant = new Set(wanted.map(partitionKey))
   const active = (await listReassignments(cluster)).filter((each) => meant.has(partitionKey(each)))
   if (active.length === 0) {
@@ -206,13 +221,15 @@ async function cancel(cluster: Cluster, given: Given, context: ToolContext): Pro
     const noun = active.length === 1 ? 'reassignment' : 'reassignments'
     context.print(`Successfully cancelled partition ${noun} for: ${named(active)}`)
   }
-  const origins = await originsOf(cluster, wanted.flatMap(placementsOf))
+  const origins = await originsOf(cluster, placements)
   // Java's tool does not end this line, either.
   if (origins.length === 0) {
     context.terminal.write('None of the specified partition moves are active.')
   }
   await startMoves(cluster, origins, context)
-  if (!given.has('preserve-throttles')) await clearThrottles(cluster, wanted, context)
+  // Controllers do not list brokers, so the sources are known only from the reassignments.
+  if (!given.has('preserve-throttles'))
+    await clearThrottles(cluster, [...wanted, ...active], context)
 }
 
 /** Returns the current directories of those replicas that are moving to another one. */

@@ -82,7 +82,7 @@ export async function clearThrottles(
   context: ToolContext,
 ): Promise<void> {
   const { print } = context
-  const listed = (await describeCluster(cluster)).brokers.map(({ id }) => id)
+  const listed = (await listedBrokers(cluster)) ?? []
   const all = new Set([...listed, ...wanted.flatMap(({ replicas }) => replicas)])
   const brokers = await availableOf(cluster, [...all], context)
   brokers.sort((left, right) => left - right)
@@ -105,12 +105,17 @@ async function availableOf(
   ids: number[],
   { terminal }: ToolContext,
 ): Promise<number[]> {
-  if (isController(await cluster.anyBroker())) return ids
-  const available = new Set((await describeCluster(cluster)).brokers.map(({ id }) => id))
+  const available = new Set((await listedBrokers(cluster)) ?? ids)
   for (const id of ids.filter((each) => !available.has(each))) {
     terminal.complain(`Warning: broker ${id} is not available, so its throttles are not changed.\n`)
   }
   return ids.filter((id) => available.has(id))
+}
+
+/** Returns undefined when connected to controllers, which do not list brokers. */
+async function listedBrokers(cluster: Cluster): Promise<number[] | undefined> {
+  const { brokers } = await describeCluster(cluster)
+  return isController(await cluster.anyBroker()) ? undefined : brokers.map(({ id }) => id)
 }
 
 function deletion(name: string): ConfigChange {

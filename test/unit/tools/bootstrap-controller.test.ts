@@ -1,4 +1,7 @@
-import { expect, it } from 'vitest'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
 import { HOST } from '../../host.ts'
 import { freePort, startNode } from '../../start-node.ts'
 import { tool } from './tool-run.ts'
@@ -25,7 +28,7 @@ async function cluster() {
   const standby = /^LeaderId: +1$/m.test(stdout) ? 2 : 1
   const viaController = (line: string) =>
     tool([...line.split(' '), '--bootstrap-controller', `${HOST}:${ports[standby - 1]}`])
-  return { viaBroker, viaController }
+  return { node, viaBroker, viaController }
 }
 
 const refusal = (text: string) => ({ code: 1, stdout: '', stderr: `${text}\n` })
@@ -57,4 +60,44 @@ it('kafka-configs describes what controllers know', async () => {
   expect(await describe('--user ada')).toEqual(
     refusal('Controllers do not describe users, clients or ips: use --bootstrap-server.'),
   )
+}, 30_000)
+
+it('kafka-reassign-partitions lists and cancels through a controller, and refuses the rest', async () => {
+  const { node, viaBroker, viaController } = await cluster()
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-controller-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const reassign = (action: string, more: object = {}) => {
+    const file = join(folder, 'moves.json')
+    const partitions = [{ topic: 'stuck', partition: 0, replicas: [3], ...more }]
+    writeFileSync(file, JSON.stringify({ version: 1, partitions }))
+    return `kafka-reassign-partitions ${action} --reassignment-json-file ${file}`
+  }
+  // Without its only replica, the partition cannot finish a move.
+  const source = await node(4, 'broker', 'PLAINTEXT://127.0.0.1:0')
+  await viaBroker('kafka-topics --create --topic stuck --replica-assignment 4')
+  await source.stop()
+  await expect
+    .poll(async () => (await viaBroker('kafka-cluster list-endpoints')).stdout)
+    .not.toMatch(/^4 /m)
+  expect((await viaBroker(reassign('--execute --throttle 1000'))).code).toBe(0)
+
+  const list = async () => (await viaController('kafka-reassign-partitions --list')).stdout
+  expect(await list()).toContain('stuck-0: replicas: ')
+  for (const action of ['--generate', '--execute', '--verify']) {
+    expect(await viaController(reassign(action))).toEqual(
+      refusal(`${action} needs --bootstrap-server: controllers only take --list and --cancel.`),
+    )
+  }
+  expect(await viaController(reassign('--cancel', { log_dirs: ['/data'] }))).toEqual(
+    refusal('Controllers do not know "log_dirs": remove them, or use --bootstrap-server.'),
+  )
+  expect(await viaController(reassign('--cancel'))).toEqual({
+    code: 0,
+    stdout: expect.stringMatching(/^Successfully cancelled .* on brokers 3,4\n/s),
+    stderr: '',
+  })
+  expect(await list()).toBe('No partition reassignments found.\n')
+  await expect
+    .poll(async () => (await viaBroker('kafka-configs --describe --broker 3')).stdout)
+    .toBe('Dynamic configs for broker 3 are:\n')
 }, 30_000)
