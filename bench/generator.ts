@@ -30,9 +30,6 @@ import { ask, Peer } from './peer.ts'
 /** During the warm-up, the server spends much of its time compiling its own code. */
 const warmUpMs = Number(process.env['OTTLA_BENCH_WARM_SECONDS'] ?? 3) * 1000
 
-/** Time for the answers to the warm-up. */
-const SETTLE_MS = 500
-
 async function run(load: Load): Promise<Partial<Measured>> {
   switch (load.kind) {
     case 'create-topic':
@@ -120,13 +117,18 @@ async function closedLoop(load: LoadOf<'closed'>): Promise<Partial<Measured>> {
 
 /**
  * Calls `act` at `rate`, like `paced`, after a warm-up at five times that rate. V8 optimizes code by the number of its calls, which
- * takes most of a minute with a thousand requests per second.
+ * takes most of a minute with a thousand requests per second. The warm-up may be more than the server can take, and its backlog must
+ * not count as latency.
  */
-async function pacedWhenWarm(rate: number, act: (intendedAt: number) => void) {
+async function pacedWhenWarm(
+  rate: number,
+  isAnswered: () => boolean,
+  act: (intendedAt: number) => void,
+) {
   const stop = paced(5 * rate, act)
   await pause(warmUpMs)
   stop()
-  await pause(SETTLE_MS)
+  await until(isAnswered)
   return paced(rate, act)
 }
 
@@ -141,7 +143,8 @@ async function openLoop(load: LoadOf<'open'>): Promise<Partial<Measured>> {
   }
   const peers = await connectInBursts({ ...load, burst: 500 }, onAnswer, () => {})
   let next = 0
-  const stop = await pacedWhenWarm(load.rate, (at) => {
+  const isAnswered = () => peers.every(({ sentAt }) => sentAt.length === 0)
+  const stop = await pacedWhenWarm(load.rate, isAnswered, (at) => {
     const peer = peers[next % peers.length]!
     peer.sentAt.push(at)
     peer.send(frames[next % frames.length]!)
@@ -243,7 +246,8 @@ async function endToEnd(load: LoadOf<'end-to-end'>): Promise<Partial<Measured>> 
     peer.send(parkedFetch(load, seen))
   })
   consumer.send(parkedFetch(load, seen))
-  const stop = await pacedWhenWarm(load.rate, (at) => {
+  const isConsumed = () => intended.length === 0
+  const stop = await pacedWhenWarm(load.rate, isConsumed, (at) => {
     intended.push(at)
     producer.send(frame)
   })
