@@ -116,6 +116,7 @@ export class LogWriter {
     else if (isDueToRoll(segment, batch, nowMs, config)) segment = this.roll(baseOffset)
     this.#appender.add(segment, batch, lastOffset + 1)
     segment.enter(batch, 0, config['index.interval.bytes'])
+    segment.appendedMs = nowMs
     this.endOffset = lastOffset + 1
     return segment
   }

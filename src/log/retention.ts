@@ -37,11 +37,9 @@ export function segmentsToDelete(question: RetentionQuestion): number {
   return count
 }
 
-/** Segments whose records have no timestamps age from their creation. */
 function isTooOld(segment: Segment, { config, nowMs }: RetentionQuestion): boolean {
   const retentionMs = config['retention.ms']
-  const newestMs = segment.maxTimestampMs >= 0 ? segment.maxTimestampMs : segment.createdMs
-  return retentionMs >= 0 && nowMs - newestMs > retentionMs
+  return retentionMs >= 0 && nowMs - segment.newestMs > retentionMs
 }
 
 function isTooMuch(segment: Segment, sizeBytes: number, config: TopicConfig): boolean {

@@ -30,6 +30,8 @@ export class Segment {
   readonly baseOffset: number
   /** For a segment found on disk, the time of its last modification. */
   readonly createdMs: number
+  /** Time of the last append; `createdMs` until there is one. */
+  appendedMs: number
   /** Random time subtracted from `segment.ms`, so that segments do not all roll at once. */
   rollJitterMs = 0
   /** Position of the next batch. */
@@ -72,6 +74,7 @@ export class Segment {
     this.directory = directory
     this.baseOffset = baseOffset
     this.createdMs = createdMs
+    this.appendedMs = createdMs
     this.exists = sizeBytes !== undefined
     this.sizeBytes = sizeBytes ?? 0
     this.writtenBytes = this.sizeBytes
@@ -81,6 +84,11 @@ export class Segment {
     this.offsetIndex = new OffsetIndex(baseOffset)
     this.timeIndex = new TimeIndex(baseOffset)
     this.transactionIndex = new TransactionIndex(baseOffset)
+  }
+
+  /** Time of the newest record. Old clients send no timestamps, so their records age from the last append. */
+  get newestMs(): number {
+    return this.maxTimestampMs >= 0 ? this.maxTimestampMs : this.appendedMs
   }
 
   path(suffix: SegmentSuffix): string {

@@ -79,6 +79,7 @@ export class Cleaning {
     const bases = new Set(file.madeFrom)
     const old = cleanable.segments.filter(({ baseOffset }) => bases.has(baseOffset))
     const cleaned = segmentOf(file, log.directory)
+    cleaned.appendedMs = old.at(-1)?.appendedMs ?? cleaned.createdMs
     return log.isOpen && log.replaceSegments({ old, cleaned, cutCount, isStopping })
   }
 }

@@ -360,6 +360,20 @@ describe('compaction', () => {
     expect(await overdue.keys()).toEqual(['a@1'])
   })
 
+  it('keeps the time of the last append for the retention of records without timestamps', async () => {
+    const { env, compacted, seal, keys } = await compactedLog({
+      'cleanup.policy': 'compact,delete',
+      'retention.ms': String(HOUR_MS),
+    })
+    compacted.append({ records: keyed([['a', '1']]), timestampMs: -1 })
+    env.clock.wallClockShiftMs += HOUR_MS
+    compacted.append({ records: keyed([['a', '2']]), timestampMs: -1 })
+    await seal()
+    await compacted.cleanAll()
+    await compacted.log.applyRetention(env.clock.now() + HOUR_MS)
+    expect(await keys()).toEqual(['a@1'])
+  })
+
   it('checkpoints the compacted offset in the format of Kafka, never above a truncation', async () => {
     const { env, compacted, put, seal } = await compactedLog()
     await put(['a', '1'], ['a', '2'])

@@ -263,15 +263,17 @@ describe('retention', () => {
     expect(log.logStartOffset).toBe(0)
   })
 
-  it('uses the creation time of segments without timestamps', async () => {
+  it('uses the time of the last append for segments without timestamps', async () => {
     const env = testEnv(new MemoryDisk())
     const log = await openLog(env, { overrides: { 'retention.ms': '1000' } })
     append(log, 'a', -1)
+    env.clock.advance(900)
+    append(log, 'b', -1)
     await log.flush()
     await log.applyRetention(env.clock.now() + 1_000)
     expect(log.logStartOffset).toBe(0)
     await log.applyRetention(env.clock.now() + 1_001)
-    expect(log.logStartOffset).toBe(1)
+    expect(log.logStartOffset).toBe(2)
   })
 
   it('uses the time of the last write after a restart', async () => {
