@@ -72,7 +72,7 @@ function endIndexOf(question: CleanableQuestion, firstDirtyOffset: number): numb
     const next = segments[index + 1]
     if (next === undefined || next.baseOffset > stableOffset) break
     const isDirty = next.baseOffset > firstDirtyOffset
-    const isTooYoung = config['min.compaction.lag.ms'] > 0 && segment.maxTimestampMs > youngestMs
+    const isTooYoung = config['min.compaction.lag.ms'] > 0 && segment.newestMs > youngestMs
     if (isDirty && isTooYoung) break
     end = index + 1
   }

@@ -360,6 +360,21 @@ describe('compaction', () => {
     expect(await overdue.keys()).toEqual(['a@1'])
   })
 
+  it('waits for min.compaction.lag.ms also if the records have no timestamps', async () => {
+    const { env, compacted, seal, keys } = await compactedLog({
+      'min.compaction.lag.ms': String(HOUR_MS),
+    })
+    for (const value of ['1', '2']) {
+      compacted.append({ records: keyed([['a', value]]), timestampMs: -1 })
+    }
+    await seal()
+    await compacted.cleanAll()
+    expect(await keys()).toEqual(['a@0', 'a@1'])
+    env.clock.wallClockShiftMs += HOUR_MS + 1
+    await compacted.cleanAll()
+    expect(await keys()).toEqual(['a@1'])
+  })
+
   it('keeps the time of the last append for the retention of records without timestamps', async () => {
     const { env, compacted, seal, keys } = await compactedLog({
       'cleanup.policy': 'compact,delete',
