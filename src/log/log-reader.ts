@@ -156,13 +156,15 @@ export class LogReader {
     return segment.removed ? this.read(request) : this.#readFrom(segment, request)
   }
 
-  async #rebuildIndexes(segment: Segment): Promise<void> {
-    const { logger } = this.#context.env
-    logger.warn({ segment: segment.path('.log') }, 'missing or damaged indexes were rebuilt')
+  /** `forTimes`: the time index has no valid last entry, which is no damage if the records have no timestamps. */
+  async #rebuildIndexes(segment: Segment, forTimes = false): Promise<void> {
     await this.#hold(segment, async (file) => {
       await segment.rebuildIndexes(file, this.#host.indexIntervalBytes())
       await this.#files.storeIndexes(segment)
     })
+    if (forTimes && segment.maxTimestampMs < 0) return
+    const { logger } = this.#context.env
+    logger.warn({ segment: segment.path('.log') }, 'missing or damaged indexes were rebuilt')
   }
 
   /** Runs `work` with the file of the segment, and translates its errors. */
@@ -290,7 +292,7 @@ export class LogReader {
     let asked = 0
     for (const segment of chosen) {
       if (segment.removed || segment.knowsMaxTimestamp) continue
-      if (!this.#knowsTimes(segment)) await this.#rebuildIndexes(segment)
+      if (!this.#knowsTimes(segment)) await this.#rebuildIndexes(segment, true)
       // A log may have tens of thousands of segments and must not block the event loop.
       asked++
       if (asked % ASKED_AT_ONCE === 0) await endOfTurn(this.#context.env.clock)

@@ -276,6 +276,19 @@ describe('retention', () => {
     expect(log.logStartOffset).toBe(2)
   })
 
+  it('reports no damage after a restart for the empty time index of a segment without timestamps', async () => {
+    const env = testEnv(new MemoryDisk())
+    const options = { overrides: { 'segment.bytes': '300' } }
+    const log = await openLog(env, options)
+    for (let i = 0; i < 3; i++) append(log, 'x'.repeat(100), -1)
+    await log.close()
+    const hints = { recoveryPoint: 3, logStartOffset: 0, clean: true }
+    const again = await openLog(env, { ...options, hints })
+    await again.applyRetention(env.clock.now())
+    expect(again.segmentCount).toBe(3)
+    expect(env.lines).toEqual([])
+  })
+
   it('uses the time of the last write after a restart', async () => {
     const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'ottla-life-'))
     const env = testEnv(new NodeDisk())
