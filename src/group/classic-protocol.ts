@@ -275,7 +275,11 @@ export class ClassicProtocol {
     member.owesSync = old.owesSync
     member.assignment = old.assignment
     group.replace(old, member)
-    this.touch(member)
+    // A new member cannot send heartbeats while it waits, see `#addMember`.
+    this.#expireIn(
+      member.session,
+      member.isNew ? NEW_MEMBER_JOIN_TIMEOUT_MS : member.sessionTimeoutMs,
+    )
     if (group.state === 'Stable' && group.selectProtocol() === group.protocolName) {
       const stored = group.toStored((each) => each.assignment, this.#clock.now())
       const records: Records = [{ type: 'group', groupId: group.groupId, group: stored }]

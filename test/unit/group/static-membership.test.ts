@@ -107,6 +107,16 @@ describe('static members (KIP-345)', () => {
     expect([aBack, bBack].map(({ value }) => value?.generation)).toEqual([3, 3])
   })
 
+  it('wait longer than their session if they return before their first JoinGroup is answered', async () => {
+    const world = await groupWorld()
+    const [a] = await world.stable({ sessionTimeoutMs: REBALANCE_MS })
+    world.join(B)
+    const back = world.join(B)
+    await world.clock.advance(SESSION_MS + 1)
+    await world.answer(world.join({ memberId: a.memberId }))
+    expect(back.value).toMatchObject({ errorCode: ErrorCode.NONE, generation: 2 })
+  })
+
   it('start a new rebalance if they return before the assignment is stored', async () => {
     const world = await groupWorld()
     const [a] = await world.joined(A, B)
