@@ -41,7 +41,7 @@ export class LogOrigin {
     this.#ofFirstBatch = batch && crcOf(batch, 0).toString(16).padStart(8, '0')
   }
 
-  /** Reports whether a leader with this origin has another log than the one that this node has seen committed. */
+  /** Reports whether a node with this origin has another log than the one that this node has seen committed. */
   isForeign(id: string): boolean {
     return this.#committed !== undefined && id !== this.#committed
   }

@@ -488,7 +488,7 @@ export class RaftJournal implements MetadataJournal {
     if (!isFetch) this.#underWay.add(exchange)
   }
 
-  /** Throws if the leader has another log, which would replace the only true metadata. Otherwise learns the origin from it. */
+  /** Throws if the sender has another log, which would replace the only true metadata. Otherwise learns the origin from a leader. */
   #checkOrigin({ quorumFetch }: ControlResponse, { endpoint }: Destination): void {
     const id = quorumFetch?.logOrigin
     if (!id || this.#stopped) return
@@ -509,9 +509,8 @@ export class RaftJournal implements MetadataJournal {
   }
 
   #answer(token: number, response: ControlResponseBody): void {
-    if (response.quorumFetch && this.raft.role === 'leader') {
-      response.quorumFetch.logOrigin = this.#storage.origin.id ?? null
-    }
+    // Followers tell it, too: their epoch may be one that the controllers of the true log have not reached.
+    if (response.quorumFetch) response.quorumFetch.logOrigin = this.#storage.origin.id ?? null
     this.#asked.get(token)?.answer(response)
     this.#asked.delete(token)
   }

@@ -156,6 +156,44 @@ it('a broker keeps its records while the only controller lacks its disk', async 
   expect(await admin.fetchTopicOffsets('orders')).toMatchObject([{ high: '1' }])
 }, 60_000)
 
+it('a broker does not take over the epoch of controllers that lack their disks', async () => {
+  const ports = [await freePort(), await freePort()]
+  const voters = ports.map((port, index) => `${index + 1}@${HOST}:${port}`).join()
+  const shared = { 'controller.quorum.voters': voters, 'controller.quorum.fetch.timeout.ms': '400' }
+  const startControllers = (disks: readonly MemoryDisk[]) =>
+    Promise.all(
+      disks.map((disk, index) => {
+        const listeners = `CONTROLLER://${HOST}:${ports[index]}`
+        const own = { 'node.id': String(index + 1), 'process.roles': 'controller', listeners }
+        return startNode({ ...shared, ...own }, { disk })
+      }),
+    )
+  const stop = (nodes: readonly Broker[]) => Promise.all(nodes.map((node) => node.stop('alone')))
+  const own = { 'node.id': '3', 'process.roles': 'broker', listeners: 'PLAINTEXT://127.0.0.1:0' }
+  const disks = [new MemoryDisk(), new MemoryDisk()]
+  const disk = new MemoryDisk()
+  const former = await startControllers(disks)
+  await stop([await startNode({ ...shared, ...own }, { disk }), ...former])
+  const { epoch } = former[0]?.rooms.quorum.progress ?? { epoch: 0 }
+
+  const empty = [new MemoryDisk(), new MemoryDisk()]
+  let unmounted = await startControllers(empty)
+  while (unmounted.some(({ rooms }) => rooms.quorum.progress.epoch <= epoch)) {
+    await stop(unmounted)
+    unmounted = await startControllers(empty)
+  }
+  const lines: LogLine[] = []
+  const restarting = startNode({ ...shared, ...own }, { disk, logger: recordingLogger(lines) })
+  // It has asked the follower, too.
+  await expect
+    .poll(() => new Set(lines.map(({ fields }) => fields['port'])), { timeout: 30_000 })
+    .toSatisfy((asked: Set<unknown>) => ports.every((port) => asked.has(port)))
+  await stop(unmounted)
+
+  await startControllers(disks)
+  await restarting
+}, 60_000)
+
 it('controllers that all look for a cluster say how one begins', async () => {
   const ports = [await freePort(), await freePort()]
   const lines: LogLine[] = []
