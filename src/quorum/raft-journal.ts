@@ -480,7 +480,9 @@ export class RaftJournal implements MetadataJournal {
           const { logger } = this.#options.env
           logger.debug({ ...to.endpoint, type: request.type, err: error }, 'no answer')
           const nobodyListens = error instanceof NetworkError && error.code === 'ECONNREFUSED'
-          this.#run(this.raft.failed(request, this.#nowMs, nobodyListens))
+          const isForeign =
+            error instanceof KafkaError && error.code === ErrorCode.INCONSISTENT_CLUSTER_ID
+          this.#run(this.raft.failed(request, this.#nowMs, nobodyListens || isForeign))
         },
       )
       .catch((error: unknown) => this.#fail(error))

@@ -309,16 +309,17 @@ export class Raft {
   }
 
   /**
-   * Called when a request has failed. `nobodyListens` means that the leader's address refuses connections, so its
-   * process has ended. There is no need to wait for the fetch timeout then. If others still hear from the leader, they
-   * refuse the pre-votes.
+   * Called when a request has failed. `isGone` means that the leader's address refuses connections, or answers with another
+   * log, so its process has ended. There is no need to wait for the fetch timeout then. If others still hear from the leader,
+   * they refuse the pre-votes.
    */
-  failed(request: RaftRequest, nowMs: number, nobodyListens = false): RaftAction[] {
+  failed(request: RaftRequest, nowMs: number, isGone = false): RaftAction[] {
     if (request === this.#fetching) {
       this.#fetching = undefined
       this.#nextSendMs = Math.max(this.#nextSendMs, nowMs + this.#times().retryBackoffMs)
-      if (nobodyListens && this.#role === 'follower' && this.isVoter) {
-        this.#leaderHeardAtMs = undefined
+      // Observers lose touch, too: brokers must not register with the next process there before they know its log.
+      if (isGone) this.#leaderHeardAtMs = undefined
+      if (isGone && this.#role === 'follower' && this.isVoter) {
         const pauseMs = this.#random.below(LONGEST_PAUSE_BEFORE_STANDING_MS)
         this.#deadlineMs = Math.min(this.#deadlineMs, nowMs + pauseMs)
       }

@@ -156,6 +156,47 @@ it('a broker keeps its records while the only controller lacks its disk', async 
   expect(await admin.fetchTopicOffsets('orders')).toMatchObject([{ high: '1' }])
 }, 60_000)
 
+it('a running broker does not register with a controller that lacks its disk', async () => {
+  const port = await freePort()
+  const shared = { 'controller.quorum.voters': `1@${HOST}:${port}` }
+  const ofController = {
+    ...shared,
+    'node.id': '1',
+    'process.roles': 'controller',
+    listeners: `CONTROLLER://${HOST}:${port}`,
+  }
+  const ofBroker = {
+    ...shared,
+    'node.id': '2',
+    'process.roles': 'broker',
+    listeners: 'PLAINTEXT://127.0.0.1:0',
+    'broker.heartbeat.interval.ms': '10',
+    'controller.quorum.fetch.timeout.ms': '60000',
+  }
+  const disk = new MemoryDisk()
+  const lines: LogLine[] = []
+  const controller = await startNode(ofController, { disk })
+  const broker = await startNode(ofBroker, { logger: recordingLogger(lines) })
+  const logged = async (line: object) => {
+    lines.length = 0
+    await expect
+      .poll(() => lines, { timeout: 20_000 })
+      .toContainEqual(expect.objectContaining(line))
+  }
+  const reason = 'the quorum has no leader that is known here'
+  const withoutController = { message: 'heartbeat not answered', fields: { reason } }
+  await controller.stop()
+  await logged(withoutController)
+
+  const unmounted = await startNode(ofController)
+  await logged(withoutController)
+  expect(unmounted.rooms.metadata.current.brokers.size).toBe(0)
+  await unmounted.stop()
+
+  await startNode(ofController, { disk })
+  await expect.poll(() => broker.rooms.quorum.controllers.leaderId, { timeout: 20_000 }).toBe(1)
+}, 60_000)
+
 it('a broker does not take over the epoch of controllers that lack their disks', async () => {
   const ports = [await freePort(), await freePort()]
   const voters = ports.map((port, index) => `${index + 1}@${HOST}:${port}`).join()
