@@ -69,7 +69,7 @@ export function makeNode(
     nodeId: brokerId,
     directoryId,
     wasClean,
-    place: () => quorumPlace(config, open.ofController, directoryId),
+    place: () => quorumPlace(config, open.ofController, directoryId, options.hostname),
     peers: controllers,
     failed,
     onWaiting: options.onWaiting,

@@ -32,6 +32,8 @@ export function quorumPlace(
   /** Listeners of the controller, with the ports they are bound to. */
   controllerListeners: readonly NodeEndpoint[],
   directoryId: string,
+  /** The name by which other machines reach this one. */
+  hostname = 'localhost',
 ): QuorumPlace {
   const nodeId = config.get('node.id')
   const isController = hasRole(config, 'controller')
@@ -40,7 +42,7 @@ export function quorumPlace(
   const own = controllerListeners[0] ?? NOWHERE
   const told = advertised(config, own)
   const named = configured.find(({ id }) => id === nodeId)
-  const endpoint = isController ? (named?.endpoint ?? reachable(told)) : undefined
+  const endpoint = isController ? (named?.endpoint ?? reachable(told, hostname)) : undefined
   if (configured.length > 0) {
     requireRoleToFit(config, isController, named)
     const alone = configured.length === 1 && named !== undefined
@@ -146,10 +148,7 @@ function refuse(config: BrokerConfig, key: BrokerKey, text: string, form: string
   throw new ConfigError(key, text, `is not ${form}`, config.sourceOf(key))
 }
 
-/**
- * Replaces a wildcard address, to which no client can connect. `localhost` works on one machine; several machines need
- * `advertised.listeners`.
- */
-function reachable({ name, host, port }: NodeEndpoint): NodeEndpoint {
-  return { name, host: isAllInterfaces(host) ? 'localhost' : host, port }
+/** Replaces a wildcard address, to which no other node can connect. */
+function reachable({ name, host, port }: NodeEndpoint, hostname: string): NodeEndpoint {
+  return { name, host: isAllInterfaces(host) ? hostname : host, port }
 }

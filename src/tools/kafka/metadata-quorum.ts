@@ -9,13 +9,14 @@ import {
   type QuorumReplica,
   removeVoter,
 } from '../../admin/quorum.ts'
-import { hostPort } from '../../base/host-port.ts'
+import { hostPort, isAllInterfaces } from '../../base/host-port.ts'
 import { UsageError } from '../../cli/usage-error.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { ConfigError } from '../../config/config-error.ts'
 import { listenersOf } from '../../config/listeners.ts'
 import { hasRole } from '../../config/node-roles.ts'
 import { NodeDisk } from '../../env/node/disk.ts'
+import { hostname } from '../../env/node/network-host.ts'
 import type { ToolContext } from '../context.ts'
 import type { Given } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
@@ -167,7 +168,7 @@ function controllerListeners(config: BrokerConfig): ControllerListener[] {
       .filter(({ isController }) => isController)
       .map(({ name, host, port, advertised }) => {
         const told = advertised ?? { host, port }
-        return { name, host: told.host || 'localhost', port: told.port }
+        return { name, host: isAllInterfaces(told.host) ? hostname() : told.host, port: told.port }
       })
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error

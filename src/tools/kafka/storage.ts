@@ -5,6 +5,7 @@ import { UsageError } from '../../cli/usage-error.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { listenersOf } from '../../config/listeners.ts'
 import { NodeDisk } from '../../env/node/disk.ts'
+import { hostname } from '../../env/node/network-host.ts'
 import { writeMetaProperties } from '../../log/meta-properties.ts'
 import { writeFirstRecords, writeFirstVoters } from '../../quorum/first-records.ts'
 import { CONTROLLER_NAME, quorumPlace } from '../../quorum/quorum-config.ts'
@@ -144,7 +145,7 @@ function controllerOf(text: string): Voter {
 
 function ownVoter(config: BrokerConfig, directoryId: string): Voter {
   const listeners = listenersOf(config).filter(({ isController }) => isController)
-  const { endpoint } = quorumPlace(config, listeners, directoryId)
+  const { endpoint } = quorumPlace(config, listeners, directoryId, hostname())
   if (endpoint === undefined)
     throw new ToolFailure('You can only use --standalone on a controller.')
   return { id: config.get('node.id'), directoryId, endpoint }

@@ -11,13 +11,18 @@ function placeOf(settings: Partial<Record<BrokerKey, string>>) {
     listeners: 'CONTROLLER://:9093',
     ...settings,
   })
-  return quorumPlace(config, listenersOf(config), '')
+  return quorumPlace(config, listenersOf(config), '', 'machine')
 }
 
 describe('the address of a controller for other nodes', () => {
   it('is the advertised one', () => {
     const { endpoint } = placeOf({ 'advertised.listeners': 'CONTROLLER://c2:19093' })
     expect(endpoint).toMatchObject({ host: 'c2', port: 19_093 })
+  })
+
+  it.each(['', '0.0.0.0'])('is the name of its machine if it listens on "%s"', (host) => {
+    const { endpoint } = placeOf({ listeners: `CONTROLLER://${host}:9093` })
+    expect(endpoint).toMatchObject({ host: 'machine', port: 9093 })
   })
 
   it('is the one in controller.quorum.voters, if that names it', () => {

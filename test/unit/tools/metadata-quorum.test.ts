@@ -1,5 +1,5 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { HOST } from '../../host.ts'
@@ -75,6 +75,8 @@ it('kafka-metadata-quorum describes the quorum and changes its voters', async ()
   const add = ['add-controller', '--command-config', config, ...brokers]
   expect(await run(...add, '--dry-run')).toBe(`DRY RUN of adding ${added}`)
   expect(await run(...add)).toBe(`Added ${added}`)
+  appendFileSync(config, 'listeners=CONTROLLER://:9093\n')
+  expect(await run(...add, '--dry-run')).toContain(`CONTROLLER://${hostname()}:9093`)
 
   const voters = [port, second].map(
     (at, index) =>
