@@ -49,7 +49,7 @@ export function quorumPlace(
     const voters = alone ? [{ ...named, directoryId }] : configured
     return { endpoint, voters: new VoterSet(voters), bootstrap }
   }
-  if (endpoint !== undefined && isOwnQuorum(bootstrap, [own, told])) {
+  if (endpoint !== undefined && isOwnQuorum(config, bootstrap, [own, told], hostname)) {
     return {
       endpoint,
       voters: new VoterSet([{ id: nodeId, directoryId, endpoint }]),
@@ -86,14 +86,20 @@ export function newClusterIdOf(config: BrokerConfig): string | undefined {
 }
 
 /** Kafka's example configuration names the node itself as the place to ask. That is still a single node. */
-function isOwnQuorum(bootstrap: readonly NodeEndpoint[], own: readonly NodeEndpoint[]): boolean {
+function isOwnQuorum(
+  config: BrokerConfig,
+  bootstrap: readonly NodeEndpoint[],
+  own: readonly NodeEndpoint[],
+  hostname: string,
+): boolean {
   const [server, ...others] = bootstrap
   if (server === undefined) return true
   if (others.length > 0 || own.every(({ port }) => port !== server.port)) return false
   const host = server.host.toLowerCase()
   const ownHosts = own.map(({ host }) => host.toLowerCase())
-  // A node that only knows that it listens on all interfaces may have any name.
-  return [...LOOPBACK, ...ownHosts].includes(host) || ownHosts.every(isAllInterfaces)
+  if ([...LOOPBACK, hostname.toLowerCase(), ...ownHosts].includes(host)) return true
+  // A node that only knows that it listens on all interfaces may have any name. One that wants to join means another node.
+  return ownHosts.every(isAllInterfaces) && !config.get('controller.quorum.auto.join.enable')
 }
 
 /** Returns the address of a listener in `advertised.listeners`, or else the one that it is bound to. */

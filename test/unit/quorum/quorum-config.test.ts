@@ -43,6 +43,7 @@ describe('a controller with a single bootstrap server', () => {
     ['localhost:9093', advertised],
     ['10.0.0.2:9093', { ...advertised, listeners: 'CONTROLLER://10.0.0.2:9093' }],
     ['any-name:9093', {}],
+    ['machine:9093', { 'controller.quorum.auto.join.enable': 'true' }],
   ])('begins a cluster if that may be itself: %s', (server, settings) => {
     const { voters } = placeOf({ 'controller.quorum.bootstrap.servers': server, ...settings })
     expect(voters.voters).toMatchObject([{ id: 2 }])
@@ -52,6 +53,7 @@ describe('a controller with a single bootstrap server', () => {
     ['c1:9093', advertised],
     ['c1:9093', { listeners: 'CONTROLLER://c2:9093' }],
     ['localhost:9094', {}],
+    ['c1:9093', { 'controller.quorum.auto.join.enable': 'true' }],
   ])('looks for its cluster if that is another node: %s', (server, settings) => {
     const place = placeOf({ 'controller.quorum.bootstrap.servers': server, ...settings })
     expect(place.voters.voters).toEqual([])
