@@ -50,11 +50,7 @@ export function quorumPlace(
     return { endpoint, voters: new VoterSet(voters), bootstrap }
   }
   if (endpoint !== undefined && isOwnQuorum(config, bootstrap, [own, told], hostname)) {
-    return {
-      endpoint,
-      voters: new VoterSet([{ id: nodeId, directoryId, endpoint }]),
-      bootstrap: [],
-    }
+    return { endpoint, voters: new VoterSet([{ id: nodeId, directoryId, endpoint }]), bootstrap }
   }
   if (bootstrap.length > 0) return { endpoint, voters: new VoterSet([]), bootstrap }
   const reason = 'is required for a node that is not a controller'

@@ -46,7 +46,7 @@ export const kafkaStorage: KafkaTool = {
     },
     'no-initial-controllers': {
       short: 'N',
-      doc: 'the node joins the controllers in its configuration, or begins a cluster with them (default)',
+      doc: 'the node joins the cluster of its bootstrap servers, or begins one with its configured voters',
     },
   },
   takesLastValue: true,
@@ -83,6 +83,8 @@ async function format(given: Given, context: ToolContext): Promise<void> {
     }
     requireSameVoters(config, 'initial-controllers', ids)
   }
+  // Without any voters, a node does not take its bootstrap server for itself.
+  const named = given.has('no-initial-controllers') && looksForQuorum(config) ? [] : listed
   const directories = directoriesOf(config)
   const unformatted = directories.filter((directory) => {
     const meta = metaOf(disk, directory)
@@ -104,7 +106,7 @@ async function format(given: Given, context: ToolContext): Promise<void> {
     disk.makeDirectory(directory)
     const own = isMetadata ? listed?.find(({ id }) => id === nodeId) : undefined
     const directoryId = own?.directoryId ?? randomUuid(world.random)
-    const voters = given.has('standalone') ? [ownVoter(config, directoryId)] : listed
+    const voters = given.has('standalone') ? [ownVoter(config, directoryId)] : named
     // Written before meta.properties, which marks a directory as formatted.
     if (isMetadata && users.length > 0) {
       await writeFirstRecords(disk, directory, users, world.clock.now())
@@ -114,6 +116,11 @@ async function format(given: Given, context: ToolContext): Promise<void> {
     }
     await writeMetaProperties(disk, directory, { clusterId, nodeId, directoryId })
   }
+}
+
+function looksForQuorum(config: BrokerConfig): boolean {
+  if (config.get('controller.quorum.voters').length > 0) return false
+  return config.get('controller.quorum.bootstrap.servers').length > 0
 }
 
 /** The voters in the directory replace the configured ones, so each node could begin a cluster of its own (KAFKA-19489). */

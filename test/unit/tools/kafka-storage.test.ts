@@ -102,7 +102,7 @@ describe('kafka-storage', () => {
       const ports = [await freePort(), await freePort()]
       const servers = ports.map((port) => `${HOST}:${port}`).join()
       return ports.map((port, index) => {
-        const settings = {
+        const settings: Record<string, string> = {
           'node.id': String(index + 1),
           'process.roles': 'broker,controller',
           'controller.listener.names': 'CONTROLLER',
@@ -112,6 +112,7 @@ describe('kafka-storage', () => {
         }
         return {
           port,
+          set: (more: Record<string, string>) => Object.assign(settings, more),
           async format(...options: string[]) {
             const lines = Object.entries(settings).map(([key, value]) => `${key}=${value}\n`)
             writeFileSync(config, lines.join(''))
@@ -135,6 +136,19 @@ describe('kafka-storage', () => {
 
     it('--standalone: one begins, and others follow it', async () => {
       const [first, second] = await nodes()
+      await first?.format('--standalone')
+      await second?.format('--no-initial-controllers')
+      const [, follower] = await Promise.all([first?.start(), second?.start()])
+      expect(follower && (await votersSeenBy(follower))).toEqual([1])
+    }, 30_000)
+
+    it('--no-initial-controllers: a node follows even a server that may be itself', async () => {
+      const [first, second] = await nodes()
+      // Like one that listens on all interfaces, and on the same port of another machine.
+      second?.set({
+        'controller.quorum.bootstrap.servers': `${HOST}:${first?.port}`,
+        'advertised.listeners': `CONTROLLER://${HOST}:${first?.port}`,
+      })
       await first?.format('--standalone')
       await second?.format('--no-initial-controllers')
       const [, follower] = await Promise.all([first?.start(), second?.start()])
