@@ -47,6 +47,8 @@ export interface FetchRequest {
   readonly lastEpoch: number
   /** High watermark known to the replica. A higher one is reported at once, without waiting for records. */
   readonly highWatermark: number
+  /** Address of the replica, if it is a voter. */
+  readonly endpoint?: NodeEndpoint | undefined
 }
 
 export type RaftRequest = VoteRequest | BeginEpochRequest | EndEpochRequest | FetchRequest

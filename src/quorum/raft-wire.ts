@@ -70,6 +70,7 @@ export function requestToWire(request: RaftRequest, limits: FetchLimits): Contro
           fetchOffset: request.offset,
           lastFetchedEpoch: request.lastEpoch,
           highWatermark: request.highWatermark,
+          endpoint: request.endpoint ?? null,
           ...limits,
         },
       }
@@ -125,6 +126,7 @@ export function requestFromWire(
         offset: natural(fetch.fetchOffset),
         lastEpoch: natural(fetch.lastFetchedEpoch),
         highWatermark: toNumber(fetch.highWatermark ?? 0),
+        endpoint: endpointFromWire(fetch.endpoint),
       }
       const maxBytes = natural(fetch.maxBytes)
       return { request, limits: { maxBytes, maxWaitMs: natural(fetch.maxWaitMs) } }

@@ -579,7 +579,9 @@ export class Raft {
     // The log of the only voter is the log of the quorum: everything durable in it is committed, whatever its epoch.
     if (this.#wasAlone) this.#commit(this.log.durableOffset)
     const isFirst = this.voterHistory.latestOffset === -1
-    const voters = isFirst ? this.voters.pinned(this.self) : undefined
+    const voters = isFirst
+      ? this.voters.pinned(this.self)
+      : this.voterHistory.afterMove(this.self, this.endpoint)
     const leaderChange = { leaderId: this.self.id, granting }
     this.#appendControl(voters === undefined ? { leaderChange } : { leaderChange, voters })
     this.#deadlineMs = this.#resignAtMs(nowMs)
@@ -661,6 +663,7 @@ export class Raft {
     }
     leader.fetched(replica, offset, highWatermark, this.log.endOffset, nowMs)
     this.#pinWhenMet(replica)
+    this.#noteAddress(request)
     this.#advanceHighWatermark(nowMs)
     this.#actions.push({ type: 'serve', token, request })
     return undefined
@@ -700,6 +703,13 @@ export class Raft {
     const isUnknown = ({ id }: ReplicaKey) => this.voters.byId(id)?.directoryId === ''
     const met = [this.self, replica].find((key) => key.directoryId !== '' && isUnknown(key))
     if (met !== undefined) this.#appendControl({ voters: this.voters.pinned(met) })
+  }
+
+  /** Stores the new address of a voter that has moved, so that the others can ask for its vote (KIP-853's UpdateRaftVoter). */
+  #noteAddress({ replica, endpoint }: FetchRequest): void {
+    if (!this.isActive || this.#changeUnderWay) return
+    const voters = this.voterHistory.afterMove(replica, endpoint)
+    if (voters !== undefined) this.#appendControl({ voters })
   }
 
   // Following.
@@ -787,6 +797,7 @@ export class Raft {
       offset: this.log.endOffset,
       lastEpoch: this.log.lastEpoch,
       highWatermark: this.#highWatermark,
+      endpoint: this.isVoter ? this.endpoint : undefined,
     }
     this.#fetching = request
     this.#actions.push({ type: 'send', to, request })

@@ -85,7 +85,8 @@ export class VoterSet {
 
 /** The voter sets in the log, with their offsets. The latest is in force as soon as it is appended, unless it is truncated. */
 export class VoterHistory {
-  #sets: { readonly offset: number; readonly voters: VoterSet }[]
+  /** `logged` has the addresses as they are in the log, `voters` those that this node uses. */
+  #sets: { readonly offset: number; readonly voters: VoterSet; readonly logged: VoterSet }[]
   readonly #configured: VoterSet
 
   /**
@@ -94,7 +95,7 @@ export class VoterHistory {
    */
   constructor(configured: VoterSet) {
     this.#configured = configured
-    this.#sets = [{ offset: -1, voters: configured }]
+    this.#sets = [{ offset: -1, voters: configured, logged: configured }]
   }
 
   get latest(): VoterSet {
@@ -119,7 +120,17 @@ export class VoterHistory {
   }
 
   add(offset: number, voters: VoterSet): void {
-    this.#sets.push({ offset, voters: voters.placedAs(this.#configured) })
+    this.#sets.push({ offset, voters: voters.placedAs(this.#configured), logged: voters })
+  }
+
+  /** Returns the latest set with the new address of a voter; undefined if the log has that address, or no such voter. */
+  afterMove(key: ReplicaKey, told: NodeEndpoint | undefined): VoterSet | undefined {
+    const { voters, logged } = this.#last
+    const voter = logged.byId(key.id)
+    if (told === undefined || voter === undefined || !fits(voter, key)) return undefined
+    const endpoint = this.#configured.byId(key.id)?.endpoint ?? told
+    const isSame = endpoint.host === voter.endpoint.host && endpoint.port === voter.endpoint.port
+    return isSame ? undefined : voters.with({ ...voter, endpoint })
   }
 
   /** Called when the log has been truncated to `endOffset`. */

@@ -235,6 +235,37 @@ it('a broker does not take over the epoch of controllers that lack their disks',
   await restarting
 }, 60_000)
 
+it('voters that have moved are found at their new addresses', async () => {
+  const disks = [new MemoryDisk(), new MemoryDisk()] as const
+  const start = (index: 0 | 1, port: number, bootstrap: number) =>
+    startNode(
+      {
+        'node.id': String(index + 1),
+        'process.roles': 'controller',
+        'controller.quorum.bootstrap.servers': `${HOST}:${bootstrap}`,
+        'controller.quorum.auto.join.enable': 'true',
+        listeners: `CONTROLLER://${HOST}:${port}`,
+      },
+      { disk: disks[index] },
+    )
+  const seenBy = ({ rooms }: Broker) =>
+    expect.poll(() => rooms.quorum.controllers.endpoints.map(({ endpoint }) => endpoint.port), {
+      timeout: 30_000,
+    })
+  const [one, two] = [await freePort(), await freePort()]
+  const first = await start(0, one, one)
+  const second = await start(1, two, one)
+  await seenBy(second).toEqual([one, two])
+
+  const [three, four] = [await freePort(), await freePort()]
+  await second.stop()
+  const moved = await start(1, three, one)
+  await seenBy(first).toEqual([one, three])
+  await first.stop()
+  await start(0, four, four)
+  await seenBy(moved).toEqual([four, three])
+}, 60_000)
+
 it('controllers that all look for a cluster say how one begins', async () => {
   const ports = [await freePort(), await freePort()]
   const lines: LogLine[] = []
