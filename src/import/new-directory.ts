@@ -7,6 +7,7 @@ import { CHECKPOINTS, CLEAN_SHUTDOWN } from '../log/log-directory.ts'
 import { type MetaProperties, writeMetaProperties } from '../log/meta-properties.ts'
 import { resetLog } from '../log/reset-log.ts'
 import { CLUSTER_METADATA_FOLDER } from '../metadata/internal-topics.ts'
+import { LogOrigin } from '../quorum/log-origin.ts'
 import { isNotedUnfinished, noteUnfinished, writeQuorumState } from '../quorum/quorum-state.ts'
 import { SnapshotFiles } from '../quorum/snapshot-files.ts'
 import type { ChosenReplica } from './chosen-replicas.ts'
@@ -61,6 +62,7 @@ export async function writeDirectory(
   const snapshots = new SnapshotFiles({ ...env, directory: metadataFolder })
   await snapshots.write({ endOffset, epoch }, recordsOfOneNode(metadata, node))
   await resetLog(env, metadataFolder, endOffset)
+  await new LogOrigin(disk, metadataFolder).invent(random)
   await disk.syncDirectory(to)
   await disk.syncDirectory(dirname(to))
   const nobody = { leaderId: -1, votedId: -1, votedDirectoryId: '' }

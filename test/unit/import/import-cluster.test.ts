@@ -6,6 +6,7 @@ import { NodeRandom } from '../../../src/env/node/random.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { importCluster } from '../../../src/import/import-cluster.ts'
 import { readMetaProperties } from '../../../src/log/meta-properties.ts'
+import { LogOrigin } from '../../../src/quorum/log-origin.ts'
 import { SnapshotFiles } from '../../../src/quorum/snapshot-files.ts'
 import { startTestBroker } from '../../start-broker.ts'
 import { ManualClock } from '../manual-clock.ts'
@@ -273,6 +274,18 @@ it('an import that was killed begins again, but not while it runs', async () => 
   env = { ...env, disk }
   await importFrom([path])
   expect(disk.list('/data').map(({ name }) => name)).not.toContain('gone-0')
+})
+
+it('each import begins a metadata log that other nodes can tell from any other', async () => {
+  const path = await kafkaDirectory(disk, 2, orders)
+  const origins = new Set<string | undefined>()
+  for (const to of ['/one', '/two']) {
+    await importCluster({ env, from: [path], to, nodeId: 1, copyFile })
+    const origin = new LogOrigin(disk, `${to}/__cluster_metadata-0`)
+    origin.read()
+    origins.add(origin.id)
+  }
+  expect([...origins]).toEqual([expect.any(String), expect.any(String)])
 })
 
 it('a node that other nodes can join leads the partitions, too', async () => {
