@@ -1,6 +1,14 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { TopicImage } from '../metadata/image.ts'
-import { type Assignment, heldBy, NOTHING_ASSIGNED } from './assignment.ts'
+import {
+  type Assignment,
+  assignmentOf,
+  difference,
+  heldBy,
+  isEmpty,
+  topicPartitionsOf,
+  union,
+} from './assignment.ts'
 import { classicFacts, commonProtocols } from './classic-facts.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import { type ConsumerGroup, type ConsumerMember, subscriptionKey } from './consumer-group.ts'
@@ -23,6 +31,12 @@ interface ClassicMember {
   readonly facts: MemberFacts
   readonly classic: ClassicFacts
   readonly assigned: Assignment
+}
+
+/** A member of a classic group that is being upgraded. */
+interface ConvertedMember extends ClassicMember {
+  /** Partitions that the member had when it last joined. */
+  readonly owned: Assignment
 }
 
 /** The policies that allow each direction. */
@@ -80,13 +94,17 @@ export class GroupMigration {
       records.push({ type: 'target', groupId, memberId, value: assigned })
     }
     records.push({ type: 'target epoch', groupId, value: generation })
-    for (const { memberId, assigned } of members) {
+    let held = assignmentOf(members.flatMap(({ assigned }) => topicPartitionsOf(assigned)))
+    for (const { memberId, assigned, owned } of members) {
+      // KIP-429: a partition that moves is assigned to nobody for one generation, while its owner revokes it.
+      const pendingRevocation = difference(difference(owned, assigned), held)
+      held = union(held, pendingRevocation)
       const value = {
         memberEpoch: generation,
         previousMemberEpoch: generation,
-        state: 'stable',
+        state: isEmpty(pendingRevocation) ? 'stable' : 'unrevoked',
         assigned,
-        pendingRevocation: NOTHING_ASSIGNED,
+        pendingRevocation,
       } as const
       records.push({ type: 'current', groupId, memberId, value })
     }
@@ -104,7 +122,7 @@ export class GroupMigration {
     }
   }
 
-  #converted({ groupId, protocolName }: ClassicGroup, member: Member): ClassicMember {
+  #converted({ groupId, protocolName }: ClassicGroup, member: Member): ConvertedMember {
     const { memberId, assignment, sessionTimeoutMs, protocols } = member
     const subscription = readSubscription(member.subscriptionFor(protocolName))
     const last =
@@ -124,6 +142,7 @@ export class GroupMigration {
       facts: classicFacts(member, classic, subscription),
       classic,
       assigned: withTopicIds(last.assignedPartitions, topicsByName),
+      owned: withTopicIds(subscription.ownedPartitions, topicsByName),
     }
   }
 

@@ -147,6 +147,22 @@ describe('a group that changes its protocol while it has members', () => {
     await settle(old, next!)
   })
 
+  it('leaves a cooperative consumer the partitions that it is revoking during the upgrade', async () => {
+    const world = await worldWith()
+    const old = new ClassicClient(world, ['orders'])
+    await settle(old)
+    const late = new ClassicClient(world, ['orders'])
+    for (const client of [late, late, old, old]) await client.step()
+    // The leader has taken half of its own partitions away, and has not confirmed that they are revoked.
+    expect(ownedBy([old, late])).toBe(PARTITIONS / 2)
+    const young = new ConsumerClient(world, 'young', ['orders'])
+    await young.heartbeat()
+    await world.failOver()
+    await young.heartbeat()
+    expect(young.partitions).toBe('')
+    await settle(old, late, young)
+  })
+
   it('tells members that wait for a rebalance to rejoin', async () => {
     const world = await worldWith()
     const old = new ClassicClient(world, ['orders'])
