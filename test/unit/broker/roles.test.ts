@@ -106,22 +106,32 @@ it('new nodes that name the same controllers form a cluster without a given id',
   await expect.poll(() => brokers[0]?.rooms.metadata.current.brokers.size).toBe(2)
 }, 60_000)
 
-it('a broker keeps its records while the only controller lacks its disk', async () => {
+/** Returns the settings of a node that is the only controller, and no broker. */
+async function onlyController() {
   const port = await freePort()
-  const shared = { 'controller.quorum.voters': `1@${HOST}:${port}` }
-  const ofController = {
-    ...shared,
+  return {
+    'controller.quorum.voters': `1@${HOST}:${port}`,
     'node.id': '1',
     'process.roles': 'controller',
     listeners: `CONTROLLER://${HOST}:${port}`,
-    'metadata.log.max.record.bytes.between.snapshots': '1',
   }
-  const ofBroker = {
-    ...shared,
+}
+
+function brokerOf(controller: { readonly 'controller.quorum.voters': string }) {
+  return {
+    'controller.quorum.voters': controller['controller.quorum.voters'],
     'node.id': '2',
     'process.roles': 'broker',
     listeners: 'PLAINTEXT://127.0.0.1:0',
   }
+}
+
+it('a broker keeps its records while the only controller lacks its disk', async () => {
+  const ofController = {
+    ...(await onlyController()),
+    'metadata.log.max.record.bytes.between.snapshots': '1',
+  }
+  const ofBroker = brokerOf(ofController)
   const [controllerDisk, disk] = [new MemoryDisk(), new MemoryDisk()]
   const lines: LogLine[] = []
   const logger = recordingLogger(lines)
@@ -157,19 +167,9 @@ it('a broker keeps its records while the only controller lacks its disk', async 
 }, 60_000)
 
 it('a running broker does not register with a controller that lacks its disk', async () => {
-  const port = await freePort()
-  const shared = { 'controller.quorum.voters': `1@${HOST}:${port}` }
-  const ofController = {
-    ...shared,
-    'node.id': '1',
-    'process.roles': 'controller',
-    listeners: `CONTROLLER://${HOST}:${port}`,
-  }
+  const ofController = await onlyController()
   const ofBroker = {
-    ...shared,
-    'node.id': '2',
-    'process.roles': 'broker',
-    listeners: 'PLAINTEXT://127.0.0.1:0',
+    ...brokerOf(ofController),
     'broker.heartbeat.interval.ms': '10',
     'controller.quorum.fetch.timeout.ms': '60000',
   }
