@@ -2,7 +2,6 @@
 // lines in main.js select the program, and load.cjs runs it. Other bundles: the client commands (src/tools), which `serve`
 // never loads; the library, which runs the broker in other processes (src/embed), with its type declarations; and the
 // integrations with test runners.
-import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import {
   chmodSync,
@@ -13,14 +12,17 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { dirname } from 'node:path'
+import { createRequire } from 'node:module'
+import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, transform } from 'esbuild'
+import { licensesOf, packagesOf, sbomOf } from './bundled-packages.ts'
+import { writeDeclarations } from './declarations.ts'
+import { missingModules } from './missing-modules.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
-const { version, optionalDependencies = {} } = JSON.parse(
-  readFileSync(`${root}/package.json`, 'utf8'),
-)
+const manifest = JSON.parse(readFileSync(`${root}/package.json`, 'utf8'))
+const { version, optionalDependencies, peerDependencies } = manifest
 
 // A file or link named kafka-topics or kafka-topics.sh runs `ottla kafka-topics`. The client commands are a separate program
 // that starts in a third of the time, because health checks run them every few seconds.
@@ -73,10 +75,10 @@ const withoutPinoStreams = {
   },
 }
 /**
- * Libraries for certificates (a third of all code), tokens and regular expressions, kept out of the main bundle so that they
+ * Libraries for certificates (a third of all code), tokens, regular expressions and codecs, kept out of the main bundle so that they
  * are loaded only when needed.
  */
-const APART = ['node-forge', 'jose', 're2js']
+const APART = ['node-forge', 'jose', 're2js', 'snappyjs', 'fzstd']
 const librariesApart = {
   name: 'libraries beside this file',
   setup: ({ onResolve }) =>
@@ -111,6 +113,7 @@ const consolePage = {
       const { outputFiles, metafile } = await build({
         entryPoints: [`${folder}/main.tsx`, `${folder}/style.css`],
         tsconfig: `${folder}/tsconfig.json`,
+        absWorkingDir: root,
         outdir: folder,
         bundle: true,
         write: false,
@@ -153,10 +156,15 @@ const options = {
   platform: 'node',
   format: 'cjs',
   target: 'node20.19',
-  define: { OTTLA_VERSION: JSON.stringify(version) },
+  define: { OTTLA_VERSION: JSON.stringify(version), OTTLA_IS_BUNDLED: 'true' },
   external,
-  // Only the sources need import.meta: the bundle has `require`.
-  logOverride: { 'empty-import-meta': 'silent' },
+  logOverride: {
+    // Only the sources need import.meta: the bundle has `require`.
+    'empty-import-meta': 'silent',
+    // A module whose name is computed would be left out.
+    'unsupported-require-call': 'error',
+    'unsupported-dynamic-import': 'error',
+  },
   legalComments: 'none',
   // V8 keeps the source text in memory, and this removes more than a third of it. Names and short lines remain for stack traces.
   minifyWhitespace: true,
@@ -238,10 +246,28 @@ for (const [file, name] of [
 ]) {
   const code = `'use strict'\nmodule.exports = require('./runner-jest.js').${name}\n`
   writeFileSync(`${root}/dist/${file}.js`, code)
-  copyFileSync(`${root}/.build/types/jest.d.ts`, `${root}/dist/${file}.d.ts`)
+  const type = `declare const run: typeof import('./runner-jest.js').${name}\nexport = run\n`
+  writeFileSync(`${root}/dist/${file}.d.ts`, type)
 }
-declarations()
-licenses([...pageSources, ...bundles.flatMap(({ metafile }) => Object.keys(metafile.inputs))])
+writeDeclarations(root, `${root}/dist`, {
+  'src/embed/index.ts': 'index.d.ts',
+  'src/embed/runners/jest.ts': 'runner-jest.d.ts',
+  'src/embed/runners/matchers.ts': 'matchers.d.ts',
+  'src/embed/runners/testcontainers.ts': 'testcontainers.d.ts',
+  'src/embed/runners/vitest.ts': 'vitest.d.mts',
+  'src/embed/runners/vitest-setup.ts': 'vitest-setup.d.mts',
+})
+const zstdMain = createRequire(import.meta.url).resolve('@bokuweb/zstd-wasm')
+const zstdWasm = join(dirname(zstdMain), 'zstd.wasm')
+writeFileSync(`${root}/dist/zstd.wasm`, readFileSync(zstdWasm))
+const inputs = new Set([
+  ...bundles.flatMap(({ metafile }) => Object.keys(metafile.inputs)),
+  ...pageSources,
+  relative(root, zstdWasm).replaceAll('\\', '/'),
+])
+const packages = packagesOf(root, [...inputs])
+writeFileSync(`${root}/dist/LICENSES.txt`, licensesOf(packages, `${root}/.build/notices`))
+writeFileSync(`${root}/dist/sbom.cdx.json`, JSON.stringify(sbomOf(manifest, packages), null, 2))
 const contents = createHash('sha256')
 for (const program of ['ottla', 'tools', 'library']) {
   contents.update(asciiOnly(`${root}/dist/${program}.js`))
@@ -253,6 +279,7 @@ writeFileSync(`${root}/dist/index.js`, index(['startBroker', 'startCluster'], bu
 chmodSync(`${root}/dist/main.js`, 0o755)
 // The package is an ES module; without this file, Node would treat the bundles as ES modules too.
 writeFileSync(`${root}/dist/package.json`, '{ "type": "commonjs" }\n')
+requireAllModules()
 
 /** The last line never runs: it declares the exported names for Node's ES module loader. */
 function index(names, build) {
@@ -263,31 +290,18 @@ module.exports = library
 `
 }
 
-/**
- * Generates the declarations of the library's types from contract.ts, which imports nothing, and copies the handwritten ones.
- */
-function declarations() {
-  const tsc = `${root}/node_modules/typescript/bin/tsc`
-  const how =
-    '--ignoreConfig --declaration --emitDeclarationOnly --strict --target es2023 --module nodenext --types node'
-  const contract = ['--outDir', `${root}/dist`, `${root}/src/embed/contract.ts`]
-  execFileSync(process.execPath, [tsc, ...how.split(' '), ...contract], { stdio: 'inherit' })
-  const written = ['index.d.ts', 'matchers.d.ts', 'testcontainers.d.ts']
-  for (const name of [...written, 'vitest.d.mts', 'vitest-setup.d.mts']) {
-    copyFileSync(`${root}/.build/types/${name}`, `${root}/dist/${name}`)
-  }
-}
-
-/** Writes the licenses of the bundled packages, which have to be distributed with them. */
-function licenses(sources) {
-  const names = sources.map((path) => /^node_modules\/((@[^/]+\/)?[^/]+)/.exec(path)?.[1])
-  const texts = [...new Set(names)].sort().flatMap((name) => {
-    if (name === undefined) return []
-    const folder = `${root}/node_modules/${name}`
-    const file = readdirSync(folder).find((each) => /^licen[cs]e/i.test(each))
-    return `${name}\n\n${readFileSync(`${folder}/${file}`, 'utf8').trim()}\n`
+/** Fails if a bundle needs a module that the package does not bring. */
+function requireAllModules() {
+  const outputs = bundles.flatMap(({ metafile }) => Object.entries(metafile.outputs))
+  const own = [...inputs].filter((path) => /^(src|protocol)\//.test(path))
+  const missing = missingModules({
+    imports: new Map(outputs.map(([file, { imports }]) => [file, imports.map(({ path }) => path)])),
+    sources: new Map(own.map((path) => [path, readFileSync(`${root}/${path}`, 'utf8')])),
+    files: readdirSync(`${root}/dist`),
+    optionalDependencies: external,
+    peerDependencies: Object.keys(peerDependencies),
   })
-  writeFileSync(`${root}/dist/LICENSES.txt`, texts.join(`\n${'-'.repeat(80)}\n\n`))
+  if (missing.length > 0) throw new Error(`the package is incomplete:\n${missing.join('\n')}`)
 }
 
 /**

@@ -3,7 +3,7 @@ import { getOrMake } from '../base/get-or-make.ts'
 import { endOfTurn, pause } from '../env/pause.ts'
 import { buildBatch, type RecordToBuild, recordBytes } from '../records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../records/codecs/codec.ts'
-import { codecByName, prepareCodec } from '../records/codecs/codecs.ts'
+import { codecByName } from '../records/codecs/codecs.ts'
 import { repacked } from '../records/unpack.ts'
 import { type Cluster, mayPass } from './cluster.ts'
 import { Leaders } from './leaders.ts'
@@ -149,7 +149,6 @@ export class Producer {
   }
 
   async #prepare(): Promise<void> {
-    await prepareCodec(this.#options.codec)
     // Idempotence requires acks=all.
     if (this.#options.acks !== -1) return
     const request = { transactionalId: null, transactionTimeoutMs: 60_000 }

@@ -1,6 +1,6 @@
 /// <reference types="node" preserve="true" />
 
-/** The exported types of the package. This file imports nothing, since it becomes the whole declaration file. */
+/** The exported types of the package. This file imports nothing, so that no internal type is published. */
 
 /** A broker in this process. Any Kafka client can connect to it. */
 export interface EmbeddedBroker extends AsyncDisposable {

@@ -1,4 +1,4 @@
 /** The exports of the package `ottla`. */
-export type * from './contract.ts'
+export * from './contract.ts'
 export { startBroker } from './start-broker.ts'
 export { startCluster } from './start-cluster.ts'

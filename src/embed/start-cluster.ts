@@ -68,6 +68,7 @@ const CLUSTER_DEFAULTS: Readonly<Record<string, string>> = {
   'controller.quorum.fetch.timeout.ms': '800',
 }
 
+/** Starts a cluster in this process. When the promise resolves, all nodes are in service. */
 export const startCluster: StartCluster = async (options = {}) => {
   checkOptions(SOURCE, options, OPTIONS)
   const { brokers: count = 3, host = '127.0.0.1' } = options

@@ -12,10 +12,14 @@ import {
   stampLogAppendTime,
   stampMaxTimestamp,
 } from '../records/batch.ts'
-import { CodecError, type DecompressionLimits } from '../records/codecs/codec.ts'
+import {
+  CodecError,
+  DecompressionLimitError,
+  type DecompressionLimits,
+} from '../records/codecs/codec.ts'
 import { codecByName } from '../records/codecs/codecs.ts'
 import { RecordCursor } from '../records/record-cursor.ts'
-import { packedAs, recordsOf } from '../records/unpack.ts'
+import { packedAs, recordsOf, unpackWithin } from '../records/unpack.ts'
 import { walkUsualRecords } from '../records/usual-records.ts'
 import {
   type BatchDefect,
@@ -34,12 +38,14 @@ const largerThanSegment: BatchDefect = {
   errorCode: ErrorCode.RECORD_LIST_TOO_LARGE,
   message: 'the batch is larger than segment.bytes',
 }
+const LIMIT_HINT = ' (ottla.decompression.max.bytes, ottla.decompression.max.ratio)'
 
 /** What a batch is checked against: the topic's config, and the time of arrival. */
 export interface AppendRules {
   config: TopicConfig
   nowMs: number
   readonly limits: DecompressionLimits
+  readonly validatesCompressed: boolean
 }
 
 /**
@@ -53,7 +59,8 @@ export function admit(batch: Buffer, rules: AppendRules): Buffer | BatchDefect {
     return admitRecords(batch, rules)
   } catch (error) {
     if (!(error instanceof CodecError)) throw error
-    return { errorCode: ErrorCode.INVALID_RECORD, message: error.message }
+    const hint = error instanceof DecompressionLimitError ? LIMIT_HINT : ''
+    return { errorCode: ErrorCode.INVALID_RECORD, message: error.message + hint }
   }
 }
 
@@ -62,45 +69,63 @@ function oversizeOf(batch: Buffer, config: TopicConfig): BatchDefect | undefined
   return batch.length > config['segment.bytes'] ? largerThanSegment : undefined
 }
 
-/** Checks the records of uncompressed batches. Compressed ones are decompressed only if the topic's config requires it. */
+/** Checks the records, and decompresses them for that. A batch that keeps its codec keeps the bytes of its producer. */
 function admitRecords(batch: Buffer, rules: AppendRules): Buffer | BatchDefect {
-  const { config } = rules
+  const { config, limits, validatesCompressed } = rules
   const codec = codecOf(batch, 0)
   const wanted = config['compression.type']
   const codecWanted = wanted === 'producer' ? codec : (codecByName(wanted)?.id ?? 0)
-  const compacted = config['cleanup.policy'].includes('compact')
-  // The header has the largest timestamp of the records, not the smallest.
-  const boundsPast = config['message.timestamp.before.max.ms'] < NO_LIMIT
-  const boundsSize = config['max.decompressed.message.bytes'] < LONGEST_RECORD_BYTES
-  if (codec !== 0 && codec === codecWanted && !compacted && !boundsPast && !boundsSize) {
-    const base = baseTimestampOf(batch, 0)
+  const base = baseTimestampOf(batch, 0)
+  if (codec !== 0 && !validatesCompressed && codec === codecWanted && !needsRecords(config)) {
     return admitTimestamps(batch, base, maxTimestampOf(batch, 0), rules)
   }
-  const packed = codec === 0 ? undefined : recordsOf(batch, 0, rules.limits)
-  const mostBytes = config['max.decompressed.message.bytes']
+  const count = recordCountOf(batch, 0)
+  const keysRequired = config['cleanup.policy'].includes('compact')
+  const unpacked =
+    codec === 0
+      ? undefined
+      : unpackWithin(limits, batch.subarray(HEADER_BYTES), codec, validatesCompressed)
   const walk =
-    packed === undefined ? walkPlain(batch, compacted) : walkRecords(packed, compacted, mostBytes)
+    unpacked === undefined
+      ? walkPlain(batch, HEADER_BYTES, count, keysRequired, batch.length)
+      : walkPlain(unpacked, 0, count, keysRequired, config['max.decompressed.message.bytes'])
   if (walk.defect !== undefined) return walk.defect
-  const base = baseTimestampOf(batch, 0)
   const earliestMs = base + walk.minTimestampDelta
   const latestMs = base + walk.maxTimestampDelta
   const admitted = admitTimestamps(batch, earliestMs, latestMs, rules)
-  if (codec === codecWanted || !(admitted instanceof Buffer)) return admitted
-  const plain = packed?.bytes ?? admitted.subarray(HEADER_BYTES)
+  if (codec === codecWanted || !Buffer.isBuffer(admitted)) return admitted
+  const plain = unpacked ?? admitted.subarray(HEADER_BYTES)
   const stored = packedAs(codecWanted, plain, admitted, levelOf(wanted, config))
   // The new codec may compress less well than the producer's.
   return oversizeOf(stored, config) ?? stored
 }
 
+/** Reports whether the topic has a rule that the header of a batch cannot answer. */
+function needsRecords(config: TopicConfig): boolean {
+  return (
+    config['cleanup.policy'].includes('compact') ||
+    // The header has the largest timestamp of the records, not the smallest.
+    config['message.timestamp.before.max.ms'] < NO_LIMIT ||
+    config['max.decompressed.message.bytes'] < LONGEST_RECORD_BYTES
+  )
+}
+
 const cursor = new RecordCursor(Buffer.alloc(0), 0, 0, 0)
 const nothing = Buffer.alloc(0)
 
-function walkPlain(batch: Buffer, keysRequired: boolean): Walk {
-  const count = recordCountOf(batch, 0)
-  const usual = walkUsualRecords(batch, HEADER_BYTES, count, keysRequired)
+/** Checks the uncompressed records from `start` to the end of `bytes`. */
+function walkPlain(
+  bytes: Buffer,
+  start: number,
+  count: number,
+  keysRequired: boolean,
+  maxRecordBytes: number,
+): Walk {
+  const usual =
+    bytes.length <= maxRecordBytes ? walkUsualRecords(bytes, start, count, keysRequired) : undefined
   if (usual !== undefined) return usual
-  cursor.reset(batch, HEADER_BYTES, batch.length, count)
-  const walk = walkRecords(cursor, keysRequired)
+  cursor.reset(bytes, start, bytes.length, count)
+  const walk = walkRecords(cursor, keysRequired, maxRecordBytes)
   // The cursor is reused, and must not keep the memory of the batch alive.
   cursor.reset(nothing, 0, 0, 0)
   return walk
@@ -128,9 +153,13 @@ function admitTimestamps(
   }
   const earliestAllowedMs = nowMs - config['message.timestamp.before.max.ms']
   const latestAllowedMs = nowMs + config['message.timestamp.after.max.ms']
-  const isTooEarly = earliestMs < earliestAllowedMs && earliestMs !== NO_TIMESTAMP
-  if (isTooEarly || latestMs > latestAllowedMs) {
-    return wrongTimestamp(batch, earliestAllowedMs, latestAllowedMs, rules)
+  if (earliestMs < earliestAllowedMs || latestMs > latestAllowedMs) {
+    const batchIndexes = recordsOutside(batch, earliestAllowedMs, latestAllowedMs, rules)
+    // Otherwise, all that is too early has no timestamp.
+    if (batchIndexes.length > 0 || latestMs > latestAllowedMs) {
+      const message = `the timestamp lies outside of [${earliestAllowedMs}, ${latestAllowedMs}]`
+      return { errorCode: ErrorCode.INVALID_TIMESTAMP, message, batchIndexes }
+    }
   }
   // The time index and retention rely on the largest timestamp in the header, which some producers set wrongly.
   if (latestMs !== maxTimestampOf(batch, 0) && Number.isSafeInteger(latestMs)) {
@@ -140,20 +169,20 @@ function admitTimestamps(
   return batch
 }
 
-function wrongTimestamp(
+/** Returns the indexes of the records whose timestamp is not allowed. */
+function recordsOutside(
   batch: Buffer,
   earliestAllowedMs: number,
   latestAllowedMs: number,
   rules: AppendRules,
-): BatchDefect {
+): number[] {
   const base = baseTimestampOf(batch, 0)
   const records = recordsOf(batch, 0, rules.limits)
   const batchIndexes: number[] = []
   while (batchIndexes.length < MOST_RECORDS_TOLD && records.next()) {
     const timestampMs = base + records.timestampDelta
     const isAllowed = timestampMs >= earliestAllowedMs && timestampMs <= latestAllowedMs
-    if (!isAllowed) batchIndexes.push(records.index)
+    if (!isAllowed && timestampMs !== NO_TIMESTAMP) batchIndexes.push(records.index)
   }
-  const message = `the timestamp lies outside of [${earliestAllowedMs}, ${latestAllowedMs}]`
-  return { errorCode: ErrorCode.INVALID_TIMESTAMP, message, batchIndexes }
+  return batchIndexes
 }

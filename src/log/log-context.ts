@@ -21,6 +21,8 @@ export interface LogContext {
   /** Bytes accepted by all logs and not yet given to the operating system. */
   unwrittenBytes: number
   readonly decompressionLimits: DecompressionLimits
+  /** Whether all compressed batches of clients are checked, or only those whose records the topic needs. */
+  readonly validatesCompressed: boolean
   readonly producerIds: ProducerIds
   /** Called during recovery with the number of bytes checked since the last call. After a crash there may be gigabytes. */
   readonly onChecked: (sizeBytes: number) => void
@@ -30,6 +32,7 @@ export interface ContextLimits {
   readonly maxOpenFiles?: number
   readonly maxIndexBytes?: number
   readonly decompression?: DecompressionLimits
+  readonly validatesCompressed?: boolean
   readonly maxProducerIdsPerLog?: number
   readonly maxProducerIds?: number
   readonly onChecked?: (sizeBytes: number) => void
@@ -53,6 +56,7 @@ export function makeContext(env: LogEnv, limits: ContextLimits = {}): LogContext
     sealedSyncs: new Turns(),
     unwrittenBytes: 0,
     decompressionLimits: limits.decompression ?? DEFAULT_DECOMPRESSION_LIMITS,
+    validatesCompressed: limits.validatesCompressed ?? true,
     producerIds: new ProducerIds(
       limits.maxProducerIdsPerLog ?? DEFAULT_MAX_PRODUCER_IDS_PER_LOG,
       limits.maxProducerIds ?? DEFAULT_MAX_PRODUCER_IDS,

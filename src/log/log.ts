@@ -13,7 +13,6 @@ import {
   producerIdOf,
   stampOffset,
 } from '../records/batch.ts'
-import { prepareCodec } from '../records/codecs/codecs.ts'
 import { readMarker } from '../records/transaction-marker.ts'
 import { damageOf } from '../records/validate.ts'
 import { type AppendRules, admit } from './append-check.ts'
@@ -148,7 +147,8 @@ export class Log {
     this.partition = partition
     this.topicId = topicId
     this.#owner = options
-    this.#rules = { config: options.config(), nowMs: 0, limits: context.decompressionLimits }
+    const { decompressionLimits: limits, validatesCompressed } = context
+    this.#rules = { config: options.config(), nowMs: 0, limits, validatesCompressed }
     this.#hintedHighWatermark = options.hints.highWatermark
     const { epochs, damaged, producers } = found
     const segments = new SegmentList(found.segments)
@@ -190,7 +190,6 @@ export class Log {
     const config = options.config()
     const indexIntervalBytes = config['index.interval.bytes']
     const found = await recoverLog({ context, directory, isNew, hints, indexIntervalBytes })
-    await prepareCodec(config['compression.type'])
     const log = new Log(options, found)
     await log.#settleRecovered(found)
     context.producerIds.limit(found.producers)
@@ -225,8 +224,6 @@ export class Log {
   /** Sets the owner of the partition. Until then, retention and compaction leave the log alone. */
   attach(owner: LogOwner): void {
     this.#owner = owner
-    // Not awaited: until the codec is loaded, batches may be stored uncompressed.
-    void prepareCodec(owner.config()['compression.type'])
   }
 
   get logStartOffset(): number {

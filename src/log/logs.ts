@@ -97,6 +97,7 @@ export class Logs {
         this.#start.checkedBytes += sizeBytes
         this.#reportStart()
       },
+      validatesCompressed: config.get('ottla.compression.validation.enable'),
       decompression: {
         maxBytes: config.get('ottla.decompression.max.bytes'),
         maxRatio: config.get('ottla.decompression.max.ratio'),

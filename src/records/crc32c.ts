@@ -1,4 +1,4 @@
-import { requireOptionalPackage } from '../base/optional-package.ts'
+import { requireOptionalPackage } from '../base/packages.ts'
 
 /** For shorter inputs, the call into native code costs more than it saves. */
 const NATIVE_FROM_BYTES = 300

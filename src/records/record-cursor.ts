@@ -23,6 +23,7 @@ export class RecordCursor {
   headersStart = 0
   /** The reason why `next` returned false before the last record. `index` is then the invalid record. */
   defect: string | undefined = undefined
+  #first: number
   #end: number
   #count: number
   #at: number
@@ -30,6 +31,7 @@ export class RecordCursor {
   /** The records are in bytes[start, end); `count` is the record count of the batch header. */
   constructor(bytes: Buffer, start: number, end: number, count: number) {
     this.bytes = bytes
+    this.#first = start
     this.#at = start
     this.#end = end
     this.#count = count
@@ -38,11 +40,17 @@ export class RecordCursor {
   /** Restarts with other records, so that hot paths can reuse the cursor. */
   reset(bytes: Buffer, start: number, end: number, count: number): void {
     this.bytes = bytes
+    this.#first = start
     this.#at = start
     this.#end = end
     this.#count = count
     this.index = -1
     this.defect = undefined
+  }
+
+  /** Goes back to before the first record. */
+  rewind(): void {
+    this.reset(this.bytes, this.#first, this.#end, this.#count)
   }
 
   next(): boolean {
@@ -53,6 +61,7 @@ export class RecordCursor {
       return false
     }
     this.index++
+    if (this.#at >= this.#end) return this.#broken('fewer records than the batch declares')
     this.start = this.#at
     const length = this.#varint()
     const recordEnd = this.#at + length

@@ -14,9 +14,34 @@ export function recordsOf(
   const count = recordCountOf(bytes, position)
   const codecId = codecOf(bytes, position)
   if (codecId === 0) return new RecordCursor(bytes, start, end, count)
-  const packed = bytes.subarray(start, end)
-  const unpacked = unpack(packed, codecId, unpackedLimit(packed.length, limits))
+  const unpacked = unpackWithin(limits, bytes.subarray(start, end), codecId)
   return new RecordCursor(unpacked, 0, unpacked.length, count)
+}
+
+/** As `recordsOf`, but records that cannot be decompressed are a `defect` of the cursor, as malformed ones are. */
+export function recordsOrDefect(
+  bytes: Buffer,
+  position: number,
+  limits: DecompressionLimits,
+): RecordCursor {
+  try {
+    return recordsOf(bytes, position, limits)
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error
+    const cursor = new RecordCursor(bytes, position, position, 0)
+    cursor.defect = error.message
+    return cursor
+  }
+}
+
+/** Throws `CodecError` if the data is invalid or would exceed the limits. For `isStrict`, see `Codec`. */
+export function unpackWithin(
+  limits: DecompressionLimits,
+  packed: Buffer,
+  codecId: number,
+  isStrict = false,
+): Buffer {
+  return unpack(packed, codecId, unpackedLimit(packed.length, limits), isStrict)
 }
 
 let unpackedBytes = 0
@@ -27,12 +52,17 @@ export function bytesUnpacked(): number {
 }
 
 /** Throws `CodecError` if the data is invalid or would exceed `maxBytes`. */
-export function unpack(packed: Buffer, codecId: number, maxBytes: number): Buffer {
+export function unpack(
+  packed: Buffer,
+  codecId: number,
+  maxBytes: number,
+  isStrict = false,
+): Buffer {
   const codec = codecById(codecId)
   if (codec === undefined) throw new CodecError(`no codec has the number ${codecId}`)
   // What exceeds the limit takes as long as what reaches it.
   unpackedBytes += maxBytes
-  const unpacked = codec.decompress(packed, maxBytes)
+  const unpacked = codec.decompress(packed, maxBytes, isStrict)
   unpackedBytes += unpacked.length - maxBytes
   return unpacked
 }
@@ -46,7 +76,7 @@ export function repacked(
 ): Buffer {
   const packed = batch.subarray(HEADER_BYTES, sizeOf(batch, 0))
   const from = codecOf(batch, 0)
-  const plain = from === 0 ? packed : unpack(packed, from, unpackedLimit(packed.length, limits))
+  const plain = from === 0 ? packed : unpackWithin(limits, packed, from)
   return packedAs(codecId, plain, batch, level)
 }
 

@@ -9,6 +9,7 @@ import {
   recordOf,
   zigzag,
 } from './batches.ts'
+import { compressedCases } from './compressed-batches.ts'
 import { hostileSuite } from './hostile-suite.ts'
 
 const suite = hostileSuite()
@@ -219,7 +220,14 @@ describe('Produce', () => {
     const record = recordOf({ key, value: key }, 0)
 
     test('H34: a gzip bomb', async () => {
-      await refused('compacted', packed(1, bomb), ...bad, ErrorCode.MESSAGE_TOO_LARGE)
+      await refused('plain', packed(1, bomb), ...bad, ErrorCode.MESSAGE_TOO_LARGE)
+    })
+
+    test.each(compressedCases())('$name takes $offsets offsets', async ({ batch, offsets }) => {
+      const before = await suite.endOffset('plain')
+      const expected = offsets === 0 ? ErrorCode.INVALID_RECORD : ErrorCode.NONE
+      expect(await suite.produceError('plain', batch)).toBe(expected)
+      expect(await suite.endOffset('plain')).toBe(before + offsets)
     })
 
     test.each([

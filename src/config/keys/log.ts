@@ -89,9 +89,14 @@ export const logKeys = {
   },
   'ottla.decompression.max.ratio': {
     type: 'int',
-    default: 1_000,
+    default: 40_000,
     min: 1,
-    doc: 'Maximum ratio between the size of a decompressed batch and its compressed size plus 1 MiB.',
+    doc: 'A batch may decompress to this many times its size, plus 1 MiB. No codec reaches the default.',
+  },
+  'ottla.compression.validation.enable': {
+    type: 'boolean',
+    default: true,
+    doc: 'Whether compressed batches are decompressed and checked before they are stored, as in Kafka. Without that, one faulty producer can stop the consumers of a partition.',
   },
   'ottla.old.clients.enable': {
     type: 'boolean',

@@ -9,6 +9,29 @@ export interface ExpectedRecord {
   readonly partition?: number
 }
 
+/** Matchers for an embedded broker: `await expect(broker).toReceiveRecord('orders', { value: { n: 1 } })`. */
+export interface BrokerMatchers {
+  /**
+   * Passes if the topic contains such a record or receives one within `timeoutMs` (default: 4 s). The failure message shows the
+   * records in the topic.
+   */
+  toReceiveRecord(topic: string, expected?: ExpectedRecord, options?: WaitOptions): Promise<void>
+  /**
+   * Passes if the group has committed the end of its topics, or does so within `timeoutMs` (default: 4 s). The failure message
+   * shows what is missing.
+   */
+  toHaveCaughtUp(
+    groupId: string,
+    options?: WaitOptions & { readonly topic?: string },
+  ): Promise<void>
+}
+
+declare global {
+  namespace jest {
+    interface Matchers<R, T> extends BrokerMatchers {}
+  }
+}
+
 /** The part of Vitest's and Jest's matcher context that is used here. */
 interface MatcherContext {
   readonly isNot: boolean
@@ -24,9 +47,16 @@ interface Verdict {
 const TIMEOUT_MS = 4_000
 const ALL = { limit: Number.POSITIVE_INFINITY }
 
-/** Matchers for `expect.extend`. Each waits for up to 4 s by default; with `not`, it checks once. */
-export const matchers = {
-  /** Passes when the topic contains a matching record. The failure message shows what it contains instead. */
+/** Each matcher takes what `BrokerMatchers` declares, after the broker. */
+type Implementations = {
+  [Name in keyof BrokerMatchers]: (
+    this: MatcherContext,
+    broker: EmbeddedBroker,
+    ...parameters: Parameters<BrokerMatchers[Name]>
+  ) => Promise<Verdict>
+}
+
+const implementations: Implementations = {
   async toReceiveRecord(
     this: MatcherContext,
     broker: EmbeddedBroker,
@@ -43,7 +73,6 @@ export const matchers = {
     return verdictOf(broker.waitForRecords(topic, { timeoutMs: TIMEOUT_MS, ...options, where }))
   },
 
-  /** Passes when the group has committed the end offsets of its topics. The failure message lists what is missing. */
   async toHaveCaughtUp(
     this: MatcherContext,
     broker: EmbeddedBroker,
@@ -55,6 +84,17 @@ export const matchers = {
     return verdict.pass ? { pass: true, message: () => `group ${groupId} has caught up` } : verdict
   },
 }
+
+/**
+ * For Jest: `expect.extend(matchers)`; `ottla/vitest` does that itself. With `not`, they check once and do not wait. If you import
+ * `expect` from `@jest/globals`, declare the types too: `declare module 'expect' { interface Matchers<R extends void |
+ * Promise<void>, T = unknown> extends BrokerMatchers {} }`.
+ */
+export const matchers = implementations as Record<
+  keyof BrokerMatchers,
+  // `expect.extend` wants matchers that take anything.
+  (received: unknown, ...expected: unknown[]) => Promise<{ pass: boolean; message(): string }>
+>
 
 async function verdictOf(waiting: Promise<unknown>): Promise<Verdict> {
   try {

@@ -1,16 +1,22 @@
 import { type EmbeddedBroker, type StartBrokerOptions, startBroker } from 'ottla'
-import { test as base, expect, type TestContext } from 'vitest'
+import { test as base, expect, type TestAPI, type TestContext } from 'vitest'
 import { writeArtefact } from '../../env/node/artefact.ts'
-import { matchers } from './matchers.ts'
+import { type BrokerMatchers, matchers } from './matchers.ts'
+
+declare module 'vitest' {
+  interface Matchers<T> extends BrokerMatchers {}
+}
 
 expect.extend(matchers)
+
+type Fixtures = { brokerOptions: StartBrokerOptions; broker: EmbeddedBroker }
 
 /**
  * Vitest's `test` with a broker: `test('…', async ({ broker }) => …)`. Each test that uses it gets its own, so tests
  * can run concurrently. Options for `startBroker` are set with `test.extend({ brokerOptions: { topics: ['orders'] }
- * })`.
+ * })`. If OTTLA_RECORDINGS names a folder, failed tests save the requests and responses of their clients there.
  */
-export const test = base.extend<{ brokerOptions: StartBrokerOptions; broker: EmbeddedBroker }>({
+export const test: TestAPI<Fixtures> = base.extend<Fixtures>({
   brokerOptions: {},
   broker: async ({ brokerOptions, task, onTestFailed }, use) => {
     const broker = await startBroker(brokerOptions)

@@ -1,4 +1,4 @@
-import { requireOptionalPackage } from '../../base/optional-package.ts'
+import { requireOptionalPackage } from '../../base/packages.ts'
 
 /** The part of koffi, an optional package that calls C functions, used here. */
 export interface Koffi {

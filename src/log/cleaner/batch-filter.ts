@@ -12,17 +12,18 @@ import {
 } from '../../records/batch.ts'
 import type { DecompressionLimits } from '../../records/codecs/codec.ts'
 import { codecById } from '../../records/codecs/codecs.ts'
+import type { RecordCursor } from '../../records/record-cursor.ts'
 import { emptied, KeptRecords, thinned } from '../../records/thin.ts'
-import { recordsOf } from '../../records/unpack.ts'
 import { levelOf } from '../append-check.ts'
 import type { LastBatch } from '../producer-state.ts'
 import type { OffsetMap } from './offset-map.ts'
 import type { TransactionTraces } from './transaction-traces.ts'
-
-/** Thrown when the records of a batch cannot be parsed although its checksum is right. */
-export class UnreadableRecords extends Error {
-  override readonly name = 'UnreadableRecords'
-}
+import {
+  addUnreadable,
+  isUnreadable,
+  recordsToCompact,
+  type UnreadableBatches,
+} from './unreadable-batches.ts'
 
 export interface FilterRules {
   readonly map: OffsetMap
@@ -33,6 +34,7 @@ export interface FilterRules {
   readonly nowMs: number
   readonly areAllInSync: boolean
   readonly limits: DecompressionLimits
+  readonly unreadable: UnreadableBatches
 }
 
 /**
@@ -45,6 +47,7 @@ export interface FilterRules {
  * - Records of aborted transactions are removed.
  * - The last batch of each producer is kept, if only as a header, because its sequence is still needed.
  * - Records without a key are removed, since no later record can replace them.
+ * - A batch that cannot be read is kept as it is.
  */
 export class BatchFilter {
   readonly #rules: FilterRules
@@ -98,23 +101,27 @@ export class BatchFilter {
     keepsHeader: boolean,
     isSpentMarker: boolean,
   ): Buffer | 'all' | undefined {
-    const { nowMs, config, limits } = this.#rules
-    const source = this.#keep(bytes, at, !this.#hasExpired(bytes, at), limits)
+    const { nowMs, config, limits, unreadable } = this.#rules
+    const records = recordsToCompact(bytes, at, limits)
+    if (isUnreadable(records)) {
+      addUnreadable(unreadable, records)
+      return 'all'
+    }
+    this.#keep(bytes, at, records, unreadable.holdsTombstones || !this.#hasExpired(bytes, at))
     const needsHorizon = deleteHorizonOf(bytes, at) < 0 && (isSpentMarker || this.#keepsTombstone)
     if (this.#kept.count === 0) return this.#without(bytes, at, keepsHeader)
     if (this.#kept.count === recordCountOf(bytes, at) && !needsHorizon) return 'all'
     const horizonMs = needsHorizon ? nowMs + config['delete.retention.ms'] : undefined
     const codec = codecById(codecOf(bytes, at))?.name ?? 'uncompressed'
-    return thinned(bytes, at, source, this.#kept, horizonMs, levelOf(codec, config))
+    return thinned(bytes, at, records.bytes, this.#kept, horizonMs, levelOf(codec, config))
   }
 
-  /** Fills `#kept` and returns the uncompressed records of the batch. */
-  #keep(bytes: Buffer, at: number, tombstonesStay: boolean, limits: DecompressionLimits): Buffer {
+  /** Fills `#kept`. */
+  #keep(bytes: Buffer, at: number, cursor: RecordCursor, tombstonesStay: boolean): void {
     const { map } = this.#rules
     const kept = this.#kept
     const control = isControl(bytes, at)
     const baseOffset = baseOffsetOf(bytes, at)
-    const cursor = recordsOf(bytes, at, limits)
     kept.clear()
     this.#keepsTombstone = false
     while (cursor.next()) {
@@ -129,7 +136,5 @@ export class BatchFilter {
       }
       kept.add(cursor)
     }
-    if (cursor.defect !== undefined) throw new UnreadableRecords(cursor.defect)
-    return cursor.bytes
   }
 }

@@ -5,10 +5,6 @@ import { isPlausibleHeader } from '../batch-scan.ts'
 /** Thrown where a complete and valid batch is missing. */
 export class DamagedBatch extends Error {
   override readonly name = 'DamagedBatch'
-
-  constructor(path: string, position: number) {
-    super(`damaged batch in ${path} at position ${position}`)
-  }
 }
 
 /**
@@ -105,6 +101,8 @@ export class BatchWindows {
   }
 
   #damaged(at = 0): DamagedBatch {
-    return new DamagedBatch(this.#file?.path ?? '', this.#position + at)
+    return new DamagedBatch(
+      `damaged batch in ${this.#file?.path ?? ''} at position ${this.#position + at}`,
+    )
   }
 }

@@ -8,16 +8,21 @@ import {
   sizeOf,
 } from '../../records/batch.ts'
 import type { DecompressionLimits } from '../../records/codecs/codec.ts'
-import { recordsOf } from '../../records/unpack.ts'
 import { CLEANED_SUFFIX } from '../file-names.ts'
 import type { EndedTransaction, LastBatch } from '../producer-state.ts'
 import { Segment } from '../segment.ts'
-import { BatchFilter, UnreadableRecords } from './batch-filter.ts'
+import { BatchFilter } from './batch-filter.ts'
 import { BatchWindows } from './batch-windows.ts'
 import { groupsOf } from './cleanable.ts'
 import { CleanedSegment } from './cleaned-segment.ts'
 import { OffsetMap, SLOT_BYTES } from './offset-map.ts'
 import { TransactionTraces } from './transaction-traces.ts'
+import {
+  isUnreadable,
+  noUnreadableBatches,
+  recordsToCompact,
+  type UnreadableBatches,
+} from './unreadable-batches.ts'
 
 /** What a compaction may use. */
 export interface CleaningResources {
@@ -67,6 +72,7 @@ export interface Cleaned {
   readonly endOffset: number
   readonly bytesBefore: number
   readonly bytesAfter: number
+  readonly unreadable: UnreadableBatches
 }
 
 /** Replaces the original segments with the file. Returns false if they are not part of the log any more. */
@@ -95,6 +101,7 @@ export class JobRun {
   readonly #segments: readonly Segment[]
   readonly #map: OffsetMap
   readonly #windows: BatchWindows
+  readonly #unreadable = noUnreadableBatches()
   #bytesBefore = 0
   #bytesAfter = 0
 
@@ -122,7 +129,12 @@ export class JobRun {
     for (const group of groupsOf(segments, behind, this.#job.config)) {
       await this.#cleanGroup(group, transactions)
     }
-    return { endOffset, bytesBefore: this.#bytesBefore, bytesAfter: this.#bytesAfter }
+    return {
+      endOffset,
+      bytesBefore: this.#bytesBefore,
+      bytesAfter: this.#bytesAfter,
+      unreadable: this.#unreadable,
+    }
   }
 
   // Building the offset map.
@@ -158,7 +170,8 @@ export class JobRun {
   #mapBatch(bytes: Buffer, at: number): boolean {
     const map = this.#map
     const { firstDirtyOffset, limits } = this.#job
-    const cursor = recordsOf(bytes, at, limits)
+    const cursor = recordsToCompact(bytes, at, limits)
+    if (isUnreadable(cursor)) return true
     const baseOffset = baseOffsetOf(bytes, at)
     while (cursor.next()) {
       const offset = baseOffset + cursor.offsetDelta
@@ -166,7 +179,6 @@ export class JobRun {
       if (!map.put(cursor.bytes, cursor.keyStart, cursor.keyEnd, offset)) return false
       map.latestOffset = offset
     }
-    if (cursor.defect !== undefined) throw new UnreadableRecords(cursor.defect)
     return true
   }
 
@@ -208,6 +220,7 @@ export class JobRun {
     const windows = this.#windows
     const filter = new BatchFilter({
       map: this.#map,
+      unreadable: this.#unreadable,
       ...{ transactions, lastBatches, config, nowMs, areAllInSync, limits },
     })
     const last = group.findLast(({ sizeBytes }) => sizeBytes > 0)

@@ -3,14 +3,12 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import { DiskError, type StartThread, type Timer } from '../../env/env.ts'
 import { Slice } from '../../env/slices.ts'
 import { HEADER_BYTES, maxTimestampOf } from '../../records/batch.ts'
-import { CodecError } from '../../records/codecs/codec.ts'
 import { isPlausibleHeader } from '../batch-scan.ts'
 import { isPassing } from '../disk-errors.ts'
 import type { Log } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
 import type { LogDirectory } from '../log-directory.ts'
 import type { Segment } from '../segment.ts'
-import { UnreadableRecords } from './batch-filter.ts'
 import { DamagedBatch } from './batch-windows.ts'
 import { type Cleanable, cleanableOf } from './cleanable.ts'
 import { Cleaning } from './cleaning.ts'
@@ -45,7 +43,7 @@ interface Choice {
  */
 export class LogCleaner {
   readonly #options: LogCleanerOptions
-  /** Logs with data that cannot be read. They are not compacted until the next start. */
+  /** Logs with damaged batches. They are not compacted until the next start. */
   readonly #uncleanable = new WeakSet<Log>()
   /** Logs that failed when it was their turn, for lack of space for instance. Until this time, all others come first. */
   readonly #postponedUntilMs = new WeakMap<Log, number>()
@@ -182,6 +180,14 @@ export class LogCleaner {
       tookMs: Math.round(clock.monotonicMs() - startMs),
     }
     logger.info(fields, 'log cleaned')
+    const { count: unreadableBatches, first, holdsTombstones } = cleaned.unreadable
+    for (const { offset, reason } of first) {
+      const { topic, partition } = log
+      logger.warn(
+        { topic, partition, offset, reason, unreadableBatches, holdsTombstones },
+        'a batch cannot be read; compaction has kept it and gone on',
+      )
+    }
     return cleaned
   }
 
@@ -207,10 +213,7 @@ export class LogCleaner {
 
   /** Handles an error. Returns false, as `cleanOne` does after one. */
   #failed({ log, cutCount }: Choice, error: unknown): false {
-    const isDamage =
-      error instanceof DamagedBatch ||
-      error instanceof UnreadableRecords ||
-      error instanceof CodecError
+    const isDamage = error instanceof DamagedBatch
     this.#postponedUntilMs.set(log, this.#nowMs + POSTPONED_MS)
     // What looks like damage may be the end of the truncated log.
     if (isDamage && cutCount !== log.cutCount) return false

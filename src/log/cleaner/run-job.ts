@@ -1,7 +1,7 @@
 import { DiskError, type StartThread, type Thread } from '../../env/env.ts'
 import type { LogEnv } from '../log-context.ts'
 import { Throttler } from '../throttler.ts'
-import { UnreadableRecords } from './batch-filter.ts'
+import { DamagedBatch } from './batch-windows.ts'
 import {
   type Cleaned,
   CleaningEnded,
@@ -112,5 +112,5 @@ function failureOf(error: Error): Error {
 function errorOf({ name, message, code, path }: Extract<FromThread, { kind: 'failed' }>): Error {
   if (name === 'CleaningEnded') return new CleaningEnded()
   if (name === 'DiskError') return new DiskError(code, path, 'cleaning')
-  return name === 'Error' ? new ThreadFailed(message) : new UnreadableRecords(message)
+  return name === 'Error' ? new ThreadFailed(message) : new DamagedBatch(message)
 }

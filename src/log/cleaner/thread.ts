@@ -3,10 +3,7 @@ import { NodeClock } from '../../env/node/clock.ts'
 import { NodeDisk } from '../../env/node/disk.ts'
 import { NodeRandom } from '../../env/node/random.ts'
 import { mainThread } from '../../env/node/thread.ts'
-import { CodecError } from '../../records/codecs/codec.ts'
-import { prepareCodec } from '../../records/codecs/codecs.ts'
 import { Throttler } from '../throttler.ts'
-import { UnreadableRecords } from './batch-filter.ts'
 import { DamagedBatch } from './batch-windows.ts'
 import { CleaningEnded, type CleaningJob, JobRun } from './cleaning-job.ts'
 import type { FromThread, ToThread } from './messages.ts'
@@ -34,8 +31,6 @@ async function clean(job: CleaningJob): Promise<void> {
     Number.POSITIVE_INFINITY,
   )
   try {
-    // Batches are recompressed with their own codec, and any of them may use zstd.
-    await prepareCodec('zstd')
     const run = new JobRun(job, {
       disk: new NodeDisk(),
       random: new NodeRandom(),
@@ -53,11 +48,7 @@ async function clean(job: CleaningJob): Promise<void> {
 }
 
 function failureOf(error: unknown): FromThread {
-  const isExpected =
-    error instanceof CleaningEnded ||
-    error instanceof DamagedBatch ||
-    error instanceof UnreadableRecords ||
-    error instanceof CodecError
+  const isExpected = error instanceof CleaningEnded || error instanceof DamagedBatch
   if (error instanceof DiskError) {
     const { name, message, code, path } = error
     return { kind: 'failed', name, message, code, path }

@@ -7,8 +7,8 @@ import {
   maxTimestampOf,
   recordCountOf,
 } from '../../records/batch.ts'
-import { CodecError, DEFAULT_DECOMPRESSION_LIMITS } from '../../records/codecs/codec.ts'
-import { recordsOf } from '../../records/unpack.ts'
+import { DEFAULT_DECOMPRESSION_LIMITS } from '../../records/codecs/codec.ts'
+import { recordsOrDefect } from '../../records/unpack.ts'
 import { fileName } from '../file-names.ts'
 import { OFFSET_ENTRY_BYTES, OffsetIndex, TIME_ENTRY_BYTES, TimeIndex } from '../index-tables.ts'
 import { SegmentWalk } from './segment-walk.ts'
@@ -137,14 +137,9 @@ function enter({ bytes, at }: SegmentWalk, report: SegmentReport, deep: boolean)
 }
 
 function defectOfRecords(bytes: Buffer, at: number): string | undefined {
-  try {
-    const cursor = recordsOf(bytes, at, DEFAULT_DECOMPRESSION_LIMITS)
-    while (cursor.next());
-    return cursor.defect
-  } catch (error) {
-    if (error instanceof CodecError) return error.message
-    throw error
-  }
+  const cursor = recordsOrDefect(bytes, at, DEFAULT_DECOMPRESSION_LIMITS)
+  while (cursor.next());
+  return cursor.defect
 }
 
 /** Compares the batches of a segment with the entries of its indexes. */

@@ -3,6 +3,20 @@ export class CodecError extends Error {
   override readonly name = 'CodecError'
 }
 
+/** Thrown when compressed data, which may well be valid, would exceed the size limit. */
+export class DecompressionLimitError extends CodecError {
+  constructor(codec: Codec['name'], maxBytes: number) {
+    super(`${codec}: more than ${maxBytes} bytes after decompression`)
+  }
+}
+
+/** Returns the error to throw instead of this one: a read beyond the end of a buffer means that the data is truncated. */
+export function asCodecError(error: unknown, codec: Codec['name']): unknown {
+  // In Jest, the errors of Node's modules are not instances of `RangeError`.
+  const isTruncated = (error as Error).name === 'RangeError'
+  return isTruncated ? new CodecError(`${codec}: truncated`, { cause: error }) : error
+}
+
 /** A compression type for the records of a batch. Synchronous, because appends are. */
 export interface Codec {
   readonly name: 'gzip' | 'snappy' | 'lz4' | 'zstd'
@@ -10,8 +24,11 @@ export interface Codec {
   readonly id: number
   /** `level` is the codec's own compression level. Codecs without levels ignore it. */
   compress(bytes: Buffer, level: number): Buffer
-  /** Throws `CodecError` if the data is invalid or would exceed `maxBytes`. Never allocates much more than that. */
-  decompress(bytes: Buffer, maxBytes: number): Buffer
+  /**
+   * Throws `CodecError` if the data is invalid or would exceed `maxBytes`. Never allocates much more than that. With `isStrict` it
+   * also throws for data that it could read, but at which stock consumers would stop.
+   */
+  decompress(bytes: Buffer, maxBytes: number, isStrict?: boolean): Buffer
 }
 
 /** Limits on the decompressed size. */
@@ -22,10 +39,16 @@ export interface DecompressionLimits {
 
 const MIB = 1024 * 1024
 
-/** Protects memory and processor time against decompression bombs. */
+/** Shorter blocks are not worth a call into a native package, nor the memory that it takes. */
+export const NATIVE_FROM_BYTES = 2048
+
+/**
+ * Protects memory and processor time against decompression bombs. The ratio is above what any codec reaches (zstd: 32,768), because
+ * tests do send megabytes of one letter.
+ */
 export const DEFAULT_DECOMPRESSION_LIMITS: DecompressionLimits = {
   maxBytes: 128 * MIB,
-  maxRatio: 1000,
+  maxRatio: 40_000,
 }
 
 /** Returns the limit for a block. It is at least 1 MiB, because small batches of equal bytes have very high ratios. */

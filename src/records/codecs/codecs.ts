@@ -2,7 +2,7 @@ import type { Codec } from './codec.ts'
 import { gzip } from './gzip.ts'
 import { lz4 } from './lz4.ts'
 import { snappy } from './snappy.ts'
-import { prepareZstd, zstd } from './zstd.ts'
+import { zstd } from './zstd.ts'
 
 const codecs: readonly (Codec | undefined)[] = [undefined, gzip, snappy, lz4, zstd]
 
@@ -14,9 +14,4 @@ export function codecById(id: number): Codec | undefined {
 /** Returns the codec for a value of `compression.type`; undefined for `uncompressed` and `producer`. */
 export function codecByName(name: string): Codec | undefined {
   return codecs.find((codec) => codec?.name === name)
-}
-
-/** Loads a codec. Should be called before its first use: without it, zstd may store data uncompressed. */
-export async function prepareCodec(name: string): Promise<void> {
-  if (name === zstd.name) await prepareZstd()
 }

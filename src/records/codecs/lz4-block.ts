@@ -1,3 +1,5 @@
+import type { Output } from './output.ts'
+
 /**
  * An LZ4 block consists of sequences: a token (literal length, match length - 4; 15 means that more bytes follow),
  * literals, and a 16-bit little-endian distance back to the match. The last sequence has only literals.
@@ -86,17 +88,18 @@ function putLength(target: Buffer, at: number, length: number): number {
 }
 
 /**
- * Decompresses source[start, end) into `target` from `filled` on, up to `limit`. Matches may refer to earlier blocks.
+ * Decompresses source[start, end) to the output from `filled` on, up to `limit`. Matches may refer to the output from `earliest` on.
  * Returns the new value of `filled`, or -1 if the block is invalid or too large.
  */
 export function decompressBlock(
-  source: Buffer,
+  output: Output,
   start: number,
   end: number,
-  target: Buffer,
+  earliest: number,
   filled: number,
   limit: number,
 ): number {
+  const { source } = output
   let at = start
   let out = filled
   while (at < end) {
@@ -110,7 +113,9 @@ export function decompressBlock(
       }
     }
     if (at + literals > end || out + literals > limit) return -1
-    for (const literalsEnd = at + literals; at < literalsEnd; ) target[out++] = source[at++]!
+    output.putLiterals(at, out, literals)
+    at += literals
+    out += literals
     if (at === end) return out
     if (at + 2 > end) return -1
     const distance = source[at]! | (source[at + 1]! << 8)
@@ -123,14 +128,9 @@ export function decompressBlock(
         length += byte
       }
     }
-    if (distance === 0 || distance > out || out + length > limit) return -1
-    if (distance >= length && length > 32) {
-      target.copyWithin(out, out - distance, out - distance + length)
-      out += length
-    } else {
-      for (const matchEnd = out + length; out < matchEnd; out++)
-        target[out] = target[out - distance]!
-    }
+    if (distance === 0 || distance > out - earliest || out + length > limit) return -1
+    output.putMatch(distance, out, length)
+    out += length
   }
   return -1
 }

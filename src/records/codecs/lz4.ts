@@ -1,111 +1,120 @@
-import { type Codec, CodecError } from './codec.ts'
+import { once } from '../../base/once.ts'
+import { requireOptionalPackage } from '../../base/packages.ts'
+import {
+  asCodecError,
+  type Codec,
+  CodecError,
+  DecompressionLimitError,
+  NATIVE_FROM_BYTES,
+} from './codec.ts'
 import { compressBlock, decompressBlock } from './lz4-block.ts'
+import {
+  forEachBlock,
+  hasIndependentBlocks,
+  type Lz4Frame,
+  readFrameHeader,
+  STORED,
+  verifyFrame,
+} from './lz4-frame.ts'
+import { Output } from './output.ts'
 
-/**
- * The LZ4 frame format as used by Kafka:
- *
- *     uint32 magic, byte flags, byte block size, [int64 content size], [int32 dictionary id], byte header checksum,
- *     blocks of uint32 length (top bit: stored) and data and [uint32 checksum], uint32 0, [uint32 checksum]
- *
- * all little-endian. Checksums are ignored, since the batch has its own. Implemented here because decompression in
- * JavaScript is as fast as the native package, can be limited, and needs no binary.
- */
-const MAGIC = 0x184d2204
-const FLAG_BLOCK_CHECKSUM = 1 << 4
-const FLAG_CONTENT_SIZE = 1 << 3
-const FLAG_DICTIONARY = 1
-const STORED = 0x80000000
+/** The part of lz4-napi used here. Its blocks start with their decompressed size, or more, as a little-endian uint32. */
+export interface NativeLz4 {
+  compressSync(bytes: Buffer): Buffer
+  uncompressSync(block: Buffer): Buffer
+}
 
 /** Version 1, independent blocks of 64 KiB. The last byte is the checksum of the two before it. */
 const HEADER = Buffer.from([0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82])
 const BLOCK_BYTES = 64 * 1024
-
-export const lz4: Codec = {
-  name: 'lz4',
-  id: 3,
-
-  compress(bytes) {
-    const blocks = Math.ceil(bytes.length / BLOCK_BYTES)
-    const out = Buffer.allocUnsafe(HEADER.length + bytes.length + 4 * blocks + 4)
-    let at = HEADER.copy(out)
-    for (let start = 0; start < bytes.length; start += BLOCK_BYTES) {
-      const end = Math.min(start + BLOCK_BYTES, bytes.length)
-      const size = compressBlock(bytes, start, end, out, at + 4)
-      if (size < 0) bytes.copy(out, at + 4, start, end)
-      out.writeUInt32LE(size < 0 ? STORED + end - start : size, at)
-      at += 4 + (size < 0 ? end - start : size)
-    }
-    out.writeUInt32LE(0, at)
-    return out.subarray(0, at + 4)
-  },
-
-  decompress(bytes, maxBytes) {
-    try {
-      return decompressFrame(bytes, maxBytes)
-    } catch (error) {
-      // Read beyond the end of the data.
-      if (error instanceof RangeError) throw new CodecError('lz4: truncated', { cause: error })
-      throw error
-    }
-  },
-}
-
-interface Frame {
-  readonly blocksStart: number
-  readonly maxBlockBytes: number
-  readonly trailerBytes: number
-}
-
-function decompressFrame(bytes: Buffer, maxBytes: number): Buffer {
-  const frame = readFrameHeader(bytes)
-  // The size if every block is full, which is usually exact to within one block.
-  const bound = Math.min(unpackedBound(bytes, frame), maxBytes)
-  const out = Buffer.allocUnsafe(bound)
-  let filled = 0
-  let at = frame.blocksStart
-  for (;;) {
-    const length = bytes.readUInt32LE(at)
-    at += 4
-    if (length === 0) return out.subarray(0, filled)
-    const size = length % STORED
-    if (at + size > bytes.length) throw new CodecError('lz4: truncated')
-    if (length >= STORED) {
-      if (filled + size > bound) throw new CodecError(`lz4: more than ${maxBytes} bytes`)
-      filled += bytes.copy(out, filled, at, at + size)
-    } else {
-      const limit = Math.min(bound, filled + frame.maxBlockBytes)
-      filled = decompressBlock(bytes, at, at + size, out, filled, limit)
-      if (filled < 0) throw new CodecError(`lz4: broken block, or more than ${maxBytes} bytes`)
-    }
-    at += size + frame.trailerBytes
-  }
-}
-
-function readFrameHeader(bytes: Buffer): Frame {
-  if (bytes.readUInt32LE(0) !== MAGIC) throw new CodecError('lz4: no frame')
-  const flags = bytes.readUInt8(4)
-  if (flags >> 6 !== 1) throw new CodecError('lz4: unknown frame version')
-  if (flags & FLAG_DICTIONARY) throw new CodecError('lz4: dictionaries are not supported')
-  const sizeCode = (bytes.readUInt8(5) >> 4) & 7
-  if (sizeCode < 4) throw new CodecError('lz4: unknown block size')
-  return {
-    blocksStart: 7 + (flags & FLAG_CONTENT_SIZE ? 8 : 0),
-    maxBlockBytes: 1 << (8 + 2 * sizeCode),
-    trailerBytes: flags & FLAG_BLOCK_CHECKSUM ? 4 : 0,
-  }
-}
-
 /** Highest compression ratio that LZ4 can reach. */
 const BEST_RATIO = 255
 
-function unpackedBound(bytes: Buffer, frame: Frame): number {
+/** The native package gets blocks, not frames: it reads frames at a third of the speed, and without a size limit. */
+export function lz4With(loadNative: () => NativeLz4 | undefined): Codec {
+  const nativeFor = (sizeBytes: number) =>
+    sizeBytes < NATIVE_FROM_BYTES ? undefined : loadNative()
+  return {
+    name: 'lz4',
+    id: 3,
+    compress: (bytes) => compressFrame(bytes, nativeFor(bytes.length)),
+    decompress(bytes, maxBytes, isStrict = false) {
+      try {
+        const frame = readFrameHeader(bytes)
+        const content = decompressFrame(bytes, frame, maxBytes, nativeFor)
+        if (isStrict) verifyFrame(bytes, frame, content)
+        return content
+      } catch (error) {
+        throw asCodecError(error, 'lz4')
+      }
+    },
+  }
+}
+
+// The package has types, but `require` does not provide them.
+export const lz4 = lz4With(once(() => requireOptionalPackage('lz4-napi') as NativeLz4 | undefined))
+
+function compressFrame(bytes: Buffer, native: NativeLz4 | undefined): Buffer {
+  const blocks = Math.ceil(bytes.length / BLOCK_BYTES)
+  const out = Buffer.allocUnsafe(HEADER.length + bytes.length + 4 * blocks + 4)
+  let at = HEADER.copy(out)
+  for (let start = 0; start < bytes.length; start += BLOCK_BYTES) {
+    const end = Math.min(start + BLOCK_BYTES, bytes.length)
+    const block = native?.compressSync(bytes.subarray(start, end)).subarray(4)
+    let size = -1
+    if (block === undefined) size = compressBlock(bytes, start, end, out, at + 4)
+    else if (block.length < end - start) size = block.copy(out, at + 4)
+    if (size < 0) bytes.copy(out, at + 4, start, end)
+    out.writeUInt32LE(size < 0 ? STORED + end - start : size, at)
+    at += 4 + (size < 0 ? end - start : size)
+  }
+  out.writeUInt32LE(0, at)
+  return out.subarray(0, at + 4)
+}
+
+function decompressFrame(
+  bytes: Buffer,
+  frame: Lz4Frame,
+  maxBytes: number,
+  nativeFor: (sizeBytes: number) => NativeLz4 | undefined,
+): Buffer {
+  const boundOf = (sizeBytes: number, isStored: boolean) =>
+    isStored ? sizeBytes : Math.min(frame.maxBlockBytes, sizeBytes * BEST_RATIO)
+  // The size if every block is full, which is usually exact to within one block.
   let bound = 0
-  let at = frame.blocksStart
-  for (;;) {
-    const length = bytes.readUInt32LE(at)
-    if (length === 0) return bound
-    const size = length % STORED
-    bound += length >= STORED ? size : Math.min(frame.maxBlockBytes, size * BEST_RATIO)
-    at += 4 + size + frame.trailerBytes
+  forEachBlock(bytes, frame, (start, end, isStored) => {
+    bound += boundOf(end - start, isStored)
+  })
+  // With room for the block that crosses the limit, to tell it from a broken one.
+  const output = new Output(bytes, Math.min(bound, maxBytes + frame.maxBlockBytes))
+  const isIndependent = hasIndependentBlocks(frame)
+  let filled = 0
+  forEachBlock(bytes, frame, (start, end, isStored) => {
+    const room = boundOf(end - start, isStored)
+    if (isStored) {
+      bytes.copy(output.bytes, filled, start, end)
+      filled += room
+    } else {
+      const native = isIndependent ? nativeFor(end - start) : undefined
+      const block = native && decompressNatively(native, bytes.subarray(start - 4, end), room)
+      filled =
+        block === undefined
+          ? decompressBlock(output, start, end, isIndependent ? filled : 0, filled, filled + room)
+          : filled + block.copy(output.bytes, filled)
+    }
+    if (filled < 0) throw new CodecError('lz4: broken block')
+    if (filled > maxBytes) throw new DecompressionLimitError('lz4', maxBytes)
+  })
+  return output.bytes.subarray(0, filled)
+}
+
+/** `block` starts with its length in the frame. */
+function decompressNatively(native: NativeLz4, block: Buffer, maxBytes: number): Buffer {
+  const sized = Buffer.from(block)
+  sized.writeUInt32LE(maxBytes)
+  try {
+    return native.uncompressSync(sized)
+  } catch (cause) {
+    throw new CodecError('lz4: broken block', { cause })
   }
 }

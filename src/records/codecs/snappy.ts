@@ -1,89 +1,124 @@
-import { requirePackage } from '../../base/optional-package.ts'
-import { type Codec, CodecError } from './codec.ts'
+import { once } from '../../base/once.ts'
+import { requireBundledPackage, requireOptionalPackage } from '../../base/packages.ts'
+import { type Codec, CodecError, DecompressionLimitError, NATIVE_FROM_BYTES } from './codec.ts'
+import { Output } from './output.ts'
+import { decompressElements } from './snappy-block.ts'
 
-/** The part of snappyjs used here. */
-interface SnappyPackage {
-  compress(bytes: Buffer): Buffer
-  uncompress(bytes: Buffer, maxBytes: number): Buffer
+/** The part of the package snappy used here. */
+export interface NativeSnappy {
+  compressSync(bytes: Buffer, options: typeof COPIED): Buffer
+  uncompressSync(block: Buffer, options: typeof COPIED): Buffer
 }
+
+/** Memory of the package's own is freed only after a turn of the event loop, which makes it three times slower. */
+const COPIED = { copyOutputData: true }
 
 /**
  * Java clients use the framing of the xerial library: this magic, int32 version, int32 oldest compatible version, then
  * blocks of int32 length and raw snappy. Some other clients send one raw block. Both can be read; the first is written.
+ * Neither has a checksum.
  */
 const XERIAL_MAGIC = Buffer.from([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00])
 const XERIAL_HEADER_BYTES = 16
 const XERIAL_VERSION = 1
 const BLOCK_BYTES = 32 * 1024
+/** Three bytes can stand for 64. */
+const BEST_RATIO = 22
 
-let loaded: SnappyPackage | undefined
+/** Only compresses: its decompression takes blocks that are longer or shorter than they say. It has no types. */
+const snappyjs = once(
+  () => requireBundledPackage('snappyjs') as { compress(bytes: Buffer): Buffer },
+)
 
-export const snappy: Codec = {
-  name: 'snappy',
-  id: 2,
-
-  compress(bytes) {
-    const { compress } = load()
-    const header = Buffer.alloc(XERIAL_HEADER_BYTES)
-    XERIAL_MAGIC.copy(header)
-    header.writeInt32BE(XERIAL_VERSION, 8)
-    header.writeInt32BE(XERIAL_VERSION, 12)
-    const parts: Buffer[] = [header]
-    for (let at = 0; at < bytes.length; at += BLOCK_BYTES) {
-      const block = compress(bytes.subarray(at, at + BLOCK_BYTES))
-      const length = Buffer.allocUnsafe(4)
-      length.writeInt32BE(block.length)
-      parts.push(length, block)
-    }
-    return Buffer.concat(parts)
-  },
-
-  decompress(bytes, maxBytes) {
-    const framed = bytes.length >= XERIAL_HEADER_BYTES && bytes.indexOf(XERIAL_MAGIC) === 0
-    const blocks = framed ? blocksOf(bytes) : [bytes]
-    let total = 0
-    for (const block of blocks) total += unpackedLength(block)
-    if (total > maxBytes) throw new CodecError(`snappy: ${total} bytes exceed ${maxBytes}`)
-    const parts = blocks.map(unpack)
-    return parts.length === 1 ? parts[0]! : Buffer.concat(parts, total)
-  },
+export function snappyWith(loadNative: () => NativeSnappy | undefined): Codec {
+  const nativeFor = (sizeBytes: number) =>
+    sizeBytes < NATIVE_FROM_BYTES ? undefined : loadNative()
+  return {
+    name: 'snappy',
+    id: 2,
+    compress: (bytes) => compressFramed(bytes, nativeFor(bytes.length)),
+    decompress(bytes, maxBytes) {
+      let total = 0
+      forEachBlock(bytes, (_start, _elementsStart, _end, sizeBytes) => {
+        total += sizeBytes
+      })
+      if (total > maxBytes) throw new DecompressionLimitError('snappy', maxBytes)
+      const output = new Output(bytes, total)
+      let filled = 0
+      forEachBlock(bytes, (start, elementsStart, end, sizeBytes) => {
+        const native = nativeFor(end - start)
+        if (native !== undefined) {
+          decompressNatively(native, bytes.subarray(start, end)).copy(output.bytes, filled)
+        } else if (!decompressElements(output, elementsStart, end, filled, filled + sizeBytes)) {
+          throw new CodecError('snappy: broken block')
+        }
+        filled += sizeBytes
+      })
+      return output.bytes.subarray(0, total)
+    },
+  }
 }
 
-function blocksOf(bytes: Buffer): Buffer[] {
-  const blocks: Buffer[] = []
-  let at = XERIAL_HEADER_BYTES
-  while (at < bytes.length) {
+// The package has types, but `require` does not provide them.
+export const snappy = snappyWith(
+  once(() => requireOptionalPackage('snappy') as NativeSnappy | undefined),
+)
+
+function compressFramed(bytes: Buffer, native: NativeSnappy | undefined): Buffer {
+  const header = Buffer.alloc(XERIAL_HEADER_BYTES)
+  XERIAL_MAGIC.copy(header)
+  header.writeInt32BE(XERIAL_VERSION, 8)
+  header.writeInt32BE(XERIAL_VERSION, 12)
+  const parts: Buffer[] = [header]
+  for (let at = 0; at < bytes.length; at += BLOCK_BYTES) {
+    const plain = bytes.subarray(at, at + BLOCK_BYTES)
+    const block = native?.compressSync(plain, COPIED) ?? snappyjs().compress(plain)
+    const length = Buffer.allocUnsafe(4)
+    length.writeInt32BE(block.length)
+    parts.push(length, block)
+  }
+  return Buffer.concat(parts)
+}
+
+function isFramed(bytes: Buffer): boolean {
+  return (
+    bytes.length >= XERIAL_HEADER_BYTES && XERIAL_MAGIC.compare(bytes, 0, XERIAL_MAGIC.length) === 0
+  )
+}
+
+/** `sizeBytes` is the decompressed size that the block declares. */
+type VisitBlock = (start: number, elementsStart: number, end: number, sizeBytes: number) => void
+
+function forEachBlock(bytes: Buffer, visit: VisitBlock): void {
+  if (!isFramed(bytes)) {
+    visitBlock(bytes, 0, bytes.length, visit)
+    return
+  }
+  for (let at = XERIAL_HEADER_BYTES; at < bytes.length; ) {
     const length = at + 4 <= bytes.length ? bytes.readInt32BE(at) : -1
     if (length < 1 || at + 4 + length > bytes.length) throw new CodecError('snappy: broken framing')
-    blocks.push(bytes.subarray(at + 4, at + 4 + length))
+    visitBlock(bytes, at + 4, at + 4 + length, visit)
     at += 4 + length
   }
-  return blocks
 }
 
-/** Raw blocks start with their decompressed length as an unsigned varint. */
-function unpackedLength(block: Buffer): number {
-  let length = 0
-  for (let index = 0; index < 5; index++) {
-    const byte = block[index]
-    if (byte === undefined) break
-    length += (byte & 127) * 2 ** (7 * index)
-    if (byte < 128) return length
+function visitBlock(bytes: Buffer, start: number, end: number, visit: VisitBlock): void {
+  let sizeBytes = 0
+  for (let index = 0; index < 5 && start + index < end; index++) {
+    const byte = bytes[start + index]!
+    sizeBytes += (byte & 127) * 2 ** (7 * index)
+    if (byte >= 128) continue
+    if (sizeBytes > BEST_RATIO * (end - start)) break
+    visit(start, start + index + 1, end, sizeBytes)
+    return
   }
   throw new CodecError('snappy: broken length')
 }
 
-function unpack(block: Buffer): Buffer {
+function decompressNatively(native: NativeSnappy, block: Buffer): Buffer {
   try {
-    return load().uncompress(block, unpackedLength(block))
-  } catch (error) {
-    if (error instanceof Error) throw new CodecError(`snappy: ${error.message}`, { cause: error })
-    throw error
+    return native.uncompressSync(block, COPIED)
+  } catch (cause) {
+    throw new CodecError('snappy: broken block', { cause })
   }
-}
-
-function load(): SnappyPackage {
-  // The package has no types; the interface above follows its documentation.
-  loaded ??= requirePackage('snappyjs') as SnappyPackage
-  return loaded
 }

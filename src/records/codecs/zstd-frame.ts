@@ -1,4 +1,4 @@
-import { CodecError } from './codec.ts'
+import { asCodecError, CodecError } from './codec.ts'
 
 /**
  * The structure of a Zstandard frame (RFC 8878):
@@ -28,21 +28,30 @@ const BLOCK_STORED = 0
 const BLOCK_REPEATED = 1
 const BLOCK_COMPRESSED = 2
 
-export function readZstdFrame(bytes: Buffer, start: number): ZstdFrame {
+/** Visits all frames, which must fill `bytes`. Throws `CodecError` for anything else. */
+export function* zstdFrames(bytes: Buffer): Generator<ZstdFrame> {
+  let at = 0
+  do {
+    const frame = readZstdFrame(bytes, at)
+    if (!frame.skippable) yield frame
+    at = frame.end
+  } while (at < bytes.length)
+}
+
+function readZstdFrame(bytes: Buffer, start: number): ZstdFrame {
   try {
     const magic = bytes.readUInt32LE(start)
     if (magic >>> 4 === SKIPPABLE_MAGIC >>> 4) return skippableFrame(bytes, start)
     if (magic !== MAGIC) throw new CodecError('zstd: no frame')
     return dataFrame(bytes, start)
   } catch (error) {
-    // Read beyond the end of the data.
-    if (error instanceof RangeError) throw new CodecError('zstd: truncated', { cause: error })
-    throw error
+    throw asCodecError(error, 'zstd')
   }
 }
 
 function skippableFrame(bytes: Buffer, start: number): ZstdFrame {
   const end = start + 8 + bytes.readUInt32LE(start + 4)
+  if (end > bytes.length) throw new CodecError('zstd: truncated')
   return {
     start,
     end,
@@ -85,6 +94,13 @@ function contentSize(bytes: Buffer, at: number, width: number): number {
   if (width === 2) return bytes.readUInt16LE(at) + 256
   if (width === 4) return bytes.readUInt32LE(at)
   return bytes.readUInt32LE(at + 4) * 4294967296 + bytes.readUInt32LE(at)
+}
+
+/** Returns the memory that a consumer needs for the frame, if it decompresses it as a stream. */
+export function windowBytesOf(bytes: Buffer, { windowAt, contentBytes = 0 }: ZstdFrame): number {
+  if (windowAt === undefined) return contentBytes
+  const window = bytes.readUInt8(windowAt)
+  return 1024 * 2 ** (window >> 3) * (1 + (window & 7) / 8)
 }
 
 /**

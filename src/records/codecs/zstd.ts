@@ -1,111 +1,95 @@
 import zlib from 'node:zlib'
-import { requireOptionalPackage, requirePackage } from '../../base/optional-package.ts'
-import { type Codec, CodecError } from './codec.ts'
-import { readZstdFrame, storedZstdFrame, withWindow, type ZstdFrame } from './zstd-frame.ts'
+import { once } from '../../base/once.ts'
+import { requireBundledPackage } from '../../base/packages.ts'
+import { type Codec, CodecError, DecompressionLimitError } from './codec.ts'
+import { storedZstdFrame, windowBytesOf, withWindow, zstdFrames } from './zstd-frame.ts'
+import { WasmZstd } from './zstd-wasm.ts'
 
 /** Available from Node 22.15 and 23.8 on. */
-interface NativeZstd {
+interface NodeZstd {
   zstdCompressSync(bytes: Buffer, options: { params: Record<number, number> }): Buffer
-  zstdDecompressSync(bytes: Buffer, options: { maxOutputLength: number }): Buffer
   readonly constants: { readonly ZSTD_c_compressionLevel: number }
 }
 
 /** The part of fzstd used here. */
 interface FzstdPackage {
-  decompress(bytes: Uint8Array, target: Uint8Array): Uint8Array
   readonly Decompress: new (
     receive: (bytes: Uint8Array) => void,
   ) => { push(bytes: Uint8Array, final: boolean): void }
 }
 
-/** The part of @hpcc-js/wasm-zstd used here. */
-interface WasmZstd {
-  compress(bytes: Uint8Array, level: number): Uint8Array
-}
+/** Consumers that read a stream, such as the Java client, refuse larger windows. */
+const MAX_WINDOW_BYTES = 2 ** 27
 
-const native = nativeZstd()
-let fzstd: FzstdPackage | undefined
-let wasm: WasmZstd | undefined
-
-export const zstd: Codec = {
-  name: 'zstd',
-  id: 4,
-
-  compress(bytes, level) {
-    if (native !== undefined) {
-      const params = { [native.constants.ZSTD_c_compressionLevel]: level }
-      return native.zstdCompressSync(bytes, { params })
-    }
-    if (wasm !== undefined) return Buffer.from(wasm.compress(bytes, level))
-    return storedZstdFrame(bytes)
-  },
-
-  decompress(bytes, maxBytes) {
-    try {
-      return native !== undefined
-        ? native.zstdDecompressSync(bytes, { maxOutputLength: maxBytes })
-        : decompressInScript(bytes, maxBytes)
-    } catch (error) {
-      if (error instanceof CodecError) throw error
-      if (error instanceof Error) throw new CodecError(`zstd: ${error.message}`, { cause: error })
-      throw error
-    }
-  },
-}
+// Newer than the type definitions in use; the interface above follows Node's documentation.
+const nodeZstd = 'zstdCompressSync' in zlib ? (zlib as unknown as NodeZstd) : undefined
+// The package has types, but `require` does not provide them.
+const fzstd = once(() => requireBundledPackage('fzstd') as FzstdPackage)
 
 /**
- * Loads the WebAssembly compressor that Node 20 needs, from an optional package. Until it is loaded, or without it,
- * frames contain uncompressed blocks, which are larger but valid.
+ * Decompresses with WebAssembly on every version of Node: `node:zlib` is hardly faster, and its versions disagree on what may
+ * follow a frame. Without WebAssembly, fzstd decompresses, which verifies no checksums, and Node 20 writes uncompressed blocks.
  */
-export async function prepareZstd(): Promise<void> {
-  if (native !== undefined || wasm !== undefined) return
-  const loaded = requireOptionalPackage('@hpcc-js/wasm-zstd')
-  if (typeof loaded !== 'object' || loaded === null || !('Zstd' in loaded)) return
-  // The package is an ES module, which `require` can load since Node 20.19. A dynamic import would not work in the
-  // bundle, whose compiled code is cached. The interface follows the package's types.
-  const { Zstd } = loaded as { Zstd: { load(): Promise<WasmZstd> } }
+export function zstdWith(loadWasm: () => WasmZstd | undefined): Codec {
+  return {
+    name: 'zstd',
+    id: 4,
+
+    compress(bytes, level) {
+      if (nodeZstd === undefined)
+        return loadWasm()?.compress(bytes, level) ?? storedZstdFrame(bytes)
+      const params = { [nodeZstd.constants.ZSTD_c_compressionLevel]: level }
+      return nodeZstd.zstdCompressSync(bytes, { params })
+    },
+
+    decompress(bytes, maxBytes, isStrict = false) {
+      let declared = 0
+      let bound = 0
+      for (const frame of zstdFrames(bytes)) {
+        const { contentBytes, unpackedBound } = frame
+        if ((contentBytes ?? 0) > unpackedBound) throw new CodecError('zstd: broken frame')
+        declared += contentBytes ?? 0
+        if (declared > maxBytes) throw new DecompressionLimitError('zstd', maxBytes)
+        if (isStrict && windowBytesOf(bytes, frame) > MAX_WINDOW_BYTES) {
+          throw new CodecError('zstd: the window is larger than 128 MiB')
+        }
+        bound += contentBytes ?? unpackedBound
+      }
+      const capacity = Math.min(bound, maxBytes)
+      const wasm = loadWasm()
+      const content =
+        wasm === undefined ? decompressInScript(bytes, capacity) : wasm.decompress(bytes, capacity)
+      if (content !== undefined) return content
+      throw bound > maxBytes
+        ? new DecompressionLimitError('zstd', maxBytes)
+        : new CodecError('zstd: broken frame')
+    },
+  }
+}
+
+export const zstd = zstdWith(once(WasmZstd.load))
+
+/** Returns undefined if the frames have more than `capacity` bytes. */
+function decompressInScript(bytes: Buffer, capacity: number): Buffer | undefined {
+  const { Decompress } = fzstd()
+  const parts: Uint8Array[] = []
+  let total = 0
+  const receive = (part: Uint8Array) => {
+    total += part.length
+    // fzstd has no other way to be stopped.
+    if (total > capacity) throw new RangeError()
+    parts.push(part)
+  }
   try {
-    wasm = await Zstd.load()
-  } catch (error) {
-    // WebAssembly is not available here, so frames stay uncompressed.
-    if (!(error instanceof Error)) throw error
-  }
-}
-
-function nativeZstd(): NativeZstd | undefined {
-  // Newer than the type definitions in use; the interface above follows Node's documentation.
-  return 'zstdCompressSync' in zlib ? (zlib as unknown as NativeZstd) : undefined
-}
-
-/** fzstd does not limit its memory, so the size of each frame is checked first. */
-export function decompressInScript(bytes: Buffer, maxBytes: number): Buffer {
-  const parts: Uint8Array[] = []
-  let left = maxBytes
-  let at = 0
-  while (at < bytes.length) {
-    const frame = readZstdFrame(bytes, at)
-    if (!frame.skippable) {
-      const part = unpack(bytes, frame, left)
-      left -= part.length
-      parts.push(part)
+    for (const frame of zstdFrames(bytes)) {
+      const before = total
+      const windowBytes = Math.min(frame.unpackedBound, capacity)
+      new Decompress(receive).push(withWindow(bytes, frame, windowBytes), true)
+      if (total - before !== (frame.contentBytes ?? total - before)) throw new RangeError()
     }
-    at = frame.end
+  } catch (cause) {
+    if (total > capacity) return undefined
+    throw new CodecError('zstd: broken frame', { cause })
   }
-  return Buffer.concat(parts, maxBytes - left)
-}
-
-function unpack(bytes: Buffer, frame: ZstdFrame, maxBytes: number): Uint8Array {
-  const { contentBytes, unpackedBound } = frame
-  if ((contentBytes ?? unpackedBound) > maxBytes) {
-    throw new CodecError(`zstd: more than ${maxBytes} bytes`)
-  }
-  // The package has types, but `require` does not provide them.
-  fzstd ??= requirePackage('fzstd') as FzstdPackage
-  if (contentBytes !== undefined) {
-    return fzstd.decompress(bytes.subarray(frame.start, frame.end), Buffer.alloc(contentBytes))
-  }
-  const parts: Uint8Array[] = []
-  const stream = new fzstd.Decompress((part) => parts.push(part))
-  stream.push(withWindow(bytes, frame, unpackedBound), true)
-  return Buffer.concat(parts)
+  return Buffer.concat(parts, total)
 }

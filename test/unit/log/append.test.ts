@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { MemoryDisk } from '../../../src/env/memory/memory-disk.ts'
 import { ADOPTED_FROM_BYTES } from '../../../src/log/log.ts'
+import { makeContext } from '../../../src/log/log-context.ts'
 import {
   codecOf,
   isLogAppendTime,
@@ -16,6 +17,12 @@ import { NOW_MS } from '../manual-clock.ts'
 import { batchesIn, batchOf, memoryLog, openLog, readAll, testEnv, turn } from './harness.ts'
 
 const limits = { maxBytes: 1 << 27, maxRatio: 1000 }
+const CODEC_IDS = [1, 2, 3, 4]
+
+const batchAt = (timestamps: number[]) =>
+  batchOf([], {
+    records: timestamps.map((timestampMs) => ({ key: null, value: null, timestampMs })),
+  })
 
 describe('append', () => {
   it('assigns offsets in order, writes once per turn, and notifies its owner once', async () => {
@@ -68,6 +75,15 @@ describe('append', () => {
     env.clock.advance(1000)
     await turn()
     expect(log.recoveryPoint).toBe(4)
+  })
+
+  it('takes megabytes of one letter in every codec', async () => {
+    const log = await memoryLog()
+    const batch = batchOf(['a'.repeat(16 << 20)])
+    for (const codec of CODEC_IDS) {
+      const { errorCode } = log.append(repacked(batch, codec, 1, limits), 'client', 0)
+      expect(errorCode).toBe(ErrorCode.NONE)
+    }
   })
 
   it('copies small batches, so that the caller can reuse their memory at once', async () => {
@@ -176,17 +192,48 @@ describe('append refuses', () => {
     expect(log.append(batchOf(['fine']), 'client', 0).errorCode).toBe(ErrorCode.NONE)
   })
 
-  it('invalid compressed data where the records must be read, and accepts it otherwise', async () => {
+  it('invalid compressed data; without validation, only where the records must be read', async () => {
     const packed = repacked(batchOf(['a'.repeat(100)]), codecByName('lz4')!.id, 9, limits)
     packed[packed.length - 20] = 0
     packed[packed.length - 19] = 0
     packed[65] = 0
     stampCrc(packed)
-    const compacted = await memoryLog({ overrides: { 'cleanup.policy': 'compact' } })
-    const { errorCode } = compacted.append(Buffer.from(packed), 'client', 0)
-    expect(errorCode).toBe(ErrorCode.INVALID_RECORD)
-    const plain = await memoryLog()
-    expect(plain.append(packed, 'client', 0).errorCode).toBe(ErrorCode.NONE)
+    const codeOf = async (validatesCompressed: boolean, overrides = {}) => {
+      const env = testEnv(new MemoryDisk())
+      const context = makeContext(env, { validatesCompressed })
+      const log = await openLog(env, { context, overrides })
+      return log.append(Buffer.from(packed), 'client', 0).errorCode
+    }
+    expect(await codeOf(true)).toBe(ErrorCode.INVALID_RECORD)
+    expect(await codeOf(false, { 'cleanup.policy': 'compact' })).toBe(ErrorCode.INVALID_RECORD)
+    expect(await codeOf(false, { 'compression.type': 'gzip' })).toBe(ErrorCode.INVALID_RECORD)
+    expect(await codeOf(false)).toBe(ErrorCode.NONE)
+  })
+
+  it('a batch that decompresses to more than the limit, and names its keys', async () => {
+    const env = testEnv(new MemoryDisk())
+    const context = makeContext(env, { decompression: { maxBytes: 5_000, maxRatio: 1_000 } })
+    const log = await openLog(env, { context })
+    for (const codec of CODEC_IDS) {
+      const packed = repacked(batchOf(['a'.repeat(5_000)]), codec, 1, limits)
+      expect(log.append(packed, 'client', 0).message).toMatch(
+        /more than 5000 bytes after decompression \(ottla.decompression.max.bytes/,
+      )
+    }
+  })
+
+  it('a timestamp outside the limits behind a record without one, or behind a header that hides it', async () => {
+    const log = await memoryLog({ overrides: { 'message.timestamp.before.max.ms': '1000' } })
+    const early = log.append(batchAt([NOW_MS, -1, NOW_MS - 1_001]), 'client', 0)
+    expect(early.recordErrors?.map(({ batchIndex }) => batchIndex)).toEqual([2])
+    expect(log.append(batchAt([NOW_MS, -1]), 'client', 0).errorCode).toBe(ErrorCode.NONE)
+    const ordinary = await memoryLog()
+    for (const codec of CODEC_IDS) {
+      const late = repacked(batchAt([NOW_MS, NOW_MS + 7_200_000]), codec, 1, limits)
+      stampMaxTimestamp(late, NOW_MS)
+      stampCrc(late)
+      expect(ordinary.append(late, 'client', 0).errorCode).toBe(ErrorCode.INVALID_TIMESTAMP)
+    }
   })
 
   it('a record that is too large after decompression', async () => {
@@ -207,21 +254,17 @@ describe('append refuses', () => {
       'message.timestamp.after.max.ms': '500',
     }
     const log = await memoryLog({ overrides })
-    const at = (timestamps: number[]) =>
-      batchOf([], {
-        records: timestamps.map((timestampMs) => ({ key: null, value: null, timestampMs })),
-      })
     for (const wrong of [NOW_MS - 1_001, NOW_MS + 501]) {
-      const result = log.append(at([NOW_MS, NOW_MS - 10, wrong, NOW_MS, wrong]), 'client', 0)
+      const result = log.append(batchAt([NOW_MS, NOW_MS - 10, wrong, NOW_MS, wrong]), 'client', 0)
       expect(result.errorCode).toBe(ErrorCode.INVALID_TIMESTAMP)
       expect(result.recordErrors?.map(({ batchIndex }) => batchIndex)).toEqual([2, 4])
     }
     // The first timestamp is the base of the batch. A later record that is too old is only found by decompression.
-    const packed = repacked(at([NOW_MS, NOW_MS - 1_001, NOW_MS]), 1, -1, limits)
+    const packed = repacked(batchAt([NOW_MS, NOW_MS - 1_001, NOW_MS]), 1, -1, limits)
     const result = log.append(packed, 'client', 0)
     expect(result.errorCode).toBe(ErrorCode.INVALID_TIMESTAMP)
     expect(result.recordErrors?.[0]?.batchIndex).toBe(1)
-    const fine = log.append(at([NOW_MS - 1_000, NOW_MS + 500]), 'client', 0)
+    const fine = log.append(batchAt([NOW_MS - 1_000, NOW_MS + 500]), 'client', 0)
     expect(fine.errorCode).toBe(ErrorCode.NONE)
   })
 
@@ -242,6 +285,23 @@ describe('append changes', () => {
     expect(isLogAppendTime(batch!.bytes, 0)).toBe(true)
     expect(maxTimestampOf(batch!.bytes, 0)).toBe(NOW_MS)
   })
+
+  // Sarama 1.43 sends -1.
+  it.each(CODEC_IDS.flatMap((codec) => [[codec, -1] as const, [codec, 0] as const]))(
+    'nothing but the header of a batch of codec %i whose maximum timestamp is %i',
+    async (codec, maxTimestampMs) => {
+      const log = await memoryLog()
+      const packed = repacked(batchAt([NOW_MS - 5, NOW_MS, NOW_MS - 1]), codec, 1, limits)
+      stampMaxTimestamp(packed, maxTimestampMs)
+      stampCrc(packed)
+      log.append(Buffer.from(packed), 'client', 0)
+      await log.flush()
+      const [stored] = await readAll(log)
+      expect(maxTimestampOf(stored!.bytes, 0)).toBe(NOW_MS)
+      expect(stored!.bytes.subarray(61)).toEqual(packed.subarray(61))
+      expect(await log.offsetForTimestamp(NOW_MS - 1, 3)).toMatchObject({ offset: 1 })
+    },
+  )
 
   it('a wrong maximum timestamp in the header', async () => {
     const log = await memoryLog()

@@ -1,3 +1,4 @@
+import { gzipSync } from 'node:zlib'
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { MemoryDisk } from '../../../src/env/memory/memory-disk.ts'
@@ -12,8 +13,11 @@ import {
   recordCountOf,
 } from '../../../src/records/batch.ts'
 import { buildBatch } from '../../../src/records/build.ts'
+import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../src/records/codecs/codec.ts'
 import { emptied } from '../../../src/records/thin.ts'
+import { recordsOf } from '../../../src/records/unpack.ts'
 import { damageOf } from '../../../src/records/validate.ts'
+import { batchOf as rawBatch, recordOf } from '../../hostile/batches.ts'
 import { SimulatedDisk } from '../../sim/disk.ts'
 import { CompactedLog, keyed, recordsIn } from './compacted-log.ts'
 import { batchesIn, batchOf, memoryLog, readAll, testEnv, turn, until } from './harness.ts'
@@ -468,6 +472,55 @@ describe('compaction', () => {
     expect(env.lines.at(-1)?.message).toContain('cannot be compacted')
     expect(await compacted.logs.cleanOne()).toBe(false)
     expect(env.disk.list('/data/t-0').filter(({ name }) => name.includes('.cleaned'))).toEqual([])
+  })
+
+  const record = (key: string, offsetDelta: number) =>
+    recordOf({ key: Buffer.from(key), value: Buffer.from('unread') }, offsetDelta)
+
+  it.each([
+    ['is not gzip', Buffer.from('junk'), 'gzip: incorrect header check', []],
+    [
+      'has more records than it declares',
+      gzipSync(Buffer.concat([record('a', 0), record('gone', 1)])),
+      'unexpected bytes after the last record',
+      ['gone@4'],
+    ],
+    ['has an offset of a later one', gzipSync(record('a', 5)), 'offset of a record', ['gone@4']],
+  ])('keeps a batch that %s, reports it, and goes on', async (_name, payload, reason, held) => {
+    const overrides = { 'delete.retention.ms': '0' }
+    const { env, compacted, put, seal } = await compactedLog(overrides)
+    await put(['a', '1'], ['b', '1'])
+    const fields = { attributes: 1, payload, recordCount: 1, lastOffsetDelta: 0 }
+    // As a broker without validation stores it.
+    compacted.log.append(
+      rawBatch([], { timestampMs: env.clock.now(), ...fields }),
+      'coordinator',
+      0,
+    )
+    await put(['b', '2'], ['gone', null])
+    // The second compaction may remove the tombstone.
+    for (let round = 0; round < 2; round++) {
+      await seal()
+      await compacted.cleanAll()
+    }
+    const left: string[] = []
+    for (const { bytes, baseOffset } of await readAll(compacted.log)) {
+      if (bytes.subarray(HEADER_BYTES).equals(payload)) left.push(`unreadable@${baseOffset}`)
+      else {
+        const cursor = recordsOf(bytes, 0, DEFAULT_DECOMPRESSION_LIMITS)
+        while (cursor.next()) left.push(`${cursor.key()}@${baseOffset + cursor.offsetDelta}`)
+      }
+    }
+    expect(left.filter((each) => !each.startsWith('filler'))).toEqual([
+      'a@0',
+      'unreadable@2',
+      'b@3',
+      ...held,
+    ])
+    expect(env.lines.at(-1)).toMatchObject({
+      message: expect.stringContaining('a batch cannot be read'),
+      fields: { topic: 't', partition: 0, offset: 2, reason: expect.stringContaining(reason) },
+    })
   })
 
   it('does not disturb consumers', async () => {

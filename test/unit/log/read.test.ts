@@ -658,7 +658,7 @@ describe('lookups by timestamp', () => {
     batch.fill(0x55, 61)
     const { stampCrc } = await import('../../../src/records/batch.ts')
     stampCrc(batch)
-    log.append(batch, 'client', 0)
+    log.append(batch, 'coordinator', 0)
     await log.flush()
     expect(await log.offsetForTimestamp(BASE + 2, 3)).toMatchObject({ offset: 0 })
   })

@@ -1,22 +1,39 @@
 import zlib from 'node:zlib'
 import fc from 'fast-check'
 import lz4Napi from 'lz4-napi'
+import nativeSnappy from 'snappy'
 import { describe, expect, it } from 'vitest'
-import { CodecError, unpackedLimit } from '../../../src/records/codecs/codec.ts'
-import { codecById, codecByName, prepareCodec } from '../../../src/records/codecs/codecs.ts'
-import { lz4 } from '../../../src/records/codecs/lz4.ts'
-import { snappy } from '../../../src/records/codecs/snappy.ts'
-import { decompressInScript, zstd } from '../../../src/records/codecs/zstd.ts'
+import {
+  type Codec,
+  CodecError,
+  DecompressionLimitError,
+  NATIVE_FROM_BYTES,
+  unpackedLimit,
+} from '../../../src/records/codecs/codec.ts'
+import { codecById, codecByName } from '../../../src/records/codecs/codecs.ts'
+import { gzip } from '../../../src/records/codecs/gzip.ts'
+import { lz4, lz4With } from '../../../src/records/codecs/lz4.ts'
+import { type NativeSnappy, snappy, snappyWith } from '../../../src/records/codecs/snappy.ts'
+import { xxhash32 } from '../../../src/records/codecs/xxhash32.ts'
+import { zstd, zstdWith } from '../../../src/records/codecs/zstd.ts'
 import { storedZstdFrame } from '../../../src/records/codecs/zstd-frame.ts'
 
-const NAMES = ['gzip', 'snappy', 'lz4', 'zstd'] as const
+const absent = () => undefined
+const lz4InScript = lz4With(absent)
+const snappyInScript = snappyWith(absent)
+const zstdInScript = zstdWith(absent)
+const CODECS: Record<string, Codec> = {
+  gzip,
+  snappy,
+  lz4,
+  zstd,
+  'snappy without its package': snappyInScript,
+  'lz4 without its package': lz4InScript,
+  'zstd without WebAssembly': { ...zstdInScript, compress: zstd.compress },
+}
 const NO_LIMIT = 1 << 30
 
-function codec(name: string) {
-  const found = codecByName(name)
-  if (found === undefined) throw new Error(`no codec ${name}`)
-  return found
-}
+const codec = (name: string) => CODECS[name]!
 
 const texty = Buffer.from(
   Array.from({ length: 9_000 }, (_, i) => `{"id":${i},"name":"record ${i % 97}"}`).join('\n'),
@@ -34,9 +51,10 @@ const patchwork = fc
   )
   .map((parts) => Buffer.concat(parts))
 
-describe.each(NAMES)('codec %s', (name) => {
-  it('is also found by its number', () => {
-    expect(codecById(codec(name).id)).toBe(codec(name))
+describe.each(Object.keys(CODECS))('codec %s', (name) => {
+  it('is found by its number and its name', () => {
+    expect(codecById(codec(name).id)?.name).toBe(codec(name).name)
+    expect(codecByName(codec(name).name)?.id).toBe(codec(name).id)
   })
 
   it('restores the compressed bytes', () => {
@@ -54,19 +72,17 @@ describe.each(NAMES)('codec %s', (name) => {
     expect(codec(name).decompress(codec(name).compress(empty, 3), 1)).toHaveLength(0)
   })
 
-  it('compresses text', async () => {
-    await prepareCodec(name)
+  it('compresses text', () => {
     const packed = codec(name).compress(texty, 3)
     expect(packed.length).toBeLessThan(texty.length / 2)
     expect(codec(name).decompress(packed, texty.length).equals(texty)).toBe(true)
   })
 
-  it('refuses to exceed the size limit', async () => {
-    await prepareCodec(name)
+  it('refuses to exceed the size limit', () => {
     const zeros = Buffer.alloc(4 << 20)
     const packed = codec(name).compress(zeros, 3)
     expect(packed.length).toBeLessThan(zeros.length / 10)
-    expect(() => codec(name).decompress(packed, zeros.length - 1)).toThrow(CodecError)
+    expect(() => codec(name).decompress(packed, zeros.length - 1)).toThrow(DecompressionLimitError)
     expect(codec(name).decompress(packed, zeros.length)).toHaveLength(zeros.length)
   })
 
@@ -97,9 +113,45 @@ function expectBytesOrCodecError(unpack: () => Buffer): void {
   }
 }
 
+describe.each([
+  ['lz4', lz4With(() => lz4Napi), lz4InScript],
+  ['snappy', snappyWith(() => nativeSnappy as NativeSnappy), snappyInScript],
+])('%s with and without its package', (_name, native, inScript) => {
+  const outcomeOf = (codec: Codec, packed: Buffer) => {
+    try {
+      return codec.decompress(packed, 1 << 20, true).toString('latin1')
+    } catch (error) {
+      if (!(error instanceof CodecError)) throw error
+      return error
+    }
+  }
+
+  it('read what the other has written', () => {
+    fc.assert(
+      fc.property(patchwork, (bytes) => {
+        expect(native.decompress(inScript.compress(bytes, 0), NO_LIMIT).equals(bytes)).toBe(true)
+        expect(inScript.decompress(native.compress(bytes, 0), NO_LIMIT).equals(bytes)).toBe(true)
+      }),
+    )
+  })
+
+  it('agree on damaged data', () => {
+    const packed = native.compress(texty.subarray(0, 20_000), 0)
+    expect(packed.length).toBeGreaterThan(NATIVE_FROM_BYTES + 100)
+    const change = fc.tuple(fc.nat(packed.length - 1), fc.oneof(fc.constant(0), fc.nat(255)))
+    fc.assert(
+      fc.property(fc.array(change, { minLength: 1, maxLength: 3 }), (changes) => {
+        const broken = Buffer.from(packed)
+        for (const [at, byte] of changes) broken[at] = byte
+        expect(outcomeOf(native, broken)).toEqual(outcomeOf(inScript, broken))
+      }),
+      { numRuns: 3_000 },
+    )
+  })
+})
+
 describe('gzip', () => {
   it('is compatible with zlib in both directions', () => {
-    const gzip = codec('gzip')
     expect(gzip.decompress(zlib.gzipSync(texty), NO_LIMIT).equals(texty)).toBe(true)
     expect(zlib.gunzipSync(gzip.compress(texty, -1)).equals(texty)).toBe(true)
   })
@@ -135,11 +187,16 @@ describe('lz4', () => {
         (bytes, contentChecksum, blockChecksums) => {
           expect(lz4Napi.decompressFrameSync(lz4.compress(bytes, 9)).equals(bytes)).toBe(true)
           const theirs = lz4Napi.compressFrameSync(bytes, { contentChecksum, blockChecksums })
-          expect(lz4.decompress(theirs, NO_LIMIT).equals(bytes)).toBe(true)
+          expect(lz4.decompress(theirs, NO_LIMIT, true).equals(bytes)).toBe(true)
         },
       ),
       { numRuns: 60 },
     )
+  })
+
+  it('has the checksum of the specification', () => {
+    expect(xxhash32(Buffer.alloc(0))).toBe(0x02cc5d05)
+    expect(xxhash32(Buffer.from('Nobody inspects the spammish repetition'))).toBe(0xe2293b2f)
   })
 
   it('writes the frame header that Java clients verify', () => {
@@ -148,7 +205,7 @@ describe('lz4', () => {
     )
   })
 
-  it('reads a frame with a content size and blocks that refer to earlier ones', () => {
+  it('reads a stored frame with a wrong checksum, a content size and blocks that refer to earlier ones', () => {
     // 100,000 times 'a' in two blocks of 64 KiB, the second of which refers to the first.
     const frame = Buffer.concat([
       Buffer.from('04224d184c40a0860100000000002a', 'hex'),
@@ -174,33 +231,45 @@ function linkedBlock(length: number, first: boolean): Buffer {
   return Buffer.concat([size, block])
 }
 
-describe('zstd', () => {
+describe.each([
+  ['with', zstd],
+  ['without', zstdInScript],
+])('zstd %s WebAssembly', (_name, { compress, decompress }) => {
   // 'abcd' 50 times, compressed by zstd 1.5: from a file (with size and checksum), and from a pipe without checksum.
   const OF_FILE = '28b52ffd24c85d000020616263640100c12947045762f538'
   const OF_PIPE = '28b52ffd00585d000020616263640100c1294704'
 
-  it('decompresses in JavaScript what Node or WebAssembly has compressed', async () => {
-    await prepareCodec('zstd')
-    const packed = zstd.compress(texty, 3)
-    expect(decompressInScript(packed, texty.length).equals(texty)).toBe(true)
-    expect(() => decompressInScript(packed, texty.length - 1)).toThrow(CodecError)
+  it('writes frames that the reference implementation reads', () => {
+    expect(zstd.decompress(compress(texty, 3), texty.length, true).equals(texty)).toBe(true)
+  })
+
+  it('limits a frame without a content size by what it really has', () => {
+    const frame = Buffer.from(OF_PIPE, 'hex')
+    expect(decompress(frame, 200)).toHaveLength(200)
+    expect(() => decompress(frame, 199)).toThrow(DecompressionLimitError)
+  })
+
+  it('goes on after a batch for which its memory had to grow', () => {
+    const large = Buffer.alloc(70 << 20, 'ab')
+    expect(decompress(zstd.compress(large, 1), large.length).equals(large)).toBe(true)
+    expect(decompress(Buffer.from(OF_FILE, 'hex'), 200)).toHaveLength(200)
   })
 
   it.each([OF_FILE, OF_PIPE])('reads a frame of the reference implementation', (hex) => {
-    expect(decompressInScript(Buffer.from(hex, 'hex'), 1 << 20).toString()).toBe('abcd'.repeat(50))
+    expect(decompress(Buffer.from(hex, 'hex'), 1 << 20).toString()).toBe('abcd'.repeat(50))
   })
 
   it('does not allocate the window size of the frame', () => {
-    // No content size, window byte 0xff (3.75 TB), one uncompressed block of five bytes.
-    const frame = Buffer.concat([Buffer.from('28b52ffd00ff290000', 'hex'), Buffer.from('hello')])
-    expect(decompressInScript(frame, 100).toString()).toBe('hello')
+    // No content size, window byte 0xa0 (1 GiB), one uncompressed block of five bytes.
+    const frame = Buffer.concat([Buffer.from('28b52ffd00a0290000', 'hex'), Buffer.from('hello')])
+    expect(decompress(frame, 100).toString()).toBe('hello')
   })
 
   it('reads several frames, and ignores skippable ones', () => {
     const one = storedZstdFrame(Buffer.from('one '))
     const skippable = Buffer.from('502a4d1803000000aabbcc', 'hex')
     const two = storedZstdFrame(Buffer.from('two'))
-    expect(decompressInScript(Buffer.concat([one, skippable, two]), 7).toString()).toBe('one two')
+    expect(decompress(Buffer.concat([one, skippable, two]), 7).toString()).toBe('one two')
   })
 
   it('writes uncompressed blocks of at most 128 KiB', () => {

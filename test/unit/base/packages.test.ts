@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { requireOptionalPackage } from '../../../src/base/optional-package.ts'
+import { requireOptionalPackage } from '../../../src/base/packages.ts'
 
 it('does without a package that cannot be loaded, also in Jest, where errors are not instances of Error', () => {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-optional-'))
