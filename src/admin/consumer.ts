@@ -4,14 +4,14 @@ import { commitOffsets, committedOffsets } from './committed-offsets.ts'
 import { GroupMember } from './group-member.ts'
 import { Leaders } from './leaders.ts'
 import type { IsolationLevel } from './offsets.ts'
-import { Reader } from './reader.ts'
+import { Reader, type ReaderOptions } from './reader.ts'
 import type { ReceivedRecord } from './received-records.ts'
 import { Refusal } from './refusal.ts'
 import { type Start, startingPoints } from './starting-points.ts'
 import { type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
 import { listTopics } from './topics.ts'
 
-export interface ConsumerOptions {
+export interface ConsumerOptions extends Pick<ReaderOptions, 'onUnreadable'> {
   /** Topic names, or a predicate for names, which is evaluated again periodically. */
   readonly topics: readonly string[] | ((name: string) => boolean)
   /** Undefined for all partitions. Not supported with a group. */
@@ -42,11 +42,12 @@ export class Consumer {
   #commitAtMs = 0
 
   constructor(cluster: Cluster, options: ConsumerOptions) {
-    const { groupId, isolation = 'read_uncommitted', start } = options
+    const { groupId, isolation = 'read_uncommitted', start, onUnreadable } = options
     this.#cluster = cluster
     this.#options = options
     this.#reader = new Reader(cluster, {
       isolation,
+      onUnreadable,
       reset: start === 'latest' ? 'latest' : 'earliest',
     })
     this.#member = groupId === undefined ? undefined : new GroupMember(cluster, groupId)

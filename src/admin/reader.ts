@@ -3,7 +3,7 @@ import { pause, within } from '../env/pause.ts'
 import { type Cluster, mayPass } from './cluster.ts'
 import { Leaders } from './leaders.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from './offsets.ts'
-import { type ReceivedRecord, recordsFrom } from './received-records.ts'
+import { type ReceivedRecord, recordsFrom, type UnreadableBatch } from './received-records.ts'
 import { accepted, refusalOfLeader } from './refusal.ts'
 import { byTopic, type Position, partitionKey } from './topic-partition.ts'
 
@@ -15,6 +15,8 @@ export interface ReaderOptions {
   readonly maxWaitMs?: number
   /** Maximum size of what a fetch returns of a partition, unless its first batch is larger. Default: 1 MiB. */
   readonly partitionMaxBytes?: number
+  /** Reading goes on after such a batch. Without this, it fails there. */
+  readonly onUnreadable?: ((batch: UnreadableBatch) => void) | undefined
 }
 
 type FetchedTopic = FetchResponse['responses'][number]
@@ -154,7 +156,8 @@ export class Reader {
         continue
       }
       if (fetched.errorCode !== ErrorCode.NONE) throw refusalOfLeader(fetched.errorCode)
-      const { records, nextOffset } = recordsFrom(topic, fetched, position.offset)
+      const { onUnreadable } = this.#options
+      const { records, nextOffset } = recordsFrom(topic, fetched, position.offset, onUnreadable)
       this.#positions.set(key, { ...position, offset: nextOffset })
       if (records.length > 0) this.#received.push(records)
     }

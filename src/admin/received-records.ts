@@ -1,4 +1,4 @@
-import type { FetchResponse } from '#protocol'
+import { ErrorCode, type FetchResponse } from '#protocol'
 import {
   baseOffsetOf,
   isControl,
@@ -12,7 +12,8 @@ import {
   sizeOf,
 } from '../records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../records/codecs/codec.ts'
-import { recordsOf } from '../records/unpack.ts'
+import { recordsOf, recordsOrDefect } from '../records/unpack.ts'
+import { Refusal } from './refusal.ts'
 
 export interface ReceivedRecord {
   readonly topic: string
@@ -25,6 +26,26 @@ export interface ReceivedRecord {
   readonly key: Buffer | null
   readonly value: Buffer | null
   readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[]
+}
+
+/** A stored batch with records that cannot be decompressed or are malformed. Those before the fault are delivered. */
+export interface UnreadableBatch {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+  readonly lastOffset: number
+  readonly reason: string
+}
+
+export function describeUnreadable(batch: UnreadableBatch): string {
+  const { topic, partition, offset, lastOffset, reason } = batch
+  const place = offset === lastOffset ? `offset ${offset}` : `offsets ${offset} to ${lastOffset}`
+  return `the batch at ${place} of ${topic}-${partition} cannot be read (${reason})`
+}
+
+/** For readers that must not miss a record. */
+function refuseUnreadable(batch: UnreadableBatch): never {
+  throw new Refusal(ErrorCode.INVALID_RECORD, describeUnreadable(batch))
 }
 
 type FetchedPartition = FetchResponse['responses'][number]['partitions'][number]
@@ -40,6 +61,7 @@ export function recordsFrom(
   topic: string,
   { partitionIndex: partition, records: chunks, abortedTransactions }: FetchedPartition,
   position: number,
+  onUnreadable: (batch: UnreadableBatch) => void = refuseUnreadable,
 ): { readonly records: ReceivedRecord[]; readonly nextOffset: number } {
   const records: ReceivedRecord[] = []
   let nextOffset = position
@@ -62,7 +84,7 @@ export function recordsFrom(
       if (markerOf(bytes, at) === ABORT) aborted.delete(producerId)
     } else if (!isHidden) {
       const appendTime = isLogAppendTime(bytes, at)
-      const cursor = recordsOf(bytes, at, DEFAULT_DECOMPRESSION_LIMITS)
+      const cursor = recordsOrDefect(bytes, at, DEFAULT_DECOMPRESSION_LIMITS)
       while (cursor.next()) {
         const offset = baseOffset + cursor.offsetDelta
         if (offset < position) continue
@@ -79,6 +101,9 @@ export function recordsFrom(
           headers: cursor.headerCount === 0 ? NO_HEADERS : cursor.headers(),
         })
       }
+      const { defect: reason } = cursor
+      if (reason !== undefined)
+        onUnreadable({ topic, partition, offset: baseOffset, lastOffset, reason })
     }
     nextOffset = lastOffset + 1
     at = end

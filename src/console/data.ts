@@ -63,6 +63,8 @@ export type Cursor = string
 
 export interface RecordsData {
   readonly records: readonly RecordData[]
+  /** Says which batches among them cannot be read, and why. */
+  readonly unreadable: readonly string[]
   /** Where reading continues in the same direction. */
   readonly position: Cursor
   /** Whether nothing is left in that direction. */

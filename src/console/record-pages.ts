@@ -1,6 +1,6 @@
 import type { Cluster } from '../admin/cluster.ts'
 import { Reader } from '../admin/reader.ts'
-import type { ReceivedRecord } from '../admin/received-records.ts'
+import type { ReceivedRecord, UnreadableBatch } from '../admin/received-records.ts'
 
 /** The offsets of a partition from `start` up to, but not including, `end`. */
 export interface OffsetRange {
@@ -23,6 +23,8 @@ export interface RecordPage {
   /** What remains of the ranges behind the page. */
   readonly rest: readonly OffsetRange[]
   readonly scanned: number
+  /** Batches between the records of the page, or at its ends. */
+  readonly unreadable: readonly UnreadableBatch[]
 }
 
 /** After this time, a search returns what it has found. */
@@ -56,6 +58,11 @@ export async function readPage(cluster: Cluster, request: PageRequest): Promise<
   const strips = ranges.map((range): Strip => ({ partition: range.partition, range, found: [] }))
   const byPartition = new Map(strips.map((strip) => [strip.partition, strip]))
   const records: ReceivedRecord[] = []
+  // Several windows may meet the same batch.
+  const unreadable = new Map<string, UnreadableBatch>()
+  const onUnreadable = (batch: UnreadableBatch) => {
+    unreadable.set(`${batch.partition}:${batch.offset}`, batch)
+  }
   let scanned = 0
   let size = Math.ceil(limit / strips.length)
   while (records.length < limit) {
@@ -63,7 +70,7 @@ export async function readPage(cluster: Cluster, request: PageRequest): Promise<
     const unknown = strips.filter(({ range, found }) => found.length === 0 && !isEmpty(range))
     if (unknown.length > 0 && clock.monotonicMs() < endMs) {
       const windows = unknown.map((strip) => takeWindow(strip, size, isBackwards))
-      const read = await readRanges(cluster, topic, windows, matches)
+      const read = await readRanges(cluster, topic, windows, matches, onUnreadable)
       scanned += read.scanned
       for (const record of isBackwards ? read.matching.reverse() : read.matching) {
         byPartition.get(record.partition)?.found.push(record)
@@ -77,7 +84,18 @@ export async function readPage(cluster: Cluster, request: PageRequest): Promise<
       records.push(next)
     }
   }
-  return { records, scanned, rest: strips.map((strip) => restOf(strip, isBackwards)) }
+  const rest = strips.map((strip) => restOf(strip, isBackwards))
+  const isPassed = (batch: UnreadableBatch) =>
+    ranges.some((range) => overlaps(batch, range)) && !rest.some((range) => isWithin(batch, range))
+  return { records, scanned, rest, unreadable: [...unreadable.values()].filter(isPassed) }
+}
+
+function overlaps(batch: UnreadableBatch, { partition, start, end }: OffsetRange): boolean {
+  return batch.partition === partition && batch.offset < end && batch.lastOffset >= start
+}
+
+function isWithin(batch: UnreadableBatch, { partition, start, end }: OffsetRange): boolean {
+  return batch.partition === partition && batch.offset >= start && batch.lastOffset < end
 }
 
 export function isEmpty({ start, end }: OffsetRange): boolean {
@@ -125,12 +143,18 @@ async function readRanges(
   topic: string,
   ranges: readonly OffsetRange[],
   matches: PageRequest['matches'],
+  onUnreadable: (batch: UnreadableBatch) => void,
 ): Promise<{ matching: ReceivedRecord[]; scanned: number; bytes: number }> {
   const ends = new Map(ranges.map(({ partition, end }) => [partition, end]))
   const endOf = (partition: number) => ends.get(partition) ?? 0
   const longest = Math.max(...ranges.map(({ start, end }) => end - start))
   const partitionMaxBytes = Math.min(longest * FETCHED_BYTES_PER_RECORD, MOST_FETCHED_BYTES)
-  const reader = new Reader(cluster, { reset: 'earliest', maxWaitMs: 0, partitionMaxBytes })
+  const reader = new Reader(cluster, {
+    reset: 'earliest',
+    maxWaitMs: 0,
+    partitionMaxBytes,
+    onUnreadable,
+  })
   reader.assign(ranges.map(({ partition, start }) => ({ topic, partition, offset: start })))
   const matching: ReceivedRecord[] = []
   let scanned = 0

@@ -1,6 +1,6 @@
 import type { Cluster } from '../admin/cluster.ts'
 import { listOffsets } from '../admin/offsets.ts'
-import type { ReceivedRecord } from '../admin/received-records.ts'
+import { describeUnreadable, type ReceivedRecord } from '../admin/received-records.ts'
 import { partitionKey, type TopicPartition } from '../admin/topic-partition.ts'
 import { describeTopics } from '../admin/topics.ts'
 import type { Cursor, RecordsData } from './data.ts'
@@ -49,6 +49,7 @@ export async function recordsData(
   })
   return {
     records: await Promise.all(records),
+    unreadable: page.unreadable.slice(0, PAGE).map(describeUnreadable),
     position: cursorAt(page.rest, direction === 'newest first' ? 'end' : 'start', given),
     isComplete: page.rest.every(isEmpty),
     scanned: page.scanned,

@@ -55,6 +55,8 @@ async function readFrom(cluster: Cluster, records: readonly ReceivedRecord[]) {
     reset: 'earliest',
     maxWaitMs: 0,
     partitionMaxBytes: FETCHED_BYTES,
+    // The page reports those in its range.
+    onUnreadable: () => undefined,
   })
   reader.assign(records.map(({ topic, partition, offset }) => ({ topic, partition, offset })))
   const committed = new Set<string>()

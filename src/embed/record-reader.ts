@@ -5,7 +5,7 @@ import { fetch } from '../api/fetch.ts'
 import { bigBuffers } from '../base/big-buffers.ts'
 import { AbortedRanges } from '../records/aborted-ranges.ts'
 import { baseOffsetOf, lastOffsetOf, recordTimestampOf, sizeOf } from '../records/batch.ts'
-import { recordsOf } from '../records/unpack.ts'
+import { recordsOrDefect } from '../records/unpack.ts'
 import { ANONYMOUS } from '../security/principal.ts'
 import type { ReadOptions, StoredRecord } from './contract.ts'
 
@@ -166,7 +166,7 @@ export class RecordReader {
     bytes: Buffer,
     at: number,
   ): Generator<StoredRecord> {
-    const cursor = recordsOf(bytes, at, decompressionLimits(this.#rooms.config))
+    const cursor = recordsOrDefect(bytes, at, decompressionLimits(this.#rooms.config))
     const baseOffset = baseOffsetOf(bytes, at)
     while (cursor.next()) {
       yield new DecodedRecord({
@@ -179,6 +179,9 @@ export class RecordReader {
         headers: cursor.headers(),
       })
     }
+    if (cursor.defect === undefined) return
+    const batch = `the batch at offset ${baseOffset} of ${topic}-${partition}`
+    throw refusal(ErrorCode.INVALID_RECORD, `${batch} cannot be read (${cursor.defect})`)
   }
 }
 

@@ -31,7 +31,7 @@ import { DEFAULT_DECOMPRESSION_LIMITS } from '../../records/codecs/codec.ts'
 import { codecById } from '../../records/codecs/codecs.ts'
 import type { RecordCursor } from '../../records/record-cursor.ts'
 import { readMarker } from '../../records/transaction-marker.ts'
-import { recordsOf } from '../../records/unpack.ts'
+import { recordsOrDefect } from '../../records/unpack.ts'
 import { UsageError } from '../usage-error.ts'
 import { IndexDump } from './kafka-dump-index.ts'
 import type { KafkaDumpOptions } from './options.ts'
@@ -120,7 +120,7 @@ export class KafkaDump {
   async #dumpRecords(path: string, walk: SegmentWalk, previous: number): Promise<number> {
     const { bytes, at } = walk
     await this.#out.line(batchLine(walk))
-    const cursor = recordsOf(bytes, at, DEFAULT_DECOMPRESSION_LIMITS)
+    const cursor = recordsOrDefect(bytes, at, DEFAULT_DECOMPRESSION_LIMITS)
     let lastOffset = previous
     while (cursor.next()) {
       const offset = baseOffsetOf(bytes, at) + cursor.offsetDelta

@@ -16,11 +16,11 @@ import {
   recordCountOf,
   recordTimestampOf,
 } from '../../records/batch.ts'
-import { CodecError, DEFAULT_DECOMPRESSION_LIMITS } from '../../records/codecs/codec.ts'
+import { DEFAULT_DECOMPRESSION_LIMITS } from '../../records/codecs/codec.ts'
 import { codecById } from '../../records/codecs/codecs.ts'
 import type { RecordCursor } from '../../records/record-cursor.ts'
 import { readMarker } from '../../records/transaction-marker.ts'
-import { recordsOf } from '../../records/unpack.ts'
+import { recordsOrDefect } from '../../records/unpack.ts'
 import type { Style } from '../style.ts'
 import type { Output } from './output.ts'
 import { counted, sizeText } from './words.ts'
@@ -76,14 +76,9 @@ export class PartitionPage {
         `      ${baseOffsetOf(bytes, at)}  the transaction of ${producer}: ${what}`,
       )
     }
-    try {
-      const cursor = recordsOf(bytes, at, DEFAULT_DECOMPRESSION_LIMITS)
-      while (cursor.next()) await this.#out.line(`      ${recordText(bytes, at, cursor)}`)
-      if (cursor.defect !== undefined) await this.#out.line(`      unreadable: ${cursor.defect}`)
-    } catch (error) {
-      if (!(error instanceof CodecError)) throw error
-      await this.#out.line(`      unreadable: ${error.message}`)
-    }
+    const cursor = recordsOrDefect(bytes, at, DEFAULT_DECOMPRESSION_LIMITS)
+    while (cursor.next()) await this.#out.line(`      ${recordText(bytes, at, cursor)}`)
+    if (cursor.defect !== undefined) await this.#out.line(`      unreadable: ${cursor.defect}`)
   }
 }
 

@@ -12,12 +12,14 @@ export interface Question {
 
 export interface Reading {
   readonly records: readonly RecordData[]
+  /** Of all pages so far. */
+  readonly unreadable: readonly string[]
   readonly problem?: string
   /** Undefined until the first page is there. */
   readonly last?: RecordsData
 }
 
-const NOTHING: Reading = { records: [] }
+const NOTHING: Reading = { records: [], unreadable: [] }
 const FOLLOW_MS = 1_000
 /** After so many new records, the list begins again with the newest ones. */
 const MOST_FOLLOWED = 500
@@ -68,6 +70,7 @@ export function useRecords(
           ? { ...before, ...(problem === undefined ? {} : { problem }) }
           : {
               records: [...before.records, ...data.records],
+              unreadable: joined(before.unreadable, data.unreadable),
               last: { ...data, scanned: data.scanned + (before.last?.scanned ?? 0) },
             },
       )
@@ -93,11 +96,12 @@ export function useRecords(
         const fresh = data.records.filter((record) => !known.has(keyOf(record)))
         for (const record of data.records) known.set(keyOf(record), record)
         added = isNewList ? 0 : added + fresh.length
-        setReading(({ records, last }) =>
+        setReading(({ records, unreadable, last }) =>
           isNewList || last === undefined
-            ? { records: data.records, last: data }
+            ? { records: data.records, unreadable: data.unreadable, last: data }
             : {
                 records: [...fresh, ...records.map((record) => known.get(keyOf(record)) ?? record)],
+                unreadable: joined(data.unreadable, unreadable),
                 last,
               },
         )
@@ -114,6 +118,10 @@ export function useRecords(
   const direction = from === 'newest' ? 'before' : 'after'
   const readOn = () => setWanted(`${direction}:${reading.last?.position}`)
   return { ...reading, isReading, readOn }
+}
+
+function joined(one: readonly string[], other: readonly string[]): readonly string[] {
+  return [...new Set([...one, ...other])].slice(0, MOST_FOLLOWED)
 }
 
 export function keyOf({ partition, offset }: RecordData): string {

@@ -15,7 +15,7 @@ export function Records({ topic, partitions }: RecordsProps) {
   const [question, setQuestion] = useState(NEWEST)
   const [follows, setFollows] = useState(true)
   const isNewest = question.from === 'newest'
-  const { records, problem, last, isReading, readOn } = useRecords(
+  const { records, unreadable, problem, last, isReading, readOn } = useRecords(
     topic,
     question,
     follows && isNewest,
@@ -56,6 +56,13 @@ export function Records({ topic, partitions }: RecordsProps) {
         )}
       </form>
       {problem !== undefined && <p class="problem">{problem}</p>}
+      {unreadable.length > 0 && (
+        <ul class="unreadable" aria-label="Batches that cannot be read">
+          {unreadable.map((text) => (
+            <li key={text}>Skipped: {text}</li>
+          ))}
+        </ul>
+      )}
       {records.length > 0 && (
         <div class="table records">
           <table>

@@ -1,6 +1,6 @@
 import { Consumer } from '../../admin/consumer.ts'
 import type { IsolationLevel } from '../../admin/offsets.ts'
-import type { ReceivedRecord } from '../../admin/received-records.ts'
+import { describeUnreadable, type ReceivedRecord } from '../../admin/received-records.ts'
 import type { Start } from '../../admin/starting-points.ts'
 import { UsageError } from '../../cli/usage-error.ts'
 import type { ToolContext } from '../context.ts'
@@ -76,6 +76,7 @@ export const kafkaConsoleConsumer: KafkaTool = {
       start: startOf(given, properties),
       isolation: isolationOf(given.one('isolation-level') ?? properties.get('isolation.level')),
       groupId: groupOf(given, properties),
+      onUnreadable: (batch) => context.terminal.complain(`Skipped: ${describeUnreadable(batch)}\n`),
     })
     let count = 0
     try {

@@ -2,13 +2,14 @@ import type { Cluster } from '../../admin/cluster.ts'
 import { Consumer } from '../../admin/consumer.ts'
 import { Leaders } from '../../admin/leaders.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from '../../admin/offsets.ts'
-import type { ReceivedRecord } from '../../admin/received-records.ts'
+import { describeUnreadable, type ReceivedRecord } from '../../admin/received-records.ts'
 import type { Start } from '../../admin/starting-points.ts'
 import { UsageError } from '../../cli/usage-error.ts'
 import { dateAt } from '../../env/node/date-at.ts'
 import { RecordDecoder } from '../../registry/record-decoder.ts'
 import { momentOf } from '../moments.ts'
 import type { Given } from '../options.ts'
+import { ToolFailure } from '../tool-failure.ts'
 import type { Noun } from './command.ts'
 import { recordToJson } from './json-record.ts'
 
@@ -66,12 +67,17 @@ export const consume: Noun = {
         const ends = given.has('exit') ? await endsOf(cluster, given.words, isolation) : undefined
         const start = startOf(given)
         const groupId = given.one('group')
+        let hasSkipped = false
         const consumer = new Consumer(cluster, {
           topics: given.words,
           partitions,
           start,
           groupId,
           isolation,
+          onUnreadable: (batch) => {
+            hasSkipped = true
+            terminal.complain(`ottla: ${describeUnreadable(batch)}; going on after it\n`)
+          },
         })
         // Who has just sent a record would otherwise look at an empty screen and wonder where it is.
         let hasToExplain =
@@ -99,6 +105,7 @@ export const consume: Noun = {
           if (ends !== undefined && consumer.hasPassed(ends)) break
         }
         await consumer.close()
+        if (hasSkipped) throw new ToolFailure('not all records could be read')
         return undefined
       },
     },
