@@ -97,8 +97,13 @@ async function measured(step: string, work: () => Promise<ClusterStatus>): Promi
   console.log(JSON.stringify({ step, seconds, ...costOf(status) }))
 }
 
-const isWhole = ({ living, leading, underReplicated, partitions: known }: NodeView) =>
-  living.length === 3 && known >= partitions && !leading[-1] && underReplicated === 0
+const unfenced = ({ brokers }: NodeView) => brokers.filter(({ isFenced }) => !isFenced).length
+
+function isWhole(view: NodeView): boolean {
+  const inSync = Object.values(view.inSync).reduce((sum, count) => sum + count, 0)
+  const { partitions: known, leading } = view
+  return unfenced(view) === 3 && known >= partitions && !leading[-1] && inSync === known
+}
 
 async function createTopics(brokers: string[]): Promise<void> {
   const admin = new Kafka({ brokers, logLevel: logLevel.NOTHING, requestTimeout: 300_000 }).admin()
@@ -146,7 +151,7 @@ try {
     const leads = (id: number) => view?.leading[id] ?? 0
     const busiest = [0, 1, 2].toSorted((one, other) => leads(other) - leads(one))[0] ?? 0
     await nodes.control.act('kill', busiest)
-    return nodes.until(({ living, leading }) => living.length === 2 && !leading[-1])
+    return nodes.until((seen) => unfenced(seen) === 2 && !seen.leading[-1])
   })
 } finally {
   await nodes.stop()

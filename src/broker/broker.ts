@@ -65,6 +65,24 @@ export class Broker {
     return this.#parts.server?.connectionCount ?? 0
   }
 
+  /** Ids of the controllers that vote, as far as this node knows. */
+  get voterIds(): readonly number[] {
+    return this.#parts.journal.raft.voters.voters.map(({ id }) => id)
+  }
+
+  /** Returns why this node cannot do its work at the moment, the cause first; nothing if it can. */
+  whyNotReady(): readonly string[] {
+    if (this.#stopped !== undefined) return ['the node is stopping']
+    const { journal, lifecycle } = this.#parts
+    const reasons: string[] = []
+    if (journal.leaderId === -1) reasons.push('no contact with a quorum of controllers')
+    if (lifecycle?.isFenced) reasons.push('the controller has fenced this broker')
+    else if (lifecycle?.isInTouch === false) {
+      reasons.push('the controller has not confirmed its heartbeats, so it may be fenced')
+    }
+    return reasons
+  }
+
   /** For other ports of this process, which have the users of a listener. Undefined if it has no SASL. */
   saslOf(listener: string): SaslMechanisms | undefined {
     return this.#parts.server?.saslOf(listener)
@@ -193,6 +211,7 @@ async function enterService(
 ): Promise<readonly OpenListener[]> {
   await joinCluster(options, parts)
   const listeners = await parts.server?.start()
+  options.onStep?.('waiting for the controller to unfence it')
   await parts.lifecycle?.enterService()
   return listeners ?? parts.open.ofController
 }
@@ -202,14 +221,17 @@ async function joinCluster(options: BrokerOptions, parts: Parts): Promise<void> 
   const { logs, open, server, controllerServer, controller, lifecycle } = parts
   if (controllerServer !== undefined) open.ofController.push(...(await controllerServer.start()))
   if (isAlone(options.config)) {
+    options.onStep?.('reading the metadata log')
     await controller.start()
     await controller.brokers.registerAlone(registration(options, logs, open), logs.wasClean)
     await controller.brokers.followCordoning(() => logs.areAllCordoned)
   } else {
     // The registration contains the ports, which the system chooses if the configuration says 0.
     if (server !== undefined) open.ofClients.push(...(await server.listen()))
+    options.onStep?.('waiting for a quorum of controllers')
     await controller.start()
     parts.voteSeeker?.start()
+    options.onStep?.('registering with the controller')
     // The other rooms see the metadata only after the registration. By then, partitions that this broker led before
     // have a new leader epoch.
     await lifecycle?.start()
@@ -219,6 +241,7 @@ async function joinCluster(options: BrokerOptions, parts: Parts): Promise<void> 
     await lifecycle?.seen()
     parts.metadata.announce()
   }
+  options.onStep?.('opening its partitions')
   await parts.replicas.caughtUp()
 }
 

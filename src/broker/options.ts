@@ -19,6 +19,8 @@ export interface BrokerOptions {
   readonly dataDirs: readonly string[]
   /** Reports the progress of long work during the start. */
   readonly onProgress?: (step: string, done: number, total: number, checkedBytes: number) => void
+  /** Says what the start does or waits for from now on, once the logs are open. */
+  readonly onStep?: (step: string) => void
   /** Called every few seconds while the start waits for other controllers. */
   readonly onWaiting?: OnWaiting | undefined
   /** Levels of the logger in `env`, if clients may change them. */

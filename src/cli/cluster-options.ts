@@ -22,7 +22,7 @@ export type ClusterAction = (typeof CLUSTER_ACTIONS)[number]
 
 export type ClusterCommand =
   | { readonly name: 'cluster'; readonly options: ClusterOptions }
-  | { readonly name: 'cluster status'; readonly dataDir: string }
+  | { readonly name: 'cluster status'; readonly dataDir: string; readonly output: 'table' | 'json' }
   | {
       readonly name: 'cluster action'
       readonly action: ClusterAction
@@ -39,8 +39,13 @@ export function parseCluster(argv: readonly string[]): ClusterCommand {
   const { values, positionals } = read(argv)
   const dataDir = values['data-dir'] ?? DEFAULT_DIRECTORY
   const [word, node, ...rest] = positionals
+  const { output = 'table' } = values
+  if (word === 'status' && node === undefined) {
+    if (output === 'table' || output === 'json') return { name: 'cluster status', dataDir, output }
+    throw new UsageError(`--output must be table or json, not "${output}"`)
+  }
+  if (values.output !== undefined) throw new UsageError('--output is for ottla cluster status')
   if (word === undefined) return { name: 'cluster', options: optionsOf(values, dataDir) }
-  if (word === 'status' && node === undefined) return { name: 'cluster status', dataDir }
   const action = CLUSTER_ACTIONS.find((each) => each === word)
   if (action === undefined) {
     const known = ['status', 'info', ...CLUSTER_ACTIONS]
@@ -78,6 +83,7 @@ function read(argv: readonly string[]) {
       rack: { type: 'string' },
       memory: { type: 'boolean' },
       'in-process': { type: 'boolean' },
+      output: { type: 'string', short: 'o' },
       set: { type: 'string', multiple: true },
     },
   })

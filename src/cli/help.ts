@@ -144,12 +144,17 @@ function clusterHelp(style: Style): string {
     '',
     heading(style, 'Usage'),
     '  ottla cluster [OPTIONS]',
-    '  ottla cluster status [--data-dir DIR]',
+    '  ottla cluster status [--data-dir DIR] [-o json]',
     '  ottla cluster kill|pause|resume|restart|isolate|heal NODE [--data-dir DIR]',
     '',
     paragraph(
       style,
       'The nodes are numbered from 0. Each one is a separate process, and both broker and controller. Topics get three replicas, two of which must be in sync, or fewer in a smaller cluster. Ctrl-C stops all nodes. Each node writes its log to its directory.',
+    ),
+    '',
+    paragraph(
+      style,
+      'status says whether the cluster is healthy, degraded or unavailable, and why. It exits with 1 if it is unavailable: it has no controller, or a partition has no leader.',
     ),
     '',
     heading(style, 'Options'),

@@ -1,6 +1,7 @@
 import type { ClusterCommand, ClusterOptions } from '../cli/cluster-options.ts'
 import { UsageError } from '../cli/usage-error.ts'
 import type { Clock } from '../env/env.ts'
+import { healthOf } from './cluster-health.ts'
 import { RemoteControl } from './remote-control.ts'
 import { type ClusterWorld, type RunningCluster, runCluster } from './run-cluster.ts'
 import { type Paint, statusPage } from './status-page.ts'
@@ -19,21 +20,27 @@ export interface Terminal {
   onStopRequest(run: () => void): void
 }
 
-/** Runs `ottla cluster …`. Resolves when the command is complete. */
+/** Runs `ottla cluster …`. Resolves to the exit code when the command is complete. */
 export async function clusterCommand(
   command: ClusterCommand,
   world: ClusterWorld,
   clock: Clock,
   terminal: Terminal,
-): Promise<void> {
-  if (command.name === 'cluster') return show(command.options, world, clock, terminal)
+): Promise<number> {
+  if (command.name === 'cluster') {
+    await show(command.options, world, clock, terminal)
+    return 0
+  }
   const control = new RemoteControl(world.disk, command.dataDir)
   if (command.name === 'cluster status') {
-    terminal.write(statusPage(terminal.paint, await control.status(), []))
-    return
+    const health = healthOf(await control.status())
+    const json = `${JSON.stringify(health, null, 2)}\n`
+    terminal.write(command.output === 'json' ? json : statusPage(terminal.paint, health, []))
+    return health.health === 'unavailable' ? 1 : 0
   }
   await control.act(command.action, command.nodeId)
   terminal.write(`node ${command.nodeId}: ${command.action} done\n`)
+  return 0
 }
 
 async function show(
@@ -57,10 +64,12 @@ async function show(
   }
   const draw = () => {
     if (!terminal.isTerminal || cluster === undefined) return
-    const page = statusPage(terminal.paint, cluster.supervisor.status, events)
+    const page = statusPage(terminal.paint, healthOf(cluster.supervisor.status), events)
     terminal.write(`${CLEAR_SCREEN}${page}\n  ${terminal.paint.dim(HINT)}\n`)
   }
-  cluster = await runCluster(options, world, (nodeId, what) => tell(`node ${nodeId} ${what}`))
+  cluster = await runCluster(options, world, clock, (nodeId, what) =>
+    tell(`node ${nodeId} ${what}`),
+  )
   const { supervisor, bootstrapServers } = cluster
   const end = cluster.stop
   let requests = 0

@@ -55,7 +55,7 @@ export class NodeInProcess implements NodeProcess {
     const supervised = new Supervised({
       clock,
       network,
-      metadata: broker.rooms.metadata,
+      broker,
       tell: heard,
     })
     this.#supervised = supervised

@@ -18,14 +18,23 @@ export interface NodeView {
   readonly controllerId: number
   /** Offset in the metadata log. The view with the highest offset is the latest. */
   readonly offset: number
-  /** Ids of the brokers that are not fenced. */
-  readonly living: readonly number[]
+  /** Ids of the controllers that vote. */
+  readonly voters: readonly number[]
+  /** All that are registered. */
+  readonly brokers: readonly {
+    readonly id: number
+    readonly address: string
+    readonly rack: string | null
+    readonly isFenced: boolean
+  }[]
   readonly topics: number
   readonly partitions: number
   /** Number of partitions by the id of their leader; -1 for those without a leader. */
   readonly leading: Readonly<Record<string, number>>
-  /** Number of partitions with replicas that are not in sync. */
-  readonly underReplicated: number
+  /** Number of partitions with all replicas in sync, by the ids of those, such as "2,0,1". */
+  readonly inSync: Readonly<Record<string, number>>
+  /** Of the node itself. */
+  readonly whyNotReady: readonly string[]
 }
 
 export interface NodeExit {

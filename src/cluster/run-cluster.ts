@@ -11,7 +11,7 @@ import {
   clusterSettings,
 } from '../config/cluster-nodes.ts'
 import { commandLineSetting } from '../config/settings.ts'
-import { type Disk, type Network, NetworkError, type Random } from '../env/env.ts'
+import { type Clock, type Disk, type Network, NetworkError, type Random } from '../env/env.ts'
 import { freePorts, requireFreePorts } from '../env/free-ports.ts'
 import type { Child, ChildOptions } from '../env/node/child-process.ts'
 import type { HttpRequest, HttpResponse, HttpServer } from '../env/node/http-server.ts'
@@ -49,6 +49,7 @@ export interface RunningCluster {
 export async function runCluster(
   options: ClusterOptions,
   world: ClusterWorld,
+  clock: Clock,
   changed: (nodeId: number, what: string) => void,
 ): Promise<RunningCluster> {
   const { disk } = world
@@ -62,6 +63,7 @@ export async function runCluster(
     requireSettings(plan, options)
     if (options.basePort !== 0) await requirePorts(plan, options.host, world.network)
     const supervisor = new ClusterSupervisor({
+      clock,
       plan,
       changed,
       start: (nodeId, heard) => startNode(options, world, plan, nodeId, heard),

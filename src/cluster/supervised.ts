@@ -1,6 +1,6 @@
+import type { Broker } from '../broker/broker.ts'
 import type { Clock, Timer } from '../env/env.ts'
 import type { SteeredNetwork } from '../env/steered/network.ts'
-import type { MetadataView } from '../metadata/image.ts'
 import type { FromNode } from './node-process.ts'
 import { viewOf } from './node-view.ts'
 
@@ -9,7 +9,7 @@ const VIEW_INTERVAL_MS = 500
 export interface SupervisedOptions {
   readonly clock: Clock
   readonly network: SteeredNetwork
-  readonly metadata: MetadataView
+  readonly broker: Broker
   readonly tell: (message: FromNode) => void
 }
 
@@ -35,8 +35,8 @@ export class Supervised {
   }
 
   #tellView(): void {
-    const { clock, metadata, tell } = this.#options
-    tell({ type: 'view', view: viewOf(metadata.current) })
+    const { clock, broker, tell } = this.#options
+    tell({ type: 'view', view: viewOf(broker) })
     this.#timer = clock.after(VIEW_INTERVAL_MS, () => this.#tellView())
   }
 }

@@ -1,6 +1,7 @@
 import { hostPort } from '../base/host-port.ts'
 import type { ClusterAction } from '../cli/cluster-options.ts'
 import type { ClusterPlan } from '../config/cluster-nodes.ts'
+import type { Clock } from '../env/env.ts'
 import type { Obstacle } from '../quorum/start-watch.ts'
 import type { FromNode, NodeProcess, NodeView, StartNode } from './node-process.ts'
 
@@ -15,6 +16,10 @@ export interface NodeStatus {
   readonly pid: number | undefined
   /** The controllers that its start waits for, as text for the user. Empty if there are none. */
   readonly waitsFor: string
+  /** Why a node that runs is not in service, in its own words. */
+  readonly whyNotReady: readonly string[]
+  /** Whether it runs, but has stopped reporting: it hangs, or another program has suspended it. */
+  readonly isSilent: boolean
 }
 
 export interface ClusterStatus {
@@ -38,6 +43,7 @@ interface Node {
   isCutOff: boolean
   child: NodeProcess | undefined
   view: NodeView | undefined
+  heardAtMs: number
   /** The controllers that its start waited for when it last said so. */
   waitsFor: string
   /** Resolves when the latest process serves clients, or has exited. */
@@ -46,15 +52,20 @@ interface Node {
 }
 
 export interface SupervisorOptions {
+  readonly clock: Pick<Clock, 'monotonicMs'>
   readonly plan: ClusterPlan
   readonly start: StartNode
   /** Called when a node changes. The text is meant for the user. */
   readonly changed: (nodeId: number, what: string) => void
 }
 
+/** As long as it takes the controller to fence a broker. Nodes report twice a second. */
+const SILENT_MS = 3_000
+
 /** Starts the nodes of a cluster, executes actions on them, and stops all of them. */
 export class ClusterSupervisor {
   readonly #nodes: readonly Node[]
+  readonly #clock: SupervisorOptions['clock']
   readonly #start: StartNode
   readonly #changed: (nodeId: number, what: string) => void
   #stopping = false
@@ -62,7 +73,8 @@ export class ClusterSupervisor {
   readonly ready: Promise<string | undefined>
   #isReady: (failure?: string) => void = () => {}
 
-  constructor({ plan, start, changed }: SupervisorOptions) {
+  constructor({ clock, plan, start, changed }: SupervisorOptions) {
+    this.#clock = clock
     this.#start = start
     this.#changed = changed
     this.#nodes = plan.nodes.map(({ id, host, port, controllerPort, rack }) => ({
@@ -74,6 +86,7 @@ export class ClusterSupervisor {
       isCutOff: false,
       child: undefined,
       view: undefined,
+      heardAtMs: 0,
       waitsFor: '',
       started: Promise.resolve(),
       isStarted: () => {},
@@ -85,19 +98,22 @@ export class ClusterSupervisor {
   }
 
   get status(): ClusterStatus {
+    const heardSinceMs = this.#clock.monotonicMs() - SILENT_MS
     let newest: NodeView | undefined
-    for (const { state, view } of this.#nodes) {
-      if (state !== 'running' || view === undefined) continue
-      if (newest === undefined || view.offset > newest.offset) newest = view
+    for (const { state, view, heardAtMs } of this.#nodes) {
+      if (state !== 'running' || view === undefined || heardAtMs < heardSinceMs) continue
+      if (newest === undefined || isBetter(view, newest)) newest = view
     }
     return {
-      nodes: this.#nodes.map(({ id, address, rack, state, child, waitsFor }) => ({
+      nodes: this.#nodes.map(({ id, address, rack, state, child, waitsFor, view, heardAtMs }) => ({
         id,
         address,
         rack,
         state,
         pid: child?.pid,
         waitsFor: state === 'starting' ? waitsFor : '',
+        whyNotReady: view?.whyNotReady ?? [],
+        isSilent: state === 'running' && heardAtMs < heardSinceMs,
       })),
       view: newest,
     }
@@ -194,6 +210,7 @@ export class ClusterSupervisor {
   }
 
   #heard(node: Node, message: FromNode): void {
+    node.heardAtMs = this.#clock.monotonicMs()
     if (message.type === 'view') node.view = message.view
     else if (message.type === 'waiting') this.#waits(node, message.obstacles)
     else if (node.state === 'starting') {
@@ -219,6 +236,11 @@ export class ClusterSupervisor {
     node.state = state
     this.#changed(node.id, what)
   }
+}
+
+/** Of two nodes with the same metadata, one may have heard of a new controller first. */
+function isBetter(view: NodeView, other: NodeView): boolean {
+  return view.offset === other.offset ? other.controllerId === -1 : view.offset > other.offset
 }
 
 function requireState({ id, state }: Node, states: readonly NodeState[]): void {

@@ -53,13 +53,13 @@ export async function cluster(command: ClusterCommand): Promise<void> {
   }
   // The terminal may be closed, and the nodes still have to stop.
   process.stdout.on('error', () => undefined)
-  await clusterCommand(command, world, new NodeClock(), {
+  const code = await clusterCommand(command, world, new NodeClock(), {
     isTerminal,
     paint: styleFor(wantsColour(isTerminal, process.env)),
     write: (text) => process.stdout.write(text),
     onStopRequest,
   })
-  process.exit(0)
+  process.exit(code)
 }
 
 /** Starts a node in this process, with the arguments and variables that a separate process would get. */
@@ -71,14 +71,14 @@ async function startNode(
   if (command.name !== 'serve') throw new UsageError(`a node serves, it does not ${command.name}`)
   // Stays open if the start fails, for the lines that explain why.
   const logTo = openSync(logFile, 'a')
-  const { broker, log, announce, closeHttp } = await start(await configure(command.options, env), {
+  const { broker, log, announce, stop } = await start(await configure(command.options, env), {
     logTo,
     wrapNetwork: () => network,
     onWaiting: (obstacles) => heard({ type: 'waiting', obstacles }),
   })
   announce()
   const close = async () => {
-    await closeHttp()
+    await stop()
     await log.drain()
     openLogs.delete(log)
     closeSync(logTo)

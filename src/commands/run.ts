@@ -16,7 +16,7 @@ const NOT_RUNNABLE = 126
 /** Runs a program with a broker. Signals are passed on to the program, and the broker stops when the program ends. */
 export async function run(configuration: Configuration, program: Program): Promise<void> {
   const started = await start(configuration)
-  const { broker, log, addresses, adminUrl, registryUrl, closeHttp, readyFile } = started
+  const { broker, log, addresses, adminUrl, registryUrl, stop, readyFile } = started
   const servers = addresses[0] ?? ''
   const env = {
     ...process.env,
@@ -31,8 +31,7 @@ export async function run(configuration: Configuration, program: Program): Promi
     return 1
   })
   const code = await Promise.race([runProgram(program, env, failure), failure])
-  await closeHttp()
-  await broker.stop()
+  await stop()
   readyFile.remove()
   await log.drain()
   process.exit(code)

@@ -18,14 +18,13 @@ export async function serve(
   const running = await Promise.race([started, signal.then(givenUp)])
   // The start may wait for its quorum indefinitely.
   if (running === undefined) process.exit(0)
-  const { broker, log, closeHttp, readyFile, announce } = running
+  const { broker, log, stop, readyFile, announce } = running
   announce()
   supervision?.begin(broker)
   const end = await Promise.race([signal, broker.failed])
   if (end instanceof Error) reportFailure(log.logger, end)
   else log.logger.info({ signal: end }, 'stopping')
-  await closeHttp()
-  await broker.stop()
+  await stop()
   readyFile.remove()
   log.logger.info({}, 'stopped')
   await log.drain()
@@ -60,12 +59,12 @@ async function supervisionOf(): Promise<Supervision | undefined> {
       },
       onWaiting: (obstacles) => tell({ type: 'waiting', obstacles }),
     },
-    begin: ({ rooms }) => {
+    begin: (broker) => {
       if (steered === undefined) return
       const supervised = new Supervised({
         clock: new NodeClock(),
         network: steered,
-        metadata: rooms.metadata,
+        broker,
         tell,
       })
       process.on('message', (message) => supervised.hear(message))

@@ -5,6 +5,7 @@ import { isatty } from 'node:tty'
 import { reachableHostPort } from '../base/host-port.ts'
 import { version } from '../base/version.ts'
 import { Broker } from '../broker/broker.ts'
+import type { BrokerOptions } from '../broker/options.ts'
 import { banner } from '../cli/banner.ts'
 import { READY_LINES, type ServeOptions } from '../cli/options.ts'
 import { StartProgress } from '../cli/start-progress.ts'
@@ -14,7 +15,6 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Setting } from '../config/config-error.ts'
 import { acceptsUnknownHosts } from '../config/listeners.ts'
 import { servedListeners } from '../config/node-roles.ts'
-import type { AdminPort } from '../embed/admin-port.ts'
 import { limitMemory } from '../embed/memory-limit.ts'
 import { createMissingTopics } from '../embed/topics.ts'
 import type { Clock, Env, Logger, Network, StartThread } from '../env/env.ts'
@@ -30,11 +30,11 @@ import { hostname, openFileLimit, whereaboutsOf } from '../env/node/network-host
 import { NodeRandom } from '../env/node/random.ts'
 import { TcpPort } from '../env/node/tcp-port.ts'
 import { threadsOf } from '../env/node/thread.ts'
-import type { MetricsPort } from '../metrics/metrics-port.ts'
 import type { OnWaiting } from '../quorum/start-watch.ts'
 import type { RegistryPort } from '../registry/registry-port.ts'
 import type { Configuration } from './configuration.ts'
 import { openLogs } from './failure.ts'
+import { HttpPorts } from './http-ports.ts'
 import { ReadyFile } from './ready-file.ts'
 import { registryFor } from './registry.ts'
 
@@ -48,7 +48,8 @@ export interface Started {
   readonly adminUrl: string | undefined
   /** Undefined without `ottla.schema.registry.port`. */
   readonly registryUrl: string | undefined
-  readonly closeHttp: () => Promise<void>
+  /** Stops the broker and its HTTP ports. */
+  readonly stop: () => Promise<void>
   readonly readyFile: ReadyFile
   /** Prints the addresses for clients. */
   readonly announce: () => void
@@ -77,60 +78,62 @@ export async function start(
   // A node that joins a cluster may wait for it, and a crash leaves the file of the last start.
   const readyFile = new ReadyFile(options.readyFile)
   readyFile.remove()
-  const admin = await adminPortFor(options)
-  const instruments = admin?.instruments
-  const metrics = await metricsFor(given)
-  const apis = metrics?.timed(instruments?.apis) ?? instruments?.apis
+  const ports = await HttpPorts.of(given, options.adminPort)
+  const instruments = ports.admin?.instruments
   const network = wrapNetwork(new NodeNetwork({ logger: log.logger, earlyPorts }))
   const env = realEnv(given, log.logger, network, instruments?.clock)
   const dataDirs = given.get('log.dirs').map((directory) => resolve(directory))
-  const config =
-    options.join.length === 0
-      ? given
-      : withMembership(await keptAlive(membershipFor(options, given, env, dataDirs)))
-  reportNotices(config, log.logger)
-
-  const progress = new StartProgress(env.clock, log.logger)
-  const starting = Broker.start({
-    env,
-    config,
-    dataDirs,
-    onProgress: (...how) => progress.report(...how),
-    onWaiting,
-    logLevels: log.levels,
-    openFiles: openFileLimit(),
-    hostname: hostname(),
-    whereaboutsOf,
-    readFile: readConfigFile,
-    startCleaner: config.get('ottla.storage') === 'memory' ? undefined : cleanerThreads(),
-    // Imported on demand: only token keys at an HTTP URL need it.
-    httpGet: async (url, limits) => (await import('../env/node/http-get.ts')).httpGet(url, limits),
-    connectionClock: instruments?.machineClock,
-    apis,
-  })
-  const broker = await keptAlive(starting)
-  const addresses = broker.listeners.map(({ host, port }) => reachableHostPort(host, port))
+  let running: Broker | undefined
   let registry: RegistryPort | undefined
-  const closeHttp = async () => {
-    await admin?.close()
-    await metrics?.close()
+  const stop = async () => {
+    await ports.stopping()
     await registry?.close()
+    await running?.stop()
+    await ports.close()
   }
-  const complete = async () => {
+  const startAll = async () => {
+    await ports.open(given, log.logger)
+    let config = given
+    if (options.join.length > 0) {
+      ports.starting(`looking for the cluster at ${options.join.join(', ')}`)
+      config = withMembership(await keptAlive(membershipFor(options, given, env, dataDirs)))
+    }
+    reportNotices(config, log.logger)
+    ports.starting('opening its logs')
+    const progress = new StartProgress(env.clock, log.logger)
+    const starting = Broker.start({
+      env,
+      config,
+      dataDirs,
+      onProgress: (...how) => progress.report(...how),
+      onStep: (step) => ports.starting(step),
+      onWaiting: (obstacles) => {
+        ports.waiting(obstacles)
+        onWaiting?.(obstacles)
+      },
+      logLevels: log.levels,
+      connectionClock: instruments?.machineClock,
+      apis: ports.apis(),
+      ...machineFor(config),
+    })
+    const broker = await keptAlive(starting)
+    running = broker
+    ports.starting('creating its topics and starting its services')
     await createMissingTopics(broker.rooms, topics, (name, { message }) => {
       return new UsageError(`cannot create the topic ${name}: ${message}`)
     })
-    const adminUrl = await admin?.serve({ broker, env, dataDirs })
-    const metricsUrl = await metrics?.serve(broker, log.logger)
     registry = await registryFor(config, broker, log.logger)
+    const addresses = broker.listeners.map(({ host, port }) => reachableHostPort(host, port))
+    ports.started({ broker, env, dataDirs })
     readyFile.write(addresses)
-    return { adminUrl, metricsUrl, registryUrl: registry?.url }
+    return { broker, config, addresses }
   }
-  const { adminUrl, metricsUrl, registryUrl } = await complete().catch(async (error: unknown) => {
-    await closeHttp()
-    await broker.stop()
+  const { broker, config, addresses } = await startAll().catch(async (error: unknown) => {
+    await stop()
     throw error
   })
+  const { adminUrl, metricsUrl } = ports
+  const registryUrl = registry?.url
   const facts = {
     version,
     addresses,
@@ -148,7 +151,7 @@ export async function start(
     else if (log.logger.isLevelEnabled('info'))
       log.print(banner(styleFor(hasColour), config, facts))
   }
-  return { broker, log, addresses, adminUrl, registryUrl, closeHttp, readyFile, announce }
+  return { broker, log, addresses, adminUrl, registryUrl, stop, readyFile, announce }
 }
 
 /**
@@ -174,36 +177,23 @@ async function membershipFor(
   return settingsToJoin({ addresses, config, env, dataDirs, readFile: readConfigFile })
 }
 
-/** Imports the metrics only if they are enabled. */
-async function metricsFor(config: BrokerConfig): Promise<MetricsPort | undefined> {
-  const port = config.get('ottla.metrics.port')
-  if (port === null) return undefined
-  const { MetricsPort } = await import('../metrics/metrics-port.ts')
-  let seen = performance.eventLoopUtilization()
-  return new MetricsPort(port, new NodeClock(), () => {
-    const { user, system } = process.cpuUsage()
-    const { utilization } = performance.eventLoopUtilization(seen)
-    seen = performance.eventLoopUtilization()
-    return {
-      idleShare: 1 - utilization,
-      cpuSeconds: (user + system) / 1e6,
-      residentBytes: process.memoryUsage.rss(),
-      startSeconds: performance.timeOrigin / 1_000,
-    }
-  })
+/** Returns what a broker learns and uses of this machine, besides `Env`. */
+function machineFor(config: BrokerConfig) {
+  return {
+    openFiles: openFileLimit(),
+    hostname: hostname(),
+    whereaboutsOf,
+    readFile: readConfigFile,
+    startCleaner: config.get('ottla.storage') === 'memory' ? undefined : cleanerThreads(),
+    // Imported on demand: only token keys at an HTTP URL need it.
+    httpGet: async (url, limits) => (await import('../env/node/http-get.ts')).httpGet(url, limits),
+  } satisfies Partial<BrokerOptions>
 }
 
 /** Returns undefined when running from source, since the script of the thread is part of the bundle. */
 function cleanerThreads(): StartThread | undefined {
   const script = join(dirname(realpathSync(process.argv[1] ?? '.')), 'cleaner-thread.js')
   return existsSync(script) ? threadsOf(script) : undefined
-}
-
-/** Imports the admin port only if it is enabled. */
-async function adminPortFor({ adminPort }: ServeOptions): Promise<AdminPort | undefined> {
-  if (adminPort === undefined) return undefined
-  const { AdminPort } = await import('../embed/admin-port.ts')
-  return new AdminPort(adminPort)
 }
 
 function durabilityOf(config: BrokerConfig) {

@@ -106,6 +106,11 @@ export class BrokerLifecycle {
     return clock.monotonicMs() < this.#sureUntilMs
   }
 
+  /** What the controller said last: whether clients are kept away from this broker. */
+  get isFenced(): boolean {
+    return this.#isFenced
+  }
+
   /** Reports whether this broker has asked to hand over its leaderships, and does not know the result yet. */
   get hasYielded(): boolean {
     return !this.isInTouch && this.#hasYielded

@@ -116,8 +116,6 @@ export class AdminApi {
 }
 
 const routes: readonly Route[] = [
-  ['GET', /^\/(?:livez|readyz|healthz)$/, () => 'ok\n'],
-  ['GET', /^\/v1\/status\/ready$/, () => ({ status: 'ready' })],
   ['POST', /^\/v1\/test\/reset$/, ({ broker }) => broker.reset()],
   ['POST', /^\/v1\/test\/topics$/, ({ broker, body }) => broker.createTopics(topicsOf(body))],
   ['GET', /^\/v1\/test\/clock$/, ({ broker }) => ({ nowMs: broker.clock.now() })],

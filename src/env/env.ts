@@ -271,6 +271,11 @@ export class NetworkError extends Error {
   }
 }
 
+/** Reports whether the error says that a host name cannot be resolved. */
+export function isUnknownName(error: unknown): boolean {
+  return error instanceof NetworkError && /^(ENOTFOUND|EAI_AGAIN)$/.test(error.code)
+}
+
 /** A TLS error, caused by the settings of this end or during the handshake. Its message is written for users. */
 export class TlsError extends NetworkError {
   override readonly name = 'TlsError'

@@ -5,20 +5,21 @@ import { reachableHostPort } from '../base/host-port.ts'
 import type { Clock, Logger } from '../env/env.ts'
 import { type HttpServer, serveHttp } from '../env/node/http-server.ts'
 import { type ProcessFigures, respond } from './monitoring.ts'
+import type { WhyNotReady } from './probes.ts'
 import { RequestTimes } from './request-times.ts'
 
 /** The part of a broker that metrics need. */
 export interface MeasuredBroker {
   readonly rooms: Rooms
   readonly connectionCount: number
-  readonly listeners: readonly { readonly host: string }[]
 }
 
-/** The HTTP port for monitoring systems, on the address of the broker's first listener. */
+/** The HTTP port for monitoring systems. */
 export class MetricsPort {
   readonly #port: number
   readonly #times: RequestTimes
   readonly #figures: () => ProcessFigures
+  #broker: MeasuredBroker | undefined
   #http: HttpServer | undefined
 
   constructor(port: number, clock: Clock, figures: () => ProcessFigures) {
@@ -33,16 +34,20 @@ export class MetricsPort {
   }
 
   /** Resolves to the URL of the metrics. Rejects with `NetworkError` if the port is not available. */
-  async serve(broker: MeasuredBroker, logger: Logger): Promise<string> {
-    const measured = { broker, times: this.#times, figures: this.#figures }
-    const host = broker.listeners[0]?.host ?? '127.0.0.1'
+  async open(host: string, whyNotReady: WhyNotReady, logger: Logger): Promise<string> {
+    const measured = { whyNotReady, times: this.#times, figures: this.#figures }
     this.#http = await serveHttp(
       host,
       this.#port,
-      (request) => respond(request, measured),
+      (request) => respond(request, { broker: this.#broker, ...measured }),
       (error) => logger.error({ err: error }, 'the metrics port failed'),
     )
     return `http://${reachableHostPort(host, this.#http.port)}/metrics`
+  }
+
+  /** Without a broker, only probes are answered. */
+  serve(broker: MeasuredBroker | undefined): void {
+    this.#broker = broker
   }
 
   async close(): Promise<void> {

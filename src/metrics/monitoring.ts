@@ -4,6 +4,7 @@ import { clusterFamilies, partitionFamilies, quorumFamilies } from './cluster-fa
 import { CONTENT_TYPE, exposition, type Family, gauge } from './exposition.ts'
 import { groupFamilies } from './group-families.ts'
 import type { MeasuredBroker } from './metrics-port.ts'
+import { notReadyResponse, respondToProbe, textResponse, type WhyNotReady } from './probes.ts'
 import type { RequestTimes } from './request-times.ts'
 
 /** Process metrics, with the names and units of Prometheus' client libraries. */
@@ -15,25 +16,25 @@ export interface ProcessFigures {
   readonly startSeconds: number
 }
 
-const READY_PATHS = new Set(['/livez', '/readyz', '/healthz'])
-
 export interface Measured {
-  readonly broker: MeasuredBroker
+  /** Undefined while the node starts or stops. */
+  readonly broker: MeasuredBroker | undefined
+  readonly whyNotReady: WhyNotReady
   readonly times: RequestTimes
   readonly figures: () => ProcessFigures
 }
 
 /** Answers an HTTP request of a monitoring system. All of them are read-only. */
 export async function respond(
-  { method, path }: HttpRequest,
-  { broker, times, figures }: Measured,
+  request: HttpRequest,
+  { broker, whyNotReady, times, figures }: Measured,
 ): Promise<HttpResponse> {
-  const text = (status: number, body: string) => ({ status, contentType: 'text/plain', body })
-  if (method !== 'GET' && method !== 'HEAD') return text(405, 'only GET is supported\n')
-  if (READY_PATHS.has(path)) return text(200, 'ok\n')
-  // Redpanda's answer, for health checks written for its image.
-  if (path === '/v1/status/ready') return text(200, '{"status":"ready"}')
-  if (path !== '/metrics') return text(404, 'not found; use /metrics, /livez or /readyz\n')
+  const { method, path } = request
+  if (method !== 'GET' && method !== 'HEAD') return textResponse(405, 'only GET is supported\n')
+  const probed = respondToProbe(request, whyNotReady)
+  if (probed !== undefined) return probed
+  if (path !== '/metrics') return textResponse(404, 'not found; use /metrics, /livez or /readyz\n')
+  if (broker === undefined) return notReadyResponse(whyNotReady())
   const { rooms, connectionCount } = broker
   const families = [
     ...clusterFamilies(rooms),

@@ -3,8 +3,8 @@ import { assert, type BrokenInvariant } from '../base/assert.ts'
 import { acceptsUnknownHosts, usesSasl, usesTls } from '../config/listeners.ts'
 import {
   type Clock,
+  isUnknownName,
   type Listener,
-  NetworkError,
   type Socket,
   type SocketAddresses,
   type Timer,
@@ -424,8 +424,4 @@ export class Server implements ConnectionHost {
 
 function noFiles(path: string): never {
   throw new Error(`this broker has no access to files, such as ${path}`)
-}
-
-function isUnknownName(error: unknown): boolean {
-  return error instanceof NetworkError && /^(ENOTFOUND|EAI_AGAIN)$/.test(error.code)
 }

@@ -89,7 +89,11 @@ describe('parseCommandLine', () => {
     ['cluster --in-process', cluster({ inProcess: true })],
     ['cluster --rack a,b --host ::1', cluster({ racks: ['a', 'b'], host: '::1' })],
     ['cluster --data-dir d --set a=b', cluster({ dataDir: 'd', set: ['a=b'] })],
-    ['cluster status --data-dir d', { name: 'cluster status', dataDir: 'd' }],
+    ['cluster status --data-dir d', { name: 'cluster status', dataDir: 'd', output: 'table' }],
+    [
+      'cluster status -o json',
+      { name: 'cluster status', dataDir: './cluster-data', output: 'json' },
+    ],
     [
       'cluster kill 2',
       { name: 'cluster action', action: 'kill', nodeId: 2, dataDir: './cluster-data' },

@@ -123,9 +123,15 @@ describe('a start that fails', () => {
   it.each([
     ['--set', 'ottla.metrics.port='],
     ['--admin-port', ''],
-  ])('because of the port of %s %s stops the broker in order', async (option, key) => {
+  ])('because of the port of %s %s leaves the data directory alone', async (option, key) => {
     const port = await portInUse()
     const { stderr } = await serve(option, key + port).end()
+    expect(stderr).toContain('the port is in use')
+    expect(readdirSync(directory)).toEqual([])
+  })
+
+  it('because of the port of the Schema Registry stops the broker in order', async () => {
+    const { stderr } = await serve('--set', `ottla.schema.registry.port=${await portInUse()}`).end()
     expect(stderr).toContain('the port is in use')
     expect(readdirSync(join(directory, 'data'))).toContain('.kafka_cleanshutdown')
   })

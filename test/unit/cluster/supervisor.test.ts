@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { healthOf } from '../../../src/cluster/cluster-health.ts'
 import type { FromNode, NodeExit, NodeProcess, ToNode } from '../../../src/cluster/node-process.ts'
 import { statusPage } from '../../../src/cluster/status-page.ts'
 import { ActionRefused, ClusterSupervisor } from '../../../src/cluster/supervisor.ts'
@@ -38,9 +39,10 @@ class FakeProcess implements NodeProcess {
   }
 
   view(offset: number, controllerId: number): void {
-    const numbers = { topics: 2, partitions: 6, underReplicated: 1 }
+    const numbers = { topics: 2, partitions: 6, inSync: { '0,1,2': 5 } }
     const leading = { 0: 2, 1: 3, '-1': 1 }
-    const view = { controllerId, offset, living: [0, 1], leading, ...numbers }
+    const members = { voters: [0, 1, 2], brokers: [], whyNotReady: [] }
+    const view = { controllerId, offset, leading, ...members, ...numbers }
     this.heard({ type: 'view', view })
   }
 }
@@ -55,7 +57,9 @@ function cluster(count = 3) {
     controllerPort: 19092 + id,
     rack: `r${id}`,
   }))
+  const clock = { nowMs: 0, monotonicMs: () => clock.nowMs }
   const supervisor = new ClusterSupervisor({
+    clock,
     plan: { clusterId: 'c', nodes },
     start: (nodeId, heard) => {
       const process = new FakeProcess(100 + processes.length, heard)
@@ -68,7 +72,7 @@ function cluster(count = 3) {
   const allReady = () => {
     for (const process of processes) process.heard({ type: 'ready' })
   }
-  return { supervisor, processes, events, states, allReady }
+  return { supervisor, processes, events, states, allReady, clock }
 }
 
 describe('ClusterSupervisor', () => {
@@ -229,28 +233,42 @@ describe('ClusterSupervisor', () => {
     expect(other.processes[0]?.signals).toEqual(['SIGTERM', 'SIGKILL'])
   })
 
+  it('does not believe the last report of nodes that hang', () => {
+    const { supervisor, processes, allReady, clock } = cluster()
+    allReady()
+    for (const process of processes) process.view(10, 1)
+    clock.nowMs += 3_001
+    processes[0]?.view(10, -1)
+    const { health, reasons, controllerId } = healthOf(supervisor.status)
+    expect([health, controllerId]).toEqual(['unavailable', null])
+    expect(reasons[0]).toBe('no quorum: 1 of 3 controllers up, 2 needed')
+    expect(reasons).toContain('node 2 does not answer')
+  })
+
   it('shows the latest view of all running nodes', async () => {
     const { supervisor, processes, allReady } = cluster()
     const plain = { bold: String, dim: String, accent: String }
-    expect(statusPage(plain, supervisor.status, [])).toContain('waiting for the first node')
+    expect(statusPage(plain, healthOf(supervisor.status), [])).toContain('node 0 is starting')
     allReady()
     processes[0]?.view(10, 0)
     processes[1]?.view(20, 1)
     expect(supervisor.status.view?.offset).toBe(20)
-    expect(statusPage(plain, supervisor.status, ['node 2 ended'])).toBe(`
+    expect(statusPage(plain, healthOf(supervisor.status), ['node 2 ended'])).toBe(`
   node  address         rack  state    leads
   0     127.0.0.1:9092  r0    running  2
   1     127.0.0.1:9093  r1    running  3      controller
   2     127.0.0.1:9094  r2    running  0
 
-  2 of 3 brokers in service · 2 topics · 6 partitions
-  1 without a leader · 1 under-replicated
+  3 of 3 brokers in service · 2 topics · 6 partitions
+  unavailable
+  - 1 partition without a leader
+  - 1 partition under-replicated
 
   node 2 ended
 `)
     await supervisor.act('isolate', 1)
     expect(supervisor.status.view?.offset).toBe(10)
     for (const node of [0, 1, 2]) await supervisor.act('kill', node)
-    expect(statusPage(plain, supervisor.status, [])).toContain('no node is running')
+    expect(statusPage(plain, healthOf(supervisor.status), [])).toContain('no node is running')
   })
 })

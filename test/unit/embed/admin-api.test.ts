@@ -46,11 +46,6 @@ async function send(bootstrapServers: string, topic: string, value: string): Pro
 }
 
 describe('the admin API', () => {
-  it('reports that the broker is ready', async () => {
-    expect(await ask('GET', '/v1/status/ready')).toEqual({ status: 200, body: { status: 'ready' } })
-    expect(await ask('GET', '/livez')).toEqual({ status: 200, body: 'ok\n' })
-  })
-
   it('returns records, waits for them, and reports what is missing', async () => {
     const waiting = ask('POST', '/v1/test/topics/orders/records/wait', { timeoutMs: 30_000 })
     await send(broker.bootstrapServers, 'orders', '{"n":1}')

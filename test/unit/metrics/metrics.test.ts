@@ -46,7 +46,8 @@ async function measured() {
     ),
     dataDirs: ['/memory'],
   })
-  const url = await metrics.serve(broker, logger)
+  const url = await metrics.open('127.0.0.1', () => broker.whyNotReady(), logger)
+  metrics.serve(broker)
   onTestFinished(async () => {
     await metrics.close()
     await broker.stop()
