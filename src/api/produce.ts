@@ -104,7 +104,13 @@ export const produce: Handler<'Produce'> = (call, request) => {
   const work: Work = { appends, deferred: [], postponed: [], turn: newTurn() }
   const responses: TopicAppends[] = []
   for (const topic of request.topicData) responses.push(appendTopic(call, request, topic, work))
-  if (work.postponed.length === 0) return whenAppended(call, request, work, responses)
+  if (work.postponed.length === 0) {
+    const appended = whenAppended(call, request, work, responses)
+    if (bytesUnpacked() <= work.turn.unpackedEnd) return appended
+    // The connection may have many more such requests at hand: each is a few kilobytes.
+    call.nextWaits = othersTurn(call.rooms.clock)
+    return Promise.all([appended, call.nextWaits]).then(([answered]): Answer<'Produce'> => answered)
+  }
   const appending = appendPostponed(call, request, work)
   const answering = appending.then(() => whenAppended(call, request, work, responses))
   // Later batches of the same producer must not overtake those that are still to be appended. `whenAppended` queues those that

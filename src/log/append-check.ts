@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { bigBuffers } from '../base/big-buffers.ts'
 import { LONGEST_RECORD_BYTES, NO_LIMIT } from '../config/keys/row.ts'
 import type { TopicConfig } from '../config/topic-config.ts'
 import {
@@ -75,16 +76,27 @@ function admitRecords(batch: Buffer, rules: AppendRules): Buffer | BatchDefect {
   const codec = codecOf(batch, 0)
   const wanted = config['compression.type']
   const codecWanted = wanted === 'producer' ? codec : (codecByName(wanted)?.id ?? 0)
-  const base = baseTimestampOf(batch, 0)
-  if (codec !== 0 && !validatesCompressed && codec === codecWanted && !needsRecords(config)) {
-    return admitTimestamps(batch, base, maxTimestampOf(batch, 0), rules)
+  if (codec === 0) return admitPlain(batch, undefined, codecWanted, rules)
+  if (!validatesCompressed && codec === codecWanted && !needsRecords(config)) {
+    return admitTimestamps(batch, baseTimestampOf(batch, 0), maxTimestampOf(batch, 0), rules)
   }
+  const unpacked = unpackWithin(limits, batch.subarray(HEADER_BYTES), codec, validatesCompressed)
+  const admitted = admitPlain(batch, unpacked, codecWanted, rules)
+  bigBuffers.release(unpacked)
+  return admitted
+}
+
+/** `unpacked` has the records if the batch is compressed. The result does not refer to it. */
+function admitPlain(
+  batch: Buffer,
+  unpacked: Buffer | undefined,
+  codecWanted: number,
+  rules: AppendRules,
+): Buffer | BatchDefect {
+  const { config } = rules
+  const base = baseTimestampOf(batch, 0)
   const count = recordCountOf(batch, 0)
   const keysRequired = config['cleanup.policy'].includes('compact')
-  const unpacked =
-    codec === 0
-      ? undefined
-      : unpackWithin(limits, batch.subarray(HEADER_BYTES), codec, validatesCompressed)
   const walk =
     unpacked === undefined
       ? walkPlain(batch, HEADER_BYTES, count, keysRequired, batch.length)
@@ -93,9 +105,10 @@ function admitRecords(batch: Buffer, rules: AppendRules): Buffer | BatchDefect {
   const earliestMs = base + walk.minTimestampDelta
   const latestMs = base + walk.maxTimestampDelta
   const admitted = admitTimestamps(batch, earliestMs, latestMs, rules)
-  if (codec === codecWanted || !Buffer.isBuffer(admitted)) return admitted
+  if (codecOf(batch, 0) === codecWanted || !Buffer.isBuffer(admitted)) return admitted
   const plain = unpacked ?? admitted.subarray(HEADER_BYTES)
-  const stored = packedAs(codecWanted, plain, admitted, levelOf(wanted, config))
+  const level = levelOf(config['compression.type'], config)
+  const stored = packedAs(codecWanted, plain, admitted, level)
   // The new codec may compress less well than the producer's.
   return oversizeOf(stored, config) ?? stored
 }

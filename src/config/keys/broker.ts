@@ -60,7 +60,7 @@ export const brokerOnlyKeys = {
     default: null,
     min: 0,
     max: 65_535,
-    doc: 'Port for Prometheus metrics (path /metrics), on the address of the first listener; 0 for any free port. Unset: no metrics.',
+    doc: 'Port for Prometheus metrics (/metrics) and probes (/livez, /readyz), on the address of the first listener; 0 for any free port. Unset: no metrics.',
   },
   'ottla.schema.registry.port': {
     type: 'int',

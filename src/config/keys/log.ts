@@ -89,9 +89,9 @@ export const logKeys = {
   },
   'ottla.decompression.max.ratio': {
     type: 'int',
-    default: 40_000,
+    default: 1_000,
     min: 1,
-    doc: 'A batch may decompress to this many times its size, plus 1 MiB. No codec reaches the default.',
+    doc: 'A batch may decompress to this many times its size, plus 32 MiB.',
   },
   'ottla.compression.validation.enable': {
     type: 'boolean',

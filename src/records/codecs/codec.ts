@@ -26,7 +26,7 @@ export interface Codec {
   compress(bytes: Buffer, level: number): Buffer
   /**
    * Throws `CodecError` if the data is invalid or would exceed `maxBytes`. Never allocates much more than that. With `isStrict` it
-   * also throws for data that it could read, but at which stock consumers would stop.
+   * also throws for data that it could read, but at which stock consumers would stop. The result may be released to `bigBuffers`.
    */
   decompress(bytes: Buffer, maxBytes: number, isStrict?: boolean): Buffer
 }
@@ -42,16 +42,13 @@ const MIB = 1024 * 1024
 /** Shorter blocks are not worth a call into a native package, nor the memory that it takes. */
 export const NATIVE_FROM_BYTES = 2048
 
-/**
- * Protects memory and processor time against decompression bombs. The ratio is above what any codec reaches (zstd: 32,768), because
- * tests do send megabytes of one letter.
- */
+/** Protects memory and processor time against decompression bombs. */
 export const DEFAULT_DECOMPRESSION_LIMITS: DecompressionLimits = {
   maxBytes: 128 * MIB,
-  maxRatio: 40_000,
+  maxRatio: 1000,
 }
 
-/** Returns the limit for a block. It is at least 1 MiB, because small batches of equal bytes have very high ratios. */
+/** Returns the limit for a block. The ratio spares 32 MiB: tests send megabytes of one letter, which zstd packs 30,000 to 1. */
 export function unpackedLimit(compressedBytes: number, limits: DecompressionLimits): number {
-  return Math.min(limits.maxBytes, limits.maxRatio * compressedBytes + MIB)
+  return Math.min(limits.maxBytes, limits.maxRatio * compressedBytes + 32 * MIB)
 }

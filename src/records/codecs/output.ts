@@ -1,3 +1,5 @@
+import { bigBuffers } from '../../base/big-buffers.ts'
+
 /** Bytes that a copy may read and write beyond its end. */
 const SLACK_BYTES = 16
 /** From this length on, a call into Node's own copy is faster than a loop. */
@@ -5,7 +7,7 @@ const LONG_BYTES = 128
 
 /**
  * The output of LZ4 and snappy, which both consist of literals and of matches in what came before. Most of those are a few bytes
- * long, so they are copied in steps of 16 bytes, beyond their end: that is three times as fast as byte by byte. The callers check
+ * long, so they are copied in steps of 16 bytes, beyond their end, which is faster than byte by byte. The callers check
  * all bounds.
  */
 export class Output {
@@ -16,7 +18,7 @@ export class Output {
   readonly #from: DataView
 
   constructor(source: Buffer, capacity: number) {
-    this.bytes = Buffer.allocUnsafe(capacity + SLACK_BYTES)
+    this.bytes = bigBuffers.take(capacity + SLACK_BYTES)
     this.source = source
     this.#to = viewOf(this.bytes)
     this.#from = viewOf(source)

@@ -46,7 +46,7 @@ export function snappyWith(loadNative: () => NativeSnappy | undefined): Codec {
       const output = new Output(bytes, total)
       let filled = 0
       forEachBlock(bytes, (start, elementsStart, end, sizeBytes) => {
-        const native = nativeFor(end - start)
+        const native = nativeFor(sizeBytes)
         if (native !== undefined) {
           decompressNatively(native, bytes.subarray(start, end)).copy(output.bytes, filled)
         } else if (!decompressElements(output, elementsStart, end, filled, filled + sizeBytes)) {

@@ -1,3 +1,4 @@
+import { bigBuffers } from '../../base/big-buffers.ts'
 import { once } from '../../base/once.ts'
 import { readBundledFile } from '../../base/packages.ts'
 import { CodecError } from './codec.ts'
@@ -99,7 +100,8 @@ export class WasmZstd {
     const target = source + bytes.length
     new Uint8Array(memory.buffer).set(bytes, source)
     const size = call(target, source)
-    const result = size < 0 ? size : Buffer.from(Buffer.from(memory.buffer, target, size))
+    const result = size < 0 ? size : bigBuffers.take(size)
+    if (typeof result !== 'number') result.set(new Uint8Array(memory.buffer, target, size))
     free(source)
     if (memory.buffer.byteLength > KEPT_BYTES) this.#exports = instantiate()
     return result

@@ -682,6 +682,23 @@ describe('Produce', () => {
     expect(ends()).toEqual([1, 1, 1])
   })
 
+  it('the request after one with a single such batch waits until others have had a turn', async () => {
+    const world = await World.with({})
+    await world.create('a', 1)
+    for (const [length, waits] of [
+      [1_000, false],
+      [20_000_000, true],
+    ] as const) {
+      const records = repacked(batchOf(['x'.repeat(length)]), 4, 1, { maxBytes: 1, maxRatio: 1 })
+      const call = world.call(9)
+      const answer = produce(call, received('Produce', 9, request([{ index: 0, records }])))
+      expect(call.nextWaits instanceof Promise).toBe(waits)
+      expect(await answer).toMatchObject({
+        responses: [{ partitionResponses: [{ errorCode: 0 }] }],
+      })
+    }
+  })
+
   it('two such requests at the same time get the results of all their partitions', async () => {
     const world = await World.with({}, { clock: new SharedTurns() })
     await world.create('a', 4, { 'compression.type': 'lz4' })

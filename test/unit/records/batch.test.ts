@@ -318,7 +318,7 @@ describe('repacked', () => {
   })
 
   it('refuses data that exceeds the limit after decompression', () => {
-    const value = Buffer.alloc(3 << 20)
+    const value = Buffer.alloc(33 << 20)
     const batch = buildBatch({ records: [{ key: null, value }], timestampMs: 1 })
     const packed = repacked(batch, 1, 9, limits)
     expect(() => recordsOf(packed, 0, { maxBytes: 1 << 20, maxRatio: 1000 })).toThrow(CodecError)

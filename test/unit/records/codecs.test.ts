@@ -279,9 +279,9 @@ describe.each([
 })
 
 describe('unpackedLimit', () => {
-  it('is a thousand times the compressed size plus 1 MiB, and at most 128 MiB', () => {
+  it('is a thousand times the compressed size plus 32 MiB, and at most 128 MiB', () => {
     const limits = { maxBytes: 128 << 20, maxRatio: 1000 }
-    expect(unpackedLimit(100, limits)).toBe(100_000 + (1 << 20))
+    expect(unpackedLimit(100, limits)).toBe(100_000 + (32 << 20))
     expect(unpackedLimit(1 << 20, limits)).toBe(128 << 20)
   })
 })
