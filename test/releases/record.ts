@@ -1,0 +1,151 @@
+// npx tsx test/releases/record.ts CHECKOUT
+// Records what the release in that checkout promises, in a folder here. The checkout must be built, with `npm ci`.
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import type { KafkaTool } from '../../src/tools/kafka/kafka-tool.ts'
+import type { ToolOptions } from '../../src/tools/options.ts'
+import type { Noun } from '../../src/tools/ottla/command.ts'
+import { archive, extract, fileOf } from './archives.ts'
+import { contentOf, fill, resume } from './content.ts'
+import { DEPLOYMENTS } from './deployments.ts'
+import { complaintAbout, keysOf, openPorts, type PortName, type Surface } from './surface.ts'
+
+const checkout = resolve(process.argv[2] ?? '')
+const main = join(checkout, 'dist/main.js')
+const release = execFileSync('git', ['-C', checkout, 'rev-parse', 'HEAD']).toString().slice(0, 8)
+
+const source = (path: string) => readFileSync(join(checkout, path), 'utf8')
+const load = (path: string) => import(pathToFileURL(join(checkout, path)).href)
+const save = (name: string, content: unknown) =>
+  writeFileSync(fileOf(release, `${name}.json`), `${JSON.stringify(content, null, 2)}\n`)
+
+async function inNewFolder(work: (folder: string) => Promise<void>): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-release-'))
+  await work(folder)
+  rmSync(folder, { recursive: true })
+}
+
+function spelled(options: ToolOptions): string {
+  const { help: _, version: __, ...others } = options
+  const words = Object.entries(others).flatMap(([name, { short, aliases = [], argument }]) => {
+    const flags = [
+      ...[name, ...aliases].map((each) => `--${each}`),
+      ...(short ? [`-${short}`] : []),
+    ]
+    return flags.map((flag) => (argument === undefined ? flag : `${flag} X`))
+  })
+  return words.join(' ')
+}
+
+/** For commands whose options are written out for Node's parser. */
+function parsedIn(path: string): string {
+  const rows = source(path).matchAll(/'?([\w-]+)'?: \{ type: '(\w+)'(?:, short: '(\w)')?/g)
+  const options = [...rows].map(([, name, type, short]) => {
+    return [name, { short, argument: type === 'string' ? 'X' : undefined }]
+  })
+  return spelled(Object.fromEntries(options))
+}
+
+async function commands(): Promise<Surface['commands']> {
+  const serve = spelled((await load('src/cli/options.ts')).serveOptions)
+  const found: Record<string, string> = {
+    serve,
+    run: serve,
+    cluster: parsedIn('src/cli/cluster-options.ts'),
+    'logs dump': '--batches --records',
+    'logs verify': '--deep',
+    'logs repair': '--give-up-damaged',
+    'kafka-dump-log': parsedIn('src/cli/logs/options.ts'),
+  }
+  const { optionsOf } = await load('src/tools/ottla/command.ts')
+  const nouns: Map<string, () => Promise<Noun>> = (await load('src/tools/ottla/nouns.ts')).nouns
+  for (const [name, noun] of nouns) {
+    for (const [verb, command] of Object.entries((await noun()).commands)) {
+      found[`${name} ${verb}`.trim()] = spelled(optionsOf(command))
+    }
+  }
+  const tools: Map<string, () => Promise<KafkaTool>> = (
+    await load('src/tools/kafka/kafka-tools.ts')
+  ).kafkaTools
+  for (const [name, tool] of tools) found[name] = spelled((await tool()).options)
+  for (const [command, options] of Object.entries(found)) {
+    const complaint = await complaintAbout(main, command, options)
+    if (complaint !== undefined) throw new Error(`${command}: ${complaint}`)
+  }
+  return found
+}
+
+/** Returns a request for each row of the table of routes in a file. */
+function routesIn(path: string): string[] {
+  const rows = source(path).matchAll(/\[\s*(?:'([A-Z]+)',\s*)?\/\^(\\\/.*?)\$\/,/g)
+  return [...rows].flatMap(([, method = 'GET', pattern = '']) => {
+    const plain = pattern.replaceAll('\\/', '/').replaceAll('([^/]+)', '1')
+    const variants = ['', '$1'].map((kept) => plain.replace(/\(\?:([^)]*)\)\?/, kept))
+    return variants.filter((each) => !each.includes('(')).map((each) => `${method} ${each}`)
+  })
+}
+
+async function routes(): Promise<Surface['routes']> {
+  const probes = ['/livez', '/readyz', '/healthz', '/v1/status/ready'].map((path) => `GET ${path}`)
+  const brokers = ['GET /v1/test/brokers', 'POST /v1/test/brokers', 'DELETE /v1/test/brokers/1']
+  const found = {
+    admin: [...new Set([...probes, ...brokers, ...routesIn('src/embed/admin-api.ts')])],
+    metrics: [...probes, 'GET /metrics'],
+    registry: [...new Set(routesIn('src/registry/http-api.ts'))],
+    console: [...new Set(['GET /', ...routesIn('src/console/console-server.ts')])],
+  }
+  const ports = await openPorts(main)
+  try {
+    for (const [port, list] of Object.entries(found)) {
+      for (const route of list) {
+        if (!(await ports.has(port as PortName, route))) throw new Error(`no route ${route}`)
+      }
+    }
+  } finally {
+    await ports.close()
+  }
+  return found
+}
+
+/** Reads the declarations, because `ottla/vitest` can only be loaded in a test. */
+function exported(): Surface['exports'] {
+  const found: Record<string, string[]> = {}
+  const { exports } = JSON.parse(source('package.json'))
+  const declaration = /^export (?:declare (?:const|function|class) (\w+)|\{ (\w+) \}|default|=)/gm
+  for (const [name, { types }] of Object.entries<{ types?: string }>(exports)) {
+    if (types === undefined) continue
+    const matches = [...source(types).matchAll(declaration)]
+    found[`ottla${name.slice(1)}`] = matches.map(([, own, passed]) => own ?? passed ?? 'default')
+  }
+  return found
+}
+
+mkdirSync(fileOf(release, ''), { recursive: true })
+const surface: Surface = {
+  commands: await commands(),
+  keys: await keysOf(main),
+  routes: await routes(),
+  exports: exported(),
+}
+save('surface', surface)
+const types = readdirSync(join(checkout, 'dist')).filter((name) => /\.d\.m?ts$/.test(name))
+archive(release, 'types', join(checkout, 'dist'), [...types, 'package.json'])
+
+for (const [name, deploy] of Object.entries(DEPLOYMENTS)) {
+  console.log(name)
+  await inNewFolder(async (folder) => {
+    const deployment = await deploy(main, folder)
+    await fill(deployment).finally(() => deployment.end())
+    archive(release, name, folder)
+  })
+  // What the release itself finds in the archive is what all later ones have to find.
+  await inNewFolder(async (folder) => {
+    extract(release, name, folder)
+    const deployment = await deploy(main, folder)
+    const content = resume(deployment).then(() => contentOf(deployment))
+    save(name, await content.finally(() => deployment.end()))
+  })
+}
