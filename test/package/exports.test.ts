@@ -1,49 +1,15 @@
-import { execFile } from 'node:child_process'
-import {
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { root } from '../../house/sources.ts'
+import { describe, expect, it } from 'vitest'
+import { root } from '../house/sources.ts'
+import { extract, RELEASES, recorded } from '../releases/archives.ts'
+import type { Surface } from '../releases/surface.ts'
+import { INSTALLS, PATIENCE_MS, Project } from './project.ts'
 
-const run = promisify(execFile)
-/** Generous, since a compiler or a test runner has to start while other tests are running. */
-const PATIENCE_MS = 120_000
-
-/** A project next to this one, with the built package installed. */
-let project: string
-
-beforeAll(() => {
-  project = mkdtempSync(join(tmpdir(), 'ottla-project-'))
-  const modules = join(project, 'node_modules')
-  mkdirSync(modules)
-  symlinkSync(root, join(modules, 'ottla'))
-  for (const name of ['vitest', 'kafkajs', 'testcontainers', 'typescript', '@types']) {
-    symlinkSync(join(root, 'node_modules', name), join(modules, name))
-  }
-  write('package.json', '{ "type": "module" }')
-})
-
-afterAll(() => rmSync(project, { recursive: true }))
-
-function write(name: string, text: string): string {
-  const path = join(project, name)
-  writeFileSync(path, text)
-  return path
-}
-
-async function node(...args: readonly string[]): Promise<string> {
-  const { stdout } = await run(process.execPath, args, { cwd: project, timeout: PATIENCE_MS })
-  return stdout.trim()
-}
+const tsc = join(root, 'node_modules/typescript/bin/tsc')
+// Without --types: since TypeScript 6, a project only gets the types that it names.
+const STRICT = '--noEmit --strict --module nodenext --target es2022'.split(' ')
+const vitest = join(root, 'node_modules/vitest/vitest.mjs')
 
 const USE = `
   const broker = await startBroker({ topics: ['a'] })
@@ -51,7 +17,55 @@ const USE = `
   console.log(broker.port > 0, broker.brokers.length)
 `
 
-describe('the package', { timeout: PATIENCE_MS }, () => {
+describe.each(INSTALLS)('the package, installed $how', { timeout: PATIENCE_MS }, ({ flags }) => {
+  const project = new Project(flags, ['vitest', 'kafkajs', 'testcontainers', '@types'])
+  const write = (name: string, text: string) => project.write(name, text)
+  const node = (...args: string[]) => project.node(args)
+
+  it.each(RELEASES)('has every export of release %s', async (release) => {
+    const { exports } = recorded<Surface>(release, 'surface')
+    write('exports.config.mjs', `export default { test: { include: ['*.exports.mjs'] } }`)
+    write(
+      'all.exports.mjs',
+      `import { expect, test } from 'vitest'
+       ${Object.keys(exports)
+         .map((name, index) => `import * as module${index} from '${name}'`)
+         .join('\n')}
+       test('exports', () => {
+         ${Object.values(exports)
+           .flatMap((names, index) =>
+             names.map((name) => `expect(module${index}.${name}).toBeDefined()`),
+           )
+           .join('\n')}
+       })`,
+    )
+    expect(await node(vitest, 'run', '--config', 'exports.config.mjs')).toContain('1 passed')
+  })
+
+  it.each(RELEASES)('has the types of release %s', async (release) => {
+    mkdirSync(project.path(release))
+    extract(release, 'types', project.path(release))
+    const { exports } = recorded<Surface>(release, 'surface')
+    const lines = Object.entries(exports).flatMap(([name, values], index) => {
+      const file = name.split('/')[1] ?? 'index'
+      const m = file.startsWith('vitest') ? 'm' : ''
+      const declared = project.path(release, `${file === 'index' ? 'contract' : file}.d.${m}ts`)
+      const types = [
+        ...readFileSync(declared, 'utf8').matchAll(/^export (?:interface|type) (\w+)/gm),
+      ]
+      return [
+        `import * as now${index} from '${name}'`,
+        `import * as then${index} from './${release}/${file}.${m}js'`,
+        // Whatever took the value of the release takes today's.
+        ...values.map((value) => `now${index}.${value} satisfies typeof then${index}.${value}`),
+        ...types.map(([, type]) => `export type ${type}${index} = now${index}.${type}`),
+      ]
+    })
+    write('released.mts', lines.join('\n'))
+    // The two versions declare the same global types.
+    expect(await node(tsc, ...STRICT, '--skipLibCheck', 'released.mts')).toBe('')
+  })
+
   it('can be imported, and a closed broker does not keep the process alive', async () => {
     const file = write('use.mjs', `import { startBroker } from 'ottla'\n${USE}`)
     expect(await node(file)).toBe('true 1')
@@ -81,7 +95,7 @@ describe('the package', { timeout: PATIENCE_MS }, () => {
        const broker: EmbeddedBroker = await startBroker({ topics: [{ name: 'a', partitions: 2 }] })
        const brokers: string[] = broker.brokers
        const records: StoredRecord[] = await broker.waitForRecords('a', { count: 2 })
-       const servers: string = (await new OttlaContainer('ottla').start()).bootstrapServers
+       const servers: string = (await new OttlaContainer('ottla', { schemaRegistry: true }).start()).schemaRegistryUrl
        const text: string | null | undefined = records[0]?.text()
        const off: () => void = broker.on('topicCreated', ({ topic }) => topic.length)
        test('typed', async ({ broker }) => {
@@ -96,11 +110,8 @@ describe('the package', { timeout: PATIENCE_MS }, () => {
        const broker = await startBroker({ topics: [{}] })
        broker.on('nothing', () => {})`,
     )
-    const tsc = join(root, 'node_modules/typescript/bin/tsc')
-    // Without --types: since TypeScript 6, a project only gets the types that it names.
-    const options = '--noEmit --strict --module nodenext --target es2022'.split(' ')
-    expect(await node(tsc, ...options, 'types.mts')).toBe('')
-    await expect(node(tsc, ...options, 'wrong.mts')).rejects.toMatchObject({
+    expect(await node(tsc, ...STRICT, 'types.mts')).toBe('')
+    await expect(node(tsc, ...STRICT, 'wrong.mts')).rejects.toMatchObject({
       stdout: expect.stringMatching(
         /wrong\.mts\(2,[\s\S]*TopicSpec'[\s\S]*wrong\.mts\(3,[\s\S]*"nothing"/,
       ),
@@ -108,7 +119,9 @@ describe('the package', { timeout: PATIENCE_MS }, () => {
   })
 
   it('has declarations for compilers that ignore `exports`', () => {
-    const { exports, typesVersions } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+    const { exports, typesVersions } = JSON.parse(
+      readFileSync(project.path('node_modules/ottla/package.json'), 'utf8'),
+    )
     for (const [name, [path]] of Object.entries<string[]>(typesVersions['*'])) {
       expect(path).toBe(exports[`./${name}`].types)
     }
@@ -143,7 +156,6 @@ describe('the package', { timeout: PATIENCE_MS }, () => {
          })
        }`,
     )
-    const vitest = join(root, 'node_modules/vitest/vitest.mjs')
     expect(await node(vitest, 'run', '--reporter=tap-flat')).toMatch(/1\.\.3[\s\S]*ok 1[\s\S]*ok 3/)
   }, 120_000)
 
@@ -174,19 +186,18 @@ describe('the package', { timeout: PATIENCE_MS }, () => {
          await expect(broker).toReceiveRecord('orders', { value: { n: 2 } })
        })`,
     )
-    const vitest = join(root, 'node_modules/vitest/vitest.mjs')
-    process.env['OTTLA_RECORDINGS'] = join(project, 'recordings')
-    const output = await node(vitest, 'run', '--config', 'matchers.config.mjs').catch(
-      ({ stdout, stderr }) => `${stdout}${stderr}`,
-    )
-    delete process.env['OTTLA_RECORDINGS']
+    const output = await project
+      .node([vitest, 'run', '--config', 'matchers.config.mjs'], {
+        OTTLA_RECORDINGS: project.path('recordings'),
+      })
+      .catch(({ stdout, stderr }) => `${stdout}${stderr}`)
     expect(output).toMatch(/1 failed.*1 passed/)
     // The default test timeout of Vitest and Jest is 5 s.
     expect(output).toContain('after 4000 ms: 0 of 1 records arrived in orders; its records:')
     expect(output).toContain('0@0  k: {"n":1,"at":2}')
-    const recordings = readdirSync(join(project, 'recordings'))
+    const recordings = readdirSync(project.path('recordings'))
     expect(recordings).toEqual([expect.stringMatching(/^fails-here-.*\.jsonl$/)])
-    const text = readFileSync(join(project, 'recordings', recordings[0]!), 'utf8')
+    const text = readFileSync(project.path('recordings', recordings[0]!), 'utf8')
     expect(text).toContain('"api":"Produce"')
   })
 

@@ -1,0 +1,169 @@
+import { generateKeyPairSync, sign } from 'node:crypto'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { pathToFileURL } from 'node:url'
+import { Kafka, logLevel } from 'kafkajs'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { ErrorCode } from '#protocol'
+import { BrokerClient } from '../broker-client.ts'
+import { connected } from '../connected.ts'
+import { HOST } from '../host.ts'
+import { root } from '../house/sources.ts'
+import { INSTALLS, PATIENCE_MS, Project } from './project.ts'
+
+const MAX_INSTALLED_BYTES = 25_000_000
+
+describe.each(INSTALLS)('the package, installed $how', { timeout: PATIENCE_MS }, ({ flags }) => {
+  const project = new Project(flags)
+  const inPackage = (name: string) => project.path('node_modules/ottla', name)
+
+  /** Returns the fields of the line that says that the broker is ready. */
+  async function serve(...options: string[]) {
+    const broker = project.start('serve', '--memory', '--host', HOST, '-p', '0', ...options)
+    const [line] = await broker.prints(/^\{.*"msg":"ready"\}$/m)
+    const ready = JSON.parse(line)
+    return { ...ready, address: ready.addresses[0], port: Number(ready.addresses[0].split(':')[1]) }
+  }
+
+  /** What each file that is loaded on demand is needed for. Those of the codecs and the exports have tests of their own. */
+  const onDemand: Record<string, () => Promise<void>> = {
+    async 'node-forge.js'() {
+      const { address } = await serve('--tls-certificate', 'ca.pem')
+      const tls = '-X security.protocol=SSL -X ssl.ca.location=ca.pem'
+      expect(await project.ottla(`topic create t -b ${address} ${tls}`)).toBe('created t\n')
+    },
+
+    async 'jose.js'() {
+      const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
+      const keys = JSON.stringify({ keys: [{ ...publicKey.export({ format: 'jwk' }), kid: 'a' }] })
+      const parts = [
+        { alg: 'RS256', kid: 'a' },
+        { sub: 'ann', iat: 1, exp: 2 ** 32 },
+      ]
+      const signed = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+      const signature = sign('sha256', Buffer.from(signed.join('.')), privateKey)
+      const value = [...signed, signature.toString('base64url')].join('.')
+      const settings = [
+        `listeners=SASL_PLAINTEXT://${HOST}:0`,
+        'sasl.enabled.mechanisms=OAUTHBEARER',
+        `sasl.oauthbearer.jwks.endpoint.url=${pathToFileURL(project.write('keys.json', keys))}`,
+      ]
+      const broker = project.start('serve', '--memory', ...settings.map((each) => `--set=${each}`))
+      const { addresses: brokers } = await broker.ready()
+      const sasl = {
+        mechanism: 'oauthbearer',
+        oauthBearerProvider: async () => ({ value }),
+      } as const
+      const admin = await connected(
+        new Kafka({ brokers, sasl, logLevel: logLevel.NOTHING }).admin(),
+      )
+      expect(await admin.listTopics()).toEqual([])
+    },
+
+    async 're2js.js'() {
+      const client = await BrokerClient.connect((await serve()).port, HOST)
+      onTestFinished(() => client.close())
+      const codeFor = async (transactionalIdPattern: string) => {
+        const request = { stateFilters: [], producerIdFilters: [], transactionalIdPattern }
+        return (await client.ask('ListTransactions', 2, request)).errorCode
+      }
+      expect(await codeFor('a.*')).toBe(ErrorCode.NONE)
+      expect(await codeFor('a(')).toBe(ErrorCode.INVALID_REGULAR_EXPRESSION)
+    },
+
+    async 'registry.js'() {
+      const { schemaRegistry } = await serve('--set=ottla.schema.registry.port=0')
+      const schemas = {
+        AVRO: '"string"',
+        JSON: '{"type":"string","pattern":"^a"}',
+        PROTOBUF: 'syntax = "proto3"; import "google/protobuf/any.proto"; message A {}',
+      }
+      for (const [schemaType, schema] of Object.entries(schemas)) {
+        const body = JSON.stringify({ schemaType, schema })
+        const url = `${schemaRegistry}/subjects/${schemaType}/versions`
+        expect(await (await fetch(url, { method: 'POST', body })).json()).toHaveProperty('id')
+      }
+    },
+
+    async 'ottla.js'() {
+      const { admin, metrics } = await serve('--admin-port=0', '--set=ottla.metrics.port=0')
+      expect(await (await fetch(metrics)).text()).toContain('process_resident_memory_bytes')
+      expect(await (await fetch(`${admin}/v1/test/clock`)).json()).toHaveProperty('nowMs')
+      const cluster = ['--nodes', '2', '--memory', '--host', HOST, '--base-port', '0']
+      const [, first] = await project
+        .start('cluster', '--in-process', ...cluster)
+        .prints(/ms: ([^,]+)/)
+      expect(await project.ottla(`cluster info -o json -b ${first}`)).toContain('"brokers": 2')
+      const run = ['run', '--data-dir', 'run', '--', process.execPath, project.main, 'produce', 't']
+      expect((await project.start(...run, '-v', 'hello').end()).code).toBe(0)
+      expect(await project.ottla('logs dump --records run/t-0')).toContain('hello')
+    },
+
+    async 'tools.js'() {
+      const { address } = await serve('-t', 'orders')
+      expect(await project.ottla(`kafka-topics --list --bootstrap-server ${address}`)).toBe(
+        'orders\n',
+      )
+      const [url] = await project
+        .start('console', '--port', '0', '-b', address)
+        .prints(/http:\S+\d/)
+      expect(await (await fetch(url)).text()).toContain('<script type="module">')
+      expect(await (await fetch(`${url}/api/topics`)).text()).toContain('orders')
+    },
+  }
+
+  it.each(Object.entries(onDemand))('has what %s needs', (_file, use) => use())
+
+  it('has no file of code that these tests do not use', () => {
+    const { exports } = JSON.parse(readFileSync(inPackage('package.json'), 'utf8'))
+    const used = [
+      ...Object.keys(onDemand),
+      ...['main.js', 'load.js', 'first-port.js', 'library.js', 'runner-jest.js'],
+      ...['cleaner-thread.js', 'snappyjs.js', 'fzstd.js', 'zstd.wasm'],
+      ...Object.values<{ default?: string }>(exports).map((each) =>
+        each.default?.split('/').at(-1),
+      ),
+    ]
+    const code = readdirSync(inPackage('dist')).filter((name) => /\.(m?js|wasm)$/.test(name))
+    expect(code.filter((name) => !used.includes(name))).toEqual([])
+  })
+
+  it('loads native packages only where they are installed', async () => {
+    const native = ['@node-rs/crc32', 'lz4-napi', 'snappy']
+    const code = `
+      const load = require('node:module').createRequire(process.argv[1])
+      const loads = (name) => { try { return Boolean(load(name)) } catch { return false } }
+      console.log(${JSON.stringify(native)}.filter(loads).join())`
+    expect(await project.node(['-e', code, project.main])).toBe(
+      flags.length > 0 ? '' : native.join(),
+    )
+  })
+
+  it('is smaller than 25 MB, and has no link into the checkout', () => {
+    const modules = project.path('node_modules')
+    const entries = readdirSync(modules, { recursive: true, withFileTypes: true })
+    const links = entries.filter((entry) => entry.isSymbolicLink()).map(({ name }) => name)
+    expect(links).toEqual(process.platform === 'win32' ? [] : ['ottla'])
+    const sizeBytes = entries
+      .filter((entry) => entry.isFile() && !entry.parentPath.includes('.compile-cache'))
+      .reduce((sum, { parentPath, name }) => sum + statSync(`${parentPath}/${name}`).size, 0)
+    expect(sizeBytes).toBeLessThan(MAX_INSTALLED_BYTES)
+  })
+
+  it('lists its bundled packages with their versions, for scanners and with their licenses', async () => {
+    const path = await project.node(['-p', "require.resolve('ottla/sbom.cdx.json')"])
+    const { bomFormat, components } = JSON.parse(readFileSync(path, 'utf8'))
+    expect(bomFormat).toBe('CycloneDX')
+    const { packages } = JSON.parse(readFileSync(`${root}/package-lock.json`, 'utf8'))
+    const licenses = readFileSync(inPackage('dist/LICENSES.txt'), 'utf8')
+    const names: string[] = []
+    for (const { name, version, purl } of components) {
+      names.push(name)
+      expect(version).toBe(packages[`node_modules/${name}`].version)
+      expect(decodeURIComponent(purl)).toBe(`pkg:npm/${name}@${version}`)
+      expect(licenses).toContain(`${name} ${version}\n`)
+    }
+    // Of the main bundle, of one apart, of a package in those, of the page, and the file that is copied.
+    const expected = ['pino', 'node-forge', 'fast-uri', 'preact', '@bokuweb/zstd-wasm']
+    expect(names).toEqual(expect.arrayContaining(expected))
+  })
+})

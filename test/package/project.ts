@@ -1,0 +1,114 @@
+import { execFile } from 'node:child_process'
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, onTestFinished } from 'vitest'
+import { root } from '../house/sources.ts'
+import { OttlaProcess } from '../unit/cli/process.ts'
+
+const run = promisify(execFile)
+/** Generous, since npm, a compiler or a test runner has to start while other tests are running. */
+export const PATIENCE_MS = 120_000
+
+/** The two ways in which users get the package. */
+export const INSTALLS = [
+  { how: 'with its optional packages', flags: [] as string[] },
+  { how: 'with --omit=optional', flags: ['--omit=optional'] },
+]
+
+/** A project outside the checkout, in which npm has installed the packed package. */
+export class Project {
+  folder = ''
+
+  /** Exists during the tests of the current suite. `tools` are packages of the checkout that the project uses besides. */
+  constructor(flags: readonly string[] = [], tools: readonly string[] = []) {
+    beforeAll(async () => {
+      this.folder = mkdtempSync(join(tmpdir(), 'ottla-project-'))
+      this.write('package.json', '{ "type": "module" }')
+      // What `npm ci` has fetched is enough, where the cache still has it.
+      const quiet = ['--prefer-offline', '--no-audit', '--no-fund']
+      await npm(this.folder, 'install', await pack(this.folder), ...quiet, ...flags)
+      for (const name of tools) {
+        symlinkSync(join(root, 'node_modules', name), this.path('node_modules', name), 'junction')
+      }
+    }, PATIENCE_MS)
+    afterAll(() => rmSync(this.folder, { recursive: true }))
+  }
+
+  get main(): string {
+    return this.path('node_modules/ottla/dist/main.js')
+  }
+
+  path(...parts: string[]): string {
+    return join(this.folder, ...parts)
+  }
+
+  write(name: string, content: string | Buffer): string {
+    writeFileSync(this.path(name), content)
+    return this.path(name)
+  }
+
+  /** Resolves to the output. The variables of this process stay here: NODE_PATH would lead into the checkout. */
+  async node(args: readonly string[], variables: Record<string, string> = {}): Promise<string> {
+    const env = { PATH: process.env['PATH'], ...variables }
+    const options = { cwd: this.folder, env, timeout: PATIENCE_MS, maxBuffer: 1 << 26 }
+    return (await run(process.execPath, args, options)).stdout.trim()
+  }
+
+  /** Starts a command that runs until the end of the test. */
+  start(...argv: string[]): OttlaProcess {
+    const command = new OttlaProcess(argv, this.folder, {}, this.main)
+    onTestFinished(async () => {
+      command.process.kill('SIGKILL')
+      await command.end()
+    })
+    return command
+  }
+
+  /** Runs a command to its end, and returns its output. Throws if it fails. */
+  async ottla(line: string, input = ''): Promise<string> {
+    const command = this.start(...line.split(' '))
+    command.process.stdin?.end(input)
+    const { code, stdout, stderr } = await command.end()
+    if (code !== 0 || stderr !== '') throw new Error(`ottla ${line} ended with ${code}: ${stderr}`)
+    return stdout
+  }
+}
+
+async function npm(folder: string, ...args: string[]): Promise<string> {
+  // Without what `npm test` says about the checkout, such as its prefix.
+  const own = /^npm_(package|lifecycle|config_(local_prefix|allow_scripts))/i
+  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !own.test(name)))
+  const options = { cwd: folder, env, shell: process.platform === 'win32' }
+  return (await run('npm', args, options)).stdout.trim()
+}
+
+/**
+ * Packs a copy of the checkout, and returns the path of the archive. In the checkout itself npm would run `prepare`, which replaces
+ * dist/ while other tests use it.
+ */
+async function pack(destination: string): Promise<string> {
+  const copy = join(destination, 'checkout')
+  mkdirSync(copy)
+  const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  manifest.scripts.prepare = undefined
+  // Other tests are writing to the cache.
+  const filter = (path: string) => !path.endsWith('.compile-cache')
+  for (const name of readdirSync(root).filter((each) => manifest.files.includes(each))) {
+    cpSync(join(root, name), join(copy, name), { recursive: true, filter })
+  }
+  writeFileSync(join(copy, 'package.json'), JSON.stringify(manifest))
+  const name = await npm(copy, 'pack', '--silent', '--pack-destination', destination)
+  rmSync(copy, { recursive: true })
+  return join(destination, name)
+}
