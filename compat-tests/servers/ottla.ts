@@ -4,14 +4,14 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { BrokerProcess } from './broker-process.ts'
 import { freePort } from './readiness.ts'
-import type { Server, Settings } from './server.ts'
+import type { Settings } from './server.ts'
 
 /** `OTTLA_MAIN` selects another build, such as an installed package. */
 export const ottlaMain =
   process.env['OTTLA_MAIN'] ?? fileURLToPath(new URL('../../dist/main.js', import.meta.url))
 
 /** Starts Ottla as a user would, with the default flush policy. */
-export async function startOttla(settings: Settings): Promise<Server> {
+export async function startOttla(settings: Settings): Promise<BrokerProcess> {
   const server = ottlaProcess(settings, await freePort())
   await startOrCleanUp(server)
   return server

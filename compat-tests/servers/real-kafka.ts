@@ -1,13 +1,14 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { BrokerProcess } from './broker-process.ts'
 import { kafkaProcess } from './kafka-process.ts'
 import { startOrCleanUp } from './ottla.ts'
 import { freePort } from './readiness.ts'
-import type { Server, Settings } from './server.ts'
+import type { Settings } from './server.ts'
 
 /** Starts Apache Kafka, the reference, as a combined KRaft node. */
-export async function startRealKafka(settings: Settings = {}): Promise<Server> {
+export async function startRealKafka(settings: Settings = {}): Promise<BrokerProcess> {
   const folder = mkdtempSync(join(tmpdir(), 'kafka-compat-'))
   const [port, controllerPort] = [await freePort(), await freePort()]
   const server = kafkaProcess({
