@@ -12,6 +12,8 @@ RUN npm run build \
         ln -s /opt/ottla/dist/main.js /links/$link; \
       done; \
     done
+# Leaves the optional native packages. All others are in the bundles.
+RUN npm prune --omit=dev --omit=peer --ignore-scripts --no-audit --no-fund && rm -rf node_modules/.cache
 
 FROM node:24-bookworm-slim
 LABEL org.opencontainers.image.title="Ottla" \
@@ -23,9 +25,7 @@ RUN apt-get update \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/log/*
 WORKDIR /opt/ottla
 COPY package.json README.md LICENSE ./
-# All other packages are in the bundle.
-COPY --from=build /build/node_modules/@node-rs ./node_modules/@node-rs
-COPY --from=build /build/node_modules/@koromix ./node_modules/@koromix
+COPY --from=build /build/node_modules ./node_modules
 COPY --from=build --chown=node:root /build/dist ./dist
 COPY --from=build /links/ /
 COPY .docker/bin/ /usr/bin/

@@ -1,10 +1,12 @@
 // Tests of the container image; see README.md of compat-tests.
 import { print } from '../runner/check.ts'
+import { codecs } from './codecs.ts'
 import { contracts } from './contracts.ts'
 import { ottlaContainer } from './ottla-container.ts'
 import { recipes } from './recipes.ts'
 
 print({ client: 'container image', version: '' })
+await codecs()
 await contracts()
 await ottlaContainer()
 await recipes()

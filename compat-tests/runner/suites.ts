@@ -16,6 +16,7 @@ import {
   kafkaVersion,
   kcat,
   node24,
+  nodeOf,
   python,
   requireProgram,
   rustProgram,
@@ -71,6 +72,21 @@ function kafkajs(name: string, what: string, node: () => string): Suite {
       ],
       environment: { NO_COLOR: '1' },
     }),
+  }
+}
+
+function codecs(name: string, what: string, node: () => string): Suite {
+  return {
+    name,
+    what,
+    limitMs: minutes(5),
+    ownBroker: true,
+    prepare() {
+      if (target() !== 'ottla') throw new ToolchainMissing('it is about the package of Ottla')
+      kcat()
+      requireProgram('apt-cache')
+      return { ...typescript('codecs/codecs.ts'), command: node() }
+    },
   }
 }
 
@@ -130,6 +146,9 @@ export const suites: readonly Suite[] = [
       return typescript('kcat/kcat.ts')
     },
   },
+  codecs('codecs', 'real data in every codec, through compaction', () => process.execPath),
+  codecs('codecs-node22', 'the same on Node 22', () => nodeOf('22.24.0')),
+  codecs('codecs-node24', 'the same on Node 24', () => node24().node),
   {
     name: 'console',
     what: 'Java console tools',

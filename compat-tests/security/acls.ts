@@ -2,13 +2,12 @@ import { deepEqual, doesNotMatch, match, rejects } from 'node:assert/strict'
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { Kafka, logLevel } from 'kafkajs'
 import { kafkaJava } from '../java/kafka-java.ts'
 import { check } from '../runner/check.ts'
 import { run } from '../runner/command.ts'
 import { BrokerProcess } from '../servers/broker-process.ts'
-import { startOrCleanUp } from '../servers/ottla.ts'
+import { ottlaMain, startOrCleanUp } from '../servers/ottla.ts'
 import { freePort } from '../servers/readiness.ts'
 import { testSettings } from '../servers/server.ts'
 import { patienceMs, within } from '../servers/until.ts'
@@ -38,11 +37,10 @@ sasl.mechanism=PLAIN
 sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="root" password="root-secret";
 `,
   )
-  const main = fileURLToPath(new URL('../../dist/main.js', import.meta.url))
   const server = new BrokerProcess({
     kind: 'ottla',
     command: process.execPath,
-    arguments: [main, 'serve', '-c', at('server.properties')],
+    arguments: [ottlaMain, 'serve', '-c', at('server.properties')],
     port: plainPort,
     folder,
     dataDirectory: at('data'),

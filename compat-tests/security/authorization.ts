@@ -6,7 +6,6 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { BrokerConnection } from '../../src/admin/broker-connection.ts'
 import { clientSettings } from '../../src/admin/client-settings.ts'
 import { NodeClock } from '../../src/env/node/clock.ts'
@@ -16,7 +15,7 @@ import { quietLogger } from '../../src/env/quiet-logger.ts'
 import { Operation, PatternType, Permission, ResourceType } from '../../src/security/acls/acl.ts'
 import { BrokerProcess } from '../servers/broker-process.ts'
 import { kafkaProcess } from '../servers/kafka-process.ts'
-import { startOrCleanUp } from '../servers/ottla.ts'
+import { ottlaMain, startOrCleanUp } from '../servers/ottla.ts'
 import { freePort } from '../servers/readiness.ts'
 import { until } from '../servers/until.ts'
 import { type AuthorizationCase, authorizationCases } from './authorization-cases.ts'
@@ -120,7 +119,6 @@ async function start(kind: 'ottla' | 'kafka'): Promise<Subject> {
     'transaction.state.log.min.isr': '1',
     'log.dirs': join(folder, 'data'),
   }
-  const main = fileURLToPath(new URL('../../dist/main.js', import.meta.url))
   const settings = Object.entries(properties).flatMap(([key, value]) => [
     '--set',
     `${key}=${value}`,
@@ -132,7 +130,7 @@ async function start(kind: 'ottla' | 'kafka'): Promise<Subject> {
           ...{ clusterId: 'T3R0bGFDb21wYXRUZXN0cw', heap: '512M' },
         })
       : new BrokerProcess({
-          ...{ kind, command: process.execPath, arguments: [main, 'serve', ...settings] },
+          ...{ kind, command: process.execPath, arguments: [ottlaMain, 'serve', ...settings] },
           ...{ port: plainPort, folder, dataDirectory: properties['log.dirs'] },
         })
   await startOrCleanUp(server)

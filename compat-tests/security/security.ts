@@ -3,14 +3,13 @@ import { randomUUID } from 'node:crypto'
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { Kafka, logLevel } from 'kafkajs'
 import { kafkaJava } from '../java/kafka-java.ts'
 import { check, print } from '../runner/check.ts'
 import { Command, type CommandOptions, run } from '../runner/command.ts'
 import { compatFolder, kafkaVersion, kcat, python } from '../runner/toolchains.ts'
 import { BrokerProcess } from '../servers/broker-process.ts'
-import { startOrCleanUp } from '../servers/ottla.ts'
+import { ottlaMain, startOrCleanUp } from '../servers/ottla.ts'
 import { freePort } from '../servers/readiness.ts'
 import { testSettings } from '../servers/server.ts'
 import { patienceMs, until, within } from '../servers/until.ts'
@@ -40,11 +39,10 @@ writeFileSync(
     .map(([key, value]) => `${key}=${value}\n`)
     .join(''),
 )
-const main = fileURLToPath(new URL('../../dist/main.js', import.meta.url))
 const server = new BrokerProcess({
   kind: 'ottla',
   command: process.execPath,
-  arguments: [main, 'serve', '-c', at('server.properties'), '--log-level', 'debug'],
+  arguments: [ottlaMain, 'serve', '-c', at('server.properties'), '--log-level', 'debug'],
   port: plainPort,
   folder,
   dataDirectory: at('data'),

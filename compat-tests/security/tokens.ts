@@ -2,12 +2,11 @@ import { doesNotMatch, match, rejects } from 'node:assert/strict'
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { kafkaJava } from '../java/kafka-java.ts'
 import { check } from '../runner/check.ts'
 import { run } from '../runner/command.ts'
 import { BrokerProcess } from '../servers/broker-process.ts'
-import { startOrCleanUp } from '../servers/ottla.ts'
+import { ottlaMain, startOrCleanUp } from '../servers/ottla.ts'
 import { freePort } from '../servers/readiness.ts'
 import { testSettings } from '../servers/server.ts'
 
@@ -36,10 +35,7 @@ export async function checkTokens(): Promise<void> {
   const server = new BrokerProcess({
     kind: 'ottla',
     command: process.execPath,
-    arguments: [
-      fileURLToPath(new URL('../../dist/main.js', import.meta.url)),
-      ...['serve', '-c', at('server.properties')],
-    ],
+    arguments: [ottlaMain, ...['serve', '-c', at('server.properties')]],
     port: plainPort,
     folder,
     dataDirectory: at('data'),
