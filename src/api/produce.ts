@@ -106,16 +106,23 @@ export const produce: Handler<'Produce'> = (call, request) => {
   for (const topic of request.topicData) responses.push(appendTopic(call, request, topic, work))
   if (work.postponed.length === 0) {
     const appended = whenAppended(call, request, work, responses)
-    if (bytesUnpacked() <= work.turn.unpackedEnd) return appended
-    // The connection may have many more such requests at hand: each is a few kilobytes.
-    call.nextWaits = othersTurn(call.rooms.clock)
-    return Promise.all([appended, call.nextWaits]).then(([answered]): Answer<'Produce'> => answered)
+    return bytesUnpacked() > work.turn.unpackedEnd ? afterOthersTurn(call, appended) : appended
   }
   const appending = appendPostponed(call, request, work)
   const answering = appending.then(() => whenAppended(call, request, work, responses))
   // Later batches of the same producer must not overtake those that are still to be appended. `whenAppended` queues those that
   // wait for their transaction, and is called first.
   call.nextWaits = appending
+  return answering
+}
+
+/** For a request that has decompressed much. The connection may have many more of them at hand: each is a few kilobytes. */
+async function afterOthersTurn(
+  call: Call,
+  answering: Answer<'Produce'> | Promise<Answer<'Produce'>>,
+): Promise<Answer<'Produce'>> {
+  call.nextWaits = othersTurn(call.rooms.clock)
+  await Promise.all([answering, call.nextWaits])
   return answering
 }
 
