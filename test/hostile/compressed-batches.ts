@@ -84,6 +84,8 @@ export function compressedCases(): CompressedCase[] {
   }
 
   take('gzip: two members', 1, join(gzipSync(first), gzipSync(second)))
+  take('gzip: zeros after the end', 1, join(gzipSync(two), '00000000'))
+  refuse('gzip: one byte after the end', 1, join(gzipSync(two), '1f'))
   refuse('gzip: a wrong checksum', 1, changed(gzipSync(two), -5))
   refuse('gzip: a wrong size', 1, changed(gzipSync(two), -4))
 

@@ -14,7 +14,8 @@ const LEAVING = -1
 const copied = { 'errors.deadletterqueue.copy.record.enable': 'true' }
 
 beforeAll(async () => {
-  broker = await startBroker()
+  // One test stores a batch that cannot be decompressed.
+  broker = await startBroker({ properties: { 'ottla.compression.validation.enable': false } })
 })
 afterAll(() => broker.close())
 
