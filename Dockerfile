@@ -7,7 +7,7 @@ COPY . .
 # them.
 RUN npm run build \
  && mkdir -p /links/usr/bin /links/opt/kafka/bin \
- && for tool in server-start dump-log $(grep -oP "'kafka-\K[a-z-]+(?=',)" src/tools/kafka/kafka-tools.ts | sort -u); do \
+ && for tool in server-start dump-log $(grep -oP "'kafka-\K[a-z-]+(?=',)" src/cli/tools/kafka/kafka-tools.ts | sort -u); do \
       for link in usr/bin/kafka-$tool usr/bin/kafka-$tool.sh opt/kafka/bin/kafka-$tool.sh; do \
         ln -s /opt/ottla/dist/main.js /links/$link; \
       done; \
@@ -28,9 +28,9 @@ COPY package.json README.md LICENSE ./
 COPY --from=build /build/node_modules ./node_modules
 COPY --from=build --chown=node:root /build/dist ./dist
 COPY --from=build /links/ /
-COPY .docker/bin/ /usr/bin/
-COPY .docker/kafka/ /etc/kafka/docker/
-# Paths of other images, for volumes, mounted files and Testcontainers. See .docker/README.md.
+COPY deploy/docker/bin/ /usr/bin/
+COPY deploy/docker/kafka/ /etc/kafka/docker/
+# Paths of other images, for volumes, mounted files and Testcontainers. See deploy/docker/README.md.
 RUN ln -s /opt/ottla/dist/main.js /usr/bin/ottla \
  && ln -s /usr/bin/entrypoint.sh / \
  && ln -s cub /usr/bin/ub \

@@ -5,9 +5,9 @@
  */
 
 import type { MetadataRecord } from '../protocol/index.ts'
+import { brokerLeaves } from '../src/broker/controller/broker-changes.ts'
+import { MetadataStore } from '../src/broker/metadata/metadata-store.ts'
 import { BrokerConfig } from '../src/config/broker-config.ts'
-import { brokerLeaves } from '../src/controller/broker-changes.ts'
-import { MetadataStore } from '../src/metadata/metadata-store.ts'
 
 const partitions = Number(process.argv[2] ?? 100_000)
 const PER_TOPIC = 100

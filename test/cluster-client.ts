@@ -1,5 +1,5 @@
-import { clientSettings } from '../src/admin/client-settings.ts'
-import { Cluster } from '../src/admin/cluster.ts'
+import { clientSettings } from '../src/client/client-settings.ts'
+import { Cluster } from '../src/client/kafka-client.ts'
 import type { Clock } from '../src/env/env.ts'
 import { NodeClock } from '../src/env/node/clock.ts'
 import { readConfigFile } from '../src/env/node/config-file.ts'

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
-import { Leaders } from '../src/admin/leaders.ts'
-import { accepted } from '../src/admin/refusal.ts'
-import type { TopicPartition } from '../src/admin/topic-partition.ts'
+import { accepted } from '../src/client/broker-error.ts'
+import { Leaders } from '../src/client/leaders.ts'
+import type { TopicPartition } from '../src/client/topic-partition.ts'
 import { buildBatch } from '../src/records/build.ts'
 import { clusterClient } from './cluster-client.ts'
 

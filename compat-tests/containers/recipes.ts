@@ -59,7 +59,12 @@ export async function recipes(): Promise<void> {
 type Compose = (...words: readonly string[]) => Promise<string>
 
 async function withCompose(file: string, use: (compose: Compose) => Promise<void>): Promise<void> {
-  const project = ['--project-name', `ottla-${process.pid}`, '--file', join(root, '.docker', file)]
+  const project = [
+    '--project-name',
+    `ottla-${process.pid}`,
+    '--file',
+    join(root, 'deploy/docker', file),
+  ]
   const program = await composeProgram()
   const compose: Compose = async (...words) => {
     const [command = '', ...first] = program

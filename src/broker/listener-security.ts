@@ -3,11 +3,11 @@ import { ConfigError } from '../config/config-error.ts'
 import { usesSasl, usesTls } from '../config/listeners.ts'
 import { servedListeners } from '../config/node-roles.ts'
 import { quietLogger } from '../env/quiet-logger.ts'
-import { scramKey } from '../metadata/image.ts'
-import { MetadataStore } from '../metadata/metadata-store.ts'
 import { ListenerTls } from '../security/listener-tls.ts'
 import { ListenerSasl } from '../security/sasl/listener-sasl.ts'
 import { SCRAM_CODES } from '../security/sasl/scram.ts'
+import { scramKey } from './metadata/image.ts'
+import { MetadataStore } from './metadata/metadata-store.ts'
 import { type BrokerOptions, noFile } from './options.ts'
 
 /** Throws `ConfigError` if the configuration alone shows that nobody could connect. */

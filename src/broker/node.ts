@@ -1,7 +1,5 @@
 import { ErrorCode, KafkaError, randomUuid } from '#protocol'
 import { assert } from '../base/assert.ts'
-import { MovingPeer } from '../client/moving-peer.ts'
-import { Peers } from '../client/peers.ts'
 import {
   listenersOf,
   type NodeListener,
@@ -9,23 +7,25 @@ import {
   registeredEndpoints,
 } from '../config/listeners.ts'
 import { hasRole, isAlone } from '../config/node-roles.ts'
-import { BrokerLifecycle } from '../controller/broker-lifecycle.ts'
-import { BrokerPresence } from '../controller/broker-presence.ts'
-import { Controller } from '../controller/controller.ts'
-import { ControllerChannel } from '../controller/controller-channel.ts'
-import { supportedFeatures } from '../controller/features.ts'
-import type { Logs } from '../log/logs.ts'
-import { followBrokerConfigs } from '../metadata/broker-configs.ts'
-import { MetadataStore } from '../metadata/metadata-store.ts'
-import { readFirstRecords } from '../quorum/first-records.ts'
-import { quorumPlace } from '../quorum/quorum-config.ts'
-import { RaftJournal } from '../quorum/raft-journal.ts'
-import { PeerLeader } from '../replica/peer-leader.ts'
-import { Replicas } from '../replica/replicas.ts'
-import type { PartitionAlterations } from '../replica/replication.ts'
 import { NodeLogin, type NodeLoginOptions } from '../security/node-login.ts'
-import type { OpenListener } from '../server/server.ts'
+import { BrokerLifecycle } from './controller/broker-lifecycle.ts'
+import { BrokerPresence } from './controller/broker-presence.ts'
+import { Controller } from './controller/controller.ts'
+import { ControllerChannel } from './controller/controller-channel.ts'
+import { supportedFeatures } from './controller/features.ts'
+import type { Logs } from './log/log-manager.ts'
+import { followBrokerConfigs } from './metadata/broker-configs.ts'
+import { MetadataStore } from './metadata/metadata-store.ts'
 import { type BrokerOptions, noFile } from './options.ts'
+import { MovingPeer } from './peer/moving-peer.ts'
+import { Peers } from './peer/peers.ts'
+import { readFirstRecords } from './quorum/first-records.ts'
+import { quorumPlace } from './quorum/quorum-config.ts'
+import { RaftJournal } from './quorum/raft-driver.ts'
+import { PeerLeader } from './replica/peer-leader.ts'
+import { Replicas } from './replica/replica-manager.ts'
+import type { PartitionAlterations } from './replica/replication.ts'
+import type { OpenListener } from './server/server.ts'
 
 /** Filled as the listeners open. */
 export interface OpenListeners {

@@ -1,9 +1,9 @@
-import type { ApiTable } from '../api/api-row.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Clock, Env, StartThread, Whereabouts } from '../env/env.ts'
 import type { LogLevels } from '../env/log-levels.ts'
-import type { OnWaiting } from '../quorum/start-watch.ts'
 import type { HttpGet } from '../security/sasl/key-set.ts'
+import type { ApiTable } from './api/api-row.ts'
+import type { OnWaiting } from './quorum/start-watch.ts'
 
 export interface BrokerOptions {
   readonly env: Env

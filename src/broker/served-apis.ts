@@ -1,6 +1,6 @@
-import { type ApiTable, enabledApis } from '../api/api-row.ts'
-import { auditedApis } from '../api/audit.ts'
-import { apis } from '../api/table.ts'
+import { type ApiTable, enabledApis } from './api/api-row.ts'
+import { auditedApis } from './api/audit.ts'
+import { apis } from './api/table.ts'
 import type { BrokerOptions } from './options.ts'
 
 /** Returns the APIs for clients that the configuration enables. */

@@ -26,7 +26,7 @@ export type Command =
 
 export type HelpTopic = (typeof HELP_TOPICS)[number]
 const HELP_TOPICS = ['ottla', 'serve', 'run', 'cluster', 'logs', 'config'] as const
-/** The commands of src/tools, for suggestions. */
+/** The commands of src/cli/tools, for suggestions. */
 const CLIENT_COMMANDS = 'topic produce consume console group acl user quota replay'.split(' ')
 
 /** The program that `ottla run` starts with a broker. */

@@ -1,11 +1,11 @@
 import { UnreadableMetadataRecord } from '#protocol'
+import { RegistrationRefused } from '../broker/controller/broker-lifecycle.ts'
+import { ForeignDirectory } from '../broker/log/meta-properties.ts'
+import { NoDirectoryLeft } from '../broker/log/no-directory-left.ts'
+import { MetadataLogError } from '../broker/quorum/metadata-log-error.ts'
+import { ListenerError } from '../broker/server/server-options.ts'
 import { ConfigError } from '../config/config-error.ts'
-import { RegistrationRefused } from '../controller/broker-lifecycle.ts'
 import { DirectoryInUse, DiskError, NetworkError } from '../env/env.ts'
-import { ForeignDirectory } from '../log/meta-properties.ts'
-import { NoDirectoryLeft } from '../log/no-directory-left.ts'
-import { MetadataLogError } from '../quorum/metadata-log-error.ts'
-import { ListenerError } from '../server/server-options.ts'
 import { UsageError } from './usage-error.ts'
 
 const DISK_REASONS: ReadonlyMap<string, string> = new Map([

@@ -1,11 +1,11 @@
 import { ErrorCode, errorName } from '#protocol'
-import type { Rooms } from '../api/call.ts'
 import { hostPort } from '../base/host-port.ts'
+import type { Rooms } from '../broker/api/request-context.ts'
 import type { Broker } from '../broker/broker.ts'
+import { unlessRefused } from '../broker/group/unless-refused.ts'
+import { OFFSETS_TOPIC } from '../config/internal-topics.ts'
 import type { Clock } from '../env/env.ts'
-import { unlessRefused } from '../group/unless-refused.ts'
-import { OFFSETS_TOPIC } from '../metadata/internal-topics.ts'
-import type { RegistryPort } from '../registry/registry-port.ts'
+import type { RegistryPort } from '../services/registry/registry-port.ts'
 import type {
   BrokerClock,
   BrokerEvents,

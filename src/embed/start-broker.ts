@@ -5,7 +5,7 @@ import { commandLineSetting } from '../config/settings.ts'
 import { userSettings } from '../config/users.ts'
 import { NodeClock } from '../env/node/clock.ts'
 import { quietLogger } from '../env/quiet-logger.ts'
-import type { RegistryPort } from '../registry/registry-port.ts'
+import type { RegistryPort } from '../services/registry/registry-port.ts'
 import {
   BYTES,
   COUNT,
@@ -85,7 +85,7 @@ async function openRegistry(
   ca: string | undefined,
 ): Promise<RegistryPort> {
   // Imported on demand, since few tests use schemas.
-  const { RegistryPort } = await import('../registry/index.ts')
+  const { RegistryPort } = await import('../services/registry/index.ts')
   const [user] = users
   const encrypted = ca === undefined ? 'PLAINTEXT' : 'SSL'
   const client = new Map([

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { randomUuid } from '#protocol'
 import { hostPort } from '../base/host-port.ts'
 import { Broker } from '../broker/broker.ts'
+import { readMetaProperties } from '../broker/log/meta-properties.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
 import {
   type ClusterNode,
@@ -10,6 +11,7 @@ import {
   clusterSettings,
 } from '../config/cluster-nodes.ts'
 import { commandLineSetting } from '../config/settings.ts'
+import { SteeredNetwork } from '../env/controllable/network.ts'
 import type { Disk, Logger } from '../env/env.ts'
 import { freePorts } from '../env/free-ports.ts'
 import { MemoryDisk } from '../env/memory/memory-disk.ts'
@@ -18,9 +20,7 @@ import { NodeDisk } from '../env/node/disk.ts'
 import { keptAlive } from '../env/node/kept-alive.ts'
 import { NodeNetwork } from '../env/node/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
-import { LivedClock } from '../env/steered/lived-clock.ts'
-import { SteeredNetwork } from '../env/steered/network.ts'
-import { readMetaProperties } from '../log/meta-properties.ts'
+import { LivedClock } from '../env/pause-aware-clock.ts'
 import {
   COUNT,
   checkOptions,

@@ -1,5 +1,5 @@
 import { ErrorCode, type KafkaError } from '#protocol'
-import type { Rooms } from '../api/call.ts'
+import type { Rooms } from '../broker/api/request-context.ts'
 import type { TopicToCreate } from '../config/environment.ts'
 import type { TopicSpec } from './contract.ts'
 

@@ -1,10 +1,15 @@
 import type { ApiName, Requests } from '#protocol'
-import { whenAnswered } from '../api/answers.ts'
-import { type ApiRow, type ApiTable, withRows } from '../api/api-row.ts'
-import { type Answer, type Call, CLOSE_CONNECTION, NO_RESPONSE } from '../api/call.ts'
+import { type ApiRow, type ApiTable, withRows } from '../broker/api/api-row.ts'
+import {
+  type Answer,
+  type Call,
+  CLOSE_CONNECTION,
+  NO_RESPONSE,
+} from '../broker/api/request-context.ts'
+import { whenAnswered } from '../broker/api/responses.ts'
 import type { Clock } from '../env/env.ts'
 import type { FaultAction } from './contract.ts'
-import { errorAnswer } from './faults/error-answers.ts'
+import { errorAnswer } from './faults/error-responses.ts'
 import { errorCodeOf, type FaultRules } from './faults/fault-rules.ts'
 import type { RequestRing } from './flight-recorder.ts'
 

@@ -11,6 +11,7 @@ import {
   sizeOf,
 } from './batch.ts'
 import { CodecError, type DecompressionLimits } from './codecs/codec.ts'
+import { recordsOf } from './decompress.ts'
 import {
   APPEND_TIME_BIT,
   ATTRIBUTES_AT,
@@ -21,7 +22,6 @@ import {
   TIMESTAMP_AT,
 } from './message-cursor.ts'
 import type { RecordCursor } from './record-cursor.ts'
-import { recordsOf } from './unpack.ts'
 
 /** What to do with the first message if it alone exceeds `maxBytes`. */
 export type Oversize = 'whole' | 'cut' | 'left out'

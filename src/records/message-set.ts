@@ -2,8 +2,8 @@ import { ErrorCode } from '#protocol'
 import { HEADER_BYTES, NO_TIMESTAMP, stampCrc, writeHeader } from './batch.ts'
 import { putRecord, recordBytes } from './build.ts'
 import { CodecError, type DecompressionLimits, unpackedLimit } from './codecs/codec.ts'
+import { repacked, unpack } from './decompress.ts'
 import { APPEND_TIME_BIT, MessageCursor } from './message-cursor.ts'
-import { repacked, unpack } from './unpack.ts'
 import type { BatchDefect } from './validate.ts'
 
 export interface MessageSetRules {

@@ -1,6 +1,6 @@
 import { baseOffsetOf, sizeOf } from '../../src/records/batch.ts'
 import { buildBatch } from '../../src/records/build.ts'
-import { recordsOf } from '../../src/records/unpack.ts'
+import { recordsOf } from '../../src/records/decompress.ts'
 import { AnswerLost, type Client, type Partition } from '../sim/client.ts'
 
 const VISIBLE_WITHIN_MS = 5_000

@@ -2,13 +2,16 @@ import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { readGroupMetadataValue, readJoinGroupRequest, readRequestHeader, Writer } from '#protocol'
+import type { LogHints } from '../../src/broker/log/recovery.ts'
+import {
+  type AbortedTransaction,
+  TransactionIndex,
+} from '../../src/broker/log/transaction-index.ts'
+import { SnapshotFiles } from '../../src/broker/quorum/snapshot-files.ts'
+import { transactionRecordCodec } from '../../src/broker/txn/transaction-records.ts'
 import { MemoryDisk } from '../../src/env/memory/memory-disk.ts'
-import type { LogHints } from '../../src/log/recovery.ts'
-import { type AbortedTransaction, TransactionIndex } from '../../src/log/transaction-index.ts'
-import { SnapshotFiles } from '../../src/quorum/snapshot-files.ts'
-import { transactionRecordCodec } from '../../src/txn/transaction-records.ts'
-import { recordsIn } from '../unit/log/compacted-log.ts'
-import { openLog, testEnv } from '../unit/log/harness.ts'
+import { recordsIn } from '../unit/broker/log/compacted-log.ts'
+import { openLog, testEnv } from '../unit/broker/log/harness.ts'
 import { codecOf } from './every-codec.ts'
 
 /** A sample that compat-tests/capture took from the data directory of a real broker. */

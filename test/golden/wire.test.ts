@@ -12,7 +12,7 @@ import {
   writeRequestHeader,
   writeResponseHeader,
 } from '#protocol'
-import { apis } from '../../src/api/table.ts'
+import { apis } from '../../src/broker/api/table.ts'
 import { apiNames, codecOf } from './every-codec.ts'
 
 /** A sample stored by compat-tests/capture: frames without their length prefix. */

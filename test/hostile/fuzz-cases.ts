@@ -8,7 +8,7 @@ import {
   type Message,
   type Primitive,
 } from '../../protocol/generator/definitions.ts'
-import { apis } from '../../src/api/table.ts'
+import { apis } from '../../src/broker/api/table.ts'
 import { apiNames, codecOf } from '../golden/every-codec.ts'
 import { requestFrame } from '../raw-client.ts'
 import { SeededRandom } from '../sim/seeded-random.ts'

@@ -7,7 +7,7 @@ import { ErrorCode } from '#protocol'
 import { BrokerClient } from '../broker-client.ts'
 import { connected } from '../connected.ts'
 import { HOST } from '../host.ts'
-import { root } from '../house/sources.ts'
+import { root } from '../repository/sources.ts'
 import { INSTALLS, PATIENCE_MS, Project } from './project.ts'
 
 const MAX_INSTALLED_BYTES = 25_000_000

@@ -1,9 +1,9 @@
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { root } from '../house/sources.ts'
 import { extract, RELEASES, recorded } from '../releases/archives.ts'
 import type { Surface } from '../releases/surface.ts'
+import { root } from '../repository/sources.ts'
 import { INSTALLS, PATIENCE_MS, Project } from './project.ts'
 
 const tsc = join(root, 'node_modules/typescript/bin/tsc')

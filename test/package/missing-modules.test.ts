@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { missingModules } from '../../.build/missing-modules.ts'
+import { missingModules } from '../../scripts/missing-modules.ts'
 
 function missingWith(imports: string[], source: string): string[] {
   return missingModules({

@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, onTestFinished } from 'vitest'
-import { root } from '../house/sources.ts'
+import { root } from '../repository/sources.ts'
 import { OttlaProcess } from '../unit/cli/process.ts'
 
 const run = promisify(execFile)

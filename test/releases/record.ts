@@ -5,9 +5,9 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type { KafkaTool } from '../../src/tools/kafka/kafka-tool.ts'
-import type { ToolOptions } from '../../src/tools/options.ts'
-import type { Noun } from '../../src/tools/ottla/command.ts'
+import type { KafkaTool } from '../../src/cli/tools/kafka/kafka-tool.ts'
+import type { ToolOptions } from '../../src/cli/tools/options.ts'
+import type { Noun } from '../../src/cli/tools/ottla/command.ts'
 import { archive, extract, fileOf } from './archives.ts'
 import { contentOf, fill, resume } from './content.ts'
 import { DEPLOYMENTS } from './deployments.ts'
@@ -60,15 +60,15 @@ async function commands(): Promise<Surface['commands']> {
     'logs repair': '--give-up-damaged',
     'kafka-dump-log': parsedIn('src/cli/logs/options.ts'),
   }
-  const { optionsOf } = await load('src/tools/ottla/command.ts')
-  const nouns: Map<string, () => Promise<Noun>> = (await load('src/tools/ottla/nouns.ts')).nouns
+  const { optionsOf } = await load('src/cli/tools/ottla/command.ts')
+  const nouns: Map<string, () => Promise<Noun>> = (await load('src/cli/tools/ottla/nouns.ts')).nouns
   for (const [name, noun] of nouns) {
     for (const [verb, command] of Object.entries((await noun()).commands)) {
       found[`${name} ${verb}`.trim()] = spelled(optionsOf(command))
     }
   }
   const tools: Map<string, () => Promise<KafkaTool>> = (
-    await load('src/tools/kafka/kafka-tools.ts')
+    await load('src/cli/tools/kafka/kafka-tools.ts')
   ).kafkaTools
   for (const [name, tool] of tools) found[name] = spelled((await tool()).options)
   for (const [command, options] of Object.entries(found)) {
@@ -94,8 +94,8 @@ async function routes(): Promise<Surface['routes']> {
   const found = {
     admin: [...new Set([...probes, ...brokers, ...routesIn('src/embed/admin-api.ts')])],
     metrics: [...probes, 'GET /metrics'],
-    registry: [...new Set(routesIn('src/registry/http-api.ts'))],
-    console: [...new Set(['GET /', ...routesIn('src/console/console-server.ts')])],
+    registry: [...new Set(routesIn('src/services/registry/http-api.ts'))],
+    console: [...new Set(['GET /', ...routesIn('src/services/console/console-server.ts')])],
   }
   const ports = await openPorts(main)
   try {

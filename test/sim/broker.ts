@@ -1,7 +1,7 @@
 import { Broker } from '../../src/broker/broker.ts'
+import type { ClusterImage } from '../../src/broker/metadata/image.ts'
 import { BrokerConfig, type BrokerKey } from '../../src/config/broker-config.ts'
 import type { Disk } from '../../src/env/env.ts'
-import type { ClusterImage } from '../../src/metadata/image.ts'
 import type { Address } from './client.ts'
 import { SimClock } from './clock.ts'
 import type { SimulatedDisk } from './disk.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { directoryIdOf, feature, QuorumNode } from '../unit/quorum/quorum-node.ts'
+import { directoryIdOf, feature, QuorumNode } from '../unit/broker/quorum/quorum-node.ts'
 import { SimClock } from './clock.ts'
 import type { SimulatedDisk } from './disk.ts'
 import { SimLogger } from './logger.ts'

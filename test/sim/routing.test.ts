@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
-import type { ClusterImage } from '../../src/metadata/image.ts'
-import { MetadataStore } from '../../src/metadata/metadata-store.ts'
+import type { ClusterImage } from '../../src/broker/metadata/image.ts'
+import { MetadataStore } from '../../src/broker/metadata/metadata-store.ts'
 import { SimCluster } from './cluster.ts'
 import { SimInternet } from './network.ts'
 import { World } from './world.ts'

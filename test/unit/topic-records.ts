@@ -1,5 +1,5 @@
 import type { MetadataRecord } from '#protocol'
-import { ConfigResourceType } from '../../src/metadata/metadata-image.ts'
+import { ConfigResourceType } from '../../src/broker/metadata/metadata-image.ts'
 
 /** The records of a new topic. `replicas` lists those of each partition, the leader first. */
 export function topicRecords(

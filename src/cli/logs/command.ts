@@ -1,8 +1,11 @@
 import { dirname, resolve } from 'node:path'
+import { partitionFoldersAt } from '../../broker/log/inspection/partition-folders.ts'
+import {
+  type PartitionReport,
+  reportPartition,
+} from '../../broker/log/inspection/partition-report.ts'
+import { type Repair, repairPartition } from '../../broker/log/inspection/repair.ts'
 import type { Disk } from '../../env/env.ts'
-import { partitionFoldersAt } from '../../log/inspection/partition-folders.ts'
-import { type PartitionReport, reportPartition } from '../../log/inspection/partition-report.ts'
-import { type Repair, repairPartition } from '../../log/inspection/repair.ts'
 import type { Style } from '../style.ts'
 import { UsageError } from '../usage-error.ts'
 import { KafkaDump } from './kafka-dump.ts'

@@ -1,5 +1,5 @@
+import { SegmentWalk } from '../../broker/log/inspection/segment-walk.ts'
 import type { Disk } from '../../env/env.ts'
-import { SegmentWalk } from '../../log/inspection/segment-walk.ts'
 import { baseOffsetOf, int64At, lastOffsetOf, maxTimestampOf } from '../../records/batch.ts'
 import { UsageError } from '../usage-error.ts'
 import type { KafkaDumpOptions } from './options.ts'

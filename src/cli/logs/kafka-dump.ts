@@ -1,12 +1,12 @@
 import { basename } from 'node:path'
 import { decodeMetadataRecord, UnreadableMetadataRecord } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
+import { offsetOfName } from '../../broker/log/file-names.ts'
+import { SegmentWalk } from '../../broker/log/inspection/segment-walk.ts'
+import { decodeProducers } from '../../broker/log/producer-snapshot.ts'
+import type { ProducerEntry } from '../../broker/log/producer-state.ts'
+import { TransactionIndex } from '../../broker/log/transaction-index.ts'
 import type { Disk } from '../../env/env.ts'
-import { offsetOfName } from '../../log/file-names.ts'
-import { SegmentWalk } from '../../log/inspection/segment-walk.ts'
-import { decodeProducers } from '../../log/producer-snapshot.ts'
-import type { ProducerEntry } from '../../log/producer-state.ts'
-import { TransactionIndex } from '../../log/transaction-index.ts'
 import {
   baseOffsetOf,
   baseSequenceOf,
@@ -29,9 +29,9 @@ import {
 } from '../../records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../records/codecs/codec.ts'
 import { codecById } from '../../records/codecs/codecs.ts'
+import { recordsOrDefect } from '../../records/decompress.ts'
 import type { RecordCursor } from '../../records/record-cursor.ts'
 import { readMarker } from '../../records/transaction-marker.ts'
-import { recordsOrDefect } from '../../records/unpack.ts'
 import { UsageError } from '../usage-error.ts'
 import { IndexDump } from './kafka-dump-index.ts'
 import type { KafkaDumpOptions } from './options.ts'

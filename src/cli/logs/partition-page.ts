@@ -1,10 +1,10 @@
 import { basename } from 'node:path'
+import { fileName } from '../../broker/log/file-names.ts'
+import { reportPartition } from '../../broker/log/inspection/partition-report.ts'
+import type { SegmentReport } from '../../broker/log/inspection/segment-report.ts'
+import { SegmentWalk } from '../../broker/log/inspection/segment-walk.ts'
 import type { Disk } from '../../env/env.ts'
 import { dateAt } from '../../env/node/date-at.ts'
-import { fileName } from '../../log/file-names.ts'
-import { reportPartition } from '../../log/inspection/partition-report.ts'
-import type { SegmentReport } from '../../log/inspection/segment-report.ts'
-import { SegmentWalk } from '../../log/inspection/segment-walk.ts'
 import {
   baseOffsetOf,
   codecOf,
@@ -18,9 +18,9 @@ import {
 } from '../../records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../records/codecs/codec.ts'
 import { codecById } from '../../records/codecs/codecs.ts'
+import { recordsOrDefect } from '../../records/decompress.ts'
 import type { RecordCursor } from '../../records/record-cursor.ts'
 import { readMarker } from '../../records/transaction-marker.ts'
-import { recordsOrDefect } from '../../records/unpack.ts'
 import type { Style } from '../style.ts'
 import type { Output } from './output.ts'
 import { counted, sizeText } from './words.ts'

@@ -1,7 +1,7 @@
 import { type ApiName, ErrorCode } from '#protocol'
-import type { MetadataView } from '../../metadata/image.ts'
+import type { MetadataView } from '../../broker/metadata/image.ts'
 import type { ActiveFault, FaultAction, FaultRule, Faults, FiredFault } from '../contract.ts'
-import { canAnswerErrors } from './error-answers.ts'
+import { canAnswerErrors } from './error-responses.ts'
 import { type NamedPartition, namedPartitions } from './named-partitions.ts'
 import { SeededDraws } from './seeded-draws.ts'
 

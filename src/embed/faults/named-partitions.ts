@@ -1,5 +1,5 @@
 import { ZERO_UUID } from '#protocol'
-import type { ClusterImage } from '../../metadata/image.ts'
+import type { ClusterImage } from '../../broker/metadata/image.ts'
 
 export interface NamedPartition {
   readonly topic: string

@@ -1,7 +1,7 @@
+import type { Log } from '../../../src/broker/log/log.ts'
+import { Logs } from '../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import type { Disk, Env } from '../../../src/env/env.ts'
-import type { Log } from '../../../src/log/log.ts'
-import { Logs } from '../../../src/log/logs.ts'
 import {
   baseOffsetOf,
   baseSequenceOf,

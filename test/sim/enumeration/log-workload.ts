@@ -1,4 +1,4 @@
-import type { Log } from '../../../src/log/log.ts'
+import type { Log } from '../../../src/broker/log/log.ts'
 import type { SimulatedDisk } from '../disk.ts'
 import { clientBatch, type LogLife, type StoredBatch } from './log-model.ts'
 

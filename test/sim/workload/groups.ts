@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../../src/metadata/internal-topics.ts'
+import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../../src/config/internal-topics.ts'
 import type { Partition } from '../client.ts'
 import type { Cast } from './cast.ts'
 import { ConsumerMember, type GroupMemberOptions } from './consumer-member.ts'

@@ -1,7 +1,7 @@
 import { ErrorCode, errorName } from '#protocol'
 import { buildBatch } from '../../../src/records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../src/records/codecs/codec.ts'
-import { repacked } from '../../../src/records/unpack.ts'
+import { repacked } from '../../../src/records/decompress.ts'
 import { type Client, keyOf, type Partition } from '../client.ts'
 import type { Outcome } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'

@@ -11,8 +11,8 @@ import {
   sizeOf,
 } from '../../../src/records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../src/records/codecs/codec.ts'
+import { recordsOf } from '../../../src/records/decompress.ts'
 import { readMarker } from '../../../src/records/transaction-marker.ts'
-import { recordsOf } from '../../../src/records/unpack.ts'
 import type { SeenBatch, SeenRecord } from '../history.ts'
 
 /** An aborted transaction, as listed in the answer to a read_committed Fetch. */

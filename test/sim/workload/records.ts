@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { OFFSETS_TOPIC } from '../../../src/metadata/internal-topics.ts'
+import { OFFSETS_TOPIC } from '../../../src/config/internal-topics.ts'
 import { buildBatch } from '../../../src/records/build.ts'
 import type { Partition } from '../client.ts'
 import type { SeededRandom } from '../seeded-random.ts'

@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { Acknowledge } from '../../../src/share/delivery.ts'
+import { Acknowledge } from '../../../src/broker/share/delivery.ts'
 import { keyOf, type Partition } from '../client.ts'
 import { type GroupClient, LEAVES, type Membership } from '../group-client.ts'
 import type { Outcome } from '../history.ts'

@@ -1,4 +1,4 @@
-import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../../src/metadata/internal-topics.ts'
+import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../../src/config/internal-topics.ts'
 import type { Partition } from '../client.ts'
 import { Bookkeeper } from './bookkeeper.ts'
 import type { Cast } from './cast.ts'

@@ -3,7 +3,7 @@ import { ErrorCode } from '#protocol'
 import { HOST } from '../../host.ts'
 import { RawClient, requestFrame, responseIn } from '../../raw-client.ts'
 import { startNode } from '../../start-node.ts'
-import { GatedDisk } from '../replica/gated-disk.ts'
+import { GatedDisk } from './replica/gated-disk.ts'
 
 const groupId = 'g'
 

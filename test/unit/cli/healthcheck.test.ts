@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { selfSigned } from '../../../src/security/self-signed.ts'
 import { OttlaProcess } from './process.ts'
 
-const script = fileURLToPath(new URL('../../../.docker/bin/healthcheck', import.meta.url))
+const script = fileURLToPath(new URL('../../../deploy/docker/bin/healthcheck', import.meta.url))
 const { privateKey, certificate } = selfSigned(['127.0.0.1'], Date.now())
 
 it.each(['PLAINTEXT', 'SSL'])(

@@ -1,4 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { ForeignDirectory } from '../../../src/broker/log/meta-properties.ts'
+import { MetadataLogError } from '../../../src/broker/quorum/metadata-log-error.ts'
+import { ListenerError } from '../../../src/broker/server/server-options.ts'
 import { banner } from '../../../src/cli/banner.ts'
 import { columns } from '../../../src/cli/columns.ts'
 import { explain } from '../../../src/cli/failure.ts'
@@ -10,9 +13,6 @@ import { UsageError } from '../../../src/cli/usage-error.ts'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import { ConfigError } from '../../../src/config/config-error.ts'
 import { DirectoryInUse, DiskError, type Logger, NetworkError } from '../../../src/env/env.ts'
-import { ForeignDirectory } from '../../../src/log/meta-properties.ts'
-import { MetadataLogError } from '../../../src/quorum/metadata-log-error.ts'
-import { ListenerError } from '../../../src/server/server-options.ts'
 
 const plain = styleFor(false)
 

@@ -60,7 +60,10 @@ describe('the table of keys', () => {
   })
 
   it('matches KEYS.md (npm run docs)', () => {
-    const page = readFileSync(new URL('../../../src/config/KEYS.md', import.meta.url), 'utf8')
+    const page = readFileSync(
+      new URL('../../../docs/reference/configuration.md', import.meta.url),
+      'utf8',
+    )
     expect(page).toBe(keysPage())
   })
 })

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { boundOf, brokerKeyRows, groupKeyRows, isBrokerKey } from '../../../src/config/keys.ts'
-import { sourcesBelow } from '../../house/sources.ts'
+import { sourcesBelow } from '../../repository/sources.ts'
 
 describe('keys and the rooms that read them', () => {
   // All rooms, and the one file of config that reads keys for them.

@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { root } from '../../house/sources.ts'
+import { root } from '../../repository/sources.ts'
 
 const PROGRAM = `(function (exports, require, module) {
   module.exports = { isRealmOf: (other) => other === Array, name: require('node:path').basename('a/b') }
@@ -24,7 +24,7 @@ const compiled = () => readFileSync(join(cache(), readdirSync(cache())[0]!))
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'ottla-compiled-'))
-  copyFileSync(join(root, '.build/load.cjs'), join(folder, 'load.js'))
+  copyFileSync(join(root, 'scripts/load.cjs'), join(folder, 'load.js'))
   writeFileSync(join(folder, 'program.js'), PROGRAM)
 })
 

@@ -5,7 +5,7 @@ import * as header from '../../../src/records/batch.ts'
 import { type BatchToBuild, buildBatch } from '../../../src/records/build.ts'
 import { CodecError, DEFAULT_DECOMPRESSION_LIMITS } from '../../../src/records/codecs/codec.ts'
 import { codecByName } from '../../../src/records/codecs/codecs.ts'
-import { recordsOf, repacked } from '../../../src/records/unpack.ts'
+import { recordsOf, repacked } from '../../../src/records/decompress.ts'
 import { clientDefectOf, damageOf, walkRecords } from '../../../src/records/validate.ts'
 
 const limits = DEFAULT_DECOMPRESSION_LIMITS

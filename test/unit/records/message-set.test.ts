@@ -11,12 +11,12 @@ import {
 import { buildBatch } from '../../../src/records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../src/records/codecs/codec.ts'
 import { codecById, codecByName } from '../../../src/records/codecs/codecs.ts'
+import { recordsOf, repacked } from '../../../src/records/decompress.ts'
 import { batchOfMessages } from '../../../src/records/message-set.ts'
 import {
   type MessageSetOptions,
   MessageSetWriter,
 } from '../../../src/records/message-set-writer.ts'
-import { recordsOf, repacked } from '../../../src/records/unpack.ts'
 import { damageOf } from '../../../src/records/validate.ts'
 
 interface Sample {

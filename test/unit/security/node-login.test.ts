@@ -3,7 +3,7 @@ import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import { NodeRandom } from '../../../src/env/node/random.ts'
 import { NodeLogin } from '../../../src/security/node-login.ts'
 import { selfSigned } from '../../../src/security/self-signed.ts'
-import { frozenClock } from '../server/harness.ts'
+import { frozenClock } from '../broker/server/harness.ts'
 
 test('a store that is being written does not disconnect a node from the others', async () => {
   const [first, second] = [1, 2].map(() => selfSigned(['localhost'], Date.now()))

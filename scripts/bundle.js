@@ -1,0 +1,316 @@
+// Bundles src/cli/main.ts into dist/ as a single CommonJS file, which starts in about half the time of separate ES modules. A few
+// lines in main.js select the program, and load.cjs runs it. Other bundles: the client commands (src/cli/tools), which `serve`
+// never loads; the library, which runs the broker in other processes (src/embed), with its type declarations; and the
+// integrations with test runners.
+import { createHash } from 'node:crypto'
+import {
+  chmodSync,
+  copyFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { createRequire } from 'node:module'
+import { dirname, join, relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { build, transform } from 'esbuild'
+import { licensesOf, packagesOf, sbomOf } from './bundled-packages.ts'
+import { writeDeclarations } from './declarations.ts'
+import { missingModules } from './missing-modules.ts'
+
+const root = fileURLToPath(new URL('..', import.meta.url))
+const manifest = JSON.parse(readFileSync(`${root}/package.json`, 'utf8'))
+const { version, optionalDependencies, peerDependencies } = manifest
+
+// A file or link named kafka-topics or kafka-topics.sh runs `ottla kafka-topics`. The client commands are a separate program
+// that starts in a third of the time, because health checks run them every few seconds.
+const main = (build) => `#!/usr/bin/env node
+'use strict'
+const { basename } = require('node:path')
+
+const words = process.argv
+const script = basename(words[1])
+if (script.startsWith('kafka-')) words.splice(2, 0, script)
+if (words[2]?.startsWith('kafka-')) words[2] = words[2].replace(/\\.sh$/, '')
+const isClient =
+  /^((help )?(kafka-(?!(server-start|dump-log) )|(topic|produce|consume|console|group|acl|user|quota|replay|import) )|help config |cluster info |config (?!keys ))/.test(
+    words.slice(2, 4).join(' ') + ' ',
+  )
+// A cache from one command lacks the functions of the others, which would then be compiled at every start.
+const command = /^(run|cluster|logs)$/.test(words[2]) ? words[2] : 'serve'
+// Loading takes a third of the start. Clients that connect meanwhile wait instead of being refused.
+const load = () => require('./load.js')('ottla', command + '-${build}')
+if (isClient) require('./load.js')('tools', '${build}')
+else if (words[2] === 'serve') require('./first-port.js').openFirstPort(words.slice(3), process.env).then(load)
+else load()
+`
+
+rmSync(`${root}/dist`, { recursive: true, force: true })
+mkdirSync(`${root}/dist`)
+/** Native packages are optional: the code that uses one requires it at run time, and has a fallback. */
+const external = Object.keys(optionalDependencies)
+/**
+ * Without the package `long`, protobufjs uses numbers for int64, as the sources expect. `long` would also compile a WebAssembly
+ * module at every start.
+ */
+const withoutLong = {
+  name: 'without long',
+  setup: ({ onResolve, onLoad }) => {
+    onResolve({ filter: /^long$/ }, ({ path }) => ({ path, namespace: 'absent' }))
+    onLoad({ filter: /^long$/, namespace: 'absent' }, () => ({ contents: '' }))
+  },
+}
+/** `serve` gives pino a stream. Loading the streams and threads that pino has itself would take 3 ms at every start. */
+const withoutPinoStreams = {
+  name: 'without streams of pino',
+  setup: ({ onResolve, onLoad }) => {
+    onResolve(
+      { filter: /^(sonic-boom|worker_threads|\.\/(lib\/)?transport)$/ },
+      ({ path, importer }) =>
+        /[\\/]pino[\\/]/.test(importer) ? { path, namespace: 'unused' } : undefined,
+    )
+    onLoad({ filter: /^/, namespace: 'unused' }, () => ({ contents: 'module.exports = class {}' }))
+  },
+}
+/**
+ * Libraries for certificates (a third of all code), tokens, regular expressions and codecs, kept out of the main bundle so that they
+ * are loaded only when needed.
+ */
+const APART = ['node-forge', 'jose', 're2js', 'snappyjs', 'fzstd']
+const librariesApart = {
+  name: 'libraries beside this file',
+  setup: ({ onResolve }) =>
+    onResolve({ filter: new RegExp(`^(${APART.join('|')})$`) }, ({ path }) => ({
+      path: `./${path}.js`,
+      external: true,
+    })),
+}
+/** Opens a port before the main bundle is loaded, which then uses the same instance of this module. */
+const firstPortApart = {
+  name: 'first port beside this file',
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /\/first-port\.ts$/ }, ({ kind }) =>
+      kind === 'entry-point' ? undefined : { path: './first-port.js', external: true },
+    ),
+}
+/** Loaded only by brokers with a schema registry. It needs nothing of the program that loads it. */
+const registryApart = {
+  name: 'schema registry beside this file',
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /\/registry-port\.ts$/ }, ({ kind }) =>
+      kind === 'entry-point' ? undefined : { path: './registry.js', external: true },
+    ),
+}
+const pageSources = []
+/** The page of `ottla console`: one HTML file with its styles and its script, and without access to anything else. */
+const consolePage = {
+  name: 'page of the console',
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /[\\/]console[\\/]page[\\/]index\.html$/ }, async ({ path }) => {
+      const folder = dirname(path)
+      const { outputFiles, metafile } = await build({
+        entryPoints: [`${folder}/main.tsx`, `${folder}/style.css`],
+        tsconfig: `${folder}/tsconfig.json`,
+        absWorkingDir: root,
+        outdir: folder,
+        bundle: true,
+        write: false,
+        minify: true,
+        metafile: true,
+      })
+      for (const source of Object.keys(metafile.inputs)) pageSources.push(source)
+      const textOf = (type) => outputFiles.find((file) => file.path.endsWith(type)).text
+      const [script, style] = [textOf('.js'), textOf('.css')]
+      const hash = (text) => `'sha256-${createHash('sha256').update(text).digest('base64')}'`
+      const policy = `default-src 'none'; connect-src 'self'; script-src ${hash(script)}; style-src ${hash(style)}`
+      const head = [
+        `<meta http-equiv="Content-Security-Policy" content="${policy}">`,
+        `<style>${style}</style>`,
+        `<script type="module">${script}</script>`,
+      ]
+      const page = readFileSync(path, 'utf8')
+      return {
+        contents: page.replace('</head>', () => `${head.join('\n')}\n</head>`),
+        loader: 'text',
+      }
+    }),
+}
+/** Shortens the local names in generated code, which nobody debugs. The names of its functions remain for stack traces. */
+const shortLocals = {
+  name: 'short locals in generated code',
+  setup: ({ onLoad }) => {
+    onLoad({ filter: /[\\/]protocol[\\/]generated[\\/]/ }, async ({ path }) => {
+      const loader = path.endsWith('.ts') ? 'ts' : 'js'
+      const text = readFileSync(path, 'utf8')
+      const { code } = await transform(text, { loader, minifyIdentifiers: true })
+      return { contents: code, loader: 'js' }
+    })
+  },
+}
+const options = {
+  plugins: [withoutLong, librariesApart, registryApart, shortLocals],
+  absWorkingDir: root,
+  bundle: true,
+  platform: 'node',
+  format: 'cjs',
+  target: 'node20.19',
+  define: { OTTLA_VERSION: JSON.stringify(version), OTTLA_IS_BUNDLED: 'true' },
+  external,
+  logOverride: {
+    // Only the sources need import.meta: the bundle has `require`.
+    'empty-import-meta': 'silent',
+    // A module whose name is computed would be left out.
+    'unsupported-require-call': 'error',
+    'unsupported-dynamic-import': 'error',
+  },
+  legalComments: 'none',
+  // V8 keeps the source text in memory, and this removes more than a third of it. Names and short lines remain for stack traces.
+  minifyWhitespace: true,
+  minifySyntax: true,
+  lineLimit: 120,
+  logLevel: 'warning',
+  metafile: true,
+}
+/** Wraps the program in a function, which load.cjs calls. */
+const program = {
+  ...options,
+  banner: { js: '(function (exports, require, module, __filename, __dirname) {' },
+  footer: { js: '})' },
+}
+const library = {
+  name: 'the library beside this file',
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /^ottla$/ }, () => ({ path: './index.js', external: true })),
+}
+const runner = {
+  ...options,
+  external: [...external, 'vitest'],
+  plugins: [...options.plugins, library],
+}
+const bundles = await Promise.all([
+  ...APART.map((name) =>
+    build({ ...options, plugins: [], entryPoints: [name], outfile: `dist/${name}.js` }),
+  ),
+  build({
+    ...options,
+    entryPoints: ['src/cli/commands/first-port.ts'],
+    outfile: 'dist/first-port.js',
+  }),
+  build({
+    ...program,
+    plugins: [...options.plugins, withoutPinoStreams, firstPortApart],
+    entryPoints: ['src/cli/main.ts'],
+    outfile: 'dist/ottla.js',
+  }),
+  build({
+    ...program,
+    plugins: [...options.plugins, consolePage],
+    entryPoints: ['src/cli/tools/main.ts'],
+    outfile: 'dist/tools.js',
+  }),
+  build({
+    ...options,
+    entryPoints: ['src/services/registry/registry-port.ts'],
+    outfile: 'dist/registry.js',
+  }),
+  build({
+    ...options,
+    entryPoints: ['src/broker/log/cleaner/thread.ts'],
+    outfile: 'dist/cleaner-thread.js',
+  }),
+  build({ ...program, entryPoints: ['src/embed/index.ts'], outfile: 'dist/library.js' }),
+  build({ ...runner, entryPoints: ['src/embed/runners/jest.ts'], outfile: 'dist/runner-jest.js' }),
+  build({
+    ...runner,
+    external: [...external, 'testcontainers'],
+    entryPoints: ['src/embed/runners/testcontainers.ts'],
+    outfile: 'dist/testcontainers.js',
+  }),
+  build({ ...runner, entryPoints: ['src/embed/runners/matchers.ts'], outfile: 'dist/matchers.js' }),
+  // Vitest exists only as an ES module.
+  ...['vitest', 'vitest-setup'].map((name) =>
+    build({
+      ...runner,
+      entryPoints: [`src/embed/runners/${name}.ts`],
+      outfile: `dist/${name}.mjs`,
+      format: 'esm',
+    }),
+  ),
+])
+// Jest needs a separate module for each function.
+for (const [file, name] of [
+  ['jest', 'setup'],
+  ['jest-teardown', 'teardown'],
+]) {
+  const code = `'use strict'\nmodule.exports = require('./runner-jest.js').${name}\n`
+  writeFileSync(`${root}/dist/${file}.js`, code)
+  const type = `declare const run: typeof import('./runner-jest.js').${name}\nexport = run\n`
+  writeFileSync(`${root}/dist/${file}.d.ts`, type)
+}
+writeDeclarations(root, `${root}/dist`, {
+  'src/embed/index.ts': 'index.d.ts',
+  'src/embed/runners/jest.ts': 'runner-jest.d.ts',
+  'src/embed/runners/matchers.ts': 'matchers.d.ts',
+  'src/embed/runners/testcontainers.ts': 'testcontainers.d.ts',
+  'src/embed/runners/vitest.ts': 'vitest.d.mts',
+  'src/embed/runners/vitest-setup.ts': 'vitest-setup.d.mts',
+})
+const zstdMain = createRequire(import.meta.url).resolve('@bokuweb/zstd-wasm')
+const zstdWasm = join(dirname(zstdMain), 'zstd.wasm')
+writeFileSync(`${root}/dist/zstd.wasm`, readFileSync(zstdWasm))
+const inputs = new Set([
+  ...bundles.flatMap(({ metafile }) => Object.keys(metafile.inputs)),
+  ...pageSources,
+  relative(root, zstdWasm).replaceAll('\\', '/'),
+])
+const packages = packagesOf(root, [...inputs])
+writeFileSync(`${root}/dist/LICENSES.txt`, licensesOf(packages, `${root}/scripts/notices`))
+writeFileSync(`${root}/dist/sbom.cdx.json`, JSON.stringify(sbomOf(manifest, packages), null, 2))
+const contents = createHash('sha256')
+for (const program of ['ottla', 'tools', 'library']) {
+  contents.update(asciiOnly(`${root}/dist/${program}.js`))
+}
+const buildId = contents.digest('hex').slice(0, 16)
+copyFileSync(`${root}/scripts/load.cjs`, `${root}/dist/load.js`)
+writeFileSync(`${root}/dist/main.js`, main(buildId))
+writeFileSync(`${root}/dist/index.js`, index(['startBroker', 'startCluster'], buildId))
+chmodSync(`${root}/dist/main.js`, 0o755)
+// The package is an ES module; without this file, Node would treat the bundles as ES modules too.
+writeFileSync(`${root}/dist/package.json`, '{ "type": "commonjs" }\n')
+requireAllModules()
+
+/** The last line never runs: it declares the exported names for Node's ES module loader. */
+function index(names, build) {
+  return `'use strict'
+const library = require('./load.js')('library', '${build}')
+module.exports = library
+0 && (module.exports = { ${names.join(', ')} })
+`
+}
+
+/** Fails if a bundle needs a module that the package does not bring. */
+function requireAllModules() {
+  const outputs = bundles.flatMap(({ metafile }) => Object.entries(metafile.outputs))
+  const own = [...inputs].filter((path) => /^(src|protocol)\//.test(path))
+  const missing = missingModules({
+    imports: new Map(outputs.map(([file, { imports }]) => [file, imports.map(({ path }) => path)])),
+    sources: new Map(own.map((path) => [path, readFileSync(`${root}/${path}`, 'utf8')])),
+    files: readdirSync(`${root}/dist`),
+    optionalDependencies: external,
+    peerDependencies: Object.keys(peerDependencies),
+  })
+  if (missing.length > 0) throw new Error(`the package is incomplete:\n${missing.join('\n')}`)
+}
+
+/**
+ * Fails if the file has non-ASCII characters: V8 would store the whole source with two bytes per character. esbuild escapes
+ * them.
+ */
+function asciiOnly(path) {
+  const code = readFileSync(path, 'utf8')
+  const wide = /.*[^\0-~].*/.exec(code)
+  if (wide) throw new Error(`not ASCII: ${wide[0]}`)
+  return code
+}

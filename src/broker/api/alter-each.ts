@@ -1,0 +1,55 @@
+import type { Alteration } from '../../config/alter.ts'
+import type { Outcome } from '../controller/decision.ts'
+import { ConfigResourceType } from '../metadata/metadata-image.ts'
+import { inPieces } from './in-chunks.ts'
+import type { Call } from './request-context.ts'
+import { errorFields } from './responses.ts'
+import { unusableConfigs } from './unusable-configs.ts'
+
+export interface AlterRequest<Config> {
+  readonly resources: readonly {
+    readonly resourceType: number
+    readonly resourceName: string
+    readonly configs: readonly Config[]
+  }[]
+  readonly validateOnly: boolean
+}
+
+export interface AlterRules<Config> {
+  /** True if overrides that the request does not name return to their defaults. */
+  readonly replaceAll: boolean
+  readonly alterationOf: (config: Config) => Alteration
+}
+
+/** Alters the configs of each resource, and returns one result for each, in order. */
+export async function alterEach<
+  Config extends { readonly name: string; readonly value: string | null },
+>(call: Call, request: AlterRequest<Config>, rules: AlterRules<Config>) {
+  const { clock, controller } = call.rooms
+  const { resources, validateOnly } = request
+  const { replaceAll, alterationOf } = rules
+  const refused = call.isForwarded
+    ? call.configRefusal
+    : await unusableConfigs(call, request, rules)
+  const changes = resources.map(({ resourceType: type, resourceName: name, configs }) => ({
+    key: `${type}/${name}`,
+    size: 1,
+    resource: { type, name },
+    configs,
+    alterations: configs.map(alterationOf),
+    replaceAll,
+    refusal:
+      type === ConfigResourceType.BROKER && name === refused?.brokerId ? refused.reason : undefined,
+  }))
+  const outcomes = await inPieces(
+    { clock, controller, validateOnly },
+    changes,
+    (piece) => controller.alterConfigs(piece, validateOnly),
+    (_change, error): Outcome<undefined> => ({ error }),
+  )
+  return resources.map(({ resourceType, resourceName }, index) => ({
+    resourceType,
+    resourceName,
+    ...errorFields(outcomes[index]?.error),
+  }))
+}

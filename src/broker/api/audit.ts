@@ -1,0 +1,177 @@
+import { type ApiName, ErrorCode, errorName, type Requests } from '#protocol'
+import { loggable } from '../../base/loggable.ts'
+import type { Clock, Logger } from '../../env/env.ts'
+import { type ApiRow, type ApiTable, withRows } from './api-row.ts'
+import type { Call } from './request-context.ts'
+import { whenAnswered } from './responses.ts'
+
+/** Returns the names of what a request changes. Values are left out, because they may be secret. */
+type Subjects = { readonly [Name in ApiName]?: (request: Requests[Name]) => readonly string[] }
+
+const resourceNames = (request: {
+  readonly resources: readonly {
+    readonly resourceType: number
+    readonly resourceName: string
+    readonly configs: readonly { readonly name: string }[]
+  }[]
+}) =>
+  request.resources.map(({ resourceType, resourceName, configs }) => {
+    const keys = configs.map(({ name }) => name).join(',')
+    return `${resourceType}:${resourceName} ${keys}`
+  })
+
+const subjects: Subjects = {
+  CreateTopics: ({ topics }) => topics.map(({ name }) => name),
+  CreatePartitions: ({ topics }) => topics.map(({ name, count }) => `${name} ${count}`),
+  DeleteTopics: ({ topics, topicNames }) => [
+    ...topicNames,
+    ...topics.map(({ name, topicId }) => name ?? topicId),
+  ],
+  DeleteRecords: ({ topics }) => topics.map(({ name }) => name),
+  AlterConfigs: resourceNames,
+  IncrementalAlterConfigs: resourceNames,
+  CreateAcls: ({ creations }) =>
+    creations.map(({ principal, permissionType, operation, resourceType, resourceName }) =>
+      [principal, permissionType, operation, resourceType, resourceName].join(' '),
+    ),
+  DeleteAcls: ({ filters }) =>
+    filters.map(({ principalFilter, resourceTypeFilter, resourceNameFilter }) =>
+      [principalFilter ?? '*', resourceTypeFilter, resourceNameFilter ?? '*'].join(' '),
+    ),
+  AlterClientQuotas: ({ entries }) =>
+    entries.map(({ entity, ops }) => {
+      const parts = entity.map(({ entityType, entityName }) => `${entityType}=${entityName ?? '*'}`)
+      return [...parts, ...ops.map(({ key }) => key)].join(' ')
+    }),
+  AlterUserScramCredentials: ({ deletions, upsertions }) =>
+    [...deletions, ...upsertions].map(({ name }) => name),
+  CreateDelegationToken: ({ ownerPrincipalName, renewers }) => [
+    ownerPrincipalName ?? '',
+    ...renewers.map(({ principalName }) => principalName),
+  ],
+  RenewDelegationToken: () => [],
+  ExpireDelegationToken: () => [],
+  AlterPartitionReassignments: ({ topics }) => topics.map(({ name }) => name),
+  AlterReplicaLogDirs: ({ dirs }) =>
+    dirs.flatMap(({ path, topics }) => topics.map(({ name }) => `${name} ${path}`)),
+  AddRaftVoter: ({ voterId }) => [String(voterId)],
+  RemoveRaftVoter: ({ voterId }) => [String(voterId)],
+  ElectLeaders: ({ topicPartitions }) => topicPartitions?.map(({ topic }) => topic) ?? ['*'],
+  UpdateFeatures: ({ featureUpdates }) => featureUpdates.map(({ feature }) => feature),
+  WriteTxnMarkers: ({ markers }) => markers.flatMap(({ topics }) => topics.map(({ name }) => name)),
+  UnregisterBroker: ({ brokerId }) => [String(brokerId)],
+  DeleteGroups: ({ groupsNames }) => groupsNames,
+  OffsetDelete: ({ groupId }) => [groupId],
+  AlterShareGroupOffsets: ({ groupId }) => [groupId],
+  DeleteShareGroupOffsets: ({ groupId }) => [groupId],
+}
+
+const REFUSALS: ReadonlySet<number> = new Set([
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  ErrorCode.GROUP_AUTHORIZATION_FAILED,
+  ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+  ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+  ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED,
+  ErrorCode.SASL_AUTHENTICATION_FAILED,
+])
+const MAX_SUBJECTS = 20
+/** The same refusal is logged at most once in this time, with the number of repetitions. */
+const SILENCE_MS = 10_000
+const MAX_REMEMBERED = 1_000
+
+/**
+ * Wraps the APIs so that each requested change and each refusal is logged: the principal, its address, the resources
+ * and the errors. A forwarded request is logged by the node that handles it.
+ */
+export function auditedApis(apis: ApiTable, logger: Logger, clock: Clock): ApiTable {
+  const audit = new Audit(logger, clock)
+  return withRows(apis, (name, row) => auditedRow(name, row, audit))
+}
+
+function auditedRow<Name extends ApiName>(
+  name: Name,
+  row: ApiRow<Name>,
+  audit: Audit,
+): ApiRow<Name> {
+  if (row.nodesOnly) return row
+  const subjectsOf: Subjects[Name] = subjects[name]
+  return {
+    ...row,
+    handle: (call, request) => {
+      const what = subjectsOf?.(request)
+      return whenAnswered(row.handle(call, request), (answer) => {
+        audit.answered(name, call, what, answer)
+        return answer
+      })
+    },
+  }
+}
+
+class Audit {
+  readonly #logger: Logger
+  readonly #clock: Clock
+  readonly #refusals = new Map<string, { toldAtMs: number; suppressed: number }>()
+
+  constructor(logger: Logger, clock: Clock) {
+    this.#logger = logger
+    this.#clock = clock
+  }
+
+  answered(
+    api: ApiName,
+    { caller, clientId }: Call,
+    what: readonly string[] | undefined,
+    answer: unknown,
+  ): void {
+    const codes = new Set<number>()
+    collectErrors(answer, codes)
+    const isRefused = [...codes].some((code) => REFUSALS.has(code))
+    if (what === undefined && !isRefused) return
+    const { principal, remoteAddress } = caller
+    const who = { principal: `${principal.type}:${principal.name}`, remoteAddress }
+    const errors = [...codes].map((code) => errorName(code))
+    const fields = {
+      api,
+      ...who,
+      clientId: loggable(clientId),
+      ...(what === undefined ? {} : { what: what.slice(0, MAX_SUBJECTS).map(loggable) }),
+      ...(what !== undefined && what.length > MAX_SUBJECTS ? { count: what.length } : {}),
+      ...(errors.length === 0 ? {} : { errors }),
+    }
+    if (!isRefused) {
+      this.#logger.info(fields, errors.length === 0 ? 'changed' : 'change failed, at least in part')
+      return
+    }
+    const suppressed = this.#suppressed([api, who.principal, remoteAddress, ...errors].join(' '))
+    if (suppressed !== undefined) this.#logger.warn({ ...fields, suppressed }, 'refused')
+  }
+
+  /** Returns how many repetitions were suppressed since the last line, or undefined if this one is suppressed too. */
+  #suppressed(refusal: string): number | undefined {
+    const nowMs = this.#clock.monotonicMs()
+    const before = this.#refusals.get(refusal)
+    if (before !== undefined && nowMs - before.toldAtMs < SILENCE_MS) {
+      before.suppressed++
+      return undefined
+    }
+    if (this.#refusals.size >= MAX_REMEMBERED) this.#refusals.clear()
+    this.#refusals.set(refusal, { toldAtMs: nowMs, suppressed: 0 })
+    return before?.suppressed ?? 0
+  }
+}
+
+/** Names of error code fields; AddPartitionsToTxn has one of its own. */
+const ERROR_FIELDS: ReadonlySet<string> = new Set(['errorCode', 'partitionErrorCode'])
+
+/** Collects all error codes in an answer, at any level. */
+function collectErrors(value: unknown, codes: Set<number>): void {
+  if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return
+  if (Array.isArray(value)) {
+    for (const element of value) collectErrors(element, codes)
+    return
+  }
+  for (const [name, part] of Object.entries(value)) {
+    if (ERROR_FIELDS.has(name) && typeof part === 'number' && part !== 0) codes.add(part)
+    else if (Array.isArray(part)) collectErrors(part, codes)
+  }
+}

@@ -1,0 +1,164 @@
+import { type ApiName, ErrorCode, type Requests, type ResponseDrafts, ZERO_UUID } from '#protocol'
+import { Operation, ResourceType } from '../../../security/acls/acl.ts'
+import type { Access } from '../../../security/acls/authorizer.ts'
+import { type ApiRow, type ApiTable, withRows } from '../api-row.ts'
+import type { Answer, Call, Handler, ResponseOrNone } from '../request-context.ts'
+import { whenAnswered } from '../responses.ts'
+
+/**
+ * Authorizes a request before its handler runs. A gate removes items that the caller may not access from the request or
+ * the answer, and adds their errors, so the handler needs no authorization code.
+ */
+export type Gate<Name extends ApiName> = (
+  access: Access,
+  call: Call,
+  request: Requests[Name],
+  handle: Handler<Name>,
+) => Answer<Name> | Promise<Answer<Name>>
+
+/** A gate for all APIs whose requests and responses have the given fields. */
+export type GateFor<RequestFields, ResponseFields> = <
+  Request extends RequestFields,
+  Response extends ResponseFields & object,
+>(
+  access: Access,
+  call: Call,
+  request: Request,
+  handle: (call: Call, request: Request) => Answered<Response>,
+) => Answered<Response>
+
+/** `open`: allowed for everyone. `inside`: the handler authorizes the request itself. */
+export type Gates = { readonly [Name in ApiName]: Gate<Name> | 'open' | 'inside' }
+
+/** Returns the current permissions of the caller; undefined if everything is allowed. */
+export function accessOf({ rooms, caller }: Call): Access | undefined {
+  return rooms.authorizer?.accessOf(caller, rooms.metadata.current.acls)
+}
+
+/**
+ * Returns a filter for topics that the caller may describe. It follows later ACL changes, and does not keep the
+ * connection in memory.
+ */
+export function topicFilter({ rooms, caller }: Call): (topic: string) => boolean {
+  const { authorizer, metadata } = rooms
+  if (authorizer === undefined) return () => true
+  const { principal, remoteAddress } = caller
+  const asker = { principal, remoteAddress }
+  return (topic) =>
+    authorizer.accessOf(asker, metadata.current.acls).may(Operation.DESCRIBE, TOPIC, topic)
+}
+
+/** Returns the APIs with each handler behind its gate. */
+export function gatedApis(apis: ApiTable, gates: Gates): ApiTable {
+  return withRows(apis, (name, row) => gatedRow(row, gates[name]))
+}
+
+function gatedRow<Name extends ApiName>(
+  row: ApiRow<Name>,
+  gate: Gate<Name> | 'open' | 'inside',
+): ApiRow<Name> {
+  if (typeof gate === 'string') return row
+  const { handle } = row
+  return {
+    ...row,
+    handle: (call, request) => {
+      const access = accessOf(call)
+      return access === undefined ? handle(call, request) : gate(access, call, request, handle)
+    },
+  }
+}
+
+/** What a handler returns. */
+type Answered<Response> = ResponseOrNone<Response> | Promise<ResponseOrNone<Response>>
+
+/** Applies `change` to an answer once it is available. Answers without a response are returned as they are. */
+export function answered<Response extends object>(
+  answer: Answered<Response>,
+  change: (response: Response) => ResponseOrNone<Response>,
+): Answered<Response> {
+  return whenAnswered(answer, (given) => (typeof given === 'symbol' ? given : change(given)))
+}
+
+/** Returns a gate that requires an operation on the cluster, and answers with `refuse` if it is not allowed. */
+export function clusterGate<Name extends ApiName>(
+  operation: Operation,
+  refuse: (request: Requests[Name], call: Call) => ResponseDrafts[Name],
+): Gate<Name> {
+  return (access, call, request, handle) =>
+    access.mayOnCluster(operation) ? handle(call, request) : refuse(request, call)
+}
+
+/** Divides the items of a request by what the caller may access. */
+export function divided<Item>(
+  items: readonly Item[],
+  isAllowed: (item: Item) => boolean,
+): { readonly allowed: Item[]; readonly refused: Item[] } {
+  const allowed: Item[] = []
+  const refused: Item[] = []
+  for (const item of items) (isAllowed(item) ? allowed : refused).push(item)
+  return { allowed, refused }
+}
+
+/**
+ * Returns the name of a topic, which its ACLs refer to. Undefined if no topic has this id, in which case there is
+ * nothing to protect.
+ */
+export function topicName(call: Call, topicId: string): string | undefined {
+  return call.rooms.metadata.current.topicsById.get(topicId)?.name
+}
+
+interface NamedOrId {
+  readonly name?: string | undefined
+  readonly topicId?: string | undefined
+}
+
+/** Returns a filter for topics on which the caller has a permission. Requests contain topic ids from version `firstById` on. */
+export function allowedTopics(
+  access: Access,
+  call: Call,
+  operation: Operation,
+  firstById: number,
+): (topic: NamedOrId) => boolean {
+  const byId = call.apiVersion >= firstById
+  return ({ name = '', topicId = ZERO_UUID }) => {
+    const topic = byId ? topicName(call, topicId) : name
+    return topic === undefined || access.may(operation, TOPIC, topic)
+  }
+}
+
+/** Returns the allowed operations among `all`, as a bit field (KIP-430). */
+export function allowedOperations(
+  access: Access,
+  resourceType: ResourceType,
+  name: string,
+  all: number,
+): number {
+  let operations = 0
+  for (let operation = 0; operation < 31; operation++) {
+    const bit = 1 << operation
+    // The bits of `all` are operation codes.
+    if ((all & bit) !== 0 && access.may(operation as Operation, resourceType, name)) {
+      operations |= bit
+    }
+  }
+  return operations
+}
+
+export const clusterRefused = {
+  errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+  errorMessage: 'Cluster authorization failed.',
+} as const
+export const topicRefused = {
+  errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  errorMessage: 'Topic authorization failed.',
+} as const
+export const groupRefused = {
+  errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED,
+  errorMessage: 'Group authorization failed.',
+} as const
+export const transactionRefused = {
+  errorCode: ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+  errorMessage: 'Transactional Id authorization failed.',
+} as const
+
+export const { TOPIC, GROUP, TRANSACTIONAL_ID } = ResourceType

@@ -1,0 +1,71 @@
+import type { ResponseDrafts } from '#protocol'
+import { Operation } from '../../../security/acls/acl.ts'
+import type { Access } from '../../../security/acls/authorizer.ts'
+import { ConfigResourceType } from '../../metadata/metadata-image.ts'
+import {
+  answered,
+  clusterRefused,
+  divided,
+  type Gate,
+  type GateFor,
+  GROUP,
+  groupRefused,
+  TOPIC,
+  topicRefused,
+} from './authorization.ts'
+
+interface Resource {
+  readonly resourceType: number
+  readonly resourceName: string
+}
+
+/**
+ * Reports whether the caller may access the configs of a resource. Topics and groups have their own ACLs; all other
+ * resources belong to the cluster.
+ */
+function mayTouch(
+  access: Access,
+  operation: Operation,
+  { resourceType, resourceName }: Resource,
+): boolean {
+  if (resourceType === ConfigResourceType.TOPIC) return access.may(operation, TOPIC, resourceName)
+  if (resourceType === ConfigResourceType.GROUP) return access.may(operation, GROUP, resourceName)
+  return access.mayOnCluster(operation)
+}
+
+function refusal({ resourceType, resourceName }: Resource) {
+  return { ...refusalOf(resourceType), resourceType, resourceName }
+}
+
+function refusalOf(resourceType: number) {
+  if (resourceType === ConfigResourceType.TOPIC) return topicRefused
+  return resourceType === ConfigResourceType.GROUP ? groupRefused : clusterRefused
+}
+
+export const describeConfigsGate: Gate<'DescribeConfigs'> = (access, call, request, handle) => {
+  const { allowed, refused } = divided(request.resources, (resource) =>
+    mayTouch(access, Operation.DESCRIBE_CONFIGS, resource),
+  )
+  const answer = handle(call, { ...request, resources: allowed })
+  return answered(answer, (response) => ({
+    ...response,
+    results: [
+      ...response.results,
+      ...refused.map((resource) => ({ ...refusal(resource), configs: [] })),
+    ],
+  }))
+}
+
+/** The gate of AlterConfigs and IncrementalAlterConfigs. */
+export const alterConfigsGate: GateFor<
+  { readonly resources: readonly Resource[] },
+  ResponseDrafts['AlterConfigs']
+> = (access, call, request, handle) => {
+  const { allowed, refused } = divided(request.resources, (resource) =>
+    mayTouch(access, Operation.ALTER_CONFIGS, resource),
+  )
+  return answered(handle(call, { ...request, resources: allowed }), (response) => ({
+    ...response,
+    responses: [...response.responses, ...refused.map(refusal)],
+  }))
+}

@@ -1,0 +1,361 @@
+import { ErrorCode, type OffsetFetchRequestTopics, type ResponseDrafts } from '#protocol'
+import { Operation } from '../../../security/acls/acl.ts'
+import type { Access } from '../../../security/acls/authorizer.ts'
+import { GROUP_OPERATIONS, OPERATIONS_NOT_REQUESTED } from '../authorized-operations.ts'
+import { undescribed } from '../describe-each-group.ts'
+import { absent } from '../handlers/describe-groups.ts'
+import { withoutGroup, withoutOffsets } from '../handlers/offset-fetch.ts'
+import type { Call } from '../request-context.ts'
+import {
+  allowedOperations,
+  allowedTopics,
+  answered,
+  clusterRefused,
+  divided,
+  type Gate,
+  type GateFor,
+  GROUP,
+  groupRefused,
+  TOPIC,
+  TRANSACTIONAL_ID,
+  topicRefused,
+  transactionRefused,
+} from './authorization.ts'
+
+const FIRST_VERSION_WITH_TOPIC_IDS = 10
+const FIRST_COMMIT_BY_ID = 10
+const FIRST_FIND_OF_MANY = 4
+const TRANSACTION_KEY = 1
+const SHARE_KEY = 2
+const FIRST_FETCH_OF_GROUPS = 8
+
+/** Requires Read on the group. */
+function memberGate<Name extends 'JoinGroup' | 'SyncGroup' | 'Heartbeat' | 'LeaveGroup'>(
+  refusal: (call: Call) => ResponseDrafts[Name],
+): Gate<Name> {
+  return (access, call, request, handle) =>
+    access.may(Operation.READ, GROUP, request.groupId) ? handle(call, request) : refusal(call)
+}
+
+const refused = { throttleTimeMs: 0, errorCode: groupRefused.errorCode }
+
+export const joinGroupGate = memberGate<'JoinGroup'>(({ apiVersion }) => ({
+  ...refused,
+  protocolName: apiVersion < 7 ? '' : null,
+  leader: '',
+  memberId: '',
+  members: [],
+}))
+export const syncGroupGate = memberGate<'SyncGroup'>(() => ({
+  ...refused,
+  assignment: Buffer.alloc(0),
+}))
+export const heartbeatGate = memberGate<'Heartbeat'>(() => refused)
+export const leaveGroupGate = memberGate<'LeaveGroup'>(() => refused)
+
+/** Requires Describe on the group or on the transactional id. Coordinators of share group state are only shown to brokers. */
+export const findCoordinatorGate: Gate<'FindCoordinator'> = (access, call, request, handle) => {
+  const { isAllowed, refusal } = coordinatorRules(access, request.keyType)
+  const nowhere = { nodeId: -1, host: '', port: -1, ...refusal }
+  if (call.apiVersion < FIRST_FIND_OF_MANY) {
+    return isAllowed(request.key) ? handle(call, request) : { throttleTimeMs: 0, ...nowhere }
+  }
+  const keys = divided(request.coordinatorKeys, isAllowed)
+  if (keys.refused.length === 0) return handle(call, request)
+  const answer = handle(call, { ...request, coordinatorKeys: keys.allowed })
+  return answered(answer, (response) => ({
+    ...response,
+    coordinators: [
+      ...(response.coordinators ?? []),
+      ...keys.refused.map((key) => ({ key, ...nowhere })),
+    ],
+  }))
+}
+
+function coordinatorRules(access: Access, keyType: number) {
+  switch (keyType) {
+    case TRANSACTION_KEY:
+      return {
+        isAllowed: (key: string) => access.may(Operation.DESCRIBE, TRANSACTIONAL_ID, key),
+        refusal: transactionRefused,
+      }
+    case SHARE_KEY:
+      return {
+        isAllowed: () => access.mayOnCluster(Operation.CLUSTER_ACTION),
+        refusal: clusterRefused,
+      }
+    default:
+      return {
+        isAllowed: (key: string) => access.may(Operation.DESCRIBE, GROUP, key),
+        refusal: groupRefused,
+      }
+  }
+}
+
+export const describeGroupsGate: Gate<'DescribeGroups'> = (access, call, request, handle) => {
+  const groups = divided(request.groups, (id) => access.may(Operation.DESCRIBE, GROUP, id))
+  const answer = handle(call, { ...request, groups: groups.allowed })
+  return answered(answer, (response) => ({
+    ...response,
+    groups: [
+      ...response.groups.map((group) => {
+        const { authorizedOperations: all = OPERATIONS_NOT_REQUESTED, groupId } = group
+        if (all === OPERATIONS_NOT_REQUESTED) return group
+        const operations = allowedOperations(access, GROUP, groupId, GROUP_OPERATIONS)
+        return { ...group, authorizedOperations: operations }
+      }),
+      ...groups.refused.map((groupId) => absent(groupId, '', groupRefused.errorCode, null)),
+    ],
+  }))
+}
+
+type Refusal = typeof groupRefused | typeof topicRefused
+
+const refusedHeartbeat = (refusal: Refusal) => ({
+  throttleTimeMs: 0,
+  memberEpoch: 0,
+  heartbeatIntervalMs: 0,
+  ...refusal,
+})
+
+/**
+ * Requires Read on the group, and Describe on each topic subscribed by name. A regular expression matches only topics
+ * that the caller may describe.
+ */
+function subscriberGate<Name extends 'ConsumerGroupHeartbeat' | 'ShareGroupHeartbeat'>(
+  refused: (refusal: Refusal) => ResponseDrafts[Name],
+): Gate<Name> {
+  return (access, call, request, handle) => {
+    if (!access.may(Operation.READ, GROUP, request.groupId)) return refused(groupRefused)
+    const mayDescribe = (name: string) => access.may(Operation.DESCRIBE, TOPIC, name)
+    const isAllowed = request.subscribedTopicNames?.every(mayDescribe) ?? true
+    return isAllowed ? handle(call, request) : refused(topicRefused)
+  }
+}
+
+export const consumerGroupHeartbeatGate = subscriberGate<'ConsumerGroupHeartbeat'>(refusedHeartbeat)
+export const shareGroupHeartbeatGate = subscriberGate<'ShareGroupHeartbeat'>(refusedHeartbeat)
+
+interface DescribedGroup {
+  readonly groupId: string
+  readonly authorizedOperations?: number | undefined
+}
+
+type DescribeApi = 'ConsumerGroupDescribe' | 'ShareGroupDescribe' | 'StreamsGroupDescribe'
+
+/** Requires Describe on the group, and on each topic that `topicsOf` returns; otherwise nothing of the group is shown. */
+function describeGate<
+  Name extends DescribeApi,
+  Group extends DescribedGroup = ResponseDrafts[Name]['groups'][number],
+>(
+  topicsOf: (group: Group) => readonly string[],
+): GateFor<{ readonly groupIds: readonly string[] }, { readonly groups: readonly Group[] }> {
+  return (access, call, request, handle) => {
+    const ids = divided(request.groupIds, (id) => access.may(Operation.DESCRIBE, GROUP, id))
+    return answered(handle(call, { ...request, groupIds: ids.allowed }), (response) => ({
+      ...response,
+      groups: [
+        ...response.groups.map((group) => shown(access, group, topicsOf(group))),
+        ...ids.refused.map((groupId) => unseen(groupId, groupRefused)),
+      ],
+    }))
+  }
+}
+
+/** Returns the group as the caller may see it. */
+function shown(access: Access, group: DescribedGroup, topics: readonly string[]) {
+  const { groupId, authorizedOperations: all = OPERATIONS_NOT_REQUESTED } = group
+  const isShown = topics.every((name) => access.may(Operation.DESCRIBE, TOPIC, name))
+  if (!isShown) return unseen(groupId, topicRefused)
+  if (all === OPERATIONS_NOT_REQUESTED) return group
+  const operations = allowedOperations(access, GROUP, groupId, GROUP_OPERATIONS)
+  return { ...group, authorizedOperations: operations }
+}
+
+function unseen(groupId: string, { errorCode, errorMessage }: Refusal) {
+  return undescribed(groupId, errorCode, errorMessage)
+}
+
+export const consumerGroupDescribeGate = describeGate<'ConsumerGroupDescribe'>(({ members }) =>
+  members.flatMap(({ subscribedTopicNames, assignment, targetAssignment }) => [
+    ...subscribedTopicNames,
+    ...[assignment, targetAssignment].flatMap(topicsIn),
+  ]),
+)
+
+export const shareGroupDescribeGate = describeGate<'ShareGroupDescribe'>(({ members }) =>
+  members.flatMap(({ subscribedTopicNames, assignment }) => [
+    ...subscribedTopicNames,
+    ...topicsIn(assignment),
+  ]),
+)
+
+function topicsIn(assignment: {
+  readonly topicPartitions: readonly { readonly topicName: string }[]
+}): string[] {
+  return assignment.topicPartitions.map(({ topicName: name }) => name)
+}
+
+export const streamsGroupDescribeGate = describeGate<'StreamsGroupDescribe'>(({ topology }) =>
+  topologyTopics(topology),
+)
+
+/**
+ * Requires Read on the group, and Describe on each topic of the application. The handler authorizes the creation of
+ * internal topics.
+ */
+export const streamsGroupHeartbeatGate: Gate<'StreamsGroupHeartbeat'> = (
+  access,
+  call,
+  request,
+  handle,
+) => {
+  const refused = {
+    ...{ throttleTimeMs: 0, memberId: '', memberEpoch: 0, heartbeatIntervalMs: 0, status: null },
+    ...{ acceptableRecoveryLag: 0, taskOffsetIntervalMs: 0, endpointInformationEpoch: 0 },
+  }
+  if (!access.may(Operation.READ, GROUP, request.groupId)) return { ...refused, ...groupRefused }
+  const topics = topologyTopics(request.topology)
+  const isAllowed = topics.every((name) => access.may(Operation.DESCRIBE, TOPIC, name))
+  return isAllowed ? handle(call, request) : { ...refused, ...topicRefused }
+}
+
+interface TopologyTopics {
+  readonly sourceTopics: readonly string[]
+  readonly repartitionSinkTopics: readonly string[]
+  readonly repartitionSourceTopics: readonly { readonly name: string }[]
+  readonly stateChangelogTopics: readonly { readonly name: string }[]
+}
+
+function topologyTopics(
+  topology:
+    | { readonly subtopologies?: readonly TopologyTopics[] | null | undefined }
+    | null
+    | undefined,
+): string[] {
+  return (topology?.subtopologies ?? []).flatMap((subtopology) => [
+    ...subtopology.sourceTopics,
+    ...subtopology.repartitionSinkTopics,
+    ...subtopology.repartitionSourceTopics.map(({ name }) => name),
+    ...subtopology.stateChangelogTopics.map(({ name }) => name),
+  ])
+}
+
+/** Shows all groups with Describe on the cluster, otherwise those that the caller may describe. */
+export const listGroupsGate: Gate<'ListGroups'> = (access, call, request, handle) => {
+  if (access.mayOnCluster(Operation.DESCRIBE)) return handle(call, request)
+  return answered(handle(call, request), (response) => ({
+    ...response,
+    groups: response.groups.filter(({ groupId }) => access.may(Operation.DESCRIBE, GROUP, groupId)),
+  }))
+}
+
+export const deleteGroupsGate: Gate<'DeleteGroups'> = (access, call, request, handle) => {
+  const groups = divided([...new Set(request.groupsNames)], (id) =>
+    access.may(Operation.DELETE, GROUP, id),
+  )
+  const answer = handle(call, { ...request, groupsNames: groups.allowed })
+  return answered(answer, (response) => ({
+    ...response,
+    results: [
+      ...response.results,
+      ...groups.refused.map((groupId) => ({ groupId, errorCode: groupRefused.errorCode })),
+    ],
+  }))
+}
+
+/** Requires Read on the group and on each topic. */
+export const offsetCommitGate: Gate<'OffsetCommit'> = (access, call, request, handle) => {
+  const refuse = (topics: typeof request.topics, errorCode: ErrorCode) =>
+    topics.map(({ name, topicId, partitions }) => ({
+      name,
+      topicId,
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
+    }))
+  if (!access.may(Operation.READ, GROUP, request.groupId)) {
+    return { throttleTimeMs: 0, topics: refuse(request.topics, groupRefused.errorCode) }
+  }
+  const mayRead = allowedTopics(access, call, Operation.READ, FIRST_COMMIT_BY_ID)
+  const topics = divided(request.topics, mayRead)
+  if (topics.refused.length === 0) return handle(call, request)
+  const answer = handle(call, { ...request, topics: topics.allowed })
+  return answered(answer, (response) => ({
+    ...response,
+    topics: [...response.topics, ...refuse(topics.refused, topicRefused.errorCode)],
+  }))
+}
+
+/** Requires Delete on the group and Read on each topic. */
+export const offsetDeleteGate: Gate<'OffsetDelete'> = (access, call, request, handle) => {
+  if (!access.may(Operation.DELETE, GROUP, request.groupId)) {
+    return { throttleTimeMs: 0, errorCode: groupRefused.errorCode, topics: [] }
+  }
+  const topics = divided(request.topics, ({ name }) => access.may(Operation.READ, TOPIC, name))
+  const answer = handle(call, { ...request, topics: topics.allowed })
+  return answered(answer, (response) => {
+    if (response.errorCode !== ErrorCode.NONE) return response
+    return {
+      ...response,
+      topics: [
+        ...response.topics,
+        ...topics.refused.map(({ name, partitions }) => ({
+          name,
+          partitions: partitions.map(({ partitionIndex }) => ({
+            partitionIndex,
+            errorCode: topicRefused.errorCode,
+          })),
+        })),
+      ],
+    }
+  })
+}
+
+/** Requires Describe on each group and topic. If all topics are requested, returns those that the caller may describe. */
+export const offsetFetchGate: Gate<'OffsetFetch'> = (access, call, request, handle) => {
+  const { apiVersion } = call
+  const maySeeGroup = (id: string) => access.may(Operation.DESCRIBE, GROUP, id)
+  const maySee = allowedTopics(access, call, Operation.DESCRIBE, FIRST_VERSION_WITH_TOPIC_IDS)
+  if (apiVersion < FIRST_FETCH_OF_GROUPS) {
+    const { topics } = request
+    if (!maySeeGroup(request.groupId)) {
+      return withoutGroup(request, groupRefused.errorCode, apiVersion)
+    }
+    const named = topics === null ? undefined : divided(topics, maySee)
+    const answer = handle(call, { ...request, topics: named?.allowed ?? null })
+    return answered(answer, (response) => ({
+      ...response,
+      topics: [
+        ...(response.topics ?? []).filter(maySee),
+        ...withoutOffsets(named?.refused ?? [], topicRefused.errorCode),
+      ],
+    }))
+  }
+  const groups = divided(request.groups, ({ groupId }) => maySeeGroup(groupId))
+  const refusedTopics = new Map<string, OffsetFetchRequestTopics[]>()
+  const allowed = groups.allowed.map((group) => {
+    if (group.topics === null) return group
+    const topics = divided(group.topics, maySee)
+    refusedTopics.set(group.groupId, topics.refused)
+    return { ...group, topics: topics.allowed }
+  })
+  const answer = handle(call, { ...request, groups: allowed })
+  return answered(answer, (response) => ({
+    ...response,
+    groups: [
+      ...(response.groups ?? []).map((group) => ({
+        ...group,
+        topics: [
+          ...(group.topics ?? []).filter(maySee),
+          ...(group.errorCode === ErrorCode.NONE
+            ? withoutOffsets(refusedTopics.get(group.groupId ?? '') ?? [], topicRefused.errorCode)
+            : []),
+        ],
+      })),
+      ...groups.refused.map(({ groupId }) => ({
+        groupId,
+        topics: [],
+        errorCode: groupRefused.errorCode,
+      })),
+    ],
+  }))
+}

@@ -1,0 +1,242 @@
+import {
+  type CreateTopicsResponseDraft,
+  type DescribeTopicPartitionsResponseDraft,
+  ErrorCode,
+  type MetadataRequest,
+  type MetadataRequestTopic,
+  type MetadataResponseDraft,
+  ZERO_UUID,
+} from '#protocol'
+import { CLUSTER_NAME, Operation, ResourceType } from '../../../security/acls/acl.ts'
+import type { Access } from '../../../security/acls/authorizer.ts'
+import {
+  CLUSTER_OPERATIONS,
+  OPERATIONS_NOT_REQUESTED,
+  TOPIC_OPERATIONS,
+} from '../authorized-operations.ts'
+import type { Call } from '../request-context.ts'
+import {
+  allowedOperations,
+  answered,
+  divided,
+  type Gate,
+  TOPIC,
+  topicName,
+  topicRefused,
+} from './authorization.ts'
+
+type MetadataTopic = MetadataResponseDraft['topics'][number]
+
+const { errorCode: TOPIC_REFUSED } = topicRefused
+const FIRST_CREATE_WITH_CONFIGS = 5
+const FIRST_DELETE_BY_ID = 6
+
+/**
+ * Requires Describe on each topic; if all topics are requested, returns those that the caller may describe. Creating a
+ * topic on demand also requires Create on the topic or on the cluster. The answer does not reveal whether a topic
+ * exists that the caller may not describe.
+ */
+export const metadataGate: Gate<'Metadata'> = (access, call, request, handle) => {
+  const { topics } = request
+  const isAll = topics === null || (call.apiVersion === 0 && topics.length === 0)
+  const asked = divided(topics ?? [], (topic) => mayAskFor(access, call, request, topic))
+  const onlyAllowed = isAll ? request : { ...request, topics: asked.allowed }
+  return answered(handle(call, onlyAllowed), (response) => {
+    // In v0 an empty list requests all topics, so the handler's answer is dropped if every requested topic was refused.
+    const visible = isAll
+      ? response.topics.filter(({ name }) => access.may(Operation.DESCRIBE, TOPIC, name ?? ''))
+      : asked.allowed.length === 0
+        ? []
+        : response.topics
+    return {
+      ...response,
+      topics: [
+        ...visible.map((topic) => withOperations(access, topic)),
+        ...refusedTopics(asked.refused),
+      ],
+      clusterAuthorizedOperations: clusterOperations(access, response.clusterAuthorizedOperations),
+    }
+  })
+}
+
+function mayAskFor(
+  access: Access,
+  call: Call,
+  request: MetadataRequest,
+  { name, topicId }: MetadataRequestTopic,
+): boolean {
+  // As in the handler, the id takes precedence over a name next to it.
+  const topic = topicId === ZERO_UUID ? (name ?? undefined) : topicName(call, topicId)
+  if (topic === undefined) return true
+  if (!access.may(Operation.DESCRIBE, TOPIC, topic)) return false
+  const { config, metadata } = call.rooms
+  const wouldCreate =
+    request.allowAutoTopicCreation &&
+    config.get('auto.create.topics.enable') &&
+    !metadata.current.topicsByName.has(topic)
+  return (
+    !wouldCreate ||
+    access.mayOnCluster(Operation.CREATE) ||
+    access.may(Operation.CREATE, TOPIC, topic)
+  )
+}
+
+function withOperations(access: Access, topic: MetadataTopic): MetadataTopic {
+  const all = topic.topicAuthorizedOperations ?? OPERATIONS_NOT_REQUESTED
+  if (all === OPERATIONS_NOT_REQUESTED || typeof topic.name !== 'string') return topic
+  const operations = allowedOperations(access, TOPIC, topic.name, TOPIC_OPERATIONS)
+  return { ...topic, topicAuthorizedOperations: operations }
+}
+
+/** Returns errors for the refused topics. A topic requested by id does not get its name, which the caller may not know. */
+function refusedTopics(topics: readonly MetadataRequestTopic[]): MetadataTopic[] {
+  const byKey = new Map(
+    topics.map((topic) => [topic.topicId === ZERO_UUID ? topic.name : topic.topicId, topic]),
+  )
+  return [...byKey.values()].map(({ name, topicId }) => ({
+    errorCode: TOPIC_REFUSED,
+    name: topicId === ZERO_UUID ? name : null,
+    topicId,
+    partitions: [],
+  }))
+}
+
+/** Requires the same as `metadataGate`. A page contains only topics that the caller may describe. */
+export const describeTopicPartitionsGate: Gate<'DescribeTopicPartitions'> = (
+  access,
+  call,
+  request,
+  handle,
+) => {
+  const mayDescribe = (name: string) => access.may(Operation.DESCRIBE, TOPIC, name)
+  const withAllowedOperations = (response: DescribeTopicPartitionsResponseDraft) =>
+    response.topics.map((topic) => {
+      if (topic.errorCode !== ErrorCode.NONE || typeof topic.name !== 'string') return topic
+      const operations = allowedOperations(access, TOPIC, topic.name, TOPIC_OPERATIONS)
+      return { ...topic, topicAuthorizedOperations: operations }
+    })
+  if (request.topics.length === 0) {
+    const names = [...call.rooms.metadata.current.topicsByName.keys()].filter(mayDescribe)
+    if (names.length === 0) return { throttleTimeMs: 0, topics: [], nextCursor: null }
+    // The cursor may name a deleted topic, which the handler accepts only if all topics are requested.
+    const start = request.cursor?.topicName ?? ''
+    const from = names.filter((name) => name >= start)
+    if (from.length === 0) return { throttleTimeMs: 0, topics: [], nextCursor: null }
+    const cursor = from.includes(start) ? request.cursor : null
+    const topics = from.map((name) => ({ name }))
+    return answered(handle(call, { ...request, topics, cursor }), (response) => ({
+      ...response,
+      topics: withAllowedOperations(response),
+    }))
+  }
+  const { allowed, refused } = divided(request.topics, ({ name }) => mayDescribe(name))
+  const refusals = [...new Set(refused.map(({ name }) => name))].map((name) => ({
+    errorCode: TOPIC_REFUSED,
+    name,
+    topicId: ZERO_UUID,
+    partitions: [],
+  }))
+  // An empty list would request all topics.
+  if (allowed.length === 0) return { throttleTimeMs: 0, topics: refusals, nextCursor: null }
+  return answered(handle(call, { ...request, topics: allowed }), (response) => ({
+    ...response,
+    topics: [...withAllowedOperations(response), ...refusals],
+  }))
+}
+
+/**
+ * Requires Create on the topic or on the cluster. The configs of a new topic are only returned with DescribeConfigs on
+ * it.
+ */
+export const createTopicsGate: Gate<'CreateTopics'> = (access, call, request, handle) => {
+  const mayCreateAll = access.mayOnCluster(Operation.CREATE)
+  const { allowed, refused } = divided(
+    request.topics,
+    ({ name }) => mayCreateAll || access.may(Operation.CREATE, TOPIC, name),
+  )
+  const hideConfigs = (topic: CreateTopicsResponseDraft['topics'][number]) => {
+    const isHidden =
+      call.apiVersion >= FIRST_CREATE_WITH_CONFIGS &&
+      topic.errorCode === ErrorCode.NONE &&
+      !access.may(Operation.DESCRIBE_CONFIGS, TOPIC, topic.name)
+    if (!isHidden) return topic
+    const { name, topicId, errorCode, errorMessage } = topic
+    const shown = { name, topicId, errorCode, errorMessage }
+    return { ...shown, configs: [], topicConfigErrorCode: TOPIC_REFUSED }
+  }
+  return answered(handle(call, { ...request, topics: allowed }), (response) => ({
+    ...response,
+    topics: [
+      ...response.topics.map(hideConfigs),
+      ...[...new Set(refused.map(({ name }) => name))].map((name) => ({ name, ...topicRefused })),
+    ],
+  }))
+}
+
+/**
+ * Requires Delete on the topic or on the cluster. With Describe, the caller learns that a topic does not exist;
+ * otherwise the answer reveals nothing about the name.
+ */
+export const deleteTopicsGate: Gate<'DeleteTopics'> = (access, call, request, handle) => {
+  if (access.mayOnCluster(Operation.DELETE)) return handle(call, request)
+  const mayDescribe = (name: string) => access.may(Operation.DESCRIBE, TOPIC, name)
+  const { topicsByName } = call.rooms.metadata.current
+  const mayDelete = (name: string) =>
+    access.may(Operation.DELETE, TOPIC, name) || (!topicsByName.has(name) && mayDescribe(name))
+  if (call.apiVersion < FIRST_DELETE_BY_ID) {
+    const names = divided(request.topicNames, mayDelete)
+    const answer = handle(call, { ...request, topicNames: names.allowed })
+    return answered(answer, (response) => ({
+      ...response,
+      responses: [
+        ...response.responses,
+        ...names.refused.map((name) => ({ name, topicId: ZERO_UUID, ...topicRefused })),
+      ],
+    }))
+  }
+  const nameOf = ({ name, topicId }: { readonly name: string | null; readonly topicId: string }) =>
+    name ?? topicName(call, topicId)
+  const topics = divided(request.topics, (topic) => {
+    const named = [topic.name, topicName(call, topic.topicId)]
+    return named.every((name) => name === null || name === undefined || mayDelete(name))
+  })
+  const answer = handle(call, { ...request, topics: topics.allowed })
+  return answered(answer, (response) => ({
+    ...response,
+    responses: [
+      ...response.responses,
+      ...topics.refused.map((topic) => {
+        const name = nameOf(topic)
+        const shown = name !== undefined && mayDescribe(name) ? name : topic.name
+        return { name: shown, topicId: topic.topicId, ...topicRefused }
+      }),
+    ],
+  }))
+}
+
+export const createPartitionsGate: Gate<'CreatePartitions'> = (access, call, request, handle) => {
+  const { allowed, refused } = divided(request.topics, ({ name }) =>
+    access.may(Operation.ALTER, TOPIC, name),
+  )
+  const answer = handle(call, { ...request, topics: allowed })
+  return answered(answer, (response) => ({
+    ...response,
+    results: [
+      ...response.results,
+      ...[...new Set(refused.map(({ name }) => name))].map((name) => ({ name, ...topicRefused })),
+    ],
+  }))
+}
+
+export const describeClusterGate: Gate<'DescribeCluster'> = (access, call, request, handle) =>
+  answered(handle(call, request), (response) => ({
+    ...response,
+    clusterAuthorizedOperations: clusterOperations(access, response.clusterAuthorizedOperations),
+  }))
+
+/** Returns the allowed operations on the cluster; none without Describe on it. */
+function clusterOperations(access: Access, asked = OPERATIONS_NOT_REQUESTED): number {
+  if (asked === OPERATIONS_NOT_REQUESTED) return asked
+  if (!access.mayOnCluster(Operation.DESCRIBE)) return 0
+  return allowedOperations(access, ResourceType.CLUSTER, CLUSTER_NAME, CLUSTER_OPERATIONS)
+}

@@ -1,0 +1,73 @@
+import { ErrorCode } from '#protocol'
+import type { OffsetToCommit } from '../group/offsets/offset-protocol.ts'
+import type { TopicImage } from '../metadata/image.ts'
+import type { Call } from './request-context.ts'
+
+/** Topic in an OffsetCommit or TxnOffsetCommit request. */
+interface RequestedTopic {
+  readonly name: string
+  readonly topicId: string
+  readonly partitions: readonly {
+    readonly partitionIndex: number
+    readonly committedOffset: number
+    readonly committedLeaderEpoch: number
+    readonly committedMetadata: string | null
+  }[]
+}
+
+interface PartitionAnswer {
+  readonly partitionIndex: number
+  errorCode: ErrorCode
+}
+
+/**
+ * Commits the offsets of existing partitions, and returns results for all partitions. `byId` is set for newer versions,
+ * which identify topics by id. `commit` resolves to one code per offset, or to a single code for all of them.
+ */
+export async function commitEach(
+  { rooms }: Call,
+  requested: readonly RequestedTopic[],
+  byId: boolean,
+  commit: (offsets: readonly OffsetToCommit[]) => Promise<readonly ErrorCode[] | ErrorCode>,
+) {
+  const { topicsById, topicsByName } = rooms.metadata.current
+  const offsets: OffsetToCommit[] = []
+  /** Results still to be completed, in the same order as `offsets`. */
+  const open: PartitionAnswer[] = []
+  const topics = requested.map(({ name, topicId, partitions }) => {
+    const topic = byId ? topicsById.get(topicId) : topicsByName.get(name)
+    const answers = partitions.map((partition) => {
+      const { partitionIndex } = partition
+      const errorCode = refusal(topic, partitionIndex, byId)
+      const answer: PartitionAnswer = { partitionIndex, errorCode }
+      if (topic !== undefined && errorCode === ErrorCode.NONE) {
+        open.push(answer)
+        offsets.push({
+          topic: topic.name,
+          topicId,
+          partition: partitionIndex,
+          offset: partition.committedOffset,
+          leaderEpoch: partition.committedLeaderEpoch,
+          metadata: partition.committedMetadata,
+        })
+      }
+      return answer
+    })
+    return { name, topicId, partitions: answers }
+  })
+  if (offsets.length > 0) {
+    const codes = await commit(offsets)
+    open.forEach((answer, index) => {
+      answer.errorCode = typeof codes === 'number' ? codes : codes[index]!
+    })
+  }
+  return topics
+}
+
+/** Returns NONE if the partition exists. */
+function refusal(topic: TopicImage | undefined, partitionIndex: number, byId: boolean): ErrorCode {
+  if (topic === undefined && byId) return ErrorCode.UNKNOWN_TOPIC_ID
+  return topic?.partitions[partitionIndex] === undefined
+    ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    : ErrorCode.NONE
+}

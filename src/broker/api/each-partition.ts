@@ -1,0 +1,83 @@
+import { ErrorCode, errorName, KafkaError } from '#protocol'
+import { BrokenInvariant } from '../../base/assert.ts'
+import { eachInPieces, Slice } from '../../env/time-budget.ts'
+import type { Call } from './request-context.ts'
+
+/**
+ * Calls `work` for each element in turn, and yields to other requests during long lists. A `KafkaError` is passed to
+ * `failed` with its code. Any other error is a bug: it is logged, and `failed` gets UNKNOWN_SERVER_ERROR.
+ */
+export async function eachElement<Element, Result>(
+  call: Call,
+  elements: readonly Element[],
+  work: (element: Element) => Result | Promise<Result>,
+  failed: (element: Element, errorCode: ErrorCode, message: string) => Result,
+  slice = new Slice(call.rooms.clock),
+): Promise<Result[]> {
+  const results: Result[] = []
+  for (const element of elements) {
+    let mayBeLong = false
+    try {
+      const result = work(element)
+      mayBeLong = result instanceof Promise
+      results.push(result instanceof Promise ? await result : result)
+    } catch (error) {
+      results.push(resultOf(call, error, element, failed))
+    }
+    if (slice.isOver(mayBeLong)) await slice.pause()
+  }
+  return results
+}
+
+/**
+ * Like `eachElement`, but begins with an element before the earlier ones are done. For work that waits, for a disk or for another
+ * broker: the waits of thousands of elements would add up to more than clients are patient.
+ */
+export function eachAtOnce<Element, Result>(
+  call: Call,
+  elements: readonly Element[],
+  work: (element: Element) => Promise<Result>,
+  failed: (element: Element, errorCode: ErrorCode, message: string) => Result,
+): Promise<Result[]> {
+  return eachInPieces(call.rooms.clock, elements, (element) =>
+    work(element).catch((error: unknown) => resultOf(call, error, element, failed)),
+  )
+}
+
+/** Like `eachElement`, for the partitions of each topic in messages that group partitions by topic name. */
+export async function eachPartition<Partition, Result>(
+  call: Call,
+  topics: readonly { readonly name: string; readonly partitions: readonly Partition[] }[],
+  work: (topic: string, partition: Partition) => Result | Promise<Result>,
+  failed: (partition: Partition, errorCode: ErrorCode, message: string) => Result,
+): Promise<{ name: string; partitions: Result[] }[]> {
+  const answered: { name: string; partitions: Result[] }[] = []
+  const slice = new Slice(call.rooms.clock)
+  for (const { name, partitions } of topics) {
+    const workOn = (partition: Partition) => work(name, partition)
+    answered.push({
+      name,
+      partitions: await eachElement(call, partitions, workOn, failed, slice),
+    })
+  }
+  return answered
+}
+
+function resultOf<Element, Result>(
+  call: Call,
+  error: unknown,
+  element: Element,
+  failed: (element: Element, errorCode: ErrorCode, message: string) => Result,
+): Result {
+  const errorCode = codeOf(call, error)
+  const message = error instanceof KafkaError ? error.message : errorName(errorCode)
+  return failed(element, errorCode, message)
+}
+
+/** Returns the error code to answer with. A `BrokenInvariant` is thrown again, and ends the process. */
+function codeOf(call: Call, error: unknown): ErrorCode {
+  if (error instanceof KafkaError) return error.code
+  if (error instanceof BrokenInvariant) throw error
+  call.rooms.logger.error({ err: error, clientId: call.clientId }, 'request failed unexpectedly')
+  return ErrorCode.UNKNOWN_SERVER_ERROR
+}

@@ -1,0 +1,34 @@
+import { ErrorCode } from '#protocol'
+import { OFFSETS_TOPIC } from '../../../config/internal-topics.ts'
+import type { Handler } from '../request-context.ts'
+import { transactionErrorCode } from '../responses.ts'
+
+const FIRST_VERSION_WITH_PRODUCER_FENCED = 2
+
+// AddOffsetsToTxn v0–4
+// Adds the group's partition of __consumer_offsets to a transaction.
+// v2: PRODUCER_FENCED. v3: flexible (KIP-482). v4: TRANSACTION_ABORTABLE (KIP-890).
+export const addOffsetsToTxn: Handler<'AddOffsetsToTxn'> = async (call, request) => {
+  const { groups, transactions } = call.rooms
+  const { transactionalId, producerId, producerEpoch, groupId } = request
+  try {
+    // Creates __consumer_offsets if necessary: the client may not have looked up the group's coordinator yet.
+    await groups.coordinatorOf(groupId)
+    const partitions = new Map([[OFFSETS_TOPIC, new Set([groups.partitionOf(groupId)])]])
+    await transactions.add({
+      transactionalId,
+      producerId,
+      producerEpoch,
+      partitions,
+      clientVersion: 0,
+    })
+    return { throttleTimeMs: 0, errorCode: ErrorCode.NONE }
+  } catch (error) {
+    const errorCode = transactionErrorCode(
+      error,
+      call.apiVersion,
+      FIRST_VERSION_WITH_PRODUCER_FENCED,
+    )
+    return { throttleTimeMs: 0, errorCode }
+  }
+}

@@ -1,0 +1,114 @@
+import { ErrorCode } from '#protocol'
+import { gathered } from '../../../base/gathered.ts'
+import { isInternalTopic } from '../../../config/internal-topics.ts'
+import type { ClusterImage } from '../../metadata/image.ts'
+import { eachElement } from '../each-partition.ts'
+import type { Call, Handler } from '../request-context.ts'
+import { transactionErrorCode } from '../responses.ts'
+
+const FIRST_BATCHED_VERSION = 4
+const FIRST_VERSION_WITH_PRODUCER_FENCED = 2
+
+interface Topic {
+  readonly name: string
+  readonly partitions: readonly number[]
+}
+
+interface Transaction {
+  readonly transactionalId: string
+  readonly producerId: number
+  readonly producerEpoch: number
+  readonly verifyOnly: boolean
+  readonly topics: readonly Topic[]
+}
+
+type CodeOf = (topic: string, partition: number) => ErrorCode
+
+// AddPartitionsToTxn v0–5
+// Adds partitions to a transaction, all of them or none. Kafka reserves v4+ for brokers; it is open to clients here
+// because @platformatic/kafka (2.9) sends it.
+// v2: PRODUCER_FENCED. v3: flexible (KIP-482). v4: several transactions; verifyOnly only checks that the partitions
+// belong to the transaction (KIP-890). v5: TRANSACTION_ABORTABLE.
+export const addPartitionsToTxn: Handler<'AddPartitionsToTxn'> = async (call, request) => {
+  if (call.apiVersion < FIRST_BATCHED_VERSION) {
+    const topics = request.v3AndBelowTopics
+    const codeOf = await add(call, {
+      transactionalId: request.v3AndBelowTransactionalId,
+      producerId: request.v3AndBelowProducerId,
+      producerEpoch: request.v3AndBelowProducerEpoch,
+      verifyOnly: false,
+      topics,
+    })
+    return { throttleTimeMs: 0, resultsByTopicV3AndBelow: results(topics, codeOf) }
+  }
+  const resultsByTransaction = await eachElement(
+    call,
+    request.transactions,
+    async (transaction) => ({
+      transactionalId: transaction.transactionalId,
+      topicResults: results(transaction.topics, await add(call, transaction)),
+    }),
+    ({ transactionalId, topics }, errorCode) => ({
+      transactionalId,
+      topicResults: results(topics, () => errorCode),
+    }),
+  )
+  return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, resultsByTransaction }
+}
+
+async function add(call: Call, transaction: Transaction): Promise<CodeOf> {
+  const { topicsByName } = call.rooms.metadata.current
+  const isRefused = transaction.topics.some(({ name, partitions }) =>
+    partitions.some((partition) => refusal(topicsByName, name, partition) !== undefined),
+  )
+  if (isRefused) {
+    return (topic, partition) =>
+      refusal(topicsByName, topic, partition) ?? ErrorCode.OPERATION_NOT_ATTEMPTED
+  }
+  try {
+    if (transaction.verifyOnly) return await verify(call, transaction)
+    await call.rooms.transactions.add({
+      transactionalId: transaction.transactionalId,
+      producerId: transaction.producerId,
+      producerEpoch: transaction.producerEpoch,
+      partitions: gathered(transaction.topics.map(({ name, partitions }) => [name, partitions])),
+      clientVersion: call.apiVersion >= FIRST_BATCHED_VERSION ? 2 : 0,
+    })
+    return () => ErrorCode.NONE
+  } catch (error) {
+    const code = transactionErrorCode(error, call.apiVersion, FIRST_VERSION_WITH_PRODUCER_FENCED)
+    return () => code
+  }
+}
+
+async function verify(call: Call, transaction: Transaction): Promise<CodeOf> {
+  const partitions = transaction.topics.flatMap(({ name, partitions: indexes }) =>
+    indexes.map((partition) => ({ topic: name, partition })),
+  )
+  const codes = await call.rooms.transactions.verify(transaction, partitions)
+  const byPartition = new Map(
+    partitions.map(({ topic, partition }, index) => [`${topic}/${partition}`, codes[index]!]),
+  )
+  return (topic, partition) => byPartition.get(`${topic}/${partition}`) ?? ErrorCode.NONE
+}
+
+/** Returns why the partition cannot be part of a transaction, or undefined if it can. */
+function refusal(
+  topicsByName: ClusterImage['topicsByName'],
+  topic: string,
+  partition: number,
+): ErrorCode | undefined {
+  if (isInternalTopic(topic)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
+  const exists = topicsByName.get(topic)?.partitions[partition] !== undefined
+  return exists ? undefined : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+}
+
+function results(topics: readonly Topic[], codeOf: CodeOf) {
+  return topics.map(({ name, partitions }) => ({
+    name,
+    resultsByPartition: partitions.map((partitionIndex) => ({
+      partitionIndex,
+      partitionErrorCode: codeOf(name, partitionIndex),
+    })),
+  }))
+}

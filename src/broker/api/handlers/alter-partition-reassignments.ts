@@ -1,0 +1,54 @@
+import { ErrorCode, type KafkaError } from '#protocol'
+import { inPieces } from '../in-chunks.ts'
+import type { Handler } from '../request-context.ts'
+import { errorFields } from '../responses.ts'
+
+// AlterPartitionReassignments v0–1
+// Moves partitions to other brokers, or cancels a move (KIP-455). The answer means that the move has been committed,
+// not that it is complete.
+// v1: allowReplicationFactorChange (KIP-860); v0 always allows it.
+export const alterPartitionReassignments: Handler<'AlterPartitionReassignments'> = async (
+  call,
+  request,
+) => {
+  const { clock, controller } = call.rooms
+  const { allowReplicationFactorChange } = request
+  const reassignments = request.topics.flatMap(({ name, partitions }) =>
+    partitions.map(({ partitionIndex, replicas }) => {
+      const key = `${name}/${partitionIndex}`
+      return { key, size: 1, topic: name, partitionIndex, replicas }
+    }),
+  )
+  let refusal: KafkaError | undefined
+  const outcomes = await inPieces(
+    { clock, controller },
+    reassignments,
+    (piece) => controller.alterReassignments(piece, { allowReplicationFactorChange }),
+    (_, error) => {
+      refusal = error
+      return { error }
+    },
+  )
+  if (refusal !== undefined) {
+    return {
+      throttleTimeMs: 0,
+      allowReplicationFactorChange,
+      ...errorFields(refusal),
+      responses: [],
+    }
+  }
+  let next = 0
+  return {
+    throttleTimeMs: 0,
+    allowReplicationFactorChange,
+    errorCode: ErrorCode.NONE,
+    errorMessage: null,
+    responses: request.topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }) => ({
+        partitionIndex,
+        ...errorFields(outcomes[next++]?.error),
+      })),
+    })),
+  }
+}

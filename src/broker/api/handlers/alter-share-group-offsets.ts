@@ -1,0 +1,61 @@
+import {
+  type AlterShareGroupOffsetsResponseDraft,
+  ErrorCode,
+  KafkaError,
+  ZERO_UUID,
+} from '#protocol'
+import type { ShareStart } from '../../group/share/share-requests.ts'
+import { clientHostOf } from '../client-host.ts'
+import type { Handler } from '../request-context.ts'
+import { errorFields } from '../responses.ts'
+
+// AlterShareGroupOffsets v0
+// Sets the offsets at which a share group starts reading (KIP-932). Only for groups without members; creates a group that
+// does not exist.
+export const alterShareGroupOffsets: Handler<'AlterShareGroupOffsets'> = async (
+  call,
+  { groupId, topics },
+): Promise<AlterShareGroupOffsetsResponseDraft> => {
+  const { groups, metadata } = call.rooms
+  const { topicsByName } = metadata.current
+  const starts = topics.flatMap(({ topicName, partitions }) =>
+    partitions.flatMap(({ partitionIndex: partition, startOffset }): ShareStart[] => {
+      const topic = topicsByName.get(topicName)
+      if (topic?.partitions[partition] === undefined || topic.internal) return []
+      return [{ topicId: topic.topicId, topicName, partition, startOffset }]
+    }),
+  )
+  try {
+    if (groupId === '') throw new KafkaError(ErrorCode.INVALID_GROUP_ID)
+    if (starts.some(({ startOffset }) => !Number.isSafeInteger(startOffset) || startOffset < 0)) {
+      throw new KafkaError(ErrorCode.INVALID_REQUEST, 'An offset cannot be negative.')
+    }
+    const failures = await groups.shares.move(groupId, starts, clientHostOf(call.caller))
+    const indexes = new Map(starts.map((start, index) => [keyOf(start), index]))
+    const failureOf = (topicName: string, partition: number) => {
+      const index = indexes.get(keyOf({ topicName, partition }))
+      return index === undefined
+        ? new KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'There is no such partition.')
+        : failures[index]
+    }
+    return {
+      throttleTimeMs: 0,
+      errorCode: ErrorCode.NONE,
+      responses: topics.map(({ topicName, partitions }) => ({
+        topicName,
+        topicId: topicsByName.get(topicName)?.topicId ?? ZERO_UUID,
+        partitions: partitions.map(({ partitionIndex }) => ({
+          partitionIndex,
+          ...errorFields(failureOf(topicName, partitionIndex)),
+        })),
+      })),
+    }
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error
+    return { throttleTimeMs: 0, ...errorFields(error), responses: [] }
+  }
+}
+
+function keyOf({ topicName, partition }: Pick<ShareStart, 'topicName' | 'partition'>): string {
+  return `${topicName}/${partition}`
+}

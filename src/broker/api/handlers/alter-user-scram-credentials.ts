@@ -1,0 +1,43 @@
+import type { ScramDeletion, ScramUpsertion } from '../../controller/alter-scram-credentials.ts'
+import type { Outcome } from '../../controller/decision.ts'
+import { inPieces } from '../in-chunks.ts'
+import type { Handler } from '../request-context.ts'
+import { errorFields } from '../responses.ts'
+
+/** All changes to the credentials of one user. */
+interface UserChange {
+  readonly key: string
+  readonly size: number
+  readonly deletions: ScramDeletion[]
+  readonly upsertions: ScramUpsertion[]
+}
+
+// AlterUserScramCredentials v0
+// Creates, replaces and deletes SCRAM credentials (KIP-554). The changes to one user are applied together or not at
+// all.
+export const alterUserScramCredentials: Handler<'AlterUserScramCredentials'> = async (
+  { rooms },
+  { deletions, upsertions },
+) => {
+  const { clock, controller } = rooms
+  const users = new Map<string, UserChange>()
+  for (const { name } of [...deletions, ...upsertions]) {
+    users.set(name, { key: name, size: 1, deletions: [], upsertions: [] })
+  }
+  for (const deletion of deletions) users.get(deletion.name)?.deletions.push(deletion)
+  for (const upsertion of upsertions) users.get(upsertion.name)?.upsertions.push(upsertion)
+  const outcomes = await inPieces(
+    { clock, controller },
+    [...users.values()],
+    (piece) =>
+      controller.alterScramCredentials(
+        piece.flatMap((user) => user.deletions),
+        piece.flatMap((user) => user.upsertions),
+      ),
+    ({ key }, error): [string, Outcome<undefined>] => [key, { error }],
+  )
+  return {
+    throttleTimeMs: 0,
+    results: outcomes.map(([user, { error }]) => ({ user, ...errorFields(error) })),
+  }
+}

@@ -1,0 +1,97 @@
+import {
+  ApiKey,
+  type ApiVersionsRequest,
+  type ApiVersionsResponseDraft,
+  ErrorCode,
+} from '#protocol'
+import { getOrMake } from '../../../base/get-or-make.ts'
+import type { BrokerConfig } from '../../../config/broker-config.ts'
+import { supportedFeatures } from '../../controller/features.ts'
+import { type ApiTable, enabledApis, servedFrom } from '../api-row.ts'
+import type { Call, Handler } from '../request-context.ts'
+
+// ApiVersions v0–5
+// Lists the supported APIs and features (KIP-35). The answer is the same for all clients, before and after
+// authentication, but not in place of a SASL token: kafka_ex 1.1 overlooks that its OAUTHBEARER token is refused, and learns it
+// from this answer.
+// v3: flexible body, but never a flexible response header; name and version of the client (KIP-511); features
+// (KIP-584). Java clients 3.x fail on a supported feature with minimum 0, so those features are left out below v4.
+// v5: the cluster and node that the client expects. Any other node returns REBOOTSTRAP_REQUIRED (KIP-1242).
+export function apiVersionsHandler(table: () => ApiTable): Handler<'ApiVersions'> {
+  /** Cached per config, since several brokers may run in one process. */
+  const kept = new WeakMap<BrokerConfig, ApiVersionsResponseDraft['apiKeys']>()
+  return (call, request) => {
+    if (call.caller.sasl?.expectsToken === true) {
+      call.caller.closeBehindAnswer('ApiVersions in place of a SASL token')
+      return { errorCode: ErrorCode.ILLEGAL_SASL_STATE, apiKeys: [] }
+    }
+    if (
+      call.apiVersion >= 3 &&
+      !isSane(request.clientSoftwareName, request.clientSoftwareVersion)
+    ) {
+      return { errorCode: ErrorCode.INVALID_REQUEST, apiKeys: [] }
+    }
+    if (call.apiVersion >= 5) {
+      const errorCode = refusalOfTarget(call, request)
+      if (errorCode !== ErrorCode.NONE) return { errorCode, apiKeys: [] }
+    }
+    call.caller.apiVersionsVersion = call.apiVersion
+    const { config } = call.rooms
+    if (config.get('ottla.client.telemetry.enable')) {
+      const { clientSoftwareName: name, clientSoftwareVersion: version } = request
+      call.caller.software = { name, version }
+    }
+    const apiKeys = getOrMake(kept, config, () =>
+      advertised(enabledApis(table(), config), config.get('ottla.old.clients.enable')),
+    )
+    const { levels, epoch } = call.rooms.controller.finalizedFeatures()
+    return {
+      errorCode: ErrorCode.NONE,
+      apiKeys,
+      throttleTimeMs: 0,
+      supportedFeatures: features(call.apiVersion),
+      finalizedFeaturesEpoch: epoch,
+      finalizedFeatures: [...levels].map(([name, level]) => ({
+        name,
+        maxVersionLevel: level,
+        minVersionLevel: level,
+      })),
+    }
+  }
+}
+
+/** Checks that the client has reached the node it expects: the address may have passed to another node or cluster since. */
+function refusalOfTarget({ rooms }: Call, { clusterId, nodeId }: ApiVersionsRequest): ErrorCode {
+  // With a bootstrap server, the client does not know the cluster and node yet, and names neither.
+  if (clusterId === null && nodeId === -1) return ErrorCode.NONE
+  if (clusterId === null || nodeId < 0) return ErrorCode.INVALID_REQUEST
+  const isWanted = clusterId === rooms.metadata.current.clusterId && nodeId === rooms.brokerId
+  return isWanted ? ErrorCode.NONE : ErrorCode.REBOOTSTRAP_REQUIRED
+}
+
+function advertised(table: ApiTable, oldClients: boolean): ApiVersionsResponseDraft['apiKeys'] {
+  return Object.entries(ApiKey)
+    .flatMap(([name, apiKey]) => {
+      const row = Object.entries(table).find(([key]) => key === name)?.[1]
+      if (row === undefined || row.nodesOnly === true) return []
+      const [lowest, maxVersion] = row.versions
+      const minVersion = row.advertisedFromLowest === true ? lowest : servedFrom(row, oldClients)
+      return [{ apiKey, minVersion, maxVersion }]
+    })
+    .sort((left, right) => left.apiKey - right.apiKey)
+}
+
+function features(apiVersion: number): ApiVersionsResponseDraft['supportedFeatures'] {
+  return [...supportedFeatures].flatMap(([name, [minVersion, maxVersion]]) =>
+    minVersion === 0 && apiVersion < 4 ? [] : [{ name, minVersion, maxVersion }],
+  )
+}
+
+/**
+ * Reports whether the client's name and version are acceptable. Kafka allows only letters, digits, dots and dashes. The
+ * texts go into logs and metrics, so being short and printable is enough here; a client with an underscore or a plus
+ * sign in its version is not rejected.
+ */
+function isSane(...texts: readonly string[]): boolean {
+  return texts.every((text) => /^[\x21-\x7e][\x20-\x7e]{0,254}$/.test(text))
+}

@@ -1,0 +1,26 @@
+import { describeEachGroup, headOf, namedPartitions } from '../describe-each-group.ts'
+import type { Handler } from '../request-context.ts'
+
+/** MemberType: the protocol that the member uses. */
+const CLASSIC_MEMBER = 0
+const CONSUMER_MEMBER = 1
+
+// ConsumerGroupDescribe v0–1
+// Returns epochs, members and assignments of consumer groups (KIP-848). A classic group yields GROUP_ID_NOT_FOUND, and
+// tools fall back to DescribeGroups.
+// v1: type of each member.
+export const consumerGroupDescribe: Handler<'ConsumerGroupDescribe'> = (call, request) =>
+  describeEachGroup(call, request, 'consumer', async (groupId) => {
+    const group = await call.rooms.groups.describeConsumer(groupId)
+    if (group === undefined) return undefined
+    return {
+      assignorName: group.assignorName,
+      members: group.members.map(({ assigned, target, isClassic, ...member }) => ({
+        assignment: namedPartitions(call, assigned),
+        targetAssignment: namedPartitions(call, target),
+        memberType: isClassic ? CLASSIC_MEMBER : CONSUMER_MEMBER,
+        ...member,
+      })),
+      ...headOf(group),
+    }
+  })

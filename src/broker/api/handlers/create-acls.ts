@@ -1,0 +1,30 @@
+import { ErrorCode } from '#protocol'
+import type { Outcome } from '../../controller/decision.ts'
+import { inPieces } from '../in-chunks.ts'
+import type { Handler } from '../request-context.ts'
+import { errorFields, NO_AUTHORIZER } from '../responses.ts'
+
+// CreateAcls v0–3
+// Adds ACLs, independently of each other. Adding an existing one succeeds. Without an authorizer, each entry fails with
+// SECURITY_DISABLED.
+// v1: pattern types (KIP-290). v2: flexible. v3: resource type user.
+export const createAcls: Handler<'CreateAcls'> = async ({ rooms }, { creations }) => {
+  const { authorizer, clock, controller } = rooms
+  if (authorizer === undefined) {
+    const refusal = { errorCode: ErrorCode.SECURITY_DISABLED, errorMessage: NO_AUTHORIZER }
+    return { throttleTimeMs: 0, results: creations.map(() => refusal) }
+  }
+  const changes = creations.map(({ resourcePatternType: patternType, ...acl }, index) => ({
+    // An ACL may appear twice, also in different pieces: the second one exists already.
+    key: String(index),
+    size: 1,
+    acl: { ...acl, patternType },
+  }))
+  const outcomes = await inPieces(
+    { clock, controller },
+    changes,
+    (piece) => controller.createAcls(piece.map(({ acl }) => acl)),
+    (_change, error): Outcome<undefined> => ({ error }),
+  )
+  return { throttleTimeMs: 0, results: outcomes.map(({ error }) => errorFields(error)) }
+}

@@ -1,0 +1,49 @@
+import {
+  type DeleteRecordsResponsePartitionResultDraft as Deleted,
+  ErrorCode,
+  KafkaError,
+} from '#protocol'
+import { eachPartition } from '../each-partition.ts'
+import type { Handler } from '../request-context.ts'
+
+// DeleteRecords v0–2
+// Advances the log start offset of partitions (KIP-107). Offset -1 means the high watermark; an offset below the log
+// start offset changes nothing. Retention frees the space later. The answer is sent once the in-sync replicas have
+// advanced too, or with REQUEST_TIMED_OUT after timeoutMs.
+// v2: flexible (KIP-482).
+export const deleteRecords: Handler<'DeleteRecords'> = async (call, request) => {
+  const { replicas, clock } = call.rooms
+  const untilMs = clock.monotonicMs() + request.timeoutMs
+  const deleted = await eachPartition(
+    call,
+    request.topics,
+    async (topic, { partitionIndex, offset }): Promise<Deleted> => {
+      const partition = replicas.leaderOf(topic, partitionIndex)
+      if (partition.internal) throw new KafkaError(ErrorCode.INVALID_TOPIC_EXCEPTION)
+      const lowWatermark = await partition.deleteRecordsBefore(offset)
+      return { partitionIndex, lowWatermark, errorCode: ErrorCode.NONE }
+    },
+    notDeleted,
+  )
+  // A second pass, so that the followers learn of all partitions at the same time.
+  const topics = await eachPartition(
+    call,
+    deleted,
+    async (topic, result): Promise<Deleted> => {
+      const { partitionIndex, lowWatermark, errorCode } = result
+      if (errorCode !== ErrorCode.NONE) return result
+      const leftMs = Math.max(0, untilMs - clock.monotonicMs())
+      await replicas.leaderOf(topic, partitionIndex).whenDeletedBelow(lowWatermark, leftMs)
+      return result
+    },
+    notDeleted,
+  )
+  return { throttleTimeMs: 0, topics }
+}
+
+export function notDeleted(
+  { partitionIndex }: { readonly partitionIndex: number },
+  errorCode: ErrorCode,
+): Deleted {
+  return { partitionIndex, lowWatermark: -1, errorCode }
+}

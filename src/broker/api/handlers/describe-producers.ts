@@ -1,0 +1,45 @@
+import {
+  type DescribeProducersResponsePartitionResponseDraft as Described,
+  ErrorCode,
+  KafkaError,
+} from '#protocol'
+import { gathered } from '../../../base/gathered.ts'
+import { eachPartition } from '../each-partition.ts'
+import type { Call, Handler } from '../request-context.ts'
+
+// DescribeProducers v0
+// Returns the state of the idempotent and transactional producers in a partition (KIP-664). Any replica answers.
+export const describeProducers: Handler<'DescribeProducers'> = async (call, request) => {
+  // A partition may have thousands of producers, so it is described once, however often it is named.
+  const asked = gathered<string, number>(
+    request.topics.map(({ name, partitionIndexes }) => [name, partitionIndexes]),
+  )
+  const topics = await eachPartition(
+    call,
+    [...asked].map(([name, partitions]) => ({ name, partitions: [...partitions] })),
+    (name, index) => describe(call, name, index),
+    (partitionIndex, errorCode, errorMessage) => {
+      return { partitionIndex, errorCode, errorMessage, activeProducers: [] }
+    },
+  )
+  return { throttleTimeMs: 0, topics }
+}
+
+function describe(call: Call, topic: string, partitionIndex: number): Described {
+  const { replicas } = call.rooms
+  const partition = replicas.find(topic, false, partitionIndex)
+  if (partition === undefined) throw new KafkaError(replicas.absence(topic, false, partitionIndex))
+  return {
+    partitionIndex,
+    errorCode: ErrorCode.NONE,
+    errorMessage: null,
+    activeProducers: partition.producers().map((producer) => ({
+      producerId: producer.producerId,
+      producerEpoch: producer.producerEpoch,
+      lastSequence: producer.lastSequence,
+      lastTimestamp: producer.lastTimestampMs,
+      coordinatorEpoch: producer.coordinatorEpoch,
+      currentTxnStartOffset: producer.transactionStartOffset,
+    })),
+  }
+}

@@ -1,0 +1,93 @@
+import {
+  type DescribeShareGroupOffsetsRequestGroup as Asked,
+  type DescribeShareGroupOffsetsResponseGroupDraft as Described,
+  ErrorCode,
+  KafkaError,
+  ZERO_UUID,
+} from '#protocol'
+import { eachInPieces } from '../../../env/time-budget.ts'
+import type { ShareProgress } from '../../group/share/share-requests.ts'
+import { eachElement } from '../each-partition.ts'
+import type { Call, Handler } from '../request-context.ts'
+import { errorFields } from '../responses.ts'
+import { withoutRepeats } from '../without-repeats.ts'
+
+type DescribedPartition = Described['topics'][number]['partitions'][number]
+
+/** The position of a group in one partition, or the error if it could not be read. */
+interface PartitionRead {
+  readonly topicId: string
+  readonly partition: number
+  readonly progress: ShareProgress | KafkaError
+}
+
+const UNKNOWN = -1
+
+// DescribeShareGroupOffsets v0–1
+// Returns the start offset of share groups in each partition: the first one not completed, or -1 if nothing has been
+// read yet (KIP-932). A group that does not exist has no topics, as in Kafka.
+// v1: lag (KIP-1226).
+export const describeShareGroupOffsets: Handler<'DescribeShareGroupOffsets'> = async (
+  call,
+  request,
+) => ({
+  throttleTimeMs: 0,
+  groups: await eachElement(
+    call,
+    withoutRepeats(request.groups),
+    (group) => describe(call, group),
+    ({ groupId }, errorCode, errorMessage): Described => ({
+      groupId,
+      topics: [],
+      errorCode: errorCode === ErrorCode.GROUP_ID_NOT_FOUND ? ErrorCode.NONE : errorCode,
+      errorMessage: errorCode === ErrorCode.GROUP_ID_NOT_FOUND ? null : errorMessage,
+    }),
+  ),
+})
+
+async function describe(call: Call, { groupId, topics }: Asked): Promise<Described> {
+  const wanted = topics && new Map(topics.map((topic) => [topic.topicName, topic.partitions]))
+  const found = await call.rooms.groups.shares.progress(groupId, wanted ?? undefined)
+  const described = await eachInPieces(
+    call.rooms.clock,
+    found.flatMap(({ topicId, partitions }) => partitions.map((read) => ({ topicId, ...read }))),
+    (read) => describePartition(call, read),
+  )
+  let next = 0
+  return {
+    groupId,
+    errorCode: ErrorCode.NONE,
+    topics: found.map(({ topicId, topicName, partitions }) => ({
+      topicName,
+      topicId: topicId === '' ? ZERO_UUID : topicId,
+      partitions: partitions.map(() => described[next++]!),
+    })),
+  }
+}
+
+async function describePartition(
+  call: Call,
+  { topicId, partition: partitionIndex, progress }: PartitionRead,
+): Promise<DescribedPartition> {
+  if (progress instanceof KafkaError) {
+    const nothing = { partitionIndex, startOffset: UNKNOWN, leaderEpoch: 0 }
+    return { ...nothing, ...errorFields(progress) }
+  }
+  const { startOffset } = progress
+  // Kafka returns 0 if no leader has read yet.
+  const leaderEpoch = Math.max(0, progress.leaderEpoch)
+  const lag = await lagOf(call, topicId, partitionIndex, progress)
+  return { partitionIndex, startOffset, leaderEpoch, lag, ...errorFields(undefined) }
+}
+
+/** Returns the number of records not completed; -1 if nothing has been read yet or the partition leader is unreachable. */
+async function lagOf(
+  { rooms }: Call,
+  topicId: string,
+  partition: number,
+  { startOffset, completeCount }: ShareProgress,
+): Promise<number> {
+  if (startOffset === UNKNOWN) return UNKNOWN
+  const endOffset = await rooms.partitionLeaders.endOffsetOf(topicId, partition)
+  return endOffset === undefined ? UNKNOWN : Math.max(0, endOffset - startOffset - completeCount)
+}

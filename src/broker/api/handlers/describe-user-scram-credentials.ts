@@ -1,0 +1,49 @@
+import { type DescribeUserScramCredentialsResponseDraft, ErrorCode } from '#protocol'
+import { groupBy } from '../../../base/group-by.ts'
+import type { Handler } from '../request-context.ts'
+import { errorFields } from '../responses.ts'
+
+type Result = DescribeUserScramCredentialsResponseDraft['results'][number]
+
+// DescribeUserScramCredentials v0
+// Returns the users with SCRAM credentials, their mechanisms and iteration counts (KIP-554), but never keys. An empty
+// list of users means all.
+export const describeUserScramCredentials: Handler<'DescribeUserScramCredentials'> = (
+  call,
+  request,
+) => {
+  const { scramCredentials } = call.rooms.metadata.current
+  const byUser = groupBy(scramCredentials.values(), ({ name }) => name)
+  const asked = new Set<string>()
+  const askedTwice = new Set<string>()
+  for (const { name } of request.users ?? []) (asked.has(name) ? askedTwice : asked).add(name)
+  const names = asked.size === 0 ? [...byUser.keys()].sort() : [...asked]
+  const results = names.map((user): Result => {
+    if (askedTwice.has(user)) {
+      return {
+        user,
+        errorCode: ErrorCode.DUPLICATE_RESOURCE,
+        errorMessage: NAMED_TWICE,
+        credentialInfos: [],
+      }
+    }
+    const credentials = byUser.get(user)
+    if (credentials === undefined) {
+      return {
+        user,
+        errorCode: ErrorCode.RESOURCE_NOT_FOUND,
+        errorMessage: NO_USER,
+        credentialInfos: [],
+      }
+    }
+    const credentialInfos = credentials.map(({ mechanism, iterations }) => ({
+      mechanism,
+      iterations,
+    }))
+    return { user, ...errorFields(undefined), credentialInfos }
+  })
+  return { throttleTimeMs: 0, ...errorFields(undefined), results }
+}
+
+const NAMED_TWICE = 'the user appears twice in the request'
+const NO_USER = 'there are no SCRAM credentials of this user'

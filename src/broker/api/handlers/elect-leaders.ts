@@ -1,0 +1,50 @@
+import { type ElectLeadersResponseDraft, ErrorCode, errorName, KafkaError } from '#protocol'
+import { groupBy } from '../../../base/group-by.ts'
+import { type Election, ElectionType } from '../../controller/elect-leaders.ts'
+import type { Handler } from '../request-context.ts'
+import { errorFields, orKafkaError } from '../responses.ts'
+
+type ResultDraft = ElectLeadersResponseDraft['replicaElectionResults'][number]
+
+// ElectLeaders v0–2
+// Elects preferred leaders (KIP-183), or any replica where only an unclean leader is left (v1, KIP-460). If all
+// partitions are requested, the answer has only those in which an election was needed. v2: flexible.
+// v0 has no top-level error: each requested partition carries it.
+export const electLeaders: Handler<'ElectLeaders'> = async (call, request) => {
+  const electionType = call.apiVersion === 0 ? ElectionType.preferred : request.electionType
+  const topics = request.topicPartitions
+  const elections = await orKafkaError(call.rooms.controller.electLeaders({ electionType, topics }))
+  if (elections instanceof KafkaError) {
+    const results = call.apiVersion === 0 && topics !== null ? allFailed(topics, elections) : []
+    return { throttleTimeMs: 0, errorCode: elections.code, replicaElectionResults: results }
+  }
+  return {
+    throttleTimeMs: 0,
+    errorCode: ErrorCode.NONE,
+    replicaElectionResults: byTopic(elections),
+  }
+}
+
+function byTopic(elections: readonly Election[]): ResultDraft[] {
+  return [...groupBy(elections, ({ topic }) => topic)].map(([topic, ofTopic]) => ({
+    topic,
+    partitionResult: ofTopic.map(({ partitionIndex: partitionId, error }) => ({
+      partitionId,
+      ...errorFields(error),
+    })),
+  }))
+}
+
+function allFailed(
+  topics: readonly { readonly topic: string; readonly partitions: readonly number[] }[],
+  { code }: KafkaError,
+): ResultDraft[] {
+  return topics.map(({ topic, partitions }) => ({
+    topic,
+    partitionResult: partitions.map((partitionId) => ({
+      partitionId,
+      errorCode: code,
+      errorMessage: errorName(code),
+    })),
+  }))
+}

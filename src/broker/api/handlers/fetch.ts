@@ -1,0 +1,214 @@
+import { ErrorCode, type FetchRequest, type FetchResponseDraft, ZERO_UUID } from '#protocol'
+import { bigBuffers } from '../../../base/big-buffers.ts'
+import { Operation, ResourceType } from '../../../security/acls/acl.ts'
+import type { Access } from '../../../security/acls/authorizer.ts'
+import { Fetch, type MessageFormat, type PartitionFetched } from '../../replica/fetch.ts'
+import type { FetchContext } from '../../replica/fetch-sessions.ts'
+import type { PartitionFetch } from '../../replica/partition-fetch.ts'
+import { HERE } from '../../replica/read-replica.ts'
+import type { FollowerIdentity } from '../../replica/replication.ts'
+import { accessOf, divided, topicName } from '../authorization/authorization.ts'
+import { decompressionLimits } from '../decompression-limits.ts'
+import { LeaderHints } from '../leader-hints.ts'
+import { type Answer, type Call, CLOSE_CONNECTION, type Handler } from '../request-context.ts'
+
+interface TopicFetched {
+  readonly topic: string
+  readonly topicId: string
+  readonly partitions: PartitionFetched[]
+}
+
+const READ_COMMITTED = 1
+const NONE_REFUSED: readonly PartitionFetch[] = []
+
+/** In older versions, records are messages: magic 0, and magic 1 in v2 and v3. */
+const FIRST_VERSION_WITH_BATCHES = 4
+const FIRST_VERSION_WITH_TIMESTAMPS = 2
+const FIRST_VERSION_WITH_MAX_BYTES = 3
+
+// Fetch v0–18
+// Reads whole batches below the high watermark, or the last stable offset, from partitions in request order. Waits up
+// to maxWaitMs for minBytes. The first batch of an answer is complete even if it exceeds all limits.
+// v0, v1: messages of magic 0. v2: magic 1. v3: limit for the whole answer, no partial messages. v4: batches (KIP-98).
+// v5: log start offset. v7: sessions (KIP-227). v9: leader epoch fencing (KIP-320). v11: rack, and a follower in the
+// client's rack (KIP-392). v12: flexible, diverging epoch. v13: topic ids (KIP-516). v15: replica state, which brokers
+// need to fetch as followers (KIP-903). v16: leader hints (KIP-951). v17, v18: fields for followers only.
+export const fetch: Handler<'Fetch'> = (call, request) => {
+  const byId = call.apiVersion >= 13
+  const follower = followerOf(request)
+  if (follower !== undefined) {
+    const refusal = call.rooms.replicas.refusalOf(follower)
+    if (refusal !== ErrorCode.NONE) return refuseReplica(request, refusal)
+  }
+  const access = accessOf(call)
+  if (follower !== undefined && access?.mayOnCluster(Operation.CLUSTER_ACTION) === false) {
+    return refuseReplica(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+  }
+  const context = call.rooms.fetchSessions.open(request, byId, follower !== undefined)
+  if (typeof context === 'number') {
+    return { throttleTimeMs: 0, errorCode: context, sessionId: 0, responses: [] }
+  }
+  if (follower !== undefined) call.usage?.exempt()
+  const maxBytes = Math.min(
+    Math.max(request.maxBytes, 0),
+    call.rooms.config.get('fetch.max.bytes'),
+    call.usage?.mostFetchedBytes ?? Infinity,
+  )
+  const isClient = access !== undefined && follower === undefined
+  const { allowed, refused } = isClient
+    ? divided(context.targets, (target) => mayRead(call, access, target))
+    : { allowed: context.targets, refused: NONE_REFUSED }
+  const reading = new Fetch(call.rooms.replicas, call.rooms.clock, allowed, {
+    maxWaitMs: request.maxWaitMs,
+    minBytes: Math.min(request.minBytes, maxBytes),
+    maxBytes,
+    readCommitted: request.isolationLevel === READ_COMMITTED,
+    follower,
+    rackId: follower === undefined ? request.rackId : '',
+    onlyNews: context.incremental,
+    sendsFiles: call.caller.sendsFiles,
+    messages: call.apiVersion < FIRST_VERSION_WITH_BATCHES ? messagesFor(call) : undefined,
+  })
+  const fetched = reading.run(call.caller)
+  const refusals = refused.map(refusal)
+  if (fetched instanceof Promise) {
+    return fetched.then((late) => answer(call, context, withRefusals(late, refusals)))
+  }
+  return answer(call, context, withRefusals(fetched, refusals))
+}
+
+/**
+ * Checks every request for all partitions of the session, since ACLs may have changed and the session may have been
+ * opened by another principal.
+ */
+function mayRead(call: Call, access: Access, { byId, topic }: PartitionFetch): boolean {
+  const name = byId ? topicName(call, topic) : topic
+  return name === undefined || access.may(Operation.READ, ResourceType.TOPIC, name)
+}
+
+function refusal(target: PartitionFetch): PartitionFetched {
+  return {
+    target,
+    partitionIndex: target.index,
+    errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+    highWatermark: -1,
+    lastStableOffset: -1,
+    logStartOffset: -1,
+    divergingEpoch: undefined,
+    currentLeader: undefined,
+    preferredReadReplica: HERE,
+    abortedTransactions: null,
+    records: [],
+  }
+}
+
+function withRefusals(
+  fetched: PartitionFetched[] | undefined,
+  refusals: readonly PartitionFetched[],
+): PartitionFetched[] | undefined {
+  return fetched === undefined || refusals.length === 0 ? fetched : [...refusals, ...fetched]
+}
+
+function answer(
+  call: Call,
+  context: FetchContext,
+  fetched: PartitionFetched[] | undefined,
+): Answer<'Fetch'> {
+  if (fetched === undefined) return CLOSE_CONNECTION
+  if (call.usage?.fetched(sizeOf(fetched)) === false) {
+    // Records beyond the quota are not sent; the client fetches them again after the throttle time (KIP-219).
+    for (const { records } of fetched) bigBuffers.releaseAll(records)
+    const { postponed: sessionId } = context
+    return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, sessionId, responses: [] }
+  }
+  const sessionId = context.answered(fetched)
+  const response: FetchResponseDraft = {
+    throttleTimeMs: 0,
+    errorCode: ErrorCode.NONE,
+    sessionId,
+    responses: groupedByTopic(fetched),
+  }
+  if (call.apiVersion >= 16) return withLeaderHints(call, response, fetched)
+  // Clients before v6 do not know KAFKA_STORAGE_ERROR.
+  if (call.apiVersion < 6) {
+    for (const partition of fetched) {
+      if (partition.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) {
+        partition.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
+      }
+    }
+  }
+  return response
+}
+
+function sizeOf(fetched: readonly PartitionFetched[]): number {
+  let bytes = 0
+  for (const { records } of fetched) for (const chunk of records) bytes += chunk.length
+  return bytes
+}
+
+function messagesFor({ apiVersion, rooms }: Call): MessageFormat {
+  return {
+    magic: apiVersion < FIRST_VERSION_WITH_TIMESTAMPS ? 0 : 1,
+    cuts: apiVersion < FIRST_VERSION_WITH_MAX_BYTES,
+    limits: decompressionLimits(rooms.config),
+  }
+}
+
+/** Groups consecutive partitions of the same topic. A topic may appear several times, because sessions reorder partitions. */
+function groupedByTopic(fetched: readonly PartitionFetched[]): TopicFetched[] {
+  const topics: TopicFetched[] = []
+  let last: TopicFetched | undefined
+  let lastName: string | undefined
+  for (const partition of fetched) {
+    const { topic, byId } = partition.target
+    if (last === undefined || topic !== lastName) {
+      last = { topic: byId ? '' : topic, topicId: byId ? topic : ZERO_UUID, partitions: [] }
+      lastName = topic
+      topics.push(last)
+    }
+    last.partitions.push(partition)
+  }
+  return topics
+}
+
+function withLeaderHints(
+  call: Call,
+  response: FetchResponseDraft,
+  fetched: readonly PartitionFetched[],
+): FetchResponseDraft {
+  const hints = new LeaderHints(call)
+  for (const partition of fetched) {
+    const { errorCode, target } = partition
+    if (errorCode === ErrorCode.NONE) continue
+    partition.currentLeader = hints.hint(errorCode, target.topic, target.byId, target.index)
+  }
+  return hints.endpoints.length === 0 ? response : { ...response, nodeEndpoints: hints.endpoints }
+}
+
+/**
+ * Returns the follower that sends the request; undefined for consumers. Requests before v15 carry no broker epoch, so
+ * their followers are rejected.
+ */
+function followerOf({ replicaId, replicaState }: FetchRequest): FollowerIdentity | undefined {
+  if (replicaId >= 0) return { brokerId: replicaId, brokerEpoch: -1 }
+  if (replicaState.replicaId < 0) return undefined
+  return { brokerId: replicaState.replicaId, brokerEpoch: replicaState.replicaEpoch }
+}
+
+function refuseReplica(request: FetchRequest, errorCode: ErrorCode): FetchResponseDraft {
+  return {
+    throttleTimeMs: 0,
+    errorCode,
+    sessionId: 0,
+    responses: request.topics.map(({ topic, topicId, partitions }) => ({
+      topic,
+      topicId,
+      partitions: partitions.map(({ partition }) => ({
+        partitionIndex: partition,
+        errorCode,
+        highWatermark: -1,
+        records: [],
+      })),
+    })),
+  }
+}

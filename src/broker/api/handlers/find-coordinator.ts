@@ -1,0 +1,76 @@
+import { ErrorCode, type FindCoordinatorResponseCoordinatorDraft, KafkaError } from '#protocol'
+import { endpointOf } from '../broker-endpoints.ts'
+import { eachAtOnce } from '../each-partition.ts'
+import type { Call, Handler, Rooms } from '../request-context.ts'
+
+const GROUP = 0
+const TRANSACTION = 1
+const SHARE = 2
+
+/** Limits the work for one request. Clients only look up their own groups, so real requests are far smaller. */
+const MAX_KEYS = 10_000
+
+/** A partition in a share group: "group:topic id:partition". The group id may contain colons, too. */
+const SHARE_KEY = /^.+:[\w-]{22}:\d{1,10}$/s
+
+type Coordinator = Required<FindCoordinatorResponseCoordinatorDraft>
+
+// FindCoordinator v0–6
+// Returns the coordinator of a group, of a transactional id, or of a partition in a share group ("group:topic
+// id:partition"). It is the leader of the corresponding partition of __consumer_offsets, __transaction_state or
+// __share_group_state, which the first such request creates.
+// v1: key type, error message. v3: flexible (KIP-482). v4: several keys (KIP-699). v6: key type 2, share groups
+// (KIP-932).
+export const findCoordinator: Handler<'FindCoordinator'> = async (call, request) => {
+  const isSingle = call.apiVersion < 4
+  const keys = isSingle ? [request.key] : request.coordinatorKeys
+  const coordinators = await eachAtOnce(
+    call,
+    keys,
+    async (key) => {
+      if (keys.length > MAX_KEYS) throw invalid('too many keys in one request')
+      return found(call, key, await coordinatorOf(call.rooms, request.keyType, key))
+    },
+    (key, errorCode, errorMessage): Coordinator => {
+      return { key, nodeId: -1, host: '', port: -1, errorCode, errorMessage }
+    },
+  )
+  return { throttleTimeMs: 0, ...(isSingle ? coordinators[0] : { coordinators }) }
+}
+
+async function coordinatorOf(
+  { groups, transactions, shareStates }: Rooms,
+  keyType: number,
+  key: string,
+): Promise<number> {
+  switch (keyType) {
+    case GROUP:
+      return groups.coordinatorOf(key)
+    case TRANSACTION:
+      return transactions.coordinatorOf(key)
+    case SHARE:
+      if (SHARE_KEY.test(key)) return shareStates.coordinatorOf(key)
+      throw invalid('the key is not group:topic id:partition')
+    default:
+      throw invalid(`there is no coordinator of type ${keyType}`)
+  }
+}
+
+function invalid(reason: string): KafkaError {
+  return new KafkaError(ErrorCode.INVALID_REQUEST, reason)
+}
+
+function found(call: Call, key: string, nodeId: number): Coordinator {
+  const { brokerId, metadata, replicas } = call.rooms
+  const isGone =
+    nodeId === brokerId ? replicas.isCutOff : metadata.current.brokers.get(nodeId)?.fenced !== false
+  const endpoint = isGone ? undefined : endpointOf(call, nodeId)
+  if (endpoint === undefined) {
+    const reason = isGone
+      ? 'the coordinator has no leader'
+      : 'the coordinator has no listener of this name'
+    throw new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, reason)
+  }
+  const { host, port } = endpoint
+  return { key, nodeId, host, port, errorCode: ErrorCode.NONE, errorMessage: null }
+}

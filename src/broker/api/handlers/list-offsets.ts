@@ -1,0 +1,126 @@
+import {
+  ErrorCode,
+  KafkaError,
+  type ListOffsetsRequest,
+  type ListOffsetsRequestPartition,
+  type ListOffsetsResponsePartitionResponseDraft,
+} from '#protocol'
+import { getOrMake } from '../../../base/get-or-make.ts'
+import {
+  EARLIEST,
+  EARLIEST_LOCAL,
+  EARLIEST_PENDING_UPLOAD,
+  type FoundOffset,
+  LATEST_TIERED,
+  lookUpOffset,
+  MAX_TIMESTAMP,
+  type Reader,
+  startsBefore,
+} from '../../replica/offset-lookup.ts'
+import { eachPartition } from '../each-partition.ts'
+import type { Call, Handler } from '../request-context.ts'
+import { whenAnswered } from '../responses.ts'
+
+const CONSUMER = -1
+const READ_COMMITTED = 1
+
+// ListOffsets v0–11
+// Returns the offset of the first record at or after a timestamp, or of a special timestamp. If there is none, the
+// offset is -1, without an error. Tools that send a replica id other than -1 see records up to the log end offset.
+// v0: returns a list of offsets at which reading may start, latest first. v1: returns one offset with its timestamp
+// (KIP-79). v2: isolation level. v4: leader epochs (KIP-320). v5: OFFSET_NOT_AVAILABLE (KIP-207). v6: flexible
+// (KIP-482). v7: -3, largest timestamp (KIP-734). v8: -4, earliest local (KIP-405). v9: -5, latest tiered (KIP-1005).
+// v10: timeout for tiered storage, not used here. v11: -6, earliest pending upload (KIP-1023).
+export const listOffsets: Handler<'ListOffsets'> = async (call, request) => {
+  const twice = partitionsNamedTwice(request)
+  const reader = readerOf(request)
+  return {
+    throttleTimeMs: 0,
+    topics: await eachPartition(
+      call,
+      request.topics,
+      (topic, wanted) => {
+        if (twice.has(wanted)) throw new KafkaError(ErrorCode.INVALID_REQUEST)
+        return find(call, topic, wanted, reader)
+      },
+      (wanted, errorCode) => withoutOffset(wanted, inVersion(errorCode, call.apiVersion)),
+    ),
+  }
+}
+
+export function withoutOffset(
+  { partitionIndex }: Pick<ListOffsetsRequestPartition, 'partitionIndex'>,
+  errorCode: ErrorCode,
+): ListOffsetsResponsePartitionResponseDraft {
+  const nothing = { timestamp: -1, offset: -1, leaderEpoch: -1, oldStyleOffsets: [] }
+  return { partitionIndex, errorCode, ...nothing }
+}
+
+function find(
+  call: Call,
+  topic: string,
+  wanted: ListOffsetsRequestPartition,
+  reader: Reader,
+): ListOffsetsResponsePartitionResponseDraft | Promise<ListOffsetsResponsePartitionResponseDraft> {
+  const { partitionIndex, currentLeaderEpoch, timestamp, maxNumOffsets } = wanted
+  const partition = call.rooms.replicas.leaderOf(topic, partitionIndex, currentLeaderEpoch)
+  if (timestamp < lowestTimestamp(call.apiVersion)) {
+    throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION)
+  }
+  if (call.apiVersion === 0) {
+    const oldStyleOffsets = startsBefore(partition, timestamp, maxNumOffsets, reader)
+    return { partitionIndex, errorCode: ErrorCode.NONE, oldStyleOffsets }
+  }
+  const found = lookUpOffset(partition, timestamp, reader)
+  return whenAnswered(found, (offset) => answer(partitionIndex, offset))
+}
+
+function answer(
+  partitionIndex: number,
+  { offset, timestampMs, leaderEpoch }: FoundOffset,
+): ListOffsetsResponsePartitionResponseDraft {
+  return {
+    partitionIndex,
+    errorCode: ErrorCode.NONE,
+    timestamp: timestampMs,
+    offset,
+    leaderEpoch,
+  }
+}
+
+function readerOf({ replicaId, isolationLevel }: ListOffsetsRequest): Reader {
+  if (replicaId !== CONSUMER) return 'replica'
+  return isolationLevel === READ_COMMITTED ? 'read_committed' : 'read_uncommitted'
+}
+
+function lowestTimestamp(apiVersion: number): number {
+  if (apiVersion >= 11) return EARLIEST_PENDING_UPLOAD
+  if (apiVersion >= 9) return LATEST_TIERED
+  if (apiVersion >= 8) return EARLIEST_LOCAL
+  return apiVersion >= 7 ? MAX_TIMESTAMP : EARLIEST
+}
+
+/** Returns the error code that the client knows: before v5, OFFSET_NOT_AVAILABLE was LEADER_NOT_AVAILABLE. */
+function inVersion(errorCode: ErrorCode, apiVersion: number): ErrorCode {
+  return errorCode === ErrorCode.OFFSET_NOT_AVAILABLE && apiVersion < 5
+    ? ErrorCode.LEADER_NOT_AVAILABLE
+    : errorCode
+}
+
+/**
+ * Returns all entries of partitions that appear more than once. Each of them gets an error, since the protocol allows a
+ * partition only once.
+ */
+function partitionsNamedTwice(request: ListOffsetsRequest): Set<ListOffsetsRequestPartition> {
+  const firstOfTopics = new Map<string, Map<number, ListOffsetsRequestPartition>>()
+  const twice = new Set<ListOffsetsRequestPartition>()
+  for (const { name, partitions } of request.topics) {
+    const first = getOrMake(firstOfTopics, name, () => new Map())
+    for (const partition of partitions) {
+      const earlier = first.get(partition.partitionIndex)
+      if (earlier === undefined) first.set(partition.partitionIndex, partition)
+      else twice.add(earlier).add(partition)
+    }
+  }
+  return twice
+}

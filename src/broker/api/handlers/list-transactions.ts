@@ -1,0 +1,66 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import {
+  type LinearPattern,
+  linearPattern,
+  prepareLinearPatterns,
+} from '../../../base/linear-pattern.ts'
+import { STATE_NAMES } from '../../txn/transaction.ts'
+import type { TransactionListing } from '../../txn/transaction-coordinator-shard.ts'
+import type { Call, Handler } from '../request-context.ts'
+
+// ListTransactions v0–2
+// Lists the transactions that this broker coordinates (KIP-664). Unknown state filters are returned.
+// v1: filter by minimum duration in ms (KIP-994). v2: filter by a regular expression on the transactional id, in RE2
+// syntax (KIP-1152).
+export const listTransactions: Handler<'ListTransactions'> = async (call, request) => {
+  const { stateFilters, producerIdFilters, durationFilter } = request
+  const unknownStateFilters = stateFilters.filter((name) => !STATE_NAMES.has(name))
+  const states = new Set(stateFilters)
+  const producerIds = new Set(producerIdFilters)
+  const listed = await list(call, request.transactionalIdPattern)
+  if (listed instanceof KafkaError) {
+    return {
+      throttleTimeMs: 0,
+      errorCode: listed.code,
+      unknownStateFilters: [],
+      transactionStates: [],
+    }
+  }
+  const chosen = listed.filter(
+    ({ state, producerId, durationMs }) =>
+      (states.size === 0 || states.has(state)) &&
+      (producerIds.size === 0 || producerIds.has(producerId)) &&
+      (durationFilter < 0 || durationMs > durationFilter),
+  )
+  return {
+    throttleTimeMs: 0,
+    errorCode: ErrorCode.NONE,
+    unknownStateFilters,
+    transactionStates: chosen.map(({ transactionalId, producerId, state }) => ({
+      transactionalId,
+      producerId,
+      transactionState: state,
+    })),
+  }
+}
+
+async function list(
+  { rooms }: Call,
+  pattern: string | null,
+): Promise<readonly TransactionListing[] | KafkaError> {
+  try {
+    const ids = pattern === null || pattern === '' ? undefined : await compiled(pattern)
+    const listed = await rooms.transactions.list()
+    return listed.filter(({ transactionalId }) => ids?.matches(transactionalId) ?? true)
+  } catch (error) {
+    if (error instanceof KafkaError) return error
+    throw error
+  }
+}
+
+async function compiled(text: string): Promise<LinearPattern> {
+  await prepareLinearPatterns()
+  const pattern = linearPattern(text)
+  if (pattern === undefined) throw new KafkaError(ErrorCode.INVALID_REGULAR_EXPRESSION)
+  return pattern
+}

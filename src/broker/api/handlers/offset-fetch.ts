@@ -1,0 +1,191 @@
+import {
+  ErrorCode,
+  KafkaError,
+  type OffsetFetchRequest,
+  type OffsetFetchResponseDraft,
+  type OffsetFetchResponsePartitionsDraft,
+  type OffsetFetchResponseTopicsDraft,
+  ZERO_UUID,
+} from '#protocol'
+import type { CommittedOffset } from '../../group/group-records.ts'
+import { UNSTABLE_OFFSET } from '../../group/offsets/pending-offsets.ts'
+import { eachAtOnce } from '../each-partition.ts'
+import type { Call, Handler } from '../request-context.ts'
+import { withoutRepeats } from '../without-repeats.ts'
+
+const FIRST_VERSION_WITH_TOP_LEVEL_ERROR = 2
+const FIRST_VERSION_WITH_GROUPS = 8
+const FIRST_VERSION_WITH_TOPIC_IDS = 10
+
+interface RequestedTopic {
+  readonly name: string
+  readonly topicId: string
+  readonly partitionIndexes: readonly number[]
+}
+
+interface GroupAnswer {
+  readonly groupId: string
+  readonly topics: readonly OffsetFetchResponseTopicsDraft[]
+  readonly errorCode: ErrorCode
+}
+
+// OffsetFetch v0–10
+// Returns committed offsets. Partitions without one, also those of an unknown group, get offset -1 and no error. Null
+// for topics means all partitions with a committed offset.
+// v0: UNKNOWN_TOPIC_OR_PARTITION for partitions without a committed offset. v2: null for topics, top-level error
+// (before: one per partition). v5: leader epoch (KIP-320). v6: flexible (KIP-482). v7: requireStable, which returns
+// UNSTABLE_OFFSET_COMMIT while a transaction has uncommitted offsets (KIP-447). v8: several groups (KIP-709), each with
+// its own error. v9: member epochs of consumer groups (KIP-848). v10: topic ids instead of names.
+export const offsetFetch: Handler<'OffsetFetch'> = async (call, request) => {
+  const { apiVersion } = call
+  if (apiVersion >= FIRST_VERSION_WITH_GROUPS) {
+    const groups = await eachAtOnce(
+      call,
+      withoutRepeats(request.groups),
+      async ({ groupId, topics, memberId, memberEpoch }) => {
+        await call.rooms.groups.requireReadAllowed(groupId, memberId, memberEpoch)
+        return fetchGroup(call, request, groupId, topics)
+      },
+      ({ groupId }, errorCode): GroupAnswer => ({ groupId, topics: [], errorCode }),
+    )
+    return { throttleTimeMs: 0, groups }
+  }
+  return fetchSingle(call, request)
+}
+
+async function fetchSingle(
+  call: Call,
+  request: OffsetFetchRequest,
+): Promise<OffsetFetchResponseDraft> {
+  const { apiVersion } = call
+  const asked = request.topics?.map((topic) => ({ topicId: ZERO_UUID, ...topic })) ?? null
+  try {
+    const { topics, errorCode } = await fetchGroup(call, request, request.groupId, asked)
+    const shown = apiVersion === 0 ? topics.map(absentUnknown) : topics
+    return { throttleTimeMs: 0, topics: shown, errorCode }
+  } catch (error) {
+    if (error instanceof KafkaError) return withoutGroup(request, error.code, apiVersion)
+    throw error
+  }
+}
+
+/** Returns the answer to a request about a single group that has failed as a whole. */
+export function withoutGroup(
+  { topics }: Pick<OffsetFetchRequest, 'topics'>,
+  errorCode: ErrorCode,
+  apiVersion: number,
+): OffsetFetchResponseDraft {
+  const isTopLevel = apiVersion >= FIRST_VERSION_WITH_TOP_LEVEL_ERROR
+  return {
+    throttleTimeMs: 0,
+    topics: isTopLevel ? [] : withoutOffsets(topics ?? [], errorCode),
+    errorCode,
+  }
+}
+
+async function fetchGroup(
+  call: Call,
+  { requireStable }: OffsetFetchRequest,
+  groupId: string,
+  topics: readonly RequestedTopic[] | null,
+): Promise<GroupAnswer> {
+  const fetched =
+    topics === null
+      ? await fetchAll(call, groupId, requireStable)
+      : await fetchNamed(call, groupId, topics, requireStable)
+  return { groupId, topics: fetched, errorCode: ErrorCode.NONE }
+}
+
+async function fetchNamed(
+  call: Call,
+  groupId: string,
+  topics: readonly RequestedTopic[],
+  requireStable: boolean,
+): Promise<OffsetFetchResponseTopicsDraft[]> {
+  const { groups, metadata } = call.rooms
+  const { topicsById } = metadata.current
+  const byId = call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
+  const known = topics.flatMap(({ name, topicId, partitionIndexes }) => {
+    const topic = byId ? topicsById.get(topicId)?.name : name
+    if (topic === undefined) return []
+    return partitionIndexes.map((partition) => ({ topic, topicId, partition }))
+  })
+  const committed = await groups.committedOffsets(groupId, known, requireStable)
+  let next = 0
+  return topics.map(({ name, topicId, partitionIndexes }) => ({
+    name,
+    topicId,
+    partitions:
+      byId && !topicsById.has(topicId)
+        ? failedPartitions(partitionIndexes, ErrorCode.UNKNOWN_TOPIC_ID)
+        : partitionIndexes.map((index) => partitionAnswer(index, committed[next++])),
+  }))
+}
+
+/** Returns all committed offsets. With topic ids, deleted topics are left out, since they have none. */
+async function fetchAll(
+  call: Call,
+  groupId: string,
+  requireStable: boolean,
+): Promise<OffsetFetchResponseTopicsDraft[]> {
+  const { groups, metadata } = call.rooms
+  const all = await groups.allCommittedOffsets(groupId, requireStable)
+  const byId = call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
+  return all.flatMap(({ topic: name, partitions }) => {
+    const topicId = metadata.current.topicsByName.get(name)?.topicId
+    if (byId && topicId === undefined) return []
+    const answers = partitions.map(({ partition, committed }) =>
+      partitionAnswer(partition, committed),
+    )
+    return [{ name, topicId: topicId ?? ZERO_UUID, partitions: answers }]
+  })
+}
+
+function partitionAnswer(
+  partitionIndex: number,
+  committed: CommittedOffset | undefined,
+): OffsetFetchResponsePartitionsDraft {
+  if (committed === UNSTABLE_OFFSET) {
+    return {
+      ...partitionAnswer(partitionIndex, undefined),
+      errorCode: ErrorCode.UNSTABLE_OFFSET_COMMIT,
+    }
+  }
+  return {
+    partitionIndex,
+    committedOffset: committed?.offset ?? -1,
+    committedLeaderEpoch: committed?.leaderEpoch ?? -1,
+    metadata: committed?.metadata ?? '',
+    errorCode: ErrorCode.NONE,
+  }
+}
+
+/** Sets the error that v0 returns for partitions without a committed offset. */
+function absentUnknown(topic: OffsetFetchResponseTopicsDraft): OffsetFetchResponseTopicsDraft {
+  const partitions = topic.partitions?.map((partition) =>
+    partition.committedOffset === -1
+      ? { ...partition, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }
+      : partition,
+  )
+  return { ...topic, partitions }
+}
+
+/** Returns the answer for topics of which nothing may be read. */
+export function withoutOffsets<
+  Topic extends { readonly name: string; readonly partitionIndexes: readonly number[] },
+>(topics: readonly Topic[], errorCode: ErrorCode) {
+  return topics.map(({ partitionIndexes, ...topic }) => ({
+    ...topic,
+    partitions: failedPartitions(partitionIndexes, errorCode),
+  }))
+}
+
+function failedPartitions(
+  partitionIndexes: readonly number[],
+  errorCode: ErrorCode,
+): OffsetFetchResponsePartitionsDraft[] {
+  return partitionIndexes.map((partitionIndex) => ({
+    ...partitionAnswer(partitionIndex, undefined),
+    errorCode,
+  }))
+}

@@ -1,0 +1,39 @@
+import {
+  type ControlRequest,
+  type ControlResponseBody,
+  decodeControlRequest,
+  ErrorCode,
+  encodeControlResponse,
+  KafkaError,
+} from '#protocol'
+import type { Call, Handler } from '../request-context.ts'
+
+// OttlaControl v0
+// Passes a message of control.proto from another node to the room that handles it. Messages from other clusters are
+// rejected first. Only quorum_state may come without a cluster id, to ask which cluster this is.
+export const ottlaControl: Handler<'OttlaControl'> = async (call, { message }) => ({
+  message: encodeControlResponse(await answer(call, decodeControlRequest(message))),
+})
+
+async function answer(call: Call, request: ControlRequest): Promise<ControlResponseBody> {
+  const { metadata, control } = call.rooms
+  const { clusterId } = metadata.current
+  const asksForCluster = request.request === 'quorumState' && !request.clusterId
+  if (request.clusterId !== clusterId && !asksForCluster) {
+    return failure(ErrorCode.INCONSISTENT_CLUSTER_ID, `this is the cluster ${clusterId}`)
+  }
+  try {
+    for (const room of control) {
+      const response = room.receive(request, call.caller)
+      if (response !== undefined) return await response
+    }
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error
+    return failure(error.code, error.message)
+  }
+  return failure(ErrorCode.UNSUPPORTED_VERSION, 'this node does not support the request')
+}
+
+function failure(errorCode: number, errorMessage: string): ControlResponseBody {
+  return { errorCode, errorMessage }
+}

@@ -1,0 +1,371 @@
+import { ErrorCode, type ProduceRequest, type ProduceRequestTopicProduceData } from '#protocol'
+import { othersTurn } from '../../../env/pause.ts'
+import {
+  codecOf,
+  HEADER_BYTES,
+  isTransactional,
+  producerEpochOf,
+  producerIdOf,
+} from '../../../records/batch.ts'
+import { bytesUnpacked } from '../../../records/decompress.ts'
+import { batchOfMessages } from '../../../records/message-set.ts'
+import { AppendRequest, type PartitionAppend } from '../../replica/append-request.ts'
+import { ACKS_ALL, ACKS_LEADER, ACKS_NONE, type Partition } from '../../replica/partition.ts'
+import { decompressionLimits } from '../decompression-limits.ts'
+import { LeaderHints } from '../leader-hints.ts'
+import {
+  type Answer,
+  type Call,
+  CLOSE_CONNECTION,
+  type Handler,
+  NO_RESPONSE,
+} from '../request-context.ts'
+import {
+  type Joining,
+  refusalOfWrite,
+  type TransactionalWriter,
+  whenInTransaction,
+} from '../transaction-admission.ts'
+
+interface TopicAppends {
+  readonly name: string
+  readonly topicId: string
+  readonly partitionResponses: PartitionAppend[]
+}
+
+/** A transactional batch that waits for confirmation that its partition belongs to the transaction. */
+interface Deferred {
+  readonly append: PartitionAppend
+  /** Topic name or id, as in the request. */
+  readonly topic: string
+  readonly partition: Partition
+  readonly batch: Buffer
+}
+
+/** One Produce request, while its batches are appended. */
+interface Work {
+  readonly appends: AppendRequest
+  readonly deferred: Deferred[]
+  readonly postponed: Postponed[]
+  /** What may still be done before the rest waits for a later turn of the event loop. */
+  turn: Turn
+}
+
+interface Turn {
+  batchesLeft: number
+  /** `bytesUnpacked()` at which the turn is over. */
+  readonly unpackedEnd: number
+}
+
+/** A batch that is appended in a later turn, and the list to which its result belongs. */
+interface Postponed {
+  readonly topic: ProduceRequestTopicProduceData
+  readonly partitionResponses: PartitionAppend[]
+}
+
+/**
+ * Bytes that a request may decompress in one turn of the event loop: a batch of 1 MiB can become 128 MiB, which takes up
+ * to a second, and a request can have hundreds of them. Requests of the usual clients stay below it.
+ */
+const UNPACKED_BYTES_PER_TURN = 16 * 1024 * 1024
+/**
+ * Batches that a request may append in one turn: a few milliseconds. A request can have tens of thousands. Requests that one
+ * connection sends together share writes and syncs if they fit into one turn.
+ */
+const BATCHES_PER_TURN = 500
+
+/** Only Kafka's admin client may write to internal topics, which it does to repair them. */
+const ADMIN_CLIENT_ID = '__admin_client'
+
+/**
+ * Retriable errors, after which every producer resends the same batch. MESSAGE_TOO_LARGE is not included: only the Java
+ * client splits and resends the batch, and aiokafka continues with the next sequence number.
+ */
+const COMES_AGAIN: ReadonlySet<ErrorCode> = new Set([
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.UNKNOWN_TOPIC_ID,
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.NOT_ENOUGH_REPLICAS,
+  ErrorCode.KAFKA_STORAGE_ERROR,
+])
+
+const ZSTD = 4
+const FIRST_VERSION_WITH_BATCHES = 3
+const FIRST_VERSION_WITH_ABORTABLE = 11
+const FIRST_ADDING_VERSION = 12
+
+// Produce v0–13
+// Appends one batch per partition. Partitions are independent of each other. With acks=0 there is no answer, and an
+// error closes the connection, which tells the producer. UNKNOWN_SERVER_ERROR is never returned, because idempotent
+// clients would resend the batch as a new one (KAFKA-14034).
+// The first batch of a transaction in a partition waits until the coordinator has confirmed that the partition belongs
+// to the transaction, and later batches wait with it. A batch sent after one that was rejected with a retriable error
+// is rejected with the same error. Kafka accepts it if the producer is new to the partition, and else calls it out of order.
+// A request with hundreds of batches, or with much that the broker has to decompress, continues in later turns of the event loop.
+// v0, v1: messages of magic 0. v2: magic 1, log append time. v3: magic 2 only, transactional id. v7: zstd. v8: record
+// errors and error message. v9: flexible (KIP-482). v10: leader hints (KIP-951). v11: TRANSACTION_ABORTABLE. v12: adds
+// the partition to the transaction (KIP-890). v13: topic ids instead of names (KIP-516).
+export const produce: Handler<'Produce'> = (call, request) => {
+  const appends = new AppendRequest(request.acks, request.timeoutMs, call.rooms.clock)
+  const work: Work = { appends, deferred: [], postponed: [], turn: newTurn() }
+  const responses: TopicAppends[] = []
+  for (const topic of request.topicData) responses.push(appendTopic(call, request, topic, work))
+  if (work.postponed.length === 0) {
+    const appended = whenAppended(call, request, work, responses)
+    return bytesUnpacked() > work.turn.unpackedEnd ? afterOthersTurn(call, appended) : appended
+  }
+  const appending = appendPostponed(call, request, work)
+  const answering = appending.then(() => whenAppended(call, request, work, responses))
+  // Later batches of the same producer must not overtake those that are still to be appended. `whenAppended` queues those that
+  // wait for their transaction, and is called first.
+  call.nextWaits = appending
+  return answering
+}
+
+/** For a request that has decompressed much. The connection may have many more of them at hand: each is a few kilobytes. */
+async function afterOthersTurn(
+  call: Call,
+  answering: Answer<'Produce'> | Promise<Answer<'Produce'>>,
+): Promise<Answer<'Produce'>> {
+  call.nextWaits = othersTurn(call.rooms.clock)
+  await Promise.all([answering, call.nextWaits])
+  return answering
+}
+
+function newTurn(): Turn {
+  return {
+    batchesLeft: BATCHES_PER_TURN,
+    unpackedEnd: bytesUnpacked() + UNPACKED_BYTES_PER_TURN,
+  }
+}
+
+function isOver({ batchesLeft, unpackedEnd }: Turn): boolean {
+  return batchesLeft === 0 || bytesUnpacked() > unpackedEnd
+}
+
+async function appendPostponed(call: Call, request: ProduceRequest, work: Work): Promise<void> {
+  for (const { topic, partitionResponses } of work.postponed) {
+    if (isOver(work.turn)) {
+      await othersTurn(call.rooms.clock)
+      // Not before the end of the turn: other requests that continue then decompress their batches, too.
+      work.turn = newTurn()
+    }
+    partitionResponses.push(...appendTopic(call, request, topic, work).partitionResponses)
+  }
+}
+
+/** Answers once all batches have been stored. */
+function whenAppended(
+  call: Call,
+  request: ProduceRequest,
+  { appends, deferred }: Work,
+  responses: readonly TopicAppends[],
+): Answer<'Produce'> | Promise<Answer<'Produce'>> {
+  const settled = appends.whenSettled()
+  if (deferred.length > 0) appendDeferred(call, request, appends, deferred)
+  if (settled === undefined) return answer(call, request, appends, responses)
+  return settled.then(() => answer(call, request, appends, responses))
+}
+
+/**
+ * Appends the waiting batches once the coordinator has confirmed their partitions. An unexpected error is an unhandled
+ * rejection, as for any bug outside of a handler.
+ */
+function appendDeferred(
+  call: Call,
+  request: ProduceRequest,
+  appends: AppendRequest,
+  deferred: readonly Deferred[],
+): void {
+  const writer = writerOf(request, deferred)
+  if (typeof writer === 'number') {
+    for (const { append } of deferred) appends.refuseDeferred(append, writer)
+    return
+  }
+  const { apiVersion } = call
+  const joining: Joining = apiVersion >= FIRST_ADDING_VERSION ? 'add' : 'verify'
+  // A request may contain a partition twice; it is queued once.
+  const partitions = [...new Set(deferred.map(({ partition }) => partition))]
+  void whenInTransaction(call, writer, joining, partitions, (codes) => {
+    const codeOf = new Map(partitions.map((partition, index) => [partition, codes[index]!]))
+    for (const { append, topic, partition, batch } of deferred) {
+      const code = codeOf.get(partition)!
+      if (code !== ErrorCode.NONE) {
+        const knowsAbortable = apiVersion >= FIRST_VERSION_WITH_ABORTABLE
+        appends.refuseDeferred(append, refusalOfWrite(code, joining, knowsAbortable))
+      } else if (overtakes(call, topic, partition, batch)) {
+        appends.refuseDeferred(append, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
+      } else appends.resume(append, partition, batch)
+      if (append.errorCode !== ErrorCode.NONE) noteRefusal(call, topic, partition, append, batch)
+    }
+  })
+}
+
+/** Returns the transaction to which the batches belong, or the error if there is none. */
+function writerOf(
+  { transactionalId }: ProduceRequest,
+  deferred: readonly Deferred[],
+): TransactionalWriter | ErrorCode {
+  if (transactionalId === null) return ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+  const first = deferred[0]!.batch
+  const producerId = producerIdOf(first, 0)
+  const producerEpoch = producerEpochOf(first, 0)
+  const isOne = deferred.every(
+    ({ batch }) =>
+      producerIdOf(batch, 0) === producerId && producerEpochOf(batch, 0) === producerEpoch,
+  )
+  return isOne
+    ? { transactionalId, producerId, producerEpoch }
+    : ErrorCode.INVALID_PRODUCER_ID_MAPPING
+}
+
+function appendTopic(
+  call: Call,
+  request: ProduceRequest,
+  topic: ProduceRequestTopicProduceData,
+  work: Work,
+): TopicAppends {
+  const { appends, deferred } = work
+  const { replicas } = call.rooms
+  const byId = call.apiVersion >= 13
+  const nameOrId = byId ? topic.topicId : topic.name
+  const partitionResponses: PartitionAppend[] = []
+  for (const { index, records } of topic.partitionData) {
+    if (isOver(work.turn)) {
+      // The frame may be overwritten once this handler has returned.
+      const copy = { index, records: records === null ? null : Buffer.from(records) }
+      work.postponed.push({ topic: { ...topic, partitionData: [copy] }, partitionResponses })
+      continue
+    }
+    work.turn.batchesLeft--
+    const partition = replicas.find(nameOrId, byId, index)
+    if (!isValidAcks(request.acks)) {
+      partitionResponses.push(appends.refuse(index, ErrorCode.INVALID_REQUIRED_ACKS))
+    } else if (partition === undefined) {
+      const absence = replicas.absence(nameOrId, byId, index)
+      partitionResponses.push(appends.refuse(index, absence))
+    } else if (partition.internal && call.clientId !== ADMIN_CLIENT_ID) {
+      partitionResponses.push(appends.refuse(index, ErrorCode.INVALID_TOPIC_EXCEPTION))
+    } else if (records === null) {
+      const message = 'there is no batch'
+      partitionResponses.push(appends.refuse(index, ErrorCode.INVALID_RECORD, message))
+    } else if (call.apiVersion < FIRST_VERSION_WITH_BATCHES) {
+      partitionResponses.push(appendMessages(call, partition, records, appends))
+    } else {
+      const refusal = unsupported(call.apiVersion, records)
+      if (refusal !== ErrorCode.NONE) partitionResponses.push(appends.refuse(index, refusal))
+      else if (mustWait(partition, records)) {
+        const append = appends.defer(index)
+        // The frame may be overwritten once this handler has returned.
+        deferred.push({ append, topic: nameOrId, partition, batch: Buffer.from(records) })
+        partitionResponses.push(append)
+      } else if (overtakes(call, nameOrId, partition, records)) {
+        const errorCode = ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+        partitionResponses.push(appends.refuse(index, errorCode))
+      } else partitionResponses.push(appends.append(partition, records))
+    }
+    const append = partitionResponses.at(-1)!
+    if (append.errorCode !== ErrorCode.NONE) noteRefusal(call, nameOrId, partition, append, records)
+  }
+  return { name: topic.name, topicId: topic.topicId, partitionResponses }
+}
+
+/** Converts messages of old producers to a batch, and appends it. */
+function appendMessages(
+  { rooms }: Call,
+  partition: Partition,
+  messages: Buffer,
+  appends: AppendRequest,
+): PartitionAppend {
+  const batch = batchOfMessages(messages, {
+    maxBatchBytes: partition.config['max.message.bytes'],
+    limits: decompressionLimits(rooms.config),
+    gzipLevel: partition.config['compression.gzip.level'],
+  })
+  return 'errorCode' in batch
+    ? appends.refuse(partition.index, batch.errorCode, batch.message)
+    : appends.append(partition, batch)
+}
+
+function isValidAcks(acks: number): boolean {
+  return acks === ACKS_ALL || acks === ACKS_LEADER || acks === ACKS_NONE
+}
+
+/**
+ * Reports whether a batch must wait: its transaction has no records in the partition yet, or earlier batches of the
+ * same producer are waiting.
+ */
+function mustWait(partition: Partition, batch: Buffer): boolean {
+  if (batch.length < HEADER_BYTES || !isTransactional(batch, 0)) return false
+  return (
+    partition.verifications.isQueued(producerIdOf(batch, 0)) || partition.needsVerification(batch)
+  )
+}
+
+/**
+ * Reports whether an earlier batch of the same producer was rejected and will be resent. The log itself accepts any sequence
+ * from a producer new to the partition, and would then reject every retry of the earlier batch.
+ */
+function overtakes({ rooms }: Call, topic: string, partition: Partition, batch: Buffer): boolean {
+  const { sentAway } = rooms.replicas
+  if (sentAway.isEmpty || batch.length < HEADER_BYTES || partition.knowsProducerOf(batch)) {
+    return false
+  }
+  // The new leader may have the earlier batch by now. The client has to be sent there, too.
+  if (partition.refusal(-1) !== ErrorCode.NONE) return false
+  return sentAway.refusalAhead(topic, partition.index, batch) !== ErrorCode.NONE
+}
+
+/**
+ * Remembers a rejected batch, and rejects those that were sent after it for the same reason. As out of order, they would make
+ * librdkafka raise the epoch of its producer and resend all that is not acknowledged yet, in every partition, as new records.
+ */
+function noteRefusal(
+  { apiVersion, rooms }: Call,
+  topic: string,
+  partition: Partition | undefined,
+  append: PartitionAppend,
+  batch: Buffer | null,
+): void {
+  if (apiVersion < FIRST_VERSION_WITH_BATCHES) return
+  if (batch === null || batch.length < HEADER_BYTES) return
+  const { errorCode, index } = append
+  const { sentAway, sentAwayOfKnown } = rooms.replicas
+  if (COMES_AGAIN.has(errorCode)) {
+    const isKnown = partition?.knowsProducerOf(batch) ?? false
+    const refused = isKnown ? sentAwayOfKnown : sentAway
+    refused.add(topic, index, batch, errorCode)
+  } else if (errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {
+    // The producer may have become known since the earlier batch, if the log has been opened or replicated in the meantime.
+    const refusal =
+      sentAwayOfKnown.refusalAhead(topic, index, batch) ||
+      sentAway.refusalAhead(topic, index, batch)
+    if (refusal !== ErrorCode.NONE) append.fail(refusal, null)
+  }
+}
+
+/** Checks what only the version of the request forbids. All other checks belong to the log. */
+function unsupported(apiVersion: number, batch: Buffer): ErrorCode {
+  if (batch.length < HEADER_BYTES) return ErrorCode.NONE
+  if (apiVersion < 7 && codecOf(batch, 0) === ZSTD) return ErrorCode.UNSUPPORTED_COMPRESSION_TYPE
+  return ErrorCode.NONE
+}
+
+function answer(
+  call: Call,
+  { acks }: ProduceRequest,
+  appends: AppendRequest,
+  responses: readonly TopicAppends[],
+): Answer<'Produce'> {
+  if (acks === ACKS_NONE) return appends.failed ? CLOSE_CONNECTION : NO_RESPONSE
+  if (!appends.failed || call.apiVersion < 10) return { responses, throttleTimeMs: 0 }
+  const hints = new LeaderHints(call)
+  const byId = call.apiVersion >= 13
+  for (const { name, topicId, partitionResponses } of responses) {
+    for (const append of partitionResponses) {
+      const { errorCode, index } = append
+      append.currentLeader = hints.hint(errorCode, byId ? topicId : name, byId, index)
+    }
+  }
+  return { responses, throttleTimeMs: 0, nodeEndpoints: hints.endpoints }
+}

@@ -1,0 +1,27 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import type { Handler } from '../request-context.ts'
+
+// SaslAuthenticate v0–2
+// Carries one token of the chosen SASL mechanism. After a failure the connection closes.
+// v1: session lifetime (KIP-368). v2: flexible.
+export const saslAuthenticate: Handler<'SaslAuthenticate'> = async (call, request) => {
+  const { sasl } = call.caller
+  if (sasl === undefined) {
+    const errorMessage = 'this listener has no SASL'
+    return { errorCode: ErrorCode.ILLEGAL_SASL_STATE, errorMessage, authBytes: Buffer.alloc(0) }
+  }
+  try {
+    const { token, lifetimeMs } = await sasl.authenticate(request.authBytes)
+    return {
+      errorCode: ErrorCode.NONE,
+      // Not null, as in Kafka.
+      errorMessage: '',
+      authBytes: token,
+      sessionLifetimeMs: lifetimeMs,
+    }
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error
+    call.caller.closeBehindAnswer(error.message)
+    return { errorCode: error.code, errorMessage: error.message, authBytes: Buffer.alloc(0) }
+  }
+}

@@ -1,0 +1,43 @@
+import { ErrorCode, KafkaError, type ShareAcknowledgeResponseDraft } from '#protocol'
+import { groupBy } from '../../../base/group-by.ts'
+import { LeaderHints, NO_HINT } from '../leader-hints.ts'
+import type { Handler } from '../request-context.ts'
+import { requireFeature } from '../required-feature.ts'
+import { errorFields } from '../responses.ts'
+import { acknowledgementsIn } from './share-fetch.ts'
+
+// ShareAcknowledge v1–2
+// Acknowledges records acquired by a member of a share group (KIP-932). The answer is sent once the acknowledgements
+// are stored.
+// v2: acknowledgements that renew the acquisition lock (KIP-1222).
+export const shareAcknowledge: Handler<'ShareAcknowledge'> = async (
+  call,
+  request,
+): Promise<ShareAcknowledgeResponseDraft> => {
+  const { shareReads } = call.rooms
+  const groupId = request.groupId ?? ''
+  const acquisitionLockTimeoutMs = shareReads.configOf(groupId)['share.record.lock.duration.ms']
+  const common = { throttleTimeMs: 0, acquisitionLockTimeoutMs }
+  try {
+    requireFeature(call.rooms, 'share.version')
+    const acknowledged = await shareReads.acknowledge({
+      groupId,
+      memberId: request.memberId ?? '',
+      epoch: request.shareSessionEpoch,
+      partitions: acknowledgementsIn(request.topics),
+    })
+    const hints = new LeaderHints(call)
+    const byTopic = groupBy(acknowledged, ({ topicId }) => topicId)
+    const responses = [...byTopic].map(([topicId, partitions]) => ({
+      topicId,
+      partitions: partitions.map(({ partition, errorCode, errorMessage }) => {
+        const currentLeader = hints.hint(errorCode, topicId, true, partition) ?? NO_HINT
+        return { partitionIndex: partition, errorCode, errorMessage, currentLeader }
+      }),
+    }))
+    return { ...common, errorCode: ErrorCode.NONE, responses, nodeEndpoints: hints.endpoints }
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error
+    return { ...common, ...errorFields(error), responses: [], nodeEndpoints: [] }
+  }
+}

@@ -1,0 +1,54 @@
+import { tasksByRole } from '../../group/streams/streams-tasks.ts'
+import { describeEachGroup, headOf } from '../describe-each-group.ts'
+import type { Call, Handler } from '../request-context.ts'
+
+const NOT_REQUESTED = 0
+const NOT_STORED = 1
+
+// StreamsGroupDescribe v0–1
+// Returns topology, epochs, members and tasks of streams groups (KIP-1071). Groups of other kinds yield
+// GROUP_ID_NOT_FOUND.
+// v1: assignor (KIP-1357), and topology descriptions from plugins (KIP-1331), which are not supported here.
+export const streamsGroupDescribe: Handler<'StreamsGroupDescribe'> = (call, request) =>
+  describeEachGroup(call, request, 'streams', async (groupId) => {
+    const group = await call.rooms.groups.streams.describe(groupId)
+    if (group === undefined) return undefined
+    const { topology } = group
+    return {
+      topology:
+        topology === undefined
+          ? null
+          : {
+              epoch: topology.epoch,
+              subtopologies: topology.subtopologies.map((subtopology) => ({
+                ...subtopology,
+                stateChangelogTopics: asTheyAre(call, subtopology.stateChangelogTopics),
+                repartitionSourceTopics: asTheyAre(call, subtopology.repartitionSourceTopics),
+              })),
+            },
+      members: group.members.map(({ assigned, target, ...member }) => ({
+        // Meant for the lag of standby tasks, which no client reports yet.
+        taskOffsets: [],
+        taskEndOffsets: [],
+        assignment: tasksByRole(assigned),
+        targetAssignment: tasksByRole(target),
+        isClassic: false,
+        ...member,
+      })),
+      topologyDescriptionStatus: request.includeTopologyDescription ? NOT_STORED : NOT_REQUESTED,
+      assignorName: 'sticky',
+      ...headOf(group),
+    }
+  })
+
+/** Returns the topics with their actual number of partitions, which the application may leave to the broker. */
+function asTheyAre<Topic extends { readonly name: string; readonly partitions: number }>(
+  { rooms }: Call,
+  topics: readonly Topic[],
+): Topic[] {
+  const { topicsByName } = rooms.metadata.current
+  return topics.map((topic) => ({
+    ...topic,
+    partitions: topicsByName.get(topic.name)?.partitions.length ?? topic.partitions,
+  }))
+}

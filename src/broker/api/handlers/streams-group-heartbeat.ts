@@ -1,0 +1,102 @@
+import { ErrorCode, KafkaError, type StreamsGroupHeartbeatResponseDraft } from '#protocol'
+import { NetworkError } from '../../../env/env.ts'
+import { Operation } from '../../../security/acls/acl.ts'
+import type { OwnTopic } from '../../coordinator/internal-topics.ts'
+import type { StreamsHeartbeatAnswer } from '../../group/streams/streams-requests.ts'
+import { assignedTasks, tasksByRole } from '../../group/streams/streams-tasks.ts'
+import { accessOf, TOPIC } from '../authorization/authorization.ts'
+import { clientHostOf } from '../client-host.ts'
+import type { Call, Handler } from '../request-context.ts'
+import { requireFeature } from '../required-feature.ts'
+
+// StreamsGroupHeartbeat v0–1
+// Joins or leaves a streams group, keeps the member's session alive, and reports its running tasks. The answer has the
+// member epoch, the assigned tasks, and the reasons why the application cannot run (KIP-1071). Internal topics of the
+// application are created if they are missing.
+// v1: may request a topology description for plugins (KIP-1331), which are not supported here.
+export const streamsGroupHeartbeat: Handler<'StreamsGroupHeartbeat'> = async (
+  call,
+  request,
+): Promise<StreamsGroupHeartbeatResponseDraft> => {
+  const { clientId, caller, rooms } = call
+  const { activeTasks, standbyTasks, warmupTasks, endpointInformationEpoch, ...said } = request
+  try {
+    requireFeature(rooms, 'streams.version')
+    const heartbeat = {
+      ...said,
+      clientId: clientId ?? '',
+      clientHost: clientHostOf(caller),
+      owned:
+        activeTasks === null
+          ? undefined
+          : assignedTasks({
+              activeTasks,
+              standbyTasks: standbyTasks ?? [],
+              warmupTasks: warmupTasks ?? [],
+            }),
+      endpointEpoch: endpointInformationEpoch,
+    }
+    const answer = await rooms.groups.streams.heartbeat(heartbeat, (topics) =>
+      createTopics(call, topics),
+    )
+    return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, ...toldTo(answer) }
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error
+    const { code: errorCode, message: errorMessage } = error
+    const nothing = {
+      memberId: '',
+      memberEpoch: 0,
+      heartbeatIntervalMs: 0,
+      ...UNUSED,
+      status: null,
+    }
+    return { throttleTimeMs: 0, errorCode, errorMessage, ...nothing, endpointInformationEpoch: 0 }
+  }
+}
+
+/** The values of Kafka 4.4. They only concern warm-up tasks, which do not exist yet. */
+const UNUSED = { acceptableRecoveryLag: 10_000, taskOffsetIntervalMs: 60_000 }
+
+function toldTo({ tasks, endpoints, endpointEpoch, ...answer }: StreamsHeartbeatAnswer) {
+  return {
+    ...answer,
+    ...UNUSED,
+    ...(tasks === undefined ? {} : tasksByRole(tasks)),
+    endpointInformationEpoch: endpointEpoch,
+    partitionsByUserEndpoint:
+      endpoints?.map(({ endpoint, active, standby }) => ({
+        userEndpoint: endpoint,
+        activePartitions: active,
+        standbyPartitions: standby,
+      })) ?? null,
+  }
+}
+
+/**
+ * Creates internal topics on behalf of the client, which needs permission to create them. Returns error messages by
+ * topic.
+ */
+async function createTopics(
+  call: Call,
+  topics: readonly OwnTopic[],
+): Promise<ReadonlyMap<string, string>> {
+  const access = accessOf(call)
+  const mayCreate = ({ name }: OwnTopic) =>
+    access === undefined ||
+    access.mayOnCluster(Operation.CREATE) ||
+    access.may(Operation.CREATE, TOPIC, name)
+  const refused = topics.filter((topic) => !mayCreate(topic))
+  if (refused.length > 0) {
+    return new Map(refused.map(({ name }) => [name, 'Unauthorized to CREATE']))
+  }
+  const partitions = topics.reduce((sum, { partitionCount }) => sum + partitionCount, 0)
+  if (call.usage?.mayCreate(partitions) === false) {
+    return new Map(topics.map(({ name }) => [name, 'controller_mutation_rate is used up for now']))
+  }
+  try {
+    return await call.rooms.controller.topics.createOwnTopics(topics)
+  } catch (error) {
+    if (!(error instanceof KafkaError || error instanceof NetworkError)) throw error
+    return new Map(topics.map(({ name }) => [name, error.message]))
+  }
+}

@@ -1,0 +1,150 @@
+import {
+  ErrorCode,
+  KafkaError,
+  type ProduceRequest,
+  type ProduceResponsePartitionProduceResponseDraft,
+} from '#protocol'
+import { NetworkError } from '../../../env/env.ts'
+import { pause } from '../../../env/pause.ts'
+import { HEADER_BYTES } from '../../../records/batch.ts'
+import { Operation } from '../../../security/acls/acl.ts'
+import { ACKS_NONE } from '../../replica/partition.ts'
+import { type BatchToDeliver, isSentByNode } from '../../replica/partition-leaders.ts'
+import { accessOf } from '../authorization/authorization.ts'
+import type { Answer, Call, Caller, Handler } from '../request-context.ts'
+import { isKafkajsInCluster } from './is-kafkajs.ts'
+
+/**
+ * Highest version that kafkajs 2 knows. The Java client 2.1 to 2.3 sends it, too, but has several batches in flight, which would
+ * reach the new leader out of order if only some of them were passed on.
+ */
+const PRODUCE_OF_KAFKAJS = 7
+/** Batches up to this size may be in memory that is overwritten once the handler has returned. */
+const BORROWED_BYTES = 64 * 1024
+/** A new leader needs moments to learn that it is one. */
+const RETRY_MS = 20
+const PATIENCE_MS = 5_000
+
+/** Answers to requests that are passed on which concern this broker, not the client. */
+export const CONCERNS_NODES: ReadonlySet<number | undefined> = new Set([
+  ErrorCode.GROUP_AUTHORIZATION_FAILED,
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+])
+
+/** Answers after which the same batch succeeds at the new leader, or later. */
+const PASSING: ReadonlySet<number | undefined> = new Set([
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.NOT_ENOUGH_REPLICAS,
+])
+
+type PartitionAnswer = ProduceResponsePartitionProduceResponseDraft
+
+/** Settles when all Produce requests so far of a connection are answered. */
+const allAnswered = new WeakMap<Caller, Promise<void>>()
+
+/**
+ * Delivers batches of kafkajs to the broker that their partition has moved to, instead of refusing them. After a refusal,
+ * kafkajs 2.2 asks for the new leader but sends it nothing if that broker has already answered another part of the same `send`.
+ * `send` then resolves although records are missing, and an idempotent producer is out of order from then on.
+ */
+export function followingMoves(append: Handler<'Produce'>): Handler<'Produce'> {
+  return (call, request) => {
+    // The other broker has charged the client.
+    if (call.usage !== undefined && isOfNode(call)) call.usage.exempt()
+    const isOfKafkajs = call.apiVersion === PRODUCE_OF_KAFKAJS && isKafkajsInCluster(call)
+    if (!isOfKafkajs || request.acks === ACKS_NONE) return append(call, request)
+    call.caller.endsBetweenRequests = true
+    const previous = allAnswered.get(call.caller)
+    const kept = request.topicData.map(({ partitionData }) =>
+      partitionData.map(({ records }) => (records === null ? undefined : keep(records))),
+    )
+    const answer = delivered(call, request, kept, append(call, request), previous)
+    allAnswered.set(call.caller, whenSettled(previous, answer))
+    return answer
+  }
+}
+
+/** Resolves to nothing, so that no answer is kept. */
+async function whenSettled(...promises: readonly (Promise<unknown> | undefined)[]): Promise<void> {
+  await Promise.allSettled(promises)
+}
+
+function isOfNode(call: Call): boolean {
+  return (
+    call.caller.mayBeNode === true &&
+    isSentByNode(call.clientId) &&
+    accessOf(call)?.mayOnCluster(Operation.CLUSTER_ACTION) !== false
+  )
+}
+
+/** A batch as it arrived: the log writes into the header of the one it gets. */
+interface Kept {
+  readonly header: Buffer
+  readonly records: Buffer
+}
+
+function keep(batch: Buffer): Kept {
+  const own = batch.length <= BORROWED_BYTES ? Buffer.from(batch) : batch
+  return {
+    header: Buffer.from(batch.subarray(0, HEADER_BYTES)),
+    records: own.subarray(HEADER_BYTES),
+  }
+}
+
+async function delivered(
+  call: Call,
+  { topicData, transactionalId, acks }: ProduceRequest,
+  kept: readonly (readonly (Kept | undefined)[])[],
+  appended: Answer<'Produce'> | Promise<Answer<'Produce'>>,
+  previous: Promise<void> | undefined,
+): Promise<Answer<'Produce'>> {
+  const answer = await appended
+  if (typeof answer === 'symbol' || !answer.responses.some(canPass)) return answer
+  // Earlier batches of the same producer may be on their way, too.
+  await previous
+  const responses = answer.responses.map(async (response, position) => {
+    const { name: topic } = topicData[position]!
+    const partitionResponses = response.partitionResponses.map((refused, place) => {
+      const batch = kept[position]![place]
+      if (!PASSING.has(refused.errorCode) || batch === undefined) return refused
+      const records = Buffer.concat([batch.header, batch.records])
+      const { index } = refused
+      return deliver(call, { topic, index, records, transactionalId, acks }, refused)
+    })
+    return { ...response, partitionResponses: await Promise.all(partitionResponses) }
+  })
+  return { ...answer, responses: await Promise.all(responses) }
+}
+
+function canPass({ partitionResponses }: { partitionResponses: readonly PartitionAnswer[] }) {
+  return partitionResponses.some(({ errorCode }) => PASSING.has(errorCode))
+}
+
+/** Resolves to `refused` if there is no leader, if it cannot be reached, or if it does not accept the batch from this broker. */
+async function deliver(
+  { caller, rooms }: Call,
+  batch: BatchToDeliver,
+  refused: PartitionAnswer,
+): Promise<PartitionAnswer> {
+  const { brokerId, clock, metadata, partitionLeaders, replicas } = rooms
+  const endMs = clock.monotonicMs() + PATIENCE_MS
+  while (!caller.closed && !replicas.isCutOff && clock.monotonicMs() < endMs) {
+    const { brokers, topicsByName } = metadata.current
+    const leaderId = topicsByName.get(batch.topic)?.partitions[batch.index]?.leaderId ?? -1
+    try {
+      const answer = await partitionLeaders.deliver(batch)
+      if (CONCERNS_NODES.has(answer.errorCode)) return refused
+      if (!PASSING.has(answer.errorCode)) return answer
+      // A leader that has lost touch with the others, or stops together with them, will not take it later either.
+      const isLeaving = leaderId === brokerId || brokers.get(leaderId)?.inControlledShutdown
+      if (isLeaving && answer.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) return refused
+    } catch (error) {
+      if (error instanceof KafkaError || error instanceof NetworkError) return refused
+      throw error
+    }
+    if (caller.isEnding) return refused
+    await pause(clock, RETRY_MS)
+  }
+  return refused
+}

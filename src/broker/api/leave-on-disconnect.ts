@@ -1,0 +1,34 @@
+import { KafkaError } from '#protocol'
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { Call, Caller } from './request-context.ts'
+
+/** Members that joined over each connection, with the function that cancels their removal on disconnect. */
+const watched = new WeakMap<Caller, Map<string, () => void>>()
+
+/**
+ * Removes the member from its group when the connection over which it joined closes. Meant for tests, where a killed
+ * consumer should not hold its partitions until its session times out. A client that has only lost its connection
+ * rejoins.
+ */
+export function leaveOnDisconnect(call: Call, groupId: string, memberId: string): void {
+  const { caller, rooms } = call
+  if (!rooms.config.get('ottla.group.leave.on.disconnect')) return
+  const members = getOrMake(watched, caller, () => new Map())
+  // A rebalance must not register the member twice.
+  if (members.has(memberId)) return
+  const forget = caller.onClose(() => {
+    rooms.groups.leave(groupId, [{ memberId, groupInstanceId: null }]).catch((error: unknown) => {
+      // The coordinator has moved or the broker is stopping; the session will time out.
+      if (!(error instanceof KafkaError)) throw error
+      rooms.logger.debug({ err: error, groupId, memberId }, 'a disconnected member did not leave')
+    })
+  })
+  members.set(memberId, forget)
+}
+
+/** Cancels the removal of a member that has left by itself. A connection may serve any number of members. */
+export function hasLeft({ caller }: Call, memberId: string): void {
+  const members = watched.get(caller)
+  members?.get(memberId)?.()
+  members?.delete(memberId)
+}

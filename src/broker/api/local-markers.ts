@@ -1,0 +1,68 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { OFFSETS_TOPIC } from '../../config/internal-topics.ts'
+import type { Clock } from '../../env/env.ts'
+import { endOfTurn } from '../../env/pause.ts'
+import type { Groups } from '../group/group-coordinator.ts'
+import { appended } from '../replica/pending-appends.ts'
+import type { Replicas } from '../replica/replica-manager.ts'
+import type { MarkedPartition, MarkerDestination, MarkersToWrite } from '../txn/markers.ts'
+
+/** Number of markers written in one turn of the event loop. Tens of thousands at once would take almost a second. */
+const PIECE_SIZE = 100
+
+/** Writes transaction markers to partitions that this broker leads. */
+export class LocalMarkers implements MarkerDestination {
+  readonly #replicas: Pick<Replicas, 'leaderOf'>
+  readonly #groups: Pick<Groups, 'endTransaction'>
+  readonly #clock: Clock
+
+  constructor(
+    replicas: Pick<Replicas, 'leaderOf'>,
+    groups: Pick<Groups, 'endTransaction'>,
+    clock: Clock,
+  ) {
+    this.#replicas = replicas
+    this.#groups = groups
+    this.#clock = clock
+  }
+
+  async write(markers: MarkersToWrite): Promise<readonly ErrorCode[]> {
+    const writing: Promise<ErrorCode>[] = []
+    for (const partition of markers.partitions) {
+      if (writing.length > 0 && writing.length % PIECE_SIZE === 0) await endOfTurn(this.#clock)
+      writing.push(this.#writeOne(markers, partition))
+    }
+    return Promise.all(writing)
+  }
+
+  async #writeOne(markers: MarkersToWrite, { topic, partition }: MarkedPartition) {
+    try {
+      // The group coordinator of the partition must also apply the end of the transaction.
+      if (topic === OFFSETS_TOPIC) await this.#groups.endTransaction(partition, markers)
+      else await this.#append(markers, topic, partition)
+      return ErrorCode.NONE
+    } catch (error) {
+      if (error instanceof KafkaError) return leaderCode(error.code)
+      throw error
+    }
+  }
+
+  #append(markers: MarkersToWrite, topic: string, index: number): Promise<void> {
+    const partition = this.#replicas.leaderOf(topic, index)
+    return appended((pending) =>
+      partition.appendMarker(markers, this.#clock.now(), partition.leaderEpoch, pending),
+    )
+  }
+}
+
+/** Translates coordinator errors: the sender of markers addresses partition leaders, not group coordinators. */
+function leaderCode(code: ErrorCode): ErrorCode {
+  switch (code) {
+    case ErrorCode.NOT_COORDINATOR:
+    case ErrorCode.COORDINATOR_NOT_AVAILABLE:
+    case ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
+      return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    default:
+      return code
+  }
+}

@@ -1,0 +1,38 @@
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { ClusterImage, PartitionImage, TopicImage } from '../metadata/image.ts'
+import type { Call } from './request-context.ts'
+
+const guesses = new WeakMap<ClusterImage, ClusterImage>()
+
+/**
+ * Returns the call with the metadata that a broker cut off from the cluster should answer with: the probable current
+ * state, in which this broker is fenced and another in-sync replica leads its partitions. Some clients (kafkajs 2.2)
+ * request metadata only from brokers they are connected to, and would otherwise keep returning to this one.
+ */
+export function withSuccessors(call: Call): Call {
+  const { rooms } = call
+  const { current } = rooms.metadata
+  const guess = getOrMake(guesses, current, () => without(rooms.brokerId, current))
+  const metadata = { current: guess, subscribe: () => undefined }
+  return { ...call, rooms: { ...rooms, metadata } }
+}
+
+function without(brokerId: number, image: ClusterImage): ClusterImage {
+  const brokers = new Map(image.brokers)
+  const own = brokers.get(brokerId)
+  if (own !== undefined) brokers.set(brokerId, { ...own, fenced: true })
+  const succeed = (partition: PartitionImage): PartitionImage => {
+    if (partition.leaderId !== brokerId) return partition
+    const successor = partition.inSyncReplicas.find((id) => brokers.get(id)?.fenced === false)
+    return successor === undefined ? partition : { ...partition, leaderId: successor }
+  }
+  const topics = [...image.topicsByName.values()].map(
+    (topic): TopicImage => ({ ...topic, partitions: topic.partitions.map(succeed) }),
+  )
+  return {
+    ...image,
+    brokers,
+    topicsByName: new Map(topics.map((topic) => [topic.name, topic])),
+    topicsById: new Map(topics.map((topic) => [topic.topicId, topic])),
+  }
+}

@@ -1,0 +1,153 @@
+import type {
+  ApiName,
+  ControlRequest,
+  ControlResponseBody,
+  Requests,
+  ResponseDrafts,
+} from '#protocol'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Clock, Logger } from '../../env/env.ts'
+import type { LogLevels } from '../../env/log-levels.ts'
+import type { Authorizer } from '../../security/acls/authorizer.ts'
+import type { Principal } from '../../security/principal.ts'
+import type { SaslSession } from '../../security/sasl/session.ts'
+import type { Controller } from '../controller/controller.ts'
+import type { ConfigRefusal } from '../controller/forwarded-request.ts'
+import type { Groups } from '../group/group-coordinator.ts'
+import type { MetadataView } from '../metadata/image.ts'
+import type { QuorumAdministration } from '../quorum/quorum-administration.ts'
+import type { Usage } from '../quota/usage.ts'
+import type { FetchSessions } from '../replica/fetch-sessions.ts'
+import type { OtherBroker, PartitionLeaders } from '../replica/partition-leaders.ts'
+import type { Replicas } from '../replica/replica-manager.ts'
+import type { ShareStates } from '../share/share-coordinator.ts'
+import type { ShareReads } from '../share/share-partition-manager.ts'
+import type { ClientTelemetry } from '../telemetry/client-telemetry.ts'
+import type { Coordinators } from '../txn/add-partitions.ts'
+import type { MarkerDestination } from '../txn/markers.ts'
+import type { Transactions } from '../txn/transaction-coordinator.ts'
+
+/** What handlers may use. One object per broker. */
+export interface Rooms {
+  readonly brokerId: number
+  readonly clock: Clock
+  readonly logger: Logger
+  /** Undefined if the application that contains the broker decides what is logged. */
+  readonly logLevels?: LogLevels | undefined
+  readonly config: BrokerConfig
+  readonly metadata: MetadataView
+  readonly replicas: Replicas
+  readonly controller: Controller
+  /** Administration of the metadata quorum. */
+  readonly quorum: QuorumAdministration
+  readonly groups: Groups
+  readonly transactions: Transactions
+  /** Acquires and acknowledges records for members of share groups. */
+  readonly shareReads: ShareReads
+  /** Progress of share groups. */
+  readonly shareStates: ShareStates
+  readonly partitionLeaders: PartitionLeaders
+  /** Returns a connection to another broker for requests about transactions. Throws `NetworkError` while its address is unknown. */
+  readonly coordinatorAt: (brokerId: number) => OtherBroker
+  /** Adds partitions of this broker to transactions, whichever broker coordinates them. */
+  readonly coordinators: Coordinators
+  /** Writes transaction markers to partitions that this broker leads. */
+  readonly localMarkers: MarkerDestination
+  readonly fetchSessions: FetchSessions
+  /** Metrics pushed by clients. */
+  readonly telemetry: ClientTelemetry
+  /** Undefined if no authorizer is configured, in which case everything is allowed. */
+  readonly authorizer?: Authorizer | undefined
+  /** Returns why this broker could not use the files that the `changed` keys name. Undefined on nodes without a listener for clients. */
+  readonly configProblem?: (
+    config: BrokerConfig,
+    changed: readonly string[],
+  ) => Promise<string | undefined>
+  /** Receivers of control messages from other nodes. The first one that knows a message answers it. */
+  readonly control: readonly ControlReceiver[]
+}
+
+/**
+ * Answers its own messages of control.proto, and returns undefined for all others. A thrown `KafkaError` becomes the
+ * error of the answer. The sender belongs to this cluster, but the node id it states is not verified.
+ */
+export interface ControlReceiver {
+  receive(
+    request: ControlRequest,
+    connection: Pick<Caller, 'connectionId' | 'onClose'>,
+  ): ControlResponseBody | Promise<ControlResponseBody> | undefined
+}
+
+/** A client connection as handlers see it. */
+export interface Caller {
+  /** Unique in this process, and never reused. */
+  readonly connectionId: number
+  readonly remoteAddress: string
+  /** The authenticated principal; ANONYMOUS on listeners without authentication. */
+  readonly principal: Principal
+  /** State of the SASL authentication; undefined on listeners without SASL. */
+  readonly sasl: SaslSession | undefined
+  /** Name and version of the client software (KIP-511). Kept only while client telemetry is enabled. */
+  software?: { readonly name: string; readonly version: string }
+  /** Version of its ApiVersions request; undefined if it has sent none. */
+  apiVersionsVersion?: number
+  /** Version of its latest Metadata request; undefined if it has sent none. */
+  metadataVersion?: number
+  /** Set for a client that may lose records when a request is not answered: a server that stops ends its connection between requests. */
+  endsBetweenRequests?: boolean
+  /** Set once the connection only awaits its last answers: whatever cannot be done at once should be refused. */
+  isEnding?: boolean
+  /** Closes the connection after the answer to this request. `why` is logged. */
+  closeBehindAnswer(why: string): void
+  /** Name of the listener that accepted the connection. */
+  readonly listenerName: string
+  /** True if the connection came through a listener for other nodes. */
+  readonly mayBeNode?: boolean
+  /** Address under which this client reaches the broker, for Metadata, FindCoordinator and DescribeCluster answers. */
+  readonly advertised: { readonly host: string; readonly port: number }
+  /** True once the connection has closed, when a waiting request may give up. */
+  readonly closed: boolean
+  /** Whether the connection can send parts of files without reading them into this process. */
+  readonly sendsFiles: boolean
+  /** Calls `run` when the connection closes, or at once if it already has. Returns a function that removes the callback. */
+  onClose(run: () => void): () => void
+}
+
+/** One request being handled. */
+export interface Call {
+  readonly apiVersion: number
+  readonly clientId: string | null
+  readonly caller: Caller
+  readonly rooms: Rooms
+  /** Charges the request to the client's quotas; undefined if no quota applies. */
+  readonly usage?: Usage | undefined
+  /** True if another node forwarded the request. That node waits for the created topics itself. */
+  readonly isForwarded?: boolean
+  /** Set by the node that forwarded the request if it cannot use its new configs. */
+  readonly configRefusal?: ConfigRefusal | undefined
+  /** Set by the handler of a pipelined API if the next request has to wait: until the promise resolves, or for the answer. */
+  nextWaits?: Promise<void> | 'for the answer'
+}
+
+/** Returned instead of a response for Produce with acks=0: nothing is sent. */
+export const NO_RESPONSE: unique symbol = Symbol('no response')
+/** Returned if the only correct reaction is to close the connection, as for an error with acks=0. */
+export const CLOSE_CONNECTION: unique symbol = Symbol('close the connection')
+
+/** What a request leads to: a response, or one of the two symbols. */
+export type ResponseOrNone<Response> = Response | typeof NO_RESPONSE | typeof CLOSE_CONNECTION
+export type Answer<Name extends ApiName> = ResponseOrNone<ResponseDrafts[Name]>
+
+/**
+ * Handles one request: checks it, calls one or two rooms, and builds the answer. Everything before the first `await`
+ * runs in the order in which the requests of a connection arrived. The handler must catch each `KafkaError` and put it
+ * into the answer's error field. Any other error is a bug: it is logged and closes the connection.
+ *
+ * `bytes` and `records` fields of the request are views of the received frame. `borrowsUpToBytes` of the API's row
+ * (api-row.ts) says how long they are valid. Anything kept for long must be copied, since a view of ten bytes keeps the
+ * whole frame in memory.
+ */
+export type Handler<Name extends ApiName> = (
+  call: Call,
+  request: Requests[Name],
+) => Answer<Name> | Promise<Answer<Name>>

@@ -1,0 +1,95 @@
+import type { BrokerConfig } from '../config/broker-config.ts'
+import { hasRole } from '../config/node-roles.ts'
+import { configuredAuthorizer } from '../security/acls/configured-authorizer.ts'
+import type { Rooms } from './api/request-context.ts'
+import { ControllerService } from './controller/controller-service.ts'
+import { makeServices } from './coordinators.ts'
+import { tlsProblem } from './listener-security.ts'
+import { cordonedProblem } from './log/cordoned-directories.ts'
+import type { makeNode } from './node.ts'
+import type { BrokerOptions } from './options.ts'
+import { VoteSeeker } from './quorum/auto-join.ts'
+import { QuorumAdministration } from './quorum/quorum-administration.ts'
+import { ClientQuotas } from './quota/client-quotas.ts'
+import { ConnectionRates } from './quota/connection-rates.ts'
+import { FetchSessions } from './replica/fetch-sessions.ts'
+import { servedApis } from './served-apis.ts'
+import { ForwardedRequests } from './server/forwarded-requests.ts'
+import { Forwarder } from './server/forwarder.ts'
+import { ClientTelemetry } from './telemetry/client-telemetry.ts'
+import { TransactionService } from './txn/transaction-service.ts'
+
+/** Creates everything that requests of clients use. Nothing runs yet. */
+export function makeRooms(options: BrokerOptions, node: ReturnType<typeof makeNode>) {
+  const { env, config, connectionClock = env.clock } = options
+  const { clock, random, logger } = env
+  const { brokerId, metadata, journal, channel, replicas, controller } = node
+  const services = makeServices(options, node)
+  const { transactions, localMarkers, shareStates } = services
+  const quotas = new ClientQuotas(config, connectionClock, metadata)
+  const connectionRates = new ConnectionRates(config, connectionClock, metadata)
+  const fetchSessions = new FetchSessions(config, connectionClock, random)
+  const quorum = new QuorumAdministration(journal, clock)
+  const rooms: Rooms = {
+    brokerId,
+    clock: connectionClock,
+    logger: logger.child({ room: 'api' }),
+    logLevels: options.logLevels,
+    config,
+    metadata,
+    replicas,
+    controller,
+    quorum,
+    ...services,
+    fetchSessions,
+    telemetry: new ClientTelemetry(connectionClock, random, config, metadata),
+    control: [
+      journal,
+      quorum,
+      new ControllerService(controller, metadata),
+      new TransactionService({ clock, transactions, local: localMarkers }),
+      shareStates,
+      ...(channel === undefined
+        ? []
+        : [new ForwardedRequests(servedApis(options), quotas, () => rooms)]),
+    ],
+    authorizer: configuredAuthorizer(config),
+    configProblem: async (altered, changed) => {
+      // Rotating certificates must not fail because a cordoned directory is gone, nor the other way round.
+      const isCordoning = changed.includes('cordoned.log.dirs')
+      const problem = isCordoning ? cordonedProblem(altered, options.dataDirs) : undefined
+      const hasStores = changed.some((key) => key.startsWith('ssl.'))
+      return problem ?? (hasStores ? tlsProblem(options, altered) : undefined)
+    },
+  }
+  const forwarder =
+    channel === undefined
+      ? undefined
+      : new Forwarder({
+          clock: connectionClock,
+          config,
+          metadata,
+          controller,
+          channel,
+          partitions: replicas,
+        })
+  return {
+    ...node,
+    ...services,
+    /** Undefined unless this controller should join the voters. */
+    voteSeeker: wantsVote(config)
+      ? new VoteSeeker(clock, logger.child({ room: 'quorum' }), journal)
+      : undefined,
+    forwarder,
+    quotas,
+    connectionRates,
+    rooms,
+  }
+}
+
+/** A configured voter that returns with an empty disk has lost its vote, which the quorum would miss at the next failure. */
+function wantsVote(config: BrokerConfig): boolean {
+  if (!hasRole(config, 'controller')) return false
+  const isConfigured = config.get('controller.quorum.voters').length > 0
+  return isConfigured || config.get('controller.quorum.auto.join.enable')
+}

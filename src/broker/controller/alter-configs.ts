@@ -1,0 +1,251 @@
+import { ErrorCode, KafkaError, type MetadataRecord } from '#protocol'
+import { type Alteration, alterConfigs } from '../../config/alter.ts'
+import { type BrokerConfig, isKnownKey, validateDynamic } from '../../config/broker-config.ts'
+import { validateClientMetrics } from '../../config/client-metrics.ts'
+import { tooShortSession, validateGroupConfig } from '../../config/group-config.ts'
+import {
+  brokerKeyRows,
+  clientMetricsKeyRows,
+  groupKeyRows,
+  topicKeyRows,
+} from '../../config/keys.ts'
+import { validateTopicConfigs } from '../../config/topic-config.ts'
+import { ConfigResourceType, type MetadataImage } from '../metadata/metadata-image.ts'
+import { type Decision, type Outcome, outcomeOf, repeatedIn } from './decision.ts'
+import {
+  MAX_CLIENT_METRICS,
+  MAX_CONFIG_VALUE_BYTES,
+  MAX_CONFIGURED_NAME_LENGTH,
+  MAX_FOREIGN_CONFIG_NAME_LENGTH,
+  MAX_FOREIGN_CONFIGS,
+  MAX_GROUPS_WITH_CONFIGS,
+  requireFewChanges,
+} from './limits.ts'
+
+/** A topic, group, client metrics subscription or broker. The broker '' stands for the whole cluster. */
+export interface ConfigResource {
+  readonly type: number
+  readonly name: string
+}
+
+export interface ResourceAlteration {
+  readonly resource: ConfigResource
+  readonly alterations: readonly Alteration[]
+  /** True for AlterConfigs, which resets all configs that it does not name. */
+  readonly replaceAll: boolean
+  /** Why the broker that the configs are for cannot use them. */
+  readonly refusal?: string | undefined
+}
+
+/** Changes the configs of resources, each of which can fail separately. Returns one outcome per resource, in order. */
+export function decideAlterConfigs(
+  image: MetadataImage,
+  config: BrokerConfig,
+  { resources, validateOnly }: { resources: readonly ResourceAlteration[]; validateOnly: boolean },
+): Decision<readonly Outcome<undefined>[]> {
+  requireFewChanges(resources.length, 'resources')
+  const records: MetadataRecord[] = []
+  const keyOf = ({ type, name }: ConfigResource) => `${type}/${name}`
+  const repeated = repeatedIn(resources.map(({ resource }) => keyOf(resource)))
+  /** How many resources of each type got their first configs. The image does not have them yet. */
+  const added = new Map<number, number>()
+  const response = resources.map((alteration): Outcome<undefined> => {
+    const outcome = outcomeOf(() => {
+      const { resource, refusal } = alteration
+      if (refusal !== undefined) throw new KafkaError(ErrorCode.INVALID_REQUEST, refusal)
+      if (repeated.has(keyOf(resource))) {
+        throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the resource appears twice in the request')
+      }
+      const addedBefore = added.get(resource.type) ?? 0
+      const before = overridesOf(image, resource, addedBefore)
+      const after = alter(config, alteration, before)
+      if (before.size === 0 && after.size > 0) added.set(resource.type, addedBefore + 1)
+      return differences(resource, before, after)
+    })
+    if (outcome.error !== undefined) return outcome
+    for (const record of outcome.value) records.push(record)
+    return { value: undefined }
+  })
+  return { records: validateOnly ? [] : records, response }
+}
+
+function overridesOf(
+  image: MetadataImage,
+  { type, name }: ConfigResource,
+  added: number,
+): ReadonlyMap<string, string> {
+  if (type === ConfigResourceType.TOPIC) {
+    if (name === '') throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the topic has no name')
+    const topic = image.topicsByName.get(name)
+    if (topic === undefined) {
+      throw new KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'there is no such topic')
+    }
+    return topic.configs
+  }
+  if (type === ConfigResourceType.GROUP) {
+    return configsByName(image.groupConfigs, name, MAX_GROUPS_WITH_CONFIGS, added)
+  }
+  if (type === ConfigResourceType.CLIENT_METRICS) {
+    return configsByName(image.clientMetricsConfigs, name, MAX_CLIENT_METRICS, added)
+  }
+  if (type !== ConfigResourceType.BROKER) {
+    throw new KafkaError(
+      ErrorCode.INVALID_REQUEST,
+      `configs of resource type ${type} cannot be altered here: only those of topics (2), brokers (4), client metrics (16) and groups (32)`,
+    )
+  }
+  if (name !== '' && !(/^\d+$/.test(name) && image.brokers.has(Number(name)))) {
+    throw new KafkaError(ErrorCode.INVALID_REQUEST, 'there is no broker with this id')
+  }
+  return image.brokerConfigs.get(name) ?? new Map()
+}
+
+/** Returns the configs of a resource that need not exist: a group can have configs before its first member joins. */
+function configsByName(
+  all: ReadonlyMap<string, ReadonlyMap<string, string>>,
+  name: string,
+  max: number,
+  added: number,
+): ReadonlyMap<string, string> {
+  if (name === '' || name.length > MAX_CONFIGURED_NAME_LENGTH) {
+    throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the name is empty or too long')
+  }
+  const configs = all.get(name)
+  if (configs === undefined && all.size + added >= max) {
+    throw new KafkaError(ErrorCode.POLICY_VIOLATION, `at most ${max} of them can have configs`)
+  }
+  return configs ?? new Map()
+}
+
+function alter(
+  config: BrokerConfig,
+  { resource, alterations, replaceAll }: ResourceAlteration,
+  before: ReadonlyMap<string, string>,
+): ReadonlyMap<string, string> {
+  const kind = kindOf(resource)
+  const base = replaceAll ? new Map<string, string>() : before
+  const altered = alterConfigs(base, alterations, rowsOf[kind])
+  if ('reason' in altered) {
+    const { key, reason, isMalformed } = altered
+    throw isMalformed
+      ? new KafkaError(ErrorCode.INVALID_REQUEST, `${key} ${reason}`)
+      : invalidConfig(key, reason)
+  }
+  // Only the configs in this request are validated: existing ones may come from a newer version.
+  const set = new Map<string, string>()
+  for (const { name } of alterations) {
+    const value = altered.configs.get(name)
+    if (value !== undefined) set.set(name, value)
+  }
+  for (const [name, value] of set) {
+    if (Buffer.byteLength(value) > MAX_CONFIG_VALUE_BYTES)
+      throw invalidConfig(name, 'has a value that is too long')
+    const reason = refusalOf(config, resource, name, value)
+    if (reason === undefined) continue
+    // Kafka uses this code instead of INVALID_CONFIG for brokers, for compatibility (KAFKA-13609), and for client metrics with an
+    // unknown name or an interval out of bounds.
+    const isOutOfBounds = name === 'interval.ms' && Number.isInteger(Number(value))
+    const isRefusedMetric =
+      kind === 'client metrics' && (isOutOfBounds || !clientMetricsKeyRows.has(name))
+    if (kind === 'broker' || isRefusedMetric) {
+      throw new KafkaError(ErrorCode.INVALID_REQUEST, `${name} ${reason}`)
+    }
+    throw invalidConfig(name, reason)
+  }
+  if (kind === 'topic') {
+    const unchanged = new Map([...altered.configs].filter(([name]) => !set.has(name)))
+    const refusal = validateTopicConfigs(set, config.topicConfig(unchanged))
+    if (refusal !== undefined) throw invalidConfig(refusal.key, refusal.reason)
+  } else if (kind === 'group') {
+    const changed = alterations.map(({ name }) => name)
+    const session = tooShortSession(config.groupConfig(altered.configs), changed)
+    if (session !== undefined) throw invalidConfig(session, 'must be above the heartbeat interval')
+  } else if (kind === 'broker') {
+    checkForeign(altered.configs)
+    checkAddresses(config, altered.configs)
+  }
+  return altered.configs
+}
+
+const rowsOf = {
+  topic: topicKeyRows,
+  broker: brokerKeyRows,
+  group: groupKeyRows,
+  'client metrics': clientMetricsKeyRows,
+} as const
+type Kind = keyof typeof rowsOf
+
+function kindOf({ type }: ConfigResource): Kind {
+  if (type === ConfigResourceType.TOPIC) return 'topic'
+  if (type === ConfigResourceType.CLIENT_METRICS) return 'client metrics'
+  return type === ConfigResourceType.GROUP ? 'group' : 'broker'
+}
+
+/** Key and trust stores of all listeners. As in Kafka, they can only be set before the start. */
+const STORE_KEY = /^ssl\.(key\.password|keystore\..+|truststore\..+)$/
+
+/** Returns the reason why a value is invalid, or undefined. The configs of a topic are validated together, elsewhere. */
+function refusalOf(
+  config: BrokerConfig,
+  resource: ConfigResource,
+  name: string,
+  value: string,
+): string | undefined {
+  switch (kindOf(resource)) {
+    case 'topic':
+      return undefined
+    case 'group':
+      return validateGroupConfig(config, name, value)
+    case 'client metrics':
+      return validateClientMetrics(name, value)
+    case 'broker':
+      if (!isKnownKey(name)) return undefined
+      if (STORE_KEY.test(name))
+        return `can only be changed for a listener, as listener.name.NAME.${name}`
+      return validateDynamic(resource.name === '' ? 'cluster' : 'broker', name, value)
+  }
+}
+
+/** Throws if no client could connect any more, not even to undo the change. */
+function checkAddresses(config: BrokerConfig, configs: ReadonlyMap<string, string>): void {
+  if (Number(configs.get('max.connections.per.ip') ?? 1) > 0) return
+  const name = 'max.connections.per.ip.overrides'
+  if ((configs.get(name) ?? config.get(name)) !== '') return
+  throw new KafkaError(
+    ErrorCode.INVALID_REQUEST,
+    `max.connections.per.ip can only be 0 if ${name} is set`,
+  )
+}
+
+/** Limits unknown broker configs. Kafka stores them for plugins (KIP-226), and kafkajs sets cleanup.policy on a broker. */
+function checkForeign(configs: ReadonlyMap<string, string>): void {
+  const names = [...configs.keys()].filter((name) => !isKnownKey(name))
+  const long = names.find((name) => name.length > MAX_FOREIGN_CONFIG_NAME_LENGTH)
+  if (long !== undefined) throw invalidConfig(`${long.slice(0, 20)}…`, 'is too long')
+  if (names.length > MAX_FOREIGN_CONFIGS) {
+    throw new KafkaError(
+      ErrorCode.POLICY_VIOLATION,
+      `a broker has at most ${MAX_FOREIGN_CONFIGS} configs that it does not know`,
+    )
+  }
+}
+
+function invalidConfig(key: string, reason: string): KafkaError {
+  return new KafkaError(ErrorCode.INVALID_CONFIG, `${key} ${reason}`)
+}
+
+function differences(
+  { type, name }: ConfigResource,
+  before: ReadonlyMap<string, string>,
+  after: ReadonlyMap<string, string>,
+): MetadataRecord[] {
+  const records: MetadataRecord[] = []
+  const resource = { type: 'ConfigRecord', resourceType: type, resourceName: name } as const
+  for (const key of before.keys()) {
+    if (!after.has(key)) records.push({ ...resource, key, value: null })
+  }
+  for (const [key, value] of after) {
+    if (before.get(key) !== value) records.push({ ...resource, key, value })
+  }
+  return records
+}

@@ -1,0 +1,112 @@
+import { ErrorCode, KafkaError, type MetadataRecord } from '#protocol'
+import { groupBy } from '../../base/group-by.ts'
+import {
+  credentialFrom,
+  MAX_ITERATIONS,
+  MIN_ITERATIONS,
+  mechanismOf,
+} from '../../security/sasl/scram.ts'
+import { scramKey } from '../metadata/image.ts'
+import type { MetadataImage } from '../metadata/metadata-image.ts'
+import { type Decision, type Outcome, outcomeOf } from './decision.ts'
+import { MAX_SCRAM_CREDENTIALS, requireFewChanges } from './limits.ts'
+
+export interface ScramDeletion {
+  readonly name: string
+  readonly mechanism: number
+}
+
+export interface ScramUpsertion extends ScramDeletion {
+  readonly iterations: number
+  readonly salt: Buffer
+  readonly saltedPassword: Buffer
+}
+
+const MAX_NAME_LENGTH = 1024
+const MAX_SALT_BYTES = 1024
+const MAX_SALTED_PASSWORD_BYTES = 1024
+
+/** Changes SCRAM credentials. There is one outcome per user, in the order in which the request names them. */
+export function decideAlterScramCredentials(
+  image: MetadataImage,
+  deletions: readonly ScramDeletion[],
+  upsertions: readonly ScramUpsertion[],
+): Decision<ReadonlyMap<string, Outcome<undefined>>> {
+  requireFewChanges(deletions.length + upsertions.length, 'credentials')
+  const records: MetadataRecord[] = []
+  const response = new Map<string, Outcome<undefined>>()
+  const deletionsOf = groupBy(deletions, ({ name }) => name)
+  const upsertionsOf = groupBy(upsertions, ({ name }) => name)
+  for (const name of new Set([...deletionsOf.keys(), ...upsertionsOf.keys()])) {
+    const outcome = outcomeOf(() =>
+      changesOf(image, name, deletionsOf.get(name) ?? [], upsertionsOf.get(name) ?? []),
+    )
+    if (outcome.error === undefined) {
+      records.push(...outcome.value)
+      response.set(name, { value: undefined })
+    } else {
+      response.set(name, outcome)
+    }
+  }
+  return { records, response }
+}
+
+function changesOf(
+  image: MetadataImage,
+  name: string,
+  deletions: readonly ScramDeletion[],
+  upsertions: readonly ScramUpsertion[],
+): MetadataRecord[] {
+  if (name === '' || name.length > MAX_NAME_LENGTH)
+    throw unacceptable('the user name is empty or too long')
+  const changes = [...deletions, ...upsertions]
+  if (changes.some(({ mechanism }) => mechanismOf(mechanism) === undefined)) {
+    throw new KafkaError(ErrorCode.UNSUPPORTED_SASL_MECHANISM, 'there is no such SCRAM mechanism')
+  }
+  if (deletions.some(({ mechanism }) => !image.scramCredentials.has(scramKey(mechanism, name)))) {
+    throw new KafkaError(ErrorCode.RESOURCE_NOT_FOUND, 'there is no such credential')
+  }
+  if (new Set(changes.map(({ mechanism }) => mechanism)).size < changes.length) {
+    throw new KafkaError(ErrorCode.DUPLICATE_RESOURCE, 'a credential appears twice in the request')
+  }
+  const { scramCredentials } = image
+  const isNew = upsertions.some(({ mechanism }) => !scramCredentials.has(scramKey(mechanism, name)))
+  if (isNew && scramCredentials.size >= MAX_SCRAM_CREDENTIALS) {
+    const reason = `there are at most ${MAX_SCRAM_CREDENTIALS} SCRAM credentials`
+    throw new KafkaError(ErrorCode.POLICY_VIOLATION, reason)
+  }
+  return [
+    ...deletions.map(
+      ({ mechanism }): MetadataRecord => ({
+        type: 'RemoveUserScramCredentialRecord',
+        name,
+        mechanism,
+      }),
+    ),
+    ...upsertions.map((upsertion) => credentialRecord(upsertion)),
+  ]
+}
+
+function credentialRecord(upsertion: ScramUpsertion): MetadataRecord {
+  const { name, mechanism, iterations } = upsertion
+  const scram = mechanismOf(mechanism)
+  if (scram === undefined) throw unacceptable('there is no such SCRAM mechanism')
+  if (iterations < MIN_ITERATIONS) throw unacceptable(`fewer than ${MIN_ITERATIONS} iterations`)
+  if (iterations > MAX_ITERATIONS) throw unacceptable(`more than ${MAX_ITERATIONS} iterations`)
+  if (upsertion.salt.length === 0 || upsertion.salt.length > MAX_SALT_BYTES) {
+    throw unacceptable('the salt is empty or too long')
+  }
+  // Nobody can log in with a salted password of the wrong length, but Kafka accepts it, and kafka-go's tests send 18 bytes.
+  const { length } = upsertion.saltedPassword
+  if (length === 0 || length > MAX_SALTED_PASSWORD_BYTES) {
+    throw unacceptable('the salted password is empty or too long')
+  }
+  // Copied, since the request is a view of a network frame, and the record outlives it.
+  const salt = Buffer.from(upsertion.salt)
+  const credential = credentialFrom(scram, upsertion.saltedPassword, salt, iterations)
+  return { type: 'UserScramCredentialRecord', name, mechanism, ...credential }
+}
+
+function unacceptable(why: string): KafkaError {
+  return new KafkaError(ErrorCode.UNACCEPTABLE_CREDENTIAL, why)
+}

@@ -1,0 +1,324 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { type Clock, type Logger, NetworkError, type Timer } from '../../env/env.ts'
+import { pause, within } from '../../env/pause.ts'
+import type { MetadataView } from '../metadata/image.ts'
+import type { BrokerHeartbeat, HeartbeatAnswer } from './heartbeat.ts'
+import type { Registration } from './registration.ts'
+
+export interface BrokerLifecycleOptions {
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly brokerId: number
+  readonly metadata: MetadataView
+  readonly channel: {
+    registerBroker(registration: Registration): Promise<number>
+    heartbeat(heartbeat: BrokerHeartbeat): Promise<HeartbeatAnswer>
+  }
+  /** Returns the data to register, with a new incarnation id on each call. */
+  readonly registration: () => Registration
+  /** Reports whether no log directory can accept records from producers. */
+  readonly lacksRoom: () => boolean
+  readonly isCordoned: () => boolean
+  /** Reports whether enough voters run for one of them to be the controller. */
+  readonly mayHaveController: () => Promise<boolean>
+  /** `broker.heartbeat.interval.ms`. */
+  readonly heartbeatMs: () => number
+  /** `initial.broker.registration.timeout.ms`, after which the start fails. */
+  readonly registrationTimeoutMs: number
+  /** Called when another process has registered with this broker's id. This broker must stop, since its requests are rejected. */
+  readonly failed: (error: Error) => void
+}
+
+const FIRST_RETRY_MS = 50
+const LONGEST_RETRY_MS = 1_000
+/** Minimum number of heartbeats per session, so that one or two may be lost, even if a longer interval is configured. */
+const HEARTBEATS_PER_SESSION = 3
+/**
+ * Fraction of the session timeout for which this broker considers itself a leader after a heartbeat. The rest allows for clock
+ * drift, and for a controller that answers shortly after it has been replaced.
+ */
+const SURE_SHARE = 0.8
+/** Heartbeat interval while the broker is about to enter service or to stop. */
+const EAGER_HEARTBEAT_MS = 50
+/** Interval at which the broker checks whether its metadata contain its registration. */
+const FOLLOWING_MS = 5
+
+/** The controller does not accept this broker. The message is written for the user. */
+export class RegistrationRefused extends Error {
+  override readonly name = 'RegistrationRefused'
+
+  constructor(brokerId: number, cause: KafkaError) {
+    super(`the controller does not accept broker ${brokerId}: ${cause.message}`, { cause })
+  }
+}
+
+/** This broker's membership in the cluster: registration, heartbeats while it is in service, and controlled shutdown. */
+export class BrokerLifecycle {
+  readonly #options: BrokerLifecycleOptions
+  #brokerEpoch = -1
+  #isFenced = true
+  #sureUntilMs = Number.NEGATIVE_INFINITY
+  /**
+   * Answered heartbeats, oldest first. Each one takes effect when this
+   * broker has applied the metadata up to the controller's offset.
+   */
+  #leases: { readonly offset: number; readonly untilMs: number }[] = []
+  /** Session timeout, as reported by the controller. */
+  #sessionMs = Number.POSITIVE_INFINITY
+  /** True until this broker can serve clients. */
+  #wantFence = true
+  #wantShutDown = false
+  #lackedRoom = false
+  /** What the last heartbeat said about the log directories. */
+  #saidCordoned = false
+  #hasYielded = false
+  /** Registration data of a broker that was unregistered, until the controller has accepted it. */
+  #registeringAgain: Registration | undefined
+  #stopped = false
+  #timer: Timer | undefined
+  #beating: Promise<void> | undefined
+  #waiting: { readonly until: () => boolean; readonly resolve: () => void }[] = []
+  #mayStop = false
+  /** True if there was no controller to agree to the shutdown, and too few voters to elect one. */
+  #isStranded = false
+
+  constructor(options: BrokerLifecycleOptions) {
+    this.#options = options
+  }
+
+  /** The broker epoch; -1 before the registration. */
+  get brokerEpoch(): number {
+    return this.#brokerEpoch
+  }
+
+  /**
+   * Reports whether this broker can be sure that no other broker has been elected leader of its partitions. Becomes false some
+   * time before the controller fences this broker for its silence.
+   */
+  get isInTouch(): boolean {
+    const { clock, metadata } = this.#options
+    for (let [lease] = this.#leases; lease !== undefined; [lease] = this.#leases) {
+      if (metadata.current.offset < lease.offset) break
+      this.#sureUntilMs = lease.untilMs
+      this.#hasYielded = false
+      this.#leases.shift()
+    }
+    return clock.monotonicMs() < this.#sureUntilMs
+  }
+
+  /** What the controller said last: whether clients are kept away from this broker. */
+  get isFenced(): boolean {
+    return this.#isFenced
+  }
+
+  /** Reports whether this broker has asked to hand over its leaderships, and does not know the result yet. */
+  get hasYielded(): boolean {
+    return !this.isInTouch && this.#hasYielded
+  }
+
+  /**
+   * Resolves when the broker is registered. Rejects if the controller refuses it, or if no controller has accepted it in time.
+   */
+  async start(): Promise<void> {
+    const { brokerId, clock, logger, registrationTimeoutMs } = this.#options
+    const deadlineMs = clock.monotonicMs() + registrationTimeoutMs
+    const registration = this.#options.registration()
+    let reported = ''
+    for (let retryMs = FIRST_RETRY_MS; ; retryMs = Math.min(2 * retryMs, LONGEST_RETRY_MS)) {
+      try {
+        this.#brokerEpoch = await this.#options.channel.registerBroker(registration)
+        break
+      } catch (error) {
+        if (!mayPass(error) || this.#stopped || clock.monotonicMs() >= deadlineMs) {
+          throw error instanceof KafkaError ? new RegistrationRefused(brokerId, error) : error
+        }
+        const { message: reason } = error
+        if (retryMs === LONGEST_RETRY_MS && reason !== reported) {
+          reported = reason
+          logger.warn({ reason }, 'waiting for the registration of this broker')
+        }
+      }
+      await pause(clock, retryMs)
+    }
+    logger.info({ brokerEpoch: this.#brokerEpoch }, 'registered')
+    this.#beat()
+  }
+
+  /**
+   * Resolves when this broker's metadata contain its registration, with all
+   * changes that it caused. Rejects if the broker is stopped before that.
+   */
+  async seen(): Promise<void> {
+    const { clock, metadata } = this.#options
+    while (metadata.current.offset <= this.#brokerEpoch) {
+      if (this.#stopped) throw new KafkaError(ErrorCode.BROKER_NOT_AVAILABLE)
+      await pause(clock, FOLLOWING_MS)
+    }
+  }
+
+  /** Called when the broker can serve clients. Resolves when the controller has taken it into service. */
+  enterService(): Promise<void> {
+    this.#wantFence = false
+    this.#beatSoon(0)
+    return this.#until(() => !this.#isFenced)
+  }
+
+  /** Tells the controller at once that log directories have been cordoned or released: new topics have to respect that. */
+  reportCordoning(): void {
+    if (this.#brokerEpoch !== -1) this.#beatSoon(0)
+  }
+
+  /**
+   * Requests a controlled shutdown. Resolves to true when nothing depends on this broker any more, because the controller has
+   * agreed or no other broker remains that could take over. Resolves to false after `timeoutMs`, or when there can be no
+   * controller: often the whole cluster is being stopped.
+   */
+  async shutDown(timeoutMs: number): Promise<boolean> {
+    if (this.#brokerEpoch === -1 || this.#stopped) return false
+    this.#wantShutDown = true
+    this.#beatSoon(0)
+    const finished = this.#until(() => this.#mayStop || this.#isStranded || this.#isLast())
+    await within(this.#options.clock, timeoutMs, finished, () => undefined)
+    this.stop()
+    return this.#mayStop || this.#isLast()
+  }
+
+  /**
+   * Reports whether all other brokers have stopped or are stopping. When a whole cluster
+   * stops, the last brokers would otherwise wait for a quorum that no longer exists.
+   */
+  #isLast(): boolean {
+    const { metadata, brokerId } = this.#options
+    for (const broker of metadata.current.brokers.values()) {
+      if (broker.brokerId === brokerId || broker.fenced || broker.inControlledShutdown) continue
+      return false
+    }
+    return true
+  }
+
+  /** Stops sending heartbeats. Idempotent. */
+  stop(): void {
+    this.#stopped = true
+    this.#timer?.cancel()
+    for (const { resolve } of this.#waiting.splice(0)) resolve()
+  }
+
+  #beat(): void {
+    this.#timer?.cancel()
+    if (this.#stopped || this.#beating !== undefined) return
+    const isUnknown = this.#registeringAgain !== undefined
+    this.#beating = (isUnknown ? this.#registerAgain() : this.#heartbeat()).finally(() => {
+      this.#beating = undefined
+      this.#settle()
+      const isOutdated = this.#saidCordoned !== this.#options.isCordoned()
+      const changes = this.#isFenced || this.#wantShutDown || isOutdated
+      const longestMs = Math.floor(this.#sessionMs / HEARTBEATS_PER_SESSION)
+      const pauseMs = Math.min(this.#options.heartbeatMs(), longestMs)
+      this.#beatSoon(changes ? EAGER_HEARTBEAT_MS : pauseMs)
+    })
+  }
+
+  #beatSoon(delayMs: number): void {
+    this.#timer?.cancel()
+    if (!this.#stopped) this.#timer = this.#options.clock.after(delayMs, () => this.#beat())
+  }
+
+  async #heartbeat(): Promise<void> {
+    const { channel, clock, metadata, logger, failed } = this.#options
+    const sentMs = clock.monotonicMs()
+    const lacksRoom = this.#options.lacksRoom()
+    // Others are asked to take over the leaderships, so this broker gives them up at once, before the metadata confirm it.
+    if (lacksRoom && !this.#lackedRoom) this.#yield()
+    this.#lackedRoom = lacksRoom
+    this.#saidCordoned = this.#options.isCordoned()
+    try {
+      const answer = await channel.heartbeat({
+        brokerId: this.#options.brokerId,
+        brokerEpoch: this.#brokerEpoch,
+        metadataOffset: metadata.current.offset,
+        wantFence: this.#wantFence,
+        wantShutDown: this.#wantShutDown,
+        lacksRoom,
+        isCordoned: this.#saidCordoned,
+      })
+      const { isFenced, shouldShutDown, sessionMs } = answer
+      const untilMs = sentMs + SURE_SHARE * sessionMs
+      this.#leases = this.#leases.filter((lease) => lease.untilMs > sentMs)
+      this.#leases.push({ offset: answer.metadataOffset, untilMs })
+      if (isFenced !== this.#isFenced) logger.info({ isFenced }, 'heartbeat answered')
+      this.#isFenced = isFenced
+      this.#sessionMs = sessionMs
+      this.#mayStop = shouldShutDown && this.#wantShutDown
+      this.#settle()
+    } catch (error) {
+      if (error instanceof KafkaError && error.code === ErrorCode.STALE_BROKER_EPOCH) {
+        this.stop()
+        failed(new Error(`another process has registered as this broker: ${error.message}`))
+        return
+      }
+      if (error instanceof KafkaError && error.code === ErrorCode.BROKER_ID_NOT_REGISTERED) {
+        await this.#registerAgain()
+        return
+      }
+      if (!(error instanceof KafkaError || error instanceof NetworkError)) throw error
+      const fields = { reason: error.message }
+      if (mayPass(error)) logger.debug(fields, 'heartbeat not answered')
+      else logger.error(fields, 'heartbeat refused')
+      if (this.#wantShutDown) this.#isStranded = !(await this.#options.mayHaveController())
+    }
+  }
+
+  /** Gives up all leaderships until the next heartbeat is answered and the metadata up to that point have been applied. */
+  #yield(): void {
+    this.#hasYielded = true
+    this.#leases = []
+    this.#sureUntilMs = Number.NEGATIVE_INFINITY
+  }
+
+  /**
+   * Registers again, after this broker was unregistered while it is alive. Retries repeat the same registration: an earlier
+   * attempt may have succeeded, and with another incarnation id, this broker would conflict with itself.
+   */
+  async #registerAgain(): Promise<void> {
+    const { channel, logger } = this.#options
+    this.#isFenced = true
+    this.#lackedRoom = false
+    this.#registeringAgain ??= { ...this.#options.registration(), livesOn: true }
+    try {
+      this.#brokerEpoch = await channel.registerBroker(this.#registeringAgain)
+      this.#registeringAgain = undefined
+      logger.warn({ brokerEpoch: this.#brokerEpoch }, 'registered again: it had been unregistered')
+    } catch (error) {
+      if (!(error instanceof KafkaError || error instanceof NetworkError)) throw error
+      logger.warn({ reason: error.message }, 'unregistered, and not registered again yet')
+    }
+  }
+
+  #until(until: () => boolean): Promise<void> {
+    if (until() || this.#stopped) return Promise.resolve()
+    return new Promise((resolve) => this.#waiting.push({ until, resolve }))
+  }
+
+  #settle(): void {
+    const waiting = this.#waiting
+    this.#waiting = []
+    for (const one of waiting) {
+      if (one.until()) one.resolve()
+      else this.#waiting.push(one)
+    }
+  }
+}
+
+/**
+ * Reports whether a request can be retried: it was not answered, there is no controller,
+ * its disk is full, or the session of an earlier incarnation has not expired yet.
+ */
+function mayPass(error: unknown): error is KafkaError | NetworkError {
+  if (error instanceof NetworkError) return true
+  if (!(error instanceof KafkaError)) return false
+  return (
+    error.code === ErrorCode.NOT_CONTROLLER ||
+    error.code === ErrorCode.KAFKA_STORAGE_ERROR ||
+    error.code === ErrorCode.DUPLICATE_BROKER_REGISTRATION
+  )
+}

@@ -1,0 +1,236 @@
+import { ErrorCode, KafkaError, type MetadataRecord } from '#protocol'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Clock, Logger } from '../../env/env.ts'
+import type { MetadataImage } from '../metadata/metadata-image.ts'
+import type { MetadataStore } from '../metadata/metadata-store.ts'
+import { cordonRecords, fenceRecords } from './broker-changes.ts'
+import type { BrokerPresence } from './broker-presence.ts'
+import { BrokerSessions } from './broker-sessions.ts'
+import type { ControllerOptions } from './controller.ts'
+import type { Decision } from './decision.ts'
+import { decideBalancing } from './elect-leaders.ts'
+import { initialFeatureLevels } from './features.ts'
+import {
+  type BrokerHeartbeat,
+  decideHeartbeat,
+  type HeartbeatAnswer,
+  livingBroker,
+} from './heartbeat.ts'
+import type { MetadataWriter } from './metadata-writer.ts'
+import { Chores } from './periodic-tasks.ts'
+import {
+  decideLoneRegistration,
+  decideRegistration,
+  decideUnregistration,
+  type Registration,
+} from './registration.ts'
+
+/** Manages which brokers are registered and which are in service. Used by the active controller. */
+export class BrokerRegistry {
+  readonly #clock: Clock
+  readonly #logger: Logger
+  readonly #config: BrokerConfig
+  readonly #brokerId: number
+  readonly #store: MetadataStore
+  readonly #writer: MetadataWriter
+  readonly #presence: BrokerPresence | undefined
+  readonly #firstRecords: () => readonly MetadataRecord[]
+  readonly #sessions = new BrokerSessions()
+  readonly #chores: Chores
+  /** Epochs of brokers that were fenced because their process seemed to be gone, by broker id. Some may turn out to be alive. */
+  readonly #takenForGone = new Map<number, number>()
+  /** True after `registerAlone`. */
+  #isAlone = false
+
+  constructor(options: ControllerOptions, writer: MetadataWriter) {
+    this.#clock = options.clock
+    this.#logger = options.logger
+    this.#config = options.config
+    this.#brokerId = options.brokerId
+    this.#store = options.store
+    this.#writer = writer
+    this.#presence = options.presence
+    this.#firstRecords = options.firstRecords ?? (() => [])
+    this.#chores = new Chores(this.#clock, this.#logger, {
+      sessionMs: () => this.#sessionMs,
+      balanceMs: () => this.#config.get('leader.imbalance.check.interval.seconds') * 1_000,
+      fenceSilentBrokers: () => this.#fenceSilentBrokers(),
+      balanceLeaders: () => this.#balanceLeaders(),
+      paused: (pausedMs) => this.#sessions.forgive(pausedMs),
+    })
+  }
+
+  /**
+   * Registers the only broker of a cluster, and announces the image. Without `cleanShutdown`, records that clients have read may
+   * be lost, so all partitions get a new leader epoch, from which the clients notice it.
+   */
+  async registerAlone(registration: Registration, cleanShutdown: boolean): Promise<void> {
+    await this.#writer.write((image) =>
+      this.#withFirstRecords(image, decideLoneRegistration(image, registration, cleanShutdown)),
+    )
+    this.#isAlone = true
+    const { topicsById, brokers } = this.#store.current
+    const brokerEpoch = brokers.get(this.#brokerId)?.brokerEpoch
+    this.#logger.debug({ brokerEpoch, topicCount: topicsById.size, cleanShutdown }, 'registered')
+    this.#store.announce()
+  }
+
+  /** Records, now and after each change, whether the only broker is cordoned. Others say so in their heartbeats. */
+  async followCordoning(isCordoned: () => boolean): Promise<void> {
+    const update = () =>
+      this.#writer.write((image) => {
+        const broker = image.brokers.get(this.#brokerId)
+        return { records: broker ? cordonRecords(broker, isCordoned()) : [], response: undefined }
+      })
+    await update()
+    this.#config.onChange((changed) => {
+      if (changed.has('cordoned.log.dirs')) update().catch(unlessStopping)
+    })
+  }
+
+  /** Adds the first records of a new cluster to its first registration. */
+  #withFirstRecords<Response>(
+    image: MetadataImage,
+    decision: Decision<Response>,
+  ): Decision<Response> {
+    if (image.features.size > 0) return decision
+    const levels = [...initialFeatureLevels].map(
+      ([name, level]): MetadataRecord => ({ type: 'FeatureLevelRecord', name, level }),
+    )
+    return { ...decision, records: [...this.#firstRecords(), ...levels, ...decision.records] }
+  }
+
+  /** Registers a broker. Resolves to the broker epoch. */
+  async register(registration: Registration): Promise<number> {
+    const { brokerId, incarnationId } = registration
+    const hasSession = this.#sessions.isAlive(brokerId, this.#clock.monotonicMs(), this.#sessionMs)
+    await this.#writer.write((image) =>
+      this.#withFirstRecords(
+        image,
+        decideRegistration(image, this.#config, registration, hasSession),
+      ),
+    )
+    const broker = this.#store.current.brokers.get(brokerId)
+    if (broker?.incarnationId !== incarnationId) {
+      const reason = `another broker with the id ${brokerId} has registered meanwhile`
+      throw new KafkaError(ErrorCode.DUPLICATE_BROKER_REGISTRATION, reason)
+    }
+    const { brokerEpoch } = broker
+    this.#sessions.heard(brokerId, brokerEpoch, -1, this.#clock.monotonicMs())
+    this.#chores.begin()
+    this.#logger.info({ brokerId, brokerEpoch }, 'broker registered')
+    return brokerEpoch
+  }
+
+  /** Records a heartbeat, and moves the broker to its next state if necessary. */
+  async heartbeat(heartbeat: BrokerHeartbeat): Promise<HeartbeatAnswer> {
+    const { brokerId, brokerEpoch, metadataOffset } = heartbeat
+    // An answer lets the broker lead partitions until its session ends.
+    this.#writer.requireLeadership()
+    if (this.#takenForGone.get(brokerId) === brokerEpoch) {
+      this.#takenForGone.delete(brokerId)
+      this.#presence?.wasWrong(brokerId)
+      this.#logger.warn({ brokerId }, 'a broker that was considered dead is alive')
+    }
+    const decision = await this.#writer.write((image) => {
+      livingBroker(image, heartbeat)
+      this.#sessions.heard(brokerId, brokerEpoch, metadataOffset, this.#clock.monotonicMs())
+      return decideHeartbeat(image, this.#config, this.#sessions, heartbeat)
+    })
+    return { ...decision, metadataOffset: this.#store.current.offset }
+  }
+
+  /**
+   * Unregisters a broker. The only broker of a cluster cannot be
+   * unregistered, since no controller would be left to register it again.
+   */
+  async unregister(brokerId: number): Promise<void> {
+    if (this.#isAlone && brokerId === this.#brokerId) {
+      const reason = `broker ${brokerId} is the only one of the cluster and cannot be unregistered`
+      throw new KafkaError(ErrorCode.INVALID_REQUEST, reason)
+    }
+    await this.#writer.write((image) => decideUnregistration(image, this.#config, brokerId))
+    this.#logger.info({ brokerId }, 'broker unregistered')
+  }
+
+  /** Called when this node becomes the active controller. */
+  begin(): void {
+    const { current } = this.#store
+    this.#sessions.begin(current, this.#clock.monotonicMs())
+    const others = [...current.brokers.keys()].filter((brokerId) => brokerId !== this.#brokerId)
+    if (others.length > 0) this.#chores.begin()
+    // The previous controller may have been a broker as well, and others may have died with it.
+    for (const brokerId of others) void this.doubt(brokerId)
+  }
+
+  /** Called when this node is no longer the active controller, or stops. Idempotent. */
+  end(): void {
+    this.#chores.end()
+  }
+
+  get #sessionMs(): number {
+    return this.#config.get('broker.session.timeout.ms')
+  }
+
+  /**
+   * Called when a broker may have died. If its address refuses connections and no heartbeat arrives meanwhile, the broker is
+   * fenced at once, not only when its session expires. If it is alive after all, it returns with its next heartbeat, and its
+   * address is not trusted again. So an unreliable network cannot fence it repeatedly.
+   */
+  async doubt(brokerId: number): Promise<void> {
+    const broker = this.#store.current.brokers.get(brokerId)
+    if (!this.#writer.isActive || broker === undefined || broker.fenced) return
+    const sinceMs = this.#clock.monotonicMs()
+    if (!(await this.#presence?.isGone(brokerId))) return
+    const { brokerEpoch } = broker
+    try {
+      const isFenced = await this.#writer.write((image) => {
+        const now = image.brokers.get(brokerId)
+        const isSame = now?.brokerEpoch === brokerEpoch && !now.fenced
+        if (!isSame || this.#sessions.wasHeardSince(brokerId, sinceMs)) {
+          return { records: [], response: false }
+        }
+        return { records: fenceRecords(image, this.#config, now), response: true }
+      })
+      if (!isFenced) return
+      this.#takenForGone.set(brokerId, brokerEpoch)
+      this.#logger.warn({ brokerId }, 'broker fenced: its process is gone')
+    } catch (error) {
+      // Another controller checks for itself.
+      if (!(error instanceof KafkaError)) throw error
+    }
+  }
+
+  /** Fences brokers whose session has expired. This broker is excluded, since its process is alive. */
+  async #fenceSilentBrokers(): Promise<void> {
+    const nowMs = this.#clock.monotonicMs()
+    const expired = this.#sessions
+      .expired(this.#store.current, nowMs, this.#sessionMs)
+      .filter((brokerId) => brokerId !== this.#brokerId)
+    for (const brokerId of expired) {
+      const isFenced = await this.#writer.write((image) => {
+        const broker = image.brokers.get(brokerId)
+        if (broker === undefined || this.#sessions.isAlive(brokerId, nowMs, this.#sessionMs)) {
+          return { records: [], response: false }
+        }
+        return { records: fenceRecords(image, this.#config, broker), response: true }
+      })
+      if (!isFenced) continue
+      this.#logger.warn(
+        { brokerId, sessionMs: this.#sessionMs },
+        'broker fenced: its heartbeats have stopped',
+      )
+    }
+  }
+
+  async #balanceLeaders(): Promise<void> {
+    if (!this.#config.get('auto.leader.rebalance.enable')) return
+    const moved = await this.#writer.write((image) => decideBalancing(image, this.#config))
+    if (moved > 0) this.#logger.info({ partitions: moved }, 'leaders moved to preferred replicas')
+  }
+}
+
+/** Ignores that the broker is stopping, or that its disk is full or fails, which affects all other changes as well. */
+function unlessStopping(error: unknown): void {
+  if (!(error instanceof KafkaError)) throw error
+}

@@ -1,0 +1,140 @@
+import { ErrorCode, KafkaError, type MetadataRecord } from '#protocol'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Random } from '../../env/env.ts'
+import type { TopicImage } from '../metadata/image.ts'
+import type { MetadataImage } from '../metadata/metadata-image.ts'
+import {
+  type ChargePartitions,
+  type Decision,
+  type Outcome,
+  outcomeOf,
+  repeatedIn,
+} from './decision.ts'
+import { MAX_CHANGES_PER_REQUEST, requireFewChanges } from './limits.ts'
+import { newPartitionRecord } from './partition-records.ts'
+import { checkAssignments, checkRoom, placeReplicas } from './replica-placement.ts'
+
+export interface MorePartitions {
+  readonly name: string
+  /** The new total number of partitions. */
+  readonly partitionCount: number
+  /** One entry per added partition. If null, the controller places the replicas. */
+  readonly assignments: readonly (readonly number[])[] | null
+}
+
+export interface PartitionCreationOptions {
+  readonly random: Random
+  readonly validateOnly: boolean
+  readonly charge?: ChargePartitions | undefined
+}
+
+/** Adds partitions to topics, each of which can fail separately. There is one outcome per distinct name, with the topic id. */
+export function decideCreatePartitions(
+  image: MetadataImage,
+  config: BrokerConfig,
+  topics: readonly MorePartitions[],
+  { random, validateOnly, charge }: PartitionCreationOptions,
+): Decision<ReadonlyMap<string, Outcome<string>>> {
+  requireFewChanges(topics.length, 'topics')
+  const outcomes = new Map<string, Outcome<string>>()
+  const records: MetadataRecord[] = []
+  const placed = new Map<number, number>()
+  const repeated = repeatedIn(topics.map(({ name }) => name))
+  for (const requested of topics) {
+    if (outcomes.has(requested.name)) continue
+    const outcome = outcomeOf(() => {
+      if (repeated.has(requested.name)) {
+        throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the topic appears twice in the request')
+      }
+      const topic = existingTopic(image, requested.name)
+      const assignments = assignmentsOf(image, random, topic, requested)
+      if (records.length + assignments.length > MAX_CHANGES_PER_REQUEST) {
+        throw new KafkaError(
+          ErrorCode.POLICY_VIOLATION,
+          `one request creates at most ${MAX_CHANGES_PER_REQUEST} partitions`,
+        )
+      }
+      checkRoom(image, assignments, placed, config.get('ottla.partitions.per.broker.max'))
+      charge?.(assignments.length)
+      return { topic, assignments }
+    })
+    if (outcome.error !== undefined) {
+      outcomes.set(requested.name, outcome)
+      continue
+    }
+    const { topic, assignments } = outcome.value
+    outcomes.set(requested.name, { value: topic.topicId })
+    const leaderEpoch = firstEpoch(topic)
+    for (const [index, replicas] of assignments.entries()) {
+      const partitionIndex = topic.partitions.length + index
+      const { topicId } = topic
+      records.push(newPartitionRecord(image, topicId, partitionIndex, replicas, leaderEpoch))
+    }
+  }
+  return { records: validateOnly ? [] : records, response: outcomes }
+}
+
+function assignmentsOf(
+  image: MetadataImage,
+  random: Random,
+  topic: TopicImage,
+  { partitionCount, assignments }: MorePartitions,
+): readonly (readonly number[])[] {
+  const before = topic.partitions.length
+  const replicationFactor = replicationFactorOf(topic)
+  if (partitionCount <= before) {
+    throw new KafkaError(
+      ErrorCode.INVALID_PARTITIONS,
+      `the topic already has ${before} partitions, and the new number must be higher`,
+    )
+  }
+  const added = partitionCount - before
+  if (added > MAX_CHANGES_PER_REQUEST) {
+    throw new KafkaError(
+      ErrorCode.INVALID_PARTITIONS,
+      `at most ${MAX_CHANGES_PER_REQUEST} partitions are added at once`,
+    )
+  }
+  if (assignments === null) {
+    const firstBroker = random.below(Math.max(image.brokers.size, 1))
+    return placeReplicas(image, added, replicationFactor, firstBroker)
+  }
+  if (assignments.length !== added) {
+    throw new KafkaError(
+      ErrorCode.INVALID_REPLICA_ASSIGNMENT,
+      `${added} partitions are added, but ${assignments.length} are assigned`,
+    )
+  }
+  checkAssignments(image, assignments, replicationFactor, before)
+  return assignments
+}
+
+function existingTopic(image: MetadataImage, name: string): TopicImage {
+  const topic = image.topicsByName.get(name)
+  if (topic === undefined) {
+    throw new KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'there is no such topic')
+  }
+  if (topic.internal) {
+    // The number of partitions determines to which of them a group or transaction belongs.
+    throw new KafkaError(
+      ErrorCode.INVALID_TOPIC_EXCEPTION,
+      'the number of partitions of an internal topic cannot change',
+    )
+  }
+  return topic
+}
+
+/** Returns the replication factor that the topic has once its reassignments are complete. */
+function replicationFactorOf({ partitions }: TopicImage): number {
+  const [first] = partitions
+  return first === undefined ? 1 : first.replicas.length - first.removingReplicas.length
+}
+
+/**
+ * Returns the leader epoch of new partitions. Like those of the first partitions, it
+ * must be above the epochs of a deleted topic with the same name, see `FormerEpochs`.
+ */
+function firstEpoch({ partitions }: TopicImage): number {
+  const first = partitions[0]?.leaderEpoch ?? 0
+  return partitions.reduce((lowest, { leaderEpoch }) => Math.min(lowest, leaderEpoch), first)
+}

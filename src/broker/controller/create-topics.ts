@@ -1,0 +1,280 @@
+import { ErrorCode, KafkaError, type MetadataRecord, randomUuid, ZERO_UUID } from '#protocol'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { CLUSTER_METADATA_TOPIC, isInternalTopic } from '../../config/internal-topics.ts'
+import { validateTopicConfigs } from '../../config/topic-config.ts'
+import type { Random } from '../../env/env.ts'
+import {
+  ConfigResourceType,
+  collisionKey,
+  type MetadataImage,
+  mayCollide,
+} from '../metadata/metadata-image.ts'
+import { refuseTopicName } from '../metadata/topic-name.ts'
+import {
+  type ChargePartitions,
+  type Decision,
+  type Outcome,
+  outcomeOf,
+  repeatedIn,
+} from './decision.ts'
+import type { FormerEpochs } from './former-epochs.ts'
+import { internalTopicConfigs } from './internal-topic-settings.ts'
+import { MAX_CHANGES_PER_REQUEST, MAX_CONFIG_VALUE_BYTES, requireFewChanges } from './limits.ts'
+import { newPartitionRecord } from './partition-records.ts'
+import { checkAssignments, checkRoom, placeReplicas } from './replica-placement.ts'
+
+export interface NewTopic {
+  readonly name: string
+  /** -1 for `num.partitions`. */
+  readonly partitionCount: number
+  /** -1 for `default.replication.factor`. */
+  readonly replicationFactor: number
+  /** Manual replica assignments. If empty, the controller places the replicas. */
+  readonly assignments: readonly {
+    readonly partitionIndex: number
+    readonly brokerIds: readonly number[]
+  }[]
+  readonly configs: readonly { readonly name: string; readonly value: string | null }[]
+}
+
+export interface CreatedTopic {
+  /** `ZERO_UUID` if the request was only validated. */
+  readonly topicId: string
+  readonly partitionCount: number
+  readonly replicationFactor: number
+  /** Configs set for the topic. */
+  readonly configs: ReadonlyMap<string, string>
+}
+
+/** What the new topics depend on besides the image. */
+export interface TopicRules {
+  readonly config: BrokerConfig
+  readonly random: Random
+  readonly formerEpochs: Pick<FormerEpochs, 'firstEpoch'>
+}
+
+export interface CreateTopicsOptions {
+  readonly validateOnly: boolean
+  /** Allows internal topics. They are created by the broker itself, and by clients if the configuration allows that. */
+  readonly internal: boolean
+  readonly charge?: ChargePartitions | undefined
+}
+
+/** Creates topics. Each topic is created completely or refused, with one outcome per distinct name. */
+export function decideCreateTopics(
+  image: MetadataImage,
+  rules: TopicRules,
+  topics: readonly NewTopic[],
+  options: CreateTopicsOptions,
+): Decision<ReadonlyMap<string, Outcome<CreatedTopic>>> {
+  const outcomes = new Map<string, Outcome<CreatedTopic>>()
+  const records: MetadataRecord[] = []
+  const request = new RequestedTopics(topics)
+  for (const topic of topics) {
+    if (outcomes.has(topic.name)) continue
+    const outcome = outcomeOf(() => {
+      request.check(topic, options)
+      checkName(image, request, topic.name)
+      const creation = create(image, rules, request, topic)
+      options.charge?.(creation.created.partitionCount)
+      return creation
+    })
+    if (outcome.error !== undefined) {
+      outcomes.set(topic.name, outcome)
+      continue
+    }
+    const { created, topicRecords } = outcome.value
+    if (options.validateOnly) {
+      outcomes.set(topic.name, { value: { ...created, topicId: ZERO_UUID } })
+      continue
+    }
+    outcomes.set(topic.name, { value: created })
+    for (const record of topicRecords) records.push(record)
+  }
+  return { records, response: outcomes }
+}
+
+function create(
+  image: MetadataImage,
+  rules: TopicRules,
+  request: RequestedTopics,
+  topic: NewTopic,
+): { created: CreatedTopic; topicRecords: MetadataRecord[] } {
+  const { config, random, formerEpochs } = rules
+  const configs = configsOf(topic, config)
+  const assignments = assignmentsOf(image, rules, request, topic)
+  checkRoom(image, assignments, request.placed, config.get('ottla.partitions.per.broker.max'))
+  const { name } = topic
+  request.taken(name)
+  const topicId = newTopicId(random, image)
+  const topicRecords: MetadataRecord[] = [{ type: 'TopicRecord', name, topicId }]
+  for (const [key, value] of configs) {
+    const resourceType = ConfigResourceType.TOPIC
+    topicRecords.push({ type: 'ConfigRecord', resourceType, resourceName: name, key, value })
+  }
+  const leaderEpoch = formerEpochs.firstEpoch(name)
+  for (const [partitionIndex, replicas] of assignments.entries()) {
+    topicRecords.push(newPartitionRecord(image, topicId, partitionIndex, replicas, leaderEpoch))
+  }
+  const partitionCount = assignments.length
+  const replicationFactor = assignments[0]?.length ?? 0
+  return { created: { topicId, partitionCount, replicationFactor, configs }, topicRecords }
+}
+
+/** Returns the configs of the topic. Throws if they are invalid. */
+function configsOf(topic: NewTopic, config: BrokerConfig): ReadonlyMap<string, string> {
+  const configs = new Map<string, string>(internalTopicConfigs(topic.name, config))
+  for (const { name, value } of topic.configs) {
+    if (value === null) {
+      throw new KafkaError(ErrorCode.INVALID_CONFIG, `${name} has no value`)
+    }
+    if (Buffer.byteLength(value) > MAX_CONFIG_VALUE_BYTES) {
+      throw new KafkaError(ErrorCode.INVALID_CONFIG, `the value of ${name} is too long`)
+    }
+    configs.set(name, value)
+  }
+  const refusal = validateTopicConfigs(configs, config.topicConfig())
+  if (refusal !== undefined) {
+    throw new KafkaError(ErrorCode.INVALID_CONFIG, `${refusal.key} ${refusal.reason}`)
+  }
+  return configs
+}
+
+function assignmentsOf(
+  image: MetadataImage,
+  { config, random }: TopicRules,
+  request: RequestedTopics,
+  topic: NewTopic,
+): readonly (readonly number[])[] {
+  if (topic.assignments.length > 0) return assignedByHand(image, request, topic)
+  const { partitionCount, replicationFactor } = topic
+  if (partitionCount !== -1 && partitionCount < 1) {
+    throw new KafkaError(
+      ErrorCode.INVALID_PARTITIONS,
+      'the number of partitions must be above 0, or -1 for the default of the broker',
+    )
+  }
+  if (replicationFactor !== -1 && replicationFactor < 1) {
+    throw new KafkaError(
+      ErrorCode.INVALID_REPLICATION_FACTOR,
+      'the replication factor must be above 0, or -1 for the default of the broker',
+    )
+  }
+  const count = partitionCount === -1 ? config.get('num.partitions') : partitionCount
+  request.checkSize(count)
+  return placeReplicas(
+    image,
+    count,
+    replicationFactor === -1 ? config.get('default.replication.factor') : replicationFactor,
+    random.below(Math.max(image.brokers.size, 1)),
+  )
+}
+
+/** State shared by the topics of one request. */
+class RequestedTopics {
+  readonly placed = new Map<number, number>()
+  readonly #repeated: ReadonlySet<string>
+  readonly #collisionKeys = new Map<string, string>()
+  #changes = 0
+
+  constructor(topics: readonly NewTopic[]) {
+    requireFewChanges(topics.length, 'topics')
+    this.#repeated = repeatedIn(topics.map(({ name }) => name))
+  }
+
+  check({ name }: NewTopic, { internal }: CreateTopicsOptions): void {
+    if (this.#repeated.has(name)) {
+      throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the topic appears twice in the request')
+    }
+    if (name === CLUSTER_METADATA_TOPIC || (isInternalTopic(name) && !internal)) {
+      throw new KafkaError(
+        ErrorCode.INVALID_TOPIC_EXCEPTION,
+        'internal topics are created by the broker itself',
+      )
+    }
+  }
+
+  checkSize(partitionCount: number): void {
+    if (partitionCount > MAX_CHANGES_PER_REQUEST) {
+      throw new KafkaError(
+        ErrorCode.INVALID_PARTITIONS,
+        `a topic is created with at most ${MAX_CHANGES_PER_REQUEST} partitions`,
+      )
+    }
+    if (this.#changes + partitionCount > MAX_CHANGES_PER_REQUEST) {
+      throw new KafkaError(
+        ErrorCode.POLICY_VIOLATION,
+        `one request creates at most ${MAX_CHANGES_PER_REQUEST} topics and partitions`,
+      )
+    }
+    this.#changes += partitionCount
+  }
+
+  nameCollidingWith(name: string): string | undefined {
+    return this.#collisionKeys.get(collisionKey(name))
+  }
+
+  taken(name: string): void {
+    if (mayCollide(name)) this.#collisionKeys.set(collisionKey(name), name)
+  }
+}
+
+function checkName(image: MetadataImage, request: RequestedTopics, name: string): void {
+  const refusal = refuseTopicName(name)
+  if (refusal !== undefined) throw new KafkaError(ErrorCode.INVALID_TOPIC_EXCEPTION, refusal)
+  if (image.topicsByName.has(name)) {
+    // Kafka's wording: scripts look for it in the output of `kafka-topics.sh`.
+    throw new KafkaError(ErrorCode.TOPIC_ALREADY_EXISTS, `Topic '${name}' already exists.`)
+  }
+  if (!mayCollide(name)) return
+  const other = image.collidingNames.get(collisionKey(name)) ?? request.nameCollidingWith(name)
+  if (other !== undefined) {
+    throw new KafkaError(
+      ErrorCode.INVALID_TOPIC_EXCEPTION,
+      `the name differs only in "." and "_" from that of the topic ${other}`,
+    )
+  }
+}
+
+function assignedByHand(
+  image: MetadataImage,
+  request: RequestedTopics,
+  { assignments, partitionCount, replicationFactor }: NewTopic,
+): readonly (readonly number[])[] {
+  if (partitionCount !== -1 || replicationFactor !== -1) {
+    throw new KafkaError(
+      ErrorCode.INVALID_REQUEST,
+      'with assignments, the number of partitions and the replication factor must be -1',
+    )
+  }
+  request.checkSize(assignments.length)
+  const byIndex: (readonly number[])[] = []
+  for (const { partitionIndex, brokerIds } of assignments) {
+    if (byIndex[partitionIndex] !== undefined) {
+      throw new KafkaError(
+        ErrorCode.INVALID_REPLICA_ASSIGNMENT,
+        `partition ${partitionIndex} is assigned twice`,
+      )
+    }
+    if (partitionIndex < 0 || partitionIndex >= assignments.length) {
+      throw new KafkaError(
+        ErrorCode.INVALID_REPLICA_ASSIGNMENT,
+        'the assigned partitions must be numbered from 0 without a gap',
+      )
+    }
+    byIndex[partitionIndex] = brokerIds
+  }
+  checkAssignments(image, byIndex, byIndex[0]?.length ?? 0)
+  return byIndex
+}
+
+/** Kafka reserves the ids 0 and 1 (KIP-516). */
+const RESERVED_ID = Buffer.from('00000000000000000000000000000001', 'hex').toString('base64url')
+
+function newTopicId(random: Random, image: MetadataImage): string {
+  for (;;) {
+    const topicId = randomUuid(random)
+    const isReserved = topicId === ZERO_UUID || topicId === RESERVED_ID
+    if (!isReserved && !image.topicsById.has(topicId)) return topicId
+  }
+}

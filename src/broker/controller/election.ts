@@ -1,0 +1,266 @@
+import type { PartitionChangeRecord } from '#protocol'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { PartitionImage, TopicImage } from '../metadata/image.ts'
+import type { MetadataImage } from '../metadata/metadata-image.ts'
+import { isInService, preferRoom } from './partition-records.ts'
+
+/** Determines which brokers can be leaders, according to an image. */
+export class ElectionRules {
+  readonly #image: MetadataImage
+  readonly #config: BrokerConfig
+
+  /** `change`: a change of a broker in the same batch of records. */
+  constructor(image: MetadataImage, config: BrokerConfig, change?: BrokerChange) {
+    this.#image = change === undefined ? image : changedImage(image, change)
+    this.#config = config
+  }
+
+  /**
+   * Reports whether the broker is registered, not fenced and not shutting down. Only such brokers can be leaders or in the ISR.
+   */
+  inService(brokerId: number): boolean {
+    return isInService(this.#image.brokers.get(brokerId))
+  }
+
+  /** Returns those of the brokers that have disk space, or all if none has. */
+  preferRoom(brokerIds: readonly number[]): readonly number[] {
+    return preferRoom(this.#image, brokerIds)
+  }
+
+  lacksRoom(brokerId: number): boolean {
+    return this.#image.brokers.get(brokerId)?.lacksRoom === true
+  }
+
+  minInSyncReplicas({ configs }: TopicImage): number {
+    return this.#config.topicConfig(configs)['min.insync.replicas']
+  }
+
+  allowsUnclean({ configs }: TopicImage): boolean {
+    return this.#config.topicConfig(configs)['unclean.leader.election.enable']
+  }
+}
+
+export interface BrokerChange {
+  readonly brokerId: number
+  readonly fenced?: boolean
+  readonly inControlledShutdown?: boolean
+  readonly lacksRoom?: boolean
+}
+
+function changedImage(image: MetadataImage, change: BrokerChange): MetadataImage {
+  const broker = image.brokers.get(change.brokerId)
+  if (broker === undefined) return image
+  const brokers = new Map(image.brokers).set(change.brokerId, { ...broker, ...change })
+  return { ...image, brokers }
+}
+
+/** The desired changes of a partition. Omitted fields stay as they are, unless other changes affect them. */
+export interface PartitionTarget {
+  readonly replicas?: readonly number[]
+  readonly addingReplicas?: readonly number[]
+  readonly removingReplicas?: readonly number[]
+  readonly inSyncReplicas?: readonly number[]
+  /** A broker that may have lost records, and so is no longer an eligible leader replica. */
+  readonly mayHaveLost?: number
+  /** A broker that has certainly lost its replica. As last known leader, it would make the others discard their records. */
+  readonly hasLost?: number
+  /** `preferred` elects the first replica if possible; `unclean` elects any replica if no complete one is available. */
+  readonly election?: 'preferred' | 'unclean'
+  /** True if the leader has recovered from an unclean election. */
+  readonly recovered?: boolean
+}
+
+/**
+ * Returns the records that bring the partitions of the topics to their targets. Those for which `targetOf` returns undefined
+ * stay as they are.
+ */
+export function changePartitions(
+  topics: Iterable<TopicImage>,
+  rules: ElectionRules,
+  targetOf: (partition: PartitionImage, topic: TopicImage) => PartitionTarget | undefined,
+): PartitionChangeRecord[] {
+  const records: PartitionChangeRecord[] = []
+  for (const topic of topics) {
+    for (const [index, partition] of topic.partitions.entries()) {
+      const target = targetOf(partition, topic)
+      const record = target && changePartition(topic, index, rules, target)
+      if (record !== undefined) records.push(record)
+    }
+  }
+  return records
+}
+
+/**
+ * Returns the record that brings a partition to its target, or undefined if nothing changes. Completes a finished reassignment,
+ * elects a leader, and maintains the eligible leader replicas (KIP-966).
+ */
+export function changePartition(
+  topic: TopicImage,
+  partitionIndex: number,
+  rules: ElectionRules,
+  target: PartitionTarget,
+): PartitionChangeRecord | undefined {
+  const before = topic.partitions[partitionIndex]!
+  const members = reassigned({
+    replicas: target.replicas ?? before.replicas,
+    addingReplicas: target.addingReplicas ?? before.addingReplicas,
+    removingReplicas: target.removingReplicas ?? before.removingReplicas,
+    inSyncReplicas: target.inSyncReplicas ?? before.inSyncReplicas,
+  })
+  const eligible = eligibleReplicas(topic, before, members, rules, target.mayHaveLost)
+  const allowUnclean = target.election === 'unclean' || rules.allowsUnclean(topic)
+  const candidates = { leaderId: before.leaderId, ...members, ...eligible }
+  const { leaderId, isUnclean } = elect(candidates, rules, {
+    preferred: target.election === 'preferred',
+    allowUnclean,
+  })
+  let { inSyncReplicas } = members
+  let { elr, lastKnownElr } = eligible
+  if (leaderId !== -1 && !inSyncReplicas.includes(leaderId)) {
+    inSyncReplicas = [leaderId]
+    elr = isUnclean ? [] : elr.filter((brokerId) => brokerId !== leaderId)
+    lastKnownElr = []
+    if (inSyncReplicas.length >= enough(topic, members, rules)) elr = []
+  }
+  if (leaderId === -1 && before.leaderId !== -1) lastKnownElr = [before.leaderId]
+  if (members.replicas.length > 1) {
+    lastKnownElr = lastKnownElr.filter((brokerId) => brokerId !== target.hasLost)
+  }
+  const recovering = isUnclean || (before.recovering && target.recovered !== true)
+  const removed = before.replicas.some((brokerId) => !members.replicas.includes(brokerId))
+  return recordOf(
+    { topicId: topic.topicId, partitionIndex, before },
+    { elr, lastKnownElr, leaderId, recovering, ...members, inSyncReplicas },
+    // A new leader epoch tells a removed replica, and everybody who still uses it, that it has been removed.
+    leaderId !== before.leaderId || removed || isUnclean,
+  )
+}
+
+interface Members {
+  readonly replicas: readonly number[]
+  readonly addingReplicas: readonly number[]
+  readonly removingReplicas: readonly number[]
+  readonly inSyncReplicas: readonly number[]
+}
+
+/** Completes a reassignment if all added replicas are in sync, and at least one of the remaining ones. */
+function reassigned(members: Members): Members {
+  const { replicas, addingReplicas, removingReplicas, inSyncReplicas } = members
+  if (addingReplicas.length === 0 && removingReplicas.length === 0) return members
+  const stays = (brokerId: number) => !removingReplicas.includes(brokerId)
+  const staying = inSyncReplicas.filter(stays)
+  const isDone =
+    addingReplicas.every((brokerId) => inSyncReplicas.includes(brokerId)) && staying.length > 0
+  if (!isDone) return members
+  return {
+    replicas: replicas.filter(stays),
+    addingReplicas: [],
+    removingReplicas: [],
+    inSyncReplicas: staying,
+  }
+}
+
+/**
+ * Returns the effective `min.insync.replicas`. While the ISR is smaller, no write with acks=all is acknowledged, so replicas that
+ * leave it stay complete. Replicas that are being added do not raise the value.
+ */
+function enough(
+  topic: TopicImage,
+  { replicas, addingReplicas }: Pick<Members, 'replicas' | 'addingReplicas'>,
+  rules: ElectionRules,
+): number {
+  return Math.min(rules.minInSyncReplicas(topic), replicas.length - addingReplicas.length)
+}
+
+function eligibleReplicas(
+  topic: TopicImage,
+  before: PartitionImage,
+  members: Members,
+  rules: ElectionRules,
+  mayHaveLost: number | undefined,
+): { elr: readonly number[]; lastKnownElr: readonly number[] } {
+  const { replicas, inSyncReplicas } = members
+  if (inSyncReplicas.length >= enough(topic, members, rules)) return { elr: [], lastKnownElr: [] }
+  // `min.insync.replicas` was lowered after the old ELR members had
+  // left the ISR: records may have been acknowledged without them.
+  const wereEnough = before.inSyncReplicas.length >= enough(topic, before, rules)
+  const elr = new Set([...(wereEnough ? [] : before.elr), ...before.inSyncReplicas])
+  const counts = (brokerId: number) =>
+    replicas.includes(brokerId) && !inSyncReplicas.includes(brokerId) && brokerId !== mayHaveLost
+  return { elr: [...elr].filter(counts), lastKnownElr: before.lastKnownElr }
+}
+
+interface Candidates extends Members {
+  readonly leaderId: number
+  readonly elr: readonly number[]
+  readonly lastKnownElr: readonly number[]
+}
+
+function elect(
+  { replicas, addingReplicas, inSyncReplicas, elr, lastKnownElr, leaderId }: Candidates,
+  rules: ElectionRules,
+  { preferred, allowUnclean }: { preferred: boolean; allowUnclean: boolean },
+): { leaderId: number; isUnclean: boolean } {
+  const inService = (brokerId: number) => rules.inService(brokerId)
+  const inSync = replicas.filter(
+    (brokerId) => inSyncReplicas.includes(brokerId) && inService(brokerId),
+  )
+  const able = rules.preferRoom(inSync)
+  const first = able[0]
+  if (first !== undefined) {
+    const mayStay = able.includes(leaderId) && !(preferred && first === replicas[0])
+    return { leaderId: mayStay ? leaderId : first, isUnclean: false }
+  }
+  const eligible = replicas.find((brokerId) => elr.includes(brokerId) && inService(brokerId))
+  if (eligible !== undefined) return { leaderId: eligible, isUnclean: false }
+  // No replica is known to be complete. The last known leader was, and has reported no loss, so no other replica is better.
+  const isKnown = elr.length === 0 && inSyncReplicas.length === 0
+  const last = isKnown
+    ? replicas.find((brokerId) => lastKnownElr.includes(brokerId) && inService(brokerId))
+    : undefined
+  // Replicas that are being added may have few records yet, so they come last.
+  const settled = replicas.filter((brokerId) => !addingReplicas.includes(brokerId))
+  const anybody = allowUnclean ? [...settled, ...addingReplicas].find(inService) : undefined
+  const chosen = last ?? anybody
+  return { leaderId: chosen ?? -1, isUnclean: chosen !== undefined }
+}
+
+function recordOf(
+  { before, ...partition }: { topicId: string; partitionIndex: number; before: PartitionImage },
+  after: Omit<PartitionImage, 'leaderEpoch' | 'partitionEpoch'>,
+  newLeaderEpoch: boolean,
+): PartitionChangeRecord | undefined {
+  const changes = {
+    ...changedList('replicas', before, after),
+    ...changedList('inSyncReplicas', before, after),
+    ...changedList('addingReplicas', before, after),
+    ...changedList('removingReplicas', before, after),
+    ...changedList('elr', before, after),
+    ...changedList('lastKnownElr', before, after),
+    ...(newLeaderEpoch ? { leaderId: after.leaderId } : undefined),
+    ...(before.recovering === after.recovering
+      ? undefined
+      : { leaderRecoveryState: after.recovering ? 1 : 0 }),
+  }
+  if (Object.keys(changes).length === 0) return undefined
+  return { type: 'PartitionChangeRecord', ...partition, ...changes }
+}
+
+type ListField =
+  | 'replicas'
+  | 'inSyncReplicas'
+  | 'addingReplicas'
+  | 'removingReplicas'
+  | 'elr'
+  | 'lastKnownElr'
+
+function changedList<Field extends ListField>(
+  field: Field,
+  before: Pick<PartitionImage, Field>,
+  after: Pick<PartitionImage, Field>,
+): { [Name in ListField]?: readonly number[] } | undefined {
+  const [one, other] = [before[field], after[field]]
+  const same =
+    one.length === other.length && one.every((brokerId, index) => brokerId === other[index])
+  return same ? undefined : { [field]: other }
+}

@@ -1,0 +1,74 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import type { Clock, Logger, Timer } from '../../env/env.ts'
+
+export interface ChoresOfController {
+  readonly sessionMs: () => number
+  readonly balanceMs: () => number
+  fenceSilentBrokers(): Promise<void>
+  balanceLeaders(): Promise<void>
+  /** Called after the process was suspended for this long. */
+  paused(pausedMs: number): void
+}
+
+/** Number of checks per broker session timeout. */
+const LOOKS_PER_SESSION = 10
+
+/** Runs the periodic tasks of the active controller in a cluster of several brokers. */
+export class Chores {
+  readonly #clock: Clock
+  readonly #logger: Logger
+  readonly #work: ChoresOfController
+  #timer: Timer | undefined
+  #nextBalanceMs = 0
+  /** Incremented at each begin and end, so that a step that was running then does not schedule another one. */
+  #shift = 0
+
+  constructor(clock: Clock, logger: Logger, work: ChoresOfController) {
+    this.#clock = clock
+    this.#logger = logger
+    this.#work = work
+  }
+
+  /** Idempotent. */
+  begin(): void {
+    if (this.#timer !== undefined) return
+    this.#shift++
+    this.#nextBalanceMs = this.#clock.monotonicMs() + this.#work.balanceMs()
+    this.#later()
+  }
+
+  /** Idempotent. */
+  end(): void {
+    this.#shift++
+    this.#timer?.cancel()
+    this.#timer = undefined
+  }
+
+  #later(): void {
+    const pauseMs = Math.max(1, Math.floor(this.#work.sessionMs() / LOOKS_PER_SESSION))
+    const dueMs = this.#clock.monotonicMs() + pauseMs
+    const shift = this.#shift
+    this.#timer = this.#clock.after(pauseMs, () => {
+      // After a stall, heartbeats of that time are still unread. They must be processed before any broker counts as silent.
+      const lateMs = this.#clock.monotonicMs() - dueMs
+      if (lateMs > pauseMs) this.#work.paused(lateMs)
+      void this.#step().finally(() => {
+        if (shift === this.#shift) this.#later()
+      })
+    })
+  }
+
+  async #step(): Promise<void> {
+    try {
+      await this.#work.fenceSilentBrokers()
+      if (this.#clock.monotonicMs() < this.#nextBalanceMs) return
+      this.#nextBalanceMs = this.#clock.monotonicMs() + this.#work.balanceMs()
+      await this.#work.balanceLeaders()
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error
+      if (error.code !== ErrorCode.NOT_CONTROLLER) {
+        this.#logger.warn({ err: error }, 'a periodic task of the controller failed')
+      }
+    }
+  }
+}

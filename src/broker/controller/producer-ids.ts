@@ -1,0 +1,55 @@
+import { assert } from '../../base/assert.ts'
+import type { MetadataImage } from '../metadata/metadata-image.ts'
+import type { Decision } from './decision.ts'
+import { livingBroker } from './heartbeat.ts'
+
+/** Number of producer ids allocated at once. A crash loses the rest of a block, but no id is used twice. */
+export const PRODUCER_ID_BLOCK_SIZE = 1000
+
+/** The broker that gets a block of producer ids. */
+export interface ProducerIdOwner {
+  readonly brokerId: number
+  readonly brokerEpoch: number
+}
+
+/** Allocates the next block to a broker. The response is its first id. */
+export function decideProducerIdBlock(
+  image: MetadataImage,
+  owner: ProducerIdOwner,
+): Decision<number> {
+  livingBroker(image, owner)
+  const first = image.nextProducerId
+  const nextProducerId = first + PRODUCER_ID_BLOCK_SIZE
+  assert(Number.isSafeInteger(nextProducerId), 'producer ids last for ever')
+  return { records: [{ type: 'ProducerIdsRecord', ...owner, nextProducerId }], response: first }
+}
+
+/** Allocates producer ids from blocks. A block is committed to this broker before its first id is used. */
+export class ProducerIds {
+  #next = 0
+  #end = 0
+  #refill: Promise<void> | undefined
+  readonly #allocateBlock: () => Promise<number>
+
+  /** `allocateBlock` resolves to the first id of a new block when that is committed. */
+  constructor(allocateBlock: () => Promise<number>) {
+    this.#allocateBlock = allocateBlock
+  }
+
+  async take(): Promise<number> {
+    while (this.#next === this.#end) {
+      this.#refill ??= this.#takeBlock().finally(() => {
+        this.#refill = undefined
+      })
+      await this.#refill
+    }
+    return this.#next++
+  }
+
+  async #takeBlock(): Promise<void> {
+    const first = await this.#allocateBlock()
+    assert(first >= this.#end, 'blocks of producer ids only rise')
+    this.#next = first
+    this.#end = first + PRODUCER_ID_BLOCK_SIZE
+  }
+}

@@ -1,0 +1,181 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { groupBy } from '../../base/group-by.ts'
+import type { BrokerImage } from '../metadata/image.ts'
+import type { MetadataImage } from '../metadata/metadata-image.ts'
+import { isInService, preferRoom } from './partition-records.ts'
+
+/** The replicas of one new partition, starting with the preferred leader. */
+export type ReplicaAssignment = readonly number[]
+
+/**
+ * How many more replicas of a topic a broker may have than another before the others go first. Without this, racks of different
+ * sizes fill some brokers faster than others. With 0, most leaderships of a failed broker would move to the same one.
+ */
+const TOLERATED_EXCESS = 2
+
+/**
+ * Distributes new partitions over the brokers. Those in service become leaders in turn, and each partition uses as many racks as
+ * possible before two of its replicas share one. Brokers that are out of service or disk space get replicas only if there are too
+ * few others, and cordoned ones get none. `firstBroker` rotates the start, so that topics with a single partition are spread, too.
+ */
+export function placeReplicas(
+  image: MetadataImage,
+  partitionCount: number,
+  replicationFactor: number,
+  firstBroker: number,
+): ReplicaAssignment[] {
+  const { openCount, living, others } = candidatesIn(image)
+  if (replicationFactor < 1 || replicationFactor > 32_767) {
+    throw new KafkaError(
+      ErrorCode.INVALID_REPLICATION_FACTOR,
+      'the replication factor must be above 0, or -1 for the default of the broker',
+    )
+  }
+  if (living.length === 0 || replicationFactor > openCount) {
+    const reason =
+      living.length === 0
+        ? 'no broker that may get replicas is in service'
+        : `the replication factor is ${replicationFactor}, but the number of brokers that are not cordoned is ${openCount}`
+    throw new KafkaError(ErrorCode.INVALID_REPLICATION_FACTOR, reason)
+  }
+  const counts = new Map<number, number>()
+  const countOf = (brokerId: number) => counts.get(brokerId) ?? 0
+  return Array.from({ length: partitionCount }, (_, partition) => {
+    const position = firstBroker + partition
+    const leader = living[position % living.length]!
+    const rest = rotated(living, position + 1).filter((brokerId) => brokerId !== leader)
+    // Each round uses other followers, so that the leaderships of a failed broker are spread over all others.
+    const followers = rotated(rest, Math.floor(position / living.length))
+    const held = living.map(countOf)
+    const tolerated = Math.min(...held) + TOLERATED_EXCESS
+    if (Math.max(...held) > tolerated) {
+      const excess = (brokerId: number) => Math.max(countOf(brokerId), tolerated)
+      followers.sort((left, right) => excess(left) - excess(right))
+    }
+    const spare = living.length < replicationFactor ? rotated(others, position) : []
+    const replicas = overRacks(image, [leader, ...followers, ...spare], replicationFactor)
+    for (const brokerId of replicas) counts.set(brokerId, countOf(brokerId) + 1)
+    return replicas
+  })
+}
+
+/** The brokers that are not cordoned, both lists sorted by `rackByRack`. */
+interface Candidates {
+  readonly openCount: number
+  /** Brokers in service, without those that lack disk space if any other has some. */
+  readonly living: readonly number[]
+  readonly others: readonly number[]
+}
+
+/** Cached by the brokers of the image: one request may create thousands of topics. */
+const candidates = new WeakMap<MetadataImage['brokers'], Candidates>()
+
+function candidatesIn(image: MetadataImage): Candidates {
+  const known = candidates.get(image.brokers)
+  if (known !== undefined) return known
+  const open = [...image.brokers.values()].filter(({ isCordoned }) => !isCordoned)
+  const idsOf = (brokers: readonly BrokerImage[]) => brokers.map(({ brokerId }) => brokerId)
+  const able = preferRoom(image, idsOf(open.filter(isInService)))
+  const others = idsOf(open).filter((id) => !able.includes(id))
+  const found = {
+    openCount: open.length,
+    living: rackByRack(image, able),
+    others: rackByRack(image, others),
+  }
+  candidates.set(image.brokers, found)
+  return found
+}
+
+/**
+ * Sorts brokers so that neighbours are on different racks where possible. A broker without a rack counts as a rack of its own.
+ */
+function rackByRack(image: MetadataImage, brokerIds: readonly number[]): number[] {
+  const ascending = [...brokerIds].sort((left, right) => left - right)
+  const lists = [...groupBy(ascending, (brokerId) => rackOf(image, brokerId)).values()]
+  const longest = Math.max(0, ...lists.map(({ length }) => length))
+  return Array.from({ length: longest }, (_, place) =>
+    lists.flatMap((list) => list.slice(place, place + 1)),
+  ).flat()
+}
+
+function rackOf(image: MetadataImage, brokerId: number): string {
+  const rack = image.brokers.get(brokerId)?.rack
+  return rack === undefined || rack === null ? `broker ${brokerId}` : `rack ${rack}`
+}
+
+function rotated(list: readonly number[], by: number): number[] {
+  const start = list.length === 0 ? 0 : by % list.length
+  return [...list.slice(start), ...list.slice(0, start)]
+}
+
+/** Selects the first `count` candidates, but uses no rack twice while another one is unused. */
+function overRacks(image: MetadataImage, candidates: readonly number[], count: number): number[] {
+  const chosen: number[] = []
+  let left = [...candidates]
+  while (chosen.length < count) {
+    const racks = new Set<string>()
+    const later: number[] = []
+    for (const brokerId of left) {
+      const rack = rackOf(image, brokerId)
+      if (chosen.length < count && !racks.has(rack)) {
+        racks.add(rack)
+        chosen.push(brokerId)
+      } else later.push(brokerId)
+    }
+    left = later
+  }
+  return chosen
+}
+
+/**
+ * Validates manual assignments: known brokers that are not cordoned, none repeated, the same number
+ * of replicas for each partition, and at least one of them in service.
+ */
+export function checkAssignments(
+  image: MetadataImage,
+  assignments: readonly ReplicaAssignment[],
+  replicationFactor: number,
+  firstPartition = 0,
+): void {
+  for (const [index, brokerIds] of assignments.entries()) {
+    const refuse = (reason: string) => {
+      throw new KafkaError(
+        ErrorCode.INVALID_REPLICA_ASSIGNMENT,
+        `the assignment of partition ${firstPartition + index} ${reason}`,
+      )
+    }
+    if (brokerIds.length === 0) refuse('is empty')
+    if (new Set(brokerIds).size !== brokerIds.length) refuse('names a broker twice')
+    const unknown = brokerIds.find((brokerId) => !image.brokers.has(brokerId))
+    if (unknown !== undefined) refuse(`names the unknown broker ${unknown}`)
+    const cordoned = brokerIds.find((brokerId) => image.brokers.get(brokerId)?.isCordoned)
+    if (cordoned !== undefined) refuse(`names the cordoned broker ${cordoned}`)
+    if (brokerIds.length !== replicationFactor) {
+      refuse(`has ${brokerIds.length} replicas where others have ${replicationFactor}`)
+    }
+    if (!brokerIds.some((brokerId) => isInService(image.brokers.get(brokerId)))) {
+      refuse('names no live broker')
+    }
+  }
+}
+
+/** Throws if a broker would exceed `maxPerBroker` replicas. `placed` counts those that the request adds. */
+export function checkRoom(
+  image: MetadataImage,
+  assignments: readonly ReplicaAssignment[],
+  placed: Map<number, number>,
+  maxPerBroker: number,
+): void {
+  const added = new Map(placed)
+  for (const brokerId of assignments.flat()) {
+    const count = (added.get(brokerId) ?? 0) + 1
+    added.set(brokerId, count)
+    if ((image.replicaCounts.get(brokerId) ?? 0) + count > maxPerBroker) {
+      throw new KafkaError(
+        ErrorCode.INVALID_PARTITIONS,
+        `broker ${brokerId} would have more than ${maxPerBroker} partitions (ottla.partitions.per.broker.max)`,
+      )
+    }
+  }
+  for (const [brokerId, count] of added) placed.set(brokerId, count)
+}

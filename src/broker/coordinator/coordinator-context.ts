@@ -1,0 +1,359 @@
+import { ErrorCode, KafkaError, ProtocolError } from '#protocol'
+import { BrokenInvariant } from '../../base/assert.ts'
+import type { Clock, Timer } from '../../env/env.ts'
+import { Slice } from '../../env/time-budget.ts'
+import { answerForFailedAppend } from './append-error.ts'
+import type { Decision, Machine, RecordCodec, Shell } from './coordinator-shard.ts'
+import { Deadlines } from './deadlines.ts'
+import { Parked } from './parked.ts'
+import type {
+  MarkerToAppend,
+  PartitionStore,
+  StoredRecord,
+  TransactionalProducer,
+} from './partition-store.ts'
+
+/** Delay before a deadline that waits for replicas is due again. */
+const REPLICAS_RETRY_MS = 1_000
+/** Size of a stored record without its key and value, and of a batch without its records; rounded up. */
+const RECORD_OVERHEAD_BYTES = 32
+export const BATCH_OVERHEAD_BYTES = 61
+
+/** What all machines of an internal topic have in common. */
+export interface MachineOptions<M, R> {
+  readonly store: PartitionStore
+  readonly codec: RecordCodec<R>
+  readonly clock: Clock
+  readonly createMachine: (shell: Shell<R>) => M
+  /** Returns the size of the largest batch that the internal topic accepts. */
+  readonly maxBatchBytes: () => number
+}
+
+export interface IncarnationOptions<M, R> extends MachineOptions<M, R> {
+  readonly partition: number
+  readonly leaderEpoch: number
+  /** Called when the machine must be dropped, because a decision could not be stored or a bug has left it in an unknown state. */
+  readonly failed: (error: unknown) => void
+}
+
+/** A batch that is being appended, and the answers to release when it is committed. */
+interface PendingAppend {
+  committed: boolean
+  readonly answers: Answer[]
+}
+
+interface Answer {
+  resolve(): void
+  reject(error: KafkaError): void
+}
+
+/**
+ * One machine from its load until it is dropped. It belongs to one leader epoch, and a failure starts another one
+ * in the same epoch.
+ *
+ * | state   | meaning                                                 |
+ * | ------- | ------------------------------------------------------- |
+ * | loading | replays the log; requests are refused                   |
+ * | active  | decides, appends, replays, answers                      |
+ * | dropped | answers nothing more; waiting requests got errors       |
+ */
+export class Incarnation<M extends Machine<R>, R> implements Shell<R> {
+  readonly partition: number
+  readonly leaderEpoch: number
+  readonly deadlines = new Deadlines<R>()
+  readonly machine: M
+  readonly #options: IncarnationOptions<M, R>
+  #state: 'loading' | 'active' | 'dropped' = 'loading'
+  readonly #parked = new Set<{ reject(error: KafkaError): void }>()
+  /** Oldest first. The records are replayed already, but no answer that depends on them has been sent. */
+  readonly #appends: PendingAppend[] = []
+  /** Answers given by the current decision. They wait for its own records, too. */
+  #answers: Answer[] = []
+  #timer: Timer | undefined
+  #timerMs = Number.POSITIVE_INFINITY
+
+  constructor(options: IncarnationOptions<M, R>) {
+    this.#options = options
+    this.partition = options.partition
+    this.leaderEpoch = options.leaderEpoch
+    this.machine = options.createMachine(this)
+  }
+
+  get isActive(): boolean {
+    return this.#state === 'active'
+  }
+
+  get isDropped(): boolean {
+    return this.#state === 'dropped'
+  }
+
+  /** Replays the whole log. Returns the number of records that this version cannot read. */
+  async load(): Promise<number> {
+    const { store, codec, leaderEpoch } = this.#options
+    let unreadable = 0
+    await store.load(
+      this.partition,
+      leaderEpoch,
+      (stored, timestampMs, producer) => {
+        if (this.isDropped) return
+        const record = decodeOrUndefined(codec, stored)
+        if (record === undefined) unreadable++
+        else this.machine.replay(record, timestampMs, producer)
+      },
+      (marker) => {
+        if (!this.isDropped) this.machine.replayMarker?.(marker)
+      },
+    )
+    if (this.isDropped) return unreadable
+    this.machine.loaded()
+    this.#state = 'active'
+    this.#afterDecision()
+    this.#arm()
+    return unreadable
+  }
+
+  /** Runs a decision, and appends and replays its records. The answer is released when they are committed. */
+  run<Response>(decide: (machine: M) => Decision<R, Response>): Response | Promise<Response> {
+    const decision = this.#guarded(() => decide(this.machine))
+    const { records, mayBeSplit, response } = decision
+    if (decision.canBeRefused && records.length > 0) this.#requireReplicas()
+    try {
+      this.#append(records, mayBeSplit ?? false)
+    } catch (error) {
+      this.#options.failed(error)
+      throw error
+    }
+    if (!(response instanceof Parked)) return this.#release(response)
+    const answer = response.wait()
+    this.#afterDecision()
+    return answer
+  }
+
+  /**
+   * Like `run`, but the records are one batch of a producer's transaction. Throws if the log refuses it. Nothing may have
+   * changed then, so the decision must not change session state.
+   */
+  runTransactional<Response>(
+    producer: TransactionalProducer,
+    decide: (machine: M) => Decision<R, Response>,
+  ): Response | Promise<Response> {
+    const { store, codec, clock, maxBatchBytes } = this.#options
+    const { records, response } = this.#guarded(() => decide(this.machine))
+    if (response instanceof Parked) throw new BrokenInvariant('transactional writes do not park')
+    if (records.length > 0) {
+      const stored = records.map((record) => codec.encode(record))
+      if (batchBytes(stored) > maxBatchBytes()) {
+        throw new KafkaError(ErrorCode.INVALID_COMMIT_OFFSET_SIZE)
+      }
+      const { partition, leaderEpoch } = this
+      this.#track(store.appendTransactional(partition, leaderEpoch, producer, stored))
+      const nowMs = clock.now()
+      for (const record of records) this.machine.replay(record, nowMs, producer)
+    }
+    return this.#release(response)
+  }
+
+  /** Ends a transaction in this partition. Throws if the log refuses the marker; resolves when it is committed. */
+  async endTransaction(marker: MarkerToAppend): Promise<void> {
+    this.#track(this.#options.store.appendMarker(this.partition, this.leaderEpoch, marker))
+    this.#guarded(() => this.machine.replayMarker?.(marker))
+    return this.#release(undefined)
+  }
+
+  /** Runs `read`, which stores nothing. The answer is released when everything that it may depend on is committed. */
+  read<Response>(read: (machine: M) => Response): Response | Promise<Response> {
+    return this.#release(this.#guarded(() => read(this.machine)))
+  }
+
+  drop(error: KafkaError): void {
+    if (this.isDropped) return
+    this.#state = 'dropped'
+    this.#timer?.cancel()
+    for (const append of this.#appends) for (const answer of append.answers) answer.reject(error)
+    for (const answer of this.#answers) answer.reject(error)
+    for (const parked of this.#parked) parked.reject(error)
+    this.#appends.length = 0
+    this.#answers = []
+    this.#parked.clear()
+    this.machine.dropped?.()
+  }
+
+  park<Response>(): Parked<Response> {
+    const parked = new Parked<Response>((self, response) => {
+      // A request of a dropped machine has been answered with an error.
+      if (!this.#parked.delete(self)) return
+      this.#answers.push({
+        resolve: () => self.resolve(response),
+        reject: (error) => self.reject(error),
+      })
+    })
+    this.#parked.add(parked)
+    return parked
+  }
+
+  whenCommitted(run: () => void): void {
+    this.#answers.push({ resolve: run, reject: () => undefined })
+  }
+
+  fits(records: readonly R[]): boolean {
+    const { codec, maxBatchBytes } = this.#options
+    return batchBytes(records.map((record) => codec.encode(record))) <= maxBatchBytes()
+  }
+
+  /** Ends a decision. Returns the response at once, or when everything that it may depend on is committed. */
+  #release<Response>(response: Response): Response | Promise<Response> {
+    const answer =
+      this.#appends.length === 0
+        ? response
+        : new Promise<Response>((resolve, reject) => {
+            this.#answers.push({ resolve: () => resolve(response), reject })
+          })
+    this.#afterDecision()
+    return answer
+  }
+
+  get #hasEnoughReplicas(): boolean {
+    return this.#options.store.hasEnoughReplicas(this.partition)
+  }
+
+  #requireReplicas(): void {
+    if (this.#hasEnoughReplicas) return
+    throw answerForFailedAppend(new KafkaError(ErrorCode.NOT_ENOUGH_REPLICAS))
+  }
+
+  /**
+   * Runs a decision. A `KafkaError` is an expected refusal that has changed nothing. Any other error leaves
+   * the state unknown.
+   */
+  #guarded<T>(decide: () => T): T {
+    try {
+      return decide()
+    } catch (error) {
+      if (!(error instanceof KafkaError)) this.#options.failed(error)
+      throw error
+    }
+  }
+
+  /**
+   * If this throws, part of the decision may have taken effect, and the machine cannot continue. A single record is
+   * stored whatever its size: the limit may have been lowered since a similar one was stored, which must not keep
+   * anything from ending.
+   */
+  #append(records: readonly R[], mayBeSplit: boolean): void {
+    const { codec, maxBatchBytes } = this.#options
+    const roomBytes = maxBatchBytes() - BATCH_OVERHEAD_BYTES
+    let batch: StoredRecord[] = []
+    let bytes = 0
+    let start = 0
+    for (let index = 0; index < records.length; index++) {
+      const stored = codec.encode(records[index]!)
+      const size = storedBytes(stored)
+      if (batch.length > 0 && bytes + size > roomBytes) {
+        if (!mayBeSplit)
+          throw new KafkaError(ErrorCode.UNKNOWN_SERVER_ERROR, 'too large for a batch')
+        this.#appendBatch(batch, records.slice(start, index))
+        batch = []
+        bytes = 0
+        start = index
+      }
+      batch.push(stored)
+      bytes += size
+    }
+    if (batch.length > 0) this.#appendBatch(batch, start === 0 ? records : records.slice(start))
+  }
+
+  #appendBatch(stored: readonly StoredRecord[], records: readonly R[]): void {
+    const { clock, store, leaderEpoch } = this.#options
+    this.#track(store.append(this.partition, leaderEpoch, stored))
+    const nowMs = clock.now()
+    for (const record of records) this.machine.replay(record, nowMs)
+  }
+
+  #track(appending: Promise<void>): void {
+    const append: PendingAppend = { committed: false, answers: [] }
+    this.#appends.push(append)
+    appending.then(
+      () => this.#committed(append),
+      (error: unknown) => {
+        if (!this.isDropped) this.#options.failed(error)
+      },
+    )
+  }
+
+  #committed(append: PendingAppend): void {
+    append.committed = true
+    while (this.#appends[0]?.committed) {
+      for (const answer of this.#appends.shift()!.answers) answer.resolve()
+    }
+  }
+
+  #afterDecision(): void {
+    if (this.#answers.length > 0) {
+      const answers = this.#answers
+      this.#answers = []
+      const newest = this.#appends.at(-1)
+      for (const answer of answers) {
+        if (newest === undefined) answer.resolve()
+        else newest.answers.push(answer)
+      }
+    }
+    if (this.deadlines.nextMs < this.#timerMs) this.#arm()
+  }
+
+  #arm(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.#timerMs = this.deadlines.nextMs
+    if (this.isDropped || this.#timerMs === Number.POSITIVE_INFINITY) return
+    const { clock } = this.#options
+    const delayMs = Math.max(0, Math.ceil(this.#timerMs - clock.monotonicMs()))
+    // After a pause of the process, the heartbeats that arrived in the meantime are read before any session expires.
+    this.#timer = clock.after(delayMs, () => clock.endOfTick(() => this.#expire()))
+  }
+
+  /** Handles the deadlines that are due. There may be thousands, for instance after a pause of the process. */
+  #expire(): void {
+    if (this.isDropped) return
+    const { clock } = this.#options
+    const slice = new Slice(clock)
+    while (!slice.isOver(true)) {
+      const nowMs = clock.monotonicMs()
+      const due = this.deadlines.popDue(nowMs)
+      if (due === undefined) break
+      if (due.waitsForReplicas && !this.#hasEnoughReplicas) {
+        this.deadlines.set(due, nowMs + REPLICAS_RETRY_MS)
+        continue
+      }
+      try {
+        this.#append(due.expire(), true)
+      } catch (error) {
+        this.#options.failed(error)
+        if (error instanceof KafkaError) return
+        throw error
+      }
+    }
+    this.#afterDecision()
+    this.#arm()
+  }
+}
+
+function batchBytes(records: readonly StoredRecord[]): number {
+  return records.reduce((bytes, record) => bytes + storedBytes(record), BATCH_OVERHEAD_BYTES)
+}
+
+function storedBytes({ key, value }: StoredRecord): number {
+  return RECORD_OVERHEAD_BYTES + key.length + (value?.length ?? 0)
+}
+
+/**
+ * Returns undefined for a record that cannot be read. Such a record is counted and reported, but does not keep the others
+ * from being served.
+ */
+function decodeOrUndefined<R>(codec: RecordCodec<R>, stored: StoredRecord): R | undefined {
+  try {
+    return codec.decode(stored)
+  } catch (error) {
+    if (error instanceof ProtocolError) return undefined
+    throw error
+  }
+}

@@ -1,0 +1,257 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import type { Logger, Timer } from '../../env/env.ts'
+import { answerForFailedAppend } from './append-error.ts'
+import { Incarnation, type MachineOptions } from './coordinator-context.ts'
+import type { Decision, Machine } from './coordinator-shard.ts'
+import type { MarkerToAppend, TransactionalProducer } from './partition-store.ts'
+import { ReloadLog } from './reload-log.ts'
+
+/** Delay before a failed load is retried. It doubles with each attempt, up to the longest. */
+const FIRST_RELOAD_DELAY_MS = 10
+const LONGEST_RELOAD_DELAY_MS = 1_000
+
+export interface RuntimeOptions<M extends Machine<R>, R> extends MachineOptions<M, R> {
+  readonly logger: Logger
+}
+
+/** State of one partition of the internal topic. */
+interface Seat<M extends Machine<R>, R> {
+  /** Latest leader epoch seen. Events of older epochs are ignored. */
+  leaderEpoch: number
+  /** Undefined unless this broker leads the partition. */
+  incarnation: Incarnation<M, R> | undefined
+  retry: Timer | undefined
+  retryDelayMs: number
+}
+
+interface Waiter {
+  readonly partition: number
+  readonly timer: Timer
+  readonly resolve: (loaded: boolean) => void
+}
+
+/**
+ * Runs the machines of one internal topic, one for each partition that this broker leads: decide, append, replay, answer.
+ *
+ * | event            | effect                                                           |
+ * | ---------------- | ---------------------------------------------------------------- |
+ * | lead(epoch)      | a new machine replays the log, then answers requests             |
+ * | resign(epoch)    | the machine is dropped; waiting requests get NOT_COORDINATOR     |
+ * | append fails     | the machine is dropped; a new one replays the log (same epoch)   |
+ * | load fails       | retried after a delay, until the leader epoch changes            |
+ */
+export class CoordinatorRuntime<M extends Machine<R>, R> {
+  readonly #options: RuntimeOptions<M, R>
+  readonly #seats = new Map<number, Seat<M, R>>()
+  readonly #waiters = new Set<Waiter>()
+  readonly #reloads: ReloadLog
+  #stopped = false
+
+  constructor(options: RuntimeOptions<M, R>) {
+    this.#options = options
+    this.#reloads = new ReloadLog(options.clock, options.logger)
+  }
+
+  /** Called when this broker leads the partition in `leaderEpoch`. */
+  lead(partition: number, leaderEpoch: number): void {
+    const seat = this.#newerEvent(partition, leaderEpoch)
+    if (seat === undefined) return
+    this.#vacate(seat, ErrorCode.NOT_COORDINATOR)
+    this.#start(partition, seat)
+  }
+
+  /** Called when another broker, or none, leads the partition in `leaderEpoch`. */
+  resign(partition: number, leaderEpoch: number): void {
+    const seat = this.#newerEvent(partition, leaderEpoch)
+    if (seat === undefined) return
+    this.#vacate(seat, ErrorCode.NOT_COORDINATOR)
+    this.#reloads.forget(partition)
+  }
+
+  /** Called when the topic has been deleted. A new one with the same name starts at epoch 0 again. */
+  forget(partition: number): void {
+    const seat = this.#seats.get(partition)
+    if (seat === undefined) return
+    this.#vacate(seat, ErrorCode.NOT_COORDINATOR)
+    this.#reloads.forget(partition)
+    this.#seats.delete(partition)
+  }
+
+  /** Runs a decision on the machine of the partition. Rejects with `KafkaError` if there is none that can answer. */
+  async run<Response>(
+    partition: number,
+    decide: (machine: M) => Decision<R, Response>,
+  ): Promise<Response> {
+    return this.#active(partition).run(decide)
+  }
+
+  /**
+   * Like `run`, but the records are one batch of a producer's transaction. Also rejects if the log refuses it, in which case
+   * nothing has changed.
+   */
+  async runTransactional<Response>(
+    partition: number,
+    producer: TransactionalProducer,
+    decide: (machine: M) => Decision<R, Response>,
+  ): Promise<Response> {
+    return this.#active(partition).runTransactional(producer, decide)
+  }
+
+  /** Ends a transaction in the partition. Resolves when its marker is committed. */
+  async endTransaction(partition: number, marker: MarkerToAppend): Promise<void> {
+    return this.#active(partition).endTransaction(marker)
+  }
+
+  /** Like `run`, but stores nothing. While no append is pending it returns, or throws, synchronously. */
+  read<Response>(partition: number, read: (machine: M) => Response): Response | Promise<Response> {
+    return this.#active(partition).read(read)
+  }
+
+  /** Like `read`, for each partition that this broker coordinates. One that moves away meanwhile is left to its new leader. */
+  async readEach<Response>(read: (machine: M) => Response): Promise<Response[]> {
+    const responses: Response[] = []
+    for (const partition of this.ledPartitions()) {
+      try {
+        responses.push(await this.read(partition, read))
+      } catch (error) {
+        if (!(error instanceof KafkaError) || error.code !== ErrorCode.NOT_COORDINATOR) throw error
+      }
+    }
+    return responses
+  }
+
+  /** Returns the partitions that this broker coordinates, including those that are still loading. */
+  ledPartitions(): number[] {
+    return [...this.#seats]
+      .filter(([, seat]) => seat.incarnation !== undefined)
+      .map(([partition]) => partition)
+      .sort((a, b) => a - b)
+  }
+
+  /** Waits until the partition is loaded, for at most `timeoutMs`. Resolves to whether it can answer. */
+  async whenActive(partition: number, timeoutMs: number): Promise<boolean> {
+    if (this.#seats.get(partition)?.incarnation?.isActive) return true
+    if (this.#stopped) return false
+    return new Promise((resolve) => {
+      const waiter: Waiter = {
+        partition,
+        resolve,
+        timer: this.#options.clock.after(timeoutMs, () => this.#wake(waiter, false)),
+      }
+      this.#waiters.add(waiter)
+    })
+  }
+
+  /** Drops all machines. Waiting requests get COORDINATOR_NOT_AVAILABLE, so that their clients look for another coordinator. */
+  stop(): void {
+    this.#stopped = true
+    this.#reloads.stop()
+    for (const seat of this.#seats.values()) this.#vacate(seat, ErrorCode.COORDINATOR_NOT_AVAILABLE)
+    for (const waiter of this.#waiters) this.#wake(waiter, false)
+  }
+
+  #newerEvent(partition: number, leaderEpoch: number): Seat<M, R> | undefined {
+    if (this.#stopped) return undefined
+    let seat = this.#seats.get(partition)
+    if (seat === undefined) {
+      seat = {
+        leaderEpoch,
+        incarnation: undefined,
+        retry: undefined,
+        retryDelayMs: FIRST_RELOAD_DELAY_MS,
+      }
+      this.#seats.set(partition, seat)
+      return seat
+    }
+    if (leaderEpoch <= seat.leaderEpoch) return undefined
+    seat.leaderEpoch = leaderEpoch
+    return seat
+  }
+
+  #vacate(seat: Seat<M, R>, code: ErrorCode): void {
+    seat.retry?.cancel()
+    seat.retry = undefined
+    seat.retryDelayMs = FIRST_RELOAD_DELAY_MS
+    const { incarnation } = seat
+    seat.incarnation = undefined
+    incarnation?.drop(new KafkaError(code))
+  }
+
+  #start(partition: number, seat: Seat<M, R>): void {
+    const incarnation = new Incarnation<M, R>({
+      ...this.#options,
+      partition,
+      leaderEpoch: seat.leaderEpoch,
+      failed: (error) => {
+        this.#reloads.failed(partition, error)
+        this.#replace(partition, seat, incarnation, error)
+      },
+    })
+    seat.incarnation = incarnation
+    this.#load(partition, seat, incarnation)
+  }
+
+  #load(partition: number, seat: Seat<M, R>, incarnation: Incarnation<M, R>): void {
+    const { clock, logger } = this.#options
+    const { leaderEpoch } = seat
+    const startMs = clock.monotonicMs()
+    incarnation.load().then(
+      (unreadable) => {
+        if (incarnation.isDropped) return
+        seat.retryDelayMs = FIRST_RELOAD_DELAY_MS
+        const tookMs = Math.round(clock.monotonicMs() - startMs)
+        logger.debug({ partition, leaderEpoch, tookMs }, 'coordinator state loaded')
+        this.#reloads.loaded(partition)
+        if (unreadable > 0) {
+          logger.warn(
+            { partition, unreadable },
+            'unknown records in an internal topic were skipped',
+          )
+        }
+        for (const waiter of this.#waiters) {
+          if (waiter.partition === partition) this.#wake(waiter, true)
+        }
+      },
+      (error: unknown) => {
+        if (incarnation.isDropped) return
+        const delayMs = seat.retryDelayMs
+        seat.retryDelayMs = Math.min(2 * delayMs, LONGEST_RELOAD_DELAY_MS)
+        this.#reloads.failed(partition, error)
+        seat.retry = clock.after(delayMs, () => this.#replace(partition, seat, incarnation, error))
+      },
+    )
+  }
+
+  /** Replaces a machine whose records could not be stored, or that could not be loaded, with a new one that replays the log. */
+  #replace(
+    partition: number,
+    seat: Seat<M, R>,
+    incarnation: Incarnation<M, R>,
+    error: unknown,
+  ): void {
+    seat.retry = undefined
+    incarnation.drop(answerForFailedAppend(error))
+    if (seat.incarnation === incarnation) this.#start(partition, seat)
+  }
+
+  #active(partition: number): Incarnation<M, R> {
+    const incarnation = this.#seats.get(partition)?.incarnation
+    if (incarnation === undefined) {
+      throw new KafkaError(
+        this.#stopped ? ErrorCode.COORDINATOR_NOT_AVAILABLE : ErrorCode.NOT_COORDINATOR,
+      )
+    }
+    if (!incarnation.isActive) throw new KafkaError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
+    // Another broker may lead without this one knowing, so the state may be out of date.
+    if (!this.#options.store.leads(partition, incarnation.leaderEpoch)) {
+      throw new KafkaError(ErrorCode.NOT_COORDINATOR)
+    }
+    return incarnation
+  }
+
+  #wake(waiter: Waiter, loaded: boolean): void {
+    if (!this.#waiters.delete(waiter)) return
+    waiter.timer.cancel()
+    waiter.resolve(loaded)
+  }
+}

@@ -1,0 +1,82 @@
+import { ErrorCode } from '#protocol'
+import { type Member, NO_BYTES } from '../member.ts'
+import type { ClassicGroup } from './classic-group.ts'
+
+/** The result of a JoinGroup request. */
+export interface JoinAnswer {
+  readonly errorCode: ErrorCode
+  readonly memberId: string
+  /** -1 on error. */
+  readonly generation: number
+  readonly protocolType: string | null
+  readonly protocolName: string | null
+  readonly leaderId: string
+  readonly skipAssignment: boolean
+  /** Empty except for the leader. */
+  readonly members: readonly JoinedMember[]
+}
+
+export interface JoinedMember {
+  readonly memberId: string
+  readonly groupInstanceId: string | null
+  readonly metadata: Buffer
+}
+
+/** The result of a SyncGroup request. */
+export interface SyncAnswer {
+  readonly errorCode: ErrorCode
+  readonly protocolType: string | null
+  readonly protocolName: string | null
+  readonly assignment: Buffer
+}
+
+export function joined(group: ClassicGroup, member: Member): JoinAnswer {
+  return {
+    errorCode: ErrorCode.NONE,
+    memberId: member.memberId,
+    generation: group.generation,
+    protocolType: group.protocolType,
+    protocolName: group.protocolName,
+    leaderId: group.leaderId ?? '',
+    skipAssignment: false,
+    members: group.leaderId === member.memberId ? group.membersForLeader() : [],
+  }
+}
+
+/**
+ * Returns the answer for a static member that rejoins a stable group. If told that it is the
+ * leader, it would assign partitions for a generation that is already complete. Before JoinGroup
+ * v9, which can tell it to skip that, the answer therefore contains the previous leader id.
+ */
+export function returned(
+  group: ClassicGroup,
+  member: Member,
+  leaderIdBefore: string | null,
+  canSkipAssignment: boolean,
+): JoinAnswer {
+  const answer = joined(group, member)
+  if (canSkipAssignment) return { ...answer, skipAssignment: group.leaderId === member.memberId }
+  return { ...answer, leaderId: leaderIdBefore ?? '', members: [] }
+}
+
+export function synced(group: ClassicGroup, assignment: Buffer): SyncAnswer {
+  const { protocolType, protocolName } = group
+  return { errorCode: ErrorCode.NONE, protocolType, protocolName, assignment }
+}
+
+export function refusedJoin(memberId: string, errorCode: ErrorCode): JoinAnswer {
+  return {
+    errorCode,
+    memberId,
+    generation: -1,
+    protocolType: null,
+    protocolName: null,
+    leaderId: '',
+    skipAssignment: false,
+    members: [],
+  }
+}
+
+export function refusedSync(errorCode: ErrorCode): SyncAnswer {
+  return { errorCode, protocolType: null, protocolName: null, assignment: NO_BYTES }
+}

@@ -1,0 +1,62 @@
+import type { Assignment } from '../assignment.ts'
+import type { ConsumerGroupState } from './consumer-group.ts'
+
+/** A ConsumerGroupHeartbeat request. Null and undefined fields are unchanged since the previous heartbeat. */
+export interface ConsumerHeartbeatRequest {
+  readonly groupId: string
+  readonly memberId: string
+  /** 0 to join, `LEAVES` or `STATIC_MEMBER_AWAY` to leave, otherwise the member epoch that the client knows. */
+  readonly memberEpoch: number
+  readonly instanceId: string | null
+  readonly rackId: string | null
+  readonly clientId: string
+  readonly clientHost: string
+  /** -1 if unchanged. */
+  readonly rebalanceTimeoutMs: number
+  readonly subscribedTopicNames: readonly string[] | null
+  readonly subscribedTopicRegex: string | null
+  readonly serverAssignor: string | null
+  readonly owned: Assignment | undefined
+  /** Reports whether the client may describe a topic. Also used later, for new topics that match the member's pattern. */
+  readonly maySee: TopicFilter
+}
+
+export type TopicFilter = (topic: string) => boolean
+
+export const LEAVES = -1
+/** A static member leaves temporarily, and is expected back within its session timeout. */
+export const STATIC_MEMBER_AWAY = -2
+
+export interface ConsumerHeartbeatAnswer {
+  readonly memberId: string
+  readonly memberEpoch: number
+  readonly heartbeatIntervalMs: number
+  /** Undefined if unchanged. */
+  readonly assignment: Assignment | undefined
+}
+
+export interface ConsumerGroupDescription {
+  readonly groupId: string
+  readonly state: ConsumerGroupState
+  readonly epoch: number
+  readonly assignmentEpoch: number
+  readonly assignorName: string
+  readonly members: readonly ConsumerMemberDescription[]
+}
+
+export interface ConsumerMemberDescription {
+  readonly memberId: string
+  /** True if the member uses the classic protocol. */
+  readonly isClassic: boolean
+  readonly memberEpoch: number
+  readonly instanceId: string | null
+  readonly rackId: string | null
+  readonly clientId: string
+  readonly clientHost: string
+  readonly subscribedTopicNames: readonly string[]
+  /** '' if there is none. */
+  readonly subscribedTopicRegex: string
+  /** Includes partitions that the member has yet to revoke. */
+  readonly assigned: Assignment
+  readonly target: Assignment
+}

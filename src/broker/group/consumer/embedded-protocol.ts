@@ -1,0 +1,74 @@
+import {
+  type ConsumerProtocolAssignment,
+  type ConsumerProtocolSubscription,
+  ProtocolError,
+  readConsumerProtocolAssignment,
+  readConsumerProtocolSubscription,
+  Writer,
+  writeConsumerProtocolAssignment,
+} from '#protocol'
+import type { TopicImage } from '../../metadata/image.ts'
+import { type Assignment, assignmentOf } from '../assignment.ts'
+
+const NEWEST_VERSION = 3
+
+/**
+ * Parses the subscriptions and assignments that classic consumers exchange with their group leader.
+ * The broker treats them as opaque bytes, unless it needs the topics, or assigns partitions itself
+ * because the group has members of both protocols. Returns undefined if the data is malformed.
+ */
+export function readSubscription(metadata: Buffer): ConsumerProtocolSubscription | undefined {
+  return read(readConsumerProtocolSubscription, metadata)
+}
+
+export function readAssignment(assignment: Buffer): ConsumerProtocolAssignment | undefined {
+  return read(readConsumerProtocolAssignment, assignment)
+}
+
+/** Converts topic names to ids. Deleted topics are omitted. */
+export function withTopicIds(
+  named: ConsumerProtocolAssignment['assignedPartitions'],
+  topicsByName: ReadonlyMap<string, TopicImage>,
+): Assignment {
+  return assignmentOf(
+    named.flatMap(({ topic, partitions }) => {
+      const topicId = topicsByName.get(topic)?.topicId
+      return topicId === undefined ? [] : [{ topicId, partitions }]
+    }),
+  )
+}
+
+/** Serializes an assignment in the version of the member's subscription. */
+export function writeAssignment(
+  assigned: Assignment,
+  subscription: Buffer,
+  topicsById: ReadonlyMap<string, TopicImage>,
+): Buffer {
+  const assignedPartitions = [...assigned].flatMap(([topicId, partitions]) => {
+    const topic = topicsById.get(topicId)?.name
+    return topic === undefined ? [] : [{ topic, partitions }]
+  })
+  const version = versionOf(subscription)
+  const writer = new Writer()
+  writer.int16(version)
+  writeConsumerProtocolAssignment(writer, { assignedPartitions, userData: null }, version)
+  return Buffer.concat(writer.finish())
+}
+
+/** Newer versions only append fields, so they can be read as the newest known one. */
+function versionOf(bytes: Buffer): number {
+  return Math.min(bytes.readInt16BE(0), NEWEST_VERSION)
+}
+
+function read<Message>(
+  reader: (bytes: Buffer, start: number, end: number, version: number) => Message,
+  bytes: Buffer,
+): Message | undefined {
+  if (bytes.length < 2) return undefined
+  try {
+    return reader(bytes, 2, bytes.length, versionOf(bytes))
+  } catch (error) {
+    if (error instanceof ProtocolError) return undefined
+    throw error
+  }
+}

@@ -1,0 +1,694 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Clock, Random } from '../../env/env.ts'
+import type { Decision, Machine, Shell } from '../coordinator/coordinator-shard.ts'
+import { Deadline } from '../coordinator/deadlines.ts'
+import type { OwnTopic } from '../coordinator/internal-topics.ts'
+import type { TransactionalProducer, TransactionMarker } from '../coordinator/partition-store.ts'
+import type { MetadataView } from '../metadata/image.ts'
+import type { ClassicGroup, GroupState } from './classic/classic-group.ts'
+import { ClassicMembers } from './classic/classic-members.ts'
+import { ClassicProtocol } from './classic/classic-protocol.ts'
+import type {
+  GroupDescription,
+  JoinRequest,
+  LeavingMember,
+  SyncRequest,
+} from './classic/classic-requests.ts'
+import {
+  type JoinAnswer,
+  refusedJoin,
+  refusedSync,
+  type SyncAnswer,
+} from './classic/classic-responses.ts'
+import type { ConsumerGroup } from './consumer/consumer-group.ts'
+import { ConsumerProtocol } from './consumer/consumer-protocol.ts'
+import type { ResolvedPattern } from './consumer/consumer-records.ts'
+import type {
+  ConsumerGroupDescription,
+  ConsumerHeartbeatAnswer,
+  ConsumerHeartbeatRequest,
+  TopicFilter,
+} from './consumer/consumer-requests.ts'
+import { groupTombstones } from './consumer/consumer-tombstones.ts'
+import { GroupMigration } from './consumer/migration.ts'
+import { CountedGroups } from './group-count.ts'
+import type { ClassicGroupRecord, GroupRecord, OffsetRecord } from './group-records.ts'
+import type { EpochRecord } from './kept-memory.ts'
+import { GROUPS_PER_SWEEP, RECORDS_PER_SWEEP } from './limits.ts'
+import { NO_BYTES } from './member.ts'
+import { unknownMember } from './member-epoch.ts'
+import { GroupOffsets, type TopicPartitionId } from './offsets/group-offsets.ts'
+import {
+  type CommitRequest,
+  checkOffset,
+  commitRecord,
+  type OffsetGroup,
+  offsetTombstone,
+  requireCommitAllowed,
+  requireReadAllowed,
+} from './offsets/offset-protocol.ts'
+import type { ProtocolOptions } from './protocol-options.ts'
+import type { ShareGroup } from './share/share-group.ts'
+import { ShareProtocol, unlisted } from './share/share-protocol.ts'
+import { isShareRecord, type StatefulTopic } from './share/share-records.ts'
+import type {
+  ShareGroupDescription,
+  ShareHeartbeatAnswer,
+  ShareHeartbeatRequest,
+  StartingTopic,
+} from './share/share-requests.ts'
+import type { StreamsGroup, StreamsGroupState } from './streams/streams-group.ts'
+import { StreamsProtocol } from './streams/streams-protocol.ts'
+import { isStreamsRecord } from './streams/streams-records.ts'
+import type {
+  StreamsGroupDescription,
+  StreamsHeartbeatAnswer,
+  StreamsHeartbeatRequest,
+} from './streams/streams-requests.ts'
+
+export interface GroupMachineOptions extends ProtocolOptions {
+  readonly random: Random
+  /** Schedules all patterns to be resolved again. */
+  readonly refreshPatterns: () => void
+}
+
+/** A regular expression with which members of a group subscribe. */
+export interface SubscribedPattern {
+  readonly groupId: string
+  readonly regex: string
+  readonly maySee: TopicFilter
+}
+
+export interface GroupListing {
+  readonly groupId: string
+  readonly type: 'classic' | 'consumer' | 'share' | 'streams'
+  readonly state: GroupState | StreamsGroupState
+  /** '' if the group has only ever committed offsets. */
+  readonly protocolType: string
+}
+
+type EpochGroups = ConsumerGroup | ShareGroup | StreamsGroup
+type Group = ClassicGroup | EpochGroups
+type GroupOf<Type extends Group['type']> = Extract<Group, { readonly type: Type }>
+
+/** The rules of one type of group with epochs. */
+interface EpochProtocol<OfType extends EpochGroups, OwnRecord extends EpochRecord> {
+  newGroup(groupId: string): OfType
+  replay(group: OfType, record: OwnRecord, isLoading: boolean): void
+}
+
+/** The records that contain the epoch of a group. Their tombstones are the last ones of a deleted group. */
+const GROUP_EPOCHS: ReadonlySet<string> = new Set<EpochRecord['type']>([
+  'group epoch',
+  'share epoch',
+  'streams epoch',
+])
+
+/** All groups of one partition of `__consumer_offsets`, with their committed offsets. */
+export class GroupMachine implements Machine<GroupRecord> {
+  readonly offsets: GroupOffsets
+  readonly #shell: Shell<GroupRecord>
+  readonly #clock: Clock
+  readonly #config: BrokerConfig
+  readonly #metadata: MetadataView
+  readonly #classic: ClassicProtocol
+  readonly #migration: GroupMigration
+  readonly #consumer: ConsumerProtocol
+  readonly #classicMembers: ClassicMembers
+  readonly #share: ShareProtocol
+  readonly #streams: StreamsProtocol
+  readonly #refreshPatterns: () => void
+  readonly #groups: CountedGroups<Group>
+  readonly #sweepDeadline = new Deadline<GroupRecord>(() => this.#sweep(), {
+    waitsForReplicas: true,
+  })
+  /** The groups that the running expiry has yet to check. */
+  #sweepRest: Iterator<Group> | undefined
+  #isLoading = true
+
+  constructor(options: GroupMachineOptions) {
+    this.#shell = options.shell
+    this.#clock = options.clock
+    this.#config = options.config
+    this.#metadata = options.metadata
+    this.#groups = new CountedGroups(options.groupCount)
+    this.offsets = new GroupOffsets(options.groupCount)
+    this.#classic = new ClassicProtocol({
+      ...options,
+      maybeUnused: (group) => this.#forgetUnused(group),
+    })
+    this.#migration = new GroupMigration(options)
+    this.#consumer = new ConsumerProtocol({ ...options, migration: this.#migration })
+    this.#classicMembers = new ClassicMembers({
+      ...options,
+      migration: this.#migration,
+      consumer: this.#consumer,
+    })
+    this.#share = new ShareProtocol(options)
+    this.#streams = new StreamsProtocol(options)
+    this.#refreshPatterns = options.refreshPatterns
+  }
+
+  /** Returns undefined if the group does not exist or has another type. */
+  #groupOf<Type extends Group['type']>(type: Type, groupId: string): GroupOf<Type> | undefined {
+    const group = this.#groups.get(groupId)
+    // TypeScript does not narrow a union by a type parameter.
+    return group?.type === type ? (group as GroupOf<Type>) : undefined
+  }
+
+  // Stored state
+
+  replay(record: GroupRecord, timestampMs: number, producer?: TransactionalProducer): void {
+    if (record.type === 'group') this.#replayGroup(record)
+    else if (record.type === 'offset') this.#replayOffset(record, producer)
+    else if (isShareRecord(record)) {
+      const group = this.#groupOf('share', record.groupId)
+      this.#replayEpochs(this.#share, group, record, timestampMs)
+    } else if (isStreamsRecord(record)) {
+      const group = this.#groupOf('streams', record.groupId)
+      this.#replayEpochs(this.#streams, group, record, timestampMs)
+    } else {
+      const group = this.#groupOf('consumer', record.groupId)
+      this.#replayEpochs(this.#consumer, group, record, timestampMs)
+    }
+  }
+
+  #replayOffset(record: OffsetRecord, producer?: TransactionalProducer): void {
+    this.offsets.replay(record, producer)
+    if (record.committed !== null) this.#addSimpleGroup(record.groupId)
+  }
+
+  replayMarker(marker: TransactionMarker): void {
+    for (const { record } of this.offsets.replayMarker(marker)) this.#addSimpleGroup(record.groupId)
+  }
+
+  /** Adds a group without members for the offsets of a group that does not exist. */
+  #addSimpleGroup(groupId: string): void {
+    if (!this.#groups.has(groupId)) this.#groups.set(groupId, this.#classic.newGroup(groupId))
+  }
+
+  #replayGroup({ groupId, group: stored }: ClassicGroupRecord): void {
+    const existing = this.#groups.get(groupId)
+    if (stored === null) {
+      // A consumer group may have replaced the classic one.
+      if (existing?.type !== 'classic') return
+      this.#classic.discard(existing)
+      this.#removeGroup(groupId)
+      return
+    }
+    // While loading, each record replaces everything that earlier ones contained about members.
+    const group =
+      existing?.type !== 'classic' || this.#isLoading ? this.#classic.newGroup(groupId) : existing
+    const wasEmpty = group.members.size === 0
+    group.adopt(stored, (index) =>
+      this.#classic.restoredMember(group, stored.members[index]!, stored.protocolName),
+    )
+    this.#groups.set(groupId, group)
+    if (wasEmpty && !this.#isLoading) this.#classic.startSessions(group)
+  }
+
+  /**
+   * Removes a group. If it still has offsets, a simple group remains: compaction may have changed the order of the tombstones.
+   */
+  #removeGroup(groupId: string): void {
+    if (this.offsets.hasAny(groupId)) this.#groups.set(groupId, this.#classic.newGroup(groupId))
+    else this.#groups.delete(groupId)
+  }
+
+  /** Applies a record to a group with epochs, or to a new one. Removes the group if nothing is left of it. */
+  #replayEpochs<OfType extends EpochGroups, OwnRecord extends EpochRecord>(
+    protocol: EpochProtocol<OfType, OwnRecord>,
+    existing: OfType | undefined,
+    record: OwnRecord,
+    timestampMs: number,
+  ): void {
+    const { groupId } = record
+    // A tombstone of a group that one of another type has replaced.
+    if (existing === undefined && record.value === null) return
+    const group = existing ?? protocol.newGroup(groupId)
+    if (existing === undefined) this.#groups.set(groupId, group)
+    protocol.replay(group, record, this.#isLoading)
+    group.kept.replay(record)
+    if (!GROUP_EPOCHS.has(record.type)) return
+    group.epochTimestampMs = timestampMs
+    if (group.isGone) this.#removeGroup(groupId)
+  }
+
+  loaded(): void {
+    this.#isLoading = false
+    for (const [groupId, group] of this.#groups) {
+      const isGone =
+        group.type === 'classic' ? !group.isStored && !this.offsets.hasAny(groupId) : group.isGone
+      if (isGone) this.#removeGroup(groupId)
+      else if (group.type === 'consumer') this.#consumer.startSessions(group)
+      else if (group.type === 'share') this.#share.startSessions(group)
+      else if (group.type === 'streams') this.#streams.startSessions(group)
+      else this.#classic.startSessions(group)
+    }
+    this.#scheduleSweep()
+  }
+
+  dropped(): void {
+    this.#groups.clear()
+    this.offsets.dropped()
+  }
+
+  // Members of streams groups
+
+  /**
+   * Returns the group, or a new one for a member that joins, which may
+   * replace an empty classic group. Throws if the group has another type.
+   */
+  #streamsGroup(request: StreamsHeartbeatRequest): StreamsGroup {
+    const { groupId, memberId, memberEpoch, clientHost } = request
+    const existing = this.#groups.get(groupId)
+    if (existing?.type === 'streams') return existing
+    if (memberEpoch !== 0) throw unknownMember(groupId, memberId)
+    if (!isVacant(existing)) {
+      throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a streams group.`)
+    }
+    if (existing === undefined) this.#groups.requireRoom(groupId, clientHost)
+    return this.#streams.newGroup(groupId)
+  }
+
+  /** Returns the internal topics of the group that do not exist yet. */
+  missingStreamsTopics(request: StreamsHeartbeatRequest): readonly OwnTopic[] {
+    return this.#streams.missingTopics(this.#streamsGroup(request), request)
+  }
+
+  streamsHeartbeat(
+    request: StreamsHeartbeatRequest,
+  ): Decision<GroupRecord, StreamsHeartbeatAnswer> {
+    const { groupId, memberEpoch } = request
+    const group = this.#streamsGroup(request)
+    if (memberEpoch < 0) return this.#streams.leave(group, request)
+    const decision = this.#streams.heartbeat(group, request)
+    const before = this.#groupOf('classic', groupId)
+    if (before !== undefined) this.#classic.discard(before)
+    this.#groups.set(groupId, group)
+    if (before?.isStored !== true) return decision
+    return { ...decision, records: [{ type: 'group', groupId, group: null }, ...decision.records] }
+  }
+
+  /** Returns undefined if the group does not exist or has another type. */
+  describeStreams(groupId: string): StreamsGroupDescription | undefined {
+    const group = this.#groupOf('streams', groupId)
+    return group && this.#streams.describe(group)
+  }
+
+  // Members of share groups
+
+  /** Returns undefined if the group does not exist. Throws if it has another type. */
+  #shareGroup(groupId: string): ShareGroup | undefined {
+    const group = this.#groups.get(groupId)
+    if (group === undefined || group.type === 'share') return group
+    throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a share group.`)
+  }
+
+  /** Returns the group, or a new one for a member that joins. */
+  #shareGroupFor(request: ShareHeartbeatRequest): ShareGroup {
+    const { groupId, memberId, memberEpoch, clientHost } = request
+    const existing = this.#shareGroup(groupId)
+    if (existing !== undefined) return existing
+    if (memberEpoch !== 0) throw unknownMember(groupId, memberId)
+    return this.#newShareGroup(groupId, clientHost)
+  }
+
+  #newShareGroup(groupId: string, clientHost: string): ShareGroup {
+    this.#groups.requireRoom(groupId, clientHost)
+    return this.#share.newGroup(groupId)
+  }
+
+  /** Returns partitions that the member would read and that may have no state. Throws if the member would be refused. */
+  unpreparedShares(request: ShareHeartbeatRequest): StartingTopic[] {
+    return this.#share.unprepared(this.#shareGroupFor(request), request)
+  }
+
+  /** Returns those of the partitions that no share group with this id reads. */
+  unlistedShares(groupId: string, topics: readonly StatefulTopic[]): StatefulTopic[] {
+    const stateful = this.#shareGroup(groupId)?.stateful
+    return topics.map((topic) => unlisted(stateful, topic))
+  }
+
+  /** `prepared`: partitions whose state has been created. */
+  shareHeartbeat(
+    request: ShareHeartbeatRequest,
+    prepared: readonly StatefulTopic[],
+  ): Decision<GroupRecord, ShareHeartbeatAnswer> {
+    const group = this.#shareGroupFor(request)
+    return request.memberEpoch < 0
+      ? this.#share.leave(group, request)
+      : this.#share.heartbeat(group, request, prepared)
+  }
+
+  /** Returns undefined if the group does not exist or has another type. */
+  describeShare(groupId: string): ShareGroupDescription | undefined {
+    const group = this.#groupOf('share', groupId)
+    return group && this.#share.describe(group)
+  }
+
+  /** Returns the partitions for which a share group has state. Throws if the group does not exist. */
+  shareTopics(groupId: string): readonly StatefulTopic[] {
+    return [...this.#requireShareGroup(groupId).stateful.values()]
+  }
+
+  #requireShareGroup(groupId: string): ShareGroup {
+    const group = this.#shareGroup(groupId)
+    if (group !== undefined) return group
+    throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} not found.`)
+  }
+
+  /** Same as `shareTopics`, for callers that are about to change them: also throws while the group has members. */
+  idleShareTopics(groupId: string): readonly StatefulTopic[] {
+    return [...this.#requireIdleShareGroup(groupId).stateful.values()]
+  }
+
+  #requireIdleShareGroup(groupId: string): ShareGroup {
+    const group = this.#requireShareGroup(groupId)
+    if (group.members.size === 0) return group
+    throw new KafkaError(ErrorCode.NON_EMPTY_GROUP, `Group ${groupId} is not empty.`)
+  }
+
+  /**
+   * Changes the topics that the group reads. Responds with the epoch of the change, which no earlier state has.
+   * Throws while the group has members. Creates a group that does not exist if `creator` is set, the host of the client.
+   */
+  changeShareTopics(
+    groupId: string,
+    change: (topics: readonly StatefulTopic[]) => readonly StatefulTopic[],
+    creator?: string,
+  ): Decision<GroupRecord, number> {
+    const group =
+      creator === undefined || this.has(groupId)
+        ? this.#requireIdleShareGroup(groupId)
+        : this.#newShareGroup(groupId, creator)
+    return this.#share.changeTopics(group, change([...group.stateful.values()]))
+  }
+
+  // Members of consumer groups
+
+  /** `pattern`: topics that match the request's regular expression. */
+  consumerHeartbeat(
+    request: ConsumerHeartbeatRequest,
+    pattern: ResolvedPattern | undefined,
+  ): Decision<GroupRecord, ConsumerHeartbeatAnswer> {
+    const { groupId, memberEpoch } = request
+    const existing = this.#groups.get(groupId)
+    if (existing?.type === 'consumer') {
+      if (memberEpoch < 0) return this.#consumer.leave(existing, request)
+      const decision = this.#consumer.heartbeat(existing, request, pattern)
+      // Topics may have been created before the group was loaded, and only members determine which of them it may see.
+      if (existing.maySee === undefined && existing.patterns.size > 0) this.#refreshPatterns()
+      existing.maySee = request.maySee
+      return decision
+    }
+    if (existing === undefined && memberEpoch === 0) {
+      this.#groups.requireRoom(groupId, request.clientHost)
+      const group = this.#consumer.newGroup(groupId)
+      const decision = this.#consumer.heartbeat(group, request, pattern)
+      group.maySee = request.maySee
+      this.#groups.set(groupId, group)
+      return decision
+    }
+    if (memberEpoch !== 0) throw unknownMember(groupId, request.memberId)
+    if (existing?.type === 'classic') return this.#upgrade(existing, request, pattern)
+    throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a consumer group.`)
+  }
+
+  /** Replaces a classic group by a consumer group, when the first member with the consumer protocol joins. */
+  #upgrade(
+    classic: ClassicGroup,
+    request: ConsumerHeartbeatRequest,
+    pattern: ResolvedPattern | undefined,
+  ): Decision<GroupRecord, ConsumerHeartbeatAnswer> {
+    const { groupId, isStored } = classic
+    const group = this.#consumer.newGroup(groupId)
+    const taken = isVacant(classic) ? [] : this.#migration.upgrade(classic)
+    for (const record of taken) this.#consumer.replay(group, record, true)
+    const { records, ...decision } = this.#consumer.heartbeat(group, request, pattern)
+    this.#classic.handOver(classic)
+    this.#consumer.startSessions(group)
+    group.maySee = request.maySee
+    this.#groups.set(groupId, group)
+    const tombstone: GroupRecord[] = isStored ? [{ type: 'group', groupId, group: null }] : []
+    return { ...decision, records: [...tombstone, ...taken, ...records] }
+  }
+
+  has(groupId: string): boolean {
+    return this.#groups.has(groupId)
+  }
+
+  /** Returns undefined if the group does not exist or has another type. */
+  describeConsumer(groupId: string): ConsumerGroupDescription | undefined {
+    const group = this.#groupOf('consumer', groupId)
+    return group && this.#consumer.describe(group)
+  }
+
+  /** Throws unless the client may read the group's offsets. Members must send their current epoch. */
+  requireReadAllowed(groupId: string, memberId: string | null, memberEpoch: number): void {
+    const group = this.#groups.get(groupId)
+    if (group?.type === 'consumer' || group?.type === 'streams') {
+      requireReadAllowed(group, memberId, memberEpoch)
+    }
+  }
+
+  /** Returns the patterns of all groups, except groups without a heartbeat since they were loaded. */
+  patterns(): SubscribedPattern[] {
+    return [...this.#groups.values()].flatMap((group) => {
+      if (group.type !== 'consumer' || group.maySee === undefined) return []
+      const { groupId, maySee } = group
+      return [...group.patterns.keys()].map((regex) => ({ groupId, regex, maySee }))
+    })
+  }
+
+  patternResolved(
+    groupId: string,
+    regex: string,
+    resolved: ResolvedPattern,
+  ): Decision<GroupRecord, undefined> {
+    const group = this.#groupOf('consumer', groupId)
+    if (group === undefined) return { records: [], response: undefined }
+    return this.#consumer.patternResolved(group, regex, resolved)
+  }
+
+  // Members of classic groups
+
+  join(request: JoinRequest): Decision<GroupRecord, JoinAnswer> {
+    const { groupId, memberId } = request
+    const existing = this.#groups.get(groupId)
+    if (existing?.type === 'classic') return this.#classic.join(existing, request)
+    if (existing?.type === 'consumer' && existing.members.size > 0) {
+      return this.#classicMembers.join(existing, request)
+    }
+    if (existing?.type === 'share' || (existing !== undefined && existing.members.size > 0)) {
+      const response = refusedJoin(memberId, ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
+      return { records: [], response }
+    }
+    if (memberId !== '') {
+      return { records: [], response: refusedJoin(memberId, ErrorCode.UNKNOWN_MEMBER_ID) }
+    }
+    if (existing === undefined) this.#groups.requireRoom(groupId, request.clientHost)
+    const group = this.#classic.newGroup(groupId)
+    this.#groups.set(groupId, group)
+    const decision = this.#classic.join(group, request)
+    this.#forgetUnused(group)
+    if (existing === undefined) return decision
+    // Until the first generation is stored, the offsets expire as if the group had been a classic one when it became empty.
+    const empty = {
+      ...group.toStoredEmpty(existing.epochTimestampMs),
+      protocolType: existing.protocolType,
+    }
+    const replaced: GroupRecord[] = [
+      ...this.#tombstones(existing),
+      { type: 'group', groupId, group: empty },
+    ]
+    return { ...decision, records: [...replaced, ...decision.records] }
+  }
+
+  sync(request: SyncRequest): Decision<GroupRecord, SyncAnswer> {
+    const group = this.#groups.get(request.groupId)
+    if (group?.type === 'classic') return this.#classic.sync(group, request)
+    const response =
+      group?.type === 'consumer'
+        ? this.#classicMembers.sync(group, request)
+        : refusedSync(ErrorCode.UNKNOWN_MEMBER_ID)
+    return { records: [], response }
+  }
+
+  heartbeat(
+    groupId: string,
+    memberId: string,
+    groupInstanceId: string | null,
+    generation: number,
+  ): ErrorCode {
+    const group = this.#groups.get(groupId)
+    if (group?.type === 'classic') {
+      return this.#classic.heartbeat(group, memberId, groupInstanceId, generation)
+    }
+    return group?.type === 'consumer'
+      ? this.#classicMembers.heartbeat(group, memberId, groupInstanceId, generation)
+      : ErrorCode.UNKNOWN_MEMBER_ID
+  }
+
+  leave(
+    groupId: string,
+    leaving: readonly LeavingMember[],
+  ): Decision<GroupRecord, readonly ErrorCode[]> {
+    const group = this.#groups.get(groupId)
+    if (group?.type === 'classic') return this.#classic.leave(group, leaving)
+    if (group?.type === 'consumer') return this.#consumer.removeMembers(group, leaving)
+    return { records: [], response: leaving.map(() => ErrorCode.UNKNOWN_MEMBER_ID) }
+  }
+
+  // Offsets
+
+  /** Returns undefined if the group does not exist. Throws for a share group, whose positions are stored by `share`. */
+  #offsetGroup(groupId: string): OffsetGroup | undefined {
+    const group = this.#groups.get(groupId)
+    if (group?.type !== 'share') return group
+    throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is a share group.`)
+  }
+
+  /** With a `producer`, the offsets take effect when its transaction is committed. */
+  commit(
+    request: CommitRequest,
+    producer?: TransactionalProducer,
+  ): Decision<GroupRecord, readonly ErrorCode[]> {
+    const group = this.#offsetGroup(request.groupId)
+    const { topicsByName } = this.#metadata.current
+    requireCommitAllowed(group, request, producer !== undefined, topicsByName)
+    if (group === undefined) this.#groups.requireRoom(request.groupId, request.clientHost)
+    const nowMs = this.#clock.now()
+    const maxMetadataLength = this.#config.get('offset.metadata.max.bytes')
+    const hasRoom = this.offsets.roomFor(request, producer)
+    const codes = request.offsets.map((offset) => {
+      const code = checkOffset(offset, maxMetadataLength)
+      return code !== ErrorCode.NONE || hasRoom(offset)
+        ? code
+        : ErrorCode.INVALID_COMMIT_OFFSET_SIZE
+    })
+    const records = request.offsets
+      .filter((_, index) => codes[index] === ErrorCode.NONE)
+      .map((offset) => commitRecord(request, offset, nowMs))
+    const member = this.#groupOf('classic', request.groupId)?.members.get(request.memberId)
+    if (member !== undefined) this.#classic.touch(member)
+    return { records, mayBeSplit: true, canBeRefused: true, response: codes }
+  }
+
+  deleteOffsets(
+    groupId: string,
+    partitions: readonly TopicPartitionId[],
+  ): Decision<GroupRecord, readonly ErrorCode[]> {
+    const group = this.#offsetGroup(groupId)
+    if (group === undefined) throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND)
+    if (group.state !== 'Empty' && !group.usesConsumerProtocol) {
+      throw new KafkaError(ErrorCode.NON_EMPTY_GROUP)
+    }
+    const { topicsRead } = group
+    const codes = partitions.map(({ topic }) =>
+      topicsRead.has(topic) ? ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC : ErrorCode.NONE,
+    )
+    const records = partitions
+      .filter((each, index) => codes[index] === ErrorCode.NONE && this.offsets.has(groupId, each))
+      .map(({ topic, partition }) => offsetTombstone(groupId, topic, partition))
+    return { records, mayBeSplit: true, canBeRefused: true, response: codes }
+  }
+
+  // Groups
+
+  list(): GroupListing[] {
+    return [...this.#groups.values()].map(listing)
+  }
+
+  /** Returns undefined also for other types of groups, which DescribeGroups cannot represent. */
+  describe(groupId: string): GroupDescription | undefined {
+    const group = this.#groupOf('classic', groupId)
+    if (group === undefined) return undefined
+    const isStable = group.state === 'Stable'
+    return {
+      ...listing(group),
+      protocolName: isStable ? (group.protocolName ?? '') : '',
+      members: [...group.members.values()].map((member) => ({
+        memberId: member.memberId,
+        groupInstanceId: member.groupInstanceId,
+        clientId: member.clientId,
+        clientHost: member.clientHost,
+        metadata: isStable ? member.metadataFor(group.protocolName) : NO_BYTES,
+        assignment: member.assignment,
+      })),
+    }
+  }
+
+  delete(groupId: string): Decision<GroupRecord, ErrorCode> {
+    const group = this.#groups.get(groupId)
+    if (group === undefined) return { records: [], response: ErrorCode.GROUP_ID_NOT_FOUND }
+    if (group.state !== 'Empty') return { records: [], response: ErrorCode.NON_EMPTY_GROUP }
+    const records = [...this.offsets.tombstones(groupId), ...this.#tombstones(group)]
+    return { records, mayBeSplit: true, canBeRefused: true, response: ErrorCode.NONE }
+  }
+
+  #tombstones(group: Group): readonly GroupRecord[] {
+    if (group.type === 'consumer') return groupTombstones(group)
+    if (group.type === 'share') return this.#share.tombstones(group)
+    if (group.type === 'streams') return this.#streams.tombstones(group)
+    return [{ type: 'group', groupId: group.groupId, group: null }]
+  }
+
+  // Expiry
+
+  #scheduleSweep(): void {
+    const delayMs = this.#config.get('offsets.retention.check.interval.ms')
+    this.#shell.deadlines.set(this.#sweepDeadline, this.#clock.monotonicMs() + delayMs)
+  }
+
+  /** Runs one slice of the expiry. The next one follows at once, until all groups have been checked. */
+  #sweep(): readonly GroupRecord[] {
+    this.#sweepRest ??= this.#groups.values()
+    const nowMs = this.#clock.now()
+    const records: GroupRecord[] = []
+    for (let count = 0; count < GROUPS_PER_SWEEP && records.length < RECORDS_PER_SWEEP; count++) {
+      const next = this.#sweepRest.next()
+      if (next.done) {
+        this.#sweepRest = undefined
+        this.#scheduleSweep()
+        return records
+      }
+      for (const record of this.#expired(next.value, nowMs)) records.push(record)
+    }
+    this.#shell.deadlines.set(this.#sweepDeadline, this.#clock.monotonicMs())
+    return records
+  }
+
+  /** Returns tombstones for expired offsets, and for an empty group that loses its last ones. */
+  #expired(group: Group, nowMs: number): readonly GroupRecord[] {
+    // A share group would lose its positions. As in Kafka, it exists until it is deleted.
+    if (group.type === 'share') return []
+    const topics = this.#metadata.current.topicsByName
+    const expiry = { config: this.#config, topics, nowMs }
+    const { records, areAll } = this.offsets.expired(group, expiry)
+    const isAwaited = group.type === 'classic' && group.pendingCount > 0
+    const isUnused = group.state === 'Empty' && !isAwaited
+    if (areAll && isUnused) records.push(...this.#tombstones(group))
+    return records
+  }
+
+  /** Removes a group that has no members and nothing stored, as a refused or abandoned join leaves it. */
+  #forgetUnused(group: ClassicGroup): void {
+    const { groupId } = group
+    if (group.isStored || group.members.size > 0 || group.pendingCount > 0) return
+    if (group.state !== 'Empty' || this.offsets.hasAny(groupId)) return
+    this.#classic.discard(group)
+    this.#groups.delete(groupId)
+  }
+}
+
+/** Reports whether a group of another type may take this id. Unused member ids do not prevent that. */
+function isVacant(group: Group | undefined): group is ClassicGroup | undefined {
+  return group === undefined || (group.type === 'classic' && group.state === 'Empty')
+}
+
+function listing(group: Group): GroupListing {
+  const { groupId, type, state, protocolType } = group
+  return { groupId, type, state, protocolType: protocolType ?? '' }
+}

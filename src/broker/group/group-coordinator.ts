@@ -1,0 +1,391 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { OFFSETS_TOPIC } from '../../config/internal-topics.ts'
+import type { Random } from '../../env/env.ts'
+import { endOfTurn } from '../../env/pause.ts'
+import { type CoordinatorOptions, CoordinatorTopic } from '../coordinator/coordinator-topic.ts'
+import type { MarkerToAppend, TransactionalProducer } from '../coordinator/partition-store.ts'
+import { isStorableText } from '../coordinator/storable-text.ts'
+import type { ImageDelta } from '../metadata/image.ts'
+import type {
+  GroupDescription,
+  JoinRequest,
+  LeavingMember,
+  SyncRequest,
+} from './classic/classic-requests.ts'
+import {
+  type JoinAnswer,
+  refusedJoin,
+  refusedSync,
+  type SyncAnswer,
+} from './classic/classic-responses.ts'
+import type {
+  ConsumerGroupDescription,
+  ConsumerHeartbeatAnswer,
+  ConsumerHeartbeatRequest,
+} from './consumer/consumer-requests.ts'
+import { PatternSubscriptions } from './consumer/pattern-subscriptions.ts'
+import { type GroupListing, GroupMachine } from './group-coordinator-shard.ts'
+import { GroupCount } from './group-count.ts'
+import { type CommittedOffset, type GroupRecord, groupRecordCodec } from './group-records.ts'
+import { requireValidConsumerHeartbeat } from './heartbeat-checks.ts'
+import {
+  MAX_INSTANCE_ID_BYTES,
+  MAX_OFFSETS_PER_COMMIT,
+  MAX_PROTOCOLS_PER_MEMBER,
+} from './limits.ts'
+import type { MemberProtocol } from './member.ts'
+import type { CommittedTopic, TopicPartitionId } from './offsets/group-offsets.ts'
+import { type CommitRequest, type OffsetToCommit, piecesOf } from './offsets/offset-protocol.ts'
+import { ShareGroups } from './share/share-groups.ts'
+import type { ShareStateKeeper } from './share/share-requests.ts'
+import { StreamsGroups } from './streams/streams-groups.ts'
+
+export interface GroupsOptions extends CoordinatorOptions {
+  readonly random: Random
+  /** Stores the positions of share groups. */
+  readonly shareStates: ShareStateKeeper
+}
+
+/** Maximum time that the removal of a deleted topic's offsets waits for a loading partition. */
+const FORGET_WAIT_MS = 60_000
+
+/**
+ * The group coordinator of this broker, for all groups whose partition of
+ * `__consumer_offsets` it leads. Methods throw `KafkaError` for errors that concern the whole
+ * request (not coordinator, loading, invalid group id), and return all other error codes.
+ *
+ * Must be created after `replica` has subscribed to the metadata.
+ */
+export class Groups {
+  /** Share groups (KIP-932). */
+  readonly shares: ShareGroups
+  /** Streams groups (KIP-1071). */
+  readonly streams: StreamsGroups
+  readonly #options: GroupsOptions
+  readonly #subscriptions: PatternSubscriptions
+  readonly #topic: CoordinatorTopic<GroupMachine, GroupRecord>
+
+  constructor(options: GroupsOptions) {
+    this.#options = options
+    const { clock, random, config, logger, metadata } = options
+    const groupCount = new GroupCount(clock, logger, config)
+    const refreshPatterns = () => this.#subscriptions.refreshSoon()
+    const parts = { clock, random, config, logger, metadata, groupCount, refreshPatterns }
+    const groups = new CoordinatorTopic(
+      OFFSETS_TOPIC,
+      options,
+      groupRecordCodec,
+      (shell) => new GroupMachine({ ...parts, shell }),
+    )
+    this.#topic = groups
+    this.#subscriptions = new PatternSubscriptions(groups.runtime, clock, metadata, logger)
+    this.shares = new ShareGroups({ groups, clock, metadata, keeper: options.shareStates })
+    this.streams = new StreamsGroups(groups, clock)
+    metadata.subscribe((_image, delta) => this.#forgetDeletedTopics(delta))
+  }
+
+  /** Stops the coordinator. Parked requests are answered with COORDINATOR_NOT_AVAILABLE. */
+  stop(): void {
+    this.#subscriptions.stop()
+    this.#topic.runtime.stop()
+  }
+
+  /** See `CoordinatorTopic`. */
+  coordinatorOf(groupId: string): Promise<number> {
+    return this.#topic.coordinatorOf(groupId)
+  }
+
+  // Members
+
+  async join(request: JoinRequest): Promise<JoinAnswer> {
+    requireGroupId(request.groupId)
+    const refusal = this.#refuseJoin(request)
+    if (refusal !== undefined) return refusedJoin(request.memberId, refusal)
+    const distinct = { ...request, protocols: distinctProtocols(request.protocols) }
+    return this.#topic.run(request.groupId, (machine) => machine.join(distinct))
+  }
+
+  #refuseJoin(request: JoinRequest): ErrorCode | undefined {
+    const { config } = this.#options
+    const { sessionTimeoutMs, groupInstanceId, clientHost, clientId } = request
+    if (
+      sessionTimeoutMs < config.get('group.min.session.timeout.ms') ||
+      sessionTimeoutMs > config.get('group.max.session.timeout.ms')
+    ) {
+      return ErrorCode.INVALID_SESSION_TIMEOUT
+    }
+    if (groupInstanceId !== null && Buffer.byteLength(groupInstanceId) > MAX_INSTANCE_ID_BYTES) {
+      return ErrorCode.INVALID_REQUEST
+    }
+    if (!isStorableText(clientId) || !isStorableText(clientHost)) return ErrorCode.INVALID_REQUEST
+    return this.#refuseProtocols(request)
+  }
+
+  #refuseProtocols({ protocolType, protocols }: JoinRequest): ErrorCode | undefined {
+    if (!isStorableText(protocolType) || protocols.length > MAX_PROTOCOLS_PER_MEMBER) {
+      return ErrorCode.INVALID_REQUEST
+    }
+    let metadataBytes = 0
+    for (const { name, metadata } of protocols) {
+      if (!isStorableText(name)) return ErrorCode.INVALID_REQUEST
+      metadataBytes += metadata.length
+    }
+    // Metadata larger than a batch could never be stored. Refusing it here is better than failing when the leader assigns.
+    return metadataBytes > this.#topic.maxBatchBytes ? ErrorCode.INVALID_REQUEST : undefined
+  }
+
+  async sync(request: SyncRequest): Promise<SyncAnswer> {
+    requireGroupId(request.groupId)
+    // Not awaited here, which would keep the request in memory while it waits for other members.
+    return this.#topic
+      .run(request.groupId, (machine) => machine.sync(request))
+      .catch(syncWhileLoading)
+  }
+
+  /** Returns synchronously, unless records of the group's partition are waiting to be committed. */
+  heartbeat(
+    groupId: string,
+    memberId: string,
+    groupInstanceId: string | null,
+    generation: number,
+  ): ErrorCode | Promise<ErrorCode> {
+    requireGroupId(groupId)
+    try {
+      return this.#topic.read(groupId, (machine) =>
+        machine.heartbeat(groupId, memberId, groupInstanceId, generation),
+      )
+    } catch (error) {
+      // Sessions start after the load, so the member risks nothing, and old clients do not know the loading error here.
+      if (isLoading(error)) return ErrorCode.NONE
+      throw error
+    }
+  }
+
+  /** Returns one error code per leaving member. */
+  async leave(groupId: string, leaving: readonly LeavingMember[]): Promise<readonly ErrorCode[]> {
+    requireGroupId(groupId)
+    return this.#topic.run(groupId, (machine) => machine.leave(groupId, leaving))
+  }
+
+  // Members of consumer groups (KIP-848)
+
+  /** Handles a heartbeat. Throws `KafkaError` with a message for the client if it is refused. */
+  async consumerHeartbeat(request: ConsumerHeartbeatRequest): Promise<ConsumerHeartbeatAnswer> {
+    const { groupId, subscribedTopicRegex: regex } = request
+    requireValidConsumerHeartbeat(request, this.#options.config)
+    const partition = this.partitionOf(groupId)
+    const leaves = request.memberEpoch < 0
+    const resolved =
+      leaves || regex === null || regex === ''
+        ? undefined
+        : await this.#subscriptions.resolve(regex, request.maySee)
+    return this.#topic.runtime.run(partition, (machine) =>
+      machine.consumerHeartbeat(request, resolved),
+    )
+  }
+
+  /** Creates a member id, for clients that do not create their own. */
+  newMemberId(): string {
+    return this.#options.random.bytes(16).toString('base64url')
+  }
+
+  /** Returns undefined if the group does not exist or has another type. */
+  async describeConsumer(groupId: string): Promise<ConsumerGroupDescription | undefined> {
+    requireStorableGroupId(groupId)
+    return this.#topic.read(groupId, (machine) => machine.describeConsumer(groupId))
+  }
+
+  /** Throws unless the client may read the group's offsets. Only requests that name a member can be refused. */
+  async requireReadAllowed(
+    groupId: string,
+    memberId: string | null,
+    memberEpoch: number,
+  ): Promise<void> {
+    requireStorableGroupId(groupId)
+    await this.#topic.read(groupId, (machine) =>
+      machine.requireReadAllowed(groupId, memberId, memberEpoch),
+    )
+  }
+
+  // Offsets. Clients have always been able to commit with an empty group id, so such a group can also be described and deleted.
+
+  /**
+   * Returns one error code per offset. If they need several batches, other requests are served in between, and `beforeTurns` is
+   * called first: a later commit of the same client has to wait.
+   */
+  async commitOffsets(
+    request: CommitRequest,
+    beforeTurns?: () => void,
+  ): Promise<readonly ErrorCode[]> {
+    requireStorableGroupId(request.groupId)
+    if (request.offsets.length > MAX_OFFSETS_PER_COMMIT) {
+      throw new KafkaError(ErrorCode.INVALID_REQUEST, 'too many offsets in one request')
+    }
+    const pieces = piecesOf(request, this.#topic.maxBatchBytes)
+    if (pieces.length > 1) beforeTurns?.()
+    return this.#commitEach(request, pieces)
+  }
+
+  /**
+   * Appends each piece in its own turn, without waiting until earlier ones are committed. If that took long, the client could
+   * have given up and committed newer offsets, which the rest of these would overwrite.
+   */
+  async #commitEach(
+    request: CommitRequest,
+    [offsets = [], ...others]: readonly (readonly OffsetToCommit[])[],
+  ): Promise<readonly ErrorCode[]> {
+    const codes = this.#topic.run(request.groupId, (machine) =>
+      machine.commit({ ...request, offsets }),
+    )
+    if (others.length === 0) return codes
+    const rest = endOfTurn(this.#options.clock).then(() => this.#commitEach(request, others))
+    // An earlier answer, even a refusal, would let the client commit newer offsets, which the rest would overwrite.
+    await Promise.allSettled([codes, rest])
+    return (await Promise.all([codes, rest])).flat()
+  }
+
+  /**
+   * Returns one error code per offset. The offsets take effect when the producer's transaction is committed. The caller has to
+   * ensure that the group's partition is part of that transaction. Also rejects with the errors of the log.
+   */
+  async commitTransactionalOffsets(
+    request: CommitRequest,
+    producer: TransactionalProducer,
+  ): Promise<readonly ErrorCode[]> {
+    requireGroupId(request.groupId)
+    if (request.offsets.length > MAX_OFFSETS_PER_COMMIT) {
+      throw new KafkaError(ErrorCode.INVALID_REQUEST, 'too many offsets in one request')
+    }
+    const partition = this.partitionOf(request.groupId)
+    return this.#topic.runtime.runTransactional(partition, producer, (machine) =>
+      machine.commit(request, producer),
+    )
+  }
+
+  /** Ends a transaction in one partition of `__consumer_offsets`. Resolves when its marker is committed. */
+  async endTransaction(partition: number, marker: MarkerToAppend): Promise<void> {
+    return this.#topic.runtime.endTransaction(partition, marker)
+  }
+
+  /**
+   * Returns the committed offset of each partition in order, undefined where there is none. With `requireStable`, returns
+   * `UNSTABLE_OFFSET` where an open transaction may replace the offset.
+   */
+  async committedOffsets(
+    groupId: string,
+    partitions: readonly (TopicPartitionId & { readonly topicId: string })[],
+    requireStable = false,
+  ): Promise<readonly (CommittedOffset | undefined)[]> {
+    requireStorableGroupId(groupId)
+    return this.#topic.read(groupId, (machine) =>
+      partitions.map((partition) => machine.offsets.committed(groupId, partition, requireStable)),
+    )
+  }
+
+  /** Returns all committed offsets of a group, with `requireStable` as for `committedOffsets`. */
+  async allCommittedOffsets(
+    groupId: string,
+    requireStable = false,
+  ): Promise<readonly CommittedTopic[]> {
+    requireStorableGroupId(groupId)
+    return this.#topic.read(groupId, (machine) =>
+      machine.offsets.allCommitted(groupId, requireStable),
+    )
+  }
+
+  /** Returns one error code per partition. */
+  async deleteOffsets(
+    groupId: string,
+    partitions: readonly TopicPartitionId[],
+  ): Promise<readonly ErrorCode[]> {
+    requireGroupId(groupId)
+    return this.#topic.run(groupId, (machine) => machine.deleteOffsets(groupId, partitions))
+  }
+
+  // Groups
+
+  /** Returns all groups that this broker coordinates. */
+  async list(): Promise<readonly GroupListing[]> {
+    const listed = await this.#topic.runtime.readEach((machine) => machine.list())
+    return listed.flat()
+  }
+
+  /** Returns undefined if there is no classic group with this id. */
+  async describe(groupId: string): Promise<GroupDescription | undefined> {
+    requireStorableGroupId(groupId)
+    return this.#topic.read(groupId, (machine) => machine.describe(groupId))
+  }
+
+  /** Reports whether a group of any type exists. */
+  async exists(groupId: string): Promise<boolean> {
+    return this.#topic.read(groupId, (machine) => machine.has(groupId))
+  }
+
+  async delete(groupId: string): Promise<ErrorCode> {
+    requireStorableGroupId(groupId)
+    if ((await this.shares.describe(groupId)) !== undefined) await this.shares.forgetAll(groupId)
+    return this.#topic.run(groupId, (machine) => machine.delete(groupId))
+  }
+
+  /**
+   * Returns the partition of `__consumer_offsets` that stores the group. Throws NOT_COORDINATOR while the topic does not exist.
+   */
+  partitionOf(groupId: string): number {
+    return this.#topic.partitionOf(groupId)
+  }
+
+  #forgetDeletedTopics(delta: ImageDelta): void {
+    const names = delta.deleted.map(({ name }) => name).filter((name) => name !== OFFSETS_TOPIC)
+    if (names.length === 0) return
+    const topics = new Set(names)
+    for (const partition of this.#topic.runtime.ledPartitions()) {
+      this.#forgetTopics(partition, topics).catch((error: unknown) => {
+        // The offsets that remain are removed by the next expiry, wherever the coordinator is by then.
+        if (error instanceof KafkaError && error.code === ErrorCode.NOT_COORDINATOR) return
+        this.#options.logger.warn(
+          { err: error, partition, topics: names.length },
+          'some offsets of deleted topics were not removed',
+        )
+      })
+    }
+  }
+
+  async #forgetTopics(partition: number, topics: ReadonlySet<string>): Promise<void> {
+    const deletedMs = this.#options.clock.now()
+    for (let more = true; more; ) {
+      await this.#topic.runtime.whenActive(partition, FORGET_WAIT_MS)
+      more = await this.#topic.runtime.run(partition, (machine) =>
+        machine.offsets.forgetTopics(topics, deletedMs),
+      )
+    }
+  }
+}
+
+/**
+ * A generation that is not complete is lost when the coordinator changes. The
+ * Java client fails on the loading error, while this one makes it rejoin.
+ */
+function syncWhileLoading(error: unknown): SyncAnswer {
+  if (isLoading(error)) return refusedSync(ErrorCode.REBALANCE_IN_PROGRESS)
+  throw error
+}
+
+function isLoading(error: unknown): boolean {
+  return error instanceof KafkaError && error.code === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
+}
+
+function requireGroupId(groupId: string): void {
+  if (groupId === '') throw new KafkaError(ErrorCode.INVALID_GROUP_ID)
+  requireStorableGroupId(groupId)
+}
+
+function requireStorableGroupId(groupId: string): void {
+  if (!isStorableText(groupId)) throw new KafkaError(ErrorCode.INVALID_GROUP_ID)
+}
+
+/** Removes repeated protocols, which would be counted twice. The first occurrence determines the preference. */
+function distinctProtocols(protocols: readonly MemberProtocol[]): readonly MemberProtocol[] {
+  const names = new Set(protocols.map(({ name }) => name))
+  if (names.size === protocols.length) return protocols
+  return protocols.filter(({ name }) => names.delete(name))
+}

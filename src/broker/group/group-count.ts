@@ -1,0 +1,183 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Clock, Logger } from '../../env/env.ts'
+import type { KeptMemory } from './kept-memory.ts'
+import { MAX_NEW_GROUP_ID_LENGTH } from './limits.ts'
+
+/**
+ * Interval between repeated warnings. Clients only see "the group
+ * has reached its maximum size", so the log has to name the limit.
+ */
+const REMIND_MS = 60_000
+
+/**
+ * The groups of one host, and the memory of their members, may take up to this many times what they leave free for others. New
+ * members may only take as much as is left free: a rebalance often needs more memory than the last one, and must not fail
+ * because others have joined.
+ */
+const HOST_FACTOR = 7
+
+/** An amount in total and per client host. The host is undefined for what was loaded. */
+class HostAmounts {
+  total = 0
+  readonly #ofHosts = new Map<string, number>()
+
+  of(clientHost: string): number {
+    return this.#ofHosts.get(clientHost) ?? 0
+  }
+
+  add(clientHost: string | undefined, change: number): void {
+    this.total += change
+    if (clientHost === undefined) return
+    const amount = this.of(clientHost) + change
+    if (amount === 0) this.#ofHosts.delete(clientHost)
+    else this.#ofHosts.set(clientHost, amount)
+  }
+}
+
+/** Counts the groups of this broker and their memory, over all partitions. */
+export class GroupCount {
+  /** Groups, by the host that created them. */
+  readonly #groups = new HostAmounts()
+  /** Bytes that groups keep for their members. */
+  readonly #kept = new HostAmounts()
+  /** Bytes of committed offsets. */
+  readonly #offsets = new HostAmounts()
+  readonly #clock: Clock
+  readonly #logger: Logger
+  readonly #config: BrokerConfig
+  readonly #toldAtMs = new Map<string, number>()
+
+  constructor(clock: Clock, logger: Logger, config: BrokerConfig) {
+    this.#clock = clock
+    this.#logger = logger
+    this.#config = config
+  }
+
+  /** Throws if clients on that host may not create another group. */
+  requireRoom(clientHost: string): void {
+    const max = this.#config.get('ottla.groups.max')
+    const left = max - this.#groups.total
+    if (left > 0 && this.#groups.of(clientHost) < HOST_FACTOR * left) return
+    this.#tell('new groups are refused: there are as many as ottla.groups.max allows', {
+      clientHost,
+    })
+    throw new KafkaError(
+      ErrorCode.GROUP_MAX_SIZE_REACHED,
+      `Clients on ${clientHost} cannot create more groups: there are ${this.#groups.total}, and ottla.groups.max is ${max}.`,
+    )
+  }
+
+  /** Called by `CountedGroups` for each group that is added or removed. */
+  count(clientHost: string | undefined, change: 1 | -1): void {
+    this.#groups.add(clientHost, change)
+  }
+
+  /** Called by `KeptMemory` for all memory that is added or released. */
+  keep(clientHost: string, moreBytes: number): void {
+    this.#kept.add(clientHost, moreBytes)
+  }
+
+  /**
+   * Reports whether clients on that host may use more memory, either for a new member or for existing ones (`isMember`). No new
+   * member may take its host above what is left free, so there is always some left for other hosts.
+   */
+  hasRoomFor(clientHost: string, growthBytes: number, isMember: boolean): boolean {
+    if (growthBytes <= 0) return true
+    const leftBytes =
+      this.#config.get('ottla.group.memory.max.bytes') - this.#kept.total - growthBytes
+    const maxBytes = isMember ? HOST_FACTOR * leftBytes : leftBytes
+    if (this.#kept.of(clientHost) + growthBytes <= maxBytes) return true
+    this.#tell(
+      'members are refused: their host has more of ottla.group.memory.max.bytes than is left',
+      { clientHost },
+    )
+    return false
+  }
+
+  /** Throws if `hasRoomFor` returns false. */
+  requireMemory(clientHost: string, growthBytes: number, isMember: boolean): void {
+    if (this.hasRoomFor(clientHost, growthBytes, isMember)) return
+    throw new KafkaError(
+      ErrorCode.GROUP_MAX_SIZE_REACHED,
+      `Members on ${clientHost} keep as much as this broker's ottla.group.memory.max.bytes allows them.`,
+    )
+  }
+
+  /** Called by `OffsetMemory` for all memory that is added or released. */
+  keepOffsets(clientHost: string | undefined, moreBytes: number): void {
+    this.#offsets.add(clientHost, moreBytes)
+  }
+
+  /** Returns how many bytes may be added to the offsets of that host. */
+  roomForOffsets(clientHost: string): number {
+    const leftBytes = this.#config.get('ottla.offsets.memory.max.bytes') - this.#offsets.total
+    return (HOST_FACTOR * leftBytes - this.#offsets.of(clientHost)) / (HOST_FACTOR + 1)
+  }
+
+  offsetsRefused(clientHost: string): void {
+    this.#tell(
+      'offsets of further partitions are refused: ottla.offsets.memory.max.bytes is used up',
+      { clientHost },
+    )
+  }
+
+  #tell(message: string, fields: { readonly clientHost: string }): void {
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs - (this.#toldAtMs.get(message) ?? Number.NEGATIVE_INFINITY) < REMIND_MS) return
+    this.#toldAtMs.set(message, nowMs)
+    this.#logger.warn(fields, message)
+  }
+}
+
+/**
+ * The groups of one partition, included in the broker's total. Must be
+ * cleared when its partition is unloaded, or the groups stay counted.
+ */
+export class CountedGroups<Group extends { readonly kept: KeptMemory }> extends Map<string, Group> {
+  readonly #count: GroupCount
+  /** Hosts of the clients that created the groups. Unknown for groups that were loaded. */
+  readonly #creators = new Map<string, string>()
+  /** The latest group that a client was allowed to create. */
+  #allowed: { readonly groupId: string; readonly clientHost: string } | undefined
+
+  constructor(count: GroupCount) {
+    super()
+    this.#count = count
+  }
+
+  /** Throws if clients on that host may not create another group. Called by the decision that creates it. */
+  requireRoom(groupId: string, clientHost: string): void {
+    if (groupId.length > MAX_NEW_GROUP_ID_LENGTH) {
+      throw new KafkaError(ErrorCode.INVALID_GROUP_ID, 'The group id is too long.')
+    }
+    this.#count.requireRoom(clientHost)
+    this.#allowed = { groupId, clientHost }
+  }
+
+  override set(groupId: string, group: Group): this {
+    const before = this.get(groupId)
+    if (before === undefined) this.#added(groupId)
+    else if (before !== group) before.kept.clear()
+    return super.set(groupId, group)
+  }
+
+  #added(groupId: string): void {
+    const clientHost = this.#allowed?.groupId === groupId ? this.#allowed.clientHost : undefined
+    if (clientHost !== undefined) this.#creators.set(groupId, clientHost)
+    this.#count.count(clientHost, 1)
+  }
+
+  override delete(groupId: string): boolean {
+    const group = this.get(groupId)
+    if (group === undefined) return false
+    this.#count.count(this.#creators.get(groupId), -1)
+    this.#creators.delete(groupId)
+    group.kept.clear()
+    return super.delete(groupId)
+  }
+
+  override clear(): void {
+    for (const groupId of this.keys()) this.delete(groupId)
+  }
+}

@@ -1,0 +1,39 @@
+import type { Clock } from '../../env/env.ts'
+import type { CurrentAssignment } from './consumer/reconciliation.ts'
+import { EAGER_HEARTBEAT_MS } from './limits.ts'
+
+interface Beating {
+  readonly epoch: number
+  readonly members: { readonly size: number }
+}
+
+/**
+ * Computes heartbeat intervals. The broker cannot push assignments: members receive them with their
+ * next heartbeat. Members that wait for partitions therefore get a shorter interval, and so does every
+ * member while the group changes. Consumers that start together share the partitions within a second.
+ */
+export class HeartbeatPace {
+  readonly #clock: Clock
+  readonly #changedMs = new WeakMap<Beating, number>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Records that the group epoch has changed. */
+  changed(group: Beating): void {
+    this.#changedMs.set(group, this.#clock.monotonicMs())
+  }
+
+  /** Returns the heartbeat interval in milliseconds. `state` and `memberEpoch` are the member's values after this heartbeat. */
+  of(
+    group: Beating,
+    { state, memberEpoch }: Pick<CurrentAssignment, 'state' | 'memberEpoch'>,
+    usualMs: number,
+  ): number {
+    const changedMs = this.#changedMs.get(group) ?? Number.NEGATIVE_INFINITY
+    const isChanging = memberEpoch > group.epoch || this.#clock.monotonicMs() - changedMs < usualMs
+    if (state !== 'unreleased' && !isChanging) return usualMs
+    return Math.min(usualMs, Math.max(EAGER_HEARTBEAT_MS, group.members.size))
+  }
+}

@@ -1,0 +1,86 @@
+import type { Assignment } from '../assignment.ts'
+import type { ShareMemberFacts, StatefulTopic } from './share-records.ts'
+
+/** A ShareGroupHeartbeat request. Member epoch 0 joins, -1 leaves. */
+export interface ShareHeartbeatRequest {
+  readonly groupId: string
+  readonly memberId: string
+  readonly memberEpoch: number
+  readonly rackId: string | null
+  readonly clientId: string
+  readonly clientHost: string
+  /** Null if unchanged. */
+  readonly subscribedTopicNames: readonly string[] | null
+}
+
+export interface ShareHeartbeatAnswer {
+  readonly memberId: string
+  readonly memberEpoch: number
+  readonly heartbeatIntervalMs: number
+  /** Undefined if unchanged. */
+  readonly assignment: Assignment | undefined
+}
+
+export interface ShareGroupDescription {
+  readonly groupId: string
+  readonly state: 'Empty' | 'Stable'
+  readonly epoch: number
+  readonly assignmentEpoch: number
+  readonly members: readonly ShareMemberDescription[]
+}
+
+export interface ShareMemberDescription extends ShareMemberFacts {
+  readonly memberId: string
+  readonly memberEpoch: number
+  readonly assigned: Assignment
+}
+
+export interface SharePartitionKey {
+  readonly groupId: string
+  readonly topicId: string
+  readonly partition: number
+}
+
+/** The position of a share group in a partition. */
+export interface ShareProgress {
+  readonly leaderEpoch: number
+  /** -1 if the group has not read the partition yet. */
+  readonly startOffset: number
+  /** Number of records after the start offset that are already done. */
+  readonly completeCount: number
+}
+
+/** Stores the delivery state of share groups per partition. Rejects with `KafkaError`. Implemented by `share`. */
+export interface ShareStateKeeper {
+  /**
+   * Creates the state, or resets it if the epoch is higher than the
+   * current one. Start offset -1 stands for the group's configuration.
+   */
+  initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<void>
+  /** Reads the position. `leaderEpoch` -1 leaves the stored leader epoch unchanged. */
+  read(key: SharePartitionKey, leaderEpoch: -1): Promise<ShareProgress>
+  delete(key: SharePartitionKey): Promise<void>
+}
+
+/** A new start offset for one partition, set by an administrator. */
+export interface ShareStart {
+  readonly topicId: string
+  readonly topicName: string
+  readonly partition: number
+  readonly startOffset: number
+}
+
+/** Partitions of a topic whose state has to be created. */
+export interface StartingTopic extends StatefulTopic {
+  /** -1 for the group's configuration. */
+  readonly startOffset: number
+}
+
+/** Yields each partition of the topics. */
+export function* partitionsIn(
+  topics: readonly StatefulTopic[],
+): Generator<{ readonly topicId: string; readonly partition: number }> {
+  for (const { topicId, partitions } of topics) {
+    for (const partition of partitions) yield { topicId, partition }
+  }
+}

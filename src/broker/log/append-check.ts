@@ -1,0 +1,201 @@
+import { ErrorCode } from '#protocol'
+import { bigBuffers } from '../../base/big-buffers.ts'
+import { LONGEST_RECORD_BYTES, NO_LIMIT } from '../../config/keys/row.ts'
+import type { TopicConfig } from '../../config/topic-config.ts'
+import {
+  baseTimestampOf,
+  codecOf,
+  HEADER_BYTES,
+  maxTimestampOf,
+  NO_TIMESTAMP,
+  recordCountOf,
+  stampCrc,
+  stampLogAppendTime,
+  stampMaxTimestamp,
+} from '../../records/batch.ts'
+import {
+  CodecError,
+  DecompressionLimitError,
+  type DecompressionLimits,
+} from '../../records/codecs/codec.ts'
+import { codecByName } from '../../records/codecs/codecs.ts'
+import { packedAs, recordsOf, unpackWithin } from '../../records/decompress.ts'
+import { RecordCursor } from '../../records/record-cursor.ts'
+import { walkUsualRecords } from '../../records/usual-records.ts'
+import {
+  type BatchDefect,
+  clientDefectOf,
+  damageOf,
+  MOST_RECORDS_TOLD,
+  type Walk,
+  walkRecords,
+} from '../../records/validate.ts'
+
+const tooLarge: BatchDefect = {
+  errorCode: ErrorCode.MESSAGE_TOO_LARGE,
+  message: 'the batch is larger than max.message.bytes',
+}
+const largerThanSegment: BatchDefect = {
+  errorCode: ErrorCode.RECORD_LIST_TOO_LARGE,
+  message: 'the batch is larger than segment.bytes',
+}
+const LIMIT_HINT = ' (ottla.decompression.max.bytes, ottla.decompression.max.ratio)'
+
+/** What a batch is checked against: the topic's config, and the time of arrival. */
+export interface AppendRules {
+  config: TopicConfig
+  nowMs: number
+  readonly limits: DecompressionLimits
+  readonly validatesCompressed: boolean
+}
+
+/**
+ * Validates a batch from a client. Returns the defect, or the batch as it is to be stored: the same memory, unless the
+ * topic requires another compression type.
+ */
+export function admit(batch: Buffer, rules: AppendRules): Buffer | BatchDefect {
+  const defect = oversizeOf(batch, rules.config) ?? damageOf(batch) ?? clientDefectOf(batch)
+  if (defect !== undefined) return defect
+  try {
+    return admitRecords(batch, rules)
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error
+    const hint = error instanceof DecompressionLimitError ? LIMIT_HINT : ''
+    return { errorCode: ErrorCode.INVALID_RECORD, message: error.message + hint }
+  }
+}
+
+function oversizeOf(batch: Buffer, config: TopicConfig): BatchDefect | undefined {
+  if (batch.length > config['max.message.bytes']) return tooLarge
+  return batch.length > config['segment.bytes'] ? largerThanSegment : undefined
+}
+
+/** Checks the records, and decompresses them for that. A batch that keeps its codec keeps the bytes of its producer. */
+function admitRecords(batch: Buffer, rules: AppendRules): Buffer | BatchDefect {
+  const { config, limits, validatesCompressed } = rules
+  const codec = codecOf(batch, 0)
+  const wanted = config['compression.type']
+  const codecWanted = wanted === 'producer' ? codec : (codecByName(wanted)?.id ?? 0)
+  if (codec === 0) return admitPlain(batch, undefined, codecWanted, rules)
+  if (!validatesCompressed && codec === codecWanted && !needsRecords(config)) {
+    return admitTimestamps(batch, baseTimestampOf(batch, 0), maxTimestampOf(batch, 0), rules)
+  }
+  const unpacked = unpackWithin(limits, batch.subarray(HEADER_BYTES), codec, validatesCompressed)
+  const admitted = admitPlain(batch, unpacked, codecWanted, rules)
+  bigBuffers.release(unpacked)
+  return admitted
+}
+
+/** `unpacked` has the records if the batch is compressed. The result does not refer to it. */
+function admitPlain(
+  batch: Buffer,
+  unpacked: Buffer | undefined,
+  codecWanted: number,
+  rules: AppendRules,
+): Buffer | BatchDefect {
+  const { config } = rules
+  const base = baseTimestampOf(batch, 0)
+  const count = recordCountOf(batch, 0)
+  const keysRequired = config['cleanup.policy'].includes('compact')
+  const walk =
+    unpacked === undefined
+      ? walkPlain(batch, HEADER_BYTES, count, keysRequired, batch.length)
+      : walkPlain(unpacked, 0, count, keysRequired, config['max.decompressed.message.bytes'])
+  if (walk.defect !== undefined) return walk.defect
+  const earliestMs = base + walk.minTimestampDelta
+  const latestMs = base + walk.maxTimestampDelta
+  const admitted = admitTimestamps(batch, earliestMs, latestMs, rules)
+  if (codecOf(batch, 0) === codecWanted || !Buffer.isBuffer(admitted)) return admitted
+  const plain = unpacked ?? admitted.subarray(HEADER_BYTES)
+  const level = levelOf(config['compression.type'], config)
+  const stored = packedAs(codecWanted, plain, admitted, level)
+  // The new codec may compress less well than the producer's.
+  return oversizeOf(stored, config) ?? stored
+}
+
+/** Reports whether the topic has a rule that the header of a batch cannot answer. */
+function needsRecords(config: TopicConfig): boolean {
+  return (
+    config['cleanup.policy'].includes('compact') ||
+    // The header has the largest timestamp of the records, not the smallest.
+    config['message.timestamp.before.max.ms'] < NO_LIMIT ||
+    config['max.decompressed.message.bytes'] < LONGEST_RECORD_BYTES
+  )
+}
+
+const cursor = new RecordCursor(Buffer.alloc(0), 0, 0, 0)
+const nothing = Buffer.alloc(0)
+
+/** Checks the uncompressed records from `start` to the end of `bytes`. */
+function walkPlain(
+  bytes: Buffer,
+  start: number,
+  count: number,
+  keysRequired: boolean,
+  maxRecordBytes: number,
+): Walk {
+  const usual =
+    bytes.length <= maxRecordBytes ? walkUsualRecords(bytes, start, count, keysRequired) : undefined
+  if (usual !== undefined) return usual
+  cursor.reset(bytes, start, bytes.length, count)
+  const walk = walkRecords(cursor, keysRequired, maxRecordBytes)
+  // The cursor is reused, and must not keep the memory of the batch alive.
+  cursor.reset(nothing, 0, 0, 0)
+  return walk
+}
+
+/** Returns the compression level that the topic configures for a codec. */
+export function levelOf(codec: string, config: TopicConfig): number {
+  if (codec === 'gzip') return config['compression.gzip.level']
+  if (codec === 'lz4') return config['compression.lz4.level']
+  return config['compression.zstd.level']
+}
+
+/** Checks or sets the timestamps of a batch whose records lie between `earliestMs` and `latestMs`. */
+function admitTimestamps(
+  batch: Buffer,
+  earliestMs: number,
+  latestMs: number,
+  rules: AppendRules,
+): Buffer | BatchDefect {
+  const { config, nowMs } = rules
+  if (config['message.timestamp.type'] === 'LogAppendTime') {
+    stampLogAppendTime(batch, nowMs)
+    stampCrc(batch)
+    return batch
+  }
+  const earliestAllowedMs = nowMs - config['message.timestamp.before.max.ms']
+  const latestAllowedMs = nowMs + config['message.timestamp.after.max.ms']
+  if (earliestMs < earliestAllowedMs || latestMs > latestAllowedMs) {
+    const batchIndexes = recordsOutside(batch, earliestAllowedMs, latestAllowedMs, rules)
+    // Otherwise, all that is too early has no timestamp.
+    if (batchIndexes.length > 0 || latestMs > latestAllowedMs) {
+      const message = `the timestamp lies outside of [${earliestAllowedMs}, ${latestAllowedMs}]`
+      return { errorCode: ErrorCode.INVALID_TIMESTAMP, message, batchIndexes }
+    }
+  }
+  // The time index and retention rely on the largest timestamp in the header, which some producers set wrongly.
+  if (latestMs !== maxTimestampOf(batch, 0) && Number.isSafeInteger(latestMs)) {
+    stampMaxTimestamp(batch, latestMs)
+    stampCrc(batch)
+  }
+  return batch
+}
+
+/** Returns the indexes of the records whose timestamp is not allowed. */
+function recordsOutside(
+  batch: Buffer,
+  earliestAllowedMs: number,
+  latestAllowedMs: number,
+  rules: AppendRules,
+): number[] {
+  const base = baseTimestampOf(batch, 0)
+  const records = recordsOf(batch, 0, rules.limits)
+  const batchIndexes: number[] = []
+  while (batchIndexes.length < MOST_RECORDS_TOLD && records.next()) {
+    const timestampMs = base + records.timestampDelta
+    const isAllowed = timestampMs >= earliestAllowedMs && timestampMs <= latestAllowedMs
+    if (!isAllowed && timestampMs !== NO_TIMESTAMP) batchIndexes.push(records.index)
+  }
+  return batchIndexes
+}

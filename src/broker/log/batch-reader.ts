@@ -1,0 +1,430 @@
+import { type Chunk, ErrorCode, KafkaError } from '#protocol'
+import { bigBuffers } from '../../base/big-buffers.ts'
+import { DiskError, type DiskFile } from '../../env/env.ts'
+import {
+  baseOffsetOf,
+  HEADER_BYTES,
+  hasValidCrc,
+  lastOffsetOf,
+  recordCountOf,
+  sizeOf,
+} from '../../records/batch.ts'
+import { isPlausibleHeader } from './batch-scan.ts'
+import type { LogContext } from './log-context.ts'
+import type { Segment } from './segment.ts'
+
+/** Whole batches as stored in the log. The chunks can be released to their pool after use (see big-buffers.ts). */
+export interface LogSlice {
+  readonly chunks: readonly Buffer[]
+  readonly sizeBytes: number
+  /** Offset at which to continue. */
+  readonly nextOffset: number
+}
+
+/** Whole batches, in memory or in the file. */
+export interface SendableSlice {
+  readonly chunks: readonly Chunk[]
+  readonly sizeBytes: number
+  readonly nextOffset: number
+}
+
+export interface ReadRequest {
+  /** Batches that end below it are skipped. */
+  readonly offset: number
+  /** Batches that end at or above it are left out. */
+  readonly upperOffset: number
+  /** Offset up to which the log is written. */
+  readonly endOffset: number
+  readonly maxBytes: number
+  /** Whether to return the first batch even if it is larger than `maxBytes`. */
+  readonly oversizeFirst: boolean
+}
+
+/** Thrown when the index points to a position without the expected batch. */
+export class IndexDamage extends Error {
+  override readonly name = 'IndexDamage'
+}
+
+/** Enough to find the wanted batch after an index entry: entries are about 4 KiB apart. */
+const PROBE_BYTES = 8 * 1024
+const SCRATCH_BYTES = 64 * 1024
+/** Amount of recently written data that is assumed to be in the page cache. */
+const HOT_BYTES = 64 * 1024 * 1024
+
+/** Fewer bytes cost less if they are read. */
+const LOCATED_FROM_BYTES = 128 * 1024
+/** The same for answers that already have much in memory, which a slow client would make the broker keep. */
+const LOCATED_FROM_BYTES_OF_MANY = 16 * 1024
+
+/** Shared buffer for synchronous reads; its content is copied before the call returns. */
+const scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES)
+
+/** Position of the batch with base offset `offset`. */
+interface Hint {
+  segment: Segment
+  offset: number
+  position: number
+}
+
+/** The input of a read. No batch that starts at or after `limit` is wanted. */
+interface Source {
+  readonly segment: Segment
+  readonly file: DiskFile
+  readonly limit: number
+  readonly request: ReadRequest
+  /** The hints at the start of the read. A truncation replaces them, so that late results do not count. */
+  readonly hints: (Hint | undefined)[]
+}
+
+/** The result of `walk`: batches between two positions of the segment. */
+interface Found {
+  /** Position of the first wanted batch, or where the search continues. */
+  start: number
+  end: number
+  nextOffset: number
+  /** 0, or the window size needed for the first wanted batch. */
+  neededBytes: number
+  /** True if the search ended only because the window did. */
+  moreToCome: boolean
+}
+
+/** Reads batches of one segment. Batch boundaries come from the headers; records are never parsed. */
+export class BatchReader {
+  readonly #context: LogContext
+  /** Positions where recent reads ended and where the last write started: the next read probably starts there. */
+  #hints: (Hint | undefined)[] = []
+
+  constructor(context: LogContext) {
+    this.#context = context
+  }
+
+  /** Notes that the batch with base offset `offset` is at `position`. */
+  hint(segment: Segment, offset: number, position: number, slot: 0 | 1, hints = this.#hints): void {
+    const hint = hints[slot]
+    if (hint === undefined) hints[slot] = { segment, offset, position }
+    else {
+      hint.segment = segment
+      hint.offset = offset
+      hint.position = position
+    }
+  }
+
+  /** Called when batches may have moved. Parts that were located before can no longer be opened. */
+  forgetHints(): void {
+    this.#hints = []
+  }
+
+  /** Returns undefined if all batches of the segment end below the requested offset. */
+  read(
+    segment: Segment,
+    request: ReadRequest,
+  ): (LogSlice | undefined) | Promise<LogSlice | undefined> {
+    const end = segment.writtenBytes
+    const ceiling = Math.min(end, segment.ceilingPosition(request.upperOffset))
+    const slice = this.#readUpTo(segment, request, ceiling)
+    if (ceiling === end) return slice
+    // The ceiling only limits how much is read. If its index entry is damaged, it may be before the wanted batch.
+    const orAgain = (found: LogSlice | undefined) =>
+      found === undefined || found.sizeBytes === 0 ? this.#readUpTo(segment, request, end) : found
+    return slice instanceof Promise ? slice.then(orAgain) : orAgain(slice)
+  }
+
+  /**
+   * Finds the requested batches for a socket that sends them from the file. They must be in the page cache, with checksums that
+   * are known to be valid. Returns undefined if they have to be read instead.
+   */
+  locate(segment: Segment, request: ReadRequest, isOneOfMany: boolean): SendableSlice | undefined {
+    const { offset, upperOffset, maxBytes } = request
+    const hinted = this.#hintedPosition(segment, offset)
+    const from = hinted ?? segment.floorPosition(offset)
+    const limit = Math.min(segment.writtenBytes, segment.ceilingPosition(upperOffset))
+    const fromBytes = isOneOfMany ? LOCATED_FROM_BYTES_OF_MANY : LOCATED_FROM_BYTES
+    if (Math.min(limit - from, maxBytes) < fromBytes) return undefined
+    const file = this.#context.openFiles.use(segment)
+    if (!file.canSend(from, Math.min(limit - from, maxBytes))) return undefined
+    const window = scratch.subarray(0, PROBE_BYTES)
+    let filled = file.readSync(window, from)
+    const first = walk(segment, window.subarray(0, filled), from, request, hinted === undefined)
+    const position = first.start
+    const isFound = first.end > position || first.neededBytes > 0
+    // Clients take an answer without records for the end of the log (see `LogReader`).
+    if (!isFound || recordCountOf(window, position - from) === 0) return undefined
+    const target = Math.min(limit, position + maxBytes)
+    const last = Math.max(position, segment.offsetIndex?.floorOf(target - 1) ?? 0)
+    filled = file.readSync(window, last)
+    if (last > position && !segment.agreesWithIndex(window.subarray(0, filled), last)) {
+      throw new IndexDamage()
+    }
+    const rest = batchesIn(window.subarray(0, filled), target - last, upperOffset)
+    const end = last + rest.sizeBytes
+    // If index entries are far apart, more batches may start after the window.
+    if (end < target && rest.sizeBytes + HEADER_BYTES > filled) return undefined
+    if (end === position || !isVerified(segment, position, end)) return undefined
+    this.hint(segment, rest.nextOffset, end, 1)
+    const length = end - position
+    const hints = this.#hints
+    const open = () => {
+      if (hints !== this.#hints) {
+        throw new DiskError('ESTALE', file.path, 'reading a truncated or closed log')
+      }
+      // It may have been closed, because the rest of the answer needed other files.
+      return this.#context.openFiles.use(segment)
+    }
+    return {
+      chunks: [{ open, position, length }],
+      sizeBytes: length,
+      nextOffset: rest.nextOffset,
+    }
+  }
+
+  #readUpTo(
+    segment: Segment,
+    request: ReadRequest,
+    limit: number,
+  ): (LogSlice | undefined) | Promise<LogSlice | undefined> {
+    const file = this.#context.openFiles.use(segment)
+    const hinted = this.#hintedPosition(segment, request.offset)
+    const start = hinted ?? segment.floorPosition(request.offset)
+    const { reads } = this.#context.pace
+    const source = { segment, file, limit, request, hints: this.#hints }
+    if (!reads.allowsSync && !isHot(segment, start)) {
+      return this.#readLater(source, start, hinted === undefined)
+    }
+    const startMs = this.#context.env.clock.monotonicMs()
+    const slice = this.#readNow(source, start, hinted === undefined)
+    reads.observe(startMs)
+    return slice
+  }
+
+  #hintedPosition(segment: Segment, offset: number): number | undefined {
+    for (const hint of this.#hints) {
+      if (hint?.segment === segment && hint.offset === offset) return hint.position
+    }
+    return undefined
+  }
+
+  /** With `checkIndex`, `start` comes from the index and is verified. */
+  #readNow(source: Source, start: number, checkIndex: boolean): LogSlice | undefined {
+    const { segment, file, limit, request } = source
+    const windowBytes = request.maxBytes > SCRATCH_BYTES - PROBE_BYTES ? PROBE_BYTES : SCRATCH_BYTES
+    let position = start
+    for (;;) {
+      const window = scratch.subarray(0, Math.max(0, Math.min(windowBytes, limit - position)))
+      const filled = file.readSync(window, position)
+      const isFromIndex = checkIndex && position === start
+      const found = walk(segment, window.subarray(0, filled), position, request, isFromIndex)
+      if (wantsMore(found, source)) return this.#readWhole(source, found)
+      if (found.end > found.start) {
+        const chunk = bigBuffers.take(found.end - found.start)
+        window.copy(chunk, 0, found.start - position, found.end - position)
+        return this.#slice(source, chunk, found)
+      }
+      if (isOver(found, position, limit)) return nothing(found, source)
+      position = found.start
+    }
+  }
+
+  /** Reads the wanted batches, from `found.start` on, into a buffer of their own. */
+  #readWhole(source: Source, found: Found): LogSlice {
+    const buffer = bigBuffers.take(wantedBytes(found, source))
+    const filled = source.file.readSync(buffer, found.start)
+    return this.#trim(source, buffer.subarray(0, filled), found.start)
+  }
+
+  async #readLater(
+    source: Source,
+    start: number,
+    checkIndex: boolean,
+  ): Promise<LogSlice | undefined> {
+    const { segment, file, limit, request } = source
+    segment.pins++
+    try {
+      let position = start
+      for (;;) {
+        const probe = Buffer.allocUnsafe(Math.max(0, Math.min(SCRATCH_BYTES, limit - position)))
+        const filled = await file.read(probe, position)
+        const isFromIndex = checkIndex && position === start
+        const found = walk(segment, probe.subarray(0, filled), position, request, isFromIndex)
+        if (found.end > found.start || found.neededBytes > 0) {
+          const buffer = bigBuffers.take(wantedBytes(found, source))
+          const count = await file.read(buffer, found.start)
+          return this.#trim(source, buffer.subarray(0, count), found.start)
+        }
+        if (isOver(found, position, limit)) return nothing(found, source)
+        position = found.start
+      }
+    } finally {
+      segment.pins--
+    }
+  }
+
+  #trim(source: Source, bytes: Buffer, position: number): LogSlice {
+    const { segment, request } = source
+    const found = walk(segment, bytes, position, request, false)
+    if (found.end === found.start) return emptySlice(request)
+    const chunk =
+      found.end - position === bytes.length ? bytes : bytes.subarray(0, found.end - position)
+    return this.#slice(source, chunk, found)
+  }
+
+  #slice({ segment, hints }: Source, chunk: Buffer, found: Found): LogSlice {
+    this.hint(segment, found.nextOffset, found.end, 1, hints)
+    return { chunks: [chunk], sizeBytes: chunk.length, nextOffset: found.nextOffset }
+  }
+}
+
+function isHot(segment: Segment, position: number): boolean {
+  return position >= segment.ownFromBytes && segment.sizeBytes - position < HOT_BYTES
+}
+
+export function emptySlice(request: ReadRequest): LogSlice {
+  return { chunks: [], sizeBytes: 0, nextOffset: request.offset }
+}
+
+/** Reports whether batches beyond the window are wanted, or the rest of the batch at its end. */
+function wantsMore(found: Found, { limit, request }: Source): boolean {
+  if (found.neededBytes > 0) return true
+  const size = found.end - found.start
+  return size > 0 && found.moreToCome && found.end < limit && size < request.maxBytes
+}
+
+function wantedBytes(found: Found, { segment, limit, request }: Source): number {
+  const available = limit - found.start
+  if (found.neededBytes > available) {
+    if (limit < segment.writtenBytes) return 0
+    // No batch extends beyond the end of its segment, so its length is damaged.
+    throw damaged(segment, found.start)
+  }
+  if (found.neededBytes > request.maxBytes) return request.oversizeFirst ? found.neededBytes : 0
+  // The first batch may be larger than `maxBytes`. In that case `found` contains it completely.
+  return Math.max(found.end - found.start, Math.min(available, request.maxBytes))
+}
+
+/** Reports that nothing was found up to `found.start` and that the search should end. */
+function isOver(found: Found, position: number, limit: number): boolean {
+  return found.start >= limit || found.start === position || !found.moreToCome
+}
+
+/** Returns undefined if the segment has been read to its end. */
+function nothing(found: Found, { segment, limit, request }: Source): LogSlice | undefined {
+  if (limit < segment.writtenBytes || !found.moreToCome) return emptySlice(request)
+  // The rest is too short for a batch: the end of the file is missing.
+  if (found.start < limit) throw damaged(segment, found.start)
+  return undefined
+}
+
+/**
+ * Examines the batches in `bytes`, which start at `position` of the segment. Skips those that end below the requested
+ * offset, and takes as many of the others as the request allows.
+ */
+function walk(
+  segment: Segment,
+  bytes: Buffer,
+  position: number,
+  request: ReadRequest,
+  checkIndex: boolean,
+): Found {
+  const { offset, upperOffset, maxBytes, oversizeFirst } = request
+  const end = bytes.length
+  let at = 0
+  let start = -1
+  let previousOffset = segment.baseOffset - 1
+  let nextOffset = offset
+  let neededBytes = 0
+  let moreToCome = true
+  if (checkIndex && end > 0 && !segment.agreesWithIndex(bytes, position)) {
+    throw new IndexDamage()
+  }
+  while (end - at >= HEADER_BYTES) {
+    const size = sizeOf(bytes, at)
+    const lastOffset = lastOffsetOf(bytes, at)
+    // Offsets are not checksummed: a wrong one shows only by comparison with its neighbours.
+    const inOrder = baseOffsetOf(bytes, at) > previousOffset && lastOffset < request.endOffset
+    if (!isPlausibleHeader(bytes, at) || !inOrder) {
+      if (start < 0) throw damaged(segment, position + at)
+      moreToCome = false
+      break
+    }
+    previousOffset = lastOffset
+    if (lastOffset < offset) {
+      if (!isCrossable(segment, bytes, at, position + at)) throw damaged(segment, position + at)
+      at += size
+      continue
+    }
+    if (lastOffset >= upperOffset) {
+      moreToCome = false
+      break
+    }
+    const taken = start < 0 ? 0 : at - start
+    if (taken + size > maxBytes && !(taken === 0 && oversizeFirst)) {
+      moreToCome = false
+      if (start < 0) neededBytes = size
+      break
+    }
+    if (at + size > end) {
+      if (start < 0) neededBytes = size
+      break
+    }
+    if (!isIntact(segment, bytes, at, position + at)) {
+      if (start < 0) throw damaged(segment, position + at)
+      moreToCome = false
+      break
+    }
+    if (start < 0) start = at
+    at += size
+    nextOffset = lastOffset + 1
+  }
+  const first = position + (start < 0 ? at : start)
+  const last = start < 0 ? first : position + at
+  return { start: first, end: last, nextOffset, neededBytes, moreToCome }
+}
+
+/**
+ * Counts the bytes of the batches whose headers are in `bytes`, up to `maxBytes` and `upperOffset`. Only the headers have to
+ * be there.
+ */
+function batchesIn(
+  bytes: Buffer,
+  maxBytes: number,
+  upperOffset: number,
+): { sizeBytes: number; nextOffset: number } {
+  let sizeBytes = 0
+  let nextOffset = baseOffsetOf(bytes, 0)
+  while (sizeBytes + HEADER_BYTES <= bytes.length && isPlausibleHeader(bytes, sizeBytes)) {
+    const lastOffset = lastOffsetOf(bytes, sizeBytes)
+    const end = sizeBytes + sizeOf(bytes, sizeBytes)
+    if (end > maxBytes || lastOffset >= upperOffset) break
+    sizeBytes = end
+    nextOffset = lastOffset + 1
+  }
+  return { sizeBytes, nextOffset }
+}
+
+/** Reports whether all checksums between two positions were verified, by reading the batches or when they were written. */
+function isVerified({ verifiedBytes, ownFromBytes }: Segment, start: number, end: number): boolean {
+  return start >= ownFromBytes || end <= verifiedBytes || verifiedBytes >= ownFromBytes
+}
+
+/**
+ * Verifies the checksum of a batch that this process did not write itself, since disks lose bits. For sequential reads
+ * this happens once per process.
+ */
+function isIntact(segment: Segment, bytes: Buffer, at: number, position: number): boolean {
+  if (position < segment.verifiedBytes || position >= segment.ownFromBytes) return true
+  if (!hasValidCrc(bytes, at)) return false
+  if (position === segment.verifiedBytes) segment.verifiedBytes = position + sizeOf(bytes, at)
+  return true
+}
+
+/** Reports whether a batch can be skipped: it may be damaged, but its length must be right, or others would be skipped too. */
+function isCrossable(segment: Segment, bytes: Buffer, at: number, position: number): boolean {
+  const behind = at + sizeOf(bytes, at)
+  if (behind + HEADER_BYTES > bytes.length || isIntact(segment, bytes, at, position)) return true
+  const goesOn = baseOffsetOf(bytes, behind) === lastOffsetOf(bytes, at) + 1
+  return goesOn && isPlausibleHeader(bytes, behind)
+}
+
+function damaged(segment: Segment, position: number): KafkaError {
+  const where = `${segment.path('.log')} at position ${position}`
+  return new KafkaError(ErrorCode.CORRUPT_MESSAGE, `damaged batch in ${where}`)
+}

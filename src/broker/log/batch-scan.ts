@@ -1,0 +1,73 @@
+import type { DiskFile } from '../../env/env.ts'
+import {
+  baseOffsetOf,
+  HEADER_BYTES,
+  hasValidCrc,
+  isControl,
+  lastOffsetDeltaOf,
+  MAGIC,
+  magicOf,
+  sizeOf,
+} from '../../records/batch.ts'
+
+/**
+ * Called with a batch at index `at` of `bytes`, which is what was read of the file, and at `position` of the file. Returning
+ * false stops the scan before it.
+ */
+export type VisitBatch = (bytes: Buffer, at: number, position: number) => boolean
+
+/** Most searches end within the first window, and new memory costs more than reading. */
+const FIRST_WINDOW_BYTES = 64 * 1024
+const WINDOW_BYTES = 256 * 1024
+
+/**
+ * Reports whether a batch may start here, judging by its header, which must be completely in `bytes`. Zeros, which a
+ * power failure may leave at the end of a file, are never plausible.
+ */
+export function isPlausibleHeader(bytes: Buffer, at: number): boolean {
+  return (
+    magicOf(bytes, at) === MAGIC &&
+    sizeOf(bytes, at) >= HEADER_BYTES &&
+    lastOffsetDeltaOf(bytes, at) >= 0 &&
+    baseOffsetOf(bytes, at) >= 0
+  )
+}
+
+/**
+ * Visits the batches in [start, end) of a segment. Stops at the first position without a complete batch, at a wrong
+ * checksum (with `checkCrc`), or when `visit` returns false, and returns that position. Without `checkCrc`, `bytes` is
+ * only guaranteed to contain the header, and the whole of control batches.
+ */
+export async function scanBatches(
+  file: Pick<DiskFile, 'read'>,
+  start: number,
+  end: number,
+  checkCrc: boolean,
+  visit: VisitBatch,
+): Promise<number> {
+  let window = Buffer.allocUnsafe(Math.min(FIRST_WINDOW_BYTES, Math.max(0, end - start)))
+  let position = start
+  while (end - position >= HEADER_BYTES) {
+    const wanted = Math.min(window.length, end - position)
+    const filled = await file.read(window.subarray(0, wanted), position)
+    const bytes = window.subarray(0, filled)
+    let at = 0
+    let needed = HEADER_BYTES
+    while (filled - at >= HEADER_BYTES && isPlausibleHeader(bytes, at)) {
+      const size = sizeOf(bytes, at)
+      if (size > end - position - at) return position + at
+      needed = checkCrc || isControl(bytes, at) ? size : HEADER_BYTES
+      if (needed > filled - at) break
+      if (checkCrc && !hasValidCrc(bytes, at)) return position + at
+      if (!visit(bytes, at, position + at)) return position + at
+      at += size
+      needed = HEADER_BYTES
+    }
+    // There is no complete batch here: either enough bytes were read to tell, or the file has no more.
+    if (at === 0 && (needed <= filled || filled < wanted)) return position
+    position += at
+    const nextBytes = Math.max(needed, Math.min(WINDOW_BYTES, end - position))
+    if (nextBytes > window.length) window = Buffer.allocUnsafe(nextBytes)
+  }
+  return position
+}

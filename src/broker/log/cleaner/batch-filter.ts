@@ -1,0 +1,140 @@
+import type { TopicConfig } from '../../../config/topic-config.ts'
+import {
+  baseOffsetOf,
+  codecOf,
+  deleteHorizonOf,
+  isControl,
+  lastOffsetOf,
+  NO_PRODUCER_ID,
+  producerEpochOf,
+  producerIdOf,
+  recordCountOf,
+} from '../../../records/batch.ts'
+import type { DecompressionLimits } from '../../../records/codecs/codec.ts'
+import { codecById } from '../../../records/codecs/codecs.ts'
+import { emptied, KeptRecords, thinned } from '../../../records/filter-batch.ts'
+import type { RecordCursor } from '../../../records/record-cursor.ts'
+import { levelOf } from '../append-check.ts'
+import type { LastBatch } from '../producer-state.ts'
+import type { OffsetMap } from './offset-map.ts'
+import type { TransactionTraces } from './transaction-traces.ts'
+import {
+  addUnreadable,
+  isUnreadable,
+  recordsToCompact,
+  type UnreadableBatches,
+} from './unreadable-batches.ts'
+
+export interface FilterRules {
+  readonly map: OffsetMap
+  readonly transactions: TransactionTraces
+  /** The last batch of each active producer. */
+  readonly lastBatches: ReadonlyMap<number, LastBatch>
+  readonly config: TopicConfig
+  readonly nowMs: number
+  readonly areAllInSync: boolean
+  readonly limits: DecompressionLimits
+  readonly unreadable: UnreadableBatches
+}
+
+/**
+ * Decides what compaction keeps of each batch.
+ *
+ * - The last record of each key is kept, unless it is an expired tombstone.
+ * - A tombstone expires `delete.retention.ms` after the first compaction that finds it as the last record of its key.
+ *   That compaction writes the delete horizon into the batch (KIP-534). Slower consumers miss the deletion. Markers
+ *   expire in the same way once no record of their transaction is left. Neither expires while a replica is not in sync.
+ * - Records of aborted transactions are removed.
+ * - The last batch of each producer is kept, if only as a header, because its sequence is still needed.
+ * - Records without a key are removed, since no later record can replace them.
+ * - A batch that cannot be read is kept as it is.
+ */
+export class BatchFilter {
+  readonly #rules: FilterRules
+  readonly #kept = new KeptRecords()
+  #keepsTombstone = false
+
+  constructor(rules: FilterRules) {
+    this.#rules = rules
+  }
+
+  /**
+   * Returns 'all' to keep the batch at `at` unchanged, undefined to remove it, or the batch that replaces it. With
+   * `keepHeader`, at least the header is kept, and with it the offsets of the batch.
+   */
+  filtered(bytes: Buffer, at: number, keepHeader: boolean): Buffer | 'all' | undefined {
+    const { transactions } = this.#rules
+    const keepsHeader = keepHeader || this.#isLastOfProducer(bytes, at)
+    const control = isControl(bytes, at)
+    if (!control && transactions.isAborted(bytes, at)) return this.#without(bytes, at, keepsHeader)
+    const isSpent = control && transactions.isSpent(bytes, at)
+    if (isSpent && this.#hasExpired(bytes, at)) return this.#without(bytes, at, keepsHeader)
+    if (recordCountOf(bytes, at) === 0) return keepsHeader ? 'all' : undefined
+    if (control && !isSpent) return 'all'
+    return this.#filterRecords(bytes, at, keepsHeader, isSpent)
+  }
+
+  #hasExpired(bytes: Buffer, at: number): boolean {
+    const { nowMs, areAllInSync } = this.#rules
+    const horizonMs = deleteHorizonOf(bytes, at)
+    return areAllInSync && horizonMs >= 0 && horizonMs <= nowMs
+  }
+
+  #isLastOfProducer(bytes: Buffer, at: number): boolean {
+    const producerId = producerIdOf(bytes, at)
+    if (producerId === NO_PRODUCER_ID) return false
+    const last = this.#rules.lastBatches.get(producerId)
+    if (last === undefined) return false
+    if (last.lastOffset !== undefined) return lastOffsetOf(bytes, at) === last.lastOffset
+    // The producer has only markers. The epoch of the last one still fences older instances.
+    return isControl(bytes, at) && producerEpochOf(bytes, at) === last.epoch
+  }
+
+  #without(bytes: Buffer, at: number, keepsHeader: boolean): Buffer | 'all' | undefined {
+    if (!keepsHeader) return undefined
+    return recordCountOf(bytes, at) === 0 ? 'all' : emptied(bytes, at)
+  }
+
+  #filterRecords(
+    bytes: Buffer,
+    at: number,
+    keepsHeader: boolean,
+    isSpentMarker: boolean,
+  ): Buffer | 'all' | undefined {
+    const { nowMs, config, limits, unreadable } = this.#rules
+    const records = recordsToCompact(bytes, at, limits)
+    if (isUnreadable(records)) {
+      addUnreadable(unreadable, records)
+      return 'all'
+    }
+    this.#keep(bytes, at, records, unreadable.holdsTombstones || !this.#hasExpired(bytes, at))
+    const needsHorizon = deleteHorizonOf(bytes, at) < 0 && (isSpentMarker || this.#keepsTombstone)
+    if (this.#kept.count === 0) return this.#without(bytes, at, keepsHeader)
+    if (this.#kept.count === recordCountOf(bytes, at) && !needsHorizon) return 'all'
+    const horizonMs = needsHorizon ? nowMs + config['delete.retention.ms'] : undefined
+    const codec = codecById(codecOf(bytes, at))?.name ?? 'uncompressed'
+    return thinned(bytes, at, records.bytes, this.#kept, horizonMs, levelOf(codec, config))
+  }
+
+  /** Fills `#kept`. */
+  #keep(bytes: Buffer, at: number, cursor: RecordCursor, tombstonesStay: boolean): void {
+    const { map } = this.#rules
+    const kept = this.#kept
+    const control = isControl(bytes, at)
+    const baseOffset = baseOffsetOf(bytes, at)
+    kept.clear()
+    this.#keepsTombstone = false
+    while (cursor.next()) {
+      const offset = baseOffset + cursor.offsetDelta
+      if (!control && offset <= map.latestOffset) {
+        if (cursor.keyStart < 0) continue
+        if (map.get(cursor.bytes, cursor.keyStart, cursor.keyEnd) > offset) continue
+        if (cursor.valueStart < 0) {
+          if (!tombstonesStay) continue
+          this.#keepsTombstone = true
+        }
+      }
+      kept.add(cursor)
+    }
+  }
+}

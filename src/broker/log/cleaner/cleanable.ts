@@ -1,0 +1,112 @@
+import type { TopicConfig } from '../../../config/topic-config.ts'
+import { MOST_OFFSETS, type Segment } from '../segment.ts'
+
+export interface CleanableQuestion {
+  /** All segments of the log, oldest first, with their largest timestamps loaded. The last one is active. */
+  readonly segments: readonly Segment[]
+  readonly config: TopicConfig
+  readonly nowMs: number
+  readonly logStartOffset: number
+  /** Offset up to which the log has been compacted according to the checkpoint, or undefined. */
+  readonly cleanedOffset: number | undefined
+  /** Last stable offset. Records from there on are not compacted: they are uncommitted, or their transaction is undecided. */
+  readonly stableOffset: number
+  /** Returns the largest timestamp of the segment's first batch, or -1 if it is unknown. */
+  readonly firstTimestampOf: (segment: Segment) => number
+}
+
+/** The part of a log that can be compacted, and how urgent that is. */
+export interface Cleanable {
+  /** Segments to compact, oldest first. */
+  readonly segments: readonly Segment[]
+  /** Offset after the last of these segments. */
+  readonly endOffset: number
+  readonly firstDirtyOffset: number
+  /** Share of the bytes that have not been compacted yet. */
+  readonly dirtyRatio: number
+  /** True if `max.compaction.lag.ms` has passed, so that the log is compacted whatever its dirty ratio (KIP-354). */
+  readonly isOverdue: boolean
+}
+
+/** Returns undefined if there is nothing to compact. */
+export function cleanableOf(question: CleanableQuestion): Cleanable | undefined {
+  const { segments, config, nowMs } = question
+  const firstDirtyOffset = firstDirtyOf(question)
+  const end = endIndexOf(question, firstDirtyOffset)
+  const endOffset = segments[end]?.baseOffset ?? 0
+  if (endOffset <= firstDirtyOffset) return undefined
+  let cleanBytes = 0
+  let dirtyBytes = 0
+  let isOverdue = false
+  const chosen = segments.slice(0, end)
+  for (const [index, segment] of chosen.entries()) {
+    const isDirty = (segments[index + 1]?.baseOffset ?? 0) > firstDirtyOffset
+    if (!isDirty) {
+      cleanBytes += segment.sizeBytes
+      continue
+    }
+    dirtyBytes += segment.sizeBytes
+    // No record can be that old, so the segments need not be opened.
+    if (nowMs <= config['max.compaction.lag.ms']) continue
+    const firstMs = question.firstTimestampOf(segment)
+    if (firstMs >= 0 && nowMs - firstMs > config['max.compaction.lag.ms']) isOverdue = true
+  }
+  if (dirtyBytes === 0) return undefined
+  const dirtyRatio = dirtyBytes / (cleanBytes + dirtyBytes)
+  return { segments: chosen, endOffset, firstDirtyOffset, dirtyRatio, isOverdue }
+}
+
+/** Returns the log start offset if the checkpoint does not fit the log, as after a truncation. */
+function firstDirtyOf({ segments, cleanedOffset, logStartOffset }: CleanableQuestion): number {
+  const activeOffset = segments.at(-1)?.baseOffset ?? 0
+  if (cleanedOffset === undefined || cleanedOffset > activeOffset) return logStartOffset
+  return Math.max(cleanedOffset, logStartOffset)
+}
+
+/** Returns the number of segments that may be compacted. The active one is never among them. */
+function endIndexOf(question: CleanableQuestion, firstDirtyOffset: number): number {
+  const { segments, config, nowMs, stableOffset } = question
+  const youngestMs = nowMs - config['min.compaction.lag.ms']
+  let end = 0
+  for (const [index, segment] of segments.entries()) {
+    const next = segments[index + 1]
+    if (next === undefined || next.baseOffset > stableOffset) break
+    const isDirty = next.baseOffset > firstDirtyOffset
+    const isTooYoung = config['min.compaction.lag.ms'] > 0 && segment.newestMs > youngestMs
+    if (isDirty && isTooYoung) break
+    end = index + 1
+  }
+  return end
+}
+
+/** Bytes of both indexes per entry. */
+const ENTRY_BYTES = 20
+
+/** Groups adjacent segments that fit into one, judging by their size before compaction. */
+export function groupsOf(
+  segments: readonly Segment[],
+  endOffset: number,
+  config: TopicConfig,
+): Segment[][] {
+  const bytesPerEntry = Math.max(1, config['index.interval.bytes'])
+  const groups: Segment[][] = []
+  let group: Segment[] = []
+  let sizeBytes = 0
+  for (const [index, segment] of segments.entries()) {
+    const segmentEnd = segments[index + 1]?.baseOffset ?? endOffset
+    const together = sizeBytes + segment.sizeBytes
+    const fits =
+      together <= config['segment.bytes'] &&
+      (together / bytesPerEntry) * ENTRY_BYTES <= config['segment.index.bytes'] &&
+      segmentEnd - (group[0] ?? segment).baseOffset < MOST_OFFSETS
+    if (!fits && group.length > 0) {
+      groups.push(group)
+      group = []
+      sizeBytes = 0
+    }
+    group.push(segment)
+    sizeBytes += segment.sizeBytes
+  }
+  if (group.length > 0) groups.push(group)
+  return groups
+}

@@ -1,0 +1,295 @@
+import type { TopicConfig } from '../../../config/topic-config.ts'
+import { type Disk, DiskError, type DiskFile, type Random } from '../../../env/env.ts'
+import {
+  baseOffsetOf,
+  isControl,
+  lastOffsetOf,
+  recordCountOf,
+  sizeOf,
+} from '../../../records/batch.ts'
+import type { DecompressionLimits } from '../../../records/codecs/codec.ts'
+import { CLEANED_SUFFIX } from '../file-names.ts'
+import type { EndedTransaction, LastBatch } from '../producer-state.ts'
+import { Segment } from '../segment.ts'
+import { BatchFilter } from './batch-filter.ts'
+import { BatchWindows } from './batch-windows.ts'
+import { groupsOf } from './cleanable.ts'
+import { CleanedSegment } from './cleaned-segment.ts'
+import { OffsetMap, SLOT_BYTES } from './offset-map.ts'
+import { TransactionTraces } from './transaction-traces.ts'
+import {
+  isUnreadable,
+  noUnreadableBatches,
+  recordsToCompact,
+  type UnreadableBatches,
+} from './unreadable-batches.ts'
+
+/** What a compaction may use. */
+export interface CleaningResources {
+  /** Memory for the offset map. */
+  readonly mapBytes: number
+  readonly loadFactor: number
+  readonly windowBytes: number
+  readonly bytesPerSecond: number
+}
+
+/** The input of the long part of a compaction. It is plain data, so that it can be sent to another thread. */
+export interface CleaningJob extends CleaningResources {
+  readonly directory: string
+  /** Sealed and durable segments, oldest first. */
+  readonly segments: readonly SourceFile[]
+  /** Offset after the last segment. */
+  readonly endOffset: number
+  readonly firstDirtyOffset: number
+  /** Aborted transactions with records in these segments, ordered by first offset. Their markers may be in later ones. */
+  readonly aborted: readonly EndedTransaction[]
+  /** The last batch of each active producer. */
+  readonly lastBatches: ReadonlyMap<number, LastBatch>
+  readonly config: TopicConfig
+  readonly limits: DecompressionLimits
+  readonly nowMs: number
+  /** Whether tombstones and markers may be removed. */
+  readonly areAllInSync: boolean
+}
+
+export interface SourceFile {
+  readonly baseOffset: number
+  readonly sizeBytes: number
+  readonly createdMs: number
+}
+
+/** A cleaned segment on disk, under names that recovery ignores. */
+export interface CleanedFile extends SourceFile {
+  /** Base offsets of the segments that it replaces. */
+  readonly madeFrom: readonly number[]
+  readonly maxTimestampMs: number
+  readonly maxTimestampOffset: number
+  readonly firstTimestampMs: number | undefined
+}
+
+export interface Cleaned {
+  /** Offset at which the next compaction starts. */
+  readonly endOffset: number
+  readonly bytesBefore: number
+  readonly bytesAfter: number
+  readonly unreadable: UnreadableBatches
+}
+
+/** Replaces the original segments with the file. Returns false if they are not part of the log any more. */
+export type PutInPlace = (file: CleanedFile) => Promise<boolean>
+
+/** Thrown when the log was closed, deleted or truncated, or the broker stops. Segments already replaced stay so. */
+export class CleaningEnded extends Error {
+  override readonly name = 'CleaningEnded'
+}
+
+export interface JobHost {
+  readonly disk: Disk
+  readonly random: Random
+  readonly putInPlace: PutInPlace
+  /** Called between steps with the bytes read and written since the last call. Throws if the job must end. */
+  readonly pause: (bytes: number) => Promise<void>
+}
+
+const FEWEST_SLOTS = 16
+const WRITE_BUFFER_BYTES = 256 * 1024
+
+/** Collects the last offset of each dirty key, then rewrites the segments group by group. */
+export class JobRun {
+  readonly #job: CleaningJob
+  readonly #host: JobHost
+  readonly #segments: readonly Segment[]
+  readonly #map: OffsetMap
+  readonly #windows: BatchWindows
+  readonly #unreadable = noUnreadableBatches()
+  #bytesBefore = 0
+  #bytesAfter = 0
+
+  constructor(job: CleaningJob, host: JobHost) {
+    this.#job = job
+    this.#host = host
+    this.#segments = job.segments.map(
+      ({ baseOffset, createdMs, sizeBytes }) =>
+        new Segment(job.directory, baseOffset, createdMs, sizeBytes),
+    )
+    this.#windows = new BatchWindows(job.windowBytes)
+    const { endOffset, firstDirtyOffset, loadFactor, mapBytes } = job
+    // There are at most as many keys as offsets.
+    const wanted = Math.ceil((endOffset - firstDirtyOffset) / loadFactor) + 1
+    const slots = Math.min(Math.floor(mapBytes / SLOT_BYTES), wanted)
+    this.#map = new OffsetMap(Math.max(FEWEST_SLOTS, slots), loadFactor, host.random)
+  }
+
+  async run(): Promise<Cleaned> {
+    await this.#buildMap()
+    const endOffset = this.#map.latestOffset + 1
+    const segments = this.#segments.filter(({ baseOffset }) => baseOffset < endOffset)
+    const behind = this.#segments[segments.length]?.baseOffset ?? this.#job.endOffset
+    const transactions = new TransactionTraces(this.#job.aborted)
+    for (const group of groupsOf(segments, behind, this.#job.config)) {
+      await this.#cleanGroup(group, transactions)
+    }
+    return {
+      endOffset,
+      bytesBefore: this.#bytesBefore,
+      bytesAfter: this.#bytesAfter,
+      unreadable: this.#unreadable,
+    }
+  }
+
+  // Building the offset map.
+
+  async #buildMap(): Promise<void> {
+    const { firstDirtyOffset, endOffset, aborted } = this.#job
+    const ended = aborted.filter(({ lastOffset }) => lastOffset >= firstDirtyOffset)
+    const transactions = new TransactionTraces(ended)
+    for (const [index, segment] of this.#segments.entries()) {
+      const behind = this.#segments[index + 1]?.baseOffset ?? endOffset
+      if (behind <= firstDirtyOffset) continue
+      const isFull = await this.#mapSegment(segment, transactions)
+      if (isFull) return
+      // Also if the last batches of the segment are missing.
+      this.#map.latestOffset = behind - 1
+    }
+  }
+
+  /** Returns true if the map is full. */
+  async #mapSegment(segment: Segment, transactions: TransactionTraces): Promise<boolean> {
+    const { firstDirtyOffset } = this.#job
+    let isFull = false
+    await this.#forEachBatch(segment, (bytes, at) => {
+      if (isFull || lastOffsetOf(bytes, at) < firstDirtyOffset) return
+      if (isControl(bytes, at)) transactions.isSpent(bytes, at)
+      else if (!transactions.isAborted(bytes, at)) isFull = !this.#mapBatch(bytes, at)
+      if (!isFull) this.#map.latestOffset = lastOffsetOf(bytes, at)
+    })
+    return isFull
+  }
+
+  /** Returns false if the map is full; keys added before that are kept. */
+  #mapBatch(bytes: Buffer, at: number): boolean {
+    const map = this.#map
+    const { firstDirtyOffset, limits } = this.#job
+    const cursor = recordsToCompact(bytes, at, limits)
+    if (isUnreadable(cursor)) return true
+    const baseOffset = baseOffsetOf(bytes, at)
+    while (cursor.next()) {
+      const offset = baseOffset + cursor.offsetDelta
+      if (offset < firstDirtyOffset || cursor.keyStart < 0) continue
+      if (!map.put(cursor.bytes, cursor.keyStart, cursor.keyEnd, offset)) return false
+      map.latestOffset = offset
+    }
+    return true
+  }
+
+  // Rewriting the segments.
+
+  async #cleanGroup(group: readonly Segment[], transactions: TransactionTraces): Promise<void> {
+    const cleaned = new CleanedSegment(
+      this.#host.disk,
+      group,
+      this.#job.config['index.interval.bytes'],
+      WRITE_BUFFER_BYTES,
+    )
+    // Once the swap has started, the files must stay, even if it fails.
+    let isTaken = false
+    try {
+      const isSame = await this.#writeGroup(group, cleaned, transactions)
+      const segment = await cleaned.finish()
+      // The new segment would be identical to the old one.
+      if (isSame && group.length === 1) return
+      isTaken = true
+      const { baseOffset, sizeBytes, createdMs } = segment
+      const { maxTimestampMs, maxTimestampOffset, firstTimestampMs } = segment
+      const times = { createdMs, maxTimestampMs, maxTimestampOffset, firstTimestampMs }
+      const madeFrom = group.map((source) => source.baseOffset)
+      isTaken = await this.#host.putInPlace({ baseOffset, sizeBytes, ...times, madeFrom })
+      if (!isTaken) throw new CleaningEnded()
+    } finally {
+      if (!isTaken) await cleaned.discard()
+    }
+  }
+
+  /** Returns true if all batches were kept unchanged. */
+  async #writeGroup(
+    group: readonly Segment[],
+    cleaned: CleanedSegment,
+    transactions: TransactionTraces,
+  ): Promise<boolean> {
+    const { config, nowMs, areAllInSync, limits, lastBatches, aborted } = this.#job
+    const windows = this.#windows
+    const filter = new BatchFilter({
+      map: this.#map,
+      unreadable: this.#unreadable,
+      ...{ transactions, lastBatches, config, nowMs, areAllInSync, limits },
+    })
+    const last = group.findLast(({ sizeBytes }) => sizeBytes > 0)
+    const markers = new Set<number>()
+    let isSame = true
+    for (const segment of group) {
+      this.#bytesBefore += segment.sizeBytes
+      const visit = (bytes: Buffer, at: number) => {
+        // Recovery needs the last batch to find the segments that are replaced, and the next segment continues after it.
+        const isEnd = segment === last && windows.isLast
+        const result = filter.filtered(bytes, at, isEnd)
+        if (result !== 'all') isSame = false
+        if (result === undefined) return
+        const left = result === 'all' ? bytes : result
+        const start = result === 'all' ? at : 0
+        cleaned.append(left, start, start + sizeOf(left, start))
+        if (isControl(left, start) && recordCountOf(left, start) > 0) {
+          markers.add(lastOffsetOf(left, start))
+        }
+      }
+      await this.#forEachBatch(segment, visit, () => cleaned.write())
+    }
+    // Without the marker, a consumer would also take the producer's later transactions for aborted.
+    const isMarked = ({ lastOffset }: EndedTransaction) => markers.has(lastOffset)
+    cleaned.addAborted(aborted.filter(isMarked))
+    this.#bytesAfter += cleaned.segment.sizeBytes
+    return isSame
+  }
+
+  /** Visits all batches. `between` runs between steps, and returns the number of bytes it wrote. */
+  async #forEachBatch(
+    segment: Segment,
+    visit: (bytes: Buffer, at: number) => void,
+    between?: () => Promise<number>,
+  ): Promise<void> {
+    const windows = this.#windows
+    const file = this.#open(segment)
+    try {
+      windows.begin(file, segment.sizeBytes)
+      while (await windows.fill()) {
+        while (windows.next()) visit(windows.bytes, windows.at)
+        const written = (await between?.()) ?? 0
+        await this.#host.pause(windows.readBytes + written)
+      }
+    } finally {
+      file.close()
+    }
+  }
+
+  #open(segment: Segment): DiskFile {
+    try {
+      return this.#host.disk.open(segment.path('.log'), 'read')
+    } catch (error) {
+      // Retention has removed the segment, or the log was deleted.
+      if (error instanceof DiskError && error.code === 'ENOENT') throw new CleaningEnded()
+      throw error
+    }
+  }
+}
+
+/** Returns the file as a segment, ready to replace others in its log. */
+export function segmentOf(file: CleanedFile, directory: string): Segment {
+  const segment = new Segment(directory, file.baseOffset, file.createdMs, file.sizeBytes)
+  segment.stage = CLEANED_SUFFIX
+  segment.sealed = true
+  segment.verifiedBytes = file.sizeBytes
+  segment.maxTimestampMs = file.maxTimestampMs
+  segment.maxTimestampOffset = file.maxTimestampOffset
+  segment.firstTimestampMs = file.firstTimestampMs
+  segment.knowsMaxTimestamp = true
+  return segment
+}

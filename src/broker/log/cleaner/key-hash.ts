@@ -1,0 +1,74 @@
+import type { Random } from '../../../env/env.ts'
+
+/**
+ * Hashes keys to 128 bits: HalfSipHash-2-4 with 64 bits of output, twice with different secret keys. A collision would
+ * delete a valid record. It never happens by chance, and the secret keys prevent producers from constructing one. Written
+ * in JavaScript because record keys are short: a call into native code costs five times as much.
+ */
+export class KeyHash {
+  /** The last hash, as four int32. */
+  a = 0
+  b = 0
+  c = 0
+  d = 0
+  readonly #keys: readonly number[]
+  #high = 0
+  #low = 0
+
+  constructor(random: Random) {
+    const seed = random.bytes(16)
+    this.#keys = [0, 4, 8, 12].map((at) => seed.readInt32LE(at))
+  }
+
+  /** Hashes bytes[start, end). */
+  update(bytes: Buffer, start: number, end: number): void {
+    const [k0, k1, k2, k3] = this.#keys
+    this.#halfSip(bytes, start, end, k0!, k1!)
+    this.a = this.#high
+    this.b = this.#low
+    this.#halfSip(bytes, start, end, k2!, k3!)
+    this.c = this.#high
+    this.d = this.#low
+  }
+
+  #halfSip(bytes: Buffer, start: number, end: number, k0: number, k1: number): void {
+    let v0 = k0
+    let v1 = k1 ^ 0xee
+    let v2 = k0 ^ 0x6c796765
+    let v3 = k1 ^ 0x74656462
+    let at = start
+    // The words, then the remaining bytes with the length, then 0xee and four rounds, then 0xdd and four more.
+    const words = (end - start) >> 2
+    for (let step = 0; step < words + 9; step++) {
+      let word = 0
+      if (step < words) {
+        word = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
+        at += 4
+      } else if (step === words) {
+        word = (end - start) << 24
+        for (let shift = 0; at < end; shift += 8) word |= bytes[at++]! << shift
+      } else if (step === words + 1) {
+        v2 ^= 0xee
+      } else if (step === words + 5) {
+        this.#high = v1 ^ v3
+        v1 ^= 0xdd
+      }
+      v3 ^= word
+      const rounds = step <= words ? 2 : 1
+      for (let round = 0; round < rounds; round++) {
+        v0 = (v0 + v1) | 0
+        v1 = ((v1 << 5) | (v1 >>> 27)) ^ v0
+        v0 = (v0 << 16) | (v0 >>> 16)
+        v2 = (v2 + v3) | 0
+        v3 = ((v3 << 8) | (v3 >>> 24)) ^ v2
+        v0 = (v0 + v3) | 0
+        v3 = ((v3 << 7) | (v3 >>> 25)) ^ v0
+        v2 = (v2 + v1) | 0
+        v1 = ((v1 << 13) | (v1 >>> 19)) ^ v2
+        v2 = (v2 << 16) | (v2 >>> 16)
+      }
+      v0 ^= word
+    }
+    this.#low = v1 ^ v3
+  }
+}

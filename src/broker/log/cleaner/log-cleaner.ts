@@ -1,0 +1,242 @@
+import { KafkaError } from '#protocol'
+import type { BrokerConfig } from '../../../config/broker-config.ts'
+import { DiskError, type StartThread, type Timer } from '../../../env/env.ts'
+import { Slice } from '../../../env/time-budget.ts'
+import { HEADER_BYTES, maxTimestampOf } from '../../../records/batch.ts'
+import { isPlausibleHeader } from '../batch-scan.ts'
+import { isPassing } from '../disk-errors.ts'
+import type { Log } from '../log.ts'
+import type { LogContext } from '../log-context.ts'
+import type { LogDirectory } from '../log-directory.ts'
+import type { Segment } from '../segment.ts'
+import { DamagedBatch } from './batch-windows.ts'
+import { type Cleanable, cleanableOf } from './cleanable.ts'
+import { Cleaning } from './cleaning.ts'
+import { type Cleaned, CleaningEnded } from './cleaning-job.ts'
+import { CleanerThread, NoThread, runBesides, ThreadFailed } from './run-job.ts'
+
+export interface LogCleanerOptions {
+  readonly context: LogContext
+  readonly config: BrokerConfig
+  readonly directories: readonly LogDirectory[]
+  /** Reports whether the log has an owner, and its topic config is therefore known. */
+  readonly isOwned: (log: Log) => boolean
+  /** Starts the compaction thread. Undefined if there is none, and compaction runs on the event loop. */
+  readonly startThread?: StartThread | undefined
+}
+
+const SMALLEST_WINDOW_BYTES = 16 * 1024
+/** Long enough for hundreds of others to be tried, with a pause after each failure: they may free the space that one lacks. */
+const POSTPONED_MS = 3_600_000
+
+interface Choice {
+  readonly log: Log
+  readonly directory: LogDirectory
+  readonly cleanable: Cleanable
+  /** `log.cutCount` when `cleanable` was determined. */
+  readonly cutCount: number
+}
+
+/**
+ * Compacts logs: the latest record of each key is kept. Handles one log at a time, starting with the highest dirty ratio.
+ * The long part runs on a separate thread or, without one, on the event loop in slices of a few milliseconds.
+ */
+export class LogCleaner {
+  readonly #options: LogCleanerOptions
+  /** Logs with damaged batches. They are not compacted until the next start. */
+  readonly #uncleanable = new WeakSet<Log>()
+  /** Logs that failed when it was their turn, for lack of space for instance. Until this time, all others come first. */
+  readonly #postponedUntilMs = new WeakMap<Log, number>()
+  #timer: Timer | undefined
+  #running: Promise<void> | undefined
+  #stopped = false
+  readonly #thread: CleanerThread | undefined
+
+  constructor(options: LogCleanerOptions) {
+    this.#options = options
+    const { startThread } = options
+    this.#thread = startThread === undefined ? undefined : new CleanerThread(startThread)
+  }
+
+  start(): void {
+    const { config, context } = this.#options
+    if (!config.get('log.cleaner.enable') || this.#stopped) return
+    const delayMs = config.get('log.cleaner.backoff.ms')
+    this.#timer = context.env.clock.after(Math.max(1, delayMs), () => {
+      this.#running = this.#runAndGoOn()
+    })
+  }
+
+  async #runAndGoOn(): Promise<void> {
+    while (!this.#stopped && (await this.cleanOne()));
+    // The memory of an idle thread costs more than starting a new one.
+    this.#thread?.end()
+    this.#running = undefined
+    this.start()
+  }
+
+  /** Interrupts the compaction in progress, and resolves when it has ended. */
+  async stop(): Promise<void> {
+    this.#stopped = true
+    this.#timer?.cancel()
+    this.#thread?.end()
+    await this.#running
+  }
+
+  /** Compacts the log that needs it most. Returns false if there is none, or if it failed. */
+  async cleanOne(): Promise<boolean> {
+    const choice = await this.#choose()
+    if (choice === undefined) return false
+    const { log, directory, cutCount } = choice
+    try {
+      const cleaned = await this.#clean(choice)
+      // New records may have taken the place of cleaned ones.
+      if (cutCount !== log.cutCount) return false
+      await directory.noteCleaned(log, cleaned.endOffset)
+      return true
+    } catch (error) {
+      return this.#failed(choice, error)
+    }
+  }
+
+  async #choose(): Promise<Choice | undefined> {
+    let best: Choice | undefined
+    let highest = Number.NEGATIVE_INFINITY
+    const slice = new Slice(this.#options.context.env.clock)
+    for (const directory of this.#options.directories) {
+      for (const log of [...directory.logs.values()]) {
+        if (slice.isOver()) await slice.pause()
+        const cleanable = await this.#cleanableOf(log, directory)
+        if (cleanable === undefined) continue
+        const { dirtyRatio, isOverdue } = cleanable
+        if (!isOverdue && dirtyRatio <= log.config['min.cleanable.dirty.ratio']) continue
+        const urgency = this.#urgencyOf(log, cleanable)
+        if (urgency <= highest) continue
+        highest = urgency
+        best = { log, directory, cleanable, cutCount: log.cutCount }
+      }
+    }
+    return best
+  }
+
+  /** Overdue logs come first, then those with the highest dirty ratio, and last those that failed, in turn. */
+  #urgencyOf(log: Log, { dirtyRatio, isOverdue }: Cleanable): number {
+    const postponedUntilMs = this.#postponedUntilMs.get(log) ?? 0
+    if (this.#nowMs < postponedUntilMs) return -postponedUntilMs
+    return dirtyRatio + (isOverdue ? 1 : 0)
+  }
+
+  get #nowMs(): number {
+    return this.#options.context.env.clock.monotonicMs()
+  }
+
+  async #cleanableOf(log: Log, directory: LogDirectory): Promise<Cleanable | undefined> {
+    const { isOwned, context } = this.#options
+    if (!isOwned(log) || !log.isOpen || log.isBeingCopied) return undefined
+    if (this.#uncleanable.has(log)) return undefined
+    if (!log.config['cleanup.policy'].includes('compact')) return undefined
+    try {
+      await log.learnTimes()
+      const cleanable = cleanableOf({
+        segments: log.segmentsToClean(),
+        config: log.config,
+        nowMs: context.env.clock.now(),
+        logStartOffset: log.logStartOffset,
+        cleanedOffset: directory.cleanedOffset(log),
+        stableOffset: log.stableOffset,
+        firstTimestampOf: (segment) => this.#firstTimestampOf(segment),
+      })
+      // The damaged records may include the latest of some key.
+      return cleanable !== undefined && log.hasDamageBelow(cleanable.endOffset)
+        ? undefined
+        : cleanable
+    } catch (error) {
+      this.#tolerate(log, error)
+      return undefined
+    }
+  }
+
+  #firstTimestampOf(segment: Segment): number {
+    if (segment.firstTimestampMs === undefined && segment.sizeBytes >= HEADER_BYTES) {
+      const header = Buffer.alloc(HEADER_BYTES)
+      this.#options.context.openFiles.use(segment).readSync(header, 0)
+      segment.firstTimestampMs = isPlausibleHeader(header, 0) ? maxTimestampOf(header, 0) : -1
+    }
+    return segment.firstTimestampMs ?? -1
+  }
+
+  async #clean(choice: Choice): Promise<Cleaned> {
+    const { log, cleanable } = choice
+    const { clock, logger } = this.#options.context.env
+    const startMs = clock.monotonicMs()
+    const cleaned = await this.#cleaning(choice).run()
+    const fields = {
+      topic: log.topic,
+      partition: log.partition,
+      fromOffset: cleanable.firstDirtyOffset,
+      toOffset: cleaned.endOffset,
+      bytesBefore: cleaned.bytesBefore,
+      bytesAfter: cleaned.bytesAfter,
+      tookMs: Math.round(clock.monotonicMs() - startMs),
+    }
+    logger.info(fields, 'log cleaned')
+    const { count: unreadableBatches, first, holdsTombstones } = cleaned.unreadable
+    for (const { offset, reason } of first) {
+      const { topic, partition } = log
+      logger.warn(
+        { topic, partition, offset, reason, unreadableBatches, holdsTombstones },
+        'a batch cannot be read; compaction has kept it and gone on',
+      )
+    }
+    return cleaned
+  }
+
+  #cleaning({ log, cleanable, cutCount }: Choice): Cleaning {
+    const { context, config } = this.#options
+    const ioBytes = config.get('log.cleaner.io.buffer.size')
+    const mayGoOn = () => !this.#stopped && log.isOpen
+    return new Cleaning({
+      context,
+      log,
+      cleanable,
+      cutCount,
+      resources: {
+        mapBytes: config.get('log.cleaner.dedupe.buffer.size'),
+        loadFactor: config.get('log.cleaner.io.buffer.load.factor'),
+        windowBytes: Math.max(SMALLEST_WINDOW_BYTES, Math.floor(ioBytes / 2)),
+        bytesPerSecond: config.get('log.cleaner.io.max.bytes.per.second'),
+      },
+      runJob: this.#thread?.run ?? runBesides(context.env, mayGoOn),
+      isStopping: () => this.#stopped,
+    })
+  }
+
+  /** Handles an error. Returns false, as `cleanOne` does after one. */
+  #failed({ log, cutCount }: Choice, error: unknown): false {
+    const isDamage = error instanceof DamagedBatch
+    this.#postponedUntilMs.set(log, this.#nowMs + POSTPONED_MS)
+    // What looks like damage may be the end of the truncated log.
+    if (isDamage && cutCount !== log.cutCount) return false
+    const fields = { err: error, topic: log.topic, partition: log.partition }
+    const { logger } = this.#options.context.env
+    if (error instanceof ThreadFailed) {
+      this.#uncleanable.add(log)
+      logger.error(fields, 'the compaction thread failed; the log is unchanged')
+    } else if (isDamage) {
+      this.#uncleanable.add(log)
+      logger.error(fields, 'the log cannot be compacted; the next attempt is after a restart')
+    } else this.#tolerate(log, error)
+    return false
+  }
+
+  #tolerate(log: Log, error: unknown): void {
+    if (error instanceof CleaningEnded || error instanceof KafkaError || !log.isOpen) return
+    if (!(error instanceof DiskError || error instanceof NoThread)) throw error
+    if (error instanceof DiskError && !isPassing(error)) {
+      log.fail(error)
+      return
+    }
+    const fields = { err: error, topic: log.topic, partition: log.partition }
+    this.#options.context.env.logger.warn(fields, 'the log could not be compacted; will retry')
+  }
+}

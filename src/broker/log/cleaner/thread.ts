@@ -1,0 +1,60 @@
+import { DiskError } from '../../../env/env.ts'
+import { NodeClock } from '../../../env/node/clock.ts'
+import { NodeDisk } from '../../../env/node/disk.ts'
+import { NodeRandom } from '../../../env/node/random.ts'
+import { mainThread } from '../../../env/node/thread.ts'
+import { Throttler } from '../throttler.ts'
+import { DamagedBatch } from './batch-windows.ts'
+import { CleaningEnded, type CleaningJob, JobRun } from './cleaning-job.ts'
+import type { FromThread, ToThread } from './messages.ts'
+
+// The main script of the compaction thread.
+
+let answered: (isTaken: boolean) => void = () => undefined
+
+const main = mainThread((message) => {
+  // All messages come from `run-job.ts`.
+  const heard = message as ToThread
+  if (heard.kind === 'answer') answered(heard.isTaken)
+  else void clean(heard.job)
+})
+
+function tell(message: FromThread): void {
+  main.tell(message)
+}
+
+async function clean(job: CleaningJob): Promise<void> {
+  // The thread has no event loop to keep responsive, so only throttling makes it pause.
+  const throttler = new Throttler(
+    new NodeClock(),
+    () => job.bytesPerSecond,
+    Number.POSITIVE_INFINITY,
+  )
+  try {
+    const run = new JobRun(job, {
+      disk: new NodeDisk(),
+      random: new NodeRandom(),
+      pause: (bytes) => throttler.pause(bytes),
+      putInPlace: (file) =>
+        new Promise((resolve) => {
+          answered = resolve
+          tell({ kind: 'file', file })
+        }),
+    })
+    tell({ kind: 'done', cleaned: await run.run() })
+  } catch (error) {
+    tell(failureOf(error))
+  }
+}
+
+function failureOf(error: unknown): FromThread {
+  const isExpected = error instanceof CleaningEnded || error instanceof DamagedBatch
+  if (error instanceof DiskError) {
+    const { name, message, code, path } = error
+    return { kind: 'failed', name, message, code, path }
+  }
+  const message = error instanceof Error ? (error.stack ?? error.message) : String(error)
+  return isExpected
+    ? { kind: 'failed', name: error.name, message: error.message, code: '', path: '' }
+    : { kind: 'failed', name: 'Error', message, code: '', path: '' }
+}

@@ -1,0 +1,20 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { DiskError } from '../../env/env.ts'
+
+const NO_DESCRIPTOR = ['EMFILE', 'ENFILE']
+const PASSING = ['ENOSPC', 'EDQUOT', ...NO_DESCRIPTOR]
+
+/** Reports a lack of space, quota or file descriptors: it may end at any time, and does not mean that the device has failed. */
+export function isPassing(error: unknown): boolean {
+  return error instanceof DiskError && PASSING.includes(error.code)
+}
+
+/** Reports a lack of file descriptors: the file could not be opened, so nothing was written or synced. */
+export function lacksDescriptor(error: unknown): boolean {
+  return error instanceof DiskError && NO_DESCRIPTOR.includes(error.code)
+}
+
+/** The error for clients when the disk cannot serve a request. */
+export function storageError(): KafkaError {
+  return new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, 'the log directory has failed')
+}

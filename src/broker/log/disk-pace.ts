@@ -1,0 +1,71 @@
+import type { Clock } from '../../env/env.ts'
+
+/** The page cache is always faster: either the device was accessed, or the process was preempted. */
+const SLOW_WRITE_MS = 20
+const SLOW_READ_MS = 5
+/** This many slow calls within so short a time mean a slow device. On shared processors, pauses are rarer. */
+const SLOW_CALLS = 3
+const SLOW_CALLS_WITHIN_MS = 5_000
+const FIRST_BACK_OFF_MS = 1_000
+const LONGEST_BACK_OFF_MS = 32_000
+
+/**
+ * Decides between synchronous and asynchronous calls. Synchronous ones are faster while the page cache serves them. After
+ * several slow ones, all calls are asynchronous for a while. If the first synchronous call after that is slow too, the
+ * time doubles.
+ */
+class Pace {
+  readonly #clock: Clock
+  readonly #slowMs: number
+  readonly #slowCallsMs: number[] = []
+  #asyncUntilMs = Number.NEGATIVE_INFINITY
+  #backOffMs = FIRST_BACK_OFF_MS
+  #onTrial = false
+
+  constructor(clock: Clock, slowMs: number) {
+    this.#clock = clock
+    this.#slowMs = slowMs
+  }
+
+  get allowsSync(): boolean {
+    return (
+      this.#asyncUntilMs === Number.NEGATIVE_INFINITY ||
+      this.#clock.monotonicMs() >= this.#asyncUntilMs
+    )
+  }
+
+  /** Records the duration of a synchronous call that started at `startMs`. */
+  observe(startMs: number): void {
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs - startMs > this.#slowMs) this.#observeSlow(nowMs)
+    else if (this.#onTrial) this.#acquit()
+  }
+
+  #acquit(): void {
+    this.#onTrial = false
+    this.#asyncUntilMs = Number.NEGATIVE_INFINITY
+    this.#backOffMs = FIRST_BACK_OFF_MS
+  }
+
+  #observeSlow(nowMs: number): void {
+    this.#slowCallsMs.push(nowMs)
+    while (this.#slowCallsMs.length > SLOW_CALLS) this.#slowCallsMs.shift()
+    const first = this.#slowCallsMs[0] ?? nowMs
+    const isMany = this.#slowCallsMs.length === SLOW_CALLS && nowMs - first <= SLOW_CALLS_WITHIN_MS
+    if (!isMany && !this.#onTrial) return
+    this.#onTrial = true
+    this.#slowCallsMs.length = 0
+    this.#asyncUntilMs = nowMs + this.#backOffMs
+    this.#backOffMs = Math.min(2 * this.#backOffMs, LONGEST_BACK_OFF_MS)
+  }
+}
+
+export class DiskPace {
+  readonly writes: Pace
+  readonly reads: Pace
+
+  constructor(clock: Clock) {
+    this.writes = new Pace(clock, SLOW_WRITE_MS)
+    this.reads = new Pace(clock, SLOW_READ_MS)
+  }
+}

@@ -1,0 +1,221 @@
+import { basename, dirname } from 'node:path'
+import type { Disk } from '../../../env/env.ts'
+import { type OffsetsByFolder, parseOffsets, parsePairs } from '../checkpoint-files.ts'
+import { DAMAGED_OFFSETS, DamagedOffsets } from '../damaged-offsets.ts'
+import { fileName, offsetOfName } from '../file-names.ts'
+import { LeaderEpochs } from '../leader-epochs.ts'
+import { CLEANED, LOG_STARTS, RECOVERY_POINTS } from '../log-directory.ts'
+import { OWN_CHECKPOINT } from '../own-checkpoints.ts'
+import { decodeProducers } from '../producer-snapshot.ts'
+import { LEADER_EPOCH_CHECKPOINT } from '../recovery.ts'
+import { TransactionIndex } from '../transaction-index.ts'
+import { reportSegment, type SegmentReport } from './segment-report.ts'
+
+/**
+ * `lost`: stored records that cannot be read any more. `rebuildable`: a damaged file whose content can be restored from
+ * the batches. `note`: not a problem, but unusual enough to mention.
+ */
+export interface Finding {
+  readonly kind: 'lost' | 'rebuildable' | 'note'
+  readonly file: string
+  readonly text: string
+}
+
+/** The content of a partition's folder, and the problems found in it. */
+export interface PartitionReport {
+  readonly path: string
+  readonly logStartOffset: number
+  readonly logEndOffset: number
+  /** Recovery point of the last checkpoint. */
+  readonly recoveryPoint: number
+  readonly segments: readonly SegmentReport[]
+  readonly findings: readonly Finding[]
+  /** Number of offsets that cannot be read. The number of lost records may be lower. */
+  readonly lostOffsets: number
+}
+
+/** Reads the complete partition, without changing anything. */
+export async function reportPartition(
+  disk: Disk,
+  path: string,
+  deep: boolean,
+): Promise<PartitionReport> {
+  const known = knownBefore(disk, path)
+  const entries = disk.list(path)
+  const bases = entries.flatMap(({ name, sizeBytes }) => {
+    const baseOffset = offsetOfName(name, '.log')
+    return baseOffset === undefined ? [] : [{ baseOffset, sizeBytes }]
+  })
+  const segments: SegmentReport[] = []
+  for (const [index, { baseOffset, sizeBytes }] of bases.entries()) {
+    const limitOffset = bases[index + 1]?.baseOffset ?? Number.POSITIVE_INFINITY
+    const question = { disk, directory: path, baseOffset, sizeBytes, limitOffset, deep }
+    segments.push(await reportSegment(question))
+  }
+  const check = new PartitionCheck(segments, known)
+  const findings = [...check.findings(), ...checkSmallFiles(disk, path)]
+  return {
+    path,
+    logStartOffset: check.logStartOffset,
+    logEndOffset: check.logEndOffset,
+    recoveryPoint: known.recoveryPoint,
+    segments,
+    findings,
+    lostOffsets: check.lostOffsets,
+  }
+}
+
+/** Offsets from the checkpoints. */
+interface Known {
+  readonly recoveryPoint: number
+  readonly logStartOffset: number
+  /** Below it, compaction may have left gaps between segments. */
+  readonly cleanedOffset: number
+}
+
+function knownBefore(disk: Disk, path: string): Known {
+  const own = parsePairs(disk.readWhole(`${path}/${OWN_CHECKPOINT}`))?.[0]
+  if (own !== undefined) return { logStartOffset: own[0], recoveryPoint: own[1], cleanedOffset: 0 }
+  const read = (name: string): OffsetsByFolder | undefined =>
+    parseOffsets(disk.readWhole(`${dirname(path)}/${name}`))
+  const folder = basename(path)
+  return {
+    recoveryPoint: read(RECOVERY_POINTS)?.get(folder) ?? 0,
+    logStartOffset: read(LOG_STARTS)?.get(folder) ?? 0,
+    cleanedOffset: read(CLEANED)?.get(folder) ?? 0,
+  }
+}
+
+class PartitionCheck {
+  readonly logStartOffset: number
+  readonly logEndOffset: number
+  lostOffsets = 0
+  readonly #segments: readonly SegmentReport[]
+  readonly #known: Known
+  readonly #findings: Finding[] = []
+
+  constructor(segments: readonly SegmentReport[], known: Known) {
+    this.#segments = segments
+    this.#known = known
+    this.logStartOffset = Math.max(known.logStartOffset, segments[0]?.baseOffset ?? 0)
+    const endOffset = segments.at(-1)?.endOffset ?? 0
+    this.logEndOffset = Math.max(endOffset, this.logStartOffset)
+  }
+
+  findings(): Finding[] {
+    for (const [index, segment] of this.#segments.entries()) {
+      this.#checkBatches(segment)
+      const next = this.#segments[index + 1]
+      if (next === undefined) this.#checkEnd(segment)
+      else this.#checkBorder(segment, next)
+    }
+    if (this.#segments.length === 0) this.#checkMissing()
+    return this.#findings
+  }
+
+  #lost(file: string, fromOffset: number, toOffset: number, why: string): void {
+    const from = Math.max(fromOffset, this.logStartOffset)
+    if (from >= toOffset) {
+      this.#findings.push({ kind: 'note', file, text: `${why}; no records are lost` })
+      return
+    }
+    this.lostOffsets += toOffset - from
+    const text = `${offsetsText(from, toOffset)} cannot be read: ${why}`
+    this.#findings.push({ kind: 'lost', file, text })
+  }
+
+  #checkBatches(segment: SegmentReport): void {
+    const file = fileName(segment.baseOffset, '.log')
+    for (const { position, sizeBytes, fromOffset, toOffset } of segment.damaged) {
+      const isCut = fromOffset >= Math.max(this.#known.recoveryPoint, this.logStartOffset)
+      const danger = '; the next start of the broker would truncate the log there'
+      const why = `${sizeBytes} bytes at position ${position} are damaged${isCut ? danger : ''}`
+      this.#lost(file, fromOffset, toOffset, why)
+    }
+    for (const { offset, why } of segment.unreadable) {
+      const text = `the batch at offset ${offset} has a valid checksum, but its records cannot be read: ${why}`
+      this.#findings.push({ kind: 'note', file, text })
+    }
+    for (const { suffix, why } of segment.wrongIndexes) {
+      const index = fileName(segment.baseOffset, suffix)
+      this.#findings.push({ kind: 'rebuildable', file: index, text: `the index is wrong: ${why}` })
+    }
+  }
+
+  #checkBorder(segment: SegmentReport, next: SegmentReport): void {
+    const file = fileName(segment.baseOffset, '.log')
+    const { endOffset, tailBytes, sizeBytes } = segment
+    if (tailBytes > 0) {
+      const why = `${tailBytes} bytes at position ${sizeBytes - tailBytes} are damaged`
+      this.#lost(file, endOffset, next.baseOffset, why)
+    } else if (endOffset < next.baseOffset && next.baseOffset > this.#known.cleanedOffset) {
+      this.#checkGap(file, endOffset, next.baseOffset)
+    }
+  }
+
+  #checkGap(file: string, from: number, to: number): void {
+    const where = `between this file and ${fileName(to, '.log')}`
+    if (this.#segments.some(({ missingOffsets }) => missingOffsets > 0)) {
+      const text = `${offsetsText(from, to)} are missing ${where}, as is normal after compaction`
+      this.#findings.push({ kind: 'note', file, text })
+    } else this.#lost(file, from, to, `they are missing ${where}`)
+  }
+
+  #checkEnd({ baseOffset, endOffset, tailBytes, sizeBytes }: SegmentReport): void {
+    const file = fileName(baseOffset, '.log')
+    const { recoveryPoint } = this.#known
+    const position = sizeBytes - tailBytes
+    if (endOffset < recoveryPoint) {
+      const damage = `the ${tailBytes} bytes from position ${position} on are damaged`
+      const why = tailBytes > 0 ? damage : 'the file ends before them'
+      this.#lost(file, endOffset, recoveryPoint, `${why}, although they had been synced to disk`)
+    } else if (tailBytes > 0) {
+      const text =
+        `the last ${tailBytes} bytes are an incomplete batch: a write that was interrupted, ` +
+        'or one in progress; the next start of the broker removes them'
+      this.#findings.push({ kind: 'note', file, text })
+    }
+  }
+
+  #checkMissing(): void {
+    const { recoveryPoint } = this.#known
+    if (recoveryPoint <= this.logStartOffset) return
+    this.#lost(fileName(this.logStartOffset, '.log'), 0, recoveryPoint, 'the file is missing')
+  }
+}
+
+/** `to` is exclusive. */
+export function offsetsText(from: number, to: number): string {
+  return to - from === 1 ? `offset ${from}` : `offsets ${from} to ${to - 1}`
+}
+
+/** Checks the files whose content can be restored from the batches. */
+function checkSmallFiles(disk: Disk, path: string): Finding[] {
+  const findings: Finding[] = []
+  const broken = (file: string, text: string) => {
+    findings.push({ kind: 'rebuildable', file, text })
+  }
+  const read = (name: string) => disk.readWhole(`${path}/${name}`)
+  for (const { name } of disk.list(path)) {
+    const content = () => read(name) ?? Buffer.alloc(0)
+    const ofTransactions = offsetOfName(name, '.txnindex')
+    if (offsetOfName(name, '.snapshot') !== undefined && decodeProducers(content()) === undefined) {
+      broken(name, 'the producer snapshot is damaged')
+    }
+    if (
+      ofTransactions !== undefined &&
+      TransactionIndex.load(content(), ofTransactions) === undefined
+    ) {
+      broken(name, 'the transaction index is damaged')
+    }
+  }
+  const epochs = read(LEADER_EPOCH_CHECKPOINT)
+  if (epochs !== undefined && LeaderEpochs.parse(epochs) === undefined) {
+    broken(LEADER_EPOCH_CHECKPOINT, 'the leader epoch checkpoint is damaged')
+  }
+  for (const { from, to } of DamagedOffsets.parse(read(DAMAGED_OFFSETS)).ranges) {
+    const text = `found by an earlier start: ${offsetsText(from, to)} cannot be read`
+    findings.push({ kind: 'note', file: DAMAGED_OFFSETS, text })
+  }
+  return findings
+}

@@ -1,0 +1,69 @@
+import type { Env } from '../../env/env.ts'
+import { Steps } from '../../env/tick-queue.ts'
+import {
+  DEFAULT_DECOMPRESSION_LIMITS,
+  type DecompressionLimits,
+} from '../../records/codecs/codec.ts'
+import { BlockPool } from './block-pool.ts'
+import { DiskPace } from './disk-pace.ts'
+import { OpenFiles } from './open-files.ts'
+import { ProducerIds } from './producer-ids.ts'
+import { Turns } from './serial-queue.ts'
+
+export type LogEnv = Pick<Env, 'clock' | 'random' | 'disk' | 'logger'>
+
+/** State and limits shared by all logs of a broker. */
+export interface LogContext {
+  readonly env: LogEnv
+  readonly openFiles: OpenFiles
+  readonly blocks: BlockPool
+  readonly pace: DiskPace
+  readonly writes: Steps
+  /** Syncs of sealed segments, one after another, whichever log they belong to. */
+  readonly sealedSyncs: Turns
+  /** Bytes accepted by all logs and not yet given to the operating system. */
+  unwrittenBytes: number
+  readonly decompressionLimits: DecompressionLimits
+  /** Whether all compressed batches of clients are checked, or only those whose records the topic needs. */
+  readonly validatesCompressed: boolean
+  readonly producerIds: ProducerIds
+  /** Called during recovery with the number of bytes checked since the last call. After a crash there may be gigabytes. */
+  readonly onChecked: (sizeBytes: number) => void
+}
+
+export interface ContextLimits {
+  readonly maxOpenFiles?: number
+  readonly maxIndexBytes?: number
+  readonly decompression?: DecompressionLimits
+  readonly validatesCompressed?: boolean
+  readonly maxProducerIdsPerLog?: number
+  readonly maxProducerIds?: number
+  readonly onChecked?: (sizeBytes: number) => void
+}
+
+const DEFAULT_MAX_OPEN_FILES = 1_000
+const DEFAULT_MAX_INDEX_BYTES = 64 * 1024 * 1024
+const DEFAULT_MAX_PRODUCER_IDS_PER_LOG = 100_000
+const DEFAULT_MAX_PRODUCER_IDS = 1_000_000
+
+export function makeContext(env: LogEnv, limits: ContextLimits = {}): LogContext {
+  return {
+    env,
+    openFiles: new OpenFiles(env.disk, {
+      count: limits.maxOpenFiles ?? DEFAULT_MAX_OPEN_FILES,
+      indexBytes: limits.maxIndexBytes ?? DEFAULT_MAX_INDEX_BYTES,
+    }),
+    blocks: new BlockPool(),
+    pace: new DiskPace(env.clock),
+    writes: new Steps(env.clock),
+    sealedSyncs: new Turns(),
+    unwrittenBytes: 0,
+    decompressionLimits: limits.decompression ?? DEFAULT_DECOMPRESSION_LIMITS,
+    validatesCompressed: limits.validatesCompressed ?? true,
+    producerIds: new ProducerIds(
+      limits.maxProducerIdsPerLog ?? DEFAULT_MAX_PRODUCER_IDS_PER_LOG,
+      limits.maxProducerIds ?? DEFAULT_MAX_PRODUCER_IDS,
+    ),
+    onChecked: limits.onChecked ?? (() => undefined),
+  }
+}

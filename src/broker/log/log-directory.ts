@@ -1,0 +1,562 @@
+import { basename, dirname } from 'node:path'
+import { type DirectoryLock, type Disk, DiskError } from '../../env/env.ts'
+import { endOfTurn } from '../../env/pause.ts'
+import { Slice } from '../../env/time-budget.ts'
+import { formatCheckpoint, type OffsetsByFolder, parseOffsets } from './checkpoint-files.ts'
+import { isPassing, storageError } from './disk-errors.ts'
+import { deletedFolderName, folderName, isDeletedFolder, strayFolderName } from './file-names.ts'
+import type { FlushPolicy, Log } from './log.ts'
+import type { LogEnv } from './log-context.ts'
+import type { LogHome } from './log-home.ts'
+import { claimDirectory } from './meta-properties.ts'
+import { OWN_CHECKPOINT, OwnCheckpoints } from './own-checkpoints.ts'
+import type { LogHints } from './recovery.ts'
+import { Turns } from './serial-queue.ts'
+import { endDoubt, isDoubtful, noteDoubt, placeMarker } from './sync-failure-marker.ts'
+
+export const RECOVERY_POINTS = 'recovery-point-offset-checkpoint'
+export const LOG_STARTS = 'log-start-offset-checkpoint'
+const HIGH_WATERMARKS = 'replication-offset-checkpoint'
+export const CLEANED = 'cleaner-offset-checkpoint'
+/** Files with an offset for each partition. */
+export const CHECKPOINTS = [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS, CLEANED] as const
+export const CLEAN_SHUTDOWN = '.kafka_cleanshutdown'
+/** Present since a start with flush policy `os`, until a start with `sync` that follows a clean shutdown. */
+const UNSYNCED = '.ottla-unsynced'
+
+/** Turns of the event loop in which removed logs gather for one write of the checkpoints. */
+const TURNS_PER_REMOVAL = 4
+/** Folders removed at the same time. If thousands were, all other work on the disk would wait for them. */
+const MOST_REMOVERS = 2
+
+export interface SpaceReserve {
+  readonly bytes: number
+  readonly percent: number
+  /** Maximum share of the volume to keep free. */
+  readonly maxShare: number
+}
+
+/**
+ * One log directory: its logs, their checkpoints, and the state of its device. After a failure the directory stays
+ * offline until the next start, because what the kernel reports about it can no longer be trusted.
+ */
+export class LogDirectory implements LogHome {
+  readonly path: string
+  /** Empty if the directory could not be read at the start. */
+  directoryId = ''
+  readonly logs = new Map<string, Log>()
+  offline: DiskError | undefined = undefined
+  refusesProducers = false
+  /** Number of logs being created here. */
+  expectedLogs = 0
+  /** Bytes that producers may write before free space is checked again: a small volume can fill up between two timers. */
+  #allowanceBytes = Number.POSITIVE_INFINITY
+  #reserve: SpaceReserve | undefined
+  readonly #env: LogEnv
+  #lock: DirectoryLock | undefined
+  readonly #onFailure: (directory: LogDirectory) => void
+  #recoveryPoints: OffsetsByFolder = new Map()
+  #logStarts: OffsetsByFolder = new Map()
+  #highWatermarks: OffsetsByFolder = new Map()
+  #cleaned: OffsetsByFolder = new Map()
+  /** What the checkpoint files on disk contain, as far as that is known to survive a power failure. */
+  readonly #stored = new Map<string, Buffer>()
+  /** Folders without a log that the checkpoints on disk may still list. */
+  readonly #gone = new Set<string>()
+  /** True if everything was on disk at the last shutdown. */
+  wasClean = false
+  /** True if records acknowledged before this start may be lost, because they were never synced. */
+  mayHaveLost = false
+  /** True if the device failed under the previous process; see `doubt.ts`. */
+  #isDoubtful = false
+  /** Runs writes of checkpoints one at a time. */
+  readonly #turns = new Turns()
+  /** The write of all checkpoints that has yet to begin. */
+  #nextWrite: Promise<void> | undefined
+  /** The write of checkpoints that the latest removals share. */
+  #notingRemovals: Promise<void> | undefined
+  /** Folders of deleted logs that can be removed now. */
+  readonly #removable = new Set<string>()
+  #removers = 0
+  #isClosed = false
+
+  constructor(env: LogEnv, path: string, onFailure: (directory: LogDirectory) => void) {
+    this.#env = env
+    this.path = path
+    this.#onFailure = onFailure
+  }
+
+  get #disk(): Disk {
+    return this.#env.disk
+  }
+
+  /** Creates the directory if it is missing, and locks it. */
+  async lock(): Promise<void> {
+    const wasInUse = this.#disk.readWhole(`${this.path}/${CLEAN_SHUTDOWN}`) !== undefined
+    if (!wasInUse) await this.#makeDurable()
+    this.#lock = await this.#disk.lockDirectory(this.path)
+  }
+
+  async #makeDurable(): Promise<void> {
+    try {
+      await makeDurableDirectory(this.#disk, this.path)
+    } catch (error) {
+      // Somebody else has created the directory, in one that this process may enter, but not read.
+      if (!(error instanceof DiskError && error.code === 'EACCES')) throw error
+      this.#disk.makeDirectory(this.path)
+    }
+  }
+
+  unlock(): void {
+    this.#lock?.release()
+  }
+
+  /** Rejects with `ForeignDirectory` if the directory belongs to another cluster or node. */
+  async claim(clusterId: string, nodeId: number): Promise<void> {
+    this.directoryId = await claimDirectory(this.#env, this.path, clusterId, nodeId)
+  }
+
+  /** Reads the checkpoints, removes the clean-shutdown marker, and returns the names of the folders. */
+  async readState(flushPolicy: FlushPolicy): Promise<string[]> {
+    const read = (name: string) => {
+      const content = this.#disk.readWhole(`${this.path}/${name}`)
+      // A missing file means the same as one without entries, except that the recovery points are missing after no clean stop.
+      if (content !== undefined) this.#stored.set(name, content)
+      else if (name !== RECOVERY_POINTS) this.#stored.set(name, formatCheckpoint([]))
+      return parseOffsets(content)
+    }
+    const recoveryPoints = read(RECOVERY_POINTS)
+    this.#recoveryPoints = recoveryPoints ?? new Map()
+    this.#logStarts = read(LOG_STARTS) ?? new Map()
+    this.#highWatermarks = read(HIGH_WATERMARKS) ?? new Map()
+    this.#cleaned = read(CLEANED) ?? new Map()
+    const marker = `${this.path}/${CLEAN_SHUTDOWN}`
+    this.wasClean = this.#disk.readWhole(marker) !== undefined && recoveryPoints !== undefined
+    this.#isDoubtful = isDoubtful(this.#disk, this.path)
+    if (this.#isDoubtful) {
+      this.wasClean = false
+      this.#stored.clear()
+    }
+    await this.#disk.remove(marker)
+    await this.#noteFlushPolicy(flushPolicy)
+    await this.#disk.syncDirectory(this.path)
+    const folders: string[] = []
+    for (const { name, isDirectory } of this.#disk.list(this.path)) {
+      if (!isDirectory) continue
+      if (isDeletedFolder(name)) this.#removeDeleted(name)
+      else folders.push(name)
+    }
+    const found = new Set(folders)
+    for (const offsets of [
+      this.#recoveryPoints,
+      this.#logStarts,
+      this.#highWatermarks,
+      this.#cleaned,
+    ]) {
+      for (const folder of offsets.keys()) if (!found.has(folder)) this.#gone.add(folder)
+    }
+    return folders
+  }
+
+  /** The policy may have changed since the crash, so the one that was in force is noted on disk. */
+  async #noteFlushPolicy(flushPolicy: FlushPolicy): Promise<void> {
+    const marker = `${this.path}/${UNSYNCED}`
+    const wasUnsynced = this.#disk.readWhole(marker) !== undefined
+    this.mayHaveLost = !this.wasClean && (wasUnsynced || flushPolicy === 'os')
+    if (flushPolicy === 'os' && !wasUnsynced) placeMarker(this.#disk, marker)
+    if (flushPolicy === 'sync' && wasUnsynced && this.wasClean) await this.#disk.remove(marker)
+  }
+
+  hintsFor(folder: string): LogHints {
+    const recoveryPoint = this.#recoveryPoints.get(folder)
+    const logStartOffset = this.#logStarts.get(folder) ?? 0
+    const noted = {
+      // Never noted: whether any of it is committed will be told by the leader, or by the followers.
+      highWatermark: this.#highWatermarks.get(folder) ?? 0,
+      cleanedOffset: this.#cleaned.get(folder),
+      doubtful: this.#isDoubtful,
+    }
+    if (recoveryPoint !== undefined) {
+      return { recoveryPoint, logStartOffset, clean: this.wasClean, ...noted }
+    }
+    // The folder may have come from another directory just before a crash. For a new log, only the start offset may be
+    // recorded here.
+    const own = new OwnCheckpoints(this.#env, `${this.path}/${folder}`).read()
+    const startOffset = Math.max(own.logStartOffset, logStartOffset)
+    // The next checkpoint lists the recovery point, so it must list this offset, too.
+    if (startOffset > 0) this.#logStarts.set(folder, startOffset)
+    return { ...own, ...noted, logStartOffset: startOffset }
+  }
+
+  add(log: Log): void {
+    this.logs.set(folderName(log.topic, log.partition), log)
+  }
+
+  /**
+   * Resolves once the checkpoints on disk have no offsets of an earlier log in this folder, which would hide records of a
+   * new one after a crash. Rejects if the disk is full.
+   */
+  async forgetOffsets(folder: string): Promise<void> {
+    if (this.#gone.has(folder)) await this.#writeCheckpoints()
+  }
+
+  // LogHome.
+
+  async persistLogStart(log: Log, offset: number): Promise<void> {
+    const folder = folderName(log.topic, log.partition)
+    this.#logStarts.set(folder, Math.max(this.#logStarts.get(folder) ?? 0, offset))
+    try {
+      await this.#writeCheckpoints()
+    } catch (error) {
+      // The log keeps its start. A later checkpoint would hide new records below this offset, which may follow a truncation.
+      if (this.logs.get(folder) === log) this.#logStarts.set(folder, log.logStartOffset)
+      throw error
+    }
+  }
+
+  async persistRecoveryPoint(log: Log, offset: number): Promise<void> {
+    const folder = folderName(log.topic, log.partition)
+    this.#recoveryPoints.set(folder, offset)
+    // After a truncation, new records may take the place of cleaned ones.
+    if ((this.#cleaned.get(folder) ?? 0) > offset) this.#cleaned.set(folder, offset)
+    await this.#writeCheckpoints()
+  }
+
+  /** Offset up to which the log has been compacted, or undefined. */
+  cleanedOffset(log: Log): number | undefined {
+    return this.#cleaned.get(folderName(log.topic, log.partition))
+  }
+
+  /** Resolves once a restart would continue compaction at `offset`. */
+  async noteCleaned(log: Log, offset: number): Promise<void> {
+    const folder = folderName(log.topic, log.partition)
+    if (this.logs.get(folder) !== log) return
+    this.#cleaned.set(folder, offset)
+    await this.#writeCheckpoints()
+  }
+
+  async persistRestart(log: Log, offset: number): Promise<void> {
+    const folder = folderName(log.topic, log.partition)
+    this.#logStarts.set(folder, offset)
+    this.#recoveryPoints.set(folder, offset)
+    this.#cleaned.delete(folder)
+    await this.#writeCheckpoints()
+  }
+
+  /** Takes the directory offline until the next start. */
+  fail(error: DiskError): void {
+    if (this.offline !== undefined) return
+    this.offline = error
+    noteDoubt(this.#disk, this.path)
+    const fields = { directory: this.path, logs: this.logs.size, reason: error.message }
+    this.#env.logger.error(fields, 'log directory failed and is offline until the next start')
+    for (const log of this.logs.values()) log.fail(error)
+    this.#onFailure(this)
+  }
+
+  /** Called when all logs are open and what recovery found is durable. */
+  async opened(): Promise<void> {
+    // Without a log there is nothing to note, unless the checkpoints on disk may differ from those that were read.
+    if (this.logs.size > 0 || this.#isDoubtful) await this.checkpoint()
+    if (!this.#isDoubtful || this.offline !== undefined) return
+    try {
+      await endDoubt(this.#disk, this.path)
+      this.#isDoubtful = false
+    } catch (error) {
+      this.#tolerate(error, 'the marker of a failed sync could not be removed')
+    }
+  }
+
+  // Checkpoints.
+
+  /**
+   * Checkpoints all recovery points, after making index entries and epochs below them durable. A
+   * full disk is only logged, since the next checkpoint tries again.
+   */
+  async checkpoint(): Promise<void> {
+    if (this.offline !== undefined) return
+    const slice = new Slice(this.#env.clock)
+    for (const [folder, log] of [...this.logs]) {
+      if (slice.isOver()) await slice.pause()
+      const isNoted = this.#recoveryPoints.get(folder) === log.recoveryPoint
+      if (isNoted && !log.hasUnstoredIndexes) continue
+      const offset = await log.prepareCheckpoint()
+      if (offset !== undefined && this.logs.has(folder)) this.#recoveryPoints.set(folder, offset)
+    }
+    // The directory may belong to another broker by now.
+    if (this.#isClosed) return
+    try {
+      await this.#writeCheckpoints()
+    } catch (error) {
+      this.#tolerate(error, 'checkpoints not written')
+    }
+  }
+
+  /** Checkpoints the high watermarks if any has changed. */
+  async checkpointHighWatermarks(): Promise<void> {
+    if (this.#isClosed) return
+    try {
+      await this.#turns.run(async () => {
+        if (this.offline !== undefined || !(await this.#noteHighWatermarks())) return
+        await this.#write({ [HIGH_WATERMARKS]: this.#highWatermarks })
+      })
+    } catch (error) {
+      this.#tolerate(error, 'checkpoints not written')
+    }
+  }
+
+  /** Returns whether any has changed. */
+  async #noteHighWatermarks(): Promise<boolean> {
+    const slice = new Slice(this.#env.clock)
+    let isAnyNew = false
+    for (const [folder, { highWatermark }] of this.logs) {
+      if (this.#highWatermarks.get(folder) !== highWatermark) {
+        this.#highWatermarks.set(folder, highWatermark)
+        isAnyNew = true
+      }
+      if (slice.isOver()) await slice.pause()
+    }
+    return isAnyNew
+  }
+
+  /** Writes all checkpoint files. Calls during a write share the next one. */
+  #writeCheckpoints(): Promise<void> {
+    this.#nextWrite ??= this.#turns.run(() => this.#writeAll())
+    return this.#nextWrite
+  }
+
+  async #writeAll(): Promise<void> {
+    this.#nextWrite = undefined
+    if (this.offline !== undefined) throw storageError()
+    const gone = [...this.#gone]
+    await this.#write({ [LOG_STARTS]: this.#logStarts, [RECOVERY_POINTS]: this.#recoveryPoints })
+    await this.#noteHighWatermarks()
+    await this.#write({ [HIGH_WATERMARKS]: this.#highWatermarks })
+    if (this.#cleaned.size > 0) await this.#write({ [CLEANED]: this.#cleaned })
+    for (const folder of gone) this.#gone.delete(folder)
+  }
+
+  /**
+   * Writes the offsets of each file, unless it has them already: most starts change none, and each write takes two syncs.
+   * Those of a log are read at the same moment: its start from before a restart must not be stored with the recovery point
+   * from after it.
+   */
+  async #write(offsetsByFile: Readonly<Record<string, OffsetsByFolder>>): Promise<void> {
+    const files = Object.entries(offsetsByFile).map(([name, offsets]) => {
+      const lines: string[] = []
+      return { name, offsets, lines }
+    })
+    for (const { offsets } of files) {
+      // Offsets of a removed folder must not apply to a later one of the same name.
+      for (const folder of offsets.keys()) if (!this.logs.has(folder)) offsets.delete(folder)
+    }
+    const slice = new Slice(this.#env.clock)
+    for (const [folder, { topic, partition }] of this.logs) {
+      for (const { offsets, lines } of files) {
+        const offset = offsets.get(folder)
+        if (offset !== undefined) lines.push(`${topic} ${partition} ${offset}`)
+      }
+      if (slice.isOver()) await slice.pause()
+    }
+    for (const { name, lines } of files) {
+      const content = formatCheckpoint(lines)
+      if (this.#stored.get(name)?.equals(content)) continue
+      this.#stored.delete(name)
+      await this.#disk.replaceWhole(`${this.path}/${name}`, content)
+      this.#stored.set(name, content)
+    }
+  }
+
+  #tolerate(error: unknown, message: string): void {
+    if (!(error instanceof DiskError)) {
+      if (this.offline === undefined) throw error
+      return
+    }
+    if (!isPassing(error)) {
+      this.fail(error)
+      return
+    }
+    this.#env.logger.warn({ directory: this.path, reason: error.message }, message)
+  }
+
+  // Free space.
+
+  admits(sizeBytes: number): boolean {
+    this.#allowanceBytes -= sizeBytes
+    if (this.#allowanceBytes < 0 && !this.refusesProducers && this.#reserve !== undefined) {
+      this.checkSpace(this.#reserve)
+    }
+    return !this.refusesProducers
+  }
+
+  /** Refuses records from producers while free space is below the reserve, which the broker itself needs to keep working. */
+  checkSpace(reserve: SpaceReserve): void {
+    this.#reserve = reserve
+    if (this.offline !== undefined) return
+    try {
+      const { freeBytes, totalBytes } = this.#disk.space(this.path)
+      const wantedBytes = Math.max(reserve.bytes, (totalBytes * reserve.percent) / 100)
+      const reserveBytes = Math.min(wantedBytes, totalBytes * reserve.maxShare)
+      const isShort = freeBytes < reserveBytes
+      // Only half, since accepted records may not have been written yet.
+      this.#allowanceBytes = (freeBytes - reserveBytes) / 2
+      if (isShort === this.refusesProducers) return
+      this.refusesProducers = isShort
+      const fields = { directory: this.path, freeBytes, reserveBytes }
+      if (isShort)
+        this.#env.logger.error(fields, 'too little free space for logs: producers are refused')
+      else this.#env.logger.info(fields, 'enough free space for logs again: producers are accepted')
+    } catch (error) {
+      this.#tolerate(error, 'the free disk space cannot be determined')
+    }
+  }
+
+  // Folders.
+
+  /** Renames the folder at once and removes it after `delayMs`, since its files may still be read. */
+  async delete(log: Log, delayMs: number, onRenamed?: () => void): Promise<void> {
+    const unique = this.#env.random.bytes(16).toString('hex')
+    const folder = folderName(log.topic, log.partition)
+    const target = deletedFolderName(folder, unique)
+    await this.#moveAway(log, target, onRenamed)
+    if (this.offline !== undefined) return
+    this.#env.clock.after(delayMs, () => this.#removeDeleted(target))
+  }
+
+  /** Renames the folder of a log that no replica of this node uses, and returns its new path. */
+  async setAside(log: Log, onRenamed?: () => void): Promise<string> {
+    const unique = this.#env.random.bytes(16).toString('hex')
+    const target = strayFolderName(folderName(log.topic, log.partition), unique)
+    await this.#moveAway(log, target, onRenamed)
+    return `${this.path}/${target}`
+  }
+
+  async #moveAway(log: Log, target: string, onRenamed?: () => void): Promise<void> {
+    const folder = folderName(log.topic, log.partition)
+    this.logs.delete(folder)
+    this.#gone.add(folder)
+    await log.abandon()
+    if (this.offline !== undefined) return
+    try {
+      this.#disk.rename(log.directory, `${this.path}/${target}`)
+      onRenamed?.()
+      this.#notingRemovals ??= this.#noteRemovals()
+      await this.#notingRemovals
+    } catch (error) {
+      this.#tolerate(error, 'checkpoints not written')
+    }
+  }
+
+  /**
+   * Makes renames durable and drops the logs from the checkpoints. Each write lists all logs, so thousands of removals
+   * must share a few syncs and writes. On an idle broker the turns that this takes are short.
+   */
+  async #noteRemovals(): Promise<void> {
+    for (let turn = 0; turn < TURNS_PER_REMOVAL; turn++) await endOfTurn(this.#env.clock)
+    this.#notingRemovals = undefined
+    // The last checkpoints are written before the directory is closed. It may belong to another broker by now.
+    if (this.#isClosed) return
+    await this.#disk.syncDirectory(this.path)
+    await this.#writeCheckpoints()
+  }
+
+  /** Renames a folder durably. */
+  async renameFolder(from: string, to: string): Promise<void> {
+    this.#disk.rename(`${this.path}/${from}`, `${this.path}/${to}`)
+    await this.#disk.syncDirectory(this.path)
+  }
+
+  /** Adds a log that was moved here from another directory, and checkpoints its offsets. */
+  async welcome(log: Log, cleanedOffset: number | undefined): Promise<void> {
+    const folder = folderName(log.topic, log.partition)
+    this.logs.set(folder, log)
+    this.#recoveryPoints.set(folder, log.recoveryPoint)
+    this.#logStarts.set(folder, log.logStartOffset)
+    if (cleanedOffset !== undefined) this.#cleaned.set(folder, cleanedOffset)
+    try {
+      await this.#writeCheckpoints()
+      // Superseded by the checkpoints of the directory.
+      await this.#disk.remove(`${log.directory}/${OWN_CHECKPOINT}`)
+    } catch (error) {
+      this.logs.delete(folder)
+      throw error
+    }
+  }
+
+  /** Removes a copy that is no longer needed. */
+  async discardFolder(name: string): Promise<void> {
+    if (this.offline !== undefined) return
+    await this.#removeFolder(name, () => this.#disk.syncDirectory(this.path))
+  }
+
+  /** Removes the folder of a deleted log. If a power cut brings it back, the next start removes it again. */
+  #removeDeleted(name: string): void {
+    this.#removable.add(name)
+    if (this.#removers < MOST_REMOVERS) void this.#removeInTurn()
+  }
+
+  async #removeInTurn(): Promise<void> {
+    this.#removers++
+    for (const name of this.#removable) {
+      // After a shutdown the next start removes the rest. By then the directory may be gone or belong to another broker.
+      if (this.#isClosed) break
+      this.#removable.delete(name)
+      await this.#removeFolder(name)
+    }
+    this.#removers--
+  }
+
+  async #removeFolder(name: string, onRemoved?: () => Promise<void>): Promise<void> {
+    try {
+      await this.#disk.remove(`${this.path}/${name}`)
+      await onRemoved?.()
+    } catch (error) {
+      this.#tolerate(error, 'a deleted partition could not be removed')
+    }
+  }
+
+  // Closing.
+
+  /** Closes all logs. With `marksClean` and if all succeeded, the next start needs no recovery. */
+  async close(brokerEpoch: number, marksClean: boolean): Promise<void> {
+    this.#isClosed = true
+    const logs = [...this.logs]
+    await Promise.all(logs.map(([, log]) => log.close()))
+    if (this.offline === undefined) await this.#noteStop(logs, marksClean ? brokerEpoch : undefined)
+    this.unlock()
+  }
+
+  /** Writes the final checkpoints, and the clean-shutdown marker unless `brokerEpoch` is undefined. */
+  async #noteStop(
+    logs: readonly (readonly [string, Log])[],
+    brokerEpoch: number | undefined,
+  ): Promise<void> {
+    for (const [folder, log] of logs) {
+      if (log.isClean) this.#recoveryPoints.set(folder, log.recoveryPoint)
+    }
+    try {
+      await this.#writeCheckpoints()
+      if (brokerEpoch === undefined || !logs.every(([, log]) => log.isClean)) return
+      const marker = Buffer.from(JSON.stringify({ version: 0, brokerEpoch }))
+      await this.#disk.replaceWhole(`${this.path}/${CLEAN_SHUTDOWN}`, marker)
+    } catch (error) {
+      this.#tolerate(
+        error,
+        'the clean shutdown could not be recorded: the next start checks all logs',
+      )
+    }
+  }
+}
+
+/**
+ * Creates a directory if it is missing, one level at a time, and syncs the parent: a log is lost if the name of its directory is.
+ * A directory that exists may have been created by a process that was killed before the sync.
+ */
+async function makeDurableDirectory(disk: Disk, path: string): Promise<void> {
+  const parent = dirname(path)
+  if (parent === path) return
+  const exists = disk.list(parent).some(({ name }) => name === basename(path))
+  if (!exists) await makeDurableDirectory(disk, parent)
+  disk.makeDirectory(path)
+  await disk.syncDirectory(parent)
+}

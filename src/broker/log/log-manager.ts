@@ -1,0 +1,606 @@
+import { ErrorCode, KafkaError, randomUuid } from '#protocol'
+import { assert } from '../../base/assert.ts'
+import { keepNewest } from '../../base/keep-newest.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { DiskError, type StartThread, type Timer } from '../../env/env.ts'
+import { within } from '../../env/pause.ts'
+import { Slice } from '../../env/time-budget.ts'
+import { LogCleaner } from './cleaner/log-cleaner.ts'
+import { cordonedProblem } from './cordoned-directories.ts'
+import { isPassing, storageError } from './disk-errors.ts'
+import { folderName, folderOfFuture, partitionOfFolder } from './file-names.ts'
+import { Log, type LogOwner } from './log.ts'
+import { type LogContext, type LogEnv, makeContext } from './log-context.ts'
+import { LogDirectory } from './log-directory.ts'
+import { type BegunCopy, LogMoves } from './log-moves.ts'
+import { ForeignDirectory, readMetaProperties } from './meta-properties.ts'
+import { MissingLogs } from './missing-logs.ts'
+import { PARTITION_METADATA, parsePartitionMetadata } from './partition-metadata.ts'
+import { NO_HINTS } from './recovery.ts'
+
+export interface LogsOptions {
+  readonly env: LogEnv
+  readonly config: BrokerConfig
+  readonly directories: readonly string[]
+  readonly nodeId: number
+  /** Directories of another cluster are refused. Default: the cluster id found in the directories, else a new one. */
+  readonly clusterId?: string | undefined
+  /** Cluster id to use when the directories have none. */
+  readonly newClusterId?: string | undefined
+  /**
+   * Folders that are managed elsewhere, such as the metadata log. The directory that has them is
+   * used as the first.
+   */
+  readonly foreignFolders?: readonly string[]
+  /**
+   * True if no other node has the metadata log. If it is missing while other directories are in
+   * use, `open` then rejects with `ForeignDirectory`.
+   */
+  readonly isAlone?: boolean
+  /**
+   * Called before anything in the directories changes, with the path of the first one. May reject with the reason why nothing
+   * should. `isNew` is true if none of them belongs to a cluster yet.
+   */
+  readonly inspect?: (directory: string, isNew: boolean) => Promise<void>
+  /** Called as logs are opened at startup. `checkedBytes` is the amount of data that recovery has read so far. */
+  readonly onProgress?: (opened: number, total: number, checkedBytes: number) => void
+  readonly onDirectoryFailed?: (directory: LogDirectory) => void
+  /** Starts the compaction thread. Undefined if other threads cannot access the disk, as with `--memory`. */
+  readonly startCleaner?: StartThread | undefined
+}
+
+/** Number of logs opened concurrently at startup: enough to keep the disk busy. */
+const OPEN_AT_ONCE = 16
+/** Limit on preferred directories for partitions that do not exist yet; the oldest entry is dropped. */
+const MOST_WISHES = 10_000
+const SPACE_CHECK_MS = 2_000
+const SHORTEST_INTERVAL_MS = 100
+/** After this time, retention continues with the next log. Each log that takes longer halves it: a disk that hangs may have thousands. */
+const LONGEST_RETENTION_MS = 10_000
+/** Maximum share of a volume that is kept free, unless the reserve is configured explicitly. */
+const DEFAULT_RESERVE_MAX_SHARE = 0.1
+const DIFFERS_IN_CASE = 'the name differs only in case from a topic with the same folder'
+
+/** All partitions in the log directories of this broker. */
+export class Logs {
+  readonly clusterId: string
+  readonly directories: readonly LogDirectory[]
+  readonly moves: LogMoves
+  readonly #options: LogsOptions
+  readonly #context: LogContext
+  readonly #timers = new Set<Timer>()
+  readonly #owned = new WeakSet<Log>()
+  /** True if a directory refused producers at the last check. */
+  #lacksSpace = false
+  /** Logs in which retention is at work. */
+  readonly #inRetention = new Set<Log>()
+  readonly #cleaner: LogCleaner
+  readonly #begunCopies: BegunCopy[] = []
+  readonly #missing: MissingLogs
+  /** Preferred directories for logs that do not exist yet, by folder name. */
+  readonly #wishes = new Map<string, LogDirectory>()
+  readonly #start = { opened: 0, total: 0, checkedBytes: 0 }
+  readonly #unsubscribe: () => void
+  #closed = false
+
+  private constructor(options: LogsOptions, clusterId: string, directories: LogDirectory[]) {
+    this.#options = options
+    this.clusterId = clusterId
+    this.directories = directories
+    const { config, env } = options
+    this.#context = makeContext(env, {
+      maxOpenFiles: config.get('ottla.log.open.files.max'),
+      maxIndexBytes: config.get('ottla.log.index.cache.bytes'),
+      maxProducerIdsPerLog: config.get('ottla.producer.ids.per.partition.max'),
+      maxProducerIds: config.get('ottla.producer.ids.max'),
+      onChecked: (sizeBytes) => {
+        this.#start.checkedBytes += sizeBytes
+        this.#reportStart()
+      },
+      validatesCompressed: config.get('ottla.compression.validation.enable'),
+      decompression: {
+        maxBytes: config.get('ottla.decompression.max.bytes'),
+        maxRatio: config.get('ottla.decompression.max.ratio'),
+      },
+    })
+    this.moves = new LogMoves({
+      context: this.#context,
+      config,
+      directoryOf: (log) => this.directoryOf(log),
+      onOpened: (log) => this.#owned.add(log),
+    })
+    this.#missing = new MissingLogs(env, directories)
+    this.#unsubscribe = config.onChange((changed) => {
+      if (changed.has('cordoned.log.dirs')) this.#checkCordoned()
+    })
+    this.#checkCordoned()
+    const isOwned = (log: Log) => this.#owned.has(log)
+    this.#cleaner = new LogCleaner({
+      ...{ context: this.#context, config, directories, isOwned },
+      startThread: options.startCleaner,
+    })
+  }
+
+  /**
+   * Locks the directories and opens all logs in them. A directory that cannot be used is offline from the start, except for
+   * the first, which has the metadata log: then this rejects with `DiskError`. Rejects with `DirectoryInUse` or
+   * `ForeignDirectory` if any directory belongs to another broker.
+   */
+  static async open(options: LogsOptions): Promise<Logs> {
+    const { env, nodeId } = options
+    const failed = (directory: LogDirectory) => options.onDirectoryFailed?.(directory)
+    const directories = mainFirst(options).map((path) => new LogDirectory(env, path, failed))
+    const [first] = directories
+    assert(first !== undefined, 'there is a log directory')
+    try {
+      const clusterIds: (string | undefined)[] = []
+      await forEachUsable(directories, async (directory) => {
+        await directory.lock()
+        clusterIds.push(readMetaProperties(env.disk, directory.path)?.clusterId)
+      })
+      const commonId = clusterIds.find((id) => id !== undefined)
+      if (options.isAlone && commonId !== undefined && clusterIds[0] === undefined) {
+        const reason = `is empty, but other log directories belong to cluster ${commonId}. Is its disk mounted?`
+        throw new ForeignDirectory(first.path, reason)
+      }
+      await options.inspect?.(first.path, commonId === undefined)
+      const clusterId =
+        options.clusterId ?? commonId ?? options.newClusterId ?? randomUuid(env.random)
+      await forEachUsable(directories, (directory) => directory.claim(clusterId, nodeId))
+      const logs = new Logs(options, clusterId, directories)
+      await logs.#openAll()
+      logs.#startTimers()
+      return logs
+    } catch (error) {
+      for (const directory of directories) directory.unlock()
+      throw error
+    }
+  }
+
+  async #openAll(): Promise<void> {
+    const found: { directory: LogDirectory; folder: string }[] = []
+    await forEachUsable(this.directories, async (directory) => {
+      const flushPolicy = this.#options.config.get('ottla.flush.policy')
+      for (const folder of await directory.readState(flushPolicy)) {
+        if (this.#options.foreignFolders?.includes(folder)) continue
+        if (partitionOfFolder(folder) !== undefined) found.push({ directory, folder })
+        else if (folderOfFuture(folder) !== undefined) {
+          this.#begunCopies.push({ directory, futureFolder: folder })
+        }
+      }
+    })
+    this.#start.total = found.length
+    const next = found.values()
+    const slice = new Slice(this.#options.env.clock)
+    // Everyone awaits the same pause: timers and signals have their turn only if none of them continues.
+    let pause: Promise<void> | undefined
+    const work = async () => {
+      for (const { directory, folder } of next) {
+        await this.#openFound(directory, folder)
+        this.#start.opened++
+        this.#reportStart()
+        if (slice.isOver()) pause = slice.pause()
+        await pause
+      }
+    }
+    await Promise.all(Array.from({ length: OPEN_AT_ONCE }, work))
+    await this.#settleDoubles()
+    await this.#missing.lookForDirectories()
+    for (const directory of this.directories) {
+      await directory.opened()
+    }
+  }
+
+  #reportStart(): void {
+    const { opened, total, checkedBytes } = this.#start
+    this.#options.onProgress?.(opened, total, checkedBytes)
+  }
+
+  /** Opens an existing log without an owner: it stays as it is until `create` is called for it. */
+  async #openFound(directory: LogDirectory, folder: string): Promise<void> {
+    const name = partitionOfFolder(folder)
+    if (name === undefined || directory.offline !== undefined) return
+    const { env, config } = this.#options
+    const path = `${directory.path}/${folder}`
+    try {
+      const metadata = env.disk.readWhole(`${path}/${PARTITION_METADATA}`)
+      const log = await Log.open({
+        context: this.#context,
+        home: directory,
+        hints: directory.hintsFor(folder),
+        directory: path,
+        topic: name.topic,
+        partition: name.partition,
+        topicId: parsePartitionMetadata(metadata),
+        config: () => config.topicConfig(),
+        flushPolicy: () => 'os',
+        onProgress: () => undefined,
+      })
+      directory.add(log)
+    } catch (error) {
+      if (!(error instanceof DiskError) || isPassing(error)) throw error
+      directory.fail(error)
+    }
+  }
+
+  /**
+   * Handles partitions that exist in two directories. After a crash at the end of a move, both logs have the same
+   * content. Otherwise the one with the later leader epoch, and then the longer one, is kept. The other is set aside, not
+   * deleted. Logs of different topics of the same name are left to `create`, which knows the current topic.
+   */
+  async #settleDoubles(): Promise<void> {
+    const kept = new Map<string, Log>()
+    for (const log of [...this.all()]) {
+      const folder = folderName(log.topic, log.partition)
+      const other = kept.get(folder)
+      if (other === undefined) kept.set(folder, log)
+      else if ((log.topicId ?? other.topicId) === (other.topicId ?? log.topicId)) {
+        const isBetter = hasMore(log, other)
+        if (isBetter) kept.set(folder, log)
+        const why = 'a log found in two directories was set aside'
+        await this.setAside(isBetter ? other : log, { why })
+      }
+    }
+  }
+
+  get(topic: string, partition: number): Log | undefined {
+    const folder = folderName(topic, partition)
+    for (const { logs } of this.directories) {
+      const log = logs.get(folder)
+      if (log !== undefined) return log
+    }
+    return undefined
+  }
+
+  *all(): Generator<Log> {
+    for (const { logs } of this.directories) yield* logs.values()
+  }
+
+  directoryOf(log: Log): LogDirectory | undefined {
+    const folder = folderName(log.topic, log.partition)
+    return this.directories.find(({ logs }) => logs.get(folder) === log)
+  }
+
+  /** True if all directories had a clean shutdown before this start. */
+  get wasClean(): boolean {
+    return this.directories.every(({ wasClean }) => wasClean)
+  }
+
+  /** True if acknowledged records may have been lost since the last clean shutdown. */
+  get mayHaveLost(): boolean {
+    return this.directories.some(({ mayHaveLost }) => mayHaveLost)
+  }
+
+  /** Bytes accepted by all logs and not yet given to the operating system. */
+  get unwrittenBytes(): number {
+    return this.#context.unwrittenBytes
+  }
+
+  /**
+   * Returns the log of a partition, owned by `owner`. It is created if necessary; the log of an earlier topic with the
+   * same name is set aside. Rejects with KAFKA_STORAGE_ERROR if no directory can take the log, or if it may be in a
+   * directory that was offline or missing at the start. In the latter case, `mayBeLost` permits an empty log, because other
+   * replicas have the records or they are not needed.
+   */
+  async create(
+    topic: string,
+    partition: number,
+    topicId: string,
+    owner: LogOwner,
+    mayBeLost = false,
+  ): Promise<Log> {
+    const folder = folderName(topic, partition)
+    for (const { logs } of this.directories) {
+      const existing = logs.get(folder)
+      if (existing === undefined) continue
+      if ((existing.topicId ?? topicId) === topicId) {
+        if (existing.topicId === undefined) await this.#assignTopicId(existing, topicId)
+        existing.attach(owner)
+        this.#owned.add(existing)
+        return existing
+      }
+      await this.setAside(existing)
+    }
+    if (this.#missing.isOutOfReach(folder, topicId, mayBeLost)) throw storageError()
+    const log = await this.#make(topic, partition, topicId, owner)
+    this.#owned.add(log)
+    return log
+  }
+
+  /** Must be called when a partition leaves this broker whose log is out of reach. If it returns, it starts empty. */
+  giveUp(topic: string, partition: number): void {
+    this.#missing.giveUp(folderName(topic, partition))
+  }
+
+  async #assignTopicId(log: Log, topicId: string): Promise<void> {
+    try {
+      await log.assignTopicId(topicId)
+    } catch (error) {
+      throw refusalOf(error, this.directoryOf(log))
+    }
+  }
+
+  async #make(topic: string, partition: number, topicId: string, owner: LogOwner): Promise<Log> {
+    const folder = folderName(topic, partition)
+    const directory = this.#wished(folder) ?? this.#emptiest()
+    assert(partitionOfFolder(folder) !== undefined, 'only safe names become folders')
+    directory.expectedLogs++
+    try {
+      await directory.forgetOffsets(folder)
+      const { env } = this.#options
+      const path = `${directory.path}/${folder}`
+      const isNew = env.disk.makeDirectory(path)
+      // The file systems of Windows and macOS take `Orders-0` and `orders-0` for the same name.
+      const isOther = !isNew && !env.disk.list(directory.path).some(({ name }) => name === folder)
+      if (isOther) throw new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, DIFFERS_IN_CASE)
+      const place = { context: this.#context, home: directory, hints: NO_HINTS, directory: path }
+      const log = await Log.open({ ...place, topic, partition, topicId, ...owner }, isNew)
+      directory.add(log)
+      return log
+    } catch (error) {
+      throw refusalOf(error, directory)
+    } finally {
+      directory.expectedLogs--
+    }
+  }
+
+  #wished(folder: string): LogDirectory | undefined {
+    const directory = this.#wishes.get(folder)
+    this.#wishes.delete(folder)
+    return directory?.offline === undefined ? directory : undefined
+  }
+
+  /** Sets the directory in which the log of this partition is to be created. */
+  prefer(topic: string, partition: number, directory: LogDirectory): void {
+    this.#wishes.set(folderName(topic, partition), directory)
+    keepNewest(this.#wishes, MOST_WISHES)
+  }
+
+  /** True if all directories refuse records from producers. */
+  get lacksRoom(): boolean {
+    return this.directories.every((directory) => directory.refusesProducers)
+  }
+
+  /** Reports whether the directory gets no new logs (KIP-1066). */
+  isCordoned({ path }: LogDirectory): boolean {
+    const { config, directories } = this.#options
+    const cordoned = config.get('cordoned.log.dirs')
+    if (cordoned.length === 0) return false
+    // `path` is absolute, which the configured one need not be.
+    const configured = config.get('log.dirs')[directories.indexOf(path)]
+    return cordoned.some((each) => each === '*' || each === path || each === configured)
+  }
+
+  #checkCordoned(): void {
+    const { config, directories, env } = this.#options
+    const problem = cordonedProblem(config, directories)
+    if (problem !== undefined) env.logger.warn({}, problem)
+  }
+
+  get areAllCordoned(): boolean {
+    return this.directories.every((directory) => this.isCordoned(directory))
+  }
+
+  /**
+   * Returns the online directory with the fewest partitions, as Kafka does, preferring those that are not cordoned, and
+   * then those with free space.
+   */
+  #emptiest(): LogDirectory {
+    const online = this.directories.filter(({ offline }) => offline === undefined)
+    const open = preferably(online, (directory) => !this.isCordoned(directory))
+    const [first, ...others] = preferably(open, ({ refusesProducers }) => !refusesProducers)
+    if (first === undefined) throw storageError()
+    return others.reduce((best, each) => (countOf(each) < countOf(best) ? each : best), first)
+  }
+
+  /**
+   * Deletes the log of a deleted partition; its files are removed after `log.segment.delete.delay.ms`. `onRenamed` is
+   * called when only the checkpoints remain to be written, which many deletions can share.
+   */
+  async delete(log: Log, onRenamed?: () => void): Promise<void> {
+    const delayMs = this.#options.config.get('log.segment.delete.delay.ms')
+    const last = await this.moves.giveUp(log)
+    await this.directoryOf(last)?.delete(last, delayMs, onRenamed)
+  }
+
+  /**
+   * Must be called after `create` for all partitions that this broker had at its start. Restarts the moves that the last
+   * shutdown interrupted.
+   */
+  async allHaveOwners(): Promise<void> {
+    await this.#missing.started()
+    const owned = [...this.all()].filter((log) => this.#owned.has(log))
+    await this.moves.resume(this.#begunCopies.splice(0), owned)
+  }
+
+  /**
+   * Renames the folder of a log whose topic is gone or whose replica was moved. The operator decides about its files.
+   * `onRenamed` is the same as for `delete`.
+   */
+  async setAside(
+    log: Log,
+    {
+      why = 'a log without a replica was set aside',
+      onRenamed,
+    }: { readonly why?: string; readonly onRenamed?: () => void } = {},
+  ): Promise<void> {
+    const { logger } = this.#options.env
+    const path = await this.directoryOf(log)?.setAside(log, onRenamed)
+    logger.warn({ path, topicId: log.topicId }, why)
+  }
+
+  // Periodic tasks.
+
+  #startTimers(): void {
+    const { config } = this.#options
+    this.#checkSpace()
+    this.#every(
+      () => SPACE_CHECK_MS,
+      () => this.#checkSpace(),
+    )
+    // Each directory has its own timers, so that a disk that hangs does not keep the others waiting.
+    for (const directory of this.directories) {
+      const checkpointMs = () => config.get('log.flush.offset.checkpoint.interval.ms')
+      this.#every(checkpointMs, () => directory.checkpoint())
+      const highWatermarkMs = () => config.get('replica.high.watermark.checkpoint.interval.ms')
+      this.#every(highWatermarkMs, () => directory.checkpointHighWatermarks())
+    }
+    const retentionMs = () => config.get('log.retention.check.interval.ms')
+    const firstMs = Math.min(config.get('log.initial.task.delay.ms'), retentionMs())
+    this.#every(retentionMs, () => this.applyRetention(), firstMs)
+    const expiryMs = () => config.get('producer.id.expiration.check.interval.ms')
+    this.#every(expiryMs, () => this.#expireProducers())
+    this.#cleaner.start()
+  }
+
+  #every(intervalMs: () => number, run: () => unknown, firstMs = intervalMs()): void {
+    if (this.#closed) return
+    const delayMs = Math.max(SHORTEST_INTERVAL_MS, firstMs)
+    const timer = this.#options.env.clock.after(delayMs, async () => {
+      this.#timers.delete(timer)
+      await run()
+      this.#every(intervalMs, run)
+    })
+    this.#timers.add(timer)
+  }
+
+  #checkSpace(): void {
+    const { config } = this.#options
+    const isOwn = config.isSet('ottla.log.reserve.bytes')
+    for (const directory of this.directories) {
+      directory.checkSpace({
+        bytes: config.get('ottla.log.reserve.bytes'),
+        percent: config.get('ottla.log.reserve.percent'),
+        maxShare: isOwn ? 1 : DEFAULT_RESERVE_MAX_SHARE,
+      })
+    }
+    const lackedSpace = this.#lacksSpace
+    this.#lacksSpace = this.directories.some((directory) => directory.refusesProducers)
+    // Producers wait for it, and the next regular time may be minutes away.
+    if (this.#lacksSpace && !lackedSpace) void this.applyRetention()
+  }
+
+  /** Checkpoints the recovery points of all logs, which limits the work of recovery after a crash. */
+  async checkpoint(): Promise<void> {
+    for (const directory of this.directories) {
+      await directory.checkpoint()
+    }
+  }
+
+  /** Deletes segments that exceed their topic's retention. Returns the number of bytes freed. */
+  async applyRetention(): Promise<number> {
+    const { clock } = this.#options.env
+    let bytes = 0
+    let longestMs = LONGEST_RETENTION_MS
+    const slice = new Slice(clock)
+    for (const log of [...this.all()]) {
+      if (slice.isOver()) await slice.pause()
+      // Without an owner the topic's own retention is unknown, and the defaults might delete too much.
+      if (!this.#owned.has(log) || this.#inRetention.has(log)) continue
+      this.#inRetention.add(log)
+      const done = log.applyRetention(clock.now()).finally(() => this.#inRetention.delete(log))
+      // A log whose disk hangs must not keep the others from freeing space.
+      bytes += await within(clock, longestMs, done, () => {
+        longestMs /= 2
+        return 0
+      })
+    }
+    return bytes
+  }
+
+  /** Compacts the log that needs it most. Returns false if none does. */
+  cleanOne(): Promise<boolean> {
+    return this.#cleaner.cleanOne()
+  }
+
+  async #expireProducers(): Promise<void> {
+    const { config, env } = this.#options
+    const expirationMs = config.get('producer.id.expiration.ms')
+    const slice = new Slice(env.clock)
+    for (const log of [...this.all()]) {
+      log.expireProducers(env.clock.now(), expirationMs)
+      if (slice.isOver()) await slice.pause()
+    }
+  }
+
+  /**
+   * Writes everything to disk and unlocks the directories. `brokerEpoch` is recorded in the clean-shutdown marker. If
+   * `wasInService` is false, the controller has not yet learned of an unclean shutdown before this start, so the marker
+   * is written only if that shutdown was clean. The marker also vouches for the foreign folders, so it is not written unless
+   * they are `foreignClean`.
+   */
+  async close(brokerEpoch = -1, wasInService = true, foreignClean = true): Promise<void> {
+    this.#closed = true
+    this.#unsubscribe()
+    for (const timer of this.#timers) timer.cancel()
+    await this.moves.close()
+    await this.#cleaner.stop()
+    for (const directory of this.directories) {
+      await directory.close(brokerEpoch, foreignClean && (wasInService || directory.wasClean))
+    }
+  }
+}
+
+/** Returns the directories that suit, or all if none does. */
+function preferably(
+  directories: readonly LogDirectory[],
+  suits: (directory: LogDirectory) => boolean,
+): readonly LogDirectory[] {
+  const suitable = directories.filter(suits)
+  return suitable.length > 0 ? suitable : directories
+}
+
+function countOf({ logs, expectedLogs }: LogDirectory): number {
+  return logs.size + expectedLogs
+}
+
+/**
+ * Returns the directories, beginning with the one that has the metadata log: `log.dirs` may have
+ * been reordered, or have a new first directory. With an empty metadata log, the topics would be
+ * unknown and all partitions set aside.
+ */
+function mainFirst({ env, directories, foreignFolders = [] }: LogsOptions): readonly string[] {
+  try {
+    const main = directories.filter((path) =>
+      foreignFolders.some((folder) => env.disk.list(`${path}/${folder}`).length > 0),
+    )
+    return [...main, ...directories.filter((path) => !main.includes(path))]
+  } catch (error) {
+    // The metadata log may be in the directory that cannot be read.
+    if (error instanceof DiskError) return directories
+    throw error
+  }
+}
+
+/** Runs `work` for each directory that is online. If one fails, it goes offline, except for the first, which is essential. */
+async function forEachUsable(
+  directories: readonly LogDirectory[],
+  work: (directory: LogDirectory) => Promise<void>,
+): Promise<void> {
+  for (const directory of directories) {
+    if (directory.offline !== undefined) continue
+    try {
+      await work(directory)
+    } catch (error) {
+      if (!(error instanceof DiskError) || directory === directories[0]) throw error
+      directory.fail(error)
+    }
+  }
+}
+
+/** Returns the error for the caller. Any `DiskError` other than a lack of space or descriptors takes the directory offline. */
+function refusalOf(error: unknown, directory: LogDirectory | undefined): unknown {
+  if (!(error instanceof DiskError)) return error
+  if (!isPassing(error)) directory?.fail(error)
+  return storageError()
+}
+
+/** Decides between two logs of the same partition. If they have the same, the one in which more records are deleted is newer. */
+function hasMore(log: Log, other: Log): boolean {
+  const longerBy = log.logEndOffset - other.logEndOffset
+  const isEmpty = [log, other].some((each) => each.logStartOffset === each.logEndOffset)
+  // An empty log has no epoch. If it ends where the other one does, the records of the other one were deleted.
+  const isSame = longerBy === 0 && (isEmpty || log.latestEpoch === other.latestEpoch)
+  if (isSame) return log.logStartOffset > other.logStartOffset
+  return (log.latestEpoch - other.latestEpoch || longerBy) > 0
+}

@@ -1,0 +1,370 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { bigBuffers } from '../../base/big-buffers.ts'
+import { type Disk, DiskError, type DiskFile } from '../../env/env.ts'
+import { endOfTurn } from '../../env/pause.ts'
+import { lastOffsetOf, recordCountOf, sizeOf } from '../../records/batch.ts'
+import {
+  BatchReader,
+  emptySlice,
+  IndexDamage,
+  type LogSlice,
+  type ReadRequest,
+  type SendableSlice,
+} from './batch-reader.ts'
+import { isPassing, storageError } from './disk-errors.ts'
+import type { LogContext } from './log-context.ts'
+import type { LogFiles } from './log-files.ts'
+import { replayProducers } from './producer-replay.ts'
+import type { Segment } from './segment.ts'
+import type { SegmentList } from './segment-list.ts'
+import {
+  firstRecordAtOrAfter,
+  type LookupRange,
+  recordOfMaxTimestamp,
+  type TimestampOffset,
+} from './timestamp-lookup.ts'
+import type { AbortedTransaction, TransactionIndex } from './transaction-index.ts'
+
+/** Number of segment files examined per turn of the event loop. */
+const ASKED_AT_ONCE = 128
+const HEADERS_AT_ONCE_BYTES = 64 * 1024
+
+/** What the reader needs from its log. */
+export interface ReaderHost {
+  readonly indexIntervalBytes: () => number
+  /** Called when a read fails. The device is not used again. */
+  readonly diskFailed: (error: DiskError) => void
+}
+
+/** Offsets [from, to) of a log. */
+export interface OffsetRange {
+  readonly from: number
+  readonly to: number
+}
+
+/** Finds batches and records across all segments of one log. */
+export class LogReader {
+  readonly #context: LogContext
+  readonly #segments: SegmentList
+  readonly #files: LogFiles
+  readonly #host: ReaderHost
+  readonly #batches: BatchReader
+
+  constructor(context: LogContext, segments: SegmentList, files: LogFiles, host: ReaderHost) {
+    this.#context = context
+    this.#segments = segments
+    this.#files = files
+    this.#host = host
+    this.#batches = new BatchReader(context)
+  }
+
+  /** Notes the position of the batch at `offset`, which waiting consumers will read next. */
+  hint(segment: Segment, offset: number, position: number): void {
+    this.#batches.hint(segment, offset, position, 0)
+  }
+
+  forgetHints(): void {
+    this.#batches.forgetHints()
+  }
+
+  read(request: ReadRequest): LogSlice | Promise<LogSlice> {
+    if (request.offset >= request.upperOffset) return emptySlice(request)
+    const first = this.#segments.at(this.#segments.floorIndex(request.offset))
+    const found = this.#readFrom(first, request)
+    return found instanceof Promise
+      ? found.then((slice) => this.#withRecords(slice, request))
+      : this.#withRecords(found, request)
+  }
+
+  /** Finds batches in one segment that a socket can send from the file. Returns undefined if they have to be read instead. */
+  locate(request: ReadRequest, isOneOfMany: boolean): SendableSlice | undefined {
+    const segment = this.#segments.at(this.#segments.floorIndex(request.offset))
+    try {
+      if (segment?.loadIndexes(this.#context.env.disk)) {
+        return this.#batches.locate(segment, request, isOneOfMany)
+      }
+    } catch (error) {
+      // Reading meets the same problem, and deals with it.
+      const isKnown = error instanceof IndexDamage || error instanceof KafkaError
+      if (!isKnown && !(error instanceof DiskError)) throw error
+    }
+    return undefined
+  }
+
+  /**
+   * Extends a slice that has only empty batches, as compaction may leave them, with the batches that follow: kafkajs
+   * (2.2) takes an answer without records for the end of the log and would skip the rest.
+   */
+  #withRecords(headers: LogSlice, request: ReadRequest): LogSlice | Promise<LogSlice> {
+    if (hasRecords(headers) || headers.nextOffset >= request.upperOffset) return headers
+    const room = request.maxBytes - headers.sizeBytes
+    // There may be tens of thousands of empty batches. Reading them one by one would nest as many calls.
+    const maxBytes = Math.max(room, request.oversizeFirst ? HEADERS_AT_ONCE_BYTES : 1)
+    const found = this.read({ ...request, offset: headers.nextOffset, maxBytes })
+    const join = (read: LogSlice): LogSlice => {
+      const rest = read.sizeBytes > room ? upToFirstRecords(read) : read
+      // The next batch does not fit. The client gets both when it asks for this partition first.
+      if (rest.sizeBytes === 0 && !request.oversizeFirst) return emptySlice(request)
+      const chunks = [...headers.chunks, ...rest.chunks]
+      const sizeBytes = headers.sizeBytes + rest.sizeBytes
+      return { chunks, sizeBytes, nextOffset: rest.nextOffset }
+    }
+    return found instanceof Promise ? found.then(join) : join(found)
+  }
+
+  /** Continues with the next segment where one ends before the offset, which compaction makes possible. */
+  #readFrom(first: Segment | undefined, request: ReadRequest): LogSlice | Promise<LogSlice> {
+    let segment = first
+    while (segment !== undefined && segment.baseOffset < request.upperOffset) {
+      try {
+        if (!segment.loadIndexes(this.#context.env.disk)) return this.#readAnew(segment, request)
+        const slice = this.#batches.read(segment, request)
+        if (slice instanceof Promise) return this.#readOn(slice, segment, request)
+        if (slice !== undefined) return slice
+      } catch (error) {
+        if (error instanceof IndexDamage) return this.#readAnew(segment, request)
+        throw this.translate(error)
+      }
+      segment = this.#segments.behind(segment)
+    }
+    // Every log ends with a batch, so a written batch that is missing is lost.
+    if (segment === undefined) {
+      throw new KafkaError(ErrorCode.CORRUPT_MESSAGE, `nothing at offset ${request.offset}`)
+    }
+    return emptySlice(request)
+  }
+
+  async #readOn(
+    pending: Promise<LogSlice | undefined>,
+    segment: Segment,
+    request: ReadRequest,
+  ): Promise<LogSlice> {
+    try {
+      const slice = await pending
+      if (slice !== undefined) return slice
+    } catch (error) {
+      if (error instanceof IndexDamage) return this.#readAnew(segment, request)
+      throw this.translate(error)
+    }
+    // The segment was compacted in the meantime, and the cleaned one may also contain the following batches.
+    if (segment.removed) return this.read(request)
+    return this.#readFrom(this.#segments.behind(segment), request)
+  }
+
+  async #readAnew(segment: Segment, request: ReadRequest): Promise<LogSlice> {
+    await this.#rebuildIndexes(segment)
+    return segment.removed ? this.read(request) : this.#readFrom(segment, request)
+  }
+
+  /** `forTimes`: the time index has no valid last entry, which is no damage if the records have no timestamps. */
+  async #rebuildIndexes(segment: Segment, forTimes = false): Promise<void> {
+    await this.#hold(segment, async (file) => {
+      await segment.rebuildIndexes(file, this.#host.indexIntervalBytes())
+      await this.#files.storeIndexes(segment)
+    })
+    if (forTimes && segment.maxTimestampMs < 0) return
+    const { logger } = this.#context.env
+    logger.warn({ segment: segment.path('.log') }, 'missing or damaged indexes were rebuilt')
+  }
+
+  /** Runs `work` with the file of the segment, and translates its errors. */
+  async #hold<Result>(
+    segment: Segment,
+    work: (file: DiskFile) => Promise<Result>,
+  ): Promise<Result> {
+    try {
+      return await segment.hold(() => work(this.#context.openFiles.use(segment)))
+    } catch (error) {
+      throw this.translate(error)
+    }
+  }
+
+  /** Returns the error to report to clients. A `DiskError` that does not pass by itself takes the log offline. */
+  translate(error: unknown): unknown {
+    if (!(error instanceof DiskError)) return error
+    if (!isPassing(error)) this.#host.diskFailed(error)
+    return storageError()
+  }
+
+  /**
+   * Returns aborted transactions with records in the range, ordered by first offset. Asynchronous only if an index is
+   * rebuilt.
+   */
+  abortedTransactions(
+    range: OffsetRange,
+  ): readonly AbortedTransaction[] | Promise<readonly AbortedTransaction[]> {
+    const found: AbortedTransaction[] = []
+    const { disk } = this.#context.env
+    for (let next = this.#segments.floorIndex(range.from); ; next++) {
+      const segment = this.#segments.at(next)
+      if (segment === undefined) break
+      const index = this.#loadTransactions(segment, disk)
+      if (index === undefined) return this.#rebuildTransactions(segment, range)
+      if (index.collect(range.from, range.to, found)) break
+    }
+    // kafkajs (2.2) goes through the list once and relies on this order.
+    return found.sort((a, b) => a.firstOffset - b.firstOffset)
+  }
+
+  #loadTransactions(segment: Segment, disk: Disk): TransactionIndex | undefined {
+    try {
+      return segment.loadTransactionIndex(disk)
+    } catch (error) {
+      throw this.translate(error)
+    }
+  }
+
+  async #rebuildTransactions(
+    segment: Segment,
+    range: OffsetRange,
+  ): Promise<readonly AbortedTransaction[]> {
+    const { logger } = this.#context.env
+    logger.warn({ segment: segment.path('.log') }, 'a damaged transaction index was rebuilt')
+    const segments = this.#segments.toArray()
+    const replayed = segments.slice(0, segments.indexOf(segment) + 1)
+    try {
+      // The snapshot taken when the segment was created. Without it, all earlier segments are replayed.
+      const [start] = this.#files.snapshots.upTo(segment.baseOffset)
+      const usable = start?.offset === segment.baseOffset ? start : undefined
+      await replayProducers(replayed, usable, this.#context)
+      await this.#files.storeIndexes(segment)
+    } catch (error) {
+      // Retention may have removed files of these segments in the meantime.
+      if (!replayed.some(({ removed }) => removed)) throw this.translate(error)
+    }
+    return this.abortedTransactions(range)
+  }
+
+  async offsetForTimestamp(
+    timestampMs: number,
+    visible: OffsetRange,
+  ): Promise<TimestampOffset | undefined> {
+    for (const segment of await this.#segmentsWithTimes(visible)) {
+      // The records may be in a cleaned segment now.
+      if (segment.removed) return this.offsetForTimestamp(timestampMs, visible)
+      if (segment.maxTimestampMs < timestampMs) continue
+      const search = (range: LookupRange) => firstRecordAtOrAfter(range, timestampMs)
+      const found = await this.#lookUp(segment, visible, search)
+      if (found !== undefined) return found
+      if (segment.removed) return this.offsetForTimestamp(timestampMs, visible)
+    }
+    return undefined
+  }
+
+  async offsetOfMaxTimestamp(visible: OffsetRange): Promise<TimestampOffset | undefined> {
+    let best: TimestampOffset | undefined
+    for (const segment of await this.#segmentsWithTimes(visible)) {
+      if (segment.removed) return this.offsetOfMaxTimestamp(visible)
+      if (segment.maxTimestampMs <= (best?.timestampMs ?? -1)) continue
+      const found = await this.#lookUp(segment, visible, recordOfMaxTimestamp)
+      if (found === undefined && segment.removed) return this.offsetOfMaxTimestamp(visible)
+      if (found !== undefined && found.timestampMs > (best?.timestampMs ?? -1)) best = found
+    }
+    return best
+  }
+
+  /** Loads the largest timestamp of every segment. */
+  async learnTimes(): Promise<void> {
+    await this.#segmentsWithTimes({ from: 0, to: Number.POSITIVE_INFINITY })
+  }
+
+  /**
+   * Reads the largest timestamps from the batches where only an index provided them. Returns true if there were such
+   * segments.
+   */
+  async countTimes(segments: readonly Segment[]): Promise<boolean> {
+    const believing = segments.filter(
+      ({ believesTimeIndex, removed }) => believesTimeIndex && !removed,
+    )
+    for (const segment of believing) {
+      // While others were read, this one may have been deleted or compacted, and its file removed.
+      if (segment.removed) continue
+      await this.#hold(segment, (file) => segment.countMaxTimestamp(file))
+    }
+    return believing.length > 0
+  }
+
+  /** Returns the segments with visible records, after loading their largest timestamps. */
+  async #segmentsWithTimes(visible: OffsetRange): Promise<Segment[]> {
+    const first = this.#segments.floorIndex(visible.from)
+    const segments = this.#segments.toArray().slice(first)
+    const chosen = segments.filter(({ baseOffset }) => baseOffset < visible.to)
+    let asked = 0
+    for (const segment of chosen) {
+      if (segment.removed || segment.knowsMaxTimestamp) continue
+      if (!this.#knowsTimes(segment)) await this.#rebuildIndexes(segment, true)
+      // A log may have tens of thousands of segments and must not block the event loop.
+      asked++
+      if (asked % ASKED_AT_ONCE === 0) await endOfTurn(this.#context.env.clock)
+    }
+    return chosen
+  }
+
+  #knowsTimes(segment: Segment): boolean {
+    try {
+      return segment.loadMaxTimestamp(this.#context.env.disk)
+    } catch (error) {
+      throw this.translate(error)
+    }
+  }
+
+  async #lookUp(
+    segment: Segment,
+    visible: OffsetRange,
+    search: (range: LookupRange) => Promise<TimestampOffset | undefined>,
+  ): Promise<TimestampOffset | undefined> {
+    if (!segment.loadIndexes(this.#context.env.disk)) await this.#rebuildIndexes(segment)
+    if (segment.removed) return undefined
+    const { decompressionLimits: limits } = this.#context
+    const range = { segment, fromOffset: visible.from, upperOffset: visible.to, limits }
+    return this.#hold(segment, (file) => search({ ...range, file: this.#withQuickStart(file) }))
+  }
+
+  /**
+   * The first read is synchronous while the page cache serves it, which is faster than a thread (see `disk-pace.ts`). Most lookups
+   * need no other. Some need thousands, and others must be served in between.
+   */
+  #withQuickStart(file: DiskFile): Pick<DiskFile, 'read'> {
+    const { env, pace } = this.#context
+    let isFirst = true
+    return {
+      read: async (target, position) => {
+        const isQuick = isFirst && pace.reads.allowsSync
+        isFirst = false
+        if (!isQuick) return file.read(target, position)
+        const startMs = env.clock.monotonicMs()
+        const filled = file.readSync(target, position)
+        pace.reads.observe(startMs)
+        return filled
+      },
+    }
+  }
+}
+
+/** Reports whether the slice has records; true for an empty slice. */
+function hasRecords({ chunks }: LogSlice): boolean {
+  for (const chunk of chunks) {
+    for (let at = 0; at < chunk.length; at += sizeOf(chunk, at)) {
+      if (recordCountOf(chunk, at) > 0) return true
+    }
+  }
+  return chunks.length === 0
+}
+
+/** Shortens a slice that exceeds the limit: it ends with the first batch that has records. */
+function upToFirstRecords(slice: LogSlice): LogSlice {
+  const chunks: Buffer[] = []
+  let sizeBytes = 0
+  for (const [index, chunk] of slice.chunks.entries()) {
+    for (let at = 0; at < chunk.length; at += sizeOf(chunk, at)) {
+      if (recordCountOf(chunk, at) === 0) continue
+      const end = at + sizeOf(chunk, at)
+      bigBuffers.releaseAll(slice.chunks.slice(index + 1))
+      chunks.push(chunk.subarray(0, end))
+      return { chunks, sizeBytes: sizeBytes + end, nextOffset: lastOffsetOf(chunk, at) + 1 }
+    }
+    chunks.push(chunk)
+    sizeBytes += chunk.length
+  }
+  return slice
+}

@@ -1,0 +1,390 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { DiskError } from '../../env/env.ts'
+import { pause } from '../../env/pause.ts'
+import type { DamagedOffsets } from './damaged-offsets.ts'
+import { isPassing } from './disk-errors.ts'
+import type { LeaderEpochs } from './leader-epochs.ts'
+import type { Log } from './log.ts'
+import type { LogContext } from './log-context.ts'
+import type { LogFiles } from './log-files.ts'
+import type { LogHome } from './log-home.ts'
+import type { LogReader } from './log-reader.ts'
+import { type LogWriter, RETRY_MS } from './log-writer.ts'
+import { canReplayFrom, type ProducersAt, replayProducers } from './producer-replay.ts'
+import { encodeProducers } from './producer-snapshot.ts'
+import { ProducerState } from './producer-state.ts'
+import { segmentsToDelete } from './retention.ts'
+import type { Segment } from './segment.ts'
+import type { SegmentList } from './segment-list.ts'
+import { swapSegments } from './segment-swap.ts'
+import { Turns } from './serial-queue.ts'
+import { cutSegments, endAfterCut } from './truncation.ts'
+
+/** Kafka Streams deletes the records that it has read every 30 seconds. A new segment takes files and syncs. */
+const WORTH_ROLLING_BYTES = 1024 * 1024
+
+/** The parts of a log that must agree about the offsets it contains. */
+export interface LogParts {
+  readonly context: LogContext
+  readonly home: LogHome
+  readonly segments: SegmentList
+  readonly epochs: LeaderEpochs
+  readonly damaged: DamagedOffsets
+  readonly producers: ProducerState
+  readonly files: LogFiles
+  readonly writer: LogWriter
+  readonly reader: LogReader
+}
+
+/** The result of a compaction. */
+export interface Replacement {
+  readonly old: readonly Segment[]
+  /** Made from the old segments. */
+  readonly cleaned: Segment
+  /** `Log.cutCount` when the compaction began. */
+  readonly cutCount: number
+  /** Reports that the log is about to be closed. */
+  readonly isStopping: () => boolean
+}
+
+/**
+ * Removes records from a log: old ones (retention, DeleteRecords), those that the leader does not have (truncation), all
+ * of them (restart), and those that compaction leaves out. A crash at any point leaves a log that recovery accepts.
+ */
+export class LogTrimmer {
+  startOffset: number
+  /** Target offset of the truncation in progress, or infinity. */
+  cutOffset = Number.POSITIVE_INFINITY
+  /** Number of truncations and restarts. */
+  cutCount = 0
+  readonly #log: Log
+  readonly #parts: LogParts
+  /** Runs operations that remove or replace segments one at a time. */
+  readonly #turns = new Turns()
+  /** True while a truncation or a swap of segments waits for disk space or file descriptors. */
+  #isDelayed = false
+
+  constructor(log: Log, startOffset: number, parts: LogParts) {
+    this.#log = log
+    this.startOffset = startOffset
+    this.#parts = parts
+  }
+
+  /** Resolves when no segments are being removed or replaced. */
+  idle(): Promise<void> {
+    return this.#turns.idle()
+  }
+
+  // The start of the log.
+
+  async advanceStart(offset: number): Promise<void> {
+    const { writer, reader } = this.#parts
+    if (offset <= this.startOffset) return
+    if (offset > writer.endOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
+    if (offset > writer.recoveryPoint) await writer.flush()
+    try {
+      await this.#moveStart(offset)
+      await this.#rollEmptied()
+      await this.#deleteBelowStart()
+    } catch (error) {
+      throw reader.translate(error)
+    }
+  }
+
+  /** Takes turns with truncations, which could otherwise end the log below its new start. */
+  #moveStart(offset: number): Promise<void> {
+    const { files, home, writer } = this.#parts
+    return this.#turns.run(async () => {
+      if (offset <= this.startOffset) return
+      if (offset > writer.endOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
+      // Recovery removes segments below the log start; after that, only a snapshot has the state of their producers.
+      await files.writeFirstSnapshot(this.#firstBaseOffset(offset))
+      // The folder, or the whole log directory, may already be in use again.
+      if (this.#log.isAbandoned || this.#log.isClosed)
+        throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      await home.persistLogStart(this.#log, offset)
+      this.#beginAt(offset)
+    })
+  }
+
+  /** If no records are left, the active segment can go too: deleting all records must free space on a full disk. */
+  async #rollEmptied(): Promise<void> {
+    const { segments, writer } = this.#parts
+    const isEmptied = writer.endOffset === this.startOffset && this.#log.isOpen
+    if (!isEmptied || (segments.active?.sizeBytes ?? 0) < WORTH_ROLLING_BYTES) return
+    await writer.makeDurable(writer.roll(this.startOffset))
+  }
+
+  #beginAt(offset: number): void {
+    if (offset <= this.startOffset) return
+    const { files, writer, epochs, damaged } = this.#parts
+    this.startOffset = offset
+    files.areOutdated = true
+    writer.deletedBelow(offset)
+    epochs.truncateFromStart(offset)
+    damaged.clip(offset, writer.endOffset)
+    this.#log.owner.onProgress()
+  }
+
+  #deleteBelowStart(): Promise<void> {
+    const { segments, files } = this.#parts
+    return this.#turns.run(async () => {
+      if (segments.floorIndex(this.startOffset) === 0) return
+      const baseOffset = this.#firstBaseOffset(this.startOffset)
+      if (!files.snapshots.has(baseOffset)) await this.#makeSnapshot(baseOffset)
+      await files.writeFirstSnapshot(baseOffset)
+      const deleted = segments.shift(segments.floorIndex(baseOffset))
+      await files.retire(deleted, this.#log.config['file.delete.delay.ms'])
+    })
+  }
+
+  /** Rebuilds a snapshot that is missing because the process was killed before it was written. */
+  async #makeSnapshot(baseOffset: number): Promise<void> {
+    const { segments, files, context } = this.#parts
+    const below = segments.toArray().filter((segment) => segment.baseOffset < baseOffset)
+    const [start] = files.snapshots.upTo(baseOffset)
+    const producers = await replayProducers(below, start, context)
+    files.snapshots.add(baseOffset, encodeProducers(producers))
+  }
+
+  /** Returns the base offset of the first segment that a log with this start offset needs. */
+  #firstBaseOffset(startOffset: number): number {
+    const { segments } = this.#parts
+    return segments.at(segments.floorIndex(startOffset))?.baseOffset ?? startOffset
+  }
+
+  async applyRetention(nowMs: number): Promise<number> {
+    const { segments, reader, writer } = this.#parts
+    // Retention must not wait as well: it may free the space in other logs.
+    if (!this.#log.isOpen || this.#isDelayed) return 0
+    try {
+      await reader.learnTimes()
+      let surplus = this.#surplus(nowMs)
+      // Indexes can be wrong, so nothing is deleted before the timestamps of the batches confirm it.
+      if (await reader.countTimes(surplus)) surplus = this.#surplus(nowMs)
+      const count = surplus.length
+      if (count === 0) return 0
+      const sizeBytes = surplus.reduce((sum, next) => sum + next.sizeBytes, 0)
+      const start = segments.at(count)?.baseOffset ?? writer.endOffset
+      try {
+        await this.#moveStart(start)
+      } catch (error) {
+        if (!isPassing(error)) throw error
+        return await this.#deleteFirst(surplus)
+      }
+      // The whole log is deleted: an empty segment records the log end offset.
+      if (count === segments.count && writer.endOffset === start) {
+        await writer.makeDurable(writer.roll(start))
+      }
+      await this.#deleteBelowStart()
+      return sizeBytes
+    } catch (error) {
+      if (!(error instanceof KafkaError)) writer.tolerate(error)
+      return 0
+    }
+  }
+
+  /** Returns the segments that exceed the topic's retention. */
+  #surplus(nowMs: number): Segment[] {
+    const { writer } = this.#parts
+    const segments = this.#parts.segments.toArray()
+    const count = segmentsToDelete({
+      segments,
+      config: this.#log.config,
+      nowMs,
+      logStartOffset: this.startOffset,
+      // On a follower the high watermark may be above the written offset.
+      upperOffset: Math.min(this.#log.highWatermark, writer.writtenOffset),
+      logEndOffset: writer.endOffset,
+    })
+    return segments.slice(0, count)
+  }
+
+  /**
+   * Deletes the first segment, without recording the new log start, which needs space that a full disk does not have. The
+   * log then starts with its second segment whatever the checkpoint says, and there is room to delete further segments as
+   * usual.
+   */
+  async #deleteFirst([first]: readonly Segment[]): Promise<number> {
+    const { segments, files } = this.#parts
+    let sizeBytes = 0
+    await this.#turns.run(async () => {
+      const second = segments.at(1)
+      if (first === undefined || first !== segments.at(0) || second === undefined) return
+      sizeBytes = first.sizeBytes
+      this.#beginAt(second.baseOffset)
+      segments.shift(1)
+      await files.retire([first], this.#log.config['file.delete.delay.ms'])
+    })
+    return sizeBytes
+  }
+
+  // The end of the log.
+
+  async truncateTo(offset: number): Promise<void> {
+    const { writer, epochs } = this.#parts
+    if (offset < this.startOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
+    if (offset >= writer.endOffset) {
+      // An epoch without records starts at the log end. The next leader does not know it, so it must not stay.
+      epochs.truncateFromEnd(offset)
+      return
+    }
+    await this.#cut(offset, () => this.#removeFrom(offset))
+  }
+
+  restartAt(offset: number): Promise<void> {
+    return this.#cut(Math.min(offset, this.startOffset), () => this.#removeAll(offset))
+  }
+
+  /** Runs `work`, which removes the records from `cutOffset` on. The log refuses appends until it is done. */
+  async #cut(cutOffset: number, work: () => Promise<void>): Promise<void> {
+    const { files, writer, reader } = this.#parts
+    this.#log.pause()
+    files.areOutdated = true
+    this.cutCount++
+    // Limits recovery points that are checkpointed in the meantime.
+    this.cutOffset = cutOffset
+    try {
+      await this.#turns.run(async () => {
+        await writer.settled()
+        await work()
+        this.#endCut()
+      })
+    } catch (error) {
+      // The log is half truncated and cannot be used any more.
+      const isHalfCut = this.cutOffset < Number.POSITIVE_INFINITY && this.#log.isPaused
+      if (error instanceof DiskError && isHalfCut) writer.fail(error)
+      throw reader.translate(error)
+    }
+    this.#log.owner.onProgress()
+  }
+
+  #endCut(): void {
+    this.cutOffset = Number.POSITIVE_INFINITY
+    this.#log.resume()
+  }
+
+  /** Records the new recovery point before anything is removed. If a full disk prevents that, the log stays as it is. */
+  async #prepareCut(recoveryPoint: number): Promise<void> {
+    const { files, home, writer } = this.#parts
+    try {
+      if (recoveryPoint > this.startOffset) await files.storeRest()
+      await home.persistRecoveryPoint(this.#log, recoveryPoint)
+    } catch (error) {
+      this.#endCut()
+      throw error
+    }
+    await writer.comeToRest()
+  }
+
+  async #removeFrom(offset: number): Promise<void> {
+    const { context, home, segments, epochs, damaged, files, writer, reader } = this.#parts
+    const indexIntervalBytes = this.#log.config['index.interval.bytes']
+    const cut = { segments, context, files, indexIntervalBytes, insist: this.#insist }
+    // Recovery takes missing records below the recovery point for damage, so it must not be inside the batch that goes.
+    this.cutOffset = await endAfterCut(cut, Math.min(offset, writer.writtenOffset))
+    await this.#prepareCut(Math.min(this.cutOffset, writer.recoveryPoint))
+    // Batches that were never written have been dropped already.
+    const endOffset = await cutSegments(cut, Math.min(offset, writer.writtenOffset))
+    writer.truncated(Math.max(endOffset, this.startOffset))
+    epochs.truncateFromEnd(endOffset)
+    damaged.clip(this.startOffset, endOffset)
+    reader.forgetHints()
+    await this.#insist(() => files.removeSnapshots((snapshot) => snapshot > endOffset))
+    await this.#insist(() => this.#reloadProducers(endOffset))
+    await writer.attempt(() => files.persistSmallFiles())
+    if (endOffset >= this.startOffset) return
+    // The log start was inside a batch that is gone. Recovery accepts the gap before the next one only below the recovery point.
+    this.cutOffset = this.startOffset
+    await this.#insist(() => home.persistRecoveryPoint(this.#log, this.startOffset))
+  }
+
+  async #reloadProducers(offset: number): Promise<void> {
+    const { context, files, producers } = this.#parts
+    const segments = this.#parts.segments.toArray()
+    const { disk } = context.env
+    let start: ProducersAt | undefined
+    for (const snapshot of files.snapshots.upTo(offset)) {
+      if (!canReplayFrom(segments, snapshot.offset, disk)) continue
+      start = snapshot
+      break
+    }
+    producers.takeOver(await replayProducers(segments, start, context))
+  }
+
+  async #removeAll(offset: number): Promise<void> {
+    const { home, segments, files, writer } = this.#parts
+    // Never above the new start: the checkpoint of the log start is written first.
+    await this.#prepareCut(this.cutOffset)
+    const removed = segments.popFrom(0)
+    await this.#insist(() => files.retire(removed, 0))
+    await this.#insist(() => files.removeSnapshots(() => true))
+    // Otherwise the new offset would pass to a later topic of the same name.
+    await this.#insist(async () => files.prepareFolder())
+    await this.#insist(() => files.syncDirectories())
+    await this.#insist(() => home.persistRestart(this.#log, offset))
+    this.#emptied(offset)
+    await writer.attempt(() => files.persistSmallFiles())
+  }
+
+  #emptied(offset: number): void {
+    const { epochs, damaged, producers, writer, reader } = this.#parts
+    this.startOffset = offset
+    writer.restarted(offset)
+    epochs.truncateFromEnd(0)
+    damaged.clip(offset, offset)
+    producers.takeOver(new ProducerState())
+    reader.forgetHints()
+  }
+
+  // Compaction.
+
+  async replaceSegments({ old, cleaned, cutCount, isStopping }: Replacement): Promise<boolean> {
+    const { context, segments, files, writer } = this.#parts
+    const log = this.#log
+    let isReplaced = false
+    await this.#turns.run(async () => {
+      if (!log.isOpen || log.isBeingCopied || !segments.has(old)) return
+      if (cutCount !== this.cutCount) return
+      isReplaced = true
+      files.areOutdated = true
+      const swap = {
+        disk: context.env.disk,
+        directory: log.directory,
+        segments,
+        files,
+        deleteDelayMs: log.config['file.delete.delay.ms'],
+        insist: (work: () => Promise<void>) => this.#insist(work, isStopping),
+      }
+      try {
+        await swapSegments(swap, old, cleaned)
+      } catch (error) {
+        // Only recovery can complete half a swap.
+        if (error instanceof DiskError && !isPassing(error)) writer.fail(error)
+        throw error
+      }
+    })
+    return isReplaced
+  }
+
+  /**
+   * Retries `work` while it fails for lack of space or file descriptors, until the log is closed or about to be. Used
+   * inside a truncation or a swap of segments, which cannot be undone halfway.
+   */
+  readonly #insist = async <T>(work: () => Promise<T>, isStopping = () => false): Promise<T> => {
+    const { clock, logger } = this.#parts.context.env
+    for (;;) {
+      try {
+        return await work()
+      } catch (error) {
+        const isOver = !this.#log.isOpen && !this.#log.isPaused
+        if (!isPassing(error) || isOver || isStopping()) throw error
+        const fields = { err: error, directory: this.#log.directory }
+        logger.warn(fields, 'a truncation or segment swap was interrupted; will retry')
+      }
+      this.#isDelayed = true
+      await pause(clock, RETRY_MS)
+      this.#isDelayed = false
+    }
+  }
+}

@@ -1,0 +1,359 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { assert } from '../../base/assert.ts'
+import type { TopicConfig } from '../../config/topic-config.ts'
+import { DiskError, type DiskFile, type Timer } from '../../env/env.ts'
+import { lastOffsetOf } from '../../records/batch.ts'
+import { Appender } from './appender.ts'
+import { isPassing, storageError } from './disk-errors.ts'
+import { Flusher } from './flusher.ts'
+import type { LogContext } from './log-context.ts'
+import type { LogFiles } from './log-files.ts'
+import { isDueToRoll } from './retention.ts'
+import { MOST_OFFSETS, Segment } from './segment.ts'
+import type { SegmentList } from './segment-list.ts'
+
+/** What the writer needs from its log. */
+export interface WriterHost {
+  readonly config: () => TopicConfig
+  readonly flushPolicy: () => 'sync' | 'os'
+  /** Encodes the producer state as of the last accepted batch. */
+  readonly snapshot: () => Buffer
+  /** Called when the recovery point has advanced. */
+  readonly synced: () => void
+  /** Called after writes and syncs, and after a failure. */
+  readonly progress: () => void
+  readonly failed: (error: DiskError) => void
+}
+
+/** Time between attempts when there is no space or no file descriptor. */
+export const RETRY_MS = 1_000
+/** Index entries are written in bulk: they can be rebuilt, and a system call for each would cost more than it saves. */
+const INDEX_FLUSH_ENTRIES = 512
+
+interface FlushWaiter {
+  readonly offset: number
+  readonly resolve: () => void
+  readonly reject: (error: KafkaError) => void
+}
+
+/**
+ * The write side of a log: appends batches to the active segment, rolls segments, and writes and syncs what was accepted.
+ */
+export class LogWriter {
+  recoveryPoint: number
+  writtenOffset: number
+  endOffset: number
+  /** True after a write found no space. No batch is accepted until it has succeeded. */
+  isStalled = false
+  readonly #context: LogContext
+  readonly #directory: string
+  readonly #segments: SegmentList
+  readonly #files: LogFiles
+  readonly #host: WriterHost
+  readonly #appender: Appender
+  readonly #flusher: Flusher
+  #failure: DiskError | undefined
+  #isStopped = false
+  #flushWaiters: FlushWaiter[] = []
+  #retryTimer: Timer | undefined
+  #flushTimer: Timer | undefined
+
+  constructor(
+    context: LogContext,
+    directory: string,
+    segments: SegmentList,
+    files: LogFiles,
+    endOffset: number,
+    host: WriterHost,
+  ) {
+    this.#context = context
+    this.#directory = directory
+    this.#segments = segments
+    this.#files = files
+    this.#host = host
+    this.recoveryPoint = endOffset
+    this.writtenOffset = endOffset
+    this.endOffset = endOffset
+    this.#appender = new Appender(context, {
+      prepareFolder: () => files.prepareFolder(),
+      fileOf: (segment) => this.#fileOf(segment),
+      written: (segment, offset) => this.#written(segment, offset),
+      writesDone: () => this.#writesDone(),
+      writeFailed: (error) => this.#writeFailed(error),
+    })
+    this.#flusher = new Flusher(context, files, {
+      writtenUpTo: (what) => (what === 'all' ? this.writtenOffset : this.#sealedUpTo),
+      persistSealed: (segment) => this.#persistSealed(segment),
+      synced: (offset) => this.#synced(offset),
+      syncFailed: (error) => this.fail(error),
+      syncPostponed: () => this.#retryLater(),
+    })
+  }
+
+  get #sealedUpTo(): number {
+    return Math.min(this.#segments.active?.baseOffset ?? this.endOffset, this.writtenOffset)
+  }
+
+  /** True when everything accepted has been written. */
+  get isIdle(): boolean {
+    return this.#appender.isIdle
+  }
+
+  /** Returns the batches from `writtenOffset` on; see `Appender`. */
+  unwritten(): Buffer[] {
+    return this.#appender.unwritten()
+  }
+
+  /** Appends a batch that carries its final offsets, and returns the segment it went to. */
+  put(batch: Buffer, nowMs: number): Segment {
+    const config = this.#host.config()
+    const lastOffset = lastOffsetOf(batch, 0)
+    // A gap before the batch is inside the segment: recovery takes one between segments for a lost end, and one before the first
+    // segment for deleted records.
+    const baseOffset = Math.max(this.endOffset, lastOffset + 1 - MOST_OFFSETS)
+    let segment = this.#segments.active
+    if (segment === undefined) segment = this.#begin(baseOffset, config)
+    else if (isDueToRoll(segment, batch, nowMs, config)) segment = this.roll(baseOffset)
+    this.#appender.add(segment, batch, lastOffset + 1)
+    segment.enter(batch, 0, config['index.interval.bytes'])
+    segment.appendedMs = nowMs
+    this.endOffset = lastOffset + 1
+    return segment
+  }
+
+  /** Seals the active segment and starts the next one at `baseOffset`. */
+  roll(baseOffset: number): Segment {
+    const { active } = this.#segments
+    assert(active !== undefined, 'there is a segment to seal')
+    active.completeTimeIndex()
+    active.sealed = true
+    // A segment without a file yet reaches the flusher with its first write.
+    if (active.exists) this.#flusher.wrote(active)
+    this.#files.snapshots.add(baseOffset, this.#host.snapshot())
+    return this.#begin(baseOffset, this.#host.config())
+  }
+
+  #begin(baseOffset: number, config: TopicConfig): Segment {
+    const { clock, random } = this.#context.env
+    const segment = new Segment(this.#directory, baseOffset, clock.now())
+    const jitterMs = Math.min(config['segment.jitter.ms'], config['segment.ms'])
+    segment.rollJitterMs = jitterMs > 0 ? random.below(jitterMs) : 0
+    this.#segments.push(segment)
+    return segment
+  }
+
+  /** Creates the file of an empty segment, so that the log end offset survives a restart. */
+  async makeDurable(segment: Segment): Promise<void> {
+    await this.#files.prepareFolder()
+    this.#fileOf(segment)
+    await this.#files.syncDirectories()
+  }
+
+  #fileOf(segment: Segment): DiskFile {
+    if (!segment.exists) {
+      segment.file = this.#context.env.disk.open(segment.path('.log'), 'create')
+      segment.exists = true
+      this.#flusher.directoriesChanged()
+    }
+    return this.#context.openFiles.use(segment)
+  }
+
+  #written(segment: Segment, endOffset: number): void {
+    this.writtenOffset = endOffset
+    this.isStalled = false
+    this.#flusher.wrote(segment)
+  }
+
+  #writesDone(): void {
+    if (this.#flushWaiters.length > 0 || this.#host.flushPolicy() === 'sync') {
+      this.#flusher.request('all')
+    } else this.#syncWhenDue()
+    const { active } = this.#segments
+    if (active?.hasUnflushedIndexes(INDEX_FLUSH_ENTRIES)) {
+      void this.attempt(() => this.#files.flushIndexes(active, false))
+    }
+    this.#host.progress()
+  }
+
+  /**
+   * Flush policy `os`: sealed segments are synced in the background, the active one as `flush.messages` and `flush.ms`
+   * demand.
+   */
+  #syncWhenDue(): void {
+    const config = this.#host.config()
+    if (this.writtenOffset - this.recoveryPoint >= config['flush.messages']) {
+      this.#flusher.request('all')
+      return
+    }
+    if (this.#flusher.hasSealed) this.#flusher.request('sealed')
+    const flushMs = config['flush.ms']
+    if (flushMs >= Number.MAX_SAFE_INTEGER || this.#flushTimer !== undefined) return
+    this.#flushTimer = this.#context.env.clock.after(flushMs, () => {
+      this.#flushTimer = undefined
+      this.#flusher.request('all')
+    })
+  }
+
+  async #persistSealed(segment: Segment): Promise<boolean> {
+    try {
+      await this.#files.flushIndexes(segment, true)
+      await this.#files.writeSnapshots()
+      return true
+    } catch (error) {
+      if (!isPassing(error)) throw error
+      this.#retryLater()
+      return false
+    }
+  }
+
+  #synced(offset: number): void {
+    if (offset > this.recoveryPoint) {
+      this.recoveryPoint = offset
+      this.#host.synced()
+    }
+    const waiters = this.#flushWaiters
+    if (waiters.length > 0) {
+      this.#flushWaiters = waiters.filter((waiter) => waiter.offset > offset)
+      for (const waiter of waiters) if (waiter.offset <= offset) waiter.resolve()
+      const isMoreWritten = this.writtenOffset > this.recoveryPoint
+      if (this.#flushWaiters.length > 0 && isMoreWritten) this.#flusher.request('all')
+    }
+    this.#host.progress()
+  }
+
+  /** Counts records below `offset` as durable: they are deleted, so they need no sync. */
+  deletedBelow(offset: number): void {
+    if (offset > this.recoveryPoint) this.#synced(Math.min(offset, this.writtenOffset))
+  }
+
+  #writeFailed(error: DiskError): void {
+    if (!isPassing(error)) {
+      this.fail(error)
+      return
+    }
+    if (!this.isStalled) {
+      const fields = { err: error, directory: this.#directory }
+      this.#context.env.logger.warn(
+        fields,
+        'a write failed for lack of disk space or file descriptors; will retry',
+      )
+    }
+    this.isStalled = true
+    this.#retryLater()
+  }
+
+  /**
+   * Schedules the next attempt, and fails all pending flushes, since the disk may stay full for long and the caller may
+   * be the one that is about to free space.
+   */
+  #retryLater(): void {
+    for (const { reject } of this.#flushWaiters.splice(0)) reject(noRoomError())
+    this.#retryTimer ??= this.#context.env.clock.after(RETRY_MS, () => {
+      this.#retryTimer = undefined
+      if (this.isStalled) this.#appender.retry()
+      this.#flusher.request(this.#host.flushPolicy() === 'sync' ? 'all' : 'sealed')
+    })
+  }
+
+  /** Does optional work, such as writing a file that can be rebuilt. */
+  async attempt(work: () => Promise<void>): Promise<void> {
+    try {
+      await work()
+    } catch (error) {
+      this.tolerate(error)
+    }
+  }
+
+  /** Handles an error of optional work: logged if it is a lack of space or descriptors, otherwise a failure of the device. */
+  tolerate(error: unknown): void {
+    if (!(error instanceof DiskError)) throw error
+    if (!isPassing(error)) {
+      this.fail(error)
+      return
+    }
+    const fields = { err: error, directory: this.#directory }
+    this.#context.env.logger.warn(fields, 'a file that can be rebuilt was not written')
+  }
+
+  /** Resolves when everything accepted so far survives a power failure. Rejects while the disk is full. */
+  flush(): Promise<void> {
+    if (this.#failure !== undefined) return Promise.reject(storageError())
+    if (this.recoveryPoint >= this.endOffset) return Promise.resolve()
+    if (this.#isStopped) return Promise.reject(closedError())
+    if (this.isStalled) return Promise.reject(noRoomError())
+    return new Promise((resolve, reject) => {
+      this.#flushWaiters.push({ offset: this.endOffset, resolve, reject })
+      this.#appender.drain()
+      if (this.#appender.isIdle) this.#flusher.request('all')
+    })
+  }
+
+  /** Resolves when no write or sync is in flight or pending, except those that cannot succeed at present. */
+  async settled(): Promise<void> {
+    await this.#appender.settled()
+    await this.#flusher.settled()
+  }
+
+  /** Like `settled`, but also drops the batches that a full disk did not take. Called before a truncation. */
+  async comeToRest(): Promise<void> {
+    await this.#appender.settled()
+    this.#appender.drop()
+    this.isStalled = false
+    await this.#flusher.settled()
+  }
+
+  /** Called when the log has been truncated to `offset`, with no write or sync in flight. */
+  truncated(offset: number): void {
+    this.endOffset = offset
+    this.writtenOffset = Math.min(this.writtenOffset, offset)
+    this.recoveryPoint = Math.min(this.recoveryPoint, offset)
+    this.#endsAt(offset)
+  }
+
+  /** Called when the log is empty and continues at `offset`, with no write or sync in flight. */
+  restarted(offset: number): void {
+    this.endOffset = offset
+    this.writtenOffset = offset
+    this.recoveryPoint = offset
+    this.#endsAt(offset)
+  }
+
+  /** Lowers the target of pending flushes: they would otherwise wait for new records in place of the truncated ones. */
+  #endsAt(offset: number): void {
+    this.#flusher.truncated(offset)
+    if (this.#flushWaiters.length === 0) return
+    this.#flushWaiters = this.#flushWaiters.map((waiter) => ({
+      ...waiter,
+      offset: Math.min(waiter.offset, offset),
+    }))
+    this.#flusher.request('all')
+  }
+
+  /** Takes the log offline for good. */
+  fail(error: DiskError): void {
+    if (this.#failure !== undefined) return
+    this.#failure = error
+    for (const { reject } of this.#flushWaiters.splice(0)) reject(storageError())
+    this.stop()
+    this.#host.failed(error)
+    this.#host.progress()
+  }
+
+  /** Stops all writes and syncs. */
+  stop(): void {
+    this.#isStopped = true
+    this.#appender.stop()
+    this.#flusher.stop()
+    for (const { reject } of this.#flushWaiters.splice(0)) reject(closedError())
+    this.#retryTimer?.cancel()
+    this.#flushTimer?.cancel()
+  }
+}
+
+function closedError(): KafkaError {
+  return new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'the log is closed')
+}
+
+function noRoomError(): KafkaError {
+  return new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, 'there is no space left for the log')
+}

@@ -1,0 +1,106 @@
+import type { DiskError } from '../../env/env.ts'
+import { formatCheckpoint, parsePairs } from './checkpoint-files.ts'
+import type { Log } from './log.ts'
+import type { LogEnv } from './log-context.ts'
+import type { LogHome } from './log-home.ts'
+import type { LogHints } from './recovery.ts'
+import { Turns } from './serial-queue.ts'
+import { endDoubt, isDoubtful, noteDoubt } from './sync-failure-marker.ts'
+
+/** File in the log's folder with the recovery point and the log start offset. */
+export const OWN_CHECKPOINT = 'own-offsets-checkpoint'
+
+/** Bytes synced between two checkpoints of the recovery point, and thus the amount to check after a crash. */
+const BYTES_BETWEEN_NOTES = 256 * 1024
+
+/**
+ * The home of a standalone log, such as the metadata log: keeps the checkpoint in the log's own folder. Without one,
+ * recovery could not tell damage, which must be reported, from an incomplete write, which is above the recovery point.
+ */
+export class OwnCheckpoints implements LogHome {
+  readonly #env: LogEnv
+  readonly #directory: string
+  readonly #path: string
+  #recoveryPoint = 0
+  #logStartOffset = 0
+  #notedBytes = 0
+  readonly #turns = new Turns()
+  readonly #onFailure: (error: DiskError) => void
+
+  constructor(
+    env: LogEnv,
+    directory: string,
+    onFailure: (error: DiskError) => void = () => undefined,
+  ) {
+    this.#env = env
+    this.#directory = directory
+    this.#onFailure = onFailure
+    this.#path = `${directory}/${OWN_CHECKPOINT}`
+  }
+
+  /** `wasClean`: nothing in the folder has changed since the log was closed. */
+  read(wasClean = false): LogHints {
+    const pairs = parsePairs(this.#env.disk.readWhole(this.#path))
+    const [logStartOffset, recoveryPoint] = pairs?.[0] ?? [0, 0]
+    this.#recoveryPoint = recoveryPoint
+    this.#logStartOffset = logStartOffset
+    const doubtful = isDoubtful(this.#env.disk, this.#directory)
+    return { recoveryPoint, logStartOffset, clean: wasClean && !doubtful, doubtful }
+  }
+
+  admits(): boolean {
+    return true
+  }
+
+  async persistLogStart(log: Log, offset: number): Promise<void> {
+    this.#logStartOffset = Math.max(this.#logStartOffset, offset)
+    try {
+      await this.#write()
+    } catch (error) {
+      this.#logStartOffset = log.logStartOffset
+      throw error
+    }
+  }
+
+  async persistRecoveryPoint(_log: Log, offset: number): Promise<void> {
+    this.#recoveryPoint = offset
+    await this.#write()
+  }
+
+  async persistRestart(_log: Log, offset: number): Promise<void> {
+    this.#logStartOffset = offset
+    this.#recoveryPoint = offset
+    await this.#write()
+  }
+
+  synced(log: Log): void {
+    const { sizeBytes } = log
+    // The log shrinks when old segments are deleted.
+    this.#notedBytes = Math.min(this.#notedBytes, sizeBytes)
+    if (sizeBytes - this.#notedBytes < BYTES_BETWEEN_NOTES) return
+    this.#notedBytes = sizeBytes
+    void log.noteRecoveryPoint()
+  }
+
+  settled(): Promise<void> {
+    return endDoubt(this.#env.disk, this.#directory)
+  }
+
+  closed(log: Log): Promise<void> {
+    return this.persistRecoveryPoint(log, log.recoveryPoint)
+  }
+
+  fail(error: DiskError): void {
+    noteDoubt(this.#env.disk, this.#directory)
+    const fields = { reason: error.message, directory: this.#directory }
+    this.#env.logger.error(fields, 'the log failed')
+    this.#onFailure(error)
+  }
+
+  #write(): Promise<void> {
+    return this.#turns.run(() => {
+      const line = `${this.#logStartOffset} ${this.#recoveryPoint}`
+      return this.#env.disk.replaceWhole(this.#path, formatCheckpoint([line]))
+    })
+  }
+}

@@ -1,0 +1,549 @@
+import { assert } from '../../base/assert.ts'
+import type { DirectoryEntry, DiskFile } from '../../env/env.ts'
+import {
+  baseOffsetOf,
+  HEADER_BYTES,
+  lastOffsetOf,
+  leaderEpochOf,
+  maxTimestampOf,
+  sizeOf,
+} from '../../records/batch.ts'
+import { isPlausibleHeader, scanBatches } from './batch-scan.ts'
+import { DAMAGED_OFFSETS, DamagedOffsets } from './damaged-offsets.ts'
+import { DELETED_SUFFIX, fileName, offsetOfName } from './file-names.ts'
+import { LeaderEpochs } from './leader-epochs.ts'
+import type { LogContext } from './log-context.ts'
+import { canReplayFrom, type ProducersAt, replayProducers } from './producer-replay.ts'
+import { encodeProducers } from './producer-snapshot.ts'
+import type { ProducerState } from './producer-state.ts'
+import { MOST_OFFSETS, Segment } from './segment.ts'
+import { forEachBatchOf } from './segment-batches.ts'
+import { finishSwaps } from './segment-swap.ts'
+import { SnapshotFiles } from './snapshot-files.ts'
+import { storeIfRoom } from './store-later.ts'
+
+const PROGRESS_BYTES = 16 * 1024 * 1024
+
+export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint'
+
+/** What the checkpoints say about one log. */
+export interface LogHints {
+  /** Everything below it was durable, including index entries and leader epochs. */
+  readonly recoveryPoint: number
+  readonly logStartOffset: number
+  /** Undefined if there was no checkpoint of it. */
+  readonly highWatermark?: number | undefined
+  /**
+   * Below it, compaction may have left gaps even above the recovery point: a Kafka broker that was killed leaves such
+   * checkpoints.
+   */
+  readonly cleanedOffset?: number | undefined
+  /** True after a clean shutdown: the log ends where its files end. */
+  readonly clean: boolean
+  /** True after a failed sync: what is read above the recovery point may never have reached the disk (see `doubt.ts`). */
+  readonly doubtful?: boolean
+}
+
+export const NO_HINTS: LogHints = { recoveryPoint: 0, logStartOffset: 0, clean: false }
+
+/** The content of a log as found by recovery. */
+export interface RecoveredLog {
+  readonly segments: Segment[]
+  readonly logStartOffset: number
+  readonly logEndOffset: number
+  readonly epochs: LeaderEpochs
+  readonly producers: ProducerState
+  readonly damaged: DamagedOffsets
+  /** True if the last segment ends with damage, so that new batches need a new segment. */
+  readonly tailIsDamaged: boolean
+  /** Segments from this base offset on were checked and must be synced; infinity after a clean shutdown. */
+  readonly checkedFrom: number
+  /** If a full disk did not take one of them, the segments it was made from are kept, below the log start. */
+  readonly snapshots: SnapshotFiles
+}
+
+export interface RecoveryOptions {
+  readonly context: LogContext
+  readonly directory: string
+  /** True if the folder was just created, so that it need not be read. */
+  readonly isNew: boolean
+  readonly hints: LogHints
+  readonly indexIntervalBytes: number
+}
+
+/**
+ * Recovers the content of a partition's folder. After a clean shutdown the files are taken as they are. Otherwise all
+ * batches from the recovery point on are read and checked:
+ *
+ * - at or above the recovery point, an invalid batch is an incomplete write: the log ends before it;
+ * - below the recovery point, it is damage: the batch stays in place, is never served, and its offsets are never reused.
+ */
+export async function recoverLog(options: RecoveryOptions): Promise<RecoveredLog> {
+  return new Recovery(options).run()
+}
+
+class Recovery {
+  readonly #options: RecoveryOptions
+  readonly #segments: Segment[] = []
+  #snapshots: SnapshotFiles
+  /** Below the log start, but still needed for the state of their producers. */
+  #belowStart: readonly Segment[] = []
+  #damaged = new DamagedOffsets()
+  #epochs = new LeaderEpochs()
+  #epochsAreWhole = false
+  #endOffset = 0
+  #tailIsDamaged = false
+  #checkedFrom = Number.POSITIVE_INFINITY
+  #scannedBytes = 0
+  #untoldBytes = 0
+  #cutBytes = 0
+
+  constructor(options: RecoveryOptions) {
+    this.#options = options
+    this.#snapshots = new SnapshotFiles(options.context.env.disk, options.directory, [])
+  }
+
+  async run(): Promise<RecoveredLog> {
+    await this.#listFiles()
+    const [first] = this.#segments
+    const { hints } = this.#options
+    if (first === undefined) {
+      this.#endOffset = hints.logStartOffset
+      // They have no records, and may be those of an earlier topic.
+      this.#epochs.truncateFromEnd(0)
+      this.#requireRecoveryPoint()
+      if (!this.#damaged.isEmpty) this.#report()
+      return this.#result(hints.logStartOffset, this.#endOffset)
+    }
+    const clean = hints.clean && (await this.#readTail())
+    if (!clean) await this.#checkTail()
+    const logStartOffset = Math.max(hints.logStartOffset, first.baseOffset)
+    // If all segments are below the log start, the log is empty and ends there.
+    const logEndOffset = Math.max(this.#endOffset, logStartOffset)
+    await this.#completeEpochs(logStartOffset, logEndOffset)
+    this.#damaged.clip(logStartOffset, logEndOffset)
+    if (!clean) this.#report()
+    return this.#result(logStartOffset, logEndOffset)
+  }
+
+  async #result(logStartOffset: number, logEndOffset: number): Promise<RecoveredLog> {
+    const producers = await this.#loadProducers(logEndOffset)
+    return {
+      segments: [...this.#belowStart, ...this.#segments],
+      logStartOffset,
+      logEndOffset,
+      epochs: this.#epochs,
+      producers,
+      damaged: this.#damaged,
+      tailIsDamaged: this.#tailIsDamaged,
+      checkedFrom: this.#checkedFrom,
+      snapshots: this.#snapshots,
+    }
+  }
+
+  #report(): void {
+    const { context, directory, hints } = this.#options
+    const fields = {
+      directory,
+      recoveryPoint: hints.recoveryPoint,
+      logEndOffset: this.#endOffset,
+      scannedBytes: this.#scannedBytes,
+      cutBytes: this.#cutBytes,
+    }
+    const isAsExpected = this.#cutBytes === 0 && this.#endOffset === hints.recoveryPoint
+    context.env.logger[isAsExpected ? 'debug' : 'info'](fields, 'log recovered')
+    if (this.#damaged.isEmpty) return
+    const damage = { directory, damagedOffsets: this.#damaged.ranges }
+    context.env.logger.error(damage, 'stored batches are damaged and cannot be served')
+  }
+
+  /** Lists segments and snapshots, and completes deletions that an earlier process had started. */
+  async #listFiles(): Promise<void> {
+    const { context, directory, isNew } = this.#options
+    if (isNew) return
+    const { disk, clock } = context.env
+    const entries = await finishSwaps(disk, directory)
+    this.#readSmallFiles(entries)
+    const names = new Set(entries.map(({ name }) => name))
+    this.#snapshots = new SnapshotFiles(disk, directory, [...names])
+    const bases = new Set<number>()
+    for (const entry of entries) {
+      const baseOffset = offsetOfName(entry.name, '.log')
+      if (baseOffset === undefined) continue
+      bases.add(baseOffset)
+      const createdMs = entry.modifiedMs ?? clock.now()
+      const segment = new Segment(directory, baseOffset, createdMs, entry.sizeBytes)
+      if (!names.has(fileName(baseOffset, '.txnindex'))) segment.expectNoTransactions()
+      this.#segments.push(segment)
+    }
+    for (const segment of this.#segments.slice(0, -1)) segment.sealed = true
+    const orphans: string[] = []
+    for (const { name } of entries) {
+      const indexed =
+        offsetOfName(name, '.index') ??
+        offsetOfName(name, '.timeindex') ??
+        offsetOfName(name, '.txnindex')
+      const isLeftOver = name.endsWith(DELETED_SUFFIX) || name.endsWith('.tmp')
+      if (isLeftOver || (indexed !== undefined && !bases.has(indexed))) orphans.push(name)
+    }
+    for (const name of orphans) await disk.remove(`${directory}/${name}`)
+  }
+
+  #readSmallFiles(entries: readonly DirectoryEntry[]): void {
+    const { context, directory } = this.#options
+    // A new partition has neither file, and opening a missing file costs more than reading an existing one.
+    const read = (wanted: string) =>
+      entries.some(({ name }) => name === wanted)
+        ? context.env.disk.readWhole(`${directory}/${wanted}`)
+        : undefined
+    this.#damaged = DamagedOffsets.parse(read(DAMAGED_OFFSETS))
+    const epochs = LeaderEpochs.parse(read(LEADER_EPOCH_CHECKPOINT))
+    this.#epochsAreWhole = epochs !== undefined
+    if (epochs !== undefined) this.#epochs = epochs
+  }
+
+  get #active(): Segment {
+    const active = this.#segments.at(-1)
+    assert(active !== undefined, 'there is a segment')
+    return active
+  }
+
+  #open(segment: Segment): DiskFile {
+    return this.#options.context.openFiles.use(segment)
+  }
+
+  /**
+   * After a clean shutdown: reads only the headers after the last index entry. Returns false if they contradict the
+   * checkpoint.
+   */
+  async #readTail(): Promise<boolean> {
+    const active = this.#active
+    const { sizeBytes } = active
+    const { disk } = this.#options.context.env
+    if (!active.loadIndexes(disk)) return false
+    this.#rewind(active, Number.POSITIVE_INFINITY)
+    await this.#scan(active, active.sizeBytes, sizeBytes, false)
+    const isWhole =
+      active.sizeBytes === sizeBytes && this.#endOffset === this.#options.hints.recoveryPoint
+    active.sizeBytes = sizeBytes
+    active.writtenBytes = sizeBytes
+    active.ownFromBytes = sizeBytes
+    active.knowsMaxTimestamp = true
+    this.#readFirstTimestamp(active)
+    return isWhole
+  }
+
+  /** Resets the segment to its last index entry below `offset`, from where batches are counted again. */
+  #rewind(segment: Segment, offset: number): void {
+    this.#endOffset = Math.max(this.#endOffset, segment.baseOffset)
+    const { offsetIndex } = segment
+    assert(offsetIndex !== undefined, 'the indexes are loaded')
+    offsetIndex.truncateTo(offset)
+    const last = offsetIndex.count - 1
+    const baseOffset = last < 0 ? undefined : this.#baseOffsetAt(segment, last)
+    if (baseOffset === undefined) offsetIndex.truncateTo(segment.baseOffset)
+    else this.#endOffset = baseOffset
+    segment.rewind()
+  }
+
+  /** Returns undefined if the batch is not where the index entry says. */
+  #baseOffsetAt(segment: Segment, entry: number): number | undefined {
+    const position = segment.offsetIndex?.positionAt(entry) ?? 0
+    const header = Buffer.alloc(HEADER_BYTES)
+    this.#open(segment).readSync(header, position)
+    return segment.agreesWithIndex(header, position) ? baseOffsetOf(header, 0) : undefined
+  }
+
+  /** Reads the first batch, unless the scan started with it. */
+  #readFirstTimestamp(segment: Segment): void {
+    if (segment.firstTimestampMs !== undefined) return
+    const header = Buffer.alloc(HEADER_BYTES)
+    const filled = this.#open(segment).readSync(header, 0)
+    if (filled === HEADER_BYTES && isPlausibleHeader(header, 0)) {
+      segment.firstTimestampMs = maxTimestampOf(header, 0)
+    }
+  }
+
+  /** Accounts for the batches in [start, end), up to the first that is invalid or out of order. Returns its position. */
+  async #scan(segment: Segment, start: number, end: number, checkCrc: boolean): Promise<number> {
+    const { indexIntervalBytes } = this.#options
+    const limit = this.#offsetLimitOf(segment)
+    // Somebody may have removed the checkpoints, or restored the folder without them. Then every gap counts: a lost write would
+    // not leave a valid batch right behind the previous one.
+    const gapsUpTo =
+      this.#options.hints.recoveryPoint === 0 ? Number.POSITIVE_INFINITY : this.#gapsUpTo
+    let expected = this.#endOffset
+    const opened = this.#open(segment)
+    const file = end - start <= SMALL_BYTES ? atOnce(opened) : opened
+    return scanBatches(file, start, end, checkCrc, (bytes, at, position) => {
+      const baseOffset = baseOffsetOf(bytes, at)
+      // Compaction leaves gaps, but only in records that have long been durable. Another one may end at the log start, if the
+      // deleted records before it were incomplete.
+      const isGap = baseOffset > expected && baseOffset <= gapsUpTo
+      // Offsets are not checksummed: a wrong one shows only by comparison with its neighbours.
+      if (baseOffset !== expected && !isGap) return false
+      if (lastOffsetOf(bytes, at) >= limit) return false
+      segment.sizeBytes = position
+      segment.enter(bytes, at, indexIntervalBytes)
+      this.#epochs.assign(leaderEpochOf(bytes, at), baseOffset)
+      expected = lastOffsetOf(bytes, at) + 1
+      this.#endOffset = expected
+      this.#checked(sizeOf(bytes, at))
+      return true
+    })
+  }
+
+  get #gapsUpTo(): number {
+    const { recoveryPoint, logStartOffset, cleanedOffset = 0 } = this.#options.hints
+    return Math.max(recoveryPoint, logStartOffset, cleanedOffset)
+  }
+
+  #checked(sizeBytes: number): void {
+    this.#scannedBytes += sizeBytes
+    this.#untoldBytes += sizeBytes
+    if (this.#untoldBytes < PROGRESS_BYTES) return
+    this.#options.context.onChecked(this.#untoldBytes)
+    this.#untoldBytes = 0
+  }
+
+  /** Returns the offset that all batches of the segment must stay below. */
+  #offsetLimitOf(segment: Segment): number {
+    const next = this.#segments[this.#segments.indexOf(segment) + 1]
+    return Math.min(next?.baseOffset ?? Number.POSITIVE_INFINITY, segment.baseOffset + MOST_OFFSETS)
+  }
+
+  /** After an unclean shutdown: checks everything from the recovery point on. */
+  async #checkTail(): Promise<void> {
+    const { hints } = this.#options
+    await this.#dropBelowStart()
+    this.#epochs.truncateFromEnd(hints.recoveryPoint)
+    if (hints.recoveryPoint === 0) this.#epochsAreWhole = true
+    const following = this.#segments.findIndex(({ baseOffset }) => baseOffset > hints.recoveryPoint)
+    const behind = following === -1 ? this.#segments.length : following
+    this.#endOffset = 0
+    this.#checkedFrom = this.#segments[Math.max(0, behind - 1)]?.baseOffset ?? 0
+    for (let index = Math.max(0, behind - 1); index < this.#segments.length; index++) {
+      const segment = this.#segments[index]!
+      if (index > 0 && segment.baseOffset > this.#endOffset && index >= behind) {
+        // The end of the previous segment is lost, so the following records were never acknowledged.
+        const isLost = this.#endOffset >= hints.recoveryPoint && segment.baseOffset > this.#gapsUpTo
+        if (isLost) return this.#dropFrom(index)
+      }
+      if (await segment.hold(() => this.#checkSegment(segment))) {
+        // Stored here and not after the loop, when more segments might be open than the process may have files.
+        if (segment.sealed) await this.#storeIndexes(segment)
+        continue
+      }
+      await this.#dropFrom(index + 1)
+      return
+    }
+    this.#requireRecoveryPoint()
+  }
+
+  /** Indexes that a full disk does not take are stored later by the log; see `LogFiles.storeIndexes`. */
+  async #storeIndexes(segment: Segment): Promise<void> {
+    const { env } = this.#options.context
+    await storeIfRoom(env, this.#options.directory, () => segment.flushIndexes(env.disk, true))
+  }
+
+  /**
+   * Removes segments below the log start. They may never have been synced, and a torn one would look like the end of the
+   * log.
+   */
+  async #dropBelowStart(): Promise<void> {
+    const { logStartOffset } = this.#options.hints
+    const kept = this.#segments.findLastIndex(({ baseOffset }) => baseOffset <= logStartOffset)
+    const first = this.#segments[kept]
+    if (kept <= 0 || first === undefined) return
+    const below = this.#segments.splice(0, kept)
+    const [newest] = this.#snapshots.upTo(first.baseOffset)
+    const isTold = newest?.offset === first.baseOffset
+    const fromOffset = newest?.offset ?? 0
+    const needed = isTold ? kept : below.findLastIndex(({ baseOffset }) => baseOffset <= fromOffset)
+    // On a full disk, removing these segments makes room for the snapshot.
+    for (const segment of below.splice(0, Math.max(0, needed))) await this.#remove(segment)
+    if (isTold || (await this.#storeProducers(below, newest, first.baseOffset))) {
+      for (const segment of below) await this.#remove(segment)
+    } else this.#belowStart = below
+  }
+
+  /**
+   * Stores a snapshot of the producers at `offset`, replayed from the batches below. It is missing if the process crashed
+   * before writing it. Returns false if the disk is full.
+   */
+  async #storeProducers(
+    below: readonly Segment[],
+    start: ProducersAt | undefined,
+    offset: number,
+  ): Promise<boolean> {
+    const { context, directory } = this.#options
+    const producers = await replayProducers(below, start, context)
+    this.#snapshots.add(offset, encodeProducers(producers))
+    return storeIfRoom(context.env, directory, () => this.#snapshots.write())
+  }
+
+  /** Returns false if the log ends inside the segment. */
+  async #checkSegment(segment: Segment): Promise<boolean> {
+    const { context, hints } = this.#options
+    const fileBytes = segment.sizeBytes
+    const hadIndexes = segment.loadIndexes(context.env.disk)
+    if (!hadIndexes)
+      await segment.rebuildIndexes(this.#open(segment), this.#options.indexIntervalBytes)
+    const resyncPositions = segment.offsetIndex?.positions() ?? []
+    this.#rewind(segment, hadIndexes ? hints.recoveryPoint : segment.baseOffset)
+    const start = segment.sizeBytes
+    let position = await this.#scan(segment, start, fileBytes, true)
+    segment.verifiedBytes = start === 0 ? position : 0
+    while (position < fileBytes && this.#endOffset < hints.recoveryPoint) {
+      position = await this.#scanPastDamage(segment, position, fileBytes, resyncPositions)
+    }
+    if (hints.doubtful) await rewrite(this.#open(segment), start, position)
+    segment.ownFromBytes = fileBytes
+    segment.knowsMaxTimestamp = true
+    if (segment.sealed) segment.completeTimeIndex()
+    this.#readFirstTimestamp(segment)
+    const isWhole = position >= fileBytes
+    if (!isWhole) {
+      this.#cutBytes += fileBytes - position
+      this.#open(segment).truncate(position)
+      segment.ownFromBytes = position
+    }
+    segment.sizeBytes = isWhole ? fileBytes : position
+    segment.writtenBytes = segment.sizeBytes
+    return isWhole
+  }
+
+  /** Skips a damaged batch below the recovery point, and continues with the next valid one. */
+  async #scanPastDamage(
+    segment: Segment,
+    position: number,
+    fileBytes: number,
+    resyncPositions: readonly number[],
+  ): Promise<number> {
+    const from = this.#endOffset
+    for (const candidate of await this.#resyncCandidates(segment, position, resyncPositions)) {
+      let firstOffset = -1
+      await scanBatches(this.#open(segment), candidate, fileBytes, true, (bytes, at) => {
+        firstOffset = baseOffsetOf(bytes, at)
+        return false
+      })
+      if (firstOffset < from || firstOffset > this.#options.hints.recoveryPoint) continue
+      if (firstOffset >= this.#offsetLimitOf(segment)) continue
+      this.#damaged.add(from, firstOffset)
+      segment.sizeBytes = candidate
+      return this.#scan(segment, candidate, fileBytes, true)
+    }
+    const next = this.#segments[this.#segments.indexOf(segment) + 1]
+    this.#tailIsDamaged = next === undefined
+    const to = next?.baseOffset ?? this.#options.hints.recoveryPoint
+    this.#damaged.add(from, to)
+    this.#endOffset = Math.max(from, to)
+    return fileBytes
+  }
+
+  /**
+   * Returns where a valid batch may follow: after the damaged one, if its length is plausible, and at all later index
+   * entries.
+   */
+  async #resyncCandidates(
+    segment: Segment,
+    position: number,
+    resyncPositions: readonly number[],
+  ): Promise<number[]> {
+    const header = Buffer.alloc(HEADER_BYTES)
+    await this.#open(segment).read(header, position)
+    const behind = isPlausibleHeader(header, 0) ? [position + sizeOf(header, 0)] : []
+    return [...behind, ...resyncPositions.filter((candidate) => candidate > position)]
+  }
+
+  /** Marks records that were durable and are missing as damaged, so that the log never reuses their offsets. */
+  #requireRecoveryPoint(): void {
+    const { recoveryPoint } = this.#options.hints
+    if (this.#endOffset >= recoveryPoint) return
+    this.#damaged.add(this.#endOffset, recoveryPoint)
+    this.#endOffset = recoveryPoint
+  }
+
+  /** Removes segments, last first, so that a crash in between leaves no gap. */
+  async #dropFrom(index: number): Promise<void> {
+    const { disk } = this.#options.context.env
+    for (const segment of this.#segments.splice(index).reverse()) {
+      this.#cutBytes += segment.sizeBytes
+      await this.#remove(segment)
+      await disk.syncDirectory(this.#options.directory)
+    }
+    // Now the active segment. If it counted as sealed, index entries would be lost when its log closes.
+    this.#active.sealed = false
+    this.#requireRecoveryPoint()
+  }
+
+  async #remove(segment: Segment): Promise<void> {
+    const { context } = this.#options
+    context.openFiles.close(segment)
+    for (const path of segment.paths()) await context.env.disk.remove(path)
+    this.#snapshots.forget(segment.baseOffset)
+  }
+
+  async #completeEpochs(logStartOffset: number, logEndOffset: number): Promise<void> {
+    if (!this.#epochsAreWhole) {
+      this.#epochs = new LeaderEpochs()
+      for (const segment of this.#segments) {
+        await forEachBatchOf(segment, this.#options.context, 0, (bytes, at) => {
+          this.#epochs.assign(leaderEpochOf(bytes, at), baseOffsetOf(bytes, at))
+        })
+      }
+    }
+    this.#epochs.truncateFromEnd(logEndOffset)
+    this.#epochs.truncateFromStart(logStartOffset)
+  }
+
+  /**
+   * Loads the latest valid snapshot and replays the batches after it. Segments that had to be checked are replayed in
+   * full, since a crash may have come before their transaction indexes were stored.
+   */
+  async #loadProducers(logEndOffset: number): Promise<ProducerState> {
+    const { context } = this.#options
+    const replay = (start?: ProducersAt) => replayProducers(this.#segments, start, context)
+    let newest: ProducersAt | undefined
+    for (const offset of this.#snapshots.offsets()) {
+      if (newest !== undefined && offset > this.#checkedFrom) continue
+      const start = offset > logEndOffset ? undefined : this.#snapshots.read(offset)
+      if (start === undefined) await this.#snapshots.remove(offset)
+      newest ??= start
+      if (start === undefined || offset > this.#checkedFrom) continue
+      if (this.#isComplete(start, logEndOffset)) return start.producers
+      if (canReplayFrom(this.#segments, offset, context.env.disk)) return replay(start)
+    }
+    const producers = await replay()
+    // Producers whose batches were deleted are known from snapshots only.
+    const isWholeLog = this.#segments[0]?.baseOffset === 0
+    return newest === undefined || isWholeLog ? producers : replay(newest)
+  }
+
+  /** True in the usual case, after a clean shutdown, when there is nothing to replay. */
+  #isComplete({ offset }: ProducersAt, logEndOffset: number): boolean {
+    if (offset !== logEndOffset || this.#checkedFrom < Number.POSITIVE_INFINITY) return false
+    const { disk } = this.#options.context.env
+    return this.#segments.at(-1)?.loadTransactionIndex(disk) !== undefined
+  }
+}
+
+const SMALL_BYTES = 64 * 1024
+
+/** Reads synchronously: for so few bytes that is faster than a thread, which matters with thousands of partitions. */
+function atOnce(file: DiskFile): Pick<DiskFile, 'read'> {
+  return { read: async (buffer, position) => file.readSync(buffer, position) }
+}
+
+const REWRITE_BYTES = 1024 * 1024
+
+/** Writes [start, end) again with the same content, so that the pages are dirty and the next sync has to store them. */
+async function rewrite(file: DiskFile, start: number, end: number): Promise<void> {
+  const window = Buffer.allocUnsafe(Math.min(REWRITE_BYTES, Math.max(0, end - start)))
+  for (let position = start; position < end; ) {
+    const filled = await file.read(window.subarray(0, end - position), position)
+    if (filled === 0) return
+    await file.write([window.subarray(0, filled)], position)
+    position += filled
+  }
+}

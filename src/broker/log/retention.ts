@@ -1,0 +1,75 @@
+import type { TopicConfig } from '../../config/topic-config.ts'
+import { lastOffsetOf, maxTimestampOf } from '../../records/batch.ts'
+import { OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES } from './index-tables.ts'
+import { MOST_OFFSETS, type Segment } from './segment.ts'
+
+export interface RetentionQuestion {
+  readonly segments: readonly Segment[]
+  readonly config: TopicConfig
+  readonly nowMs: number
+  readonly logStartOffset: number
+  /** Batches at or above it are not deleted for their age or for size. */
+  readonly upperOffset: number
+  readonly logEndOffset: number
+}
+
+/**
+ * Returns how many of the oldest segments to delete: those below the log start and, with cleanup policy `delete`, those
+ * that are too old or exceed the size limit. The active segment may be among them, unless it is empty.
+ */
+export function segmentsToDelete(question: RetentionQuestion): number {
+  const { segments, config, logStartOffset, upperOffset, logEndOffset } = question
+  const deletes = config['cleanup.policy'].includes('delete')
+  let sizeBytes = 0
+  for (const segment of segments) sizeBytes += segment.sizeBytes
+  let count = 0
+  for (const segment of segments) {
+    const next = segments[count + 1]
+    const endOffset = next?.baseOffset ?? logEndOffset
+    const isBelowStart = next !== undefined && endOffset <= logStartOffset
+    const mayGo = deletes && endOffset <= upperOffset && segment.sizeBytes > 0
+    const isSurplus =
+      mayGo && (isTooOld(segment, question) || isTooMuch(segment, sizeBytes, config))
+    if (!isBelowStart && !isSurplus) break
+    sizeBytes -= segment.sizeBytes
+    count++
+  }
+  return count
+}
+
+function isTooOld(segment: Segment, { config, nowMs }: RetentionQuestion): boolean {
+  const retentionMs = config['retention.ms']
+  return retentionMs >= 0 && nowMs - segment.newestMs > retentionMs
+}
+
+function isTooMuch(segment: Segment, sizeBytes: number, config: TopicConfig): boolean {
+  const retentionBytes = config['retention.bytes']
+  return retentionBytes >= 0 && sizeBytes - segment.sizeBytes >= retentionBytes
+}
+
+/** The active segment is not compacted, so it must roll before the maximum compaction lag has passed (KIP-354). */
+function rollMsOf(config: TopicConfig): number {
+  const isCompacted = config['cleanup.policy'].includes('compact')
+  return isCompacted
+    ? Math.min(config['segment.ms'], config['max.compaction.lag.ms'])
+    : config['segment.ms']
+}
+
+/** Reports whether a new segment must start before this batch. */
+export function isDueToRoll(
+  segment: Segment,
+  batch: Buffer,
+  nowMs: number,
+  config: TopicConfig,
+): boolean {
+  if (lastOffsetOf(batch, 0) - segment.baseOffset >= MOST_OFFSETS) return true
+  if (segment.sizeBytes === 0) return false
+  if (segment.sizeBytes + batch.length > config['segment.bytes']) return true
+  const indexBytes = config['segment.index.bytes']
+  if ((segment.offsetIndex?.sizeBytes ?? 0) + OFFSET_ENTRY_BYTES > indexBytes) return true
+  if ((segment.timeIndex?.sizeBytes ?? 0) + TIME_ENTRY_BYTES > indexBytes) return true
+  const { firstTimestampMs } = segment
+  const hasTimes = firstTimestampMs !== undefined && firstTimestampMs >= 0
+  const ageMs = hasTimes ? maxTimestampOf(batch, 0) - firstTimestampMs : nowMs - segment.createdMs
+  return ageMs > rollMsOf(config) - segment.rollJitterMs
+}

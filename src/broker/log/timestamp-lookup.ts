@@ -1,0 +1,141 @@
+import type { DiskFile } from '../../env/env.ts'
+import {
+  baseOffsetOf,
+  lastOffsetOf,
+  leaderEpochOf,
+  maxTimestampOf,
+  recordCountOf,
+  recordTimestampOf,
+  sizeOf,
+} from '../../records/batch.ts'
+import { CodecError, type DecompressionLimits } from '../../records/codecs/codec.ts'
+import { recordsOf } from '../../records/decompress.ts'
+import { scanBatches } from './batch-scan.ts'
+import type { Segment } from './segment.ts'
+
+export interface TimestampOffset {
+  readonly offset: number
+  readonly timestampMs: number
+  readonly leaderEpoch: number
+}
+
+/** The part of a segment to search. Its file is open and its indexes are loaded. */
+export interface LookupRange {
+  readonly segment: Segment
+  readonly file: Pick<DiskFile, 'read'>
+  /** Inclusive. */
+  readonly fromOffset: number
+  /** Exclusive. */
+  readonly upperOffset: number
+  readonly limits: DecompressionLimits
+}
+
+const nothing: Buffer = Buffer.alloc(0)
+
+/** Finds the first record with a timestamp of at least `timestampMs`. */
+export async function firstRecordAtOrAfter(
+  range: LookupRange,
+  timestampMs: number,
+): Promise<TimestampOffset | undefined> {
+  const { segment, file, fromOffset, upperOffset } = range
+  let position = positionBefore(segment, timestampMs)
+  for (;;) {
+    let candidate = -1
+    let size = 0
+    let batch = nothing
+    await scanBatches(file, position, segment.writtenBytes, false, (bytes, at, found) => {
+      if (baseOffsetOf(bytes, at) >= upperOffset) return false
+      if (lastOffsetOf(bytes, at) < fromOffset || maxTimestampOf(bytes, at) < timestampMs)
+        return true
+      candidate = found
+      size = sizeOf(bytes, at)
+      batch = bytes.subarray(at, at + size)
+      return false
+    })
+    if (candidate < 0) return undefined
+    if (batch.length < size) {
+      batch = Buffer.allocUnsafe(size)
+      await file.read(batch, candidate)
+    }
+    const record = firstMatch(batch, range, timestampMs)
+    if (record !== undefined) return record
+    // Its matching records are below the log start, or its header was wrong.
+    position = candidate + size
+  }
+}
+
+/** Returns a position at or before the first batch with this timestamp or a later one. */
+function positionBefore(segment: Segment, timestampMs: number): number {
+  const { timeIndex } = segment
+  const earlier = timeIndex?.countEarlier(timestampMs) ?? 0
+  if (timeIndex === undefined || earlier === 0) return 0
+  // Up to the batch of this entry, no timestamp is larger than that of the entry.
+  return segment.floorPosition(timeIndex.offsetAt(earlier - 1))
+}
+
+function firstMatch(
+  batch: Buffer,
+  range: LookupRange,
+  timestampMs: number,
+): TimestampOffset | undefined {
+  const baseOffset = baseOffsetOf(batch, 0)
+  const leaderEpoch = leaderEpochOf(batch, 0)
+  try {
+    const cursor = recordsOf(batch, 0, range.limits)
+    while (cursor.next()) {
+      const offset = baseOffset + cursor.offsetDelta
+      const recordTimestampMs = recordTimestampOf(batch, 0, cursor.timestampDelta)
+      if (recordTimestampMs < timestampMs || offset < range.fromOffset) continue
+      if (offset >= range.upperOffset) return undefined
+      return { offset, timestampMs: recordTimestampMs, leaderEpoch }
+    }
+    return undefined
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error
+    // The records cannot be decompressed, so the start of the batch is the closest possible answer.
+    return {
+      offset: Math.max(baseOffset, range.fromOffset),
+      timestampMs: maxTimestampOf(batch, 0),
+      leaderEpoch,
+    }
+  }
+}
+
+/** Finds the first record with the largest timestamp in the range. */
+export async function recordOfMaxTimestamp(
+  range: LookupRange,
+): Promise<TimestampOffset | undefined> {
+  const { segment, file, fromOffset, upperOffset } = range
+  let maxTimestampMs = -1
+  let cutBatch: { position: number; size: number } | undefined
+  await scanBatches(file, 0, segment.writtenBytes, false, (bytes, at, position) => {
+    if (baseOffsetOf(bytes, at) >= upperOffset) return false
+    // After compaction, a batch without records still has its old largest timestamp.
+    if (lastOffsetOf(bytes, at) < fromOffset || recordCountOf(bytes, at) === 0) return true
+    if (baseOffsetOf(bytes, at) < fromOffset) cutBatch = { position, size: sizeOf(bytes, at) }
+    else maxTimestampMs = Math.max(maxTimestampMs, maxTimestampOf(bytes, at))
+    return true
+  })
+  if (cutBatch !== undefined) {
+    const batch = Buffer.allocUnsafe(cutBatch.size)
+    await file.read(batch, cutBatch.position)
+    maxTimestampMs = Math.max(maxTimestampMs, maxTimestampFrom(batch, range))
+  }
+  return maxTimestampMs < 0 ? undefined : firstRecordAtOrAfter(range, maxTimestampMs)
+}
+
+/** Returns the largest timestamp among the records at or above the log start. */
+function maxTimestampFrom(batch: Buffer, range: LookupRange): number {
+  let maxTimestampMs = -1
+  try {
+    const cursor = recordsOf(batch, 0, range.limits)
+    while (cursor.next()) {
+      if (baseOffsetOf(batch, 0) + cursor.offsetDelta < range.fromOffset) continue
+      maxTimestampMs = Math.max(maxTimestampMs, recordTimestampOf(batch, 0, cursor.timestampDelta))
+    }
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error
+    return maxTimestampOf(batch, 0)
+  }
+  return maxTimestampMs
+}

@@ -1,0 +1,196 @@
+import type { Rooms } from '../api/request-context.ts'
+import type { PartitionImage, TopicImage } from '../metadata/image.ts'
+import type { Partition } from '../replica/partition.ts'
+import { type Family, gauge, type Sample } from './exposition.ts'
+
+const one = (value: number): readonly Sample[] => [{ value }]
+
+/** Metrics of the whole cluster. Only the active controller reports them, so that sums over all brokers are right. */
+export function clusterFamilies({ metadata, controller }: Rooms): readonly Family[] {
+  const { brokers, topicsByName } = metadata.current
+  const partitions = [...topicsByName.values()].flatMap((topic) => topic.partitions)
+  const offline = partitions.filter(({ leaderId }) => leaderId === -1).length
+  const active = 'kafka_controller_kafkacontroller_activecontrollercount'
+  const isActive = gauge(active, '1 for the active controller.', one(controller.isActive ? 1 : 0))
+  if (!controller.isActive) return [isActive]
+  return [
+    isActive,
+    gauge('kafka_brokers', 'Registered brokers.', one(brokers.size)),
+    gauge(
+      'kafka_broker_info',
+      'Id and address of each broker.',
+      [...brokers].flatMap(([id, { endpoints }]) =>
+        [...endpoints.values()].slice(0, 1).map(({ host, port }) => ({
+          value: 1,
+          labels: { id, address: `${host}:${port}` },
+        })),
+      ),
+    ),
+    gauge('kafka_controller_kafkacontroller_globaltopiccount', 'Topics.', one(topicsByName.size)),
+    gauge(
+      'kafka_controller_kafkacontroller_globalpartitioncount',
+      'Partitions of all topics.',
+      one(partitions.length),
+    ),
+    gauge(
+      'kafka_controller_kafkacontroller_offlinepartitionscount',
+      'Partitions without a leader.',
+      one(offline),
+    ),
+    gauge(
+      'kafka_topic_partitions',
+      'Partitions of the topic.',
+      [...topicsByName.values()].map((topic) => ({
+        value: topic.partitions.length,
+        labels: { topic: topic.name },
+      })),
+    ),
+  ]
+}
+
+/** Metrics of the metadata log, as this node sees it. */
+export function quorumFamilies({ quorum }: Rooms): readonly Family[] {
+  const { state, leaderId, epoch, highWatermark, logEndOffset } = quorum.progress
+  const ofRaft = (name: string, help: string, value: number) =>
+    gauge(`kafka_server_raftmetrics_${name}`, help, one(value))
+  return [
+    gauge('kafka_server_raftmetrics_current_state', 'Role of this node in the quorum.', [
+      { value: 1, labels: { current_state: state } },
+    ]),
+    ofRaft('current_leader', 'Id of the active controller; -1 if unknown.', leaderId),
+    ofRaft('current_epoch', 'Epoch of the quorum.', epoch),
+    ofRaft('high_watermark', 'End of the committed metadata.', highWatermark),
+    ofRaft('log_end_offset', 'End of the metadata log of this node.', logEndOffset),
+  ]
+}
+
+/** Creates each sample when it is formatted, so that thousands of them are not created at once. */
+function* each<Item>(items: readonly Item[], sampleOf: (item: Item) => Sample): Generator<Sample> {
+  for (const item of items) yield sampleOf(item)
+}
+
+interface LedPartition {
+  readonly topic: TopicImage
+  readonly index: number
+  readonly image: PartitionImage
+}
+
+/** Metrics of the partitions that this broker leads. */
+export function partitionFamilies({ brokerId, metadata, replicas }: Rooms): readonly Family[] {
+  const led: LedPartition[] = []
+  for (const topic of metadata.current.topicsByName.values()) {
+    topic.partitions.forEach((image, index) => {
+      if (image.leaderId === brokerId) led.push({ topic, index, image })
+    })
+  }
+  const labelled = (value: number, { topic, index }: LedPartition): Sample => ({
+    value,
+    labels: { topic: topic.name, partition: index },
+  })
+  const ofImage = (name: string, help: string, value: (image: PartitionImage) => number) =>
+    gauge(
+      `kafka_topic_partition_${name}`,
+      help,
+      each(led, (partition) => labelled(value(partition.image), partition)),
+    )
+  const open = led.flatMap((partition) => {
+    const replica = replicas.find(partition.topic.name, false, partition.index)
+    return replica === undefined ? [] : [{ partition, replica }]
+  })
+  const traffic = (name: string, help: string, value: (replica: Partition) => number): Family => ({
+    name: `kafka_server_brokertopicmetrics_${name}_total`,
+    type: 'counter',
+    help,
+    samples: each(open, ({ partition, replica }) => labelled(value(replica), partition)),
+  })
+  const isShort = ({ inSyncReplicas, replicas: all }: PartitionImage) =>
+    inSyncReplicas.length < all.length ? 1 : 0
+  const isAtMinimum = ({ inSyncReplicas, replicas: all }: PartitionImage, { config }: Partition) =>
+    inSyncReplicas.length === Math.min(config['min.insync.replicas'], all.length) ? 1 : 0
+  const isBelowMinimum = ({ hasEnoughInSync }: Partition) => (hasEnoughInSync ? 0 : 1)
+  return [
+    gauge(
+      'kafka_topic_partition_current_offset',
+      'Offset after the last record that consumers can read.',
+      each(open, ({ partition, replica }) => labelled(replica.highWatermark, partition)),
+    ),
+    gauge(
+      'kafka_topic_partition_oldest_offset',
+      'First offset of the log.',
+      each(open, ({ partition, replica }) => labelled(replica.log.logStartOffset, partition)),
+    ),
+    gauge(
+      'kafka_log_log_size',
+      'Size of the log of the leader, in bytes.',
+      each(open, ({ partition, replica }) => labelled(replica.log.sizeBytes, partition)),
+    ),
+    traffic('messagesin', 'Records written.', ({ producedRecords }) => producedRecords),
+    traffic('bytesin', 'Bytes written.', ({ producedBytes }) => producedBytes),
+    traffic('bytesout', 'Bytes read by consumers.', ({ consumedBytes }) => consumedBytes),
+    traffic(
+      'totalproducerequests',
+      'Batches that producers have sent.',
+      ({ produceRequests }) => produceRequests,
+    ),
+    traffic(
+      'failedproducerequests',
+      'Batches among them that were refused.',
+      ({ failedProduceRequests }) => failedProduceRequests,
+    ),
+    traffic(
+      'totalfetchrequests',
+      'Answers to consumers about this partition.',
+      ({ fetchRequests }) => fetchRequests,
+    ),
+    ofImage('leader', 'Id of the leader.', ({ leaderId }) => leaderId),
+    ofImage(
+      'leader_is_preferred',
+      '1 if the preferred replica is the leader.',
+      ({ leaderId, replicas: all }) => (leaderId === all[0] ? 1 : 0),
+    ),
+    ofImage('replicas', 'Replicas of the partition.', ({ replicas: all }) => all.length),
+    ofImage(
+      'in_sync_replica',
+      'In-sync replicas of the partition.',
+      ({ inSyncReplicas }) => inSyncReplicas.length,
+    ),
+    ofImage('under_replicated_partition', '1 if some replicas are not in sync.', isShort),
+    gauge(
+      'kafka_server_replicamanager_leadercount',
+      'Partitions whose leader is this broker.',
+      one(led.length),
+    ),
+    gauge(
+      'kafka_server_replicamanager_partitioncount',
+      'Partitions with a replica on this broker.',
+      one([...replicas.partitions()].length),
+    ),
+    gauge(
+      'kafka_server_replicamanager_underreplicatedpartitions',
+      'Under-replicated partitions whose leader is this broker.',
+      one(led.filter(({ image }) => isShort(image)).length),
+    ),
+    gauge(
+      'kafka_cluster_partition_underminisr',
+      '1 if too few replicas are in sync for acks=all.',
+      each(open, ({ partition, replica }) => labelled(isBelowMinimum(replica), partition)),
+    ),
+    gauge(
+      'kafka_cluster_partition_atminisr',
+      '1 if no replica may leave the ISR without stopping acks=all.',
+      each(open, ({ partition, replica }) =>
+        labelled(isAtMinimum(partition.image, replica), partition),
+      ),
+    ),
+    gauge(
+      'kafka_server_replicamanager_underminisrpartitioncount',
+      'Partitions led by this broker of which too few replicas are in sync for acks=all.',
+      one(open.filter(({ replica }) => isBelowMinimum(replica)).length),
+    ),
+    gauge(
+      'kafka_log_logmanager_offlinelogdirectorycount',
+      'Log directories of this broker that have failed.',
+      one(replicas.directories().filter(({ isOffline }) => isOffline).length),
+    ),
+  ]
+}

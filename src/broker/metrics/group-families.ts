@@ -1,0 +1,71 @@
+import { Slice } from '../../env/time-budget.ts'
+import type { Rooms } from '../api/request-context.ts'
+import type { GroupListing } from '../group/group-coordinator-shard.ts'
+import { unlessRefused } from '../group/unless-refused.ts'
+import { type Family, gauge, type Sample } from './exposition.ts'
+
+/** Metrics of the groups that this broker coordinates; none while a coordinator is loading, as in ListGroups. */
+export async function groupFamilies(rooms: Rooms): Promise<readonly Family[]> {
+  const offsets: Sample[] = []
+  const lags: Sample[] = []
+  const offsetSums: Sample[] = []
+  const lagSums: Sample[] = []
+  const members: Sample[] = []
+  const listed = await unlessRefused(rooms.groups.list())
+  if (listed === undefined) return []
+  const slice = new Slice(rooms.clock)
+  for (const group of listed) {
+    if (slice.isOver()) await slice.pause()
+    const { groupId } = group
+    const labels = { consumergroup: groupId }
+    const described = await unlessRefused(describe(rooms, group))
+    if (described !== undefined) members.push({ value: described.members.length, labels })
+    const committed = await unlessRefused(rooms.groups.allCommittedOffsets(groupId))
+    for (const { topic, partitions } of committed ?? []) {
+      let offsetSum = 0
+      let lagSum = 0
+      for (const { partition, committed: position } of partitions) {
+        const place = { ...labels, topic, partition }
+        offsets.push({ value: position.offset, labels: place })
+        offsetSum += position.offset
+        if (slice.isOver()) await slice.pause()
+        const replica = rooms.replicas.find(topic, false, partition)
+        const lag = replica && Math.max(0, replica.highWatermark - position.offset)
+        if (lag !== undefined) lags.push({ value: lag, labels: place })
+        lagSum += lag ?? Number.NaN
+      }
+      const all = { ...labels, topic }
+      offsetSums.push({ value: offsetSum, labels: all })
+      // The sum of a part of the lags would look like an improvement.
+      if (!Number.isNaN(lagSum)) lagSums.push({ value: lagSum, labels: all })
+    }
+  }
+  return [
+    gauge(
+      'kafka_coordinator_group_groupmetadatamanager_numgroups',
+      'Groups that this broker coordinates.',
+      [{ value: listed.length }],
+    ),
+    gauge('kafka_consumergroup_members', 'Members of the group.', members),
+    gauge('kafka_consumergroup_current_offset', 'Committed offset.', offsets),
+    gauge('kafka_consumergroup_lag', 'Records behind the committed offset.', lags),
+    gauge('kafka_consumergroup_current_offset_sum', 'The same per topic.', offsetSums),
+    gauge('kafka_consumergroup_lag_sum', 'The same per topic.', lagSums),
+  ]
+}
+
+function describe(
+  { groups }: Rooms,
+  { groupId, type }: GroupListing,
+): Promise<{ readonly members: readonly object[] } | undefined> {
+  switch (type) {
+    case 'classic':
+      return groups.describe(groupId)
+    case 'consumer':
+      return groups.describeConsumer(groupId)
+    case 'share':
+      return groups.shares.describe(groupId)
+    case 'streams':
+      return groups.streams.describe(groupId)
+  }
+}

@@ -1,0 +1,18 @@
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { MovingPeer } from './moving-peer.ts'
+import type { Peer } from './peer.ts'
+
+/** Keeps one connection per broker, for one purpose. */
+export class BrokerPeers {
+  readonly #connect: (brokerId: number) => MovingPeer
+  readonly #known = new Map<number, MovingPeer>()
+
+  constructor(connect: (brokerId: number) => MovingPeer) {
+    this.#connect = connect
+  }
+
+  /** Throws `NetworkError` while the address of the broker is unknown. */
+  to(brokerId: number): Peer {
+    return getOrMake(this.#known, brokerId, () => this.#connect(brokerId)).current
+  }
+}

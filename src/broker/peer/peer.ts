@@ -1,0 +1,312 @@
+import {
+  ApiKey,
+  type ControlPeer,
+  type ControlRequestBody,
+  type ControlResponse,
+  decodeControlResponse,
+  ErrorCode,
+  encodeControlRequest,
+  ProtocolError,
+  type RequestDrafts,
+  type Responses,
+} from '#protocol'
+import {
+  type Clock,
+  type Logger,
+  type Network,
+  NetworkError,
+  type Timer,
+  type TlsClientSettings,
+} from '../../env/env.ts'
+import { PeerConnection } from '../../wire/framed-connection.ts'
+import { framedRequest } from '../../wire/request-frame.ts'
+import { isFlexible, type PeerApiName, peerCodecs } from './peer-apis.ts'
+
+export interface Endpoint {
+  readonly host: string
+  readonly port: number
+}
+
+/**
+ * Sends requests to another node over a single connection, which opens with the first request and reopens after a failure.
+ * The other node answers in order, so a request that may wait there for long, such as a fetch, needs its own peer.
+ *
+ * All rejections are `NetworkError`, after which it is unknown whether the other node has carried out the request.
+ */
+export interface Peer extends ControlPeer {
+  readonly endpoint: Endpoint
+  /**
+   * The deadline counts from the call. When it passes, the connection closes and all requests in flight fail, since answers come
+   * in order. `records` and `bytes` of the response are views of the received frame.
+   */
+  request<Name extends PeerApiName>(
+    name: Name,
+    apiVersion: number,
+    request: RequestDrafts[Name],
+    timeoutMs: number,
+  ): Promise<Responses[Name]>
+  /** Fails all requests, in flight and future. Idempotent. */
+  close(): void
+}
+
+/** How connections to other nodes are secured. */
+export interface PeerLogin {
+  /** Resolves to undefined for a connection without TLS. */
+  tlsFor(host: string): Promise<TlsClientSettings | undefined>
+  /** Authenticates, and resolves to the lifetime of the session in ms, or 0 if it is unlimited. Undefined without SASL. */
+  readonly authenticate: ((ask: PeerSaslRequests) => Promise<number>) | undefined
+}
+
+export interface PeerSaslRequests {
+  handshake(mechanism: string): Promise<Responses['SaslHandshake']>
+  authenticate(token: Buffer): Promise<Responses['SaslAuthenticate']>
+}
+
+export interface PeerOptions {
+  readonly clock: Clock
+  readonly network: Network
+  readonly logger: Logger
+  readonly clusterId: string
+  readonly nodeId: number
+  readonly endpoint: Endpoint
+  /** Maximum number of requests in flight; further ones fail at once. */
+  readonly maxInFlight: number
+  readonly maxFrameBytes: number
+  /** Undefined for plain text without authentication. */
+  readonly login: PeerLogin | undefined
+  readonly closed: (peer: Peer) => void
+}
+
+/** Beginning of the client ids of nodes, which no client has by accident. */
+export const NODE_CLIENT_ID = '__node-'
+/** Share of a session's lifetime after which the next request opens a new connection. */
+const SESSION_SHARE = 0.8
+
+/** A request in flight; settled exactly once. */
+interface Waiting {
+  readonly correlationId: number
+  readonly chunks: Buffer[]
+  readonly deadline: Timer
+  readonly resolve: (frame: Buffer) => void
+  readonly reject: (error: NetworkError) => void
+}
+
+export class ReconnectingPeer implements Peer {
+  readonly endpoint: Endpoint
+  readonly #options: PeerOptions
+  /** In the order sent, which is also the order of the answers. */
+  #waiting: Waiting[] = []
+  #connection: PeerConnection | undefined
+  /** When the authenticated session should be replaced. */
+  #freshUntilMs = Number.POSITIVE_INFINITY
+  /** Receives the answer to the login request in flight. */
+  #loginAnswer: ((frame: Buffer) => void) | undefined
+  #connecting = false
+  #closed = false
+  /** True while the other node does not accept this one as a node of its cluster. */
+  #isRefused = false
+  #lastCorrelationId = 0
+  /** Number of the current connection attempt; results of earlier attempts are discarded. */
+  #attempt = 0
+
+  constructor(options: PeerOptions) {
+    this.endpoint = options.endpoint
+    this.#options = options
+  }
+
+  async request<Name extends PeerApiName>(
+    name: Name,
+    apiVersion: number,
+    request: RequestDrafts[Name],
+    timeoutMs: number,
+  ): Promise<Responses[Name]> {
+    const correlationId = this.#nextCorrelationId()
+    const chunks = this.#frame(name, apiVersion, request, correlationId)
+    const frame = await this.#exchange(correlationId, chunks, timeoutMs)
+    return this.#decoded(() => decode(name, apiVersion, frame))
+  }
+
+  async control(request: ControlRequestBody, timeoutMs: number): Promise<ControlResponse> {
+    const { clusterId, nodeId } = this.#options
+    const message = encodeControlRequest(request, clusterId, nodeId)
+    const response = await this.request('OttlaControl', 0, { message }, timeoutMs)
+    const answer = this.#decoded(() => decodeControlResponse(response.message))
+    const isRefused = answer.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+    if (isRefused && !this.#isRefused) {
+      const fields = { ...this.endpoint, reason: answer.errorMessage }
+      this.#options.logger.warn(fields, 'another node rejects the connections of this one')
+    }
+    this.#isRefused = isRefused
+    return answer
+  }
+
+  close(): void {
+    if (this.#closed) return
+    this.#closed = true
+    this.#drop(this.#error('ECANCELED', 'the peer is closed'))
+    this.#options.closed(this)
+  }
+
+  #exchange(correlationId: number, chunks: Buffer[], timeoutMs: number): Promise<Buffer> {
+    if (this.#closed) return Promise.reject(this.#error('ECANCELED', 'the peer is closed'))
+    if (this.#waiting.length >= this.#options.maxInFlight) {
+      return Promise.reject(this.#error('EBUSY', 'too many requests in flight'))
+    }
+    return new Promise((resolve, reject) => {
+      const deadline = this.#options.clock.after(timeoutMs, () => {
+        this.#drop(this.#error('ETIMEDOUT', `no answer within ${timeoutMs} ms`))
+      })
+      this.#waiting.push({ correlationId, chunks, deadline, resolve, reject })
+      const isStale = this.#options.clock.monotonicMs() > this.#freshUntilMs
+      if (isStale && this.#waiting.length === 1) this.#forgetConnection()
+      if (this.#connecting) return
+      if (this.#connection === undefined) this.#connect()
+      else this.#connection.send(chunks)
+    })
+  }
+
+  #frame<Name extends PeerApiName>(
+    name: Name,
+    apiVersion: number,
+    request: RequestDrafts[Name],
+    correlationId: number,
+  ): Buffer[] {
+    const clientId = `${NODE_CLIENT_ID}${this.#options.nodeId}`
+    const header = { requestApiKey: ApiKey[name], requestApiVersion: apiVersion, correlationId }
+    return framedRequest({ ...header, clientId }, isFlexible(name, apiVersion), (writer) => {
+      peerCodecs[name].writeRequest(writer, request, apiVersion)
+    })
+  }
+
+  #connect(): void {
+    const attempt = ++this.#attempt
+    this.#connecting = true
+    this.#open(attempt).catch((error: unknown) => {
+      if (attempt !== this.#attempt) return
+      const code = error instanceof NetworkError ? error.code : 'ELOGIN'
+      this.#drop(this.#error(code, error instanceof Error ? error.message : String(error)))
+    })
+  }
+
+  async #open(attempt: number): Promise<void> {
+    const { network, endpoint, maxFrameBytes, login } = this.#options
+    const tls = await login?.tlsFor(endpoint.host)
+    const socket = await network.connect(endpoint.host, endpoint.port, tls)
+    if (attempt !== this.#attempt) {
+      socket.destroy()
+      return
+    }
+    const connection = new PeerConnection(socket, maxFrameBytes, {
+      arrived: (frame) => this.#arrived(frame),
+      ended: (reason) => {
+        if (attempt === this.#attempt) this.#drop(this.#error('ECONNRESET', reason))
+      },
+    })
+    this.#connection = connection
+    this.#freshUntilMs = Number.POSITIVE_INFINITY
+    if (login?.authenticate !== undefined) {
+      const sessionMs = await login.authenticate({
+        handshake: (mechanism) => this.#askForLogin('SaslHandshake', 1, { mechanism }),
+        authenticate: (authBytes) => this.#askForLogin('SaslAuthenticate', 2, { authBytes }),
+      })
+      if (attempt !== this.#attempt) return
+      if (sessionMs > 0) {
+        this.#freshUntilMs = this.#options.clock.monotonicMs() + sessionMs * SESSION_SHARE
+      }
+    }
+    this.#connecting = false
+    for (const { chunks } of this.#waiting) connection.send(chunks)
+  }
+
+  /** Has no deadline of its own: those of the requests that wait for the login apply. */
+  async #askForLogin<Name extends PeerApiName>(
+    name: Name,
+    apiVersion: number,
+    request: RequestDrafts[Name],
+  ): Promise<Responses[Name]> {
+    const answer = new Promise<Buffer>((resolve) => {
+      this.#loginAnswer = resolve
+    })
+    this.#connection?.send(this.#frame(name, apiVersion, request, this.#nextCorrelationId()))
+    return decode(name, apiVersion, await answer)
+  }
+
+  #forgetConnection(): void {
+    this.#attempt++
+    this.#connecting = false
+    this.#loginAnswer = undefined
+    this.#connection?.destroy()
+    this.#connection = undefined
+    this.#freshUntilMs = Number.POSITIVE_INFINITY
+  }
+
+  #arrived(frame: Buffer): void {
+    const loginAnswer = this.#loginAnswer
+    if (loginAnswer !== undefined) {
+      this.#loginAnswer = undefined
+      loginAnswer(frame)
+      return
+    }
+    const next = this.#waiting[0]
+    if (next === undefined || frame.length < 4 || frame.readInt32BE(0) !== next.correlationId) {
+      this.#drop(this.#error('EPROTO', 'unexpected response'))
+      return
+    }
+    this.#waiting.shift()
+    next.deadline.cancel()
+    next.resolve(frame)
+  }
+
+  /** Closes the connection and fails all requests in flight. The next request opens a new one. */
+  #drop(error: NetworkError): void {
+    this.#forgetConnection()
+    const waiting = this.#waiting
+    this.#waiting = []
+    if (waiting.length > 0) {
+      const { endpoint, logger } = this.#options
+      const requests = waiting.length
+      logger.debug({ ...endpoint, requests, reason: error.message }, 'requests to a node failed')
+    }
+    for (const { deadline, reject } of waiting) {
+      deadline.cancel()
+      reject(error)
+    }
+  }
+
+  #decoded<T>(decode: () => T): T {
+    try {
+      return decode()
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error
+      const lost = this.#error('EPROTO', error.message)
+      this.#drop(lost)
+      throw lost
+    }
+  }
+
+  #nextCorrelationId(): number {
+    this.#lastCorrelationId = (this.#lastCorrelationId + 1) & 0x7fffffff
+    return this.#lastCorrelationId
+  }
+
+  #error(code: string, reason: string): NetworkError {
+    const { host, port } = this.endpoint
+    return new NetworkError(code, `node at ${host}:${port}: ${reason}`)
+  }
+}
+
+function decode<Name extends PeerApiName>(
+  name: Name,
+  apiVersion: number,
+  frame: Buffer,
+): Responses[Name] {
+  const bodyStart = headerEnd(frame, isFlexible(name, apiVersion))
+  return peerCodecs[name].readResponse(frame, bodyStart, frame.length, apiVersion)
+}
+
+/** Returns the end of the response header: the correlation id, and for flexible versions an empty tagged section. */
+function headerEnd(frame: Buffer, flexible: boolean): number {
+  if (!flexible) return 4
+  if (frame[4] !== 0) throw new ProtocolError('response header with tagged fields')
+  return 5
+}

@@ -1,0 +1,58 @@
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Clock, Logger, Network } from '../../env/env.ts'
+import { type Endpoint, type Peer, type PeerLogin, ReconnectingPeer } from './peer.ts'
+
+export interface PeersOptions {
+  readonly clock: Clock
+  readonly network: Network
+  readonly logger: Logger
+  readonly config: BrokerConfig
+  readonly clusterId: string
+  readonly nodeId: number
+  readonly login?: PeerLogin | undefined
+}
+
+/** Answers with metadata of the quorum have up to 8 MiB. */
+const LARGEST_CONTROL_BYTES = 16 * 1024 * 1024
+
+/** Creates peers, and closes all of them when the broker stops. */
+export class Peers {
+  readonly #options: PeersOptions
+  readonly #open = new Set<Peer>()
+  #closed = false
+
+  constructor(options: PeersOptions) {
+    this.#options = options
+  }
+
+  /** Returns a new peer with a connection of its own, which opens with the first request. The caller must close the peer. */
+  to(endpoint: Endpoint): Peer {
+    const { clock, network, logger, config, clusterId, nodeId, login } = this.#options
+    const peer = new ReconnectingPeer({
+      clock,
+      network,
+      logger,
+      clusterId,
+      nodeId,
+      endpoint,
+      login,
+      maxInFlight: config.get('ottla.peer.max.in.flight.requests'),
+      maxFrameBytes: largestAnswerBytes(config),
+      closed: (closed) => this.#open.delete(closed),
+    })
+    this.#open.add(peer)
+    if (this.#closed) peer.close()
+    return peer
+  }
+
+  close(): void {
+    this.#closed = true
+    for (const peer of [...this.#open]) peer.close()
+  }
+}
+
+/** The limit of requests does not apply to answers: they contain as much as this node has asked for, or one batch. */
+function largestAnswerBytes(config: BrokerConfig): number {
+  const fetchedBytes = config.get('replica.fetch.response.max.bytes')
+  return config.get('socket.request.max.bytes') + Math.max(fetchedBytes, LARGEST_CONTROL_BYTES)
+}

@@ -1,0 +1,45 @@
+import { KafkaError } from '#protocol'
+import { type Clock, type Logger, NetworkError, type Timer } from '../../env/env.ts'
+import type { RaftJournal } from './raft-driver.ts'
+
+/** Short, because a failure of another node may leave the quorum without a leader until this node votes. */
+const PAUSE_MS = 200
+
+/**
+ * Requests a vote for a controller that has none, until it has one (KIP-1186). After that it never asks again until the next
+ * start, since a vote is only removed deliberately.
+ */
+export class VoteSeeker {
+  readonly #clock: Clock
+  readonly #logger: Logger
+  readonly #journal: Pick<RaftJournal, 'askForVote'>
+  #timer: Timer | undefined
+  #stopped = false
+
+  constructor(clock: Clock, logger: Logger, journal: Pick<RaftJournal, 'askForVote'>) {
+    this.#clock = clock
+    this.#logger = logger
+    this.#journal = journal
+  }
+
+  start(): void {
+    void this.#ask()
+  }
+
+  stop(): void {
+    this.#stopped = true
+    this.#timer?.cancel()
+  }
+
+  async #ask(): Promise<void> {
+    try {
+      const outcome = await this.#journal.askForVote()
+      if (outcome === 'given') this.#logger.info({}, 'this controller is now a voter')
+      if (outcome !== 'nobody to ask') return
+    } catch (error) {
+      if (!(error instanceof KafkaError) && !(error instanceof NetworkError)) throw error
+      this.#logger.debug({ reason: error.message }, 'not a voter yet')
+    }
+    if (!this.#stopped) this.#timer = this.#clock.after(PAUSE_MS, () => void this.#ask())
+  }
+}

@@ -1,0 +1,71 @@
+import { join } from 'node:path'
+import type { Disk, Random } from '../../env/env.ts'
+import { crcOf } from '../../records/batch.ts'
+
+const FILE = 'log-origin'
+const FORM = /^[0-9a-f]{8}$/
+
+/**
+ * Tells a metadata log from one that was begun anew under the same cluster id, by controllers whose disks are not mounted. Epochs
+ * and offsets do not: they start over. The origin is the checksum of the first batch, which has the time and the first voters.
+ */
+export class LogOrigin {
+  readonly #disk: Disk
+  readonly #path: string
+  /** The origin of the committed log. It never changes. */
+  #committed: string | undefined
+  /** That of the first batch on this disk, which the next leader may still replace. */
+  #ofFirstBatch: string | undefined
+  #storing: Promise<void> | undefined
+
+  constructor(disk: Disk, directory: string) {
+    this.#disk = disk
+    this.#path = join(directory, FILE)
+  }
+
+  /** Undefined for an empty log, and for one whose first snapshot was written by a release without origins. */
+  get id(): string | undefined {
+    return this.#committed ?? this.#ofFirstBatch
+  }
+
+  /** Ignores a damaged file: the leader tells the origin again. */
+  read(): void {
+    const text = this.#disk.readWhole(this.#path)?.toString()
+    if (text === undefined || !FORM.test(text)) return
+    this.#committed = text
+    this.#storing = Promise.resolve()
+  }
+
+  /** Called with the batch at offset 0, or without one if a snapshot replaces the log. */
+  beginsWith(batch: Buffer | undefined): void {
+    this.#ofFirstBatch = batch && crcOf(batch, 0).toString(16).padStart(8, '0')
+  }
+
+  /** Reports whether a node with this origin has another log than the one that this node has seen committed. */
+  isForeign(id: string): boolean {
+    return this.#committed !== undefined && id !== this.#committed
+  }
+
+  /** Stores the origin of a log whose first batch is committed. Rejects with `DiskError`, and may then be called again. */
+  async commit(id = this.id): Promise<void> {
+    if (id === undefined) return
+    this.#committed ??= id
+    this.#storing ??= this.#disk.replaceWhole(this.#path, Buffer.from(this.#committed))
+    try {
+      await this.#storing
+    } catch (error) {
+      this.#storing = undefined
+      throw error
+    }
+  }
+
+  /** Stores a random origin, for a new log that begins with a snapshot and so has no first batch. */
+  invent(random: Random): Promise<void> {
+    return this.commit(random.bytes(4).toString('hex'))
+  }
+
+  /** Resolves when no file is being written. */
+  async idle(): Promise<void> {
+    await Promise.allSettled([this.#storing])
+  }
+}

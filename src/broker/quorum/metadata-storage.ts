@@ -1,0 +1,266 @@
+import { join } from 'node:path'
+import { KafkaError } from '#protocol'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { CLUSTER_METADATA_FOLDER, CLUSTER_METADATA_TOPIC } from '../../config/internal-topics.ts'
+import type { AppendResult } from '../log/append-result.ts'
+import { type AppendOrigin, Log, type LogSlice } from '../log/log.ts'
+import { type LogEnv, makeContext } from '../log/log-context.ts'
+import { OwnCheckpoints } from '../log/own-checkpoints.ts'
+import { resetLog } from '../log/reset-log.ts'
+import { LogOrigin } from './log-origin.ts'
+import { LogShape } from './log-shape.ts'
+import { MetadataLogError } from './metadata-log-error.ts'
+import { readQuorumState, writeQuorumState } from './quorum-state.ts'
+import type { DurableVote } from './raft-actions.ts'
+import { type MetadataBatch, metadataBatches } from './record-batches.ts'
+import { type SnapshotContent, SnapshotFiles, type SnapshotId } from './snapshot-files.ts'
+
+/** Topic id of the metadata log in every cluster, as in Kafka: the reserved UUID with the value 1. */
+const METADATA_TOPIC_ID = Buffer.from('00000000000000000000000000000001', 'hex').toString(
+  'base64url',
+)
+const READ_BYTES = 1 << 20
+
+export interface MetadataStorageOptions {
+  readonly env: LogEnv
+  readonly config: BrokerConfig
+  /** The log directory that contains the metadata log, `__cluster_metadata-0`. */
+  readonly directory: string
+  readonly clusterId: string
+  /** True if that directory has not changed since a `close` that resolved to true. */
+  readonly wasClean?: boolean | undefined
+  /** Called when the log has stored more, or has failed. */
+  readonly onProgress: () => void
+}
+
+/** The metadata found on disk at the start. */
+export interface StoredMetadata {
+  readonly snapshot: ({ id: SnapshotId } & SnapshotContent) | undefined
+  readonly shape: LogShape
+}
+
+/** The metadata on disk: votes, log and snapshots. */
+export class MetadataStorage {
+  readonly snapshots: SnapshotFiles
+  readonly origin: LogOrigin
+  readonly #options: MetadataStorageOptions
+  readonly #path: string
+  #log: Log | undefined
+  /** What `close` would resolve to if the log is not open. */
+  #isClean: boolean
+
+  constructor(options: MetadataStorageOptions) {
+    const { disk, clock, logger } = options.env
+    this.#options = options
+    this.#isClean = options.wasClean ?? false
+    this.#path = join(options.directory, CLUSTER_METADATA_FOLDER)
+    this.snapshots = new SnapshotFiles({ disk, clock, logger, directory: this.#path })
+    this.origin = new LogOrigin(disk, this.#path)
+  }
+
+  get log(): Log {
+    if (this.#log === undefined) throw new TypeError('the metadata log is not open')
+    return this.#log
+  }
+
+  get isOpen(): boolean {
+    return this.#log !== undefined
+  }
+
+  /** Creates the directory and returns the persisted vote, if any. Throws `MetadataLogError` if it belongs to another cluster. */
+  async prepare(): Promise<DurableVote | undefined> {
+    const { env, directory, clusterId } = this.#options
+    const state = readQuorumState(env.disk, this.#path)
+    if (state === undefined) {
+      // Nothing is stored in the directory before its name is.
+      env.disk.makeDirectory(this.#path)
+      await env.disk.syncDirectory(directory)
+      return undefined
+    }
+    if (state.clusterId !== clusterId) {
+      throw new MetadataLogError(
+        `${this.#path} belongs to the cluster ${state.clusterId}, this node to ${clusterId}`,
+      )
+    }
+    const { leaderEpoch: epoch, leaderId, votedId: id, votedDirectoryId: directoryId } = state
+    return { epoch, leaderId, voted: id === -1 ? undefined : { id, directoryId } }
+  }
+
+  /** Resolves when the vote is durable. */
+  persist({ epoch, leaderId, voted }: DurableVote): Promise<void> {
+    const { env, clusterId } = this.#options
+    return writeQuorumState(env.disk, this.#path, {
+      clusterId,
+      leaderId,
+      leaderEpoch: epoch,
+      votedId: voted?.id ?? -1,
+      votedDirectoryId: voted?.directoryId ?? '',
+    })
+  }
+
+  /**
+   * Opens the log and reads the latest snapshot. After a crash while a snapshot replaced the log, the log may not continue
+   * where the snapshot ends. If `isReplaceable` is true, other nodes have all of it, and it is then restarted. Throws
+   * `MetadataLogError` if the log is damaged.
+   */
+  async open(isReplaceable: boolean): Promise<StoredMetadata> {
+    let log = await this.#openLog()
+    this.origin.read()
+    const snapshot = this.snapshots.readNewest()
+    if (snapshot !== undefined && isReplaceable && !continues(log, snapshot.id)) {
+      log = await this.#reopenAt(log, snapshot.id)
+    }
+    const start = snapshot?.id.endOffset ?? 0
+    if (log.logStartOffset > start || log.logEndOffset < start) {
+      throw new MetadataLogError(
+        `${this.#path} is damaged: records from offset ${start} on are needed, ` +
+          `those from ${log.logStartOffset} to ${log.logEndOffset} are there`,
+      )
+    }
+    this.#log = log
+    return { snapshot, shape: this.#shapeOf(log, snapshot?.id) }
+  }
+
+  /** Yields the batches from `start` on, in order and without gaps. */
+  async *batches(start: number): AsyncGenerator<MetadataBatch> {
+    const { log } = this
+    let offset = start
+    while (offset < log.logEndOffset) {
+      const slice = await this.#read(log, offset)
+      for (const batch of metadataBatches(Buffer.concat(slice.chunks), this.#path)) {
+        // A read starts with a whole batch, which the snapshot may cover already.
+        if (batch.endOffset <= start) continue
+        if (batch.baseOffset !== offset) {
+          throw new MetadataLogError(
+            `${this.#path} is damaged: offset ${batch.baseOffset} follows where ${offset} should`,
+          )
+        }
+        if (offset === 0) this.origin.beginsWith(batch.bytes)
+        offset = batch.endOffset
+        yield batch
+      }
+    }
+  }
+
+  append(batch: Buffer, source: AppendOrigin, epoch: number): AppendResult {
+    if (this.log.logEndOffset === 0) this.origin.beginsWith(batch)
+    return this.log.append(batch, source, epoch)
+  }
+
+  /** Replaces the log with the snapshot: everything before and after it is discarded. */
+  async replaceLog(id: SnapshotId): Promise<void> {
+    const { log } = this
+    this.#log = undefined
+    this.origin.beginsWith(undefined)
+    this.#log = await this.#reopenAt(log, id)
+  }
+
+  /**
+   * Drops the part of the log that the older snapshot covers. Returns that snapshot, at whose end the log now starts, or
+   * undefined if nothing was dropped.
+   */
+  async dropPrefix(): Promise<SnapshotId | undefined> {
+    const neededFrom = await this.snapshots.prune()
+    const older = this.snapshots.list().find(({ endOffset }) => endOffset === neededFrom)
+    if (older === undefined || neededFrom <= this.log.logStartOffset) return undefined
+    try {
+      await this.log.advanceLogStart(neededFrom)
+    } catch (error) {
+      // The snapshot may have used up the disk space. The next one allows more of the log to be dropped.
+      if (this.log.failed !== undefined) throw error
+      if (this.log.logStartOffset < neededFrom) return undefined
+    }
+    return older
+  }
+
+  /** Resolves to true if the next start need not check the log. */
+  async close(): Promise<boolean> {
+    await this.origin.idle()
+    await this.#log?.close()
+    return this.#log?.isClean ?? this.#isClean
+  }
+
+  async #reopenAt(log: Log, { endOffset }: SnapshotId): Promise<Log> {
+    await log.abandon()
+    await resetLog(this.#options.env, this.#path, endOffset)
+    return this.#openLog()
+  }
+
+  #openLog(): Promise<Log> {
+    const { env, config, onProgress } = this.#options
+    const overrides = logConfigs(config)
+    const home = new OwnCheckpoints(env, this.#path)
+    const hints = home.read(this.#isClean)
+    this.#isClean = false
+    // What `Log.open` recovers is durable when it returns, even if it was not when the process died.
+    return Log.open({
+      context: makeContext(env),
+      home,
+      hints,
+      directory: this.#path,
+      topic: CLUSTER_METADATA_TOPIC,
+      partition: 0,
+      topicId: METADATA_TOPIC_ID,
+      config: () => config.topicConfig(overrides),
+      flushPolicy: () => 'sync',
+      onProgress,
+    })
+  }
+
+  #shapeOf(log: Log, newest: SnapshotId | undefined): LogShape {
+    const shape = new LogShape()
+    let offset = log.logStartOffset
+    const first = this.snapshots.list().find(({ endOffset }) => endOffset === offset)
+    // Without that snapshot the epoch of the first record serves as well.
+    const epoch = first?.epoch ?? Math.max(0, log.epochAt(offset))
+    shape.beginsAt({ endOffset: offset, epoch })
+    // The snapshot of an empty log only names the first voters. New replicas get all records instead.
+    if (newest !== undefined && newest.endOffset > 0) shape.snapshot = newest
+    while (offset < log.logEndOffset) {
+      const epoch = log.epochAt(offset)
+      const { endOffset } = log.endOffsetForEpoch(epoch)
+      if (endOffset <= offset) {
+        throw new MetadataLogError(`${this.#path} is damaged: offset ${offset} has no epoch`)
+      }
+      shape.appended(epoch, endOffset - offset)
+      offset = endOffset
+    }
+    shape.durableOffset = shape.endOffset
+    return shape
+  }
+
+  async #read(log: Log, offset: number): Promise<LogSlice> {
+    let reason = 'nothing to read'
+    try {
+      const slice = await log.read(offset, READ_BYTES, log.logEndOffset, true)
+      if (slice.nextOffset > offset) return slice
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error
+      reason = error.message
+    }
+    throw new MetadataLogError(`${this.#path} is damaged at offset ${offset}: ${reason}`)
+  }
+}
+
+/** Segments are no larger than the bytes between two snapshots, so that the log before a snapshot can be dropped. */
+function logConfigs(config: BrokerConfig): ReadonlyMap<string, string> {
+  const segmentBytes = Math.min(
+    config.get('metadata.log.segment.bytes'),
+    config.get('metadata.log.max.record.bytes.between.snapshots'),
+  )
+  return new Map([
+    ['cleanup.policy', 'delete'],
+    // Nothing reads what a snapshot has replaced.
+    ['file.delete.delay.ms', '0'],
+    ['retention.ms', '-1'],
+    ['retention.bytes', '-1'],
+    ['segment.bytes', String(segmentBytes)],
+    ['segment.ms', String(config.get('metadata.log.segment.ms'))],
+  ])
+}
+
+/** Reports whether the log continues the snapshot: it starts after the snapshot's last record, or contains the same one. */
+function continues(log: Log, { endOffset, epoch }: SnapshotId): boolean {
+  if (log.logEndOffset < endOffset) return false
+  return log.logStartOffset >= endOffset || log.epochAt(endOffset - 1) === epoch
+}

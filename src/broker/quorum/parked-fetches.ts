@@ -1,0 +1,56 @@
+import type { Clock, Timer } from '../../env/env.ts'
+
+/** The fetch of a replica that has the whole log and waits for more. */
+export interface ParkedFetch {
+  readonly offset: number
+  /** High watermark known to the replica. */
+  readonly highWatermark: number
+  readonly maxWaitMs: number
+  readonly answer: () => void
+  /** Called when this node stops leading. */
+  readonly refuse: () => void
+}
+
+/** Each replica waits for one answer at a time. Beyond this limit the oldest fetch is answered. */
+const MAX_PARKED = 1_000
+
+export class ParkedFetches {
+  readonly #clock: Clock
+  readonly #parked = new Map<ParkedFetch, Timer>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  add(fetch: ParkedFetch): void {
+    const timer = this.#clock.after(fetch.maxWaitMs, () => this.#end(fetch, fetch.answer))
+    this.#parked.set(fetch, timer)
+    if (this.#parked.size <= MAX_PARKED) return
+    for (const oldest of this.#parked.keys()) {
+      this.#end(oldest, oldest.answer)
+      break
+    }
+  }
+
+  answerNews(endOffset: number, highWatermark: number): void {
+    for (const fetch of [...this.#parked.keys()]) {
+      if (endOffset > fetch.offset || highWatermark > fetch.highWatermark) {
+        this.#end(fetch, fetch.answer)
+      }
+    }
+  }
+
+  refuseAll(): void {
+    for (const fetch of [...this.#parked.keys()]) this.#end(fetch, fetch.refuse)
+  }
+
+  close(): void {
+    for (const timer of this.#parked.values()) timer.cancel()
+    this.#parked.clear()
+  }
+
+  #end(fetch: ParkedFetch, tell: () => void): void {
+    this.#parked.get(fetch)?.cancel()
+    if (this.#parked.delete(fetch)) tell()
+  }
+}

@@ -1,0 +1,763 @@
+import {
+  type ControlRequest,
+  type ControlRequestBody,
+  type ControlResponse,
+  type ControlResponseBody,
+  ErrorCode,
+  KafkaError,
+  type MetadataRecord,
+  requireAccepted,
+  toNumber,
+} from '#protocol'
+import { assert } from '../../base/assert.ts'
+import { hostPort } from '../../base/host-port.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { DiskError, type Env, NetworkError, type Timer } from '../../env/env.ts'
+import { pause, within } from '../../env/pause.ts'
+import { refused } from '../log/append-result.ts'
+import { isPassing } from '../log/disk-errors.ts'
+import type { Peers } from '../peer/peers.ts'
+import { AppliedWaits } from './applied-waits.ts'
+import { controlBatch, votersOf } from './control-records.ts'
+import {
+  type JournalAppend,
+  type JournalListener,
+  type MetadataJournal,
+  notController,
+} from './metadata-log.ts'
+import { MetadataLogError } from './metadata-log-error.ts'
+import { MetadataStorage } from './metadata-storage.ts'
+import { ParkedFetches } from './parked-fetches.ts'
+import { PendingBatches } from './pending-batches.ts'
+import type { QuorumPlace } from './quorum-config.ts'
+import { Raft } from './raft.ts'
+import type { Destination, DurableVote, RaftAction } from './raft-actions.ts'
+import type { BatchShape, RaftRequest } from './raft-messages.ts'
+import { RaftTransport } from './raft-transport.ts'
+import {
+  type FetchLimits,
+  keyFromWire,
+  keyToWire,
+  leaderToWire,
+  requestFromWire,
+  requestToWire,
+  responseFromWire,
+  responseToWire,
+} from './raft-wire.ts'
+import { metadataBatch, metadataBatches } from './record-batches.ts'
+import type { SnapshotContent, SnapshotId } from './snapshot-files.ts'
+import { SnapshotSchedule } from './snapshot-schedule.ts'
+import { fetchSnapshot, serveSnapshot } from './snapshot-transfer.ts'
+import { isNoAnswer, type OnWaiting, type QuorumAnswer, StartWatch } from './start-watch.ts'
+import { type NodeEndpoint, type ReplicaKey, VoterHistory, type VoterSet } from './voter-set.ts'
+
+export interface RaftJournalOptions {
+  readonly env: Env
+  readonly config: BrokerConfig
+  /** The log directory that contains the metadata log, `__cluster_metadata-0`. */
+  readonly directory: string
+  readonly clusterId: string
+  readonly nodeId: number
+  /** Id of that log directory, from its meta.properties. */
+  readonly directoryId: string
+  /** True if the directory has not changed since a `stop` that resolved to true. */
+  readonly wasClean?: boolean
+  /** Called at the start, when the ports of the listeners are known. */
+  readonly place: () => QuorumPlace
+  readonly peers: Peers
+  /** Called once if the metadata log can no longer be written. The broker must then stop. */
+  readonly failed: (error: Error) => void
+  /** Called every few seconds while the start waits for other controllers. */
+  readonly onWaiting?: OnWaiting | undefined
+}
+
+interface Asked {
+  readonly answer: (response: ControlResponseBody) => void
+  readonly limits: FetchLimits
+}
+
+/** Limit on the size of a fetch response. A single larger batch is still sent. */
+const MAX_FETCH_BYTES = 8 << 20
+/** A leader without news answers a fetch after this long. */
+const FETCH_WAIT_MS = 500
+/** Delay before a retry when the disk is full. */
+const APPEND_RETRY_MS = 200
+/** How long a stopping leader waits for the others to be told. */
+const LAST_REQUESTS_MS = 500
+const BEGUN_ANEW =
+  'the controller has begun a new metadata log, which this node does not follow; restart it with its former data directory'
+
+/**
+ * The metadata log as one replica of a quorum, which may have a single voter. It drives `Raft` and carries out its actions
+ * one after another, so that nothing leaves this node before the state it depends on is on disk.
+ */
+export class RaftJournal implements MetadataJournal {
+  readonly #options: RaftJournalOptions
+  readonly #storage: MetadataStorage
+  readonly #snapshots: SnapshotSchedule
+  readonly #transport: RaftTransport
+  readonly #pending = new PendingBatches()
+  readonly #parked: ParkedFetches
+  readonly #appliedWaits: AppliedWaits
+  /** Requests of other nodes that are not answered yet, by token. */
+  readonly #asked = new Map<number, Asked>()
+  readonly #underWay = new Set<Promise<void>>()
+  #lastToken = 0
+  #raft: Raft | undefined
+  #listener: JournalListener | undefined
+  #announcedLeaderId = -1
+  /** Origin of the last foreign log that was reported. */
+  #reportedOrigin: string | undefined
+  #queue: RaftAction[] = []
+  #working = false
+  #timer: { readonly atMs: number; readonly timer: Timer } | undefined
+  #ready: { readonly resolve: () => void; readonly reject: (error: Error) => void } | undefined
+  #failure: KafkaError | undefined
+  #stopped = false
+  #stopping: Promise<boolean> | undefined
+
+  constructor(options: RaftJournalOptions) {
+    const { env, config, directory, clusterId, wasClean } = options
+    this.#options = options
+    this.#storage = new MetadataStorage({
+      env,
+      config,
+      directory,
+      clusterId,
+      wasClean,
+      onProgress: () => this.#progressed(),
+    })
+    this.#snapshots = new SnapshotSchedule(config, env.logger, this.#storage)
+    this.#transport = new RaftTransport(options.peers)
+    this.#parked = new ParkedFetches(env.clock)
+    this.#appliedWaits = new AppliedWaits(env.clock, () => this.#raft?.leaderState)
+  }
+
+  get leaderId(): number {
+    return this.#announcedLeaderId
+  }
+
+  get leaderEpoch(): number {
+    return this.#raft?.epoch ?? 0
+  }
+
+  get leaderEndpoint(): NodeEndpoint | undefined {
+    return this.#announcedLeaderId === -1 ? undefined : this.#raft?.leader.endpoint
+  }
+
+  get nodeIds(): readonly number[] {
+    const followers = [...(this.#raft?.leaderState?.replicas ?? [])]
+    const voters = this.#raft?.voters.voters ?? []
+    return [...voters.map(({ id }) => id), ...followers.map(({ key }) => key.id)]
+  }
+
+  get isCaughtUp(): boolean {
+    return this.#raft?.isActive ?? false
+  }
+
+  get endOffset(): number {
+    return this.raft.log.endOffset
+  }
+
+  /**
+   * This replica's view of the quorum. Throws NOT_CONTROLLER while this node reads its log: other nodes may still take it
+   * for the controller that it was before its restart.
+   */
+  get raft(): Raft {
+    if (this.#raft === undefined) throw notController()
+    return this.#raft
+  }
+
+  get #reader(): JournalListener {
+    assert(this.#listener !== undefined, 'the journal is started before it is used')
+    return this.#listener
+  }
+
+  async start(listener: JournalListener): Promise<void> {
+    assert(this.#listener === undefined, 'a journal is started once')
+    this.#listener = listener
+    const { env, nodeId, directoryId, config } = this.#options
+    const { endpoint, voters: first, bootstrap } = this.#options.place()
+    const durable = await this.#storage.prepare()
+    const wasFollower = durable !== undefined && durable.leaderId !== nodeId
+    const { snapshot, shape } = await this.#storage.open(wasFollower)
+    const voters = new VoterHistory(first)
+    const start = snapshot?.id.endOffset ?? 0
+    if (snapshot !== undefined) {
+      if (snapshot.voters !== undefined) voters.add(start - 1, snapshot.voters)
+      listener.load(snapshot.records, start)
+    }
+    for await (const batch of this.#storage.batches(start)) {
+      for (const record of batch.control) {
+        const set = votersOf(record)
+        if (set !== undefined) voters.add(record.offset, set)
+      }
+      this.#pending.add({ sizeBytes: batch.bytes.length, ...batch })
+    }
+    this.#raft = new Raft({
+      self: { id: nodeId, directoryId },
+      endpoint,
+      times: () => ({
+        electionTimeoutMs: config.get('controller.quorum.election.timeout.ms'),
+        fetchTimeoutMs: config.get('controller.quorum.fetch.timeout.ms'),
+        electionBackoffMaxMs: config.get('controller.quorum.election.backoff.max.ms'),
+        retryBackoffMs: config.get('controller.quorum.retry.backoff.ms'),
+      }),
+      random: env.random,
+      log: shape,
+      voters,
+      bootstrap,
+      durable,
+    })
+    const watch = new StartWatch({
+      clock: env.clock,
+      logger: env.logger,
+      raft: this.raft,
+      bootstrap,
+      ask: (place) => this.#quorumStateAt(place),
+      onWaiting: this.#options.onWaiting,
+    })
+    try {
+      await new Promise<void>((resolve, reject) => {
+        this.#ready = { resolve, reject }
+        this.#run(this.raft.start(this.#nowMs))
+      })
+    } finally {
+      watch.stop()
+    }
+  }
+
+  requireLeadership(): void {
+    // The timer that makes a leader resign may be late.
+    this.#run(this.raft.tick(this.#nowMs))
+    if (!this.raft.isActive) throw notController()
+  }
+
+  append(records: readonly MetadataRecord[], encoded?: readonly Buffer[]): JournalAppend {
+    assert(records.length > 0, 'a batch of metadata has records')
+    const { raft } = this
+    if (this.#failure !== undefined) throw this.#failure
+    if (!raft.isActive || this.#stopped) throw notController()
+    const batch = metadataBatch(records, this.#options.env.clock.now(), encoded)
+    // The queue of a leader is empty, unless a change of voters is waiting for disk space. That must be written first.
+    const { errorCode, baseOffset, message } =
+      this.#queue.length > 0
+        ? refused(ErrorCode.KAFKA_STORAGE_ERROR)
+        : this.#storage.append(batch, 'coordinator', raft.epoch)
+    if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR && raft.voters.size > 1) {
+      this.#options.env.clock.endOfTick(() => this.#run(raft.resign(this.#nowMs)))
+      throw notController()
+    }
+    if (errorCode !== ErrorCode.NONE) {
+      throw new KafkaError(errorCode, message)
+    }
+    assert(baseOffset === raft.log.endOffset, 'the log ends where the quorum says')
+    raft.appended(records.length)
+    const endOffset = raft.log.endOffset
+    this.#pending.add({ baseOffset, endOffset, sizeBytes: batch.length, records: () => records })
+    return { baseOffset, committed: this.#pending.committed(endOffset) }
+  }
+
+  appliedEverywhere(): Promise<void> {
+    return this.#appliedWaits.until(this.raft.highWatermark)
+  }
+
+  /** Changes the voters. Resolves when the change is committed. Throws, or rejects with, `KafkaError`. */
+  changeVoters(voters: VoterSet): Promise<void> {
+    const { offset, actions } = this.raft.changeVoters(voters, this.#nowMs)
+    const committed = this.#pending.committed(offset + 1)
+    this.#run(actions)
+    return committed
+  }
+
+  /** Answers messages of the quorum from other nodes. Returns undefined for all other messages. */
+  receive(request: ControlRequest): ControlResponseBody | Promise<ControlResponseBody> | undefined {
+    if (request.request === 'fetchSnapshot') {
+      return serveSnapshot(
+        this.#started(),
+        this.#storage.snapshots,
+        request.fetchSnapshot,
+        this.#nowMs,
+      )
+    }
+    if (request.request === 'quorumState') return { quorumState: this.#quorumState() }
+    const known = requestFromWire(request)
+    if (known === undefined) return undefined
+    const raft = this.#started()
+    const token = ++this.#lastToken
+    return new Promise((resolve) => {
+      this.#asked.set(token, { answer: resolve, limits: known.limits })
+      this.#run(raft.request(known.request, token, this.#nowMs))
+    })
+  }
+
+  /**
+   * Asks the leader for a vote for this node (KIP-1186). Rejects with `NetworkError`, or with `KafkaError` if
+   * the leader refuses.
+   */
+  async askForVote(): Promise<'given' | 'voted already' | 'nobody to ask'> {
+    const { self, endpoint, isVoter, leader } = this.#started()
+    if (isVoter) return 'voted already'
+    if (endpoint === undefined || leader.endpoint === undefined) return 'nobody to ask'
+    const joinQuorum = { voter: { key: keyToWire(self), endpoint } }
+    await this.#ask(leader.endpoint, { joinQuorum })
+    return 'given'
+  }
+
+  /** Returns the replica that answers at this address; undefined if none of this cluster does. */
+  async nodeAt(endpoint: NodeEndpoint): Promise<ReplicaKey | undefined> {
+    try {
+      return keyFromWire((await this.#quorumStateAt(endpoint)).replica)
+    } catch (error) {
+      if (isNoAnswer(error)) return undefined
+      throw error
+    }
+  }
+
+  async #quorumStateAt(endpoint: NodeEndpoint): Promise<QuorumAnswer> {
+    return (await this.#ask(endpoint, { quorumState: {} })).quorumState ?? {}
+  }
+
+  async #ask(endpoint: NodeEndpoint, request: ControlRequestBody): Promise<ControlResponse> {
+    const answer = await this.#transport.send(endpoint, 'urgent', request, this.#requestTimeoutMs)
+    requireAccepted(answer)
+    return answer
+  }
+
+  get #requestTimeoutMs(): number {
+    return this.#options.config.get('controller.quorum.request.timeout.ms')
+  }
+
+  /**
+   * Reports whether this node may hear from a leader of the quorum. Asks the other voters whether they run: without a majority
+   * there is none. A node whose log has failed does not learn of a new one.
+   */
+  async mayHaveLeader(): Promise<boolean> {
+    if (this.#failure !== undefined) return false
+    const { self, voters } = this.raft
+    const others = voters.others(self)
+    const found = await Promise.all(others.map(({ endpoint }) => this.nodeAt(endpoint)))
+    const missing = found.filter((replica) => replica === undefined).length
+    return voters.size - missing >= voters.majority
+  }
+
+  #quorumState() {
+    const { self, leader, voters } = this.#started()
+    return {
+      replica: keyToWire(self),
+      leader: leaderToWire(leader),
+      voters: voters.voters.map((voter) => ({ key: keyToWire(voter), endpoint: voter.endpoint })),
+      clusterId: this.#options.clusterId,
+    }
+  }
+
+  stop(): Promise<boolean> {
+    this.#stopping ??= this.#stop()
+    return this.#stopping
+  }
+
+  async #stop(): Promise<boolean> {
+    // Appends that only wait for the disk are still committed, unless the disk is full.
+    if (this.#raft?.isActive && this.#failure === undefined) {
+      await Promise.allSettled([this.#storage.log.flush()])
+    }
+    const endEpoch = this.#raft?.stop()
+    this.#stopped = true
+    // If the start has failed, this node may never have taken part in the quorum.
+    if (endEpoch !== undefined && this.#failure === undefined) this.#run(endEpoch)
+    this.#timer?.timer.cancel()
+    this.#pending.rejectAll(notController())
+    this.#ready?.reject(notController())
+    await this.#urgentRequestsEnded()
+    for (const token of this.#asked.keys()) this.#refuse(token)
+    this.#parked.close()
+    this.#appliedWaits.close()
+    this.#transport.close()
+    await this.#snapshots.idle()
+    return this.#storage.close()
+  }
+
+  /** Waits briefly for urgent requests in flight, so that the next leader learns that it should stand. */
+  async #urgentRequestsEnded(): Promise<void> {
+    if (this.#underWay.size === 0) return
+    const { clock } = this.#options.env
+    await within(clock, LAST_REQUESTS_MS, Promise.all(this.#underWay), () => undefined)
+  }
+
+  get #nowMs(): number {
+    return this.#options.env.clock.monotonicMs()
+  }
+
+  #started(): Raft {
+    if (this.#raft !== undefined && !this.#stopped) return this.#raft
+    throw new KafkaError(ErrorCode.BROKER_NOT_AVAILABLE, 'this node is starting or stopping')
+  }
+
+  // Actions.
+
+  #run(actions: readonly RaftAction[]): void {
+    for (const action of actions) this.#queue.push(action)
+    this.#work()
+  }
+
+  #work(): void {
+    if (this.#working || this.#failure !== undefined) return
+    for (;;) {
+      const action = this.#queue.shift()
+      if (action === undefined) break
+      const done = this.#do(action)
+      if (done === undefined) continue
+      this.#working = true
+      const goOn = () => {
+        this.#working = false
+        this.#work()
+      }
+      done.then(goOn, (error: unknown) => this.#fail(error))
+      return
+    }
+    this.#settled()
+  }
+
+  #do(action: RaftAction): Promise<void> | undefined {
+    switch (action.type) {
+      case 'persist':
+        return this.#persist(action.state)
+      case 'send':
+        this.#send(action.to, action.request)
+        return undefined
+      case 'respond':
+        this.#answer(action.token, responseToWire(action.response))
+        return undefined
+      case 'serve':
+        this.#park(action)
+        return undefined
+      case 'appendControl':
+        return this.#appendControl(action)
+      case 'append':
+        return this.#appendFetched(action.batches)
+      case 'truncate':
+        return this.#truncate(action)
+      case 'fetchSnapshot':
+        void this.#loadSnapshot(action.id, action.from)
+        return undefined
+      case 'commit':
+        this.#snapshots.newBytes += this.#pending.apply(action.highWatermark, this.#reader)
+        return undefined
+      case 'changed':
+        if (action.leaderId !== this.#options.nodeId) this.#stoppedLeading()
+        return undefined
+      case 'fatal':
+        return Promise.reject(new MetadataLogError(action.reason))
+    }
+  }
+
+  /** Stores the vote. Skipped if the next action replaces it before anything else happens. */
+  #persist(state: DurableVote): Promise<void> | undefined {
+    const next = this.#queue.find(({ type }) => type !== 'changed')
+    if (next?.type === 'persist') return undefined
+    return this.#storage.persist(state).catch((error: unknown) => {
+      if (!isPassing(error)) throw error
+      return this.#retryLater({ type: 'persist', state })
+    })
+  }
+
+  #send(to: Destination, request: RaftRequest): void {
+    const { config } = this.#options
+    const isFetch = request.type === 'fetch'
+    const maxWaitMs = Math.min(FETCH_WAIT_MS, config.get('controller.quorum.fetch.timeout.ms') / 4)
+    const limits = { maxBytes: MAX_FETCH_BYTES, maxWaitMs: Math.floor(maxWaitMs) }
+    const timeoutMs = this.#requestTimeoutMs + (isFetch ? limits.maxWaitMs : 0)
+    const lane = isFetch ? 'fetch' : 'urgent'
+    const exchange = this.#transport
+      .send(to.endpoint, lane, requestToWire(request, limits), timeoutMs)
+      .then((message) => {
+        this.#checkOrigin(message, to)
+        return responseFromWire(request, message)
+      })
+      .then(
+        (response) => this.#run(this.raft.response(to.id, request, response, this.#nowMs)),
+        (error: unknown) => {
+          const { logger } = this.#options.env
+          logger.debug({ ...to.endpoint, type: request.type, err: error }, 'no answer')
+          const nobodyListens = error instanceof NetworkError && error.code === 'ECONNREFUSED'
+          const isForeign =
+            error instanceof KafkaError && error.code === ErrorCode.INCONSISTENT_CLUSTER_ID
+          this.#run(this.raft.failed(request, this.#nowMs, nobodyListens || isForeign))
+        },
+      )
+      .catch((error: unknown) => this.#fail(error))
+      .finally(() => this.#underWay.delete(exchange))
+    if (!isFetch) this.#underWay.add(exchange)
+  }
+
+  /** Throws if the sender has another log, which would replace the only true metadata. Otherwise learns the origin from a leader. */
+  #checkOrigin({ quorumFetch }: ControlResponse, { endpoint }: Destination): void {
+    const id = quorumFetch?.logOrigin
+    if (!id || this.#stopped) return
+    const { origin } = this.#storage
+    const isCommitted = toNumber(quorumFetch.highWatermark ?? 0) > 0
+    if (origin.isForeign(id)) {
+      if (isCommitted && id !== this.#reportedOrigin) {
+        this.#reportedOrigin = id
+        const controller = hostPort(endpoint.host, endpoint.port)
+        this.#options.env.logger.error({ controller }, BEGUN_ANEW)
+      }
+      throw new KafkaError(ErrorCode.INCONSISTENT_CLUSTER_ID, BEGUN_ANEW)
+    }
+    if (!isCommitted) return
+    origin.commit(id).catch((error: unknown) => {
+      if (!isPassing(error)) this.#fail(error)
+    })
+  }
+
+  #answer(token: number, response: ControlResponseBody): void {
+    // Followers tell it, too: their epoch may be one that the controllers of the true log have not reached.
+    if (response.quorumFetch) response.quorumFetch.logOrigin = this.#storage.origin.id ?? null
+    this.#asked.get(token)?.answer(response)
+    this.#asked.delete(token)
+  }
+
+  #refuse(token: number): void {
+    const refusal = this.raft.emptyFetch(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    this.#answer(token, responseToWire(refusal))
+  }
+
+  #park({ token, request }: Extract<RaftAction, { type: 'serve' }>): void {
+    const asked = this.#asked.get(token)
+    if (asked === undefined) return
+    const { maxBytes, maxWaitMs } = asked.limits
+    this.#parked.add({
+      offset: request.offset,
+      highWatermark: request.highWatermark,
+      maxWaitMs: Math.min(maxWaitMs, FETCH_WAIT_MS),
+      answer: () => void this.#serve(token, request.offset, Math.min(maxBytes, MAX_FETCH_BYTES)),
+      refuse: () => this.#refuse(token),
+    })
+  }
+
+  async #serve(token: number, offset: number, maxBytes: number): Promise<void> {
+    const { raft } = this
+    const head = raft.emptyFetch(ErrorCode.NONE)
+    try {
+      const { log } = this.#storage
+      const isThere = offset >= log.logStartOffset && offset < log.writtenOffset
+      const slice = isThere ? await log.read(offset, maxBytes, log.writtenOffset, true) : undefined
+      if (raft.epoch !== head.leader.epoch) this.#refuse(token)
+      else this.#answer(token, responseToWire(head, Buffer.concat(slice?.chunks ?? [])))
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error
+      this.#answer(token, responseToWire(raft.emptyFetch(ErrorCode.KAFKA_STORAGE_ERROR)))
+    }
+  }
+
+  #appendControl(
+    action: Extract<RaftAction, { type: 'appendControl' }>,
+  ): Promise<void> | undefined {
+    const { records, epoch } = action
+    const { log } = this.#storage
+    const batch = controlBatch(records, this.raft.voters, this.#options.env.clock.now())
+    const { errorCode } = this.#storage.append(batch, 'coordinator', epoch)
+    if (errorCode !== ErrorCode.NONE) return this.#retryLater(action)
+    const endOffset = log.logEndOffset
+    const { baseOffset } = action
+    this.#pending.add({ baseOffset, endOffset, sizeBytes: batch.length, records: () => [] })
+    this.#options.env.clock.endOfTick(() => {
+      log.flush().catch((error: unknown) => this.#resignIfFull(error, epoch))
+    })
+    return undefined
+  }
+
+  /**
+   * Steps down if there is no disk space for the first record of the epoch. Such a leader would never become active, and its
+   * followers would stay with it.
+   */
+  #resignIfFull(error: unknown, epoch: number): void {
+    const isFull = error instanceof KafkaError && error.code === ErrorCode.KAFKA_STORAGE_ERROR
+    if (!isFull || this.#stopped || this.raft.epoch !== epoch) return
+    this.#run(this.raft.resign(this.#nowMs))
+  }
+
+  #appendFetched(batches: readonly BatchShape[]): Promise<void> | undefined {
+    for (const [index, { bytes }] of batches.entries()) {
+      // Decoded before they are stored, since a majority that has stored records which it cannot read would never start again,
+      // and not when they are committed, since applying thousands of them occupies that turn long enough.
+      const decoded = [...metadataBatches(bytes, 'a fetched batch')].map((batch) => {
+        const records = batch.records()
+        return { ...batch, sizeBytes: bytes.length, records: () => records }
+      })
+      const { errorCode } = this.#storage.append(bytes, 'replication', this.raft.epoch)
+      if (errorCode !== ErrorCode.NONE) {
+        return this.#retryLater({ type: 'append', batches: batches.slice(index) })
+      }
+      for (const batch of decoded) this.#pending.add(batch)
+    }
+    return undefined
+  }
+
+  /** Retries an action while the disk is full. All later actions wait, since they depend on it. */
+  #retryLater(action: RaftAction): Promise<void> {
+    this.#queue.unshift(action)
+    // A node with free space may lead by now, and callers that wait for this node must learn that.
+    if (this.raft.role !== 'leader') this.#stoppedLeading()
+    return this.#pause()
+  }
+
+  #pause(): Promise<void> {
+    return pause(this.#options.env.clock, APPEND_RETRY_MS)
+  }
+
+  async #truncate(action: Extract<RaftAction, { type: 'truncate' }>): Promise<void> {
+    const { endOffset } = action
+    this.#pending.truncate(endOffset)
+    const { log } = this.#storage
+    try {
+      await log.truncateTo(endOffset)
+    } catch (error) {
+      // Without disk space to record the truncation, the log stays as it is.
+      if (!log.isOpen) throw error
+      return this.#retryLater(action)
+    }
+    const { logEndOffset } = log
+    assert(logEndOffset === endOffset, 'the log is cut between batches')
+  }
+
+  async #loadSnapshot(id: SnapshotId, from: Destination): Promise<void> {
+    const { raft } = this
+    const { logger, clock } = this.#options.env
+    try {
+      const bytes = await fetchSnapshot({
+        id,
+        replica: raft.self,
+        epoch: raft.epoch,
+        ask: (request) =>
+          this.#transport.send(from.endpoint, 'fetch', request, this.#requestTimeoutMs),
+        progressed: () => raft.snapshotProgressed(id, this.#nowMs),
+      })
+      if (this.#stopped || this.#working || !raft.snapshotArrived(id)) {
+        raft.snapshotFailed(id, this.#nowMs)
+      } else {
+        await this.#takeSnapshotOver(id, bytes)
+      }
+    } catch (error) {
+      logger.warn({ ...id, err: error }, 'a snapshot could not be fetched')
+      // There may be disk space for it soon.
+      if (isPassing(error)) await this.#pause()
+      raft.snapshotFailed(id, this.#nowMs)
+    }
+    clock.endOfTick(() => this.#work())
+  }
+
+  /**
+   * Replaces the log with a snapshot of the leader. No other action is carried out in the meantime. Rejects if the snapshot
+   * could not be stored.
+   */
+  async #takeSnapshotOver(id: SnapshotId, bytes: Buffer): Promise<void> {
+    const { snapshots } = this.#storage
+    this.#working = true
+    let isKept = false
+    try {
+      const content = await snapshots.adopt(id, bytes)
+      isKept = true
+      await this.#replaceLog(id, content)
+      this.#working = false
+    } catch (error) {
+      const isDiskBroken = error instanceof DiskError && !isPassing(error)
+      if (isKept || isDiskBroken) {
+        this.#fail(error)
+        return
+      }
+      this.raft.snapshotRefused()
+      this.#working = false
+      this.#work()
+      throw error
+    }
+  }
+
+  async #replaceLog(id: SnapshotId, { records, voters }: SnapshotContent): Promise<void> {
+    await this.#snapshots.idle()
+    await this.#storage.replaceLog(id)
+    this.#pending.truncate(0)
+    this.#snapshots.newBytes = 0
+    this.#reader.load(records, id.endOffset)
+    this.#options.env.logger.info({ ...id }, 'snapshot loaded from the leader')
+    for (const action of this.raft.snapshotLoaded(id, voters, this.#nowMs)) this.#queue.push(action)
+  }
+
+  // Progress.
+
+  #progressed(): void {
+    if (this.#raft === undefined || !this.#storage.isOpen) return
+    const { failed } = this.#storage.log
+    if (failed !== undefined) this.#fail(failed)
+    else this.#work()
+  }
+
+  /** Called when all actions have been carried out. Reports to `Raft` what is durable, and answers fetches that wait for news. */
+  #settled(): void {
+    const { raft } = this
+    const { log } = this.#storage
+    if (Math.min(log.recoveryPoint, raft.log.endOffset) > raft.log.durableOffset) {
+      this.#run(raft.flushed(log.recoveryPoint, this.#nowMs))
+      return
+    }
+    this.#announceLeader()
+    if (raft.isCaughtUp) {
+      this.#ready?.resolve()
+      this.#ready = undefined
+    }
+    const { highWatermark } = raft.emptyFetch(ErrorCode.NONE)
+    this.#parked.answerNews(log.writtenOffset, highWatermark)
+    this.#appliedWaits.progressed()
+    this.#snapshots.writeWhenDue(raft, this.#reader, (error) => this.#fail(error))
+    this.#setTimer()
+  }
+
+  #setTimer(): void {
+    const atMs = this.#stopped ? Number.POSITIVE_INFINITY : this.raft.deadlineMs
+    if (this.#timer?.atMs === atMs) return
+    this.#timer?.timer.cancel()
+    this.#timer = undefined
+    if (atMs === Number.POSITIVE_INFINITY) return
+    const run = () => {
+      this.#timer = undefined
+      this.#run(this.raft.tick(this.#nowMs))
+    }
+    const delayMs = Math.max(1, Math.ceil(atMs - this.#nowMs))
+    this.#timer = { atMs, timer: this.#options.env.clock.after(delayMs, run) }
+  }
+
+  #stoppedLeading(): void {
+    this.#pending.rejectAll(notController())
+    this.#parked.refuseAll()
+    this.#announceLeader()
+  }
+
+  /**
+   * Announces a change of leader. This node counts as leader only once it has committed a record of its own epoch, and another
+   * one once it has answered: without a majority, a node returns to its last leader after each election.
+   */
+  #announceLeader(): void {
+    if (this.#stopped) return
+    const { raft } = this
+    const leaderId = raft.isInTouch || raft.isActive ? raft.leaderId : -1
+    if (leaderId === this.#announcedLeaderId) return
+    this.#announcedLeaderId = leaderId
+    const { logger } = this.#options.env
+    const fields = { leaderId, leaderEpoch: raft.epoch }
+    // With a single voter this is not news.
+    if (raft.voters.size === 1) logger.debug(fields, 'quorum leader')
+    else logger.info(fields, 'quorum leader')
+    this.#reader.leaderChanged(leaderId)
+  }
+
+  #fail(error: unknown): void {
+    if (this.#failure !== undefined) return
+    this.#failure = new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, 'the metadata log has failed')
+    this.#raft?.stop()
+    this.#timer?.timer.cancel()
+    this.#pending.rejectAll(this.#failure)
+    const reason = error instanceof Error ? error : new Error(String(error))
+    this.#ready?.reject(reason)
+    this.#options.failed(reason)
+  }
+}

@@ -1,0 +1,928 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { assert } from '../../base/assert.ts'
+import type { Random } from '../../env/env.ts'
+import { LeaderState } from './leader-state.ts'
+import type { LogShape } from './log-shape.ts'
+import type { ControlRecords, Destination, DurableVote, RaftAction } from './raft-actions.ts'
+import type {
+  BatchShape,
+  BeginEpochRequest,
+  EndEpochRequest,
+  FetchRequest,
+  FetchResponse,
+  LeaderHint,
+  RaftRequest,
+  RaftResponse,
+  VoteRequest,
+  VoteResponse,
+} from './raft-messages.ts'
+import type { SnapshotId } from './snapshot-files.ts'
+import { Tally } from './tally.ts'
+import {
+  fits,
+  type NodeEndpoint,
+  type ReplicaKey,
+  type Voter,
+  type VoterHistory,
+  VoterSet,
+} from './voter-set.ts'
+
+export interface RaftTimes {
+  /** A candidate waits this long for votes, plus a random time of up to the same length. */
+  readonly electionTimeoutMs: number
+  /** After this long without an answer from the leader, a voter asks for pre-votes. */
+  readonly fetchTimeoutMs: number
+  readonly electionBackoffMaxMs: number
+  /** Delay after a failed fetch. */
+  readonly retryBackoffMs: number
+}
+
+export interface RaftOptions {
+  readonly self: ReplicaKey
+  /** Undefined if this node never votes, because it has no controller role. */
+  readonly endpoint: NodeEndpoint | undefined
+  readonly times: () => RaftTimes
+  readonly random: Random
+  readonly log: LogShape
+  readonly voters: VoterHistory
+  /** Where to look for the quorum if no voter is known, or none answers. */
+  readonly bootstrap: readonly NodeEndpoint[]
+  /** The vote that was persisted; undefined on an empty disk. */
+  readonly durable: DurableVote | undefined
+}
+
+export type RaftRole =
+  | 'unattached'
+  | 'prospective'
+  | 'candidate'
+  | 'leader'
+  | 'follower'
+  | 'resigned'
+
+const NOBODY = -1
+/** Limit of the random delay before an election, which keeps the voters that miss a leader from standing all at once. */
+const LONGEST_PAUSE_BEFORE_STANDING_MS = 100
+/**
+ * Limit on how far the epoch of a message may be ahead. A real candidate is at most a few elections ahead, and a
+ * single forged message must not use up the epochs. A node that was away for longer learns the epoch from the answers
+ * to its own requests.
+ */
+const MOST_EPOCHS_AHEAD = 1_000
+
+/**
+ * One replica of the metadata log, as a pure state machine (KIP-595, KIP-853, KIP-996): events in, actions out, with the
+ * time as a parameter.
+ *
+ * | role | meaning | ends |
+ * | --- | --- | --- |
+ * | unattached | knows no leader; may have voted | when it learns of a leader; after a timeout -> prospective (voters) |
+ * | prospective | asks for pre-votes, epoch unchanged | with a majority -> candidate; otherwise -> follower or unattached |
+ * | candidate | asks for votes in a new epoch | with a majority -> leader; after a timeout -> prospective |
+ * | leader | appends, and commits what a majority has stored | after 1.5 fetch timeouts without a majority -> resigned |
+ * | follower | fetches from the leader | after a fetch timeout without an answer -> prospective (observers: unattached) |
+ * | resigned | has led this epoch and must not do so again | after an election timeout -> prospective, in the next epoch |
+ *
+ * A node that learns of a higher epoch becomes unattached in it, whatever its role; only fetch requests are not trusted in
+ * this. An observer is a replica outside the voter set, and only ever unattached or follower. A leader that is removed from
+ * the voters leads until its removal is committed.
+ */
+export class Raft {
+  readonly log: LogShape
+  readonly voterHistory: VoterHistory
+  readonly self: ReplicaKey
+  /** Address of this node for other nodes; undefined if it never votes. */
+  readonly endpoint: NodeEndpoint | undefined
+  readonly #times: () => RaftTimes
+  readonly #random: Random
+  readonly #bootstrap: readonly NodeEndpoint[]
+  #actions: RaftAction[] = []
+
+  #role: RaftRole = 'unattached'
+  #epoch: number
+  #leaderId: number
+  #leaderEndpoint: NodeEndpoint | undefined
+  #voted: ReplicaKey | undefined
+  #highWatermark: number
+  #leader: LeaderState | undefined
+  /** Set while prospective or candidate. */
+  #tally: Tally | undefined
+  /** End of the election timeout, the fetch timeout or a pause, depending on the role. */
+  #deadlineMs = 0
+  /** When a follower fetches again, an unattached node asks for the leader, or a leader announces itself. */
+  #nextSendMs = 0
+  /** The only fetch in flight. Answers to earlier ones are ignored. */
+  #fetching: FetchRequest | undefined
+  #loadingSnapshot: SnapshotId | undefined
+  /** True while a snapshot replaces the log. Until that is done the node does not fetch, stand for election or append. */
+  #replacingLog = false
+  /** When the leader of this epoch last answered; undefined before that. */
+  #leaderHeardAtMs: number | undefined
+  /** High watermark last reported by the leader of this epoch; -1 before that. */
+  #leaderHighWatermark = -1
+  /** True if this node was the only voter when it became leader, so that no other can have committed anything. */
+  #wasAlone = false
+  #probed = 0
+  #stopped = false
+
+  constructor(options: RaftOptions) {
+    this.self = options.self
+    this.log = options.log
+    this.voterHistory = options.voters
+    this.endpoint = options.endpoint
+    this.#times = options.times
+    this.#random = options.random
+    this.#bootstrap = options.bootstrap
+    this.#epoch = Math.max(options.durable?.epoch ?? 0, this.log.lastEpoch)
+    const isCurrent = options.durable?.epoch === this.#epoch
+    this.#leaderId = isCurrent ? (options.durable?.leaderId ?? NOBODY) : NOBODY
+    this.#voted = isCurrent ? options.durable?.voted : undefined
+    this.#highWatermark = this.log.snapshot?.endOffset ?? this.log.startOffset
+  }
+
+  get role(): RaftRole {
+    return this.#role
+  }
+
+  get epoch(): number {
+    return this.#epoch
+  }
+
+  get leaderId(): number {
+    return this.#leaderId
+  }
+
+  get leader(): LeaderHint {
+    return {
+      epoch: this.#epoch,
+      leaderId: this.#leaderId,
+      endpoint: this.#role === 'leader' ? this.endpoint : this.#leaderEndpoint,
+    }
+  }
+
+  /** True if the leader that this node follows has answered, and has not gone since. */
+  get isInTouch(): boolean {
+    return this.#role === 'follower' && this.#leaderHeardAtMs !== undefined
+  }
+
+  get highWatermark(): number {
+    return this.#highWatermark
+  }
+
+  /** A replica that is silent for longer counts as gone. */
+  get patienceMs(): number {
+    return this.#times().fetchTimeoutMs
+  }
+
+  get voters(): VoterSet {
+    return this.voterHistory.latest
+  }
+
+  /** Undefined unless this node leads. */
+  get leaderState(): LeaderState | undefined {
+    return this.#leader
+  }
+
+  /**
+   * True until the removal of this node from the voters is committed. Of two voters, the one that has the record of its own
+   * removal may be the only one that can win an election, and the removal needs a leader to be committed.
+   */
+  get isVoter(): boolean {
+    return this.endpoint !== undefined && this.#mayVote(this.self)
+  }
+
+  #mayVote(key: ReplicaKey): boolean {
+    return this.voterHistory.mayCount(this.#highWatermark).some((set) => set.has(key))
+  }
+
+  /**
+   * True if this node leads and has committed a record of its own epoch, and with it everything before. A single voter
+   * is active at once.
+   */
+  get isActive(): boolean {
+    if (this.#leader === undefined) return false
+    return this.#wasAlone || this.#hasCommittedInEpoch
+  }
+
+  get #hasCommittedInEpoch(): boolean {
+    const { epochStartOffset = Number.POSITIVE_INFINITY } = this.#leader ?? {}
+    return this.#highWatermark > epochStartOffset
+  }
+
+  /** True if this node is the active leader, or has everything that its leader last reported as committed. */
+  get isCaughtUp(): boolean {
+    if (this.#role !== 'follower') return this.isActive
+    return this.#leaderHighWatermark >= 0 && this.#highWatermark >= this.#leaderHighWatermark
+  }
+
+  /** Latest time for the next call of `tick`. */
+  get deadlineMs(): number {
+    if (this.#stopped) return Number.POSITIVE_INFINITY
+    const sends = this.#role === 'leader' || this.#maySend
+    return sends ? Math.min(this.#deadlineMs, this.#nextSendMs) : this.#deadlineMs
+  }
+
+  /** Must be called first. A node that led the current epoch before its restart has resigned in it. */
+  start(nowMs: number): RaftAction[] {
+    this.#nextSendMs = nowMs
+    this.#deadlineMs = nowMs + this.#electionTimeoutMs()
+    if (this.isVoter && this.#isAlone) {
+      this.#becomeCandidate(nowMs)
+    } else if (this.#leaderId === this.self.id) {
+      this.#role = 'resigned'
+      this.#nextSendMs = Number.POSITIVE_INFINITY
+    } else if (this.#leaderId !== NOBODY) {
+      const endpoint = this.voters.byId(this.#leaderId)?.endpoint
+      if (endpoint !== undefined) this.#follow(this.#leaderId, endpoint, nowMs)
+    }
+    if (this.#role === 'unattached') {
+      // No leader is known, and there is no need to wait for one: if there is one, the others refuse the pre-votes.
+      const pauseMs = this.#random.below(LONGEST_PAUSE_BEFORE_STANDING_MS)
+      this.#deadlineMs = this.isVoter ? nowMs + pauseMs : Number.POSITIVE_INFINITY
+    }
+    return this.#take()
+  }
+
+  tick(nowMs: number): RaftAction[] {
+    if (this.#stopped) return []
+    if (this.#role === 'leader') this.#deadlineMs = this.#resignAtMs(nowMs)
+    if (nowMs >= this.#deadlineMs) this.#timedOut(nowMs)
+    if (this.#leader !== undefined) this.#sendBeginEpoch(this.#leader, nowMs)
+    else if (nowMs >= this.#nextSendMs) this.#fetchOrProbe(nowMs)
+    return this.#take()
+  }
+
+  /** Called when everything below `offset` is durable. */
+  flushed(offset: number, nowMs: number): RaftAction[] {
+    this.log.durableOffset = Math.max(this.log.durableOffset, Math.min(offset, this.log.endOffset))
+    if (this.#role === 'leader') this.#advanceHighWatermark(nowMs)
+    else if (nowMs >= this.#nextSendMs) this.#fetchOrProbe(nowMs)
+    return this.#take()
+  }
+
+  /** Called when the driver has appended `count` records as leader. */
+  appended(count: number): void {
+    assert(this.#role === 'leader', 'only a leader appends')
+    this.log.appended(this.#epoch, count)
+  }
+
+  request(request: RaftRequest, token: number, nowMs: number): RaftAction[] {
+    const response = this.#stopped ? undefined : this.#answer(request, token, nowMs)
+    if (response !== undefined) this.#actions.push({ type: 'respond', token, response })
+    return this.#take()
+  }
+
+  /** Returns undefined if the driver has to answer, with records from the log. */
+  #answer(request: RaftRequest, token: number, nowMs: number): RaftResponse | undefined {
+    // If this process was suspended, the request may have waited for it since the sender still followed this leader.
+    if (this.#role === 'leader' && nowMs >= this.#resignAtMs(nowMs)) this.#resign(nowMs)
+    switch (request.type) {
+      case 'vote':
+        return this.#answerVote(request, nowMs)
+      case 'beginEpoch':
+        return this.#answerBegin(request, nowMs)
+      case 'endEpoch':
+        return this.#answerEnd(request, nowMs)
+      case 'fetch':
+        return this.#answerFetch(request, token, nowMs)
+    }
+  }
+
+  response(
+    from: number,
+    request: RaftRequest,
+    response: RaftResponse,
+    nowMs: number,
+  ): RaftAction[] {
+    if (this.#stopped) return this.#take()
+    const isMyFetch = request === this.#fetching
+    if (isMyFetch) this.#fetching = undefined
+    this.#learn(response.leader, nowMs)
+    if (request.epoch === this.#epoch) {
+      if (request.type === 'vote' && response.type === 'vote') {
+        this.#countVote(from, request, response, nowMs)
+      } else if (request.type === 'fetch' && response.type === 'fetch' && isMyFetch) {
+        this.#fetched(request, response, nowMs)
+      }
+    }
+    if (isMyFetch && nowMs >= this.#nextSendMs) this.#fetchOrProbe(nowMs)
+    return this.#take()
+  }
+
+  /**
+   * Called when a request has failed. `isGone` means that the leader's address refuses connections, or answers with another
+   * log, so its process has ended. There is no need to wait for the fetch timeout then. If others still hear from the leader,
+   * they refuse the pre-votes.
+   */
+  failed(request: RaftRequest, nowMs: number, isGone = false): RaftAction[] {
+    if (request === this.#fetching) {
+      this.#fetching = undefined
+      this.#nextSendMs = Math.max(this.#nextSendMs, nowMs + this.#times().retryBackoffMs)
+      // Observers lose touch, too: brokers must not register with the next process there before they know its log.
+      if (isGone) this.#leaderHeardAtMs = undefined
+      if (isGone && this.#role === 'follower' && this.isVoter) {
+        const pauseMs = this.#random.below(LONGEST_PAUSE_BEFORE_STANDING_MS)
+        this.#deadlineMs = Math.min(this.#deadlineMs, nowMs + pauseMs)
+      }
+    }
+    return this.#take()
+  }
+
+  /** Called when part of a snapshot has arrived, which shows that the leader is alive. */
+  snapshotProgressed(id: SnapshotId, nowMs: number): void {
+    if (this.#loadingSnapshot !== id) return
+    this.#heardLeader(nowMs)
+  }
+
+  /** Called when a snapshot is complete. Returns true if it must replace the log now, false if it came too late. */
+  snapshotArrived(id: SnapshotId): boolean {
+    if (this.#loadingSnapshot !== id || id.endOffset <= this.#highWatermark) return false
+    this.#replacingLog = true
+    return true
+  }
+
+  /** Called when the snapshot could not be stored. The log stays as it is. */
+  snapshotRefused(): void {
+    this.#replacingLog = false
+  }
+
+  /** Called when the snapshot has replaced the log. The voters it names take effect. */
+  snapshotLoaded(id: SnapshotId, voters: VoterSet | undefined, nowMs: number): RaftAction[] {
+    this.log.replaced(id)
+    this.voterHistory.truncate(0)
+    if (voters !== undefined) this.voterHistory.add(id.endOffset - 1, voters)
+    this.#highWatermark = Math.max(this.#highWatermark, id.endOffset)
+    this.#loadingSnapshot = undefined
+    this.#replacingLog = false
+    this.#nextSendMs = nowMs
+    this.#fetchOrProbe(nowMs)
+    return this.#take()
+  }
+
+  snapshotFailed(id: SnapshotId, nowMs: number): void {
+    if (this.#loadingSnapshot !== id) return
+    this.#loadingSnapshot = undefined
+    this.#nextSendMs = nowMs + this.#times().retryBackoffMs
+  }
+
+  /** Called when a replica loads a snapshot from this node. */
+  snapshotFetched(replica: ReplicaKey, epoch: number, nowMs: number): void {
+    // Like any request, it may have waited while this process was suspended.
+    const isInTime = nowMs < this.#resignAtMs(nowMs)
+    if (epoch === this.#epoch && isInTime) this.#leader?.heard(replica, nowMs)
+  }
+
+  /**
+   * Changes the voters. The change takes effect at once, and is committed when `highWatermark` passes the returned offset.
+   * Throws `KafkaError`.
+   */
+  changeVoters(voters: VoterSet, nowMs: number): { offset: number; actions: RaftAction[] } {
+    if (!this.#hasCommittedInEpoch) throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    if (this.#changeUnderWay) {
+      throw new KafkaError(ErrorCode.REQUEST_TIMED_OUT, 'another change of voters is under way')
+    }
+    const offset = this.log.endOffset
+    this.#appendControl({ voters })
+    this.#nextSendMs = nowMs
+    this.#advanceHighWatermark(nowMs)
+    return { offset, actions: this.#take() }
+  }
+
+  /** Makes a leader step down in favour of another voter. Does nothing if there is no other. */
+  resign(nowMs: number): RaftAction[] {
+    if (this.#role === 'leader' && !this.#isAlone) this.#resign(nowMs)
+    return this.#take()
+  }
+
+  /** Stops this replica. A leader steps down and names its preferred successors. No more actions follow the returned ones. */
+  stop(): RaftAction[] {
+    if (this.#role === 'leader') this.#sendEndEpoch()
+    this.#stopped = true
+    return this.#take()
+  }
+
+  // Elections.
+
+  #timedOut(nowMs: number): void {
+    if (this.#replacingLog) {
+      this.#deadlineMs = nowMs + this.#electionTimeoutMs()
+      return
+    }
+    switch (this.#role) {
+      case 'unattached':
+      case 'follower':
+        if (this.isVoter) this.#becomeProspective(nowMs)
+        else this.#becomeUnattached(this.#epoch, nowMs)
+        break
+      case 'prospective':
+        this.#leaveProspective(nowMs)
+        break
+      case 'candidate':
+        this.#becomeProspective(nowMs)
+        break
+      case 'resigned':
+        this.#becomeUnattached(this.#epoch + 1, nowMs)
+        if (this.isVoter) this.#becomeProspective(nowMs)
+        break
+      case 'leader':
+        this.#resign(nowMs)
+        break
+    }
+  }
+
+  #becomeUnattached(epoch: number, nowMs: number): void {
+    assert(epoch >= this.#epoch, 'epochs never decrease')
+    if (epoch > this.#epoch) {
+      this.#epoch = epoch
+      this.#voted = undefined
+      this.#leaderId = NOBODY
+      this.#leaderEndpoint = undefined
+      this.#persist()
+    } else if (this.#role === 'follower') {
+      // The leader stays known, so that no other candidate gets a vote in its epoch.
+      this.#leaderEndpoint = undefined
+    }
+    this.#enter('unattached')
+    this.#leaderHeardAtMs = undefined
+    this.#deadlineMs = this.isVoter ? nowMs + this.#electionTimeoutMs() : Number.POSITIVE_INFINITY
+    this.#nextSendMs = nowMs + this.#times().retryBackoffMs
+  }
+
+  /** Asks for pre-votes first (KIP-996), so as not to disturb the others with a new epoch. */
+  #becomeProspective(nowMs: number): void {
+    this.#enter('prospective')
+    this.#stand(new Tally(this.self.id, true), nowMs)
+  }
+
+  /** Asks the other voters for their votes, or pre-votes. */
+  #stand(tally: Tally, nowMs: number): void {
+    this.#tally = tally
+    this.#deadlineMs = nowMs + this.#electionTimeoutMs()
+    this.#nextSendMs = Number.POSITIVE_INFINITY
+    if (this.#isWon(tally)) this.#win(tally, nowMs)
+    else this.#askForVotes(tally.isPreVote)
+  }
+
+  /**
+   * A voter with an empty log asks all others whether they know more. A majority is not enough: its disks may be new, while
+   * the remaining voters have the metadata of an existing cluster.
+   */
+  #isWon(tally: Tally): boolean {
+    const isNew = tally.isPreVote && this.log.endOffset === 0
+    return isNew ? tally.isUnanimous(this.voters) : tally.isWon(this.voters)
+  }
+
+  #win(tally: Tally, nowMs: number): void {
+    if (tally.isPreVote) this.#becomeCandidate(nowMs)
+    else this.#becomeLeader(tally, nowMs)
+  }
+
+  #leaveProspective(nowMs: number): void {
+    if (this.#leaderId !== NOBODY && this.#leaderId !== this.self.id) {
+      const endpoint = this.#leaderEndpoint ?? this.voters.byId(this.#leaderId)?.endpoint
+      if (endpoint !== undefined) {
+        this.#follow(this.#leaderId, endpoint, nowMs)
+        return
+      }
+    }
+    this.#becomeUnattached(this.#epoch, nowMs)
+  }
+
+  #becomeCandidate(nowMs: number): void {
+    this.#epoch += 1
+    this.#voted = this.self
+    this.#leaderId = NOBODY
+    this.#leaderEndpoint = undefined
+    this.#leaderHeardAtMs = undefined
+    this.#persist()
+    this.#enter('candidate')
+    this.#stand(new Tally(this.self.id, false), nowMs)
+  }
+
+  #askForVotes(preVote: boolean): void {
+    for (const voter of this.voters.others(this.self)) {
+      this.#send(voter, {
+        type: 'vote',
+        epoch: this.#epoch,
+        candidate: this.self,
+        voter,
+        lastEpoch: this.log.lastEpoch,
+        endOffset: this.log.endOffset,
+        preVote,
+      })
+    }
+  }
+
+  #countVote(from: number, request: VoteRequest, response: VoteResponse, nowMs: number): void {
+    const tally = this.#tally
+    if (tally?.isPreVote !== request.preVote) return
+    tally.count(from, response.error === ErrorCode.NONE && response.granted)
+    if (this.#isWon(tally)) {
+      this.#win(tally, nowMs)
+    } else if (tally.isLost(this.voters)) {
+      // A random pause, so that competing candidates do not collide again.
+      const pauseMs = 1 + this.#random.below(Math.max(1, this.#times().electionBackoffMaxMs))
+      if (tally.isPreVote) this.#leaveProspective(nowMs)
+      if (this.#role === 'follower') return
+      this.#deadlineMs = Math.min(this.#deadlineMs, nowMs + pauseMs)
+    }
+  }
+
+  /** Answers a request for a vote, even from a candidate that is not in this node's voter set. */
+  #answerVote(request: VoteRequest, nowMs: number): VoteResponse {
+    const answer = (error: ErrorCode, granted = false): VoteResponse => ({
+      type: 'vote',
+      error,
+      leader: this.leader,
+      granted,
+    })
+    if (!fits(request.voter, this.self)) return answer(ErrorCode.INVALID_VOTER_KEY)
+    if (request.epoch < this.#epoch) return answer(ErrorCode.FENCED_LEADER_EPOCH)
+    if (request.epoch > this.#epoch + MOST_EPOCHS_AHEAD) return answer(ErrorCode.INVALID_REQUEST)
+    // The candidate may have become a voter in the meantime, but it must not replace a leader that is alive.
+    const isStranger = !this.#mayVote(request.candidate)
+    if (isStranger && this.#hasLeader(nowMs)) return answer(ErrorCode.INCONSISTENT_VOTER_SET)
+    if (request.epoch > this.#epoch) this.#becomeUnattached(request.epoch, nowMs)
+    const { lastEpoch, endOffset } = this.log
+    const isUpToDate =
+      request.lastEpoch > lastEpoch ||
+      (request.lastEpoch === lastEpoch && request.endOffset >= endOffset)
+    if (request.preVote) return answer(ErrorCode.NONE, isUpToDate && !this.#hasLeader(nowMs))
+    const { candidate } = request
+    const voted = this.#voted
+    if (voted !== undefined) {
+      const same = voted.id === candidate.id && voted.directoryId === candidate.directoryId
+      return answer(ErrorCode.NONE, same)
+    }
+    if (!isUpToDate || this.#leaderId !== NOBODY) return answer(ErrorCode.NONE)
+    this.#voted = candidate
+    this.#persist()
+    this.#enter('unattached')
+    this.#deadlineMs = nowMs + this.#electionTimeoutMs()
+    this.#nextSendMs = nowMs + this.#times().retryBackoffMs
+    return answer(ErrorCode.NONE, true)
+  }
+
+  #hasLeader(nowMs: number): boolean {
+    if (this.#role === 'leader') return true
+    const heardAtMs = this.#leaderHeardAtMs
+    return heardAtMs !== undefined && nowMs < heardAtMs + this.#times().fetchTimeoutMs
+  }
+
+  // Leading.
+
+  #becomeLeader({ granting }: Tally, nowMs: number): void {
+    this.#wasAlone = this.#isAlone
+    this.#leaderId = this.self.id
+    this.#persist()
+    this.#enter('leader')
+    this.#leader = new LeaderState(this.self, () => this.voters, this.log.endOffset, nowMs)
+    // The log of the only voter is the log of the quorum: everything durable in it is committed, whatever its epoch.
+    if (this.#wasAlone) this.#commit(this.log.durableOffset)
+    const isFirst = this.voterHistory.latestOffset === -1
+    const voters = isFirst
+      ? this.voters.pinned(this.self)
+      : this.voterHistory.afterMove(this.self, this.endpoint)
+    const leaderChange = { leaderId: this.self.id, granting }
+    this.#appendControl(voters === undefined ? { leaderChange } : { leaderChange, voters })
+    this.#deadlineMs = this.#resignAtMs(nowMs)
+    this.#nextSendMs = nowMs
+    this.#sendBeginEpoch(this.#leader, nowMs)
+  }
+
+  #appendControl(records: ControlRecords): void {
+    const { log } = this
+    const baseOffset = log.endOffset
+    const count = (records.leaderChange === undefined ? 0 : 1) + (records.voters ? 1 : 0)
+    log.appended(this.#epoch, count)
+    if (records.voters !== undefined) this.voterHistory.add(baseOffset + count - 1, records.voters)
+    this.#actions.push({ type: 'appendControl', baseOffset, epoch: this.#epoch, records })
+  }
+
+  /** Announces this leader to voters that have not fetched for a while. */
+  #sendBeginEpoch(leader: LeaderState, nowMs: number): void {
+    if (nowMs < this.#nextSendMs || this.endpoint === undefined) return
+    const { fetchTimeoutMs } = this.#times()
+    this.#nextSendMs = this.#isAlone ? Number.POSITIVE_INFINITY : nowMs + fetchTimeoutMs / 2
+    for (const voter of this.voters.others(this.self)) {
+      const heardAtMs = leader.progressOf(voter)?.heardAtMs
+      if (heardAtMs !== undefined && nowMs < heardAtMs + fetchTimeoutMs / 2) continue
+      this.#send(voter, {
+        type: 'beginEpoch',
+        epoch: this.#epoch,
+        leaderId: this.self.id,
+        endpoint: this.endpoint,
+        voter,
+      })
+    }
+  }
+
+  get #isAlone(): boolean {
+    return this.voters.isOnly(this.self)
+  }
+
+  #resignAtMs(nowMs: number): number {
+    if (this.#isAlone) return Number.POSITIVE_INFINITY
+    const heardAtMs = this.#leader?.majorityHeardAtMs(nowMs) ?? nowMs
+    return heardAtMs + this.#times().fetchTimeoutMs * 1.5
+  }
+
+  /** Steps down. A leader that has been removed from the voters does this, too. */
+  #resign(nowMs: number): void {
+    this.#sendEndEpoch()
+    this.#enter('resigned')
+    this.#deadlineMs = nowMs + this.#electionTimeoutMs()
+    this.#nextSendMs = Number.POSITIVE_INFINITY
+    if (!this.isVoter) this.#becomeUnattached(this.#epoch, nowMs)
+  }
+
+  #sendEndEpoch(): void {
+    const progress = (key: ReplicaKey) => this.#leader?.progressOf(key)?.endOffset ?? -1
+    const preferred = [...this.voters.others(this.self)].sort(
+      (left, right) => progress(right) - progress(left),
+    )
+    for (const voter of preferred) {
+      const { id } = this.self
+      this.#send(voter, { type: 'endEpoch', epoch: this.#epoch, leaderId: id, preferred })
+    }
+  }
+
+  /** Answers a fetch. A valid one acknowledges that everything below its offset is durable on the replica. */
+  #answerFetch(request: FetchRequest, token: number, nowMs: number): FetchResponse | undefined {
+    const { replica, epoch, offset, highWatermark } = request
+    const leader = this.#leader
+    // No reason to step down, since the sender may have made up the epoch. A real leader would announce itself.
+    if (epoch > this.#epoch) return this.emptyFetch(ErrorCode.UNKNOWN_LEADER_EPOCH)
+    if (epoch < this.#epoch) return this.emptyFetch(ErrorCode.FENCED_LEADER_EPOCH)
+    if (leader === undefined) return this.emptyFetch(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    const standing = this.log.standingOf(offset, request.lastEpoch)
+    if (standing.kind !== 'valid') {
+      leader.heard(replica, nowMs)
+      const hint =
+        standing.kind === 'diverging' ? { diverging: standing.end } : { snapshot: standing.id }
+      return { ...this.emptyFetch(ErrorCode.NONE), ...hint }
+    }
+    leader.fetched(replica, offset, highWatermark, this.log.endOffset, nowMs)
+    this.#pinWhenMet(replica)
+    this.#noteAddress(request)
+    this.#advanceHighWatermark(nowMs)
+    this.#actions.push({ type: 'serve', token, request })
+    return undefined
+  }
+
+  emptyFetch(error: ErrorCode): FetchResponse {
+    // It is unknown until this leader has committed a record of its own epoch.
+    const highWatermark = this.isActive ? this.#highWatermark : -1
+    return { type: 'fetch', error, leader: this.leader, highWatermark, batches: [] }
+  }
+
+  /** Commits what is durable on a majority, once that includes a record of this leader's epoch. */
+  #advanceHighWatermark(nowMs: number): void {
+    const leader = this.#leader
+    if (leader === undefined) return
+    const offset = leader.majorityOffset(this.log.durableOffset)
+    if (offset > leader.epochStartOffset) this.#commit(offset)
+    if (this.#highWatermark > this.voterHistory.latestOffset && !this.isVoter) this.#resign(nowMs)
+  }
+
+  #commit(offset: number): void {
+    if (offset <= this.#highWatermark) return
+    this.#highWatermark = offset
+    this.#actions.push({ type: 'commit', highWatermark: offset })
+  }
+
+  get #changeUnderWay(): boolean {
+    return this.voterHistory.latestOffset >= this.#highWatermark
+  }
+
+  /**
+   * Adds the directory id of a configured voter to the voter set when it first fetches, and that of this leader if an earlier one
+   * has never met it. From then on only that disk votes.
+   */
+  #pinWhenMet(replica: ReplicaKey): void {
+    if (!this.isActive || this.#changeUnderWay) return
+    const isUnknown = ({ id }: ReplicaKey) => this.voters.byId(id)?.directoryId === ''
+    const met = [this.self, replica].find((key) => key.directoryId !== '' && isUnknown(key))
+    if (met !== undefined) this.#appendControl({ voters: this.voters.pinned(met) })
+  }
+
+  /** Stores the new address of a voter that has moved, so that the others can ask for its vote (KIP-853's UpdateRaftVoter). */
+  #noteAddress({ replica, endpoint }: FetchRequest): void {
+    if (!this.isActive || this.#changeUnderWay) return
+    const voters = this.voterHistory.afterMove(replica, endpoint)
+    if (voters !== undefined) this.#appendControl({ voters })
+  }
+
+  // Following.
+
+  #follow(leaderId: number, endpoint: NodeEndpoint, nowMs: number): void {
+    assert(leaderId !== this.self.id, 'nobody follows itself')
+    const isNews = this.#leaderId !== leaderId
+    this.#leaderId = leaderId
+    this.#leaderEndpoint = endpoint
+    this.#leaderHeardAtMs = undefined
+    if (isNews) this.#persist()
+    this.#enter('follower')
+    this.#deadlineMs = nowMs + this.#times().fetchTimeoutMs
+    this.#nextSendMs = nowMs
+    this.#fetchOrProbe(nowMs)
+  }
+
+  /** Applies the epoch and the leader that every response contains. */
+  #learn({ epoch, leaderId, endpoint }: LeaderHint, nowMs: number): void {
+    if (epoch < this.#epoch) return
+    if (epoch > this.#epoch) this.#becomeUnattached(epoch, nowMs)
+    if (leaderId === NOBODY || leaderId === this.self.id) return
+    assert(this.#role !== 'leader', 'one epoch has one leader')
+    if (this.#role === 'follower' && this.#leaderId === leaderId) return
+    // This node asked for votes because that leader was silent. Only the leader's own message ends that.
+    if (this.#role === 'prospective' && this.#leaderId === leaderId) return
+    const place = endpoint ?? this.voters.byId(leaderId)?.endpoint
+    if (place !== undefined) this.#follow(leaderId, place, nowMs)
+  }
+
+  #answerBegin(request: BeginEpochRequest, nowMs: number): RaftResponse {
+    const error = this.#epochError(request)
+    if (error === ErrorCode.NONE) {
+      const { epoch, leaderId, endpoint } = request
+      if (epoch > this.#epoch) this.#becomeUnattached(epoch, nowMs)
+      const isNews = this.#role !== 'follower' || this.#leaderId !== leaderId
+      if (isNews) this.#follow(leaderId, endpoint, nowMs)
+    }
+    return { type: 'beginEpoch', error, leader: this.leader }
+  }
+
+  #answerEnd(request: EndEpochRequest, nowMs: number): RaftResponse {
+    const error = this.#epochError(request)
+    if (error === ErrorCode.NONE) {
+      const { epoch, leaderId, preferred } = request
+      if (epoch > this.#epoch) this.#becomeUnattached(epoch, nowMs)
+      this.#leaderHeardAtMs = undefined
+      if (this.#leaderId === NOBODY) this.#leaderId = leaderId
+      const rank = preferred.findIndex((key) => fits(key, this.self))
+      // The preferred successor stands at once, the others give it time.
+      const { electionBackoffMaxMs } = this.#times()
+      const pauseMs = rank <= 0 ? 0 : Math.min(electionBackoffMaxMs, 50 * 2 ** rank)
+      const canStand = this.isVoter && this.#role !== 'prospective' && this.#role !== 'candidate'
+      if (canStand) this.#deadlineMs = Math.min(this.#deadlineMs, nowMs + pauseMs)
+      if (canStand && rank === 0) this.#timedOut(nowMs)
+    }
+    return { type: 'endEpoch', error, leader: this.leader }
+  }
+
+  #epochError(request: BeginEpochRequest | EndEpochRequest): ErrorCode {
+    if (request.epoch < this.#epoch) return ErrorCode.FENCED_LEADER_EPOCH
+    if (request.leaderId === this.self.id) return ErrorCode.INVALID_REQUEST
+    if (request.epoch > this.#epoch + MOST_EPOCHS_AHEAD) return ErrorCode.INVALID_REQUEST
+    const isStranger = !this.#mayVote({ id: request.leaderId, directoryId: '' })
+    if (isStranger && this.#leaderId !== request.leaderId) return ErrorCode.INCONSISTENT_VOTER_SET
+    if (request.type === 'beginEpoch' && !fits(request.voter, this.self)) {
+      return ErrorCode.INVALID_VOTER_KEY
+    }
+    const isOther = this.#leaderId !== NOBODY && this.#leaderId !== request.leaderId
+    return request.epoch === this.#epoch && isOther ? ErrorCode.INVALID_REQUEST : ErrorCode.NONE
+  }
+
+  /** Sends the next fetch: followers ask the leader, unattached nodes ask one node after another. */
+  #fetchOrProbe(nowMs: number): void {
+    if (!this.#maySend) return
+    const to = this.#role === 'follower' ? this.#leaderDestination : this.#nextToProbe()
+    if (to === undefined) {
+      this.#nextSendMs = nowMs + this.#times().retryBackoffMs
+      return
+    }
+    const request: FetchRequest = {
+      type: 'fetch',
+      replica: this.self,
+      epoch: this.#epoch,
+      offset: this.log.endOffset,
+      lastEpoch: this.log.lastEpoch,
+      highWatermark: this.#highWatermark,
+      endpoint: this.isVoter ? this.endpoint : undefined,
+    }
+    this.#fetching = request
+    this.#actions.push({ type: 'send', to, request })
+  }
+
+  /** A fetch acknowledges that everything below its offset is durable here. So it waits for the disk, and `flushed` sends it. */
+  get #maySend(): boolean {
+    if (this.#stopped) return false
+    if (this.#role !== 'follower' && this.#role !== 'unattached') return false
+    if (this.#fetching !== undefined || this.#loadingSnapshot !== undefined) return false
+    if (this.#replacingLog) return false
+    return this.log.durableOffset === this.log.endOffset
+  }
+
+  get #leaderDestination(): Destination | undefined {
+    const endpoint = this.#leaderEndpoint
+    return endpoint === undefined ? undefined : { id: this.#leaderId, endpoint }
+  }
+
+  #nextToProbe(): Destination | undefined {
+    const places: Destination[] = [
+      ...this.voters.others(this.self),
+      ...this.#bootstrap.map((endpoint) => ({ id: NOBODY, endpoint })),
+    ]
+    return places[this.#probed++ % places.length]
+  }
+
+  #heardLeader(nowMs: number): void {
+    this.#leaderHeardAtMs = nowMs
+    this.#deadlineMs = nowMs + this.#times().fetchTimeoutMs
+  }
+
+  #fetched(request: FetchRequest, response: FetchResponse, nowMs: number): void {
+    if (this.#role !== 'follower' || response.error !== ErrorCode.NONE) {
+      this.#nextSendMs = nowMs + this.#times().retryBackoffMs
+      return
+    }
+    this.#heardLeader(nowMs)
+    this.#leaderHighWatermark = response.highWatermark
+    this.#nextSendMs = nowMs
+    if (response.diverging !== undefined) {
+      const own = this.log.endOf(response.diverging.epoch)
+      this.#truncate(Math.min(response.diverging.endOffset, own.endOffset))
+    } else if (response.snapshot !== undefined) {
+      this.#loadSnapshot(response.snapshot)
+    } else if (this.#areInOrder(request, response.batches)) {
+      this.#appendFetched(response.batches)
+      this.#commit(Math.min(response.highWatermark, this.log.endOffset))
+    } else {
+      this.#nextSendMs = nowMs + this.#times().retryBackoffMs
+    }
+  }
+
+  /** Truncates the log. Committed records are never truncated: the node stops instead. */
+  #truncate(endOffset: number): void {
+    if (endOffset < this.#highWatermark) {
+      const reason = `the leader's log ends at ${endOffset}, but ${this.#highWatermark} is committed`
+      this.#stopped = true
+      this.#actions.push({ type: 'fatal', reason })
+      return
+    }
+    this.log.truncated(endOffset)
+    this.voterHistory.truncate(endOffset)
+    this.#actions.push({ type: 'truncate', endOffset })
+  }
+
+  #loadSnapshot(id: SnapshotId): void {
+    const from = this.#leaderDestination
+    if (from === undefined) return
+    this.#loadingSnapshot = id
+    this.#actions.push({ type: 'fetchSnapshot', id, from })
+  }
+
+  #areInOrder(request: FetchRequest, batches: readonly BatchShape[]): boolean {
+    let offset = request.offset
+    let epoch = request.lastEpoch
+    if (offset !== this.log.endOffset) return false
+    for (const batch of batches) {
+      if (batch.baseOffset !== offset || batch.endOffset <= offset) return false
+      if (batch.epoch < epoch || batch.epoch > this.#epoch) return false
+      offset = batch.endOffset
+      epoch = batch.epoch
+    }
+    return true
+  }
+
+  #appendFetched(batches: readonly BatchShape[]): void {
+    if (batches.length === 0) return
+    for (const { baseOffset, endOffset, epoch, voters } of batches) {
+      this.log.appended(epoch, endOffset - baseOffset)
+      if (voters !== undefined) this.voterHistory.add(voters.offset, new VoterSet(voters.set))
+    }
+    this.#actions.push({ type: 'append', batches })
+  }
+
+  // Helpers.
+
+  #enter(role: RaftRole): void {
+    this.#role = role
+    this.#leader = undefined
+    this.#tally = undefined
+    this.#leaderHighWatermark = -1
+    if (role !== 'follower') this.#loadingSnapshot = undefined
+    this.#fetching = undefined
+    const leaderId = role === 'leader' || role === 'follower' ? this.#leaderId : NOBODY
+    this.#actions.push({ type: 'changed', epoch: this.#epoch, leaderId })
+  }
+
+  #persist(): void {
+    const state = { epoch: this.#epoch, leaderId: this.#leaderId, voted: this.#voted }
+    this.#actions.push({ type: 'persist', state })
+  }
+
+  #send(to: Voter, request: RaftRequest): void {
+    this.#actions.push({ type: 'send', to: { id: to.id, endpoint: to.endpoint }, request })
+  }
+
+  #electionTimeoutMs(): number {
+    const { electionTimeoutMs } = this.#times()
+    return electionTimeoutMs + this.#random.below(Math.max(1, electionTimeoutMs))
+  }
+
+  #take(): RaftAction[] {
+    const actions = this.#actions
+    this.#actions = []
+    return actions
+  }
+}

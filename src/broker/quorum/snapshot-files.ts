@@ -1,0 +1,184 @@
+import { join } from 'node:path'
+import type { MetadataRecord } from '#protocol'
+import type { Clock, Disk, Logger } from '../../env/env.ts'
+import { endOfTurn } from '../../env/pause.ts'
+import { buildBatch, type RecordToBuild } from '../../records/build.ts'
+import { ControlType, keyOf, votersOf, votersRecord } from './control-records.ts'
+import { MetadataLogError } from './metadata-log-error.ts'
+import { metadataBatch, metadataBatches } from './record-batches.ts'
+import type { VoterSet } from './voter-set.ts'
+
+/** Names the snapshot of the metadata log below `endOffset`, whose last record is of `epoch`. */
+export interface SnapshotId {
+  readonly endOffset: number
+  readonly epoch: number
+}
+
+/** The latest snapshot, and the one before in case the latest cannot be read. */
+const KEPT = 2
+/** Records are encoded in slices of this many, so that a large snapshot does not block the event loop. */
+const SLICE_RECORDS = 500
+
+/** Content of a snapshot. */
+export interface SnapshotContent {
+  readonly records: readonly MetadataRecord[]
+  /** Undefined if the log had not named any voters when the snapshot was taken. */
+  readonly voters: VoterSet | undefined
+}
+
+export interface SnapshotFilesOptions {
+  readonly disk: Disk
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly directory: string
+}
+
+/**
+ * Snapshots next to the metadata log, with Kafka's file names (`<endOffset>-<epoch>.checkpoint`) and format:
+ * batches of records with their own offsets, between a header and a footer control batch. A file without the footer
+ * is not a valid snapshot.
+ */
+export class SnapshotFiles {
+  readonly #disk: Disk
+  readonly #clock: Clock
+  readonly #logger: Logger
+  readonly #directory: string
+
+  constructor({ disk, clock, logger, directory }: SnapshotFilesOptions) {
+    this.#disk = disk
+    this.#clock = clock
+    this.#logger = logger
+    this.#directory = directory
+  }
+
+  /** Returns all snapshots, latest first. */
+  list(): SnapshotId[] {
+    return this.#disk
+      .list(this.#directory)
+      .flatMap(({ name }) => {
+        const match = /^(\d{20})-(\d{10})\.checkpoint$/.exec(name)
+        return match === null ? [] : [{ endOffset: Number(match[1]), epoch: Number(match[2]) }]
+      })
+      .sort((left, right) => right.endOffset - left.endOffset)
+  }
+
+  /** Returns the latest valid snapshot. Damaged ones are left in place, so that they can be examined. */
+  readNewest(): ({ id: SnapshotId } & SnapshotContent) | undefined {
+    for (const id of this.list()) {
+      try {
+        return { id, ...this.#read(id) }
+      } catch (error) {
+        if (!(error instanceof MetadataLogError)) throw error
+        this.#logger.error({ snapshot: fileName(id), reason: error.message }, 'snapshot is damaged')
+      }
+    }
+    return undefined
+  }
+
+  /** Resolves when the snapshot is durable. */
+  async write(id: SnapshotId, records: Iterable<MetadataRecord>, voters?: VoterSet): Promise<void> {
+    const timestampMs = this.#clock.now()
+    const head: RecordToBuild[] = [
+      { key: keyOf(ControlType.snapshotHeader), value: headerValue(timestampMs) },
+    ]
+    if (voters !== undefined) head.push(votersRecord(voters))
+    const batches = [buildBatch({ records: head, timestampMs, control: true })]
+    let offset = head.length
+    let slice: MetadataRecord[] = []
+    const closeSlice = () => {
+      const batch = metadataBatch(slice, timestampMs)
+      batch.writeBigInt64BE(BigInt(offset), 0)
+      batches.push(batch)
+      offset += slice.length
+      slice = []
+    }
+    for (const record of records) {
+      slice.push(record)
+      if (slice.length < SLICE_RECORDS) continue
+      closeSlice()
+      await endOfTurn(this.#clock)
+    }
+    if (slice.length > 0) closeSlice()
+    const footer = { key: keyOf(ControlType.snapshotFooter), value: footerValue() }
+    batches.push(buildBatch({ records: [footer], timestampMs, control: true, baseOffset: offset }))
+    await this.#disk.replaceWhole(join(this.#directory, fileName(id)), Buffer.concat(batches))
+  }
+
+  /**
+   * Removes all but the latest two snapshots. Returns the offset from which the log is still needed: the end of the older
+   * snapshot, so that damage to the latest one loses nothing, or 0 while there is only one.
+   */
+  async prune(): Promise<number> {
+    const ids = this.list()
+    for (const id of ids.slice(KEPT)) await this.#disk.remove(join(this.#directory, fileName(id)))
+    return ids[KEPT - 1]?.endOffset ?? 0
+  }
+
+  /** Returns bytes of the snapshot from `position` on, and its total size; undefined if there is no such snapshot. */
+  readPart(
+    id: SnapshotId,
+    position: number,
+    maxBytes: number,
+  ): { bytes: Buffer; sizeBytes: number } | undefined {
+    if (!this.list().some((known) => known.endOffset === id.endOffset && known.epoch === id.epoch))
+      return undefined
+    const file = this.#disk.open(join(this.#directory, fileName(id)), 'read')
+    try {
+      const sizeBytes = file.sizeBytes()
+      const bytes = Buffer.alloc(Math.max(0, Math.min(maxBytes, sizeBytes - position)))
+      return { bytes: bytes.subarray(0, file.readSync(bytes, position)), sizeBytes }
+    } finally {
+      file.close()
+    }
+  }
+
+  /** Stores a snapshot of another node. Throws `MetadataLogError`, and stores nothing, if it is not complete. */
+  async adopt(id: SnapshotId, bytes: Buffer): Promise<SnapshotContent> {
+    const content = contentOf(bytes, id)
+    await this.#disk.replaceWhole(join(this.#directory, fileName(id)), bytes)
+    return content
+  }
+
+  #read(id: SnapshotId): SnapshotContent {
+    const path = join(this.#directory, fileName(id))
+    return contentOf(this.#disk.readWhole(path) ?? Buffer.alloc(0), id)
+  }
+}
+
+function contentOf(bytes: Buffer, id: SnapshotId): SnapshotContent {
+  const name = fileName(id)
+  const all: MetadataRecord[] = []
+  let voters: VoterSet | undefined
+  let nextOffset = 0
+  let isWhole = false
+  for (const batch of metadataBatches(bytes, name)) {
+    const types = batch.control.map(({ type }) => type)
+    const isHeader = types.includes(ControlType.snapshotHeader)
+    if (batch.baseOffset !== nextOffset || isHeader !== (nextOffset === 0) || isWhole) {
+      throw new MetadataLogError(`${name} is damaged: batches are missing or out of order`)
+    }
+    for (const record of batch.control) voters = votersOf(record) ?? voters
+    isWhole = types.includes(ControlType.snapshotFooter)
+    nextOffset = batch.endOffset
+    // If Kafka formatted the directory, the snapshot of the empty log has records in its own format.
+    if (id.endOffset > 0) all.push(...batch.records())
+  }
+  if (!isWhole) throw new MetadataLogError(`${name} is damaged: its end is missing`)
+  return { records: all, voters }
+}
+
+function fileName({ endOffset, epoch }: SnapshotId): string {
+  return `${String(endOffset).padStart(20, '0')}-${String(epoch).padStart(10, '0')}.checkpoint`
+}
+
+/** Value of SnapshotHeaderRecord v0: version, timestamp of the last record, no tagged fields. */
+function headerValue(timestampMs: number): Buffer {
+  const value = Buffer.alloc(11)
+  value.writeBigInt64BE(BigInt(timestampMs), 2)
+  return value
+}
+
+/** Value of SnapshotFooterRecord v0: version, no tagged fields. */
+function footerValue(): Buffer {
+  return Buffer.alloc(3)
+}

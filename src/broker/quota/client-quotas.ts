@@ -1,0 +1,87 @@
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Clock } from '../../env/env.ts'
+import type { ClientQuotaImage, MetadataView } from '../metadata/image.ts'
+import { Counters } from './counters.ts'
+import { LimitIndex } from './limit-index.ts'
+import { SampledRate, type Sampling } from './sampled-rate.ts'
+import { TokenBucket } from './token-bucket.ts'
+import { type ClientLimits, Usage } from './usage.ts'
+
+/** Number of cached lookups; at the limit the cache is cleared. */
+const MAX_LOOKUPS = 10_000
+
+/**
+ * The quotas of users and client ids on this broker (KIP-13, KIP-55, KIP-124, KIP-599). As in Kafka, each broker grants the full quota: a
+ * client that uses three brokers gets three times as much.
+ */
+export class ClientQuotas {
+  readonly #clock: Clock
+  readonly #sampling: Sampling
+  readonly #rates: Counters<SampledRate>
+  readonly #buckets: Counters<TokenBucket>
+  #quotas: ReadonlyMap<string, ClientQuotaImage> = new Map()
+  #index = new LimitIndex([])
+  /** By user, then by client id. */
+  #lookups = new Map<string, Map<string, ClientLimits>>()
+  #lookupCount = 0
+
+  constructor(config: BrokerConfig, clock: Clock, metadata: MetadataView) {
+    this.#clock = clock
+    this.#sampling = {
+      count: config.get('quota.window.num'),
+      windowMs: config.get('quota.window.size.seconds') * 1000,
+    }
+    const ofMutations = {
+      count: config.get('controller.quota.window.num'),
+      windowMs: config.get('controller.quota.window.size.seconds') * 1000,
+    }
+    this.#rates = new Counters(() => new SampledRate(this.#sampling))
+    this.#buckets = new Counters(() => new TokenBucket(ofMutations))
+    metadata.subscribe(({ clientQuotas }) => {
+      if (clientQuotas === this.#quotas) return
+      this.#quotas = clientQuotas
+      this.#index = new LimitIndex(clientQuotas.values())
+      this.#forgetLookups()
+    })
+  }
+
+  /** Returns the accounting for one request, or undefined while no quotas exist. */
+  usageOf(user: string, clientId: string | null): Usage | undefined {
+    if (this.#index.isEmpty) return undefined
+    return new Usage(this.#limitsOf(user, clientId ?? ''), this.#sampling, this.#clock)
+  }
+
+  #limitsOf(user: string, clientId: string): ClientLimits {
+    const known = this.#lookups.get(user)?.get(clientId)
+    if (known !== undefined) return known
+    if (this.#lookupCount++ >= MAX_LOOKUPS) this.#forgetLookups()
+    const limits = this.#lookUp(user, clientId)
+    getOrMake(this.#lookups, user, () => new Map()).set(clientId, limits)
+    return limits
+  }
+
+  #lookUp(user: string, clientId: string): ClientLimits {
+    const allowance = <Kind extends SampledRate | TokenBucket>(
+      key: string,
+      counters: Counters<Kind>,
+    ) => {
+      const found = this.#index.find(key, user, clientId)
+      return found && { limit: found.limit, counter: counters.of(key, found.user, found.clientId) }
+    }
+    return {
+      produce: allowance('producer_byte_rate', this.#rates),
+      fetch: allowance('consumer_byte_rate', this.#rates),
+      request: allowance('request_percentage', this.#rates),
+      mutation: allowance('controller_mutation_rate', this.#buckets),
+    }
+  }
+
+  #forgetLookups(): void {
+    this.#lookups = new Map()
+    this.#lookupCount = 0
+    const nowMs = this.#clock.monotonicMs()
+    this.#rates.forgetIdle(nowMs)
+    this.#buckets.forgetIdle(nowMs)
+  }
+}

@@ -1,0 +1,38 @@
+import type { BrokerConfig } from '../../config/broker-config.ts'
+
+/** From here on, further answers should stay in the files of the log as far as they can. */
+const MUCH_BYTES = 64 * 1024 * 1024
+
+/** Counts the bytes that fetches have read and not yet answered with. Each may ask for 55 MiB, and hundreds may read at once. */
+export class FetchMemory {
+  readonly #limitBytes: number
+  #usedBytes = 0
+  /** Memory of answers that clients have not received yet, as counted by the server. */
+  unsentBytes = 0
+
+  constructor(config: BrokerConfig) {
+    this.#limitBytes = config.get('ottla.fetch.memory.max.bytes')
+  }
+
+  get usedBytes(): number {
+    return this.#usedBytes
+  }
+
+  /** Clients that do not read their answers leave less for further ones. */
+  get isFull(): boolean {
+    return this.#usedBytes + this.unsentBytes >= this.#limitBytes
+  }
+
+  /** Reports whether fetches and clients that do not read their answers hold much memory together. */
+  get isMuch(): boolean {
+    return this.#usedBytes + this.unsentBytes >= MUCH_BYTES
+  }
+
+  take(bytes: number): void {
+    this.#usedBytes += bytes
+  }
+
+  release(bytes: number): void {
+    this.#usedBytes -= bytes
+  }
+}

@@ -1,0 +1,39 @@
+import type { Clock } from '../../env/env.ts'
+import type { Fetch } from './fetch.ts'
+import type { Partition } from './partition.ts'
+
+/**
+ * Wakes parked fetches once per turn of the event loop. Partitions are only marked while their logs report progress, so that
+ * a fetch on many partitions reads once and finds the new records of all.
+ */
+export class FetchWakeups {
+  readonly #clock: Clock
+  #marked = new Set<Partition>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  mark(partition: Partition): void {
+    if (partition.waiting.first === undefined && partition.watchers.size === 0) return
+    if (this.#marked.size === 0) this.#clock.endOfTick(() => this.#run())
+    this.#marked.add(partition)
+  }
+
+  #run(): void {
+    const marked = this.#marked
+    this.#marked = new Set()
+    // Collect all fetches before waking any, since waking changes the lists.
+    const ready = new Set<Fetch>()
+    for (const partition of marked) {
+      for (let target = partition.waiting.first; target !== undefined; target = target.next) {
+        const fetch = target.waiter!
+        if (fetch.hasNews(target, partition)) ready.add(fetch)
+      }
+    }
+    for (const partition of marked) partition.reads.begin()
+    for (const fetch of ready) fetch.wake()
+    for (const partition of marked) partition.reads.end()
+    for (const { watchers } of marked) for (const watcher of [...watchers]) watcher()
+  }
+}

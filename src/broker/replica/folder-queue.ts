@@ -1,0 +1,73 @@
+import type { Clock } from '../../env/env.ts'
+import { othersTurn } from '../../env/pause.ts'
+
+type Job = () => Promise<void>
+/** Calls `leave` when the rest only waits for something shared with other folders, so that those get their turn. */
+type Work = (leave: () => void) => Promise<void>
+
+/** Enough to overlap waiting. The synchronous part of the work is not parallel, so more workers would not help. */
+const WORKERS = 4
+/** A record that is produced in the meantime waits for two or three slices until it is stored and answered. */
+const SLICE_MS = 2
+
+/**
+ * Runs work on partition folders: in order within a folder, since a topic may be deleted and created again at any time, and
+ * in slices overall, since a topic may have thousands of partitions.
+ */
+export class FolderQueue {
+  readonly #clock: Clock
+  /** A set, since removing the first element of a long array moves all others. */
+  readonly #jobs = new Set<Job>()
+  /** The latest work of each folder. */
+  readonly #newest = new Map<string, Promise<void>>()
+  #workers = 0
+  #sliceStartMs: number
+  #pause: Promise<void> | undefined
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+    this.#sliceStartMs = clock.monotonicMs()
+  }
+
+  /**
+   * Runs `work` after the earlier work on the folder, and settles as it does. If the earlier work fails, `work` is not run
+   * and the promise rejects, too.
+   */
+  run(folder: string, work: Work): Promise<void> {
+    const before = this.#newest.get(folder)
+    const done = new Promise<void>((resolve, reject) => {
+      const ended = () => {
+        if (this.#newest.get(folder) === done) this.#newest.delete(folder)
+      }
+      // Jobs start in order, so the previous one has started: no worker waits for a job that has not.
+      const begin = (leave: () => void) =>
+        Promise.resolve(before)
+          .then(() => work(leave))
+          .finally(ended)
+          .then(resolve, reject)
+          .then(leave)
+      this.#jobs.add(() => new Promise(begin))
+    })
+    this.#newest.set(folder, done)
+    if (this.#workers < WORKERS) void this.#work()
+    return done
+  }
+
+  async #work(): Promise<void> {
+    this.#workers++
+    for (const job of this.#jobs) {
+      this.#jobs.delete(job)
+      await job()
+      if (this.#clock.monotonicMs() - this.#sliceStartMs < SLICE_MS) continue
+      this.#pause ??= this.#nextSlice()
+      await this.#pause
+    }
+    this.#workers--
+  }
+
+  async #nextSlice(): Promise<void> {
+    await othersTurn(this.#clock)
+    this.#sliceStartMs = this.#clock.monotonicMs()
+    this.#pause = undefined
+  }
+}

@@ -1,0 +1,516 @@
+import {
+  ErrorCode,
+  type FetchRequestDraft,
+  type FetchResponse,
+  type FetchResponsePartitionData,
+  KafkaError,
+} from '#protocol'
+import { bigBuffers } from '../../base/big-buffers.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { type Clock, DiskError, type Logger, NetworkError, type Timer } from '../../env/env.ts'
+import { within } from '../../env/pause.ts'
+import { baseOffsetOf, HEADER_BYTES, lastOffsetOf, sizeOf } from '../../records/batch.ts'
+import { FollowedPartition } from './followed-partition.ts'
+import type { LeaderEndpoint } from './leader-endpoint.ts'
+import type { Partition } from './partition.ts'
+import type { ReplicationThrottle } from './replication-throttle.ts'
+
+export interface FollowerFetcherOptions {
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly config: BrokerConfig
+  readonly leader: LeaderEndpoint
+  readonly leaderId: number
+  readonly brokerId: number
+  /** Epoch of this broker, -1 before it is registered. */
+  readonly brokerEpoch: () => number
+  /** Shared by all fetchers of this broker. */
+  readonly throttle: ReplicationThrottle
+}
+
+const NO_SESSION = 0
+const INITIAL_EPOCH = 0
+const MAX_EPOCH = 2_147_483_647
+const FIRST_RETRY_MS = 20
+/** A log that takes longer to store its records, or to be truncated, does not delay the others. */
+const LONGEST_WAIT_MS = 500
+/** After a partition has been added, others may follow. During this time fetches wait only briefly. */
+const GATHERING_MS = 500
+const BRIEF_WAIT_MS = 50
+/** A fetch costs the leader a look at each partition of the session, so large sessions wait longer. */
+const BRIEF_WAIT_MS_PER_PARTITION = 0.05
+/**
+ * Limit on the partitions that one request adds to the session. Other requests wait while the leader reads them, and it
+ * refuses longer lists.
+ */
+const MAX_NAMED = 1_000
+/** Limit on a single wait, since the rate may be raised in the meantime. */
+const LONGEST_THROTTLE_MS = 1_000
+
+/**
+ * Copies partitions from one leader: it fetches, appends the batches unchanged, waits until they are durable, and fetches
+ * again. The offset of a fetch therefore tells the leader what it can rely on, and at most one response is held in memory.
+ *
+ * One fetch is in flight at a time, in an incremental session (KIP-227). A partition that is added while the fetch waits for
+ * records interrupts it, because after a failover nothing is committed before the followers have fetched. This costs the
+ * session, and requests that name every partition. So the fetches after it wait only briefly, in case more partitions follow.
+ */
+export class FollowerFetcher {
+  readonly #options: FollowerFetcherOptions
+  readonly #followed = new Map<string, FollowedPartition>()
+  /** Still in the leader's session, but no longer fetched. */
+  #forgotten: FollowedPartition[] = []
+  #sessionId = NO_SESSION
+  #sessionEpoch = INITIAL_EPOCH
+  /** True if the leader keeps no session: every request names partitions without news, too. */
+  #isWithoutSession = false
+  #retryMs = FIRST_RETRY_MS
+  #isFetching = false
+  #interrupted = false
+  #waitsBriefly = false
+  #lastCameMs = Number.NEGATIVE_INFINITY
+  #stopped = false
+  #running = false
+  #wake: (() => void) | undefined
+
+  constructor(options: FollowerFetcherOptions) {
+    this.#options = options
+  }
+
+  get size(): number {
+    return this.#followed.size
+  }
+
+  follow(partition: Partition): void {
+    const key = keyOf(partition.topicId, partition.index)
+    const before = this.#followed.get(key)
+    if (before?.partition === partition && before.isCurrent) return
+    const followed = new FollowedPartition(partition)
+    // The session keeps the partition, with another offset and epoch.
+    this.#followed.set(key, followed)
+    this.#lastCameMs = this.#options.clock.monotonicMs()
+    this.#interrupt()
+    this.#wake?.()
+    if (!this.#running) void this.#run()
+  }
+
+  unfollow(partition: Partition): void {
+    const key = keyOf(partition.topicId, partition.index)
+    const followed = this.#followed.get(key)
+    if (followed?.partition !== partition) return
+    this.#followed.delete(key)
+    this.#forget(followed)
+  }
+
+  stop(): void {
+    this.#stopped = true
+    this.#followed.clear()
+    this.#options.leader.close()
+    this.#wake?.()
+  }
+
+  #interrupt(): void {
+    if (!this.#isFetching || this.#interrupted || this.#waitsBriefly) return
+    const { clock, leader } = this.#options
+    this.#interrupted = true
+    clock.endOfTick(() => {
+      if (this.#isFetching && this.#interrupted) leader.interrupt()
+    })
+  }
+
+  /** Returns how long the leader may hold back a response without news, in ms. */
+  #longestWaitMs(isComplete: boolean): number {
+    const { config, clock } = this.#options
+    if (!isComplete) {
+      this.#waitsBriefly = true
+      return this.#isWithoutSession ? BRIEF_WAIT_MS : 0
+    }
+    const briefMs = Math.max(BRIEF_WAIT_MS, this.#followed.size * BRIEF_WAIT_MS_PER_PARTITION)
+    const isGathering = clock.monotonicMs() - this.#lastCameMs < GATHERING_MS
+    const longestMs = Math.min(config.get('replica.fetch.wait.max.ms'), this.#msToNext())
+    this.#waitsBriefly = isGathering || longestMs <= briefMs
+    return Math.ceil(isGathering ? Math.min(longestMs, briefMs) : longestMs)
+  }
+
+  async #run(): Promise<void> {
+    this.#running = true
+    while (!this.#stopped && this.#followed.size > 0) {
+      const due = this.#due()
+      if (due.length === 0) await this.#pause(this.#msToNext())
+      else await this.#fetch(due)
+    }
+    this.#running = false
+  }
+
+  #due(): FollowedPartition[] {
+    const { clock, throttle } = this.#options
+    const nowMs = clock.monotonicMs()
+    const due: FollowedPartition[] = []
+    for (const [key, followed] of this.#followed) {
+      const { partition } = followed
+      if (!followed.isCurrent) {
+        this.#followed.delete(key)
+        this.#forget(followed)
+        continue
+      }
+      if (!followed.isLost && (partition.changing !== undefined || !partition.isDurable)) {
+        followed.resumeMs = Math.max(followed.resumeMs, nowMs + FIRST_RETRY_MS)
+      }
+      if (followed.lags) {
+        const waitMs = Math.min(throttle.waitMs(partition), LONGEST_THROTTLE_MS)
+        if (waitMs > 0) followed.resumeMs = Math.max(followed.resumeMs, nowMs + waitMs)
+      }
+      if (followed.resumeMs <= nowMs) due.push(followed)
+      else this.#forget(followed)
+    }
+    return due
+  }
+
+  #forget(followed: FollowedPartition): void {
+    if (followed.told === undefined) return
+    followed.told = undefined
+    this.#forgotten.push(followed)
+  }
+
+  #msToNext(): number {
+    const nowMs = this.#options.clock.monotonicMs()
+    let resumeMs = Number.POSITIVE_INFINITY
+    for (const followed of this.#followed.values()) {
+      if (followed.resumeMs > nowMs) resumeMs = Math.min(resumeMs, followed.resumeMs)
+    }
+    return resumeMs - nowMs
+  }
+
+  /** Waits until there is something to fetch. `delayMs` may be infinite. */
+  #pause(delayMs: number): Promise<void> {
+    const { clock } = this.#options
+    return new Promise((resolve) => {
+      let timer: Timer | undefined
+      const wake = () => {
+        this.#wake = undefined
+        timer?.cancel()
+        resolve()
+      }
+      if (this.#stopped) wake()
+      else {
+        this.#wake = wake
+        // Rounded up: clocks are inexact, and waiting for something that is almost due would repeat many times.
+        if (delayMs < Number.POSITIVE_INFINITY) timer = clock.after(Math.ceil(delayMs) + 1, wake)
+      }
+    })
+  }
+
+  async #fetch(due: readonly FollowedPartition[]): Promise<void> {
+    const { leader, config } = this.#options
+    const request = this.#request(due)
+    this.#isFetching = true
+    this.#interrupted = false
+    let response: FetchResponse
+    try {
+      const timeoutMs = request.maxWaitMs + config.get('replica.socket.timeout.ms')
+      response = await leader.fetch(request, timeoutMs)
+    } catch (error) {
+      this.#isFetching = false
+      if (!(error instanceof NetworkError)) throw error
+      // It is unknown whether the leader's session has seen this request.
+      this.#forgetSession()
+      if (!this.#interrupted) await this.#backOff({ err: error })
+      return
+    }
+    this.#isFetching = false
+    if (this.#stopped) return
+    if (response.errorCode === ErrorCode.NONE) {
+      this.#retryMs = FIRST_RETRY_MS
+      this.#continueSession(response.sessionId)
+      await this.#accept(response)
+      return
+    }
+    const wasFull = this.#sessionEpoch === INITIAL_EPOCH
+    this.#forgetSession()
+    if (wasFull) await this.#backOff({ errorCode: response.errorCode })
+  }
+
+  async #backOff(reason: object): Promise<void> {
+    const { clock, config, logger, leaderId } = this.#options
+    if (this.#stopped) return
+    const retryMs = Math.min(this.#retryMs, config.get('replica.fetch.backoff.ms'))
+    this.#retryMs = 2 * retryMs
+    logger.warn({ ...reason, leaderId, retryMs }, 'fetching from a leader failed')
+    const untilMs = clock.monotonicMs() + retryMs
+    while (!this.#stopped && clock.monotonicMs() < untilMs) {
+      await this.#pause(untilMs - clock.monotonicMs())
+    }
+  }
+
+  // The session.
+
+  #request(due: readonly FollowedPartition[]): FetchRequestDraft {
+    const { config, brokerId, brokerEpoch } = this.#options
+    const isFull = this.#sessionEpoch === INITIAL_EPOCH
+    const news = due.filter((followed) => isFull || followed.isNews)
+    let named = 0
+    // A partition of the session is named whenever its offset has changed, or the leader would send the same records again.
+    const told = news.filter((followed) => {
+      const isHeld = !isFull && followed.told !== undefined
+      return isHeld || ++named <= MAX_NAMED
+    })
+    const isComplete = told.length === news.length
+    if (!isComplete) this.#putLast(told)
+    const forgotten = isFull ? [] : this.#forgotten.slice(0, MAX_NAMED)
+    this.#forgotten = isFull ? [] : this.#forgotten.slice(MAX_NAMED)
+    const maxBytes = config.get('replica.fetch.max.bytes')
+    return {
+      replicaState: { replicaId: brokerId, replicaEpoch: brokerEpoch() },
+      maxWaitMs: this.#longestWaitMs(isComplete),
+      minBytes: config.get('replica.fetch.min.bytes'),
+      maxBytes: config.get('replica.fetch.response.max.bytes'),
+      sessionId: this.#sessionId,
+      sessionEpoch: this.#sessionEpoch,
+      topics: byTopic(told, (followed) => followed.tell(maxBytes)),
+      forgottenTopicsData: byTopic(
+        forgotten.filter((followed) => !this.#holds(followed)),
+        ({ partition }) => partition.index,
+      ),
+    }
+  }
+
+  /** Moves the partitions that were named to the end, so that the next request starts with the others, even without a session. */
+  #putLast(told: readonly FollowedPartition[]): void {
+    for (const followed of told) {
+      const key = keyOf(followed.partition.topicId, followed.partition.index)
+      this.#followed.delete(key)
+      this.#followed.set(key, followed)
+    }
+  }
+
+  /** Reports whether a forgotten partition has been added again before the leader was told. */
+  #holds({ partition: { topicId, index } }: FollowedPartition): boolean {
+    return this.#followed.get(keyOf(topicId, index))?.told !== undefined
+  }
+
+  #continueSession(sessionId: number): void {
+    this.#sessionId = sessionId
+    this.#isWithoutSession = sessionId === NO_SESSION
+    if (sessionId === NO_SESSION) this.#sessionEpoch = INITIAL_EPOCH
+    else this.#sessionEpoch = this.#sessionEpoch === MAX_EPOCH ? 1 : this.#sessionEpoch + 1
+  }
+
+  /** Makes the next request a full one. It still carries the session id, so that the leader closes the old session. */
+  #forgetSession(): void {
+    this.#sessionEpoch = INITIAL_EPOCH
+    this.#forgotten = []
+    for (const followed of this.#followed.values()) followed.told = undefined
+  }
+
+  // The answer.
+
+  async #accept(response: FetchResponse): Promise<void> {
+    const later: Promise<void>[] = []
+    for (const { topicId, partitions } of response.responses) {
+      for (const fetched of partitions) {
+        const followed = this.#followed.get(keyOf(topicId, fetched.partitionIndex))
+        // Skip answers to requests from before this partition's role changed.
+        if (followed === undefined || followed.told === undefined || !followed.isCurrent) continue
+        if (followed.isLost) {
+          // Once told, the leader removes this replica from the ISR, so that it neither delays commits nor gets elected.
+          if (followed.isToldLost) this.unfollow(followed.partition)
+          continue
+        }
+        const work = this.#acceptPartition(followed, fetched)
+        if (work !== undefined) later.push(work)
+      }
+    }
+    releaseFrame(response)
+    if (later.length === 0) return
+    await within(this.#options.clock, LONGEST_WAIT_MS, Promise.all(later), () => undefined)
+  }
+
+  #acceptPartition(
+    followed: FollowedPartition,
+    fetched: FetchResponsePartitionData,
+  ): Promise<void> | undefined {
+    const { errorCode, divergingEpoch } = fetched
+    if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && fetched.logStartOffset >= 0) {
+      return this.#change(followed, () => this.#startOver(followed, fetched.logStartOffset))
+    }
+    if (errorCode !== ErrorCode.NONE) {
+      this.#postpone(followed, errorCode)
+      return undefined
+    }
+    if (divergingEpoch.epoch >= 0) {
+      return this.#change(followed, () => this.#truncate(followed, divergingEpoch))
+    }
+    const damagedOffset = followed.partition.log.firstDamagedOffset
+    if (damagedOffset !== undefined) {
+      return this.#change(followed, () => this.#refetch(followed, damagedOffset))
+    }
+    return this.#append(followed, fetched)
+  }
+
+  #append(
+    followed: FollowedPartition,
+    fetched: FetchResponsePartitionData,
+  ): Promise<void> | undefined {
+    const { partition } = followed
+    const { records, highWatermark, logStartOffset } = fetched
+    this.#options.throttle.copied(partition, records)
+    for (const chunk of records ?? []) {
+      for (let at = 0; at < chunk.length; ) {
+        const size = Math.min(Math.max(sizeOf(chunk, at), 1), chunk.length - at)
+        const batch = chunk.subarray(at, at + size)
+        if (this.#beginsBefore(partition, batch)) {
+          return this.#change(followed, () => this.#startInside(followed, fetched, batch))
+        }
+        const { errorCode, message } = partition.appendFetched(batch, followed.leaderEpoch)
+        if (errorCode !== ErrorCode.NONE) {
+          this.#postpone(followed, errorCode, message)
+          return partition.whenDurable()
+        }
+        at += size
+      }
+    }
+    followed.succeeded()
+    followed.lags = highWatermark > partition.log.logEndOffset
+    partition.followHighWatermark(highWatermark)
+    if (
+      logStartOffset > partition.log.logStartOffset &&
+      logStartOffset <= partition.highWatermark
+    ) {
+      return this.#change(followed, () => partition.log.advanceLogStart(logStartOffset))
+    }
+    return partition.whenDurable()
+  }
+
+  /**
+   * Reports whether the leader's log starts in the middle of this batch. The empty log here starts at the same offset, but
+   * batches are sent whole.
+   */
+  #beginsBefore({ log }: Partition, batch: Buffer): boolean {
+    return (
+      log.logStartOffset === log.logEndOffset &&
+      log.logEndOffset > 0 &&
+      batch.length >= HEADER_BYTES &&
+      baseOffsetOf(batch, 0) < log.logEndOffset &&
+      lastOffsetOf(batch, 0) >= log.logEndOffset
+    )
+  }
+
+  async #startInside(
+    followed: FollowedPartition,
+    fetched: FetchResponsePartitionData,
+    batch: Buffer,
+  ): Promise<void> {
+    bigBuffers.retain(batch)
+    try {
+      await followed.partition.restartAt(baseOffsetOf(batch, 0))
+      if (followed.isCurrent) await this.#append(followed, fetched)
+    } finally {
+      bigBuffers.release(batch)
+    }
+  }
+
+  #postpone(followed: FollowedPartition, errorCode: number, reason?: string): void {
+    const { clock, config, logger, leaderId } = this.#options
+    const { topic, index: partition } = followed.partition
+    followed.postpone(clock.monotonicMs(), config.get('replica.fetch.backoff.ms'))
+    const fields = { topic, partition, leaderId, errorCode, reason }
+    if (isPassing(errorCode)) logger.debug(fields, 'a partition cannot be fetched yet')
+    else logger.warn(fields, 'a partition could not be fetched')
+  }
+
+  // Bringing the log in line with the leader's.
+
+  /** Runs a change of the log that takes time. After a failure either the log has failed, or the change is retried. */
+  async #change(followed: FollowedPartition, work: () => Promise<void>): Promise<void> {
+    try {
+      await work()
+    } catch (error) {
+      if (!(error instanceof KafkaError || error instanceof DiskError)) throw error
+      const { topic, index: partition } = followed.partition
+      const { clock, config, logger } = this.#options
+      followed.postpone(clock.monotonicMs(), config.get('replica.fetch.backoff.ms'))
+      logger.warn(
+        { err: error, topic, partition },
+        'the log could not be truncated to match the leader',
+      )
+    }
+  }
+
+  /**
+   * Truncates the log to the end of the history it shares with the leader (KIP-101, KIP-595). That is the end of the leader's
+   * largest epoch at or below the latest epoch here, unless that epoch ends earlier here. If neither log knows the other's
+   * epoch, the next fetch narrows it down.
+   */
+  async #truncate(
+    { partition, leaderEpoch }: FollowedPartition,
+    diverging: { readonly epoch: number; readonly endOffset: number },
+  ): Promise<void> {
+    const { log, topic, index } = partition
+    const own = log.endOffsetForEpoch(diverging.epoch)
+    const ownEnd = own.endOffset === -1 ? log.logEndOffset : own.endOffset
+    const offset = Math.min(diverging.endOffset, ownEnd)
+    const fields = { topic, partition: index, leaderEpoch, diverging, offset }
+    this.#options.logger.info({ ...fields, logEndOffset: log.logEndOffset }, 'log truncated')
+    if (offset < log.logStartOffset) await partition.restartAt(offset)
+    else await partition.truncateTo(offset)
+  }
+
+  /** Truncates the log at a damaged batch, to fetch it again. This replica leaves the ISR until it has caught up. */
+  async #refetch({ partition }: FollowedPartition, offset: number): Promise<void> {
+    const { topic, index, log } = partition
+    const fields = { topic, partition: index, offset, logEndOffset: log.logEndOffset }
+    this.#options.logger.error(fields, 'damaged batches are fetched again from the leader')
+    await partition.truncateTo(offset)
+  }
+
+  /** Restarts the log where the leader's log starts, because the leader does not have the next offset. */
+  async #startOver({ partition }: FollowedPartition, offset: number): Promise<void> {
+    const { topic, index, log } = partition
+    const fields = { topic, partition: index, offset, logEndOffset: log.logEndOffset }
+    this.#options.logger.warn(fields, 'log restarted at the start offset of the leader')
+    await partition.restartAt(offset)
+  }
+}
+
+/**
+ * Gives back the memory of a response: the logs have copied the records, or hold references of their own. All records of a
+ * response are parts of one frame, so one release is enough.
+ */
+function releaseFrame({ responses }: FetchResponse): void {
+  for (const { partitions } of responses) {
+    for (const { records } of partitions) {
+      const [chunk] = records ?? []
+      if (chunk === undefined) continue
+      bigBuffers.release(chunk)
+      return
+    }
+  }
+}
+
+/** Reports whether the error is normal for a moment after a failover. */
+function isPassing(errorCode: number): boolean {
+  return (
+    errorCode === ErrorCode.UNKNOWN_LEADER_EPOCH ||
+    errorCode === ErrorCode.FENCED_LEADER_EPOCH ||
+    errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER ||
+    errorCode === ErrorCode.UNKNOWN_TOPIC_ID
+  )
+}
+
+function byTopic<T>(
+  followed: readonly FollowedPartition[],
+  partitionOf: (followed: FollowedPartition) => T,
+): { readonly topicId: string; readonly partitions: T[] }[] {
+  const topics = new Map<string, T[]>()
+  for (const one of followed) {
+    const { topicId } = one.partition
+    const partitions = topics.get(topicId)
+    if (partitions === undefined) topics.set(topicId, [partitionOf(one)])
+    else partitions.push(partitionOf(one))
+  }
+  return [...topics].map(([topicId, partitions]) => ({ topicId, partitions }))
+}
+
+function keyOf(topicId: string, index: number): string {
+  return `${topicId}:${index}`
+}

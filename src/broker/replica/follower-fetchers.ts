@@ -1,0 +1,73 @@
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Clock, Logger } from '../../env/env.ts'
+import { javaHash } from '../coordinator/java-hash.ts'
+import { FollowerFetcher } from './follower-fetcher.ts'
+import type { ConnectToLeader } from './leader-endpoint.ts'
+import type { Partition } from './partition.ts'
+import { ReplicationThrottle } from './replication-throttle.ts'
+
+export interface FollowerFetchersOptions {
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly config: BrokerConfig
+  readonly connect: ConnectToLeader
+  readonly brokerId: number
+  readonly brokerEpoch: () => number
+}
+
+/** Kafka does not limit `num.replica.fetchers`, but more connections than this make nothing faster. */
+const MAX_FETCHERS = 64
+
+/**
+ * Fetches everything this broker follows, with up to `num.replica.fetchers` fetchers per leader, each with its own
+ * connection. A change of that number applies to partitions that get a new leader.
+ */
+export class FollowerFetchers {
+  readonly #options: FollowerFetchersOptions
+  readonly #fetchers = new Map<string, FollowerFetcher>()
+  readonly #fetcherOf = new Map<Partition, string>()
+  readonly #throttle: ReplicationThrottle
+
+  constructor(options: FollowerFetchersOptions) {
+    this.#options = options
+    this.#throttle = new ReplicationThrottle('follower', options)
+  }
+
+  /** Fetches the partition from its current leader from now on. */
+  follow(partition: Partition): void {
+    const key = this.#keyFor(partition)
+    if (this.#fetcherOf.get(partition) !== key) this.unfollow(partition)
+    let fetcher = this.#fetchers.get(key)
+    if (fetcher === undefined) {
+      const { connect, ...options } = this.#options
+      const { leaderId } = partition
+      const throttle = this.#throttle
+      fetcher = new FollowerFetcher({ ...options, throttle, leader: connect(leaderId), leaderId })
+      this.#fetchers.set(key, fetcher)
+    }
+    this.#fetcherOf.set(partition, key)
+    fetcher.follow(partition)
+  }
+
+  unfollow(partition: Partition): void {
+    const key = this.#fetcherOf.get(partition)
+    if (key === undefined) return
+    this.#fetcherOf.delete(partition)
+    const fetcher = this.#fetchers.get(key)
+    fetcher?.unfollow(partition)
+    if (fetcher?.size !== 0) return
+    fetcher.stop()
+    this.#fetchers.delete(key)
+  }
+
+  stop(): void {
+    for (const fetcher of this.#fetchers.values()) fetcher.stop()
+    this.#fetchers.clear()
+    this.#fetcherOf.clear()
+  }
+
+  #keyFor({ leaderId, topicId, index }: Partition): string {
+    const count = Math.min(this.#options.config.get('num.replica.fetchers'), MAX_FETCHERS)
+    return `${leaderId}:${((javaHash(topicId) >>> 0) + index) % count}`
+  }
+}

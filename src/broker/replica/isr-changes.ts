@@ -1,0 +1,90 @@
+import { KafkaError } from '#protocol'
+import { type Clock, type Logger, NetworkError } from '../../env/env.ts'
+import { pause } from '../../env/pause.ts'
+import type { PartitionAlteration, PartitionAltered } from '../metadata/partition-alteration.ts'
+import type { PartitionAlterations } from './replication.ts'
+
+export interface IsrChangesOptions {
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly alterations: PartitionAlterations
+  /** Epoch of this broker, -1 before it is registered. */
+  readonly brokerEpoch: () => number
+}
+
+interface Change {
+  readonly alteration: PartitionAlteration
+  /** Returns false once the change is obsolete, for instance because the partition has another leader. It is then not sent. */
+  readonly isWanted: () => boolean
+  readonly answered: (altered: PartitionAltered) => void
+}
+
+const FIRST_RETRY_MS = 50
+const LONGEST_RETRY_MS = 1_000
+/** Limit on the partitions in one request: the failure of a broker may affect all of them. */
+const MOST_PER_REQUEST = 2_000
+
+/**
+ * Sends ISR changes to the controller, batched, with one request in flight. Unanswered changes are sent again while they are
+ * still wanted; the epochs in them make that harmless.
+ */
+export class IsrChanges {
+  readonly #options: IsrChangesOptions
+  #waiting: Change[] = []
+  #running = false
+  #stopped = false
+
+  constructor(options: IsrChangesOptions) {
+    this.#options = options
+  }
+
+  submit(change: Change): void {
+    this.#waiting.push(change)
+    if (this.#running || this.#stopped) return
+    this.#running = true
+    this.#options.clock.endOfTick(() => void this.#run())
+  }
+
+  stop(): void {
+    this.#stopped = true
+    this.#waiting = []
+  }
+
+  async #run(): Promise<void> {
+    let retryMs = FIRST_RETRY_MS
+    while (this.#waiting.length > 0) {
+      const changes = this.#waiting.splice(0, MOST_PER_REQUEST).filter(({ isWanted }) => isWanted())
+      if (changes.length === 0) continue
+      const altered = await this.#send(changes)
+      if (this.#stopped) return
+      if (altered === undefined) {
+        this.#waiting.unshift(...changes)
+        await pause(this.#options.clock, retryMs)
+        retryMs = Math.min(2 * retryMs, LONGEST_RETRY_MS)
+        continue
+      }
+      retryMs = FIRST_RETRY_MS
+      for (const [index, { answered }] of changes.entries()) {
+        const answer = altered[index]
+        if (answer !== undefined) answered(answer)
+      }
+    }
+    this.#running = false
+  }
+
+  /** Returns undefined if the changes must be sent again. */
+  async #send(changes: readonly Change[]): Promise<readonly PartitionAltered[] | undefined> {
+    const { alterations, brokerEpoch, logger } = this.#options
+    try {
+      return await alterations.alterPartition({
+        brokerEpoch: brokerEpoch(),
+        partitions: changes.map(({ alteration }) => alteration),
+      })
+    } catch (error) {
+      if (!(error instanceof KafkaError || error instanceof NetworkError)) throw error
+      const fields = { err: error, partitions: changes.length }
+      logger.warn(fields, 'an ISR change did not reach the controller')
+      return undefined
+    }
+  }
+}

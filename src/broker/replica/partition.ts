@@ -1,0 +1,634 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { assert } from '../../base/assert.ts'
+import type { TopicConfig } from '../../config/topic-config.ts'
+import { within } from '../../env/pause.ts'
+import {
+  HEADER_BYTES,
+  isControl,
+  isTransactional,
+  leaderEpochOf,
+  producerEpochOf,
+  producerIdOf,
+} from '../../records/batch.ts'
+import { buildMarker } from '../../records/transaction-marker.ts'
+import type { MarkerToAppend } from '../coordinator/partition-store.ts'
+import { type AppendResult, refused } from '../log/append-result.ts'
+import type { EpochEnd, FlushPolicy, Log, ProducerSnapshot } from '../log/log.ts'
+import type { PartitionImage } from '../metadata/image.ts'
+import type { FollowerState } from './follower-state.ts'
+import { type PendingAppend, PendingAppends } from './pending-appends.ts'
+import { RemoteReplicas } from './remote-replicas.ts'
+import type { FollowerIdentity, Replication } from './replication.ts'
+import { SharedReads } from './shared-reads.ts'
+import { Verifications } from './verifications.ts'
+import { WaitingFetches } from './waiting-fetches.ts'
+
+export const ACKS_NONE = 0
+export const ACKS_LEADER = 1
+export const ACKS_ALL = -1
+
+/** Who sends a request. A near consumer has named its rack, so a follower may serve it (KIP-392). */
+export type Asker = 'client' | 'near consumer' | 'follower'
+
+export interface PartitionOptions {
+  readonly topic: string
+  readonly index: number
+  readonly topicId: string
+  readonly internal: boolean
+  readonly log: Log
+  readonly config: () => TopicConfig
+  readonly flushPolicy: () => FlushPolicy
+  /** Reports whether all replicas are in the ISR. */
+  readonly areAllInSync: () => boolean
+  readonly replication: Replication
+  /** Called when the high watermark has advanced, or when parked fetches must check the partition again for another reason. */
+  readonly onProgress: (partition: Partition) => void
+}
+
+/**
+ * This broker's replica of one partition.
+ *
+ * | role     | appends                  | serves consumers           | entered by                      |
+ * | -------- | ------------------------ | -------------------------- | ------------------------------- |
+ * | leader   | from producers           | yes                        | `lead`                          |
+ * | follower | fetched from its leader  | those that name their rack | `follow`                        |
+ * | none     | refused                  | no                         | construction, `resign`, `close` |
+ *
+ * Invariant: logStartOffset <= lastStableOffset <= highWatermark <= logEndOffset.
+ */
+export class Partition {
+  readonly topic: string
+  readonly index: number
+  readonly topicId: string
+  readonly internal: boolean
+  /** Replaced when the replica moves to another log directory. */
+  log: Log
+  reads: SharedReads
+  readonly verifications = new Verifications()
+  /** Fetches parked on this partition. */
+  readonly waiting = new WaitingFetches()
+  /** Callbacks for others that wait for new records; called at the end of the turn. */
+  readonly watchers = new Set<() => void>()
+  isLeader = false
+  /** Broker id of the leader, which may be this broker; -1 if there is none. */
+  leaderId = -1
+  /** Permanently true once this replica is deleted or the broker stops. Callers must then look the partition up again. */
+  closed = false
+  leaderEpoch = -1
+  /** Log end offset when this broker became leader. Until the high watermark reaches it, the latest offset is unknown. */
+  leaderEpochStartOffset = 0
+  /** Never decreases, unless a follower has to discard committed records, which is logged as an error. */
+  highWatermark: number
+  /**
+   * Bytes accepted since the partition was opened, and how many of them are certainly below the high watermark. Parked
+   * fetches use both only to estimate whether another read is worthwhile.
+   */
+  acceptedBytes = 0
+  committedBytes = 0
+  /** For the metrics: what was written to this leader, without what it replicated as a follower, and what consumers have read. */
+  producedBytes = 0
+  producedRecords = 0
+  consumedBytes = 0
+  produceRequests = 0
+  failedProduceRequests = 0
+  fetchRequests = 0
+  /** Set while the log is being truncated or moved; resolves when it can be used again. */
+  changing: Promise<void> | undefined = undefined
+  #replicas = 0
+  #inSyncReplicas = 0
+  /** Undefined unless this replica leads and has followers, so that partitions with one replica pay nothing for replication. */
+  #remote: RemoteReplicas | undefined
+  #markOffset: number
+  #markBytes = 0
+  readonly #config: () => TopicConfig
+  readonly #flushPolicy: () => FlushPolicy
+  readonly #areAllInSync: () => boolean
+  readonly #replication: Replication
+  readonly #onProgress: (partition: Partition) => void
+  readonly #awaitingLeader = new PendingAppends()
+  readonly #awaitingCommit = new PendingAppends()
+  readonly #awaitingDeletion = new PendingAppends()
+
+  constructor(options: PartitionOptions) {
+    this.topic = options.topic
+    this.index = options.index
+    this.topicId = options.topicId
+    this.internal = options.internal
+    this.log = options.log
+    this.reads = new SharedReads(options.log)
+    this.#config = options.config
+    this.#flushPolicy = options.flushPolicy
+    this.#areAllInSync = options.areAllInSync
+    this.#replication = options.replication
+    this.#onProgress = options.onProgress
+    this.highWatermark = this.log.highWatermark
+    this.#markOffset = this.log.logEndOffset
+    this.#attach()
+  }
+
+  #attach(): void {
+    this.log.attach({
+      config: this.#config,
+      flushPolicy: this.#flushPolicy,
+      areAllInSync: this.#areAllInSync,
+      onProgress: () => this.#progressed(),
+      highWatermark: () => this.highWatermark,
+      onPause: (done) => {
+        void this.#untilDone(done)
+      },
+      onMoved: (log) => {
+        this.log = log
+        this.reads = new SharedReads(log)
+        this.#attach()
+        this.#progressed()
+      },
+    })
+  }
+
+  /**
+   * Makes this replica the leader, or updates its followers if it already leads in this epoch. The log and the high watermark
+   * stay as they are, and appends are stamped with the new epoch.
+   */
+  lead(image: PartitionImage): void {
+    const { leaderEpoch, replicas, addingReplicas } = image
+    // Replicas that a reassignment is adding do not count, or producers would have to wait for them.
+    this.#replicas = replicas.length - addingReplicas.length
+    if (this.isLeader && this.leaderEpoch === leaderEpoch) {
+      if (this.#remote === undefined || replicas.length === 1) this.#meetFollowers(image)
+      else this.#remote.update(image)
+      this.inSyncChanged()
+      return
+    }
+    this.isLeader = true
+    this.leaderId = this.#replication.brokerId
+    this.leaderEpoch = leaderEpoch
+    this.leaderEpochStartOffset = this.log.logEndOffset
+    this.log.startEpoch(leaderEpoch)
+    this.#meetFollowers(image)
+    this.inSyncChanged()
+    // Wakes parked fetches that carry the previous epoch, so that they are fenced.
+    this.#onProgress(this)
+  }
+
+  #meetFollowers(image: PartitionImage): void {
+    this.#inSyncReplicas = image.inSyncReplicas.length
+    this.#remote =
+      image.replicas.length === 1 ? undefined : new RemoteReplicas(this.#replication, this, image)
+  }
+
+  /** Called when the ISR has changed, or when the high watermark may have to wait for other replicas. */
+  inSyncChanged(): void {
+    if (this.#remote !== undefined) this.#inSyncReplicas = this.#remote.inSync.length
+    this.#settleDeletions()
+    this.#progressed()
+  }
+
+  /**
+   * Makes this replica a follower. Waiting appends fail, so that clients turn to the new leader. The log is truncated only
+   * when that leader requires it.
+   */
+  follow({ leaderId, leaderEpoch }: PartitionImage): void {
+    if (this.leaderId === leaderId && this.leaderEpoch === leaderEpoch) return
+    this.resign(leaderEpoch)
+    this.leaderId = leaderId
+    this.log.forgetEmptyEpoch()
+  }
+
+  /** Leaves the replica without a role, because the partition has no leader or the log cannot be used at the moment. */
+  resign(leaderEpoch: number): void {
+    this.isLeader = false
+    this.leaderId = -1
+    this.leaderEpoch = leaderEpoch
+    this.#remote = undefined
+    this.verifications.outdate()
+    this.#giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  }
+
+  /** Closes the replica for good. Waiting appends fail with `errorCode`, and parked fetches look the partition up again. */
+  close(errorCode: ErrorCode): void {
+    this.isLeader = false
+    this.leaderId = -1
+    this.#remote = undefined
+    this.closed = true
+    this.#giveUp(errorCode)
+  }
+
+  get config(): TopicConfig {
+    return this.#config()
+  }
+
+  get isFollower(): boolean {
+    return this.leaderId !== -1 && !this.isLeader
+  }
+
+  /** The committed ISR. Empty unless this replica leads. */
+  get inSyncReplicas(): readonly number[] {
+    return this.#remote?.inSync ?? (this.isLeader ? [this.leaderId] : [])
+  }
+
+  /** Followers in the committed ISR. Empty unless this replica leads. */
+  get inSyncFollowers(): readonly FollowerState[] {
+    const remote = this.#remote
+    if (remote === undefined) return []
+    return remote.followers.filter(({ brokerId }) => remote.inSync.includes(brokerId))
+  }
+
+  /** Exclusive upper bound for consumers with isolation level read_committed. */
+  get lastStableOffset(): number {
+    return this.log.lastStableOffset(this.highWatermark)
+  }
+
+  /** Returns the exclusive upper bound for a consumer of this isolation level. */
+  readableUpTo(readCommitted: boolean): number {
+    return readCommitted ? this.lastStableOffset : this.highWatermark
+  }
+
+  /** Returns the reason to refuse a request, or NONE. Leader epoch -1 is not checked (KIP-320). */
+  refusal(currentLeaderEpoch: number, asker: Asker = 'client'): ErrorCode {
+    if (currentLeaderEpoch !== -1 && currentLeaderEpoch !== this.leaderEpoch) {
+      return currentLeaderEpoch < this.leaderEpoch
+        ? ErrorCode.FENCED_LEADER_EPOCH
+        : ErrorCode.UNKNOWN_LEADER_EPOCH
+    }
+    const mayServe = this.isLeader
+      ? asker === 'follower' || this.#isSureToLead()
+      : asker === 'near consumer' && this.isFollower
+    if (!mayServe) return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    if (this.log.failed !== undefined) return ErrorCode.KAFKA_STORAGE_ERROR
+    return ErrorCode.NONE
+  }
+
+  /**
+   * Reports whether no other broker can have become leader. While this broker is cut off from the controller, a new leader
+   * may exist whose records and commits are unknown here. As long as the followers keep fetching from this leader there is
+   * none, so the cluster serves clients without a controller, too.
+   */
+  #isSureToLead(): boolean {
+    const { isInTouch, hasYielded } = this.#replication
+    const remote = this.#remote
+    if (remote === undefined) return true
+    if (remote.hasYielded || remote.isAskingFollowers) return false
+    return isInTouch() || (!hasYielded() && remote.isFollowed)
+  }
+
+  /** Throws the error that `refusal` returns, if any. */
+  requireLeader(currentLeaderEpoch = -1): void {
+    const errorCode = this.refusal(currentLeaderEpoch)
+    if (errorCode !== ErrorCode.NONE) throw new KafkaError(errorCode)
+  }
+
+  /**
+   * Appends one batch from a client. If the caller has to wait for the acknowledgement, this sets `pending.endOffset` and
+   * settles `pending` later; otherwise `endOffset` stays -1.
+   */
+  append(batch: Buffer, acks: number, pending: PendingAppend): AppendResult {
+    const refusal = this.refusal(-1)
+    if (refusal !== ErrorCode.NONE) return refused(refusal)
+    if (acks === ACKS_ALL && !this.hasEnoughInSync) {
+      return refused(ErrorCode.NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS)
+    }
+    const unverified = this.#refusalOfUnverified(batch)
+    if (unverified !== ErrorCode.NONE) return refused(unverified, UNVERIFIED)
+    const result = this.log.append(batch, 'client', this.leaderEpoch)
+    if (result.errorCode !== ErrorCode.NONE) return result
+    if (!result.duplicate) this.#produced(batch, result)
+    const endOffset = result.lastOffset + 1
+    if (acks === ACKS_LEADER && this.#durableOffset() < endOffset) {
+      pending.endOffset = endOffset
+      this.#awaitingLeader.add(pending)
+    } else if (acks === ACKS_ALL && this.highWatermark < endOffset) {
+      pending.endOffset = endOffset
+      this.#awaitingCommit.add(pending)
+    }
+    return result
+  }
+
+  /** Reports whether the batch is transactional and its transaction has not written to this partition yet. */
+  needsVerification(batch: Buffer): boolean {
+    return (
+      isTransactional(batch, 0) &&
+      !this.log.hasOpenTransaction(producerIdOf(batch, 0), producerEpochOf(batch, 0))
+    )
+  }
+
+  /** Reports whether the log remembers the producer of the batch, and thus the sequence number it must continue with. */
+  knowsProducerOf(batch: Buffer): boolean {
+    return this.log.producerEpochOf(producerIdOf(batch, 0)) !== -1
+  }
+
+  #refusalOfUnverified(batch: Buffer): ErrorCode {
+    if (!this.needsVerification(batch)) return ErrorCode.NONE
+    return this.verifications.refusalOf(batch, this.log.producerEpochOf(producerIdOf(batch, 0)))
+  }
+
+  /** Appends one batch from a coordinator; `pending` is settled once it is committed. */
+  appendInternal(batch: Buffer, leaderEpoch: number, pending: PendingAppend): ErrorCode {
+    if (leaderEpoch !== this.leaderEpoch) return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    const refusal = this.refusal(-1)
+    if (refusal !== ErrorCode.NONE) return refusal
+    if (!this.hasEnoughInSync) return ErrorCode.NOT_ENOUGH_REPLICAS
+    const unverified = isControl(batch, 0) ? ErrorCode.NONE : this.#refusalOfUnverified(batch)
+    if (unverified !== ErrorCode.NONE) return unverified
+    const result = this.log.append(batch, 'coordinator', this.leaderEpoch)
+    if (result.errorCode !== ErrorCode.NONE) return result.errorCode
+    this.#produced(batch, result)
+    pending.endOffset = result.lastOffset + 1
+    this.#awaitingCommit.add(pending)
+    return ErrorCode.NONE
+  }
+
+  #produced({ length }: Buffer, { baseOffset, lastOffset }: AppendResult): void {
+    this.acceptedBytes += length
+    this.producedBytes += length
+    this.producedRecords += lastOffset - baseOffset + 1
+  }
+
+  // The leader's side of replication.
+
+  /** Returns UNKNOWN_LEADER_EPOCH for a broker that is not a replica, since newer metadata may make it one. */
+  refusalOf(follower: FollowerIdentity): ErrorCode {
+    return this.#remote?.find(follower.brokerId) === undefined
+      ? ErrorCode.UNKNOWN_LEADER_EPOCH
+      : ErrorCode.NONE
+  }
+
+  /**
+   * After an unclean election, reports whether the follower should lead instead, because its records are of a later epoch or
+   * it has more of the same epoch. Until it does, it is sent no records and truncates nothing.
+   */
+  yieldsTo(follower: FollowerIdentity, fetchOffset: number, lastFetchedEpoch: number): boolean {
+    const remote = this.#remote
+    if (!remote?.mayYield) return false
+    const ownEnd = this.leaderEpochStartOffset
+    // Includes records accepted in this turn, which are not written yet.
+    if (this.log.logEndOffset > ownEnd) return false
+    const ownEpoch = this.log.epochAt(ownEnd - 1)
+    const hasMore =
+      fetchOffset > ownEnd
+        ? lastFetchedEpoch >= Math.max(0, ownEpoch)
+        : ownEpoch !== -1 && lastFetchedEpoch > ownEpoch
+    return hasMore && remote.yieldsTo(follower)
+  }
+
+  /** Records a follower's fetch, which acknowledges that everything before `fetchOffset` is durable there. */
+  fetchedBy(identity: FollowerIdentity, fetchOffset: number, logStartOffset: number): void {
+    const remote = this.#remote
+    const follower = remote?.find(identity.brokerId)
+    if (remote === undefined || follower === undefined) return
+    follower.logStartOffset = logStartOffset
+    if (!this.#awaitingDeletion.isEmpty) this.#settleDeletions()
+    remote.fetched(follower, identity, fetchOffset)
+    this.#advanceHighWatermark()
+  }
+
+  /**
+   * Checks for followers that lag, and for lost contact with the controller. Must be called periodically: no event
+   * announces either.
+   */
+  lookAfterFollowers(): void {
+    if (!this.isLeader) return
+    if (this.log.failed !== undefined) {
+      this.#remote?.leave()
+      return
+    }
+    this.#remote?.expireLagging()
+    this.#advanceHighWatermark()
+    // Clients that wait for this leader should look for another one.
+    if (!this.#isSureToLead()) this.#giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  }
+
+  get hasFollowers(): boolean {
+    return this.#remote !== undefined
+  }
+
+  // The follower's side of replication.
+
+  /** Appends one batch as fetched from the leader of `leaderEpoch`. */
+  appendFetched(batch: Buffer, leaderEpoch: number): AppendResult {
+    if (!this.isFollower || leaderEpoch !== this.leaderEpoch) {
+      return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    }
+    if (batch.length >= HEADER_BYTES && leaderEpochOf(batch, 0) > leaderEpoch) {
+      return refused(ErrorCode.CORRUPT_MESSAGE, 'the batch is of a later leader epoch')
+    }
+    const result = this.log.append(batch, 'replication', leaderEpoch)
+    if (result.errorCode === ErrorCode.NONE) this.acceptedBytes += batch.length
+    return result
+  }
+
+  /** Raises the high watermark to the leader's, but not beyond the end of this log. */
+  followHighWatermark(leaderHighWatermark: number): void {
+    const offset = Math.min(leaderHighWatermark, this.log.logEndOffset)
+    if (offset > this.highWatermark) this.#raiseHighWatermark(offset)
+  }
+
+  /** True if the whole log is durable by the flush policy. */
+  get isDurable(): boolean {
+    return this.#durableOffset() >= this.log.logEndOffset
+  }
+
+  /** Resolves when everything fetched so far is durable, or never will be; undefined if it already is. */
+  whenDurable(): Promise<void> | undefined {
+    return this.isDurable
+      ? undefined
+      : this.#awaitingLeader.until(this.log.logEndOffset).catch(goOn)
+  }
+
+  /** Waits while the log is moving to another directory. Throws if the replica has another role or epoch by then. */
+  async #mayChange(): Promise<void> {
+    const { leaderEpoch } = this
+    while (this.changing !== undefined) await this.changing
+    if (leaderEpoch !== this.leaderEpoch || !this.isFollower) {
+      throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    }
+  }
+
+  /** Truncates the log to `offset`, removing what the leader does not have. Rejects with the errors of the log. */
+  async truncateTo(offset: number): Promise<void> {
+    if (this.changing !== undefined) await this.#mayChange()
+    if (offset < this.highWatermark) this.#giveUpCommitted(offset)
+    await this.#change(this.log.truncateTo(Math.max(offset, this.log.logStartOffset)))
+  }
+
+  /** Discards the log and restarts it, empty, at `offset`. Rejects with the errors of the log. */
+  async restartAt(offset: number): Promise<void> {
+    if (this.changing !== undefined) await this.#mayChange()
+    const isEmpty = this.log.logStartOffset === this.log.logEndOffset
+    if (isEmpty) this.#lowerHighWatermark(Math.min(offset, this.highWatermark))
+    else if (offset < this.highWatermark) this.#giveUpCommitted(offset)
+    await this.#change(this.log.restartAt(offset))
+    if (offset > this.highWatermark) this.#raiseHighWatermark(offset)
+  }
+
+  #untilDone(work: Promise<void>): Promise<void> {
+    const done = work.finally(() => {
+      if (this.changing === settled) this.changing = undefined
+    })
+    const settled = done.then(goOn, goOn)
+    this.changing = settled
+    return done
+  }
+
+  async #change(work: Promise<void>): Promise<void> {
+    await this.#untilDone(work)
+    // Batches are removed whole, so the log may now end before the offset asked for.
+    const { logEndOffset } = this.log
+    if (logEndOffset < this.highWatermark) this.#giveUpCommitted(logEndOffset)
+  }
+
+  /** Happens only after an unclean election, or when the local log is damaged. */
+  #giveUpCommitted(offset: number): void {
+    const { topic, index: partition, highWatermark, leaderId, leaderEpoch } = this
+    const fields = { topic, partition, highWatermark, offset, leaderId, leaderEpoch }
+    this.#replication.logger.error(fields, 'committed records are truncated to follow the leader')
+    this.#lowerHighWatermark(offset)
+  }
+
+  #lowerHighWatermark(offset: number): void {
+    this.highWatermark = offset
+    this.#markOffset = offset
+  }
+
+  /** Resolves when everything below `offset` is committed; rejects when this replica stops leading. */
+  async whenCommitted(offset: number): Promise<void> {
+    if (this.highWatermark < offset) await this.#awaitingCommit.until(offset)
+  }
+
+  /** Appends a transaction marker; `pending` is settled once it is committed. */
+  appendMarker(
+    marker: MarkerToAppend,
+    nowMs: number,
+    leaderEpoch: number,
+    pending: PendingAppend,
+  ): ErrorCode {
+    const { producerId, producerEpoch, transactionVersion } = marker
+    // In version 2 a marker has a later epoch than the transaction it ends. With the epoch of the open transaction it is late
+    // or a duplicate, and would end the next transaction.
+    if (transactionVersion >= 2 && this.log.hasOpenTransaction(producerId, producerEpoch)) {
+      return ErrorCode.INVALID_PRODUCER_EPOCH
+    }
+    const errorCode = this.appendInternal(buildMarker(marker, nowMs), leaderEpoch, pending)
+    if (errorCode !== ErrorCode.NONE) return errorCode
+    // In version 2 the marker has the epoch of the next transaction, whose first batch may be waiting for it here.
+    const nextEpoch = transactionVersion >= 2 ? producerEpoch : Number.POSITIVE_INFINITY
+    this.verifications.void(producerId, nextEpoch)
+    return ErrorCode.NONE
+  }
+
+  /** Returns the largest epoch in the log that is not above `epoch`, and its end offset; -1 and -1 if there is none. */
+  endOffsetForEpoch(epoch: number): EpochEnd {
+    return this.log.endOffsetForEpoch(epoch)
+  }
+
+  /** Returns the idempotent and transactional producers that the log remembers. */
+  producers(): ProducerSnapshot[] {
+    return this.log.producers()
+  }
+
+  /** Deletes the records before `offset`; -1 stands for the high watermark (KIP-107). Returns the new log start offset. */
+  async deleteRecordsBefore(offset: number): Promise<number> {
+    this.requireLeader()
+    const policy = this.config['cleanup.policy']
+    if (policy.includes('compact') && !policy.includes('delete')) {
+      throw new KafkaError(ErrorCode.POLICY_VIOLATION, 'the topic is only compacted')
+    }
+    const before = offset === -1 ? this.highWatermark : offset
+    if (before < 0 || before > this.highWatermark) {
+      throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
+    }
+    // Repeats the call if the log has moved to another directory in the meantime.
+    while (before > this.log.logStartOffset) await this.log.advanceLogStart(before)
+    return this.log.logStartOffset
+  }
+
+  /**
+   * Resolves when the records below `offset` are deleted on all in-sync replicas, since the next leader could otherwise bring
+   * them back. Rejects with REQUEST_TIMED_OUT after `timeoutMs`.
+   */
+  async whenDeletedBelow(offset: number, timeoutMs: number): Promise<void> {
+    this.requireLeader()
+    if (this.#remote === undefined || this.#remote.deletedUpTo >= offset) return
+    const deleted = this.#awaitingDeletion.until(offset)
+    await within(this.#replication.clock, timeoutMs, deleted, () =>
+      Promise.reject(new KafkaError(ErrorCode.REQUEST_TIMED_OUT)),
+    )
+  }
+
+  #settleDeletions(): void {
+    const offset = this.#remote?.deletedUpTo ?? Number.POSITIVE_INFINITY
+    this.#awaitingDeletion.settleUpTo(offset, ErrorCode.NONE)
+  }
+
+  /** Called when the written or synced end of the log has advanced, or the log has failed. */
+  #progressed(): void {
+    if (this.closed) return
+    if (this.log.failed !== undefined) {
+      this.#giveUp(ErrorCode.KAFKA_STORAGE_ERROR)
+      this.#remote?.leave()
+      return
+    }
+    if (this.isLeader) this.#advanceHighWatermark()
+    // Followers read everything that is written, committed or not.
+    if (this.#remote !== undefined) this.#onProgress(this)
+    // After the high watermark has moved: with one in-sync replica, the end offset must at once include what
+    // acks=1 acknowledges.
+    this.#awaitingLeader.settleUpTo(this.#durableOffset(), ErrorCode.NONE)
+  }
+
+  /** The only place where a leader's high watermark advances: to the lowest durable end offset of the replicas that count. */
+  #advanceHighWatermark(): void {
+    let offset = this.#durableOffset()
+    if (this.#remote !== undefined) {
+      if (!this.#remote.isElrKnown) return
+      offset = this.#remote.committedUpTo(offset)
+      if (!this.hasEnoughInSync) {
+        // The records are stored, but on fewer replicas than the producer asked for.
+        this.#awaitingCommit.settleUpTo(offset, ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
+        return
+      }
+    }
+    if (offset > this.highWatermark) this.#raiseHighWatermark(offset)
+  }
+
+  #raiseHighWatermark(offset: number): void {
+    assert(offset <= this.log.logEndOffset, 'the high watermark lies within the log')
+    this.highWatermark = offset
+    if (offset >= this.#markOffset) {
+      this.committedBytes = this.#markBytes
+      this.#markOffset = this.log.logEndOffset
+      this.#markBytes = this.acceptedBytes
+    }
+    if (offset === this.log.logEndOffset) this.committedBytes = this.acceptedBytes
+    this.#awaitingCommit.settleUpTo(offset, ErrorCode.NONE)
+    this.#onProgress(this)
+  }
+
+  /**
+   * End of the records that this replica has stored, which is also what acks=1 waits for. Stored means synced, or written
+   * with flush policy `os`.
+   */
+  #durableOffset(): number {
+    const { log } = this
+    const writtenCounts = !this.internal && this.#flushPolicy() === 'os'
+    return Math.min(writtenCounts ? log.writtenOffset : log.recoveryPoint, log.firstOpenGap)
+  }
+
+  /** A topic cannot require more in-sync replicas than it has, as in Kafka 4. */
+  get hasEnoughInSync(): boolean {
+    if (this.#remote?.hasEligibleOutsiders) return false
+    return this.#inSyncReplicas >= Math.min(this.config['min.insync.replicas'], this.#replicas)
+  }
+
+  #giveUp(errorCode: ErrorCode): void {
+    this.#awaitingLeader.settleAll(errorCode)
+    this.#awaitingCommit.settleAll(errorCode)
+    this.#awaitingDeletion.settleAll(errorCode)
+    this.#onProgress(this)
+  }
+}
+
+/** Ignores an error that the caller learns of in another way. */
+function goOn(): void {}
+
+const UNVERIFIED = 'the partition is not part of an open transaction of the producer'
+const NOT_ENOUGH_REPLICAS = 'the in-sync replicas are fewer than min.insync.replicas'

@@ -1,0 +1,42 @@
+import type { Clock, Logger } from '../../env/env.ts'
+import type { AlterPartitionRequest, PartitionAltered } from '../metadata/partition-alteration.ts'
+import type { IsrChanges } from './isr-changes.ts'
+
+/** The follower that sends a fetch. */
+export interface FollowerIdentity {
+  readonly brokerId: number
+  /** Epoch of its registration, so that fetches from before a restart do not count (KIP-903). */
+  readonly brokerEpoch: number
+}
+
+/** What partitions with several replicas need from the broker. */
+export interface Replication {
+  readonly brokerId: number
+  readonly clock: Clock
+  readonly logger: Logger
+  /** `replica.lag.time.max.ms`. */
+  readonly lagTimeMaxMs: () => number
+  /**
+   * Returns the epoch of a broker that may join the ISR; undefined if it is unknown, fenced, shutting down or
+   * short of disk space.
+   */
+  readonly eligibleEpoch: (brokerId: number) => number | undefined
+  readonly isrChanges: IsrChanges
+  /** Reports whether no other broker can have replaced this one as a leader without its knowledge. */
+  readonly isInTouch: () => boolean
+  /** Reports whether this broker has asked for its leaderships to be moved and does not know the result yet. */
+  readonly hasYielded: () => boolean
+  /** A working follower fetches at least once in this time. */
+  readonly longestFetchPauseMs: () => number
+}
+
+/** Sends changes of the ISR to the active controller (AlterPartition, KIP-497). */
+export interface PartitionAlterations {
+  /**
+   * Returns one result per partition, in order. Rejects with `KafkaError` if the controller refuses the whole request, and
+   * with `NetworkError` if it is unknown whether the request was carried out.
+   */
+  alterPartition(
+    request: Omit<AlterPartitionRequest, 'brokerId'>,
+  ): Promise<readonly PartitionAltered[]>
+}

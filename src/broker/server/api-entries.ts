@@ -1,0 +1,82 @@
+import {
+  type ApiName,
+  type Requests,
+  type ResponseDrafts,
+  type ServerCodec,
+  serverCodecs,
+  type Writer,
+} from '#protocol'
+import { assert } from '../../base/assert.ts'
+import { type ApiTable, type Forwarding, servedFrom } from '../api/api-row.ts'
+import type { Answer, Call, Rooms } from '../api/request-context.ts'
+
+/** One API as connections use it: its table row and codec, with defaults filled in. */
+export interface ApiEntry {
+  readonly apiKey: number
+  readonly name: ApiName
+  readonly lowestVersion: number
+  readonly highestVersion: number
+  readonly servedFrom: number
+  readonly flexibleSince: number
+  readonly nodesOnly: boolean
+  readonly forwarding: Forwarding<ApiName> | undefined
+  readonly pipelined: 'always' | 'if short' | undefined
+  readonly borrowsUpToBytes: number
+  readonly outlivesFrame: boolean
+  readonly heldPerByte: number
+  readonly comesInCrowds: boolean
+  readonly repeatsAnswers: boolean
+  readonly admit: ((rooms: Rooms) => Promise<void> | undefined) | undefined
+  // Methods rather than properties, so that an entry of one API is assignable to this type. An entry only ever handles
+  // requests that its own codec has read.
+  readRequest(bytes: Buffer, start: number, end: number, version: number): Requests[ApiName]
+  handle(call: Call, request: Requests[ApiName]): Answer<ApiName> | Promise<Answer<ApiName>>
+  writeResponse(writer: Writer, response: ResponseDrafts[ApiName], version: number): void
+}
+
+/** Returns the entries indexed by API key; undefined for keys that this broker does not serve. */
+export function apiEntries(apis: ApiTable, oldClients: boolean): readonly (ApiEntry | undefined)[] {
+  const entries: (ApiEntry | undefined)[] = []
+  for (const codec of serverCodecs.values()) {
+    const entry = entryOf(codec, apis, oldClients)
+    if (entry === undefined) continue
+    while (entries.length <= codec.apiKey) entries.push(undefined)
+    entries[codec.apiKey] = entry
+  }
+  return entries
+}
+
+function entryOf(codec: ServerCodec, apis: ApiTable, oldClients: boolean): ApiEntry | undefined {
+  const row = apis[codec.name]
+  if (row === undefined) return undefined
+  const [lowestVersion, highestVersion] = row.versions
+  const lowestServed = servedFrom(row, oldClients)
+  assert(
+    lowestVersion <= lowestServed && lowestServed <= highestVersion,
+    `the versions of ${codec.name} are out of order`,
+  )
+  assert(
+    row.forwarding === undefined || row.borrowsUpToBytes === undefined,
+    `the body of ${codec.name} is needed until it is forwarded`,
+  )
+  return {
+    apiKey: codec.apiKey,
+    name: codec.name,
+    lowestVersion,
+    highestVersion,
+    servedFrom: lowestServed,
+    flexibleSince: codec.flexibleSince,
+    nodesOnly: row.nodesOnly ?? false,
+    forwarding: row.forwarding,
+    pipelined: row.pipelined,
+    borrowsUpToBytes: row.borrowsUpToBytes ?? 0,
+    outlivesFrame: row.outlivesFrame ?? false,
+    heldPerByte: row.heldPerByte ?? 1,
+    comesInCrowds: row.comesInCrowds ?? false,
+    repeatsAnswers: row.repeatsAnswers ?? false,
+    admit: row.admit,
+    readRequest: (bytes, start, end, version) => codec.readRequest(bytes, start, end, version),
+    handle: row.handle,
+    writeResponse: (writer, response, version) => codec.writeResponse(writer, response, version),
+  }
+}

@@ -1,0 +1,114 @@
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Clock, Socket, Timer } from '../../env/env.ts'
+import type { ConnectionRates } from '../quota/connection-rates.ts'
+import type { CloseReason } from './closing-log.ts'
+import {
+  MAX_WAITING_CONNECTIONS,
+  RESERVED_CONNECTIONS,
+  type ServerLimits,
+} from './server-limits.ts'
+import type { ListenerOptions } from './server-options.ts'
+
+export interface DoorOptions {
+  readonly clock: Clock
+  readonly config: BrokerConfig
+  readonly rates: ConnectionRates | undefined
+  /** True if other nodes connect through a listener of their own. */
+  readonly hasInternalListener: boolean
+  readonly limits: () => ServerLimits
+  /** Called for each refused connection. */
+  readonly refused: (reason: CloseReason, remoteAddress: string) => void
+}
+
+/**
+ * Applies the limits on connections and connection rates. A connection that has to wait costs only a descriptor:
+ * nothing is read from it.
+ */
+export class Door {
+  readonly #options: DoorOptions
+  #connections = 0
+  readonly #byAddress = new Map<string, number>()
+  readonly #byListener = new Map<string, number>()
+  readonly #waiting = new Map<Socket, Timer>()
+
+  constructor(options: DoorOptions) {
+    this.#options = options
+  }
+
+  /** Calls `enter` once the connection may be served, and never if it is refused. */
+  knock(socket: Socket, listener: ListenerOptions, enter: () => void): void {
+    const { remoteAddress: address } = socket.addresses
+    const refusal = this.#refusal(listener, address)
+    if (refusal !== undefined) {
+      this.#sendAway(socket, refusal)
+      return
+    }
+    const { name, internal = false } = listener
+    const admission = this.#options.rates?.admit({ listener: name, address, internal })
+    if (admission === undefined || admission.afterMs === 0) {
+      this.#letIn(listener, address, enter)
+      return
+    }
+    const { isRefused, afterMs } = admission
+    if (this.#waiting.size >= MAX_WAITING_CONNECTIONS) {
+      this.#sendAway(socket, 'too many new connections')
+      return
+    }
+    const timer = this.#options.clock.after(afterMs, () => {
+      this.#waiting.delete(socket)
+      const late = isRefused
+        ? 'too many new connections from one address'
+        : this.#refusal(listener, address)
+      if (late === undefined) this.#letIn(listener, address, enter)
+      else this.#sendAway(socket, late)
+    })
+    this.#waiting.set(socket, timer)
+  }
+
+  /** Must be called when an admitted connection has closed. */
+  left(listenerName: string, address: string): void {
+    this.#connections--
+    count(this.#byListener, listenerName, -1)
+    count(this.#byAddress, address, -1)
+  }
+
+  /** Refuses all waiting connections. */
+  close(): void {
+    for (const [socket, timer] of this.#waiting) {
+      timer.cancel()
+      this.#sendAway(socket, 'shutdown')
+    }
+    this.#waiting.clear()
+  }
+
+  #letIn(listener: ListenerOptions, address: string, enter: () => void): void {
+    this.#connections++
+    count(this.#byListener, listener.name, 1)
+    count(this.#byAddress, address, 1)
+    enter()
+  }
+
+  #sendAway(socket: Socket, reason: CloseReason): void {
+    this.#options.refused(reason, socket.addresses.remoteAddress)
+    socket.destroy()
+  }
+
+  #refusal({ name, internal }: ListenerOptions, address: string): CloseReason | undefined {
+    const { config, hasInternalListener } = this.#options
+    const { maxConnections, maxConnectionsPerAddress, addressOverrides } = this.#options.limits()
+    const reserved = internal || !hasInternalListener ? 0 : RESERVED_CONNECTIONS
+    if (this.#connections >= maxConnections - reserved) return 'too many connections'
+    const ofListener = config.getFor(name, 'max.connections')
+    if ((this.#byListener.get(name) ?? 0) >= ofListener) return 'too many connections'
+    if (internal) return undefined
+    const most = addressOverrides.get(address) ?? maxConnectionsPerAddress
+    if ((this.#byAddress.get(address) ?? 0) < most) return undefined
+    return 'too many connections from one address'
+  }
+}
+
+function count(counts: Map<string, number>, name: string, change: 1 | -1): void {
+  const sum = (counts.get(name) ?? 0) + change
+  if (sum === 0) counts.delete(name)
+  else counts.set(name, sum)
+}

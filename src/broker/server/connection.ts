@@ -1,0 +1,746 @@
+import {
+  ApiKey,
+  type ApiName,
+  ErrorCode,
+  ProtocolError,
+  type Requests,
+  type ResponseDrafts,
+} from '#protocol'
+import { BrokenInvariant } from '../../base/assert.ts'
+import { bigBuffers } from '../../base/big-buffers.ts'
+import { loggable } from '../../base/loggable.ts'
+import {
+  type Clock,
+  DiskError,
+  type Socket,
+  type SocketReceiver,
+  type Timer,
+  TlsError,
+} from '../../env/env.ts'
+import type { SaslSession } from '../../security/sasl/session.ts'
+import { FrameCutter, type ReadScratch } from '../../wire/frame-decoder.ts'
+import type { FrameMemory } from '../../wire/frame-memory.ts'
+import type { HeaderReader } from '../../wire/header-reader.ts'
+import {
+  type Answer,
+  type Call,
+  CLOSE_CONNECTION,
+  NO_RESPONSE,
+  type Rooms,
+} from '../api/request-context.ts'
+import type { ClientQuotas } from '../quota/client-quotas.ts'
+import type { Usage } from '../quota/usage.ts'
+import type { ApiEntry } from './api-entries.ts'
+import type { Crowd } from './burst-queue.ts'
+import type { CloseReason } from './closing-log.ts'
+import type { ConnectedClient } from './connected-client.ts'
+import type { Forwarder } from './forwarder.ts'
+import { handleLong, isLong } from './long-request.ts'
+import { FramePace } from './receive-deadline.ts'
+import { EncodedAnswer, encodeAnswer, type GivenAnswer, type Outcome } from './response-encoding.ts'
+import {
+  MAX_MS_PER_TURN,
+  MAX_PIPELINED_REQUESTS,
+  MAX_REQUESTS_PER_TURN,
+  type ServerLimits,
+} from './server-limits.ts'
+import { UnsentAnswers } from './unsent-responses.ts'
+
+/** The server as its connections see it. */
+export interface ConnectionHost {
+  readonly entries: readonly (ApiEntry | undefined)[]
+  readonly rooms: Rooms
+  /** Undefined if this node is the only possible controller. */
+  readonly forwarder: Forwarder | undefined
+  readonly quotas: ClientQuotas | undefined
+  readonly clock: Clock
+  readonly crowd: Crowd
+  readonly scratch: ReadScratch
+  readonly header: HeaderReader
+  readonly memory: FrameMemory
+  readonly maxFrameBytes: number
+  readonly limits: ServerLimits
+  /** Monotonic time of the last sweep. Precise enough for deadlines of seconds, and costs no clock call. */
+  readonly nowMs: number
+  /** Number of the current turn; only turns of the event loop with something to send count. */
+  readonly turn: number
+  /** Calls `flush` at the end of this turn. */
+  flushLater(connection: Connection): void
+  /** Calls `work` in the next turn. */
+  workLater(connection: Connection): void
+  /** Called when a connection has received a complete frame. */
+  frameCompleted(connection: Connection): void
+  /** Called when the memory of answers not yet accepted by the kernel changes; `bytes` is the difference. */
+  unsentChanged(bytes: number): void
+  /** Called when the broker decides to close a connection. Answers may still have to be sent. */
+  closing(connection: Connection, reason: CloseReason, fields: object): void
+  /** Called once the connection is closed. */
+  gone(connection: Connection): void
+  brokenInvariant(error: BrokenInvariant): void
+}
+
+/** Longer client ids are decoded with each request instead of being cached. */
+const REMEMBERED_CLIENT_ID_LENGTH = 128
+/**
+ * Bytes read ahead while a request waits. Reading on lets the broker notice a client that disconnects while its Fetch
+ * waits, even if the client has already sent the next request.
+ */
+const MAX_WAITING_BYTES = 64 * 1024
+/** Share of the frame timeout that applies once request memory stays exhausted: a stalled client then stops all others. */
+const SHARE_WITHOUT_MEMORY = 0.1
+/** Minimum for the answer limit: below this size the network does not reliably report when everything has been sent. */
+const LEAST_ANSWER_BYTES = 64 * 1024
+
+/** A request whose handler returned a promise. */
+interface PendingRequest {
+  readonly entry: ApiEntry
+  readonly version: number
+  readonly correlationId: number
+  /** Request memory held until the request is answered. */
+  readonly chargedBytes: number
+  /** Pooled frame memory to release when the handler is done. */
+  readonly frame: Buffer | undefined
+  readonly usage: Usage | undefined
+  outcome: Outcome | undefined
+}
+
+/**
+ * One client connection. Requests start in the order of arrival, and answers leave in that order. `pipelined`
+ * (api-row.ts) says which requests may overlap.
+ *
+ * | state | reads | starts requests | ends when |
+ * | --- | --- | --- | --- |
+ * | ready | while limits allow and little is waiting | yes | closed or finishing |
+ * | finishing | to notice the end of the stream | no | the last running request is answered and sent |
+ * | closed | no | no | – |
+ *
+ * Until a connection that requires authentication is authenticated, all other requests are rejected before their body
+ * is read.
+ */
+export class Connection implements SocketReceiver {
+  readonly client: ConnectedClient
+  readonly socket: Socket
+  readonly unsent: UnsentAnswers
+  readonly #host: ConnectionHost
+  readonly #cutter: FrameCutter
+  readonly #sasl: SaslSession | undefined
+  readonly #openedAtMs: number
+  #state: 'ready' | 'finishing' | 'closed' = 'ready'
+  #clientId: string | null = null
+
+  readonly #pending: PendingRequest[] = []
+  /** True if no other request may start before the latest one is answered, although its API is pipelined. */
+  #isAlone = false
+  /** True if a complete frame has arrived that may not start yet. */
+  #frameWaiting = false
+  /** True while the next request waits: for `admit`, or for a raw SASL token to be checked. */
+  #held = false
+  /** Ends the pause imposed by a quota; undefined without one. */
+  #throttled: Timer | undefined
+  #throttledUntilMs = 0
+  #turn = -1
+  #startedInTurn = 0
+  /** When the second request of this turn could start. */
+  #wentOnAtMs = 0
+  #sawRequest = false
+
+  #flushDue = false
+
+  #reading = true
+  #memoryPaused = false
+  /** Pace of the incomplete frame at the end of the stream. */
+  readonly #pace = new FramePace()
+  #lastActiveAtMs: number
+
+  constructor(host: ConnectionHost, socket: Socket, client: ConnectedClient) {
+    this.#host = host
+    this.socket = socket
+    this.client = client
+    this.unsent = new UnsentAnswers(host, socket)
+    this.#sasl = client.sasl
+    const maxFrameBytes =
+      this.#sasl === undefined ? host.maxFrameBytes : host.limits.beforeAuthenticationBytes
+    this.#cutter = new FrameCutter(host.scratch, maxFrameBytes, host.memory)
+    this.#openedAtMs = host.nowMs
+    this.#lastActiveAtMs = host.nowMs
+  }
+
+  readTarget(): Buffer {
+    return this.#cutter.readTarget()
+  }
+
+  received(length: number): void {
+    if (this.#state !== 'ready') return
+    this.#lastActiveAtMs = this.#host.nowMs
+    this.#cutter.received(length)
+    this.work()
+  }
+
+  drained(): void {
+    this.unsent.update()
+    if (this.#state === 'ready') this.work()
+  }
+
+  /** Called when the socket has closed, whichever side closed it. */
+  closed(error: Error | undefined): void {
+    if (error instanceof TlsError && this.#state === 'ready') {
+      this.#host.closing(this, 'no TLS handshake', { problem: error.message })
+    }
+    if (error instanceof DiskError) {
+      this.#host.closing(this, 'records are missing on disk', { problem: error.message })
+    }
+    this.#release()
+  }
+
+  /** Starts the requests that may start, keeps the rest, and pauses or resumes reading accordingly. */
+  work(): void {
+    if (this.#state !== 'ready') return
+    let started = 0
+    try {
+      while (this.#startNext()) started++
+      this.#cutter.keepRest()
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error
+      const problem = this.#sawRequest ? undefined : otherProtocol(this.#cutter.lengthBytes)
+      this.#closeBehindAnswers('malformed request', { problem: problem ?? error.message })
+      return
+    }
+    if (this.#cutter.partialBytes === 0) this.#pace.end()
+    else if (started > 0 || this.#pace.sinceMs === undefined) this.#pace.begin(this.#host.nowMs)
+    this.#readOrNot()
+    if (started > 0 || this.#frameWaiting) this.#host.frameCompleted(this)
+  }
+
+  /** Sends the answers of this turn in one write. */
+  flush(): void {
+    this.#flushDue = false
+    if (this.#state === 'closed') return
+    if (this.unsent.write()) this.#lastActiveAtMs = this.#host.nowMs
+    this.#goOn()
+  }
+
+  /** Does what had to wait for an answer. */
+  #goOn(): void {
+    if (this.#state === 'finishing') this.#endIfDone()
+    else if (this.#frameWaiting || !this.#reading) this.work()
+  }
+
+  /** Accepts no new requests, and closes once those in progress are answered. */
+  finish(): void {
+    if (this.#state !== 'ready') return
+    this.#state = 'finishing'
+    this.client.isEnding = true
+    this.#cutter.close()
+    this.#frameWaiting = false
+    // Reading continues, and the data is dropped: otherwise a disconnecting client would go unnoticed, and a process
+    // that only waits for its last answers would have nothing to keep it alive.
+    this.#readAgain()
+    this.#endIfDone()
+  }
+
+  get isOpen(): boolean {
+    return this.#state === 'ready'
+  }
+
+  /** True if nothing has arrived that is not answered yet. */
+  get isQuiet(): boolean {
+    return !this.#isBusy && !this.#flushDue && this.#cutter.partialBytes === 0
+  }
+
+  get #isBusy(): boolean {
+    return this.#pending.length > 0 || this.#frameWaiting || this.unsent.queuedBytes > 0
+  }
+
+  /** Closes at once. Unsent answers are lost. */
+  close(reason: CloseReason, fields: object = {}): void {
+    if (this.#state === 'closed') return
+    this.#host.closing(this, reason, { clientId: loggable(this.#clientId), ...fields })
+    this.socket.destroy()
+    this.#release()
+  }
+
+  /**
+   * Stops reading because all connections together hold too many request bytes. A frame is still read until it has
+   * filled the memory that it has.
+   */
+  pauseForMemory(): void {
+    this.#memoryPaused = true
+    this.#readOrNot()
+  }
+
+  resumeForMemory(): void {
+    this.#memoryPaused = false
+    this.#readOrNot()
+  }
+
+  /** True if the stream ends in an incomplete frame. */
+  get isReceivingFrame(): boolean {
+    return this.#cutter.partialBytes > 0
+  }
+
+  get isReading(): boolean {
+    return this.#reading
+  }
+
+  /** When the incomplete frame began, or `Number.MAX_VALUE` without one. */
+  get partialSinceMs(): number {
+    return this.#pace.sinceMs ?? Number.MAX_VALUE
+  }
+
+  /**
+   * Memory held by a request that may be waiting for data, for as long as its client wants. Pipelined requests do not
+   * count.
+   */
+  get waitingRequestBytes(): number {
+    const [first] = this.#pending
+    return first === undefined || first.entry.pipelined ? 0 : first.chargedBytes
+  }
+
+  /** Enforces the deadlines of this connection. `lacksMemory`: request memory has been exhausted for some time. */
+  sweep(lacksMemory: boolean): void {
+    const { nowMs, limits } = this.#host
+    const { unsent } = this
+    if (unsent.queuedBytes > 0) {
+      unsent.update()
+      if (unsent.stalledForMs > limits.writeStallMs) {
+        this.close('answers are not read', { unsentBytes: unsent.queuedBytes })
+        return
+      }
+    }
+    const { partialBytes } = this.#cutter
+    // Frames that wait for memory count, too: together they may hold all of it, and nobody knows whose clients are gone.
+    const behindMs =
+      this.#reading || this.#memoryPaused
+        ? this.#pace.behindMs(nowMs, partialBytes, limits.frameMinBytesPerSecond)
+        : 0
+    const share = lacksMemory && this.#reading ? SHARE_WITHOUT_MEMORY : 1
+    if (behindMs > limits.frameMs * share) {
+      this.close('request arrives too slowly', { receivedBytes: partialBytes })
+      return
+    }
+    const mustAuthenticate = this.#sasl !== undefined && this.#sasl.principal === undefined
+    if (mustAuthenticate && nowMs - this.#openedAtMs > limits.handshakeMs) {
+      this.close('no authentication in time')
+      return
+    }
+    if (limits.idleMs >= 0 && !this.#isBusy && nowMs - this.#lastActiveAtMs > limits.idleMs) {
+      this.close('idle')
+    }
+  }
+
+  #startNext(): boolean {
+    if (this.#state !== 'ready') return false
+    const cutter = this.#cutter
+    this.#frameWaiting = cutter.next()
+    if (!this.#frameWaiting || !this.#mayStart()) return false
+    if (this.#sasl?.expectsRawToken) return this.#takeRawToken(this.#sasl)
+    const host = this.#host
+    const header = host.header
+    header.readFixed(cutter.bytes, cutter.start, cutter.end)
+    const entry = this.#entryOf(header.apiKey)
+    if (!this.#mayOverlap(entry)) return false
+    if (this.#turnAway(header.apiKey)) return true
+    if (entry === undefined || !isServed(entry, header.apiVersion)) {
+      this.#refuse(entry)
+      return true
+    }
+    const admission = entry.admit?.(host.rooms)
+    if (admission !== undefined) {
+      this.#waitFor(admission, entry, header.apiVersion)
+      return false
+    }
+    this.#sawRequest = true
+    this.#startedInTurn++
+    try {
+      this.#start(entry)
+    } catch (error) {
+      this.#requestFailed(entry, header.apiVersion, error)
+    }
+    return true
+  }
+
+  /** Returns the entry of an API, or undefined if it is unknown. APIs for nodes are unknown to clients. */
+  #entryOf(apiKey: number): ApiEntry | undefined {
+    const entry = this.#host.entries[apiKey]
+    return entry?.nodesOnly === true && !this.client.mayBeNode ? undefined : entry
+  }
+
+  /** Starts closing the connection if its client may not send this request. Returns whether it did. */
+  #turnAway(apiKey: number): boolean {
+    const sasl = this.#sasl
+    if (sasl?.isOpen === false && !authenticates(apiKey)) {
+      const reason = sasl.isExpired ? 'session expired' : 'request before authentication'
+      this.#closeBehindAnswers(reason, { apiKey })
+      return true
+    }
+    if (this.#sawRequest || this.client.identify()) return false
+    this.#closeBehindAnswers('no principal for the certificate', {})
+    return true
+  }
+
+  /** Handles a frame that is a bare SASL token without a request header. Its answer has no header either. */
+  #takeRawToken(sasl: SaslSession): boolean {
+    const cutter = this.#cutter
+    if (this.#pending.length > 0) return false
+    const token = Buffer.from(cutter.bytes.subarray(cutter.start, cutter.end))
+    cutter.take()
+    this.#held = true
+    sasl.authenticate(token).then(
+      (answer) => {
+        this.#held = false
+        if (this.#state === 'closed') return
+        const frame = Buffer.alloc(4 + answer.token.length)
+        frame.writeInt32BE(answer.token.length)
+        answer.token.copy(frame, 4)
+        this.#deliver([frame])
+        this.work()
+      },
+      (error: unknown) => {
+        const problem = error instanceof Error ? error.message : String(error)
+        this.#closeBehindAnswers('authentication failed', { problem })
+      },
+    )
+    return false
+  }
+
+  #mayStart(): boolean {
+    const host = this.#host
+    if (this.#held || this.#throttled !== undefined) return false
+    if (this.#pending.length >= MAX_PIPELINED_REQUESTS) return false
+    if (this.#answersPileUp()) return false
+    if (this.#turn !== host.turn) {
+      this.#turn = host.turn
+      this.#startedInTurn = 0
+    }
+    if (this.#startedInTurn === 0 || !this.#hadItsTurn()) return true
+    host.workLater(this)
+    return false
+  }
+
+  /** Reports whether other connections are next. Not asked about the first request of a turn, usually the only one. */
+  #hadItsTurn(): boolean {
+    const nowMs = this.#host.clock.monotonicMs()
+    if (this.#startedInTurn === 1) this.#wentOnAtMs = nowMs
+    return (
+      this.#startedInTurn >= MAX_REQUESTS_PER_TURN || nowMs - this.#wentOnAtMs > MAX_MS_PER_TURN
+    )
+  }
+
+  #answersPileUp(): boolean {
+    const { sizeBytes } = this.unsent
+    if (sizeBytes < LEAST_ANSWER_BYTES) return false
+    return sizeBytes >= this.#host.limits.connectionAnswerBytes
+  }
+
+  #mayOverlap(entry: ApiEntry | undefined): boolean {
+    const pending = this.#pending
+    if (pending.length === 0) return true
+    if (this.#isAlone || entry?.pipelined === undefined) return false
+    // All pending requests are of the same API, so checking the last one is enough.
+    if (pending[pending.length - 1]!.entry !== entry) return false
+    return !isLong(entry, this.#cutter.end - this.#cutter.start)
+  }
+
+  readonly #notAlone = (): void => {
+    this.#isAlone = false
+    this.#goOn()
+  }
+
+  #waitFor(admission: Promise<void>, entry: ApiEntry, apiVersion: number): void {
+    this.#held = true
+    const askAgain = () => {
+      this.#held = false
+      this.work()
+    }
+    admission.then(askAgain, (error) => this.#requestFailed(entry, apiVersion, error))
+  }
+
+  /**
+   * Rejects an unknown API or version. No client could parse an error response, so the connection closes. ApiVersions
+   * is the exception, since clients use it to discover versions: it is answered in version 0, which all clients
+   * understand, without reading its body.
+   */
+  #refuse(entry: ApiEntry | undefined): void {
+    const { apiKey, apiVersion, correlationId } = this.#host.header
+    if (entry?.apiKey !== ApiKey.ApiVersions) {
+      this.#closeBehindAnswers('unsupported api or version', { apiKey, apiVersion })
+      return
+    }
+    const { lowestVersion, highestVersion } = entry
+    const answer: ResponseDrafts['ApiVersions'] = {
+      errorCode: ErrorCode.UNSUPPORTED_VERSION,
+      apiKeys: [{ apiKey, minVersion: lowestVersion, maxVersion: highestVersion }],
+    }
+    this.#sawRequest = true
+    this.#startedInTurn++
+    this.#cutter.take()
+    this.#deliver(encodeAnswer(entry, 0, correlationId, answer))
+  }
+
+  #start(entry: ApiEntry): void {
+    const cutter = this.#cutter
+    const host = this.#host
+    const { header } = host
+    const { apiVersion, correlationId } = header
+    let { bytes, start, end } = cutter
+    const frameBytes = end - start
+    let chargedBytes = frameBytes
+    const frame = cutter.owned && entry.borrowsUpToBytes > 0 ? bytes : undefined
+    if (cutter.borrowed) {
+      if (chargedBytes > entry.borrowsUpToBytes) {
+        bytes = Buffer.allocUnsafe(chargedBytes)
+        cutter.bytes.copy(bytes, 0, start, end)
+        start = 0
+        end = chargedBytes
+      } else {
+        chargedBytes = 0
+      }
+    }
+    cutter.take()
+    header.expectedClientId = this.#clientId
+    header.readRest(bytes, start, end, apiVersion >= entry.flexibleSince)
+    const clientId = header.clientId
+    if (clientId !== null && clientId.length <= REMEMBERED_CLIENT_ID_LENGTH) {
+      this.#clientId = clientId
+    }
+    const { rooms, forwarder, quotas } = host
+    const usage = entry.nodesOnly
+      ? undefined
+      : quotas?.usageOf(this.client.principal.name, clientId)
+    const startedAtMs = usage === undefined ? 0 : host.clock.monotonicMs()
+    const request = entry.readRequest(bytes, header.bodyStart, end, apiVersion)
+    const call: Call = { apiVersion, clientId, caller: this.client, rooms, usage }
+    const inTurns = isLong(entry, frameBytes)
+    const isForwarded = forwarder !== undefined && entry.forwarding !== undefined
+    const answer = isForwarded
+      ? forwarder.forward(entry, call, request, bytes.subarray(header.bodyStart, end))
+      : inTurns
+        ? this.#handleLong(entry, call, request, frameBytes)
+        : entry.comesInCrowds
+          ? host.crowd.run(() => entry.handle(call, request), usage)
+          : entry.handle(call, request)
+    chargedBytes = entry.outlivesFrame ? 0 : chargedBytes * entry.heldPerByte
+    if (usage !== undefined) {
+      if (entry.apiKey === ApiKey.Produce) usage.produced(frameBytes)
+      usage.worked(host.clock.monotonicMs() - startedAtMs)
+      this.#pauseFor(usage.throttleMs)
+    }
+    const { nextWaits } = call
+    this.#isAlone = inTurns || nextWaits !== undefined
+    if (nextWaits instanceof Promise) nextWaits.then(this.#notAlone, () => undefined)
+    if (answer instanceof Promise) {
+      const version = apiVersion
+      const outcome = undefined
+      this.#await({ entry, version, correlationId, chargedBytes, frame, usage, outcome }, answer)
+    } else {
+      if (frame !== undefined) bigBuffers.release(frame)
+      this.#answered(entry, apiVersion, correlationId, answer, usage)
+    }
+  }
+
+  #handleLong(
+    entry: ApiEntry,
+    call: Call,
+    request: Requests[ApiName],
+    frameBytes: number,
+  ): Promise<Answer<ApiName>> {
+    const { clock, memory } = this.#host
+    if (!entry.outlivesFrame) return handleLong(entry, call, request, clock)
+    memory.charge(frameBytes)
+    return handleLong(entry, call, request, clock, () => memory.release(frameBytes))
+  }
+
+  #answered(
+    entry: ApiEntry,
+    version: number,
+    correlationId: number,
+    answer: GivenAnswer,
+    usage: Usage | undefined,
+  ): void {
+    const outcome = this.#encode(entry, version, correlationId, answer, usage)
+    if (this.#pending.length === 0) this.#deliver(outcome)
+    else {
+      const frame = undefined
+      const chargedBytes = 0
+      this.#pending.push({ entry, version, correlationId, chargedBytes, frame, usage, outcome })
+    }
+  }
+
+  /**
+   * Encodes the answer. A throttled answer says how long its client has to wait and is sent at once; then the
+   * connection pauses for that time (KIP-219).
+   */
+  #encode(
+    entry: ApiEntry,
+    version: number,
+    correlationId: number,
+    answer: GivenAnswer,
+    usage: Usage | undefined,
+  ): Outcome {
+    if (usage === undefined) return encodeAnswer(entry, version, correlationId, answer)
+    const { clock } = this.#host
+    const startedAtMs = clock.monotonicMs()
+    const throttleMs = answer instanceof EncodedAnswer ? answer.throttleMs : usage.throttleMs
+    this.#pauseFor(throttleMs)
+    const outcome = encodeAnswer(entry, version, correlationId, answer, throttleMs)
+    usage.worked(clock.monotonicMs() - startedAtMs)
+    return outcome
+  }
+
+  /** Starts no requests for this time. */
+  #pauseFor(ms: number): void {
+    const { clock } = this.#host
+    const untilMs = clock.monotonicMs() + ms
+    if (ms === 0 || untilMs <= this.#throttledUntilMs || this.#state === 'closed') return
+    this.#throttledUntilMs = untilMs
+    this.#throttled?.cancel()
+    this.#throttled = clock.after(ms, () => {
+      this.#throttled = undefined
+      this.work()
+    })
+  }
+
+  #await(pending: PendingRequest, answer: Promise<GivenAnswer>): void {
+    this.#host.memory.charge(pending.chargedBytes)
+    this.#pending.push(pending)
+    answer.then(
+      (value) => this.#settled(pending, value),
+      (error) => {
+        this.#host.memory.release(pending.chargedBytes)
+        this.#requestFailed(pending.entry, pending.version, error)
+      },
+    )
+  }
+
+  #settled(settled: PendingRequest, answer: GivenAnswer): void {
+    this.#host.memory.release(settled.chargedBytes)
+    if (settled.frame !== undefined) bigBuffers.release(settled.frame)
+    if (this.#state === 'closed') return
+    try {
+      const { entry, version, correlationId, usage } = settled
+      settled.outcome = this.#encode(entry, version, correlationId, answer, usage)
+    } catch (error) {
+      this.#requestFailed(settled.entry, settled.version, error)
+      return
+    }
+    const pending = this.#pending
+    while (pending.length > 0 && pending[0]!.outcome !== undefined) {
+      this.#deliver(pending.shift()!.outcome!)
+    }
+    // There may be no answer to send: acks=0 has none.
+    this.#goOn()
+  }
+
+  /** Sends the next outcome in request order. */
+  #deliver(outcome: Outcome): void {
+    if (outcome === NO_RESPONSE) return
+    if (outcome === CLOSE_CONNECTION) {
+      this.#closeBehindAnswers('failure that acks=0 cannot report', {})
+      return
+    }
+    this.unsent.add(outcome)
+    if (!this.#flushDue) {
+      this.#flushDue = true
+      this.#host.flushLater(this)
+    }
+    if (this.#sasl !== undefined) this.#afterAnswer(this.#sasl)
+  }
+
+  #afterAnswer(sasl: SaslSession): void {
+    const { maxFrameBytes, limits } = this.#host
+    this.#cutter.maxFrameBytes = sasl.isOpen ? maxFrameBytes : limits.beforeAuthenticationBytes
+    const problem = this.client.lastAnswerBecause
+    if (problem !== undefined) this.#closeBehindAnswers('authentication failed', { problem })
+  }
+
+  /**
+   * Closes the connection after the answers already given have been sent. Requests in progress get none, and later ones
+   * are dropped.
+   */
+  #closeBehindAnswers(reason: CloseReason, fields: object): void {
+    if (this.#state !== 'ready') return
+    this.#host.closing(this, reason, { clientId: loggable(this.#clientId), ...fields })
+    this.#pending.length = 0
+    this.finish()
+    this.#stopReading()
+  }
+
+  #endIfDone(): void {
+    if (this.#pending.length === 0 && !this.#flushDue) this.socket.end()
+  }
+
+  #requestFailed(entry: ApiEntry, apiVersion: number, error: unknown): void {
+    if (error instanceof ProtocolError) {
+      const problem = error.message
+      this.#closeBehindAnswers('malformed request', { problem, api: entry.name, apiVersion })
+      return
+    }
+    this.close('handler failed', { err: error, api: entry.name, apiVersion })
+    if (error instanceof BrokenInvariant) this.#host.brokenInvariant(error)
+  }
+
+  #readOrNot(): void {
+    if (this.#state !== 'ready') return
+    const full = this.#frameWaiting && this.#cutter.waitingBytes >= MAX_WAITING_BYTES
+    const lacksMemory = this.#memoryPaused && !this.#cutter.hasRoom && !this.#mayBeginRequest
+    if (full || lacksMemory || this.#answersPileUp()) this.#stopReading()
+    else this.#readAgain()
+  }
+
+  /**
+   * True if a client that has nothing in progress may send a request although memory is exhausted. Most are small enough to need
+   * none. Otherwise a single client with a few incomplete frames, which reconnects whenever it is disconnected, could stop all others.
+   */
+  get #mayBeginRequest(): boolean {
+    const isIdle = this.#pending.length === 0 && this.#cutter.partialBytes === 0
+    return isIdle && !this.#frameWaiting && !this.#host.memory.isOverdrawn
+  }
+
+  #readAgain(): void {
+    if (this.#reading) return
+    this.#reading = true
+    this.#pace.resume(this.#host.nowMs)
+    this.socket.resume()
+  }
+
+  #stopReading(): void {
+    if (!this.#reading) return
+    this.#reading = false
+    this.#pace.pause(this.#host.nowMs)
+    this.socket.pause()
+  }
+
+  #release(): void {
+    if (this.#state === 'closed') return
+    this.#state = 'closed'
+    this.#throttled?.cancel()
+    this.#cutter.close()
+    this.unsent.drop()
+    this.#host.gone(this)
+    this.client.close()
+  }
+}
+
+/**
+ * Recognizes TLS and HTTP by the first bytes of a client that does not speak Kafka's protocol; undefined for anything
+ * else.
+ */
+function otherProtocol(bytes: Buffer): string | undefined {
+  if (bytes[0] === 0x16 && bytes[1] === 0x03)
+    return 'the client speaks TLS to a listener without it'
+  if (/^(GET|POST|PUT|HEAD|OPTI|CONN)/.test(bytes.toString('latin1')))
+    return 'the client speaks HTTP'
+  return undefined
+}
+
+function authenticates(apiKey: number): boolean {
+  return (
+    apiKey === ApiKey.ApiVersions ||
+    apiKey === ApiKey.SaslHandshake ||
+    apiKey === ApiKey.SaslAuthenticate
+  )
+}
+
+function isServed(entry: ApiEntry, version: number): boolean {
+  return version >= entry.servedFrom && version <= entry.highestVersion
+}

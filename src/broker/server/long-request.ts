@@ -1,0 +1,59 @@
+import type { ApiName, Requests } from '#protocol'
+import type { Clock } from '../../env/env.ts'
+import { endOfTurn } from '../../env/pause.ts'
+import type { Answer, Call } from '../api/request-context.ts'
+import type { ApiEntry } from './api-entries.ts'
+
+/** Requests larger than the shared read buffer; they may name thousands of things. */
+const LONG_REQUEST_BYTES = 64 * 1024
+
+/**
+ * Ticks to wait so that other requests can be read, handled and answered. A turn of the event loop ends in up to three
+ * steps (env/node/clock.ts).
+ */
+const TICKS_FOR_OTHERS = 4
+
+/** Reports whether a request is handled in several turns. The next request would overtake it, and has to wait. */
+export function isLong({ pipelined }: ApiEntry, frameBytes: number): boolean {
+  return pipelined !== 'always' && frameBytes > LONG_REQUEST_BYTES
+}
+
+/**
+ * Yields to other requests before the handler and before the answer is written. With tens of thousands of items,
+ * reading the request, handling it and writing the answer take about the same time, together tenths of a second.
+ * `handled` is called after the synchronous part of the handler; from then on nothing here references the request.
+ */
+export function handleLong(
+  entry: ApiEntry,
+  call: Call,
+  request: Requests[ApiName],
+  clock: Clock,
+  handled?: () => void,
+): Promise<Answer<ApiName>> {
+  const handling = othersFirst(clock).then(() => {
+    const startedAtMs = clock.monotonicMs()
+    try {
+      return entry.handle(call, request)
+    } finally {
+      call.usage?.worked(clock.monotonicMs() - startedAtMs)
+      handled?.()
+    }
+  })
+  return othersBefore(handling, clock)
+}
+
+async function othersBefore(
+  handling: Promise<Answer<ApiName>>,
+  clock: Clock,
+): Promise<Answer<ApiName>> {
+  const answer = await handling
+  await othersFirst(clock)
+  return answer
+}
+
+/** Uses no timer, because the clock may stand still. */
+async function othersFirst(clock: Clock): Promise<void> {
+  for (let tick = 0; tick < TICKS_FOR_OTHERS; tick++) {
+    await endOfTurn(clock)
+  }
+}

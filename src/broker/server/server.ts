@@ -1,0 +1,427 @@
+import { assert, type BrokenInvariant } from '../../base/assert.ts'
+import { acceptsUnknownHosts, usesSasl, usesTls } from '../../config/listeners.ts'
+import {
+  type Clock,
+  isUnknownName,
+  type Listener,
+  type Socket,
+  type SocketAddresses,
+  type Timer,
+  type TlsServerSettings,
+} from '../../env/env.ts'
+import { endOfTurn, pause, within } from '../../env/pause.ts'
+import { CertificatePrincipals } from '../../security/certificate-principals.ts'
+import { type SaslMechanisms, SaslSession } from '../../security/sasl/session.ts'
+import { ReadScratch } from '../../wire/frame-decoder.ts'
+import type { FrameMemory } from '../../wire/frame-memory.ts'
+import { HeaderReader } from '../../wire/header-reader.ts'
+import type { Rooms } from '../api/request-context.ts'
+import type { ClientQuotas } from '../quota/client-quotas.ts'
+import { type Address, advertisedAddress } from './advertised-address.ts'
+import { type ApiEntry, apiEntries } from './api-entries.ts'
+import { Crowd } from './burst-queue.ts'
+import { type CloseReason, ClosingLog } from './closing-log.ts'
+import { ConnectedClient, type Origin } from './connected-client.ts'
+import { Connection, type ConnectionHost } from './connection.ts'
+import { Door } from './connection-quotas.ts'
+import type { Forwarder } from './forwarder.ts'
+import { ReadGate } from './read-gate.ts'
+import { SaslListeners } from './sasl-listeners.ts'
+import {
+  MAX_ANSWER_BYTES,
+  type ServerLimits,
+  serverLimits,
+  sweepIntervalMs,
+} from './server-limits.ts'
+import { ListenerError, type ListenerOptions, type ServerOptions } from './server-options.ts'
+import { TlsListeners } from './tls-listeners.ts'
+
+/** How long a server that stops waits for pauses of clients, and how long a pause must be, as a share of the time that is left. */
+const PAUSE_PATIENCE_MS = 2_000
+const PAUSE_SHARE = 0.01
+
+export interface OpenListener {
+  readonly name: string
+  readonly host: string
+  readonly port: number
+}
+
+/** The listeners and connections of this broker: reads requests, calls their handlers, sends the answers. */
+export class Server implements ConnectionHost {
+  readonly entries: readonly (ApiEntry | undefined)[]
+  readonly rooms: Rooms
+  readonly forwarder: Forwarder | undefined
+  readonly quotas: ClientQuotas | undefined
+  readonly clock: Clock
+  readonly crowd: Crowd
+  readonly scratch = new ReadScratch()
+  readonly header = new HeaderReader()
+  readonly memory: FrameMemory
+  readonly maxFrameBytes: number
+  limits: ServerLimits
+  nowMs: number
+  turn = 0
+
+  readonly #options: ServerOptions
+  readonly #closingLog: ClosingLog
+  readonly #gate: ReadGate
+  readonly #tls: TlsListeners
+  readonly #sasl: SaslListeners | undefined
+  readonly #certificatePrincipals = new Map<string, CertificatePrincipals>()
+  readonly #connections = new Set<Connection>()
+  readonly #door: Door
+  readonly #running = new Map<ListenerOptions, Listener>()
+  /** Settles when `listen` has opened its listeners. */
+  #opening: Promise<void> = Promise.resolve()
+  #state: 'new' | 'listening' | 'accepting' | 'stopped' = 'new'
+  #lastConnectionId = 0
+  #sweeper: Timer | undefined
+  #unsentBytes = 0
+  #toFlush: Connection[] = []
+  #toWork: Connection[] = []
+  #endOfTickDue = false
+  #allGone: (() => void) | undefined
+
+  constructor(options: ServerOptions) {
+    this.#options = options
+    this.clock = options.clock
+    this.crowd = new Crowd(options.clock)
+    this.entries = apiEntries(options.apis, options.config.get('ottla.old.clients.enable'))
+    this.rooms = options.rooms
+    this.forwarder = options.forwarder
+    this.quotas = options.quotas
+    this.limits = serverLimits(options.config, options.openFiles)
+    this.nowMs = options.clock.monotonicMs()
+    this.maxFrameBytes = options.config.get('socket.request.max.bytes')
+    this.#closingLog = new ClosingLog(options.clock, options.logger)
+    this.#tls = new TlsListeners({
+      clock: options.clock,
+      config: options.config,
+      logger: options.logger,
+      readFile: options.readFile ?? noFiles,
+    })
+    const { config, logger, saslOf } = options
+    this.#sasl = saslOf && new SaslListeners({ config, logger, saslOf })
+    const queuedBytes = options.config.get('queued.max.request.bytes')
+    this.#gate = new ReadGate(
+      queuedBytes < 0 ? Number.MAX_VALUE : queuedBytes,
+      this.#connections,
+      (run) => this.clock.endOfTick(run),
+    )
+    this.memory = this.#gate.memory
+    this.#door = new Door({
+      clock: this.clock,
+      config: options.config,
+      rates: options.connectionRates,
+      hasInternalListener: options.listeners.some(({ internal }) => internal),
+      limits: () => this.limits,
+      refused: (reason, remoteAddress) => {
+        this.#closingLog.record(reason, { remoteAddress, connections: this.#connections.size })
+      },
+    })
+  }
+
+  /** Returns the SASL mechanisms of a listener; undefined if it has none. */
+  saslOf(listener: string): SaslMechanisms | undefined {
+    return this.#sasl?.of(listener)
+  }
+
+  /** Opens another port with the TLS settings of a listener, and renews them, too. Rejects like `TlsListeners.open`. */
+  openWithTlsOf<Opened extends Listener>(
+    listener: string,
+    open: (settings: TlsServerSettings) => Promise<Opened>,
+  ): Promise<Opened> {
+    return this.#tls.open(listener, open)
+  }
+
+  get connectionCount(): number {
+    return this.#connections.size
+  }
+
+  /**
+   * Opens the listeners whose ports the system chooses, and returns them. They refuse connections until `start`. All others stay
+   * closed until then, as in Kafka: clients go elsewhere when a port refuses them, and franz-go gives up records when an open one
+   * closes its connection. Throws `ListenerError` or `NetworkError`.
+   */
+  async listen(): Promise<readonly OpenListener[]> {
+    assert(this.#state === 'new', 'a server opens its listeners once')
+    this.#state = 'listening'
+    this.#prepareAll()
+    await this.#openAll(({ port }) => port === 0)
+    return this.#open
+  }
+
+  async #openAll(isDue: (listener: ListenerOptions) => boolean): Promise<void> {
+    this.#opening = this.#openListeners(this.#options.listeners.filter(isDue))
+    try {
+      await this.#opening
+    } catch (error) {
+      await this.#closeListeners()
+      throw error
+    }
+  }
+
+  async #openListeners(listeners: readonly ListenerOptions[]): Promise<void> {
+    for (const options of listeners) {
+      await this.#listen(options)
+      if (this.#state === 'stopped') throw new ListenerError('the server was stopped')
+    }
+  }
+
+  /** Starts serving connections. Opens all listeners that `listen` has not opened, or none. */
+  async start(): Promise<readonly OpenListener[]> {
+    this.nowMs = this.clock.monotonicMs()
+    if (this.#state === 'new') {
+      this.#prepareAll()
+    } else {
+      // The cluster's metadata may have changed the settings since, for instance to demand client certificates.
+      await this.#tls.update()
+      assert(this.#state === 'listening', 'a server starts once')
+    }
+    // Clients may be waiting in ports that were opened early.
+    this.#state = 'accepting'
+    await this.#openAll((listener) => !this.#running.has(listener))
+    this.#sweepLater()
+    return this.#open
+  }
+
+  get #open(): readonly OpenListener[] {
+    return this.#options.listeners.flatMap((options) => {
+      const port = this.#running.get(options)?.port
+      return port === undefined ? [] : [{ name: options.name, host: options.host, port }]
+    })
+  }
+
+  /**
+   * Stops accepting and reading, lets requests in progress finish and sends their answers. Closes the remaining
+   * connections after the deadline. `releaseParked` is called once no further request can start, to end requests that
+   * would wait for data in vain.
+   */
+  async stop(deadlineMs: number, releaseParked?: () => void): Promise<void> {
+    if (this.#state === 'stopped') return
+    this.#state = 'stopped'
+    this.#door.close()
+    await Promise.allSettled([this.#opening])
+    await this.#closeListeners()
+    await this.#endBetweenRequests()
+    for (const connection of [...this.#connections]) connection.finish()
+    releaseParked?.()
+    if (this.#connections.size > 0) {
+      const allGone = new Promise<void>((resolve) => {
+        this.#allGone = resolve
+      })
+      await within(this.clock, deadlineMs, allGone, () => undefined)
+    }
+    for (const connection of [...this.#connections]) connection.close('shutdown')
+    this.#sweeper?.cancel()
+  }
+
+  /**
+   * Ends connections that should end between requests, each in a pause of its client. The longer this takes, the shorter a pause
+   * is enough.
+   */
+  async #endBetweenRequests(): Promise<void> {
+    const endMs = this.clock.monotonicMs() + PAUSE_PATIENCE_MS
+    const quietSince = new Map<Connection, number>()
+    for (;;) {
+      const nowMs = this.clock.monotonicMs()
+      const open = [...this.#connections].filter(
+        ({ client, isOpen }) => client.endsBetweenRequests && isOpen,
+      )
+      if (open.length === 0 || nowMs > endMs) return
+      for (const connection of open) {
+        const sinceMs = connection.isQuiet ? (quietSince.get(connection) ?? nowMs) : nowMs
+        quietSince.set(connection, sinceMs)
+        if (nowMs - sinceMs > (endMs - nowMs) * PAUSE_SHARE) connection.finish()
+      }
+      await pause(this.clock, 1)
+      // By then, everything that has reached this process has been read.
+      await endOfTurn(this.clock)
+    }
+  }
+
+  flushLater(connection: Connection): void {
+    this.#toFlush.push(connection)
+    this.#atEndOfTick()
+  }
+
+  workLater(connection: Connection): void {
+    this.#toWork.push(connection)
+    this.#atEndOfTick()
+  }
+
+  frameCompleted(connection: Connection): void {
+    this.#gate.frameCompleted(connection)
+  }
+
+  unsentChanged(bytes: number): void {
+    this.#unsentBytes += bytes
+    this.#options.onUnsentChanged?.(this.#unsentBytes)
+  }
+
+  closing(connection: Connection, reason: CloseReason, fields: object): void {
+    const { connectionId, remoteAddress } = connection.client
+    this.#closingLog.record(reason, { connectionId, remoteAddress, ...fields })
+  }
+
+  gone(connection: Connection): void {
+    this.#connections.delete(connection)
+    this.#gate.gone(connection)
+    const { listenerName, remoteAddress } = connection.client
+    this.#door.left(listenerName, remoteAddress)
+    if (this.#connections.size === 0) this.#allGone?.()
+  }
+
+  brokenInvariant(error: BrokenInvariant): void {
+    this.#options.onBrokenInvariant(error)
+  }
+
+  #prepareAll(): void {
+    for (const listener of this.#options.listeners) this.#prepare(listener)
+  }
+
+  /** Sets up authentication for the listener. Throws `ConfigError` or `ListenerError`. */
+  #prepare({ name, securityProtocol }: ListenerOptions): void {
+    if (securityProtocol === 'SSL') {
+      const principals = new CertificatePrincipals(this.#options.config, name)
+      this.#certificatePrincipals.set(name, principals)
+    }
+    if (!usesSasl(securityProtocol)) return
+    if (this.#sasl === undefined) {
+      throw new ListenerError(
+        `listener ${name} uses ${securityProtocol}, but there is no SASL here`,
+      )
+    }
+    this.#sasl.open(name)
+  }
+
+  #originOf(socket: Socket, { name, acceptsNodes }: ListenerOptions): Origin {
+    const mechanisms = this.saslOf(name)
+    const principals = this.#certificatePrincipals.get(name)
+    return {
+      remoteAddress: socket.addresses.remoteAddress,
+      listenerName: name,
+      mayBeNode: acceptsNodes ?? false,
+      sendsFiles: socket.sendsFiles,
+      ...(mechanisms === undefined ? {} : { sasl: new SaslSession(mechanisms, this.clock) }),
+      ...(principals === undefined
+        ? {}
+        : { principal: () => principals.principalOf(socket.peerCertificate) }),
+    }
+  }
+
+  async #listen(options: ListenerOptions): Promise<void> {
+    const { network, logger } = this.#options
+    const accept = (socket: Socket) => this.#accept(socket, options)
+    const listenOn = (host: string) =>
+      usesTls(options.securityProtocol)
+        ? this.#tls.open(options.name, (tls) => network.listen(host, options.port, accept, tls))
+        : network.listen(host, options.port, accept)
+    let listener: Listener
+    try {
+      listener = await listenOn(options.host)
+    } catch (error) {
+      if (!isUnknownName(error) || !acceptsUnknownHosts(this.#options.config)) throw error
+      logger.warn(
+        { listener: options.name, host: options.host },
+        'the host name of a listener cannot be resolved: listening on all interfaces',
+      )
+      listener = await listenOn('0.0.0.0')
+    }
+    this.#running.set(options, listener)
+  }
+
+  async #closeListeners(): Promise<void> {
+    this.#tls.close()
+    this.#sasl?.close()
+    const running = [...this.#running.values()]
+    this.#running.clear()
+    await Promise.all(running.map((listener) => listener.close()))
+  }
+
+  #accept(socket: Socket, listener: ListenerOptions): void {
+    if (this.#state === 'accepting') {
+      this.#door.knock(socket, listener, () => this.#serve(socket, listener))
+      return
+    }
+    const reason = this.#state === 'stopped' ? 'shutdown' : 'not serving yet'
+    this.#closingLog.record(reason, { remoteAddress: socket.addresses.remoteAddress })
+    socket.destroy()
+  }
+
+  #serve(socket: Socket, listener: ListenerOptions): void {
+    const origin = this.#originOf(socket, listener)
+    const client = new ConnectedClient(++this.#lastConnectionId, origin, () =>
+      this.#addressFor(socket.addresses, listener),
+    )
+    const connection = new Connection(this, socket, client)
+    this.#connections.add(connection)
+    socket.start(connection)
+    this.#gate.opened(connection)
+  }
+
+  #addressFor(ends: SocketAddresses, listener: ListenerOptions): Address {
+    // Reading the routing table takes as long as answering several requests, and these clients do not need it.
+    const isKnown = listener.advertised !== undefined || ends.remoteAddress === ends.localAddress
+    const remoteIs = isKnown ? undefined : this.#options.whereaboutsOf?.(ends.remoteAddress)
+    const address = advertisedAddress(
+      listener,
+      this.#running.get(listener)?.port ?? ends.localPort,
+      ends,
+      remoteIs,
+    )
+    if (remoteIs === 'gateway') {
+      this.#options.logger.debug(
+        { remoteAddress: ends.remoteAddress, advertised: address },
+        'a client connects from the default gateway: treated as the host of this container',
+      )
+    }
+    return address
+  }
+
+  #atEndOfTick(): void {
+    if (this.#endOfTickDue) return
+    this.#endOfTickDue = true
+    this.clock.endOfTick(this.#endOfTick)
+  }
+
+  readonly #endOfTick = (): void => {
+    this.#endOfTickDue = false
+    this.turn++
+    const toWork = this.#toWork
+    if (toWork.length > 0) {
+      this.#toWork = []
+      for (const connection of toWork) connection.work()
+    }
+    const toFlush = this.#toFlush
+    this.#toFlush = []
+    for (const connection of toFlush) connection.flush()
+    if (this.#unsentBytes > MAX_ANSWER_BYTES) this.#closeSlowestReaders()
+  }
+
+  #closeSlowestReaders(): void {
+    const slowestFirst = [...this.#connections]
+      .filter((connection) => connection.unsent.queuedMemoryBytes > 0)
+      .sort((one, other) => other.unsent.stalledForMs - one.unsent.stalledForMs)
+    for (const connection of slowestFirst) {
+      if (this.#unsentBytes <= MAX_ANSWER_BYTES) return
+      connection.close('answers are not read', { unsentBytes: connection.unsent.queuedMemoryBytes })
+    }
+  }
+
+  #sweepLater(): void {
+    this.#sweeper = this.clock.after(sweepIntervalMs(this.limits), () => {
+      this.nowMs = this.clock.monotonicMs()
+      this.limits = serverLimits(this.#options.config, this.#options.openFiles)
+      const { staysExhausted } = this.#gate
+      for (const connection of this.#connections) connection.sweep(staysExhausted)
+      this.#gate.sweep()
+      this.#tls.sweep(this.nowMs)
+      this.#sweepLater()
+    })
+  }
+}
+
+function noFiles(path: string): never {
+  throw new Error(`this broker has no access to files, such as ${path}`)
+}

@@ -1,0 +1,122 @@
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import {
+  type Clock,
+  type Listener,
+  type Logger,
+  TlsError,
+  type TlsServerSettings,
+} from '../../env/env.ts'
+import { isExpired } from '../../security/key-store.ts'
+import { ListenerTls, type ReadFile } from '../../security/listener-tls.ts'
+
+export interface TlsListenersOptions {
+  readonly clock: Clock
+  readonly config: BrokerConfig
+  readonly logger: Logger
+  readonly readFile: ReadFile
+}
+
+interface TlsListener {
+  readonly name: string
+  readonly tls: ListenerTls
+  readonly listener: Listener
+  settings: TlsServerSettings
+}
+
+/**
+ * Manages the TLS settings of the listeners, and renews them for new connections when keys or files change. Settings
+ * that cannot be used are logged, and the previous ones stay in effect.
+ */
+export class TlsListeners {
+  readonly #options: TlsListenersOptions
+  readonly #listeners: TlsListener[] = []
+  #lookedAtMs: number
+  #looking = false
+  #configChanged = false
+  readonly #unsubscribe: () => void
+
+  constructor(options: TlsListenersOptions) {
+    this.#options = options
+    this.#lookedAtMs = options.clock.monotonicMs()
+    this.#unsubscribe = options.config.onChange((changed) => {
+      this.#configChanged ||= [...changed].some((key) => key.startsWith('ssl.'))
+    })
+  }
+
+  /**
+   * Opens a listener. If dynamic values make its settings invalid, uses those without dynamic values: a broker that did
+   * not start could not be corrected. Rejects with `ConfigError`, `TlsError`, or the error of `listen`.
+   */
+  async open<Opened extends Listener>(
+    name: string,
+    listen: (settings: TlsServerSettings) => Promise<Opened>,
+  ): Promise<Opened> {
+    const { config, logger, readFile } = this.#options
+    const tls = new ListenerTls(config, readFile, name)
+    const openWith = async (source: ListenerTls) => {
+      const settings = await source.settings()
+      const listener = await listen(settings)
+      this.#listeners.push({ name, tls, listener, settings })
+      return listener
+    }
+    try {
+      return await openWith(tls)
+    } catch (error) {
+      if (!isInvalid(error)) throw error
+      const listener = await openWith(new ListenerTls(config.withoutDynamic(), readFile, name))
+      const fields = { listener: name, problem: error.message }
+      logger.warn(fields, 'dynamic TLS settings are invalid; the static ones are used')
+      return listener
+    }
+  }
+
+  /** Applies the changes of the configuration since the listeners were opened. */
+  async update(): Promise<void> {
+    if (!this.#configChanged) return
+    this.#configChanged = false
+    await this.#lookAtAll()
+  }
+
+  /** Must be called regularly; reloads the stores when the interval has passed. */
+  sweep(nowMs: number): void {
+    if (this.#listeners.length === 0 || this.#looking) return
+    const intervalMs = this.#options.config.get('ottla.ssl.reload.interval.ms')
+    if (!this.#configChanged && nowMs - this.#lookedAtMs < intervalMs) return
+    this.#lookedAtMs = nowMs
+    this.#configChanged = false
+    this.#looking = true
+    this.#lookAtAll().finally(() => {
+      this.#looking = false
+    })
+  }
+
+  close(): void {
+    this.#unsubscribe()
+    this.#listeners.length = 0
+  }
+
+  async #lookAtAll(): Promise<void> {
+    for (const each of [...this.#listeners]) {
+      try {
+        const settings = await each.tls.settings()
+        if (JSON.stringify(settings) === JSON.stringify(each.settings)) continue
+        const isNew = settings.identity.certificateChain !== each.settings.identity.certificateChain
+        if (isNew && isExpired(settings.identity, this.#options.clock.now())) {
+          throw new TlsError('EXPIRED', 'the certificate has expired')
+        }
+        each.listener.renewTls(settings)
+        each.settings = settings
+        this.#options.logger.info({ listener: each.name }, 'TLS stores reloaded')
+      } catch (error) {
+        if (!isInvalid(error)) throw error
+        const fields = { listener: each.name, problem: error.message }
+        this.#options.logger.warn(fields, 'new TLS stores are invalid; the old ones stay in use')
+      }
+    }
+  }
+}
+
+/** By name, since the port of the schema registry comes from a bundle with its own classes. */
+function isInvalid(error: unknown): error is Error {
+  return error instanceof Error && /^(ConfigError|TlsError)$/.test(error.name)
+}

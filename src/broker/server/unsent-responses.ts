@@ -1,0 +1,79 @@
+import type { Chunk } from '#protocol'
+import { bigBuffers, POOLED_FROM_BYTES } from '../../base/big-buffers.ts'
+import type { Socket } from '../../env/env.ts'
+import type { ConnectionHost } from './connection.ts'
+
+/** The answers of one connection that the kernel has not accepted yet: first those of this turn, then what the socket queues. */
+export class UnsentAnswers {
+  /** Bytes that the socket queues. */
+  queuedBytes = 0
+  /** How many of them are in memory, not in files. */
+  queuedMemoryBytes = 0
+  readonly #host: Pick<ConnectionHost, 'nowMs' | 'unsentChanged'>
+  readonly #socket: Socket
+  /** Answers of this turn, which the socket gets at its end. */
+  #chunks: Chunk[] = []
+  #chunkBytes = 0
+  #progress = 0
+  #progressAtMs = 0
+
+  constructor(host: Pick<ConnectionHost, 'nowMs' | 'unsentChanged'>, socket: Socket) {
+    this.#host = host
+    this.#socket = socket
+  }
+
+  get sizeBytes(): number {
+    return this.#chunkBytes + this.queuedBytes
+  }
+
+  /** Time for which the client has accepted none of what the socket queues. */
+  get stalledForMs(): number {
+    return this.queuedBytes === 0 ? 0 : this.#host.nowMs - this.#progressAtMs
+  }
+
+  add(chunks: Chunk[]): void {
+    const isFirst = this.#chunkBytes === 0
+    if (isFirst) this.#chunks = chunks
+    for (const chunk of chunks) {
+      if (!isFirst) this.#chunks.push(chunk)
+      this.#chunkBytes += chunk.length
+    }
+  }
+
+  /** Gives the answers of this turn to the socket in one write. Returns false if there are none. */
+  write(): boolean {
+    if (this.#chunkBytes === 0) return false
+    const chunks = this.#chunks
+    const isPooled = this.#chunkBytes >= POOLED_FROM_BYTES
+    this.#chunks = []
+    this.#chunkBytes = 0
+    this.#socket.write(chunks, isPooled ? () => bigBuffers.releaseAll(chunks) : undefined)
+    if (this.queuedBytes > 0 || this.#socket.queuedBytes > 0) this.update()
+    return true
+  }
+
+  /** Asks the socket how much it still queues. */
+  update(): void {
+    const { queuedBytes, queuedFileBytes, writeProgress } = this.#socket
+    if (this.queuedBytes === 0 || writeProgress !== this.#progress) {
+      this.#progress = writeProgress
+      this.#progressAtMs = this.#host.nowMs
+    }
+    this.queuedBytes = queuedBytes
+    this.#countMemory(queuedBytes - queuedFileBytes)
+  }
+
+  /** Called when the connection has closed. */
+  drop(): void {
+    this.#chunks = []
+    this.#chunkBytes = 0
+    this.queuedBytes = 0
+    this.#countMemory(0)
+  }
+
+  #countMemory(bytes: number): void {
+    if (bytes === this.queuedMemoryBytes) return
+    this.#host.unsentChanged(bytes - this.queuedMemoryBytes)
+    this.queuedMemoryBytes = bytes
+  }
+}

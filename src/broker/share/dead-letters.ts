@@ -1,0 +1,319 @@
+import { ErrorCode, isRetriable, KafkaError } from '#protocol'
+import { bigBuffers } from '../../base/big-buffers.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { GroupConfig } from '../../config/group-config.ts'
+import { type Clock, type Logger, NetworkError } from '../../env/env.ts'
+import { pause } from '../../env/pause.ts'
+import { baseOffsetOf, isControl, lastOffsetOf, sizeOf } from '../../records/batch.ts'
+import { buildBatch, type RecordToBuild } from '../../records/build.ts'
+import { CodecError, DEFAULT_DECOMPRESSION_LIMITS } from '../../records/codecs/codec.ts'
+import { recordsOf } from '../../records/decompress.ts'
+import type { RecordCursor } from '../../records/record-cursor.ts'
+import type { CreateOwnTopics } from '../coordinator/internal-topics.ts'
+import type { MetadataView } from '../metadata/image.ts'
+import type { DeadRange } from './in-flight.ts'
+import type { SharedLog } from './shared-log.ts'
+
+/** Writes dead letters to a partition, on whichever broker leads it. */
+export interface RecordSink {
+  /** Resolves when the batch is committed. Rejects with `KafkaError`, or with `NetworkError` if the outcome is unknown. */
+  append(topic: string, partition: number, batch: Buffer): Promise<void>
+}
+
+export interface DeadLettersOptions {
+  readonly clock: Clock
+  readonly config: BrokerConfig
+  readonly topics: { readonly createOwnTopics: CreateOwnTopics }
+  readonly logger: Logger
+  readonly metadata: MetadataView
+  readonly sink: RecordSink
+}
+
+export interface DeadRecords {
+  readonly groupId: string
+  readonly source: SharedLog
+  /** In ascending order. */
+  readonly ranges: readonly DeadRange[]
+}
+
+const FIRST_RETRY_PAUSE_MS = 50
+const LONGEST_RETRY_PAUSE_MS = 5_000
+/** Maximum number of records per write, and of bytes read from the log for it. */
+const RECORDS_PER_BATCH = 100
+const READ_BYTES = 1024 * 1024
+
+/** Prefix of the headers, as in Kafka 4.4 (KIP-1191). */
+const HEADER = '__dlq.errors.'
+/** The config that allows a topic to receive dead letters. */
+const ENABLE = 'errors.deadletterqueue.group.enable'
+
+/**
+ * Writes the records that a share group has given up to its dead letter topic. The topic must allow this
+ * (`errors.deadletterqueue.group.enable`): the right to configure a group must not imply the right to write to any topic.
+ */
+export class DeadLetters {
+  readonly #options: DeadLettersOptions
+
+  constructor(options: DeadLettersOptions) {
+    this.#options = options
+  }
+
+  isWanted(config: GroupConfig): boolean {
+    return config['errors.deadletterqueue.topic.name'] !== ''
+  }
+
+  /**
+   * Resolves when all dead letters are written, or have failed permanently, which is logged. Other errors are retried, while the
+   * records stay in flight. `isAbandoned` returns true when another leader has taken over.
+   */
+  async write(
+    dead: DeadRecords,
+    config: () => GroupConfig,
+    isAbandoned: () => boolean,
+  ): Promise<void> {
+    for (let { ranges } = dead; ranges.length > 0 && !isAbandoned(); ) {
+      const [some, others] = split(ranges, RECORDS_PER_BATCH)
+      const left = await this.#writeSome({ ...dead, ranges: some }, config, isAbandoned)
+      ranges = [...left, ...others]
+    }
+  }
+
+  /** Writes some of the dead letters, in one batch. Returns the records that are left. */
+  async #writeSome(
+    dead: DeadRecords,
+    config: () => GroupConfig,
+    isAbandoned: () => boolean,
+  ): Promise<readonly DeadRange[]> {
+    const { clock, logger, sink } = this.#options
+    const { groupId, source, ranges } = dead
+    let isCopied = config()['errors.deadletterqueue.copy.record.enable']
+    for (let pauseMs = FIRST_RETRY_PAUSE_MS; !isAbandoned(); pauseMs *= 2) {
+      const topic = config()['errors.deadletterqueue.topic.name']
+      try {
+        const partitionCount = await this.#partitionCountOf(topic)
+        const { letters, left } = await lettersOf(dead, isCopied)
+        if (letters.length > 0) {
+          const batch = buildBatch({ records: letters, timestampMs: clock.now() })
+          await sink.append(topic, source.index % partitionCount, batch)
+        }
+        return left
+      } catch (error) {
+        const code = error instanceof KafkaError ? error.code : undefined
+        // Exceeds max.message.bytes or segment.bytes.
+        const isTooLarge =
+          code === ErrorCode.MESSAGE_TOO_LARGE || code === ErrorCode.RECORD_LIST_TOO_LARGE
+        const count = countOf(ranges)
+        // A compacted topic refuses a whole batch for one record without a key.
+        if (count > 1 && (isTooLarge || code === ErrorCode.INVALID_RECORD)) {
+          const [half, others] = split(ranges, Math.ceil(count / 2))
+          await this.write({ ...dead, ranges: half }, config, isAbandoned)
+          return others
+        }
+        if (isTooLarge && isCopied) {
+          // A dead letter without the record is better than none.
+          isCopied = false
+          continue
+        }
+        if (!mayPass(error)) {
+          const { topic: from, index: partition } = source
+          const firstOffset = ranges[0]?.firstOffset
+          const lastOffset = ranges.at(-1)?.lastOffset
+          const fields = {
+            groupId,
+            topic: from,
+            partition,
+            firstOffset,
+            lastOffset,
+            count,
+            to: topic,
+          }
+          logger.error({ ...fields, err: error }, 'records were dropped without a dead letter')
+          break
+        }
+      }
+      await pause(clock, Math.min(pauseMs, LONGEST_RETRY_PAUSE_MS))
+    }
+    return []
+  }
+
+  async #partitionCountOf(name: string): Promise<number> {
+    const { config, metadata } = this.#options
+    const prefix = config.get('errors.deadletterqueue.topic.name.prefix')
+    if (!name.startsWith(prefix)) {
+      throw new KafkaError(ErrorCode.POLICY_VIOLATION, `${name} does not begin with ${prefix}`)
+    }
+    if (
+      config.get('errors.deadletterqueue.auto.create.topics.enable') &&
+      !metadata.current.topicsByName.has(name)
+    ) {
+      await this.#create(name)
+    }
+    const topic = metadata.current.topicsByName.get(name)
+    if (topic?.configs.get(ENABLE)?.toLowerCase() !== 'true') {
+      throw new KafkaError(
+        ErrorCode.POLICY_VIOLATION,
+        `there is no topic ${name} with ${ENABLE}=true`,
+      )
+    }
+    return topic.partitions.length
+  }
+
+  async #create(name: string): Promise<void> {
+    const configs = [
+      { name: ENABLE, value: 'true' },
+      { name: 'message.timestamp.type', value: 'CreateTime' },
+    ]
+    const wanted = { name, partitionCount: -1, replicationFactor: -1, configs }
+    const reason = (await this.#options.topics.createOwnTopics([wanted])).get(name)
+    // A topic whose partitions do not open in time is reported as failed, too.
+    if (this.#options.metadata.current.topicsByName.has(name)) return
+    if (reason !== undefined) {
+      throw new KafkaError(ErrorCode.POLICY_VIOLATION, `${name} cannot be created: ${reason}`)
+    }
+    throw new KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `${name} is not known here yet`)
+  }
+}
+
+function mayPass(error: unknown): boolean {
+  if (error instanceof NetworkError) return true
+  return error instanceof KafkaError && isRetriable(error.code)
+}
+
+function countOf(ranges: readonly DeadRange[]): number {
+  return ranges.reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0)
+}
+
+/** Returns the first `count` records, and the others. */
+function split(
+  ranges: readonly DeadRange[],
+  count: number,
+): [readonly DeadRange[], readonly DeadRange[]] {
+  let room = count
+  for (const [index, range] of ranges.entries()) {
+    const size = countOf([range])
+    if (size > room) {
+      const middle = range.firstOffset + room
+      const start = room > 0 ? [{ ...range, lastOffset: middle - 1 }] : []
+      const rest = { ...range, firstOffset: middle }
+      return [
+        [...ranges.slice(0, index), ...start],
+        [rest, ...ranges.slice(index + 1)],
+      ]
+    }
+    room -= size
+  }
+  return [ranges, []]
+}
+
+/** Returns the records from an offset on. */
+function from(ranges: readonly DeadRange[], offset: number): readonly DeadRange[] {
+  return ranges
+    .filter(({ lastOffset }) => lastOffset >= offset)
+    .map((range) => (range.firstOffset >= offset ? range : { ...range, firstOffset: offset }))
+}
+
+/**
+ * Returns dead letters for the first records, as far as one read contains them, and
+ * the records that are left. Records that compaction or retention has removed get none.
+ */
+async function lettersOf(
+  dead: DeadRecords,
+  isCopied: boolean,
+): Promise<{ letters: RecordToBuild[]; left: readonly DeadRange[] }> {
+  const { source } = dead
+  const letters: RecordToBuild[] = []
+  let left = from(dead.ranges, source.log.logStartOffset)
+  while (left[0] !== undefined && letters.length === 0) {
+    const { firstOffset } = left[0]
+    const upTo = source.readableUpTo(false)
+    // A new leader learns from the followers which records are committed.
+    if (firstOffset >= upTo) throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE)
+    const slice = await source.log.read(firstOffset, READ_BYTES, upTo, true)
+    for (const chunk of slice.chunks) {
+      const ranges = from(left, baseOffsetOf(chunk, 0))
+      letters.push(...lettersIn(chunk, { ...dead, ranges }, isCopied))
+    }
+    bigBuffers.releaseAll(slice.chunks)
+    left = from(left, slice.sizeBytes === 0 ? upTo : slice.nextOffset)
+  }
+  return { letters, left }
+}
+
+function lettersIn(chunk: Buffer, dead: DeadRecords, isCopied: boolean): RecordToBuild[] {
+  const letters: RecordToBuild[] = []
+  const ranges = [...dead.ranges]
+  for (let at = 0; at < chunk.length && ranges[0] !== undefined; at += sizeOf(chunk, at)) {
+    const lastOffset = lastOffsetOf(chunk, at)
+    if (lastOffset < ranges[0].firstOffset || isControl(chunk, at)) continue
+    const cursor = unpacked(chunk, at)
+    let nextOffset = baseOffsetOf(chunk, at)
+    while (cursor?.next()) {
+      const offset = baseOffsetOf(chunk, at) + cursor.offsetDelta
+      nextOffset = offset + 1
+      while (ranges[0] !== undefined && ranges[0].lastOffset < offset) ranges.shift()
+      const range = ranges[0]
+      if (range === undefined) break
+      if (offset < range.firstOffset) continue
+      letters.push(letterFor(dead, range, offset, isCopied ? cursor : undefined))
+    }
+    if (cursor !== undefined && cursor.defect === undefined) continue
+    // Members could not read the rest either, and may have rejected it for that reason.
+    for (const range of from(ranges, nextOffset)) {
+      const end = Math.min(range.lastOffset, lastOffset)
+      for (let offset = range.firstOffset; offset <= end; offset++) {
+        letters.push(letterFor(dead, range, offset, undefined))
+      }
+    }
+  }
+  return letters
+}
+
+/** Returns undefined if the batch cannot be decompressed. */
+function unpacked(chunk: Buffer, at: number): RecordCursor | undefined {
+  try {
+    return recordsOf(chunk, at, DEFAULT_DECOMPRESSION_LIMITS)
+  } catch (error) {
+    if (error instanceof CodecError) return undefined
+    throw error
+  }
+}
+
+function letterFor(
+  dead: DeadRecords,
+  range: DeadRange,
+  offset: number,
+  record: RecordCursor | undefined,
+): RecordToBuild {
+  const headers = headersOf(dead, range, offset)
+  if (record === undefined) return { key: null, value: null, headers }
+  const own = new Set(headers.map(({ key }) => key))
+  const others = record.headers().filter(({ key }) => !own.has(key))
+  return {
+    key: copyOf(record.key()),
+    value: copyOf(record.value()),
+    headers: [...others.map(({ key, value }) => ({ key, value: copyOf(value) })), ...headers],
+  }
+}
+
+function headersOf(
+  { groupId, source }: DeadRecords,
+  { deliveryCount, isRejected }: DeadRange,
+  offset: number,
+) {
+  const reason = isRejected
+    ? 'The record was rejected by a member of the share group.'
+    : 'The record was delivered too often without being acknowledged.'
+  return Object.entries({
+    topic: source.topic,
+    partition: source.index,
+    offset,
+    group: groupId,
+    'delivery.count': deliveryCount,
+    message: reason,
+  }).map(([name, value]) => ({ key: HEADER + name, value: Buffer.from(String(value)) }))
+}
+
+/** Copies bytes of a read buffer, which is reused. */
+function copyOf(bytes: Buffer | null): Buffer | null {
+  return bytes === null ? null : Buffer.from(bytes)
+}

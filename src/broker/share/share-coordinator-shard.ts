@@ -1,0 +1,202 @@
+import { isDeepStrictEqual } from 'node:util'
+import { ErrorCode, KafkaError } from '#protocol'
+import type { Clock } from '../../env/env.ts'
+import type { Decision, Machine, Shell } from '../coordinator/coordinator-shard.ts'
+import { Deadline } from '../coordinator/deadlines.ts'
+import type { MetadataView } from '../metadata/image.ts'
+import {
+  NOT_BEGUN,
+  NOT_READ,
+  type ShareKey,
+  type ShareState,
+  type ShareStateRecord,
+  type StoredShareState,
+  updated,
+} from './state-records.ts'
+
+/** An operation on the state of a share group in a partition. */
+export type StateAction =
+  /** Sets the start offset, and resets the state if the epoch is higher. */
+  | { readonly do: 'initialize'; readonly stateEpoch: number; readonly startOffset: number }
+  /** With `leaderEpoch` -1, only reads. Otherwise earlier leaders can no longer write. */
+  | { readonly do: 'read'; readonly leaderEpoch: number }
+  | { readonly do: 'write'; readonly state: ShareState }
+  | { readonly do: 'delete' }
+
+export interface StateMachineOptions {
+  readonly shell: Shell<ShareStateRecord>
+  readonly clock: Clock
+  readonly metadata: MetadataView
+  /** Number of states in all partitions of this broker, shared by their machines. */
+  readonly states: { count: number }
+}
+
+/** Maximum number of states on one broker. */
+const MAX_STATES = 1_000_000
+/** Interval at which states of deleted topics are removed, and the number removed at once. */
+const SWEEP_PAUSE_MS = 600_000
+const RECORDS_PER_SWEEP = 1_000
+
+const UNKNOWN: ShareState = {
+  stateEpoch: 0,
+  leaderEpoch: NOT_READ,
+  snapshotEpoch: 0,
+  startOffset: NOT_BEGUN,
+  completeCount: 0,
+  batches: [],
+}
+
+/** The states in one partition of `__share_group_state` (the share coordinator of KIP-932). */
+export class ShareStateMachine implements Machine<ShareStateRecord> {
+  readonly #options: StateMachineOptions
+  readonly #states = new Map<string, ShareStateRecord>()
+  readonly #sweep = new Deadline<ShareStateRecord>(() => this.#tidy(), { waitsForReplicas: true })
+
+  constructor(options: StateMachineOptions) {
+    this.#options = options
+  }
+
+  replay(record: ShareStateRecord): void {
+    const key = keyText(record)
+    const { states } = this.#options
+    states.count -= this.#states.size
+    if (record.value === null) this.#states.delete(key)
+    else if (record.isUpdate) {
+      const value = updated(this.#states.get(key)?.value, record.value)
+      this.#states.set(key, { ...record, value })
+    } else this.#states.set(key, record)
+    states.count += this.#states.size
+  }
+
+  loaded(): void {
+    // Compaction would keep only the last update of each state.
+    const hasUpdates = [...this.#states.values()].some(({ isUpdate }) => isUpdate)
+    this.#scheduleSweep(hasUpdates ? 0 : SWEEP_PAUSE_MS)
+  }
+
+  dropped(): void {
+    this.#options.states.count -= this.#states.size
+  }
+
+  /** Performs an action. Responds with the resulting state. Throws `KafkaError` if an epoch is outdated. */
+  carryOut(key: ShareKey, action: StateAction): Decision<ShareStateRecord, ShareState> {
+    const known = this.#states.get(keyText(key))?.value ?? undefined
+    switch (action.do) {
+      case 'initialize':
+        return this.#initialize(key, known, action.stateEpoch, action.startOffset)
+      case 'read':
+        return this.#read(key, known, action.leaderEpoch)
+      case 'write':
+        return this.#write(key, known, action.state)
+      case 'delete':
+        if (known === undefined) return { records: [], response: UNKNOWN }
+        return { records: [{ ...key, value: null }], response: UNKNOWN }
+    }
+  }
+
+  #initialize(
+    key: ShareKey,
+    known: StoredShareState | undefined,
+    stateEpoch: number,
+    startOffset: number,
+  ): Decision<ShareStateRecord, ShareState> {
+    const { stateEpoch: knownEpoch, snapshotEpoch, leaderEpoch } = known ?? UNKNOWN
+    if (stateEpoch < knownEpoch) throw fenced(ErrorCode.FENCED_STATE_EPOCH, stateEpoch, knownEpoch)
+    // A repeated request. The group may have made progress since the first one.
+    if (known !== undefined && stateEpoch === knownEpoch) return { records: [], response: known }
+    const state = { ...UNKNOWN, stateEpoch, leaderEpoch, startOffset }
+    return this.#store(key, known, { ...state, snapshotEpoch: snapshotEpoch + 1 })
+  }
+
+  /**
+   * Reads the state for a partition leader. This increments the snapshot
+   * epoch, so that writes still in flight from an earlier leader are refused.
+   */
+  #read(
+    key: ShareKey,
+    known: StoredShareState | undefined,
+    leaderEpoch: number,
+  ): Decision<ShareStateRecord, ShareState> {
+    if (leaderEpoch === -1) return { records: [], response: known ?? UNKNOWN }
+    // Clients can name groups that do not exist, whose states would never be deleted.
+    if (known === undefined) {
+      throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the share group does not read the partition')
+    }
+    if (leaderEpoch < known.leaderEpoch) {
+      throw fenced(ErrorCode.FENCED_LEADER_EPOCH, leaderEpoch, known.leaderEpoch)
+    }
+    return this.#store(key, known, {
+      ...known,
+      leaderEpoch,
+      snapshotEpoch: known.snapshotEpoch + 1,
+    })
+  }
+
+  #write(
+    key: ShareKey,
+    known: StoredShareState | undefined,
+    state: ShareState,
+  ): Decision<ShareStateRecord, ShareState> {
+    const before = known ?? UNKNOWN
+    if (state.stateEpoch !== before.stateEpoch) {
+      throw fenced(ErrorCode.FENCED_STATE_EPOCH, state.stateEpoch, before.stateEpoch)
+    }
+    // A higher leader epoch is refused, too: this state has replaced the one that the leader has read.
+    if (state.leaderEpoch !== before.leaderEpoch) {
+      throw fenced(ErrorCode.FENCED_LEADER_EPOCH, state.leaderEpoch, before.leaderEpoch)
+    }
+    if (state.snapshotEpoch > before.snapshotEpoch) return this.#store(key, known, state)
+    // Repeated after a lost answer, or outdated: then members must not learn that their acknowledgements are stored.
+    const isStored =
+      state.startOffset === before.startOffset && isDeepStrictEqual(state.batches, before.batches)
+    if (isStored) return { records: [], response: before }
+    throw fenced(ErrorCode.FENCED_STATE_EPOCH, state.snapshotEpoch, before.snapshotEpoch)
+  }
+
+  #store(
+    { groupId, topicId, partition }: ShareKey,
+    known: StoredShareState | undefined,
+    state: ShareState,
+  ): Decision<ShareStateRecord, ShareState> {
+    if (known === undefined && this.#options.states.count >= MAX_STATES) {
+      throw new KafkaError(ErrorCode.INVALID_REQUEST, 'share groups read too many partitions')
+    }
+    const { stateEpoch, leaderEpoch, snapshotEpoch, startOffset, completeCount, batches } = state
+    const writtenMs = this.#options.clock.now()
+    const createdMs = known?.createdMs ?? writtenMs
+    const value = { stateEpoch, leaderEpoch, snapshotEpoch, startOffset, completeCount, batches }
+    const record = { groupId, topicId, partition, value: { createdMs, writtenMs, ...value } }
+    return { records: [record], response: state }
+  }
+
+  #scheduleSweep(delayMs: number): void {
+    const { clock, shell } = this.#options
+    shell.deadlines.set(this.#sweep, clock.monotonicMs() + delayMs)
+  }
+
+  /**
+   * Removes the states of deleted topics, and stores those that Kafka has updated as a whole. Groups remove the states of topics that
+   * they no longer read.
+   */
+  #tidy(): readonly ShareStateRecord[] {
+    const { topicsById } = this.#options.metadata.current
+    const records: ShareStateRecord[] = []
+    for (const { groupId, topicId, partition, value, isUpdate } of this.#states.values()) {
+      const exists = topicsById.has(topicId)
+      if (exists && !isUpdate) continue
+      records.push({ groupId, topicId, partition, value: exists ? value : null })
+      if (records.length === RECORDS_PER_SWEEP) break
+    }
+    this.#scheduleSweep(records.length === RECORDS_PER_SWEEP ? 0 : SWEEP_PAUSE_MS)
+    return records
+  }
+}
+
+/** Returns the text whose hash determines the partition of `__share_group_state`, as in Kafka. */
+export function keyText({ groupId, topicId, partition }: ShareKey): string {
+  return `${groupId}:${topicId}:${partition}`
+}
+
+function fenced(code: ErrorCode, given: number, known: number): KafkaError {
+  return new KafkaError(code, `The epoch is ${known}, not ${given}.`)
+}

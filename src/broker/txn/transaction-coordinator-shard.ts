@@ -1,0 +1,417 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Clock, Logger } from '../../env/env.ts'
+import type { Decision, Machine, Shell } from '../coordinator/coordinator-shard.ts'
+import { Deadline } from '../coordinator/deadlines.ts'
+import {
+  afterEnd,
+  type EndRequest,
+  endNeedsProducerId,
+  judgeEnd,
+  prepared,
+} from './end-transaction.ts'
+import {
+  completed,
+  fenced,
+  isNext,
+  needsNewProducerId,
+  nextEpochs,
+  type ProducerIdentity,
+  ready,
+  requireNotReplaced,
+} from './epochs.ts'
+import { MAX_NEW_ID_LENGTH, TRANSACTIONS_PER_SWEEP } from './limits.ts'
+import {
+  type ClientVersion,
+  holds,
+  isPrepared,
+  NO_PARTITIONS,
+  NO_PRODUCER_EPOCH,
+  NO_PRODUCER_ID,
+  type TopicPartitions,
+  type Transaction,
+  withPartitions,
+} from './transaction.ts'
+import type { TransactionRecord } from './transaction-records.ts'
+
+/** A transaction that is decided. Every partition must get its marker, after which `complete` is called. */
+export interface PreparedTransaction {
+  readonly transaction: Transaction
+  /** Leader epoch of this coordinator's partition. */
+  readonly coordinatorEpoch: number
+  /** Returns true once this coordinator is no longer responsible for the transaction. */
+  readonly isAbandoned: () => boolean
+}
+
+export interface TransactionMachineOptions {
+  readonly shell: Shell<TransactionRecord>
+  readonly clock: Clock
+  readonly config: BrokerConfig
+  readonly logger: Logger
+  /** Number of transactional ids in all machines of this broker, to which each machine adds its own. */
+  readonly ids: { count: number }
+  /** Called once the decision is committed. */
+  readonly finish: (prepared: PreparedTransaction) => void
+}
+
+export interface InitRequest extends ProducerIdentity {
+  readonly transactionalId: string
+  readonly timeoutMs: number
+}
+
+export interface AddRequest extends ProducerIdentity {
+  readonly transactionalId: string
+  readonly partitions: TopicPartitions
+  readonly clientVersion: ClientVersion
+}
+
+/** An answer, or the reason why the request must be tried again. */
+export type Attempt<Answer> =
+  | { readonly answer: Answer }
+  /** Try again with a new producer id. */
+  | 'needs a producer id'
+  /** Try again when the transaction that is being completed is complete. */
+  | 'being completed'
+
+/** What ListTransactions returns and filters by. */
+export interface TransactionListing {
+  readonly transactionalId: string
+  readonly producerId: number
+  readonly state: string
+  /** Time since the latest transaction began. */
+  readonly durationMs: number
+}
+
+const NEEDS_ID = { records: [], response: 'needs a producer id' } as const
+const BEING_COMPLETED = { records: [], response: 'being completed' } as const
+
+/** All transactional ids of one partition of `__transaction_state`. */
+export class TransactionMachine implements Machine<TransactionRecord> {
+  readonly #shell: Shell<TransactionRecord>
+  readonly #clock: Clock
+  readonly #config: BrokerConfig
+  readonly #logger: Logger
+  readonly #ids: { count: number }
+  readonly #finish: (prepared: PreparedTransaction) => void
+  readonly #transactions = new Map<string, Transaction>()
+  /** When each ongoing transaction began, in monotonic ms. */
+  readonly #ongoing = new Map<string, number>()
+  /** Callbacks that wait for a transaction to be completed. */
+  readonly #waiting = new Map<string, Set<() => void>>()
+  readonly #timeoutDeadline = new Deadline<TransactionRecord>(() => this.#abortTimedOut(), {
+    waitsForReplicas: true,
+  })
+  readonly #expiryDeadline = new Deadline<TransactionRecord>(() => this.#forgetExpired(), {
+    waitsForReplicas: true,
+  })
+  /** Position of the search for expired ids; undefined while there is none. */
+  #expiryRest: Iterator<Transaction> | undefined
+  #isLoading = true
+  #isDropped = false
+
+  constructor(options: TransactionMachineOptions) {
+    this.#shell = options.shell
+    this.#clock = options.clock
+    this.#config = options.config
+    this.#logger = options.logger
+    this.#ids = options.ids
+    this.#finish = options.finish
+  }
+
+  // Stored state
+
+  replay({ transactionalId, transaction }: TransactionRecord): void {
+    this.#ids.count -= this.#transactions.size
+    if (transaction === null) {
+      this.#transactions.delete(transactionalId)
+      this.#ongoing.delete(transactionalId)
+    } else {
+      this.#transactions.set(transactionalId, transaction)
+      if (transaction.state !== 'Ongoing') this.#ongoing.delete(transactionalId)
+      if (!this.#isLoading) this.#begin(transaction)
+    }
+    this.#ids.count += this.#transactions.size
+    if (transaction === null || !isPrepared(transaction)) this.#wake(transactionalId)
+  }
+
+  loaded(): void {
+    this.#isLoading = false
+    for (const transaction of this.#transactions.values()) this.#begin(transaction)
+    this.#scheduleTimeouts()
+    this.#scheduleExpiry()
+  }
+
+  dropped(): void {
+    this.#isDropped = true
+    this.#ids.count -= this.#transactions.size
+    for (const transactionalId of this.#waiting.keys()) this.#wake(transactionalId)
+  }
+
+  /** Sets up the session state of a transaction that was just stored or loaded. */
+  #begin(transaction: Transaction): void {
+    const { transactionalId, state, startMs } = transaction
+    if (state === 'Ongoing' && !this.#ongoing.has(transactionalId)) {
+      // The wall clock is read only once, so that a clock that jumps does not cause timeouts.
+      const elapsedMs = Math.max(0, this.#clock.now() - startMs)
+      this.#ongoing.set(transactionalId, this.#clock.monotonicMs() - elapsedMs)
+    }
+    if (!isPrepared(transaction)) return
+    this.#shell.whenCommitted(() =>
+      this.#finish({
+        transaction,
+        coordinatorEpoch: this.#shell.leaderEpoch,
+        isAbandoned: () =>
+          this.#isDropped || this.#transactions.get(transactionalId) !== transaction,
+      }),
+    )
+  }
+
+  /**
+   * Calls `wake` when the transaction is no longer being completed, which may be at once. Returns a function
+   * that cancels this.
+   */
+  whenCompleted(transactionalId: string, wake: () => void): () => void {
+    const transaction = this.#transactions.get(transactionalId)
+    if (transaction === undefined || !isPrepared(transaction)) {
+      wake()
+      return () => undefined
+    }
+    const waiting = getOrMake(this.#waiting, transactionalId, () => new Set())
+    waiting.add(wake)
+    return () => waiting.delete(wake)
+  }
+
+  #wake(transactionalId: string): void {
+    const waiting = this.#waiting.get(transactionalId)
+    if (waiting === undefined) return
+    this.#waiting.delete(transactionalId)
+    for (const wake of waiting) wake()
+  }
+
+  // Producers
+
+  /** `newProducerId` is set if a previous attempt has asked for it. */
+  init(
+    request: InitRequest,
+    newProducerId: number | undefined,
+  ): Decision<TransactionRecord, Attempt<ProducerIdentity>> {
+    const current = this.#transactions.get(request.transactionalId)
+    if (current === undefined) return this.#create(request, newProducerId)
+    if (isNext(current, request)) return BEING_COMPLETED
+    requireNotReplaced(current, request)
+    if (isPrepared(current)) return BEING_COMPLETED
+    const nowMs = this.#clock.now()
+    if (current.state === 'Ongoing') {
+      // A producer that is fenced itself must not fence another one.
+      const isFenced = request.producerEpoch !== current.producerEpoch
+      if (request.producerId !== NO_PRODUCER_ID && isFenced) {
+        throw new KafkaError(ErrorCode.PRODUCER_FENCED)
+      }
+      // The markers with this epoch fence the previous producer. The new one gets a higher epoch when it tries again.
+      const record = recordOf(fenced(current, nowMs))
+      return { records: [record], response: 'being completed' }
+    }
+    const needsId = needsNewProducerId(current, request)
+    if (needsId && newProducerId === undefined) return NEEDS_ID
+    const epochs = nextEpochs(current, request, needsId ? newProducerId : undefined)
+    if (epochs === undefined) return { records: [], response: { answer: identityOf(current) } }
+    const next = ready(current, epochs, request.timeoutMs, nowMs)
+    return { records: [recordOf(next)], response: { answer: identityOf(next) } }
+  }
+
+  #create(
+    { transactionalId, timeoutMs }: InitRequest,
+    newProducerId: number | undefined,
+  ): Decision<TransactionRecord, Attempt<ProducerIdentity>> {
+    if (this.#ids.count >= this.#config.get('ottla.transactional.ids.max')) {
+      throw new KafkaError(ErrorCode.POLICY_VIOLATION, 'there are too many transactional ids')
+    }
+    if (transactionalId.length > MAX_NEW_ID_LENGTH) {
+      throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the transactional id is too long')
+    }
+    if (newProducerId === undefined) return NEEDS_ID
+    const created = this.#growing({
+      transactionalId,
+      state: 'Empty',
+      producerId: newProducerId,
+      producerEpoch: 0,
+      lastProducerEpoch: NO_PRODUCER_EPOCH,
+      previousProducerId: newProducerId,
+      nextProducerId: NO_PRODUCER_ID,
+      timeoutMs,
+      clientVersion: 0,
+      partitions: NO_PARTITIONS,
+      startMs: -1,
+      lastUpdateMs: this.#clock.now(),
+    })
+    const answer = { producerId: newProducerId, producerEpoch: 0 }
+    return { records: [created], response: { answer } }
+  }
+
+  /** Adds partitions to the transaction, which begins with the first of them. */
+  add(request: AddRequest): Decision<TransactionRecord, Attempt<undefined>> {
+    const current = this.#require(request)
+    if (isPrepared(current)) return BEING_COMPLETED
+    const isOngoing = current.state === 'Ongoing'
+    const known = isOngoing ? current.partitions : NO_PARTITIONS
+    const partitions = withPartitions(known, request.partitions)
+    if (partitions === undefined && isOngoing)
+      return { records: [], response: { answer: undefined } }
+    const nowMs = this.#clock.now()
+    const record = this.#growing({
+      ...current,
+      state: 'Ongoing',
+      // A producer that writes has received its epoch.
+      lastProducerEpoch: NO_PRODUCER_EPOCH,
+      previousProducerId: current.producerId,
+      partitions: partitions ?? known,
+      clientVersion: request.clientVersion,
+      startMs: isOngoing ? current.startMs : nowMs,
+      lastUpdateMs: nowMs,
+    })
+    return { records: [record], response: { answer: undefined } }
+  }
+
+  /** Checks whether partitions belong to the transaction (KIP-890). Returns one code for each of `partitions`, in order. */
+  verify(
+    request: ProducerIdentity & { readonly transactionalId: string },
+    partitions: readonly { readonly topic: string; readonly partition: number }[],
+  ): ErrorCode[] {
+    const current = this.#require(request)
+    if (isPrepared(current)) throw new KafkaError(ErrorCode.CONCURRENT_TRANSACTIONS)
+    return partitions.map(({ topic, partition }) =>
+      holds(current.partitions, topic, partition)
+        ? ErrorCode.NONE
+        : ErrorCode.TRANSACTION_ABORTABLE,
+    )
+  }
+
+  end(
+    request: EndRequest,
+    newProducerId: number | undefined,
+  ): Decision<TransactionRecord, Attempt<ProducerIdentity>> {
+    const current = this.#transactions.get(request.transactionalId)
+    if (current === undefined) throw new KafkaError(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
+    if (isNext(current, request)) return BEING_COMPLETED
+    const verdict = judgeEnd(current, request)
+    if (verdict === 'being done') return BEING_COMPLETED
+    if (verdict === 'done') return { records: [], response: { answer: afterEnd(current) } }
+    const needsId = endNeedsProducerId(current, request)
+    if (needsId && newProducerId === undefined) return NEEDS_ID
+    const nextId = needsId ? (newProducerId ?? NO_PRODUCER_ID) : NO_PRODUCER_ID
+    const isEmpty = verdict === 'prepare empty'
+    const next = prepared(current, request, isEmpty, nextId, this.#clock.now())
+    return { records: [recordOf(next)], response: { answer: afterEnd(next) } }
+  }
+
+  /** Called when every partition has its marker. Repeated calls have no effect. */
+  complete(decided: Transaction): Decision<TransactionRecord, undefined> {
+    const current = this.#transactions.get(decided.transactionalId)
+    if (current !== decided) return { records: [], response: undefined }
+    return { records: [recordOf(completed(current, this.#clock.now()))], response: undefined }
+  }
+
+  #require(request: ProducerIdentity & { readonly transactionalId: string }): Transaction {
+    const current = this.#transactions.get(request.transactionalId)
+    if (current !== undefined && isNext(current, request)) return current
+    if (current === undefined || current.producerId !== request.producerId) {
+      throw new KafkaError(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
+    }
+    if (current.producerEpoch !== request.producerEpoch) {
+      throw new KafkaError(ErrorCode.PRODUCER_FENCED)
+    }
+    return current
+  }
+
+  /** Throws if the transaction has too many partitions to be stored. One that has been stored can always be ended. */
+  #growing(transaction: Transaction): TransactionRecord {
+    const record = recordOf(transaction)
+    if (!this.#shell.fits([record])) {
+      throw new KafkaError(ErrorCode.POLICY_VIOLATION, 'the transaction has too many partitions')
+    }
+    return record
+  }
+
+  // For administrators
+
+  describe(transactionalId: string): Transaction | undefined {
+    return this.#transactions.get(transactionalId)
+  }
+
+  list(): TransactionListing[] {
+    const nowMs = this.#clock.now()
+    return [...this.#transactions.values()].map(
+      ({ transactionalId, producerId, state, startMs }) => ({
+        transactionalId,
+        producerId,
+        state,
+        durationMs: nowMs - startMs,
+      }),
+    )
+  }
+
+  // Time
+
+  #scheduleTimeouts(): void {
+    const key = 'transaction.abort.timed.out.transaction.cleanup.interval.ms'
+    this.#shell.deadlines.set(
+      this.#timeoutDeadline,
+      this.#clock.monotonicMs() + this.#config.get(key),
+    )
+  }
+
+  #abortTimedOut(): readonly TransactionRecord[] {
+    this.#scheduleTimeouts()
+    const monotonicMs = this.#clock.monotonicMs()
+    const nowMs = this.#clock.now()
+    const records: TransactionRecord[] = []
+    for (const [transactionalId, sinceMs] of this.#ongoing) {
+      const transaction = this.#transactions.get(transactionalId)
+      if (transaction === undefined || monotonicMs - sinceMs <= transaction.timeoutMs) continue
+      const { producerId, producerEpoch, timeoutMs } = transaction
+      const fields = { transactionalId, producerId, producerEpoch, timeoutMs }
+      this.#logger.info(fields, 'a transaction timed out and will be aborted')
+      records.push(recordOf(fenced(transaction, nowMs)))
+    }
+    return records
+  }
+
+  #scheduleExpiry(): void {
+    const key = 'transaction.remove.expired.transaction.cleanup.interval.ms'
+    this.#shell.deadlines.set(
+      this.#expiryDeadline,
+      this.#clock.monotonicMs() + this.#config.get(key),
+    )
+  }
+
+  /** Checks one slice of the ids. The next slice follows at once, until all have been checked. */
+  #forgetExpired(): readonly TransactionRecord[] {
+    this.#expiryRest ??= this.#transactions.values()
+    const expirationMs = this.#config.get('transactional.id.expiration.ms')
+    const nowMs = this.#clock.now()
+    const records: TransactionRecord[] = []
+    for (let count = 0; count < TRANSACTIONS_PER_SWEEP; count++) {
+      const next = this.#expiryRest.next()
+      if (next.done) {
+        this.#expiryRest = undefined
+        this.#scheduleExpiry()
+        return records
+      }
+      const { transactionalId, state, lastUpdateMs } = next.value
+      const isIdle = state === 'Empty' || state === 'CompleteCommit' || state === 'CompleteAbort'
+      if (!isIdle || nowMs - lastUpdateMs < expirationMs) continue
+      records.push({ transactionalId, transaction: null })
+    }
+    this.#shell.deadlines.set(this.#expiryDeadline, this.#clock.monotonicMs())
+    return records
+  }
+}
+
+function recordOf(transaction: Transaction): TransactionRecord {
+  return { transactionalId: transaction.transactionalId, transaction }
+}
+
+function identityOf({ producerId, producerEpoch }: Transaction): ProducerIdentity {
+  return { producerId, producerEpoch }
+}

@@ -1,0 +1,238 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { gathered } from '../../base/gathered.ts'
+import { TRANSACTIONS_TOPIC } from '../../config/internal-topics.ts'
+import { pause } from '../../env/pause.ts'
+import type { Decision } from '../coordinator/coordinator-shard.ts'
+import { type CoordinatorOptions, CoordinatorTopic } from '../coordinator/coordinator-topic.ts'
+import { isStorableText } from '../coordinator/storable-text.ts'
+import type { JoinRequest } from './add-partitions.ts'
+import type { EndRequest } from './end-transaction.ts'
+import type { ProducerIdentity } from './epochs.ts'
+import { COMPLETION_WAIT_MS } from './limits.ts'
+import { exists, type MarkedPartition, type MarkerDestination, MarkerSender } from './markers.ts'
+import type { Transaction } from './transaction.ts'
+import {
+  type AddRequest,
+  type Attempt,
+  type InitRequest,
+  type PreparedTransaction,
+  type TransactionListing,
+  TransactionMachine,
+} from './transaction-coordinator-shard.ts'
+import { type TransactionRecord, transactionRecordCodec } from './transaction-records.ts'
+
+/** Delay before another attempt to complete a transaction. */
+const COMPLETE_AGAIN_MS = 100
+
+/** Allocates producer ids. Implemented by `controller`. */
+export interface ProducerIdSource {
+  allocateProducerId(): Promise<number>
+}
+
+export interface TransactionsOptions extends CoordinatorOptions {
+  readonly producerIds: ProducerIdSource
+  readonly destination: MarkerDestination
+  /** Returns the finalized level of the feature `transaction.version`. */
+  readonly transactionVersion: () => number
+}
+
+/**
+ * The transaction coordinator of this broker, for every transactional id whose partition of `__transaction_state` it leads.
+ * Methods throw `KafkaError`.
+ *
+ * Must be constructed after `replica` has subscribed to the metadata.
+ */
+export class Transactions {
+  readonly #options: TransactionsOptions
+  readonly #markers: MarkerSender
+  readonly #topic: CoordinatorTopic<TransactionMachine, TransactionRecord>
+
+  constructor(options: TransactionsOptions) {
+    this.#options = options
+    const { clock, config, logger, metadata, destination } = options
+    this.#markers = new MarkerSender({ clock, logger, metadata, destination })
+    const ids = { count: 0 }
+    const finish = (prepared: PreparedTransaction) => void this.#finish(prepared)
+    this.#topic = new CoordinatorTopic(
+      TRANSACTIONS_TOPIC,
+      options,
+      transactionRecordCodec(options.transactionVersion),
+      (shell) => new TransactionMachine({ shell, clock, config, logger, ids, finish }),
+    )
+  }
+
+  stop(): void {
+    this.#topic.runtime.stop()
+  }
+
+  /** See `CoordinatorTopic`. */
+  coordinatorOf(transactionalId: string): Promise<number> {
+    return this.#topic.coordinatorOf(transactionalId)
+  }
+
+  /** Returns the coordinator of the id as far as this broker knows; -1 if there is none at the moment. Throws `KafkaError`. */
+  leaderOf(transactionalId: string): number {
+    requireTransactionalId(transactionalId)
+    return this.#topic.leaderOf(transactionalId)
+  }
+
+  // Producers
+
+  /** Returns the id and epoch for a producer that takes over a transactional id, or continues with it. */
+  async init(request: InitRequest): Promise<ProducerIdentity> {
+    const { transactionalId, timeoutMs } = request
+    requireTransactionalId(transactionalId)
+    if (timeoutMs <= 0 || timeoutMs > this.#options.config.get('transaction.max.timeout.ms')) {
+      throw new KafkaError(ErrorCode.INVALID_TRANSACTION_TIMEOUT)
+    }
+    return this.#attempt(transactionalId, (machine, id) => machine.init(request, id))
+  }
+
+  async add(request: AddRequest, waitMs = COMPLETION_WAIT_MS): Promise<void> {
+    await this.#attempt(request.transactionalId, (machine) => machine.add(request), waitMs)
+  }
+
+  /**
+   * Called for the leader of the partitions before it accepts the first write. `waitMs` limits the wait for the
+   * previous transaction.
+   */
+  async join(request: JoinRequest, waitMs: number): Promise<readonly ErrorCode[]> {
+    const { partitions } = request
+    try {
+      // Markers are sent only to partitions known here, and this broker may not know a new topic yet.
+      if (!partitions.every((partition) => exists(this.#options.metadata.current, partition))) {
+        throw new KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+      }
+      if (request.verifyOnly) return await this.verify(request, partitions)
+      const byTopic = gathered(
+        partitions.map(({ topic, partition }) => [topic, [partition]] as const),
+      )
+      await this.add({ ...request, partitions: byTopic, clientVersion: 2 }, waitMs)
+      return partitions.map(() => ErrorCode.NONE)
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error
+      const { code } = error
+      return partitions.map(() => code)
+    }
+  }
+
+  /** Returns one code per partition: NONE, or TRANSACTION_ABORTABLE if it does not belong to the transaction (KIP-890). */
+  async verify(
+    request: ProducerIdentity & { readonly transactionalId: string },
+    partitions: readonly MarkedPartition[],
+  ): Promise<readonly ErrorCode[]> {
+    requireTransactionalId(request.transactionalId)
+    return this.#topic.read(request.transactionalId, (machine) =>
+      machine.verify(request, partitions),
+    )
+  }
+
+  /**
+   * Ends a transaction. Resolves to the id and epoch with which the producer continues, once the decision is committed. The
+   * markers are written after that.
+   */
+  async end(request: EndRequest): Promise<ProducerIdentity> {
+    return this.#attempt(request.transactionalId, (machine, id) => machine.end(request, id))
+  }
+
+  /**
+   * Runs a decision, and repeats it with whatever the previous attempt lacked. While a transaction is being completed this
+   * waits for up to `waitMs`, and then throws CONCURRENT_TRANSACTIONS.
+   */
+  async #attempt<Answer>(
+    transactionalId: string,
+    decide: (
+      machine: TransactionMachine,
+      newProducerId: number | undefined,
+    ) => Decision<TransactionRecord, Attempt<Answer>>,
+    waitMs = COMPLETION_WAIT_MS,
+  ): Promise<Answer> {
+    requireTransactionalId(transactionalId)
+    const { clock, producerIds } = this.#options
+    const startMs = clock.monotonicMs()
+    let newProducerId: number | undefined
+    for (;;) {
+      const attempt = await this.#topic.run(transactionalId, (machine) => ({
+        ...decide(machine, newProducerId),
+        canBeRefused: true,
+      }))
+      if (typeof attempt === 'object') return attempt.answer
+      if (attempt === 'needs a producer id') {
+        newProducerId = await producerIds.allocateProducerId()
+        continue
+      }
+      const leftMs = startMs + waitMs - clock.monotonicMs()
+      if (leftMs <= 0) throw new KafkaError(ErrorCode.CONCURRENT_TRANSACTIONS)
+      await this.#whenCompleted(transactionalId, leftMs)
+    }
+  }
+
+  async #whenCompleted(transactionalId: string, waitMs: number): Promise<void> {
+    let resolve: () => void = () => undefined
+    const waited = new Promise<void>((resolveWaited) => {
+      resolve = resolveWaited
+    })
+    const timer = this.#options.clock.after(waitMs, resolve)
+    try {
+      const takeBack = await this.#topic.read(transactionalId, (machine) =>
+        machine.whenCompleted(transactionalId, resolve),
+      )
+      await waited
+      takeBack()
+    } finally {
+      timer.cancel()
+    }
+  }
+
+  /**
+   * Writes the markers to all partitions, and then the record that completes the transaction. If this is interrupted, the
+   * next coordinator does it again.
+   */
+  async #finish(prepared: PreparedTransaction): Promise<void> {
+    if (!(await this.#markers.send(prepared))) return
+    const { transaction, isAbandoned } = prepared
+    const { transactionalId } = transaction
+    for (;;) {
+      try {
+        await this.#topic.run(transactionalId, (machine) => ({
+          ...machine.complete(transaction),
+          canBeRefused: true,
+        }))
+        return
+      } catch (error) {
+        if (!(error instanceof KafkaError)) throw error
+        if (isAbandoned()) {
+          this.#options.logger.info(
+            { err: error, transactionalId },
+            'a transaction will be completed by its next coordinator',
+          )
+          return
+        }
+      }
+      // A broker that was cut off for a while may still be the leader, and then there is no next coordinator.
+      await pause(this.#options.clock, COMPLETE_AGAIN_MS)
+    }
+  }
+
+  // For administrators
+
+  async describe(transactionalId: string): Promise<Transaction> {
+    requireTransactionalId(transactionalId)
+    const found = await this.#topic.read(transactionalId, (machine) =>
+      machine.describe(transactionalId),
+    )
+    if (found === undefined) throw new KafkaError(ErrorCode.TRANSACTIONAL_ID_NOT_FOUND)
+    return found
+  }
+
+  /** Returns all transactional ids that this broker coordinates. */
+  async list(): Promise<readonly TransactionListing[]> {
+    const listed = await this.#topic.runtime.readEach((machine) => machine.list())
+    return listed.flat()
+  }
+}
+
+function requireTransactionalId(transactionalId: string): void {
+  if (transactionalId !== '' && isStorableText(transactionalId)) return
+  throw new KafkaError(ErrorCode.INVALID_REQUEST, 'not a transactional id')
+}

@@ -1,0 +1,87 @@
+import { closeSync, openSync } from 'node:fs'
+import { isatty } from 'node:tty'
+import type { Broker } from '../../broker/broker.ts'
+import { SteeredNetwork } from '../../env/controllable/network.ts'
+import type { Network } from '../../env/env.ts'
+import { type ChildOptions, startChild } from '../../env/node/child-process.ts'
+import { NodeClock } from '../../env/node/clock.ts'
+import { NodeDisk } from '../../env/node/disk.ts'
+import { serveHttp } from '../../env/node/http-server.ts'
+import { ProcessLog } from '../../env/node/logger.ts'
+import { NodeNetwork } from '../../env/node/network.ts'
+import { NodeRandom } from '../../env/node/random.ts'
+import { onStopRequest } from '../../env/node/stop-requests.ts'
+import type { ClusterCommand } from '../cluster-options.ts'
+import { parseCommandLine } from '../command-line.ts'
+import { clusterCommand } from '../local-cluster/command.ts'
+import { NodeInProcess } from '../local-cluster/node-in-process.ts'
+import { styleFor, wantsColour } from '../style.ts'
+import { UsageError } from '../usage-error.ts'
+import { configure } from './configuration.ts'
+import { openLogs, reportFailure } from './failure.ts'
+import { start } from './start.ts'
+
+const STDOUT = 1
+
+export async function cluster(command: ClusterCommand): Promise<void> {
+  const isTerminal = isatty(STDOUT)
+  const log = new ProcessLog({
+    level: 'warn',
+    format: 'pretty',
+    hasColour: wantsColour(isTerminal, process.env),
+    fileDescriptor: STDOUT,
+  })
+  const world = {
+    disk: new NodeDisk(),
+    network: new NodeNetwork({ logger: log.logger }),
+    random: new NodeRandom(),
+    script: process.argv[1] ?? '',
+    variables: process.env,
+    startChild,
+    startHere: (options: ChildOptions) => {
+      const network = new SteeredNetwork(new NodeNetwork({ logger: log.logger }))
+      return new NodeInProcess({
+        pid: process.pid,
+        clock: new NodeClock(),
+        network,
+        start: () => startNode(options, network),
+        heard: options.heard,
+        failed: (error) => reportFailure(log.logger, error),
+      })
+    },
+    serveHttp,
+  }
+  // The terminal may be closed, and the nodes still have to stop.
+  process.stdout.on('error', () => undefined)
+  const code = await clusterCommand(command, world, new NodeClock(), {
+    isTerminal,
+    paint: styleFor(wantsColour(isTerminal, process.env)),
+    write: (text) => process.stdout.write(text),
+    onStopRequest,
+  })
+  process.exit(code)
+}
+
+/** Starts a node in this process, with the arguments and variables that a separate process would get. */
+async function startNode(
+  { args, env, logFile, heard }: ChildOptions,
+  network: Network,
+): Promise<{ broker: Broker; close(): Promise<void> }> {
+  const command = parseCommandLine(args)
+  if (command.name !== 'serve') throw new UsageError(`a node serves, it does not ${command.name}`)
+  // Stays open if the start fails, for the lines that explain why.
+  const logTo = openSync(logFile, 'a')
+  const { broker, log, announce, stop } = await start(await configure(command.options, env), {
+    logTo,
+    wrapNetwork: () => network,
+    onWaiting: (obstacles) => heard({ type: 'waiting', obstacles }),
+  })
+  announce()
+  const close = async () => {
+    await stop()
+    await log.drain()
+    openLogs.delete(log)
+    closeSync(logTo)
+  }
+  return { broker, close }
+}

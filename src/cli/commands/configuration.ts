@@ -1,0 +1,61 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { errorText } from '../../base/error-text.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Setting } from '../../config/config-error.ts'
+import type { Variables } from '../../config/environment.ts'
+import { listenersOf } from '../../config/listeners.ts'
+import { isAlone } from '../../config/node-roles.ts'
+import type { EarlyPorts } from '../../env/node/early-ports.ts'
+import { type LoadedConfig, loadConfig, type OwnCertificate } from '../load-config.ts'
+import type { ServeOptions } from '../options.ts'
+import { UsageError } from '../usage-error.ts'
+import { earlyPorts } from './first-port.ts'
+
+/** What the command line, the environment and the files say. */
+export interface Configuration extends LoadedConfig {
+  readonly options: ServeOptions
+  /** Loads the configuration again, with the settings of the cluster that this node joins. */
+  readonly withMembership: (membership: readonly Setting[]) => BrokerConfig
+}
+
+/** Throws errors with one-line messages. */
+export async function configure(
+  options: ServeOptions,
+  variables: Variables,
+): Promise<Configuration> {
+  const certificate = options.tls ? await certificateFor(options) : undefined
+  const load = (membership?: readonly Setting[]) =>
+    loadConfig(options, variables, readText, certificate, membership)
+  return { ...load(), options, withMembership: (membership) => load(membership).config }
+}
+
+/** Opens the ports of a single-node cluster. In a larger one, clients are refused so that they try another node. */
+export async function openEarly({
+  options,
+  config,
+}: Configuration): Promise<EarlyPorts | undefined> {
+  if (options.join.length > 0 || !isAlone(config)) return undefined
+  await Promise.all(listenersOf(config).map(({ host, port }) => earlyPorts.open(host, port)))
+  return earlyPorts
+}
+
+async function certificateFor(options: ServeOptions): Promise<OwnCertificate> {
+  const { selfSigned } = await import('../../security/self-signed.ts')
+  const reachable = options.host === undefined || /^(0\.0\.0\.0|::)?$/.test(options.host)
+  const own = reachable ? [] : [options.host]
+  const names = new Set(['localhost', hostname(), '127.0.0.1', '::1', ...own])
+  const made = selfSigned([...names], Date.now())
+  const { tlsCertificateFile } = options
+  if (tlsCertificateFile === undefined) return made
+  try {
+    writeFileSync(tlsCertificateFile, made.certificate)
+  } catch (error) {
+    throw new UsageError(`cannot write ${tlsCertificateFile}: ${errorText(error)}`)
+  }
+  return made
+}
+
+function readText(path: string): string {
+  return readFileSync(path, 'utf8')
+}

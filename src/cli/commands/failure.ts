@@ -1,0 +1,19 @@
+import type { Logger } from '../../env/env.ts'
+import type { ProcessLog } from '../../env/node/logger.ts'
+import { explain } from '../failure.ts'
+
+/** Logs a one-line explanation if there is one, and the stack trace otherwise. */
+export function reportFailure(logger: Logger, error: unknown): void {
+  const reason = explain(error)
+  logger.error(reason === undefined ? { err: error } : { reason }, 'the broker failed')
+}
+
+/** Flushed when the process fails, so that the last lines are not lost. */
+export const openLogs = new Set<ProcessLog>()
+
+export function fail(error: unknown): never {
+  for (const log of openLogs) log.flush()
+  const stack = error instanceof Error ? error.stack : String(error)
+  process.stderr.write(`ottla: ${explain(error) ?? `unexpected failure: ${stack}`}\n`)
+  process.exit(1)
+}

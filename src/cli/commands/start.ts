@@ -1,0 +1,232 @@
+import { existsSync, realpathSync } from 'node:fs'
+import { isIP } from 'node:net'
+import { dirname, join, resolve } from 'node:path'
+import { isatty } from 'node:tty'
+import { reachableHostPort } from '../../base/host-port.ts'
+import { version } from '../../base/version.ts'
+import { Broker } from '../../broker/broker.ts'
+import type { BrokerOptions } from '../../broker/options.ts'
+import type { OnWaiting } from '../../broker/quorum/start-watch.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Setting } from '../../config/config-error.ts'
+import { acceptsUnknownHosts } from '../../config/listeners.ts'
+import { servedListeners } from '../../config/node-roles.ts'
+import { limitMemory } from '../../embed/memory-limit.ts'
+import { createMissingTopics } from '../../embed/topics.ts'
+import type { Clock, Env, Logger, Network, StartThread } from '../../env/env.ts'
+import { MemoryDisk } from '../../env/memory/memory-disk.ts'
+import { NodeClock } from '../../env/node/clock.ts'
+import { readConfigFile } from '../../env/node/config-file.ts'
+import { NodeDisk } from '../../env/node/disk.ts'
+import type { EarlyPorts } from '../../env/node/early-ports.ts'
+import { keptAlive } from '../../env/node/kept-alive.ts'
+import { ProcessLog } from '../../env/node/logger.ts'
+import { NodeNetwork } from '../../env/node/network.ts'
+import { hostname, openFileLimit, whereaboutsOf } from '../../env/node/network-host.ts'
+import { NodeRandom } from '../../env/node/random.ts'
+import { TcpPort } from '../../env/node/tcp-port.ts'
+import { threadsOf } from '../../env/node/thread.ts'
+import { registryFor } from '../../launch/registry.ts'
+import type { RegistryPort } from '../../services/registry/registry-port.ts'
+import { banner } from '../banner.ts'
+import { READY_LINES, type ServeOptions } from '../options.ts'
+import { StartProgress } from '../start-progress.ts'
+import { styleFor, wantsColour } from '../style.ts'
+import { UsageError } from '../usage-error.ts'
+import type { Configuration } from './configuration.ts'
+import { openLogs } from './failure.ts'
+import { HttpPorts } from './http-ports.ts'
+import { ReadyFile } from './ready-file.ts'
+
+const STDOUT = 1
+
+export interface Started {
+  readonly broker: Broker
+  readonly log: ProcessLog
+  readonly addresses: readonly string[]
+  /** Undefined without `--admin-port`. */
+  readonly adminUrl: string | undefined
+  /** Undefined without `ottla.schema.registry.port`. */
+  readonly registryUrl: string | undefined
+  /** Stops the broker and its HTTP ports. */
+  readonly stop: () => Promise<void>
+  readonly readyFile: ReadyFile
+  /** Prints the addresses for clients. */
+  readonly announce: () => void
+}
+
+export interface StartOptions {
+  /** File descriptor of the log. Default: standard output. */
+  readonly logTo?: number
+  readonly earlyPorts?: EarlyPorts | undefined
+  /** Wraps the network of the broker. */
+  readonly wrapNetwork?: ((network: Network) => Network) | undefined
+  readonly onWaiting?: OnWaiting | undefined
+}
+
+/** Starts a broker. Resolves when it serves clients and the declared topics exist. If that fails, nothing is left running. */
+export async function start(
+  { options, config: given, logLevel, topics, withMembership }: Configuration,
+  { logTo = STDOUT, earlyPorts, wrapNetwork = (network) => network, onWaiting }: StartOptions = {},
+): Promise<Started> {
+  const isTerminal = isatty(logTo)
+  const format = options.logFormat ?? (isTerminal ? 'pretty' : 'json')
+  const hasColour = wantsColour(isTerminal, process.env)
+  const log = new ProcessLog({ level: logLevel, format, hasColour, fileDescriptor: logTo })
+  openLogs.add(log)
+  await checkPorts(given, earlyPorts)
+  // A node that joins a cluster may wait for it, and a crash leaves the file of the last start.
+  const readyFile = new ReadyFile(options.readyFile)
+  readyFile.remove()
+  const ports = await HttpPorts.of(given, options.adminPort)
+  const instruments = ports.admin?.instruments
+  const network = wrapNetwork(new NodeNetwork({ logger: log.logger, earlyPorts }))
+  const env = realEnv(given, log.logger, network, instruments?.clock)
+  const dataDirs = given.get('log.dirs').map((directory) => resolve(directory))
+  let running: Broker | undefined
+  let registry: RegistryPort | undefined
+  const stop = async () => {
+    await ports.stopping()
+    await registry?.close()
+    await running?.stop()
+    await ports.close()
+  }
+  const startAll = async () => {
+    await ports.open(given, log.logger)
+    let config = given
+    if (options.join.length > 0) {
+      ports.starting(`looking for the cluster at ${options.join.join(', ')}`)
+      config = withMembership(await keptAlive(membershipFor(options, given, env, dataDirs)))
+    }
+    reportNotices(config, log.logger)
+    ports.starting('opening its logs')
+    const progress = new StartProgress(env.clock, log.logger)
+    const starting = Broker.start({
+      env,
+      config,
+      dataDirs,
+      onProgress: (...how) => progress.report(...how),
+      onStep: (step) => ports.starting(step),
+      onWaiting: (obstacles) => {
+        ports.waiting(obstacles)
+        onWaiting?.(obstacles)
+      },
+      logLevels: log.levels,
+      connectionClock: instruments?.machineClock,
+      apis: ports.apis(),
+      ...machineFor(config),
+    })
+    const broker = await keptAlive(starting)
+    running = broker
+    ports.starting('creating its topics and starting its services')
+    await createMissingTopics(broker.rooms, topics, (name, { message }) => {
+      return new UsageError(`cannot create the topic ${name}: ${message}`)
+    })
+    registry = await registryFor(config, broker, log.logger)
+    const addresses = broker.listeners.map(({ host, port }) => reachableHostPort(host, port))
+    ports.started({ broker, env, dataDirs })
+    readyFile.write(addresses)
+    return { broker, config, addresses }
+  }
+  const { broker, config, addresses } = await startAll().catch(async (error: unknown) => {
+    await stop()
+    throw error
+  })
+  const { adminUrl, metricsUrl } = ports
+  const registryUrl = registry?.url
+  const facts = {
+    version,
+    addresses,
+    dataDirs: config.get('ottla.storage') === 'memory' ? [] : dataDirs,
+    ...(adminUrl === undefined ? {} : { admin: adminUrl }),
+    ...(metricsUrl === undefined ? {} : { metrics: metricsUrl }),
+    ...(registryUrl === undefined ? {} : { schemaRegistry: registryUrl }),
+    startMs: performance.now(),
+  }
+  const announce = () => {
+    for (const line of options.readyLines === undefined ? [] : READY_LINES[options.readyLines]) {
+      log.print(`${line.replace('%', String(config.get('node.id')))}\n`)
+    }
+    if (format === 'json') log.logger.info({ ...facts, ...durabilityOf(config) }, 'ready')
+    else if (log.logger.isLevelEnabled('info'))
+      log.print(banner(styleFor(hasColour), config, facts))
+  }
+  return { broker, log, addresses, adminUrl, registryUrl, stop, readyFile, announce }
+}
+
+/**
+ * Rejects with `NetworkError` if a listener cannot be opened. Otherwise that would only be noticed after the logs are repaired, and
+ * the ready file of the broker that uses the port would be gone.
+ */
+async function checkPorts(config: BrokerConfig, earlyPorts?: EarlyPorts): Promise<void> {
+  const { ofController, ofClients } = servedListeners(config)
+  for (const { host, port } of [...ofController, ...ofClients]) {
+    const mayBeUnknown = host !== '' && isIP(host) === 0 && acceptsUnknownHosts(config)
+    if (!mayBeUnknown && !earlyPorts?.has(host, port)) (await TcpPort.open(host, port)).close()
+  }
+}
+
+/** Returns the settings with which this node joins a cluster. */
+async function membershipFor(
+  { join: addresses }: ServeOptions,
+  config: BrokerConfig,
+  env: Env,
+  dataDirs: readonly string[],
+): Promise<readonly Setting[]> {
+  const { settingsToJoin } = await import('../local-cluster/join.ts')
+  return settingsToJoin({ addresses, config, env, dataDirs, readFile: readConfigFile })
+}
+
+/** Returns what a broker learns and uses of this machine, besides `Env`. */
+function machineFor(config: BrokerConfig) {
+  return {
+    openFiles: openFileLimit(),
+    hostname: hostname(),
+    whereaboutsOf,
+    readFile: readConfigFile,
+    startCleaner: config.get('ottla.storage') === 'memory' ? undefined : cleanerThreads(),
+    // Imported on demand: only token keys at an HTTP URL need it.
+    httpGet: async (url, limits) =>
+      (await import('../../env/node/http-get.ts')).httpGet(url, limits),
+  } satisfies Partial<BrokerOptions>
+}
+
+/** Returns undefined when running from source, since the script of the thread is part of the bundle. */
+function cleanerThreads(): StartThread | undefined {
+  const script = join(dirname(realpathSync(process.argv[1] ?? '.')), 'cleaner-thread.js')
+  return existsSync(script) ? threadsOf(script) : undefined
+}
+
+function durabilityOf(config: BrokerConfig) {
+  return { storage: config.get('ottla.storage'), flushPolicy: config.get('ottla.flush.policy') }
+}
+
+function realEnv(
+  config: BrokerConfig,
+  logger: Logger,
+  network: Network,
+  clock: Clock = new NodeClock(),
+): Env {
+  const disk = config.get('ottla.storage') === 'memory' ? new MemoryDisk() : new NodeDisk()
+  limitMemory(disk, config)
+  return {
+    clock,
+    random: new NodeRandom(),
+    disk,
+    network,
+    logger,
+  }
+}
+
+/** Warns once, at the start, with one line for all keys. */
+function reportNotices({ notices }: BrokerConfig, logger: Logger): void {
+  const unknown = notices.unknown.map(({ key, source }) => `${key} (${source})`)
+  if (unknown.length > 0) logger.warn({ keys: unknown }, 'unknown configuration keys are ignored')
+  const withoutEffect = notices.withoutEffect.map(({ key }) => key)
+  if (withoutEffect.length > 0) {
+    logger.warn(
+      { keys: withoutEffect },
+      'configuration keys are not implemented and have no effect',
+    )
+  }
+}

@@ -1,0 +1,93 @@
+import type { ConfigRecord, MetadataRecord } from '#protocol'
+import { initialFeatureLevels, supportedFeatures } from '../../broker/controller/features.ts'
+import { ConfigResourceType } from '../../broker/metadata/metadata-image.ts'
+import { SHARE_STATE_TOPIC } from '../../config/internal-topics.ts'
+import type { KafkaMetadata, KafkaTopic } from './kafka-metadata.ts'
+
+export interface NewNode {
+  readonly nodeId: number
+  readonly directoryId: string
+  /** Random id of a run that never was; the first start registers the node again. */
+  readonly incarnationId: string
+}
+
+/** Yields the metadata of a cluster whose partitions are all on the new node. */
+export function* recordsOfOneNode(
+  metadata: KafkaMetadata,
+  node: NewNode,
+): Generator<MetadataRecord, undefined> {
+  const levels = new Map(initialFeatureLevels)
+  for (const record of metadata.others()) {
+    if (record.type === 'FeatureLevelRecord') {
+      const [, highest = 0] = supportedFeatures.get(record.name) ?? []
+      const level = Math.min(highest, record.level)
+      levels.set(record.name, Math.max(level, levels.get(record.name) ?? 0))
+    } else if (!isOfOtherBroker(record, node.nodeId)) yield record
+  }
+  for (const [name, level] of levels) {
+    if (level > 0) yield { type: 'FeatureLevelRecord', name, level }
+  }
+  const { nodeId: brokerId, incarnationId, directoryId } = node
+  yield {
+    type: 'RegisterBrokerRecord',
+    brokerId,
+    brokerEpoch: metadata.endOffset,
+    incarnationId,
+    rack: null,
+    fenced: true,
+    logDirs: [directoryId],
+  }
+  for (const topic of metadata.topics.values()) yield* topicRecords(topic, metadata, brokerId)
+}
+
+function* topicRecords(
+  { name, topicId, partitions }: KafkaTopic,
+  metadata: KafkaMetadata,
+  nodeId: number,
+): Generator<MetadataRecord, undefined> {
+  yield { type: 'TopicRecord', name, topicId }
+  const configs = new Map(metadata.configsOf(name))
+  // Kafka deletes old states with DeleteRecords. Here the topic is compacted.
+  if (name === SHARE_STATE_TOPIC) configs.set('cleanup.policy', 'compact')
+  for (const [key, value] of configs) {
+    const resourceType = ConfigResourceType.TOPIC
+    yield { type: 'ConfigRecord', resourceType, resourceName: name, key, value }
+  }
+  const inOrder = [...partitions].sort(([left], [right]) => left - right)
+  for (const [partitionIndex, { leaderEpoch, partitionEpoch }] of inOrder) {
+    yield {
+      type: 'PartitionRecord',
+      topicId,
+      partitionIndex,
+      replicas: [nodeId],
+      inSyncReplicas: [nodeId],
+      leaderId: nodeId,
+      // Clients notice the new leader by its epoch.
+      leaderEpoch: leaderEpoch + 1,
+      partitionEpoch: partitionEpoch + 1,
+    }
+  }
+}
+
+/** Describes what the new node cannot have. */
+export function leftOut(metadata: KafkaMetadata, nodeId: number): string[] {
+  const found: string[] = []
+  for (const record of metadata.others()) {
+    if (!isOfOtherBroker(record, nodeId)) continue
+    found.push(`the config ${record.key} of broker ${record.resourceName}`)
+  }
+  for (const { name } of metadata.topics.values()) {
+    const isTiered = metadata.configsOf(name).get('remote.storage.enable') === 'true'
+    if (isTiered) found.push(`records of ${name} that are only in tiered storage`)
+  }
+  return found
+}
+
+/** Such configs describe another machine, for example the path of its key store. */
+function isOfOtherBroker(record: MetadataRecord, nodeId: number): record is ConfigRecord {
+  return (
+    record.type === 'ConfigRecord' &&
+    record.resourceType === ConfigResourceType.BROKER &&
+    !['', String(nodeId)].includes(record.resourceName)
+  )
+}

@@ -1,0 +1,173 @@
+import { type ControlResponse, ErrorCode, errorName, ProtocolError } from '#protocol'
+import { hostPort } from '../../base/host-port.ts'
+import { type MetaProperties, readMetaProperties } from '../../broker/log/meta-properties.ts'
+import type { Endpoint } from '../../broker/peer/peer.ts'
+import { Peers } from '../../broker/peer/peers.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Setting } from '../../config/config-error.ts'
+import { type NodeListener, nodeListeners } from '../../config/listeners.ts'
+import { type Env, NetworkError } from '../../env/env.ts'
+import { pause } from '../../env/pause.ts'
+import { NodeLogin } from '../../security/node-login.ts'
+import { UsageError } from '../usage-error.ts'
+
+export interface JoinOptions {
+  /** Nodes of the cluster, as HOST:PORT of the inter-broker listener. */
+  readonly addresses: readonly string[]
+  /** The configuration without the settings from the cluster. */
+  readonly config: BrokerConfig
+  readonly env: Env
+  /** The log directories. Any of them may be new. */
+  readonly dataDirs: readonly string[]
+  readonly readFile: (path: string) => Buffer
+}
+
+interface FoundCluster {
+  readonly clusterId: string
+  /** Addresses of the voters. */
+  readonly controllers: readonly Endpoint[]
+}
+
+/** The node id of a process that has none yet. */
+const NEW_NODE = -1
+const RETRY_MS = 200
+
+/**
+ * Returns the settings with which this process joins a running cluster: the cluster id, the addresses of the
+ * controllers, and an unused node id. A node with existing data keeps its identity, even if no other node answers.
+ * Rejects with `UsageError`.
+ */
+export async function settingsToJoin(options: JoinOptions): Promise<Setting[]> {
+  const { config, env, dataDirs, addresses } = options
+  let known: MetaProperties | undefined
+  for (const path of dataDirs) known ??= readMetaProperties(env.disk, path)
+  const patienceMs = known === undefined ? config.get('initial.broker.registration.timeout.ms') : 0
+  const found = await patiently(options, patienceMs, () => findCluster(options)).catch(
+    (error: unknown) => {
+      if (known === undefined || !(error instanceof NobodyAnswers)) throw error
+      return undefined
+    },
+  )
+  if (known !== undefined && found !== undefined && found.clusterId !== known.clusterId) {
+    const place = addresses.join(', ')
+    throw new UsageError(
+      `${dataDirs.join(', ')} belongs to the cluster ${known.clusterId}, but ${place} to ${found.clusterId}`,
+    )
+  }
+  const settings: Record<string, string> = {
+    'ottla.cluster.id': known?.clusterId ?? found?.clusterId ?? '',
+    'controller.quorum.bootstrap.servers':
+      found?.controllers.map(addressOf).join(',') ?? addresses.join(','),
+  }
+  if (!config.isSet('node.id')) {
+    const free = () => found && patiently(options, patienceMs, () => freeNodeId(options, found))
+    settings['node.id'] = String(known?.nodeId ?? (await free()))
+  }
+  return Object.entries(settings).map(([key, value]) => ({ key, value, source: '--join' }))
+}
+
+/** Worth a retry, since the cluster may still be starting. */
+class NobodyAnswers extends UsageError {}
+
+async function patiently<Value>(
+  { env: { clock, logger } }: JoinOptions,
+  patienceMs: number,
+  ask: () => Promise<Value>,
+): Promise<Value> {
+  const deadlineMs = clock.monotonicMs() + patienceMs
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await ask()
+    } catch (error) {
+      if (!(error instanceof NobodyAnswers) || clock.monotonicMs() >= deadlineMs) throw error
+      if (attempt === 0) logger.warn({ reason: error.message }, 'waiting for the cluster')
+    }
+    await pause(clock, RETRY_MS)
+  }
+}
+
+async function findCluster(options: JoinOptions): Promise<FoundCluster> {
+  const { ofBrokers } = nodeListeners(options.config)
+  const answer = await firstAnswer(options, {
+    endpoints: options.addresses.map(endpointOf),
+    listener: ofBrokers,
+    clusterId: '',
+    request: { quorumState: {} },
+  })
+  const { clusterId, voters } = answer.quorumState ?? {}
+  const controllers = (voters ?? []).flatMap(({ endpoint }): Endpoint[] =>
+    endpoint?.port ? [{ host: endpoint.host ?? '', port: endpoint.port }] : [],
+  )
+  if (controllers.length === 0) {
+    const place = options.addresses.join(', ')
+    throw new UsageError(
+      `the broker at ${place} is a single-node cluster without a controller listener, which cannot be joined`,
+    )
+  }
+  return { clusterId: clusterId ?? '', controllers }
+}
+
+async function freeNodeId(
+  options: JoinOptions,
+  { clusterId, controllers }: FoundCluster,
+): Promise<number> {
+  const { ofControllers } = nodeListeners(options.config)
+  const answer = await firstAnswer(options, {
+    endpoints: controllers,
+    listener: ofControllers,
+    clusterId,
+    request: { freeNodeId: {} },
+  })
+  return answer.freeNodeId?.nodeId ?? 0
+}
+
+interface Question {
+  readonly endpoints: readonly Endpoint[]
+  readonly listener: NodeListener | undefined
+  readonly clusterId: string
+  readonly request: { readonly quorumState: object } | { readonly freeNodeId: object }
+}
+
+/** Returns the first successful answer of the given nodes. Rejects with `NobodyAnswers`. */
+async function firstAnswer(
+  { config, env, readFile }: JoinOptions,
+  { endpoints, listener, clusterId, request }: Question,
+): Promise<ControlResponse> {
+  const mechanismKey =
+    'quorumState' in request
+      ? 'sasl.mechanism.inter.broker.protocol'
+      : 'sasl.mechanism.controller.protocol'
+  const login = listener && new NodeLogin({ ...env, config, readFile, listener, mechanismKey })
+  const peers = new Peers({ ...env, config, clusterId, nodeId: NEW_NODE, login })
+  const reasons: string[] = []
+  try {
+    for (const endpoint of endpoints) {
+      const answer = await peers
+        .to(endpoint)
+        .control(request, config.get('controller.quorum.request.timeout.ms'))
+        .catch((error: unknown) => {
+          if (error instanceof NetworkError) return error.message
+          if (error instanceof ProtocolError) return `${addressOf(endpoint)}: ${error.message}`
+          throw error
+        })
+      if (typeof answer === 'string') reasons.push(answer)
+      else if (!answer.errorCode) return answer
+      else if (answer.errorCode !== ErrorCode.NOT_CONTROLLER) {
+        reasons.push(answer.errorMessage || errorName(answer.errorCode))
+      }
+    }
+  } finally {
+    peers.close()
+  }
+  const why = reasons.length === 0 ? 'it has no active controller' : reasons.join('; ')
+  throw new NobodyAnswers(`cannot join the cluster: ${why}`)
+}
+
+function endpointOf(address: string): Endpoint {
+  const [, host = '', port = ''] = /^\[?([^[\]]+)\]?:(\d{1,5})$/.exec(address) ?? []
+  return { host, port: Number(port) }
+}
+
+function addressOf({ host, port }: Endpoint): string {
+  return hostPort(host, port)
+}

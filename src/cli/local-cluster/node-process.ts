@@ -1,0 +1,55 @@
+import type { Obstacle } from '../../broker/quorum/start-watch.ts'
+
+/** Messages from the supervisor to a node. */
+export type ToNode = { readonly type: 'isolate' } | { readonly type: 'heal' }
+
+/**
+ * Messages from a node to its supervisor: during the start which controllers it waits for, once when clients can connect, and
+ * then every half second its view of the cluster.
+ */
+export type FromNode =
+  | { readonly type: 'waiting'; readonly obstacles: readonly Obstacle[] }
+  | { readonly type: 'ready' }
+  | { readonly type: 'view'; readonly view: NodeView }
+
+/** The cluster as one node sees it. */
+export interface NodeView {
+  /** -1 if there is no controller. */
+  readonly controllerId: number
+  /** Offset in the metadata log. The view with the highest offset is the latest. */
+  readonly offset: number
+  /** Ids of the controllers that vote. */
+  readonly voters: readonly number[]
+  /** All that are registered. */
+  readonly brokers: readonly {
+    readonly id: number
+    readonly address: string
+    readonly rack: string | null
+    readonly isFenced: boolean
+  }[]
+  readonly topics: number
+  readonly partitions: number
+  /** Number of partitions by the id of their leader; -1 for those without a leader. */
+  readonly leading: Readonly<Record<string, number>>
+  /** Number of partitions with all replicas in sync, by the ids of those, such as "2,0,1". */
+  readonly inSync: Readonly<Record<string, number>>
+  /** Of the node itself. */
+  readonly whyNotReady: readonly string[]
+}
+
+export interface NodeExit {
+  readonly code: number | null
+  readonly signal: string | null
+}
+
+/** A node as its supervisor sees it, usually a separate process. */
+export interface NodeProcess {
+  readonly pid: number
+  readonly exited: Promise<NodeExit>
+  tell(message: ToNode): void
+  /** Returns false if the node does not support the signal. */
+  signal(name: 'SIGTERM' | 'SIGKILL' | 'SIGSTOP' | 'SIGCONT'): boolean
+}
+
+/** Starts the process of a node. `heard` receives its messages. */
+export type StartNode = (nodeId: number, heard: (message: FromNode) => void) => NodeProcess

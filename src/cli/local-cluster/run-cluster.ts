@@ -1,0 +1,209 @@
+import { join } from 'node:path'
+import { randomUuid } from '#protocol'
+import { hostPort } from '../../base/host-port.ts'
+import { BrokerConfig } from '../../config/broker-config.ts'
+import {
+  type ClusterPlan,
+  CONTROLLER_PORT_DISTANCE,
+  clusterNodes,
+  clusterSettings,
+} from '../../config/cluster-nodes.ts'
+import { commandLineSetting } from '../../config/settings.ts'
+import { type Clock, type Disk, type Network, NetworkError, type Random } from '../../env/env.ts'
+import { freePorts, requireFreePorts } from '../../env/free-ports.ts'
+import type { Child, ChildOptions } from '../../env/node/child-process.ts'
+import type { HttpRequest, HttpResponse, HttpServer } from '../../env/node/http-server.ts'
+import { configuredAuthorizer } from '../../security/acls/configured-authorizer.ts'
+import type { ClusterOptions } from '../cluster-options.ts'
+import { UsageError } from '../usage-error.ts'
+import { CLUSTER_FILE, type ClusterFile, respondToControl } from './control.ts'
+import type { FromNode } from './node-process.ts'
+import { ClusterSupervisor } from './supervisor.ts'
+
+export interface ClusterWorld {
+  readonly disk: Disk
+  readonly network: Network
+  readonly random: Random
+  /** The script of this process, which the nodes run too. */
+  readonly script: string
+  readonly variables: Readonly<Record<string, string | undefined>>
+  startChild(options: ChildOptions): Child
+  /** Like `startChild`, but inside this process. */
+  startHere(options: ChildOptions): Child
+  serveHttp(
+    host: string,
+    port: number,
+    respond: (request: HttpRequest) => Promise<HttpResponse>,
+    failed: (error: unknown) => void,
+  ): Promise<HttpServer>
+}
+
+export interface RunningCluster {
+  readonly supervisor: ClusterSupervisor
+  readonly bootstrapServers: string
+  /** Stops all nodes, then releases the directory. */
+  stop(): Promise<void>
+}
+
+/** Starts the nodes and the control port. Throws `UsageError` if a port is in use, and `ConfigError` for an invalid setting. */
+export async function runCluster(
+  options: ClusterOptions,
+  world: ClusterWorld,
+  clock: Clock,
+  changed: (nodeId: number, what: string) => void,
+): Promise<RunningCluster> {
+  const { disk } = world
+  const directory = options.dataDir
+  disk.makeDirectory(directory)
+  const lock = await disk.lockDirectory(directory)
+  try {
+    const file = join(directory, CLUSTER_FILE)
+    const clusterId = readClusterFile(disk, directory)?.clusterId ?? randomUuid(world.random)
+    const plan = await planOf(options, clusterId, world.network)
+    requireSettings(plan, options)
+    if (options.basePort !== 0) await requirePorts(plan, options.host, world.network)
+    const supervisor = new ClusterSupervisor({
+      clock,
+      plan,
+      changed,
+      start: (nodeId, heard) => startNode(options, world, plan, nodeId, heard),
+    })
+    const token = randomUuid(world.random)
+    const http = await world.serveHttp(
+      '127.0.0.1',
+      0,
+      (request) => respondToControl(supervisor, token, request),
+      (error) => changed(-1, `the control port failed: ${String(error)}`),
+    )
+    const write = (content: ClusterFile) =>
+      disk.replaceWhole(file, Buffer.from(`${JSON.stringify(content)}\n`))
+    await write({ clusterId, control: { port: http.port, token } })
+    let stopped: Promise<void> | undefined
+    const stop = async () => {
+      await supervisor.stop()
+      await http.close()
+      await write({ clusterId })
+      lock.release()
+    }
+    return {
+      supervisor,
+      bootstrapServers: plan.nodes.map(({ host, port }) => hostPort(host, port)).join(','),
+      // A second call kills the nodes that still run. The directory is released only once.
+      stop: () => {
+        if (stopped !== undefined) return supervisor.stop().then(() => stopped)
+        stopped = stop()
+        return stopped
+      },
+    }
+  } catch (error) {
+    lock.release()
+    throw error
+  }
+}
+
+/** Throws a `ConfigError` here, since the nodes would only write it to their own logs. */
+function requireSettings(plan: ClusterPlan, { set }: ClusterOptions): void {
+  const given = set.map((text) => commandLineSetting(text))
+  for (const node of plan.nodes) {
+    configuredAuthorizer(new BrokerConfig(clusterSettings(plan, node), given))
+  }
+}
+
+/** Returns undefined if the file does not exist. Throws `UsageError` if it is invalid. */
+export function readClusterFile(disk: Disk, directory: string): ClusterFile | undefined {
+  const path = join(directory, CLUSTER_FILE)
+  const content = disk.readWhole(path)
+  if (content === undefined) return undefined
+  try {
+    const file: unknown = JSON.parse(content.toString('utf8'))
+    if (isClusterFile(file)) return file
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
+  }
+  throw new UsageError(`${path} is damaged; expected {"clusterId": "…"}`)
+}
+
+function isClusterFile(value: unknown): value is ClusterFile {
+  return (
+    typeof value === 'object' &&
+    value !== null &&
+    typeof Reflect.get(value, 'clusterId') === 'string'
+  )
+}
+
+async function planOf(
+  { nodeCount, basePort, host, racks }: ClusterOptions,
+  clusterId: string,
+  network: Network,
+): Promise<ClusterPlan> {
+  const portsFrom = (first: number) => Array.from({ length: nodeCount }, (_, id) => first + id)
+  const ports =
+    basePort === 0
+      ? await freePorts(network, host, nodeCount * 2)
+      : [...portsFrom(basePort), ...portsFrom(basePort + CONTROLLER_PORT_DISTANCE)]
+  return { clusterId, nodes: clusterNodes(host, ports, racks) }
+}
+
+/** Checks the ports before the nodes start, since they would only report a conflict in their own logs. Throws `UsageError`. */
+async function requirePorts({ nodes }: ClusterPlan, host: string, network: Network): Promise<void> {
+  const ports = nodes.flatMap(({ port, controllerPort }) => [port, controllerPort])
+  try {
+    await requireFreePorts(network, host, ports)
+  } catch (error) {
+    if (!(error instanceof NetworkError)) throw error
+    throw new UsageError(`${error.message}; choose others with --base-port`)
+  }
+}
+
+function startNode(
+  options: ClusterOptions,
+  world: ClusterWorld,
+  plan: ClusterPlan,
+  nodeId: number,
+  heard: (message: FromNode) => void,
+): Child {
+  const node = plan.nodes[nodeId]
+  if (node === undefined) throw new UsageError(`there is no node ${nodeId}`)
+  const directory = join(options.dataDir, `node-${nodeId}`)
+  world.disk.makeDirectory(directory)
+  const settings = [
+    ...clusterSettings(plan, node).map(({ key, value }) => `${key}=${value}`),
+    ...options.set.map((setting) => settingOfNode(setting, nodeId)),
+  ]
+  const start = options.inProcess ? world.startHere : world.startChild
+  return start({
+    script: world.script,
+    args: [
+      'serve',
+      '--log-format',
+      'json',
+      ...(options.memory ? ['--memory'] : ['--data-dir', join(directory, 'data')]),
+      ...settings.flatMap((setting) => ['--set', setting]),
+    ],
+    // Configuration in the environment is meant for a single broker.
+    env: { ...withoutKafka(world.variables), OTTLA_SUPERVISED: '1' },
+    logFile: join(directory, 'ottla.log'),
+    heard: (message) => {
+      if (isFromNode(message)) heard(message)
+    },
+  })
+}
+
+const HTTP_PORT = /^(ottla\.(?:metrics|schema\.registry)\.port=)([1-9]\d*)$/
+
+/** The nodes share an address: with an HTTP port that is set for all, node i gets this port + i. */
+export function settingOfNode(setting: string, nodeId: number): string {
+  return setting.replace(HTTP_PORT, (_, key, port) => `${key}${Number(port) + nodeId}`)
+}
+
+function withoutKafka(variables: ClusterWorld['variables']): ClusterWorld['variables'] {
+  return Object.fromEntries(
+    Object.entries(variables).filter(([name]) => !/^(KAFKA|OTTLA)_/.test(name)),
+  )
+}
+
+function isFromNode(message: unknown): message is FromNode {
+  if (typeof message !== 'object' || message === null) return false
+  const type: unknown = Reflect.get(message, 'type')
+  return type === 'waiting' || type === 'ready' || type === 'view'
+}

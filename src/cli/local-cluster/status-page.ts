@@ -1,0 +1,53 @@
+import { counted } from '../logs/words.ts'
+import type { Style } from '../style.ts'
+import type { ClusterHealth, NodeHealth } from './cluster-health.ts'
+
+export type Paint = Pick<Style, 'bold' | 'dim' | 'accent'>
+
+/** Formats the state of the cluster: a line per node, a summary, and the latest events. */
+export function statusPage(paint: Paint, health: ClusterHealth, events: readonly string[]): string {
+  const { nodes, controllerId } = health
+  const hasRacks = nodes.some(({ rack }) => rack !== null)
+  const heads = ['node', 'address', ...(hasRacks ? ['rack'] : []), 'state', 'leads', '']
+  const rows = nodes.map((node) => [
+    String(node.id),
+    node.address,
+    ...(hasRacks ? [node.rack ?? ''] : []),
+    node.state,
+    node.inService ? String(node.leads) : '',
+    controllerId === node.id ? 'controller' : '',
+  ])
+  const widths = heads.map((head, column) =>
+    Math.max(head.length, ...rows.map((row) => row[column]?.length ?? 0)),
+  )
+  const line = (cells: readonly string[]) =>
+    `  ${cells.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join('  ')}`.trimEnd()
+  return [
+    '',
+    paint.dim(line(heads)),
+    ...rows.map((row, index) => coloured(paint, nodes[index], line(row))),
+    '',
+    ...summary(health).map((text) => `  ${text}`),
+    ...(events.length === 0 ? [] : ['', ...events.map((event) => `  ${paint.dim(event)}`)]),
+    '',
+  ].join('\n')
+}
+
+function coloured(paint: Paint, node: NodeHealth | undefined, text: string): string {
+  return node?.inService === true ? text : paint.accent(text)
+}
+
+/** Returns the figures, the verdict, and a line for each of its reasons. */
+function summary({ health, reasons, brokers, topics, partitions }: ClusterHealth): string[] {
+  const figures = [
+    `${brokers.inService} of ${counted(brokers.total, 'broker')} in service`,
+    ...(topics === null ? [] : [counted(topics, 'topic')]),
+    ...(partitions === null ? [] : [counted(partitions.total, 'partition')]),
+  ]
+  const verdict = [
+    health,
+    ...(health === 'unavailable' ? [] : ['all partitions have a leader']),
+    ...(health === 'healthy' ? ['all replicas are in sync'] : []),
+  ]
+  return [figures.join(' · '), verdict.join(' · '), ...reasons.map((reason) => `- ${reason}`)]
+}

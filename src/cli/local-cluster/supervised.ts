@@ -1,0 +1,42 @@
+import type { Broker } from '../../broker/broker.ts'
+import type { SteeredNetwork } from '../../env/controllable/network.ts'
+import type { Clock, Timer } from '../../env/env.ts'
+import type { FromNode } from './node-process.ts'
+import { viewOf } from './node-view.ts'
+
+const VIEW_INTERVAL_MS = 500
+
+export interface SupervisedOptions {
+  readonly clock: Clock
+  readonly network: SteeredNetwork
+  readonly broker: Broker
+  readonly tell: (message: FromNode) => void
+}
+
+/** The node's side of the supervision. Reports this node's view of the cluster, and isolates the node on request. */
+export class Supervised {
+  readonly #options: SupervisedOptions
+  #timer: Timer | undefined
+
+  constructor(options: SupervisedOptions) {
+    this.#options = options
+    options.tell({ type: 'ready' })
+    this.#tellView()
+  }
+
+  hear(message: unknown): void {
+    const type = typeof message === 'object' && message !== null ? Reflect.get(message, 'type') : ''
+    if (type === 'isolate') this.#options.network.cut()
+    if (type === 'heal') this.#options.network.heal()
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+  }
+
+  #tellView(): void {
+    const { clock, broker, tell } = this.#options
+    tell({ type: 'view', view: viewOf(broker) })
+    this.#timer = clock.after(VIEW_INTERVAL_MS, () => this.#tellView())
+  }
+}

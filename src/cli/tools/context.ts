@@ -1,0 +1,118 @@
+import { errorText } from '../../base/error-text.ts'
+import type { ClientWorld } from '../../client/broker-connection.ts'
+import { clientSettings } from '../../client/client-settings.ts'
+import { Cluster } from '../../client/kafka-client.ts'
+import { jaasFileOf } from '../../config/jaas-file.ts'
+import { PropertiesError, parseProperties } from '../../config/properties.ts'
+import type { Terminal } from '../../env/terminal.ts'
+import { UsageError } from '../usage-error.ts'
+import { keyValues } from './key-values.ts'
+import { linesOf } from './lines.ts'
+import { ToolFailure } from './tool-failure.ts'
+
+export interface ToolWorld extends ClientWorld {
+  readonly terminal: Terminal
+  readonly version: string
+}
+
+const DEFAULT_SERVERS = 'localhost:9092'
+/** Time before the user is told that the command is waiting. */
+const SILENCE_MS = 1_500
+
+/** The terminal of a command, and the cluster that it connects to. */
+export class ToolContext {
+  readonly world: ToolWorld
+  readonly #clientId: string
+  readonly #patienceMs: number
+  #cluster: Cluster | undefined
+
+  constructor(world: ToolWorld, clientId: string, patienceMs: number) {
+    this.world = world
+    this.#clientId = clientId
+    this.#patienceMs = patienceMs
+  }
+
+  get terminal(): Terminal {
+    return this.world.terminal
+  }
+
+  /** Prints a line to standard output. Can be called without `this`. */
+  readonly print = (line: string): void => {
+    this.world.terminal.write(`${line}\n`)
+  }
+
+  /** Throws `ToolFailure`. */
+  textIn(path: string): string {
+    try {
+      return this.terminal.readFile(path).toString('utf8')
+    } catch (error) {
+      throw new ToolFailure(`cannot read ${path}: ${errorText(error)}`)
+    }
+  }
+
+  /** Reads a properties file, if there is one. `words` such as `key=value` take precedence. Throws `UsageError`. */
+  properties(path: string | undefined, words: readonly string[] = []): Map<string, string> {
+    if (path === undefined) return keyValues(words)
+    try {
+      const text = this.terminal.readFile(path).toString('utf8')
+      const written = parseProperties(text).map(({ key, value }) => [key, value] as const)
+      return new Map([...written, ...keyValues(words)])
+    } catch (error) {
+      const why = errorText(error)
+      throw new UsageError(
+        error instanceof PropertiesError ? `${path} ${why}` : `cannot read ${path}: ${why}`,
+      )
+    }
+  }
+
+  /** Connects to the given servers, or else to those in the properties, or else to those in the environment. */
+  async connect(
+    servers: string | undefined,
+    properties: ReadonlyMap<string, string> = new Map(),
+  ): Promise<Cluster> {
+    const { variables } = this.terminal
+    const named =
+      servers ??
+      properties.get('bootstrap.servers') ??
+      properties.get('metadata.broker.list') ??
+      variables['OTTLA_BROKERS'] ??
+      variables['KAFKA_BROKERS'] ??
+      DEFAULT_SERVERS
+    const settings = await clientSettings(
+      new Map([...properties, ['bootstrap.servers', named]]),
+      (path) => this.terminal.readFile(path),
+      {
+        clientId: this.#clientId,
+        softwareVersion: this.world.version,
+        patienceMs: this.#patienceMs,
+        jaasFile: jaasFileOf(variables),
+      },
+    )
+    const { clock } = this.world
+    const startMs = clock.monotonicMs()
+    let isTold = false
+    this.#cluster = new Cluster({
+      world: this.world,
+      settings,
+      waiting: ({ message }) => {
+        if (isTold || clock.monotonicMs() - startMs < SILENCE_MS) return
+        isTold = true
+        this.terminal.complain(`still trying: ${message}\n`)
+      },
+    })
+    return this.#cluster
+  }
+
+  /** Asks the user for confirmation. */
+  async confirm(question: string): Promise<boolean> {
+    this.print(question)
+    for await (const [line = ''] of linesOf(this.terminal.input())) {
+      return /^y(es)?$/i.test(line.trim())
+    }
+    return false
+  }
+
+  close(): void {
+    this.#cluster?.close()
+  }
+}

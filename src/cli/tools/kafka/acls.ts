@@ -1,0 +1,295 @@
+import { groupBy } from '../../../base/group-by.ts'
+import { ANY_ACL, createAcls, deleteAcls, listAcls } from '../../../client/acls.ts'
+import type { Cluster } from '../../../client/kafka-client.ts'
+import {
+  type Acl,
+  type AclFilter,
+  CLUSTER_NAME,
+  OPERATIONS_ON,
+  Operation,
+  PatternType,
+  Permission,
+  ResourceType,
+  WILDCARD,
+} from '../../../security/acls/acl.ts'
+import { UsageError } from '../../usage-error.ts'
+import {
+  operationName,
+  operationOf,
+  patternName,
+  patternOf,
+  permissionName,
+  principalOf,
+  resourceName,
+} from '../acl-words.ts'
+import type { ToolContext } from '../context.ts'
+import type { Given } from '../options.ts'
+import {
+  chosenAction,
+  connect,
+  controllerOptions,
+  type KafkaTool,
+  refuseTogether,
+} from './kafka-tool.ts'
+
+type Resource = Pick<Acl, 'resourceName' | 'patternType'> & {
+  readonly resourceType: keyof typeof OPERATIONS_ON
+}
+type Entry = Omit<Acl, keyof Resource>
+
+/** The options that name resources, with their types. */
+const RESOURCE_OPTIONS = {
+  topic: ResourceType.TOPIC,
+  group: ResourceType.GROUP,
+  'transactional-id': ResourceType.TRANSACTIONAL_ID,
+  'delegation-token': ResourceType.DELEGATION_TOKEN,
+  'user-principal': ResourceType.USER,
+} as const
+
+const CLUSTER: Resource = {
+  resourceType: ResourceType.CLUSTER,
+  resourceName: CLUSTER_NAME,
+  patternType: PatternType.LITERAL,
+}
+
+export const kafkaAcls: KafkaTool = {
+  summary: 'Lists, adds and removes access control lists.',
+  options: {
+    ...controllerOptions,
+    add: { doc: 'add ACLs' },
+    remove: { doc: 'remove ACLs' },
+    list: { doc: 'list ACLs of the given resources, or of all' },
+    'allow-principal': { argument: 'User:NAME', doc: 'allow this principal; repeatable' },
+    'deny-principal': { argument: 'User:NAME', doc: 'deny this principal; repeatable' },
+    'allow-host': {
+      argument: 'ADDRESS',
+      doc: 'address of allowed principals (default: *); repeatable',
+    },
+    'deny-host': {
+      argument: 'ADDRESS',
+      doc: 'address of denied principals (default: *); repeatable',
+    },
+    operation: {
+      argument: 'OPERATION',
+      doc: 'Read, Write, Describe, … (default: All); repeatable',
+    },
+    topic: { argument: 'NAME', doc: 'a topic, * for all; repeatable' },
+    group: { argument: 'ID', doc: 'a group, * for all; repeatable' },
+    cluster: { doc: 'the cluster itself' },
+    'transactional-id': { argument: 'ID', doc: 'a transactional id; repeatable' },
+    'delegation-token': { argument: 'ID', doc: 'a delegation token; repeatable' },
+    'user-principal': {
+      argument: 'User:NAME',
+      doc: 'a user, for ACLs on its delegation tokens; repeatable',
+    },
+    'resource-pattern-type': {
+      argument: 'TYPE',
+      doc: 'literal or prefixed; for --list and --remove also any and match (default: literal)',
+    },
+    producer: { doc: 'permissions of a producer: Write, Describe and Create on the topics' },
+    consumer: {
+      doc: 'permissions of a consumer: Read and Describe on the topics, Read on the groups',
+    },
+    idempotent: { doc: 'with --producer: IdempotentWrite on the cluster' },
+    principal: {
+      argument: 'User:NAME',
+      doc: 'with --list: only ACLs of this principal; repeatable',
+    },
+    force: { doc: 'remove without confirmation' },
+  },
+  className: 'org.apache.kafka.tools.AclCommand',
+  failure: { prefix: 'Error while executing ACL command: ', to: 'output', namesException: true },
+  async run(given, context) {
+    const action = chosenAction(given, ['list', 'add', 'remove'], '--list, --add, --remove. ')
+    refuseTogether(given, [
+      ['principal', 'add'],
+      ['principal', 'remove'],
+      ...(['producer', 'consumer'] as const).flatMap((role) =>
+        ['list', 'operation', 'deny-principal', 'deny-host'].map((other) => [role, other] as const),
+      ),
+    ])
+    requireResources(given)
+    const resources = resourcesOf(given)
+    if (action === 'list') {
+      await list(await connect(given, context), resources, given, context)
+      return
+    }
+    const acls = aclsOf(resources, given)
+    for (const [{ resourceType }, entries] of acls) requireOperations(resourceType, entries)
+    if (action === 'add' && acls.some(([, entries]) => entries.length === 0)) {
+      throw new UsageError(
+        'You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.',
+      )
+    }
+    const cluster = await connect(given, context)
+    if (action === 'add') await add(cluster, acls, context)
+    else await remove(cluster, acls, given, context)
+  },
+}
+
+/** Throws `UsageError` if --producer or --consumer lacks one of the resources that it is about. */
+function requireResources(given: Given): void {
+  if (given.has('producer') && !given.has('topic')) {
+    throw new UsageError('With --producer you must specify a --topic')
+  }
+  if (given.has('idempotent') && !given.has('producer')) {
+    throw new UsageError('The --idempotent option is only available if --producer is set')
+  }
+  const isForOthers =
+    !given.has('producer') && (given.has('cluster') || given.has('transactional-id'))
+  if (given.has('consumer') && !(given.has('topic') && given.has('group') && !isForOthers)) {
+    throw new UsageError(
+      'With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option should be specified.',
+    )
+  }
+}
+
+/** Throws `UsageError` for operations that the resource does not have. */
+function requireOperations(type: Resource['resourceType'], entries: readonly Entry[]): void {
+  const valid: readonly number[] = [...OPERATIONS_ON[type], Operation.ALL]
+  if (entries.every(({ operation }) => valid.includes(operation))) return
+  const names = valid.map(operationName).join(', ')
+  throw new UsageError(`ResourceType ${resourceName(type)} only supports operations [${names}]`)
+}
+
+async function add(
+  cluster: Cluster,
+  acls: readonly (readonly [Resource, readonly Entry[]])[],
+  { print }: ToolContext,
+): Promise<void> {
+  for (const [resource, wanted] of acls) {
+    const existing = new Set((await listAcls(cluster, { ...ANY_ACL, ...resource })).map(entryText))
+    for (const entry of wanted.filter((each) => existing.has(entryText(each)))) {
+      print(`Acl (pattern=${resourceText(resource)}, entry=${entryText(entry)}) already exists.`)
+    }
+    const entries = wanted.filter((each) => !existing.has(entryText(each)))
+    if (entries.length === 0) continue
+    print(`Adding ACLs for resource \`${resourceText(resource)}\`: \n ${entryLines(entries)}\n`)
+    await createAcls(
+      cluster,
+      entries.map((entry) => ({ ...resource, ...entry })),
+    )
+  }
+}
+
+async function remove(
+  cluster: Cluster,
+  acls: readonly (readonly [Resource, readonly Entry[]])[],
+  given: Given,
+  context: ToolContext,
+): Promise<void> {
+  for (const [resource, entries] of acls) {
+    const filter = `ResourcePatternFilter${resourceText(resource).slice('ResourcePattern'.length)}`
+    const question =
+      entries.length === 0
+        ? `Are you sure you want to delete all ACLs for resource filter \`${filter}\`? (y/n)`
+        : `Are you sure you want to remove ACLs: \n ${entryLines(entries)} \n from resource filter \`${filter}\`? (y/n)`
+    if (!given.has('force') && !(await context.confirm(question))) continue
+    const filters: AclFilter[] =
+      entries.length === 0
+        ? [{ ...ANY_ACL, ...resource }]
+        : entries.map((entry) => ({ ...resource, ...entry }))
+    await deleteAcls(cluster, filters)
+  }
+}
+
+async function list(
+  cluster: Cluster,
+  resources: readonly Resource[],
+  given: Given,
+  { print }: ToolContext,
+): Promise<void> {
+  const filters =
+    resources.length === 0 ? [ANY_ACL] : resources.map((each) => ({ ...ANY_ACL, ...each }))
+  const found = (await Promise.all(filters.map((filter) => listAcls(cluster, filter)))).flat()
+  const principals = given.all('principal').map(principalOf)
+  const tell = (acls: readonly Acl[]) => {
+    for (const [resource, entries] of groupBy(acls, resourceText)) {
+      print(`Current ACLs for resource \`${resource}\`:\n${entryLines(entries)}\n`)
+    }
+  }
+  if (principals.length === 0) tell(found)
+  for (const principal of principals) {
+    print(`ACLs for principal \`${principal}\``)
+    tell(found.filter((acl) => acl.principal === principal))
+  }
+}
+
+function resourceText(resource: Pick<Acl, keyof Resource>): string {
+  const type = resourceName(resource.resourceType)
+  const pattern = patternName(resource.patternType)
+  return `ResourcePattern(resourceType=${type}, name=${resource.resourceName}, patternType=${pattern})`
+}
+
+function entryLines(entries: readonly Entry[]): string {
+  return entries.map((entry) => `\t${entryText(entry)}`).join('\n')
+}
+
+function entryText({ principal, host, operation, permissionType }: Entry): string {
+  const what = `operation=${operationName(operation)}, permissionType=${permissionName(permissionType)}`
+  return `(principal=${principal}, host=${host}, ${what})`
+}
+
+function resourcesOf(given: Given): Resource[] {
+  const patternType = patternOf(given.one('resource-pattern-type') ?? 'literal')
+  const isSpecific = patternType === PatternType.LITERAL || patternType === PatternType.PREFIXED
+  if (given.has('add') && !isSpecific) {
+    throw new UsageError('--resource-pattern-type must be literal or prefixed when adding ACLs')
+  }
+  const named: Resource[] = Object.entries(RESOURCE_OPTIONS).flatMap(([option, resourceType]) =>
+    given.all(option).map((name) => ({ resourceType, resourceName: name.trim(), patternType })),
+  )
+  if (given.has('cluster') || given.has('idempotent')) named.push(CLUSTER)
+  if (named.length === 0 && !given.has('list')) {
+    throw new UsageError(
+      'You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>',
+    )
+  }
+  return named
+}
+
+/** Returns the ACLs that the options describe, by resource. Without an operation, they apply to all. */
+function aclsOf(
+  resources: readonly Resource[],
+  given: Given,
+): (readonly [Resource, readonly Entry[]])[] {
+  const isProducer = given.has('producer')
+  const isConsumer = given.has('consumer')
+  const operations = given.all('operation').map(operationOf)
+  if (!isProducer && !isConsumer) {
+    const meant = operations.length === 0 ? [Operation.ALL] : operations
+    return resources.map((resource) => [resource, entriesFor(given, meant)])
+  }
+  return resources.flatMap((resource) => {
+    const needed = new Set([
+      ...(isProducer ? (PRODUCER_NEEDS.get(resource.resourceType) ?? []) : []),
+      ...(isConsumer ? (CONSUMER_NEEDS.get(resource.resourceType) ?? []) : []),
+    ])
+    return needed.size === 0 ? [] : [[resource, entriesFor(given, [...needed])] as const]
+  })
+}
+
+const PRODUCER_NEEDS: ReadonlyMap<number, readonly number[]> = new Map([
+  [ResourceType.TOPIC, [Operation.WRITE, Operation.DESCRIBE, Operation.CREATE]],
+  [ResourceType.TRANSACTIONAL_ID, [Operation.WRITE, Operation.DESCRIBE]],
+  [ResourceType.CLUSTER, [Operation.IDEMPOTENT_WRITE]],
+])
+const CONSUMER_NEEDS: ReadonlyMap<number, readonly number[]> = new Map([
+  [ResourceType.TOPIC, [Operation.READ, Operation.DESCRIBE]],
+  [ResourceType.GROUP, [Operation.READ]],
+])
+
+function entriesFor(given: Given, operations: readonly number[]): Entry[] {
+  const entries = (side: 'allow' | 'deny', permissionType: number) => {
+    const hosts = given.has(`${side}-host`) ? given.all(`${side}-host`) : [WILDCARD]
+    return given
+      .all(`${side}-principal`)
+      .map(principalOf)
+      .flatMap((principal) =>
+        operations.flatMap((operation) =>
+          hosts.map((host) => ({ principal, host, operation, permissionType })),
+        ),
+      )
+  }
+  return [...entries('allow', Permission.ALLOW), ...entries('deny', Permission.DENY)]
+}

@@ -1,0 +1,41 @@
+import { clientCodecs } from '#protocol'
+import type { BrokerConnection } from '../../../client/broker-connection.ts'
+import type { Node } from '../../../client/kafka-client.ts'
+import { clientApis } from './api-names.ts'
+import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+
+export const kafkaBrokerApiVersions: KafkaTool = {
+  summary: 'Lists the API versions that each broker supports.',
+  options: connectionOptions,
+  className: 'org.apache.kafka.tools.BrokerApiVersionsCommand',
+  failure: { prefix: '', to: 'error' },
+  async run(given, context) {
+    const cluster = await connect(given, context)
+    const nodes = await cluster.patiently(() => cluster.nodes())
+    for (const node of nodes) {
+      const connection = await cluster.patiently(() => cluster.broker(node.id))
+      context.print(versionsOf(node, connection))
+    }
+  },
+}
+
+function versionsOf({ id, host, port, rack }: Node, { apiVersions }: BrokerConnection): string {
+  const offered = new Map(apiVersions.apiKeys.map((range) => [range.apiKey, range]))
+  const keys = [...new Set([...clientApis.keys(), ...offered.keys()])].sort((a, b) => a - b)
+  const lines = keys.map((key) => {
+    const name = `${clientApis.get(key) ?? 'UNKNOWN'}(${key})`
+    const range = offered.get(key)
+    if (range === undefined) return `\t${name}: UNSUPPORTED`
+    const { minVersion, maxVersion } = range
+    const versions = minVersion === maxVersion ? `${minVersion}` : `${minVersion} to ${maxVersion}`
+    return `\t${name}: ${versions} [usable: ${usable(key, minVersion, maxVersion)}]`
+  })
+  return `${host}:${port} (id: ${id} rack: ${rack} isFenced: false) -> (\n${lines.join(',\n')}\n)`
+}
+
+/** Returns the newest version that this client supports too. */
+function usable(apiKey: number, minVersion: number, maxVersion: number): string {
+  const codec = Object.values(clientCodecs).find((each) => each.apiKey === apiKey)
+  const newest = codec?.newestVersion ?? maxVersion
+  return newest < minVersion ? 'none' : String(Math.min(newest, maxVersion))
+}

@@ -1,0 +1,59 @@
+import { type BrokerInfo, describeCluster, unregisterBroker } from '../../../client/cluster-info.ts'
+import { UsageError } from '../../usage-error.ts'
+import { type Column, grid } from './columns.ts'
+import { connect, connectionOptions, controllerOptions, type KafkaTool } from './kafka-tool.ts'
+
+export const kafkaCluster: KafkaTool = {
+  summary: 'Shows the id or the brokers of a cluster, or unregisters a broker.',
+  usage: 'cluster-id | list-endpoints | unregister --id ID [OPTIONS]',
+  options: {
+    ...controllerOptions,
+    'bootstrap-server': { ...connectionOptions['bootstrap-server'], short: 'b' },
+    'command-config': {
+      ...connectionOptions['command-config'],
+      aliases: ['config'],
+      short: 'c',
+    },
+    id: { short: 'i', argument: 'ID', doc: 'the broker to unregister' },
+    'include-fenced-brokers': { doc: 'accepted, but fenced brokers are always listed' },
+  },
+  takesLastValue: true,
+  className: 'org.apache.kafka.tools.ClusterTool',
+  failure: { prefix: '', to: 'error', namesException: true },
+  async run(given, context) {
+    const [command, extra] = given.words
+    if (extra !== undefined) throw new UsageError(`unexpected argument "${extra}"`)
+    const cluster = await connect(given, context)
+    if (command === 'cluster-id') {
+      context.print(`Cluster ID: ${(await describeCluster(cluster)).clusterId}`)
+    } else if (command === 'unregister') {
+      const id = given.number('id')
+      if (id === undefined) throw new UsageError('argument --id/-i is required')
+      await unregisterBroker(cluster, id)
+      context.print(`Broker ${id} is no longer registered.`)
+    } else if (command === 'list-endpoints') {
+      const { brokers } = await describeCluster(cluster)
+      const areControllers = given.has('bootstrap-controller')
+      const columns: Column<BrokerInfo>[] = [
+        { title: 'ID', width: 10, cell: ({ id }) => id },
+        { title: 'HOST', fits: 9, cell: ({ host }) => host },
+        { title: 'PORT', width: 10, cell: ({ port }) => port },
+        { title: 'RACK', width: 10, cell: ({ rack }) => rack ?? 'null' },
+        {
+          title: 'STATE',
+          width: 10,
+          isShown: !areControllers,
+          cell: ({ isFenced }) => (isFenced ? 'fenced' : 'unfenced'),
+        },
+        {
+          title: 'ENDPOINT_TYPE',
+          width: 15,
+          cell: () => (areControllers ? 'controller' : 'broker'),
+        },
+      ]
+      for (const line of grid(columns, brokers)) context.print(line)
+    } else {
+      throw new UsageError('expected cluster-id, list-endpoints or unregister')
+    }
+  },
+}

@@ -1,0 +1,298 @@
+import { describeCluster } from '../../../client/cluster-info.ts'
+import {
+  alterConfigs,
+  type ConfigChange,
+  type ConfigEntry,
+  type ConfigResource,
+  ConfigSource,
+  describeConfigs,
+  listConfigResources,
+  ResourceType,
+} from '../../../client/configs.ts'
+import { listGroups } from '../../../client/groups.ts'
+import type { Cluster } from '../../../client/kafka-client.ts'
+import { listTopics } from '../../../client/topics.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+import type { Given } from '../options.ts'
+import { PlainFailure } from '../tool-failure.ts'
+import {
+  alterClients,
+  type Changes,
+  clientsOf,
+  completed,
+  describeClients,
+} from './client-configs.ts'
+import {
+  chosenAction,
+  connect,
+  controllerOptions,
+  type KafkaTool,
+  refuseTogether,
+} from './kafka-tool.ts'
+
+/** Configurable resources, by Kafka's plural names. */
+const RESOURCES = {
+  topics: { type: ResourceType.topic, source: ConfigSource.dynamicTopic },
+  brokers: { type: ResourceType.broker, source: ConfigSource.dynamicBroker },
+  groups: { type: ResourceType.group, source: ConfigSource.group },
+  'broker-loggers': { type: ResourceType.brokerLogger, source: ConfigSource.dynamicBrokerLogger },
+  'client-metrics': { type: ResourceType.clientMetrics, source: ConfigSource.clientMetrics },
+} as const
+type ResourceKind = keyof typeof RESOURCES
+
+/** An undefined name stands for all resources of the kind, and an empty one for their default. */
+interface Resource {
+  readonly kind: ResourceKind
+  readonly name: string | undefined
+}
+
+export const kafkaConfigs: KafkaTool = {
+  summary: 'Describes and changes configurations, log levels, quotas and SCRAM users.',
+  options: {
+    ...controllerOptions,
+    describe: { doc: 'show configurations' },
+    alter: { doc: 'change configurations' },
+    'entity-type': {
+      argument: 'KIND',
+      doc: 'topics, brokers, broker-loggers, groups, client-metrics, users, clients or ips; users and clients can be combined',
+    },
+    'entity-name': {
+      argument: 'NAME',
+      doc: 'the name of the entity; without it, all are described',
+    },
+    'entity-default': { doc: 'the default for entities of this type' },
+    topic: { argument: 'NAME', doc: 'short for --entity-type topics --entity-name NAME' },
+    broker: { argument: 'ID', doc: 'the same for a broker' },
+    'broker-logger': { argument: 'ID', doc: 'the same for the loggers of a broker' },
+    group: { argument: 'ID', doc: 'the same for a group' },
+    'client-metrics': { argument: 'NAME', doc: 'the same for a subscription to client metrics' },
+    user: { argument: 'NAME', doc: 'the same for a user' },
+    client: { argument: 'ID', doc: 'the same for a client id' },
+    ip: { argument: 'ADDRESS', doc: 'the same for an IP address' },
+    'broker-defaults': { doc: 'short for --entity-type brokers --entity-default' },
+    'user-defaults': { doc: 'the same for users' },
+    'client-defaults': { doc: 'the same for client ids' },
+    'ip-defaults': { doc: 'the same for IP addresses' },
+    'add-config': {
+      argument: 'KEY=VALUE,…',
+      doc:
+        'set these; values with commas are enclosed in brackets. Users: SCRAM-SHA-512=[password=P], ' +
+        'SCRAM-SHA-256=…; users and clients: producer_byte_rate, consumer_byte_rate, request_percentage, …',
+    },
+    'add-config-file': { argument: 'FILE', doc: 'set the properties in this file' },
+    'delete-config': { argument: 'KEY,…', doc: 'reset these to their defaults' },
+    all: { doc: 'describe all configurations, including defaults' },
+    force: { doc: 'accepted, without effect' },
+  },
+  className: 'kafka.admin.ConfigCommand',
+  failure: {
+    prefix: (args) => `Error while executing config command with args '${args.join(' ')}'\n`,
+    to: 'error',
+    namesException: true,
+  },
+  async run(given, context) {
+    const action = chosenAction(given, ['describe', 'alter'], '--describe, --alter')
+    refuseTogether(given, [
+      ['describe', 'add-config'],
+      ['describe', 'delete-config'],
+      ['add-config', 'add-config-file'],
+    ])
+    const isAlteration = action === 'alter'
+    const entities = entitiesOf(given)
+    const cluster = await connect(given, context)
+    const [first, ...others] = entities
+    if (first !== undefined && isResource(first) && others.length === 0) {
+      if (isAlteration) await alter(cluster, first, changesOf(given, context), context)
+      else await describe(cluster, first, given, context)
+      return
+    }
+    const clients = clientsOf(entities)
+    if (!isAlteration && given.has('bootstrap-controller')) {
+      throw new PlainFailure(
+        'Controllers do not describe users, clients or ips: use --bootstrap-server.',
+      )
+    }
+    if (isAlteration) await alterClients(cluster, clients, changesOf(given, context), context)
+    else await describeClients(cluster, clients, context)
+  },
+}
+
+const KINDS = [
+  ...['topics', 'brokers', 'broker-loggers', 'groups', 'client-metrics'],
+  ...['clients', 'users', 'ips'],
+] as const
+
+interface Entity {
+  readonly kind: (typeof KINDS)[number]
+  readonly name: string | undefined
+}
+
+function isResource(entity: Entity): entity is Resource {
+  return entity.kind in RESOURCES
+}
+
+function entitiesOf(given: Given): Entity[] {
+  const optionOf = (kind: Entity['kind']) => (kind === 'client-metrics' ? kind : kind.slice(0, -1))
+  const short = [
+    ...KINDS.filter((kind) => given.has(optionOf(kind))).map((kind) => ({
+      kind,
+      name: given.one(optionOf(kind)),
+    })),
+    ...KINDS.filter((kind) => given.has(`${optionOf(kind)}-defaults`)).map((kind) => ({
+      kind,
+      name: '',
+    })),
+  ]
+  // Names and types are matched in the order in which they were given.
+  const names = [...given.all('entity-name')]
+  const ordered = given.order.flatMap((option) => {
+    if (option === 'entity-default') return ['']
+    return option === 'entity-name' ? [names.shift()] : []
+  })
+  const long = given.all('entity-type').map((word, index): Entity => {
+    const kind = KINDS.find((each) => each === word)
+    if (kind !== undefined) return { kind, name: ordered[index] }
+    throw new UsageError(`--entity-type must be one of ${KINDS.join(', ')}, not "${word}"`)
+  })
+  if (short.length > 0 && long.length + ordered.length > 0) {
+    throw new UsageError(
+      '--entity-{type,name,default} should not be used in conjunction with specific entity flags',
+    )
+  }
+  const entities = [...short, ...long]
+  if (entities.length === 0) throw new UsageError('At least one entity type must be specified')
+  if (ordered.length > long.length) {
+    throw new UsageError('More entity names specified than entity types')
+  }
+  if (new Set(entities.map(({ kind }) => kind)).size < entities.length) {
+    throw new UsageError('Each entity type can be specified only once')
+  }
+  for (const { kind, name = '' } of entities) {
+    if (!kind.startsWith('broker') || /^\d*$/.test(name)) continue
+    throw new UsageError(`The entity name for ${kind} must be a broker id, not "${name}"`)
+  }
+  return entities
+}
+
+function changesOf(given: Given, context: ToolContext): Changes {
+  const text = given.one('add-config')
+  const added =
+    text === undefined
+      ? context.properties(given.one('add-config-file'))
+      : new Map(addedConfigs(text))
+  const deleted = given
+    .all('delete-config')
+    .flatMap((keys) => keys.split(','))
+    .map((key) => key.trim())
+  if (added.size + deleted.length > 0) return { added, deleted }
+  throw new UsageError(
+    'At least one of --add-config, --add-config-file, or --delete-config must be specified with --alter',
+  )
+}
+
+async function alter(
+  cluster: Cluster,
+  { kind, name }: Resource,
+  { added, deleted }: Changes,
+  context: ToolContext,
+): Promise<void> {
+  if (name === undefined || (name === '' && kind !== 'brokers')) {
+    throw new UsageError('An entity name must be specified for every entity type')
+  }
+  const changes: ConfigChange[] = [
+    ...[...added].map(([key, value]) => ({ name: key, operation: 'set' as const, value })),
+    ...deleted.map((key) => ({ name: key, operation: 'delete' as const })),
+  ]
+  await alterConfigs(cluster, { type: RESOURCES[kind].type, name }, changes)
+  context.print(completed(kind, name))
+}
+
+/** Parses `a=1,b=[2,3]`. Throws `UsageError`. */
+function addedConfigs(text: string): [string, string][] {
+  return text.split(/,(?=[^\]]*(?:\[|$))/).map((pair) => {
+    const equals = pair.indexOf('=')
+    if (equals < 1) {
+      throw new UsageError(
+        'Invalid entity config: all configs to be added must be in the format "key=val".',
+      )
+    }
+    const value = pair.slice(equals + 1).trim()
+    return [pair.slice(0, equals).trim(), value.replace(/^\[(.*)\]$/s, '$1')]
+  })
+}
+
+async function describe(
+  cluster: Cluster,
+  { kind, name }: Resource,
+  given: Given,
+  { print }: ToolContext,
+): Promise<void> {
+  const describesAll = given.has('all')
+  const asksControllers = given.has('bootstrap-controller')
+  const list = asksControllers ? namesAtControllers : namesOf
+  const isTakenAsGiven = name !== undefined && (describesAll || asksControllers)
+  const existing = isTakenAsGiven ? [name] : await list(cluster, kind)
+  if (name !== undefined && !existing.includes(name)) {
+    print(`The ${kind.slice(0, -1)} '${name}' doesn't exist and doesn't have dynamic config.`)
+    return
+  }
+  const names = name === undefined ? existing : [name]
+  const { type, source } = RESOURCES[kind]
+  const resources = names.map((each): ConfigResource => ({ type, name: each }))
+  const described = await describeConfigs(cluster, resources)
+  for (const [index, entries] of described.entries()) {
+    const entity = names[index] ?? ''
+    const wanted = entity === '' ? ConfigSource.dynamicDefaultBroker : source
+    const shown = entries
+      .filter(({ configSource }) => describesAll || configSource === wanted)
+      .sort((left, right) => (left.name < right.name ? -1 : 1))
+    print(
+      entity === ''
+        ? `Default configs for ${kind} in the cluster are:`
+        : `${describesAll ? 'All' : 'Dynamic'} configs for ${kind.slice(0, -1)} ${entity} are:`,
+    )
+    for (const entry of shown) print(entryLine(entry))
+  }
+}
+
+async function namesOf(cluster: Cluster, kind: ResourceKind): Promise<string[]> {
+  if (kind === 'topics') return (await listTopics(cluster)).map(({ name }) => name)
+  if (kind === 'client-metrics') return listConfigResources(cluster, ResourceType.clientMetrics)
+  if (kind === 'groups') {
+    const groupIds = (await listGroups(cluster)).map(({ groupId }) => groupId)
+    return [...new Set([...groupIds, ...(await listConfigResources(cluster, ResourceType.group))])]
+  }
+  const nodes = await cluster.patiently(() => cluster.nodes())
+  const ids = nodes.map(({ id }) => String(id))
+  return kind === 'brokers' ? [...ids, ''] : ids
+}
+
+/** Controllers list only themselves (KIP-919). */
+async function namesAtControllers(cluster: Cluster, kind: ResourceKind): Promise<string[]> {
+  if (kind !== 'brokers' && kind !== 'broker-loggers') {
+    throw new PlainFailure(
+      `Controllers do not list ${kind}: use --entity-name or --bootstrap-server.`,
+    )
+  }
+  const ids = (await describeCluster(cluster)).brokers.map(({ id }) => String(id))
+  return kind === 'brokers' ? [...ids, ''] : ids
+}
+
+const SOURCE_NAMES: ReadonlyMap<number, string> = new Map([
+  [ConfigSource.dynamicTopic, 'DYNAMIC_TOPIC_CONFIG'],
+  [ConfigSource.dynamicBroker, 'DYNAMIC_BROKER_CONFIG'],
+  [ConfigSource.dynamicDefaultBroker, 'DYNAMIC_DEFAULT_BROKER_CONFIG'],
+  [ConfigSource.staticBroker, 'STATIC_BROKER_CONFIG'],
+  [ConfigSource.default, 'DEFAULT_CONFIG'],
+  [ConfigSource.dynamicBrokerLogger, 'DYNAMIC_BROKER_LOGGER_CONFIG'],
+  [ConfigSource.clientMetrics, 'DYNAMIC_CLIENT_METRICS_CONFIG'],
+  [ConfigSource.group, 'DYNAMIC_GROUP_CONFIG'],
+])
+
+function entryLine({ name, value, isSensitive, synonyms }: ConfigEntry): string {
+  const origins = synonyms.map(
+    (each) => `${SOURCE_NAMES.get(each.source) ?? 'UNKNOWN'}:${each.name}=${each.value}`,
+  )
+  return `  ${name}=${value} sensitive=${isSensitive} synonyms={${origins.join(', ')}}`
+}

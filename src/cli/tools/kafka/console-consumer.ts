@@ -1,0 +1,183 @@
+import { Consumer } from '../../../client/consumer.ts'
+import type { IsolationLevel } from '../../../client/offsets.ts'
+import { describeUnreadable, type ReceivedRecord } from '../../../client/received-records.ts'
+import type { Start } from '../../../client/starting-points.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+import type { Given } from '../options.ts'
+import { connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { messageFormatter } from './message-formatter.ts'
+import { topicsOf } from './topic-filter.ts'
+
+export const kafkaConsoleConsumer: KafkaTool = {
+  summary: 'Prints the records of topics.',
+  options: {
+    ...connectionOptions,
+    'command-config': {
+      argument: 'FILE',
+      aliases: ['consumer.config'],
+      doc: 'consumer properties',
+    },
+    'command-property': {
+      argument: 'KEY=VALUE',
+      aliases: ['consumer-property'],
+      doc: 'a consumer property, such as group.id; repeatable',
+    },
+    topic: { argument: 'NAME', doc: 'the topic' },
+    include: { argument: 'REGEX', aliases: ['whitelist'], doc: 'all topics whose names match' },
+    'from-beginning': {
+      doc: 'start with the earliest record, unless the group has committed offsets',
+    },
+    partition: { argument: 'N', doc: 'only this partition' },
+    offset: {
+      argument: 'OFFSET',
+      doc: 'with --partition: earliest, latest or a number (default: latest)',
+    },
+    group: { argument: 'ID', doc: 'read as a member of this group, which stores the offsets' },
+    'max-messages': { argument: 'N', doc: 'stop after N records' },
+    'timeout-ms': { argument: 'MS', doc: 'stop after this time without a record' },
+    'isolation-level': {
+      argument: 'LEVEL',
+      doc: 'read_uncommitted, or read_committed to omit open and aborted transactions (default: read_uncommitted)',
+    },
+    'formatter-property': {
+      argument: 'KEY=VALUE',
+      aliases: ['property'],
+      doc:
+        'the output: print.timestamp, print.key, print.offset, print.epoch, print.partition, print.headers, ' +
+        'print.value (true or false), key.separator, line.separator, headers.separator, null.literal, ' +
+        'key.deserializer, value.deserializer; repeatable',
+    },
+    'formatter-config': { argument: 'FILE', doc: 'the same properties from a file' },
+    formatter: { argument: 'CLASS', doc: 'DefaultMessageFormatter or NoOpMessageFormatter' },
+    'key-deserializer': { argument: 'CLASS', doc: "one of Kafka's own, such as LongDeserializer" },
+    'value-deserializer': { argument: 'CLASS', doc: 'the same for values' },
+    'skip-message-on-error': { doc: 'skip records that cannot be printed' },
+    'enable-systest-events': { doc: 'print shutdown_complete at the end' },
+  },
+  className: 'org.apache.kafka.tools.consumer.ConsoleConsumer',
+  failure: { prefix: '', to: 'error' },
+  async run(given, context) {
+    const topics = topicsOf(given)
+    const properties = context.properties(
+      given.one('command-config'),
+      given.all('command-property'),
+    )
+    const formatting = context.properties(given.one('formatter-config'), [
+      ...deserializersOf(given),
+      ...given.all('formatter-property'),
+    ])
+    const format = messageFormatter(formatting, given.one('formatter'))
+    const partition = given.number('partition')
+    const cluster = await context.connect(given.one('bootstrap-server'), properties)
+    const consumer = new Consumer(cluster, {
+      topics,
+      partitions: partition === undefined ? undefined : [partition],
+      start: startOf(given, properties),
+      isolation: isolationOf(given.one('isolation-level') ?? properties.get('isolation.level')),
+      groupId: groupOf(given, properties),
+      onUnreadable: (batch) => context.terminal.complain(`Skipped: ${describeUnreadable(batch)}\n`),
+    })
+    let count = 0
+    try {
+      count = await print(consumer, format, given, context)
+    } finally {
+      await consumer.close()
+      context.terminal.complain(`Processed a total of ${count} messages\n`)
+      if (given.has('enable-systest-events')) context.print('shutdown_complete')
+    }
+  },
+}
+
+/** Interval at which the tool checks whether it should stop. */
+const TURN_MS = 250
+
+async function print(
+  consumer: Consumer,
+  format: (record: ReceivedRecord) => Buffer,
+  given: Given,
+  { terminal, world: { clock } }: ToolContext,
+): Promise<number> {
+  const maxCount = given.number('max-messages', -1) ?? -1
+  const timeoutMs = given.number('timeout-ms', -1) ?? -1
+  let isStopped = false
+  terminal.onStop(() => {
+    isStopped = true
+  })
+  let count = 0
+  let lastMs = clock.monotonicMs()
+  while (!isStopped && (maxCount < 0 || count < maxCount)) {
+    const records = await consumer.next(TURN_MS)
+    const taken = maxCount < 0 ? records : records.slice(0, maxCount - count)
+    const lines: Buffer[] = []
+    for (const record of taken) {
+      try {
+        lines.push(format(record))
+      } catch (error) {
+        const isOdd = error instanceof RangeError && given.has('skip-message-on-error')
+        if (!isOdd) throw error
+      }
+      consumer.passed(record)
+    }
+    count += taken.length
+    if (lines.length > 0) terminal.write(Buffer.concat(lines))
+    const nowMs = clock.monotonicMs()
+    if (taken.length > 0) lastMs = nowMs
+    if (timeoutMs >= 0 && nowMs - lastMs > timeoutMs) {
+      terminal.complain('org.apache.kafka.common.errors.TimeoutException\n')
+      break
+    }
+  }
+  return count
+}
+
+function startOf(given: Given, properties: ReadonlyMap<string, string>): Start {
+  const offset = given.one('offset')
+  const fromBeginning = given.has('from-beginning')
+  if (offset === undefined) {
+    const reset = properties.get('auto.offset.reset')
+    if (fromBeginning && reset !== undefined && reset !== 'earliest') {
+      throw new UsageError(
+        `Can't simultaneously specify --from-beginning and 'auto.offset.reset=${reset}', please remove one option`,
+      )
+    }
+    return fromBeginning || reset === 'earliest' ? 'earliest' : 'latest'
+  }
+  if (!given.has('partition')) {
+    throw new UsageError('The partition is required when offset is specified.')
+  }
+  if (fromBeginning) {
+    throw new UsageError('Options from-beginning and offset cannot be specified together.')
+  }
+  const word = offset.toLowerCase()
+  if (word === 'earliest' || word === 'latest') return word
+  if (/^\d{1,15}$/.test(offset)) return { offset: Number(offset) }
+  throw new UsageError(
+    `The provided offset value '${offset}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long.`,
+  )
+}
+
+function groupOf(given: Given, properties: ReadonlyMap<string, string>): string | undefined {
+  const group = given.one('group')
+  const configured = properties.get('group.id')
+  if (group !== undefined && configured !== undefined && group !== configured) {
+    throw new UsageError(`--group ${group} and group.id=${configured} do not match`)
+  }
+  const groupId = group ?? configured
+  if (groupId !== undefined && given.has('partition')) {
+    throw new UsageError('Options group and partition cannot be specified together.')
+  }
+  return groupId
+}
+
+function isolationOf(text = 'read_uncommitted'): IsolationLevel {
+  if (text === 'read_committed' || text === 'read_uncommitted') return text
+  throw new UsageError(`--isolation-level must be read_committed or read_uncommitted`)
+}
+
+/** Returns the options for deserializers as properties of the formatter. */
+function deserializersOf(given: Given): string[] {
+  return ['key', 'value'].flatMap((part) =>
+    given.all(`${part}-deserializer`).map((className) => `${part}.deserializer=${className}`),
+  )
+}

@@ -1,0 +1,139 @@
+import { errorText } from '../../../base/error-text.ts'
+import { Producer, type ProducerOptions } from '../../../client/producer.ts'
+import { linesOf } from '../lines.ts'
+import type { Given } from '../options.ts'
+import { acksOf, codecOf } from '../producer-words.ts'
+import { DEFAULT_LINE_FORMAT, type LineFormat, recordParser } from '../record-line.ts'
+import { connectionOptions, type KafkaTool } from './kafka-tool.ts'
+
+const WITHOUT_EFFECT = 'accepted, without effect'
+
+export const kafkaConsoleProducer: KafkaTool = {
+  summary: 'Sends each line of standard input as a record.',
+  options: {
+    ...connectionOptions,
+    'command-config': {
+      argument: 'FILE',
+      aliases: ['producer.config'],
+      doc: 'producer properties',
+    },
+    'command-property': {
+      argument: 'KEY=VALUE',
+      aliases: ['producer-property'],
+      doc: 'a producer property, such as acks or compression.type; repeatable',
+    },
+    topic: { argument: 'NAME', doc: 'the topic' },
+    'reader-property': {
+      argument: 'KEY=VALUE',
+      aliases: ['property'],
+      doc:
+        'the format of the lines: parse.key, parse.headers, ignore.error (true or false), key.separator, headers.delimiter, ' +
+        'headers.separator, headers.key.separator, null.marker; repeatable',
+    },
+    'reader-config': { argument: 'FILE', doc: 'the same properties from a file' },
+    'compression-codec': {
+      argument: 'CODEC',
+      isOptional: true,
+      doc: 'none, gzip, snappy, lz4 or zstd; gzip if no codec is given',
+    },
+    'request-required-acks': { argument: 'ACKS', doc: '-1 or all, 1 or 0 (default: -1)' },
+    sync: { doc: 'send one record at a time' },
+    'batch-size': {
+      argument: 'BYTES',
+      aliases: ['max-partition-memory-bytes'],
+      doc: 'maximum size of a record batch',
+    },
+    'max-memory-bytes': {
+      argument: 'BYTES',
+      doc: 'maximum size of all records waiting to be sent',
+    },
+    'request-timeout-ms': { argument: 'MS', doc: 'timeout for responses' },
+    'max-block-ms': { argument: 'MS', doc: 'how long temporary errors are retried' },
+    timeout: {
+      argument: 'MS',
+      doc: `${WITHOUT_EFFECT}: records that wait at the same time are sent together`,
+    },
+    'message-send-max-retries': { argument: 'N', doc: WITHOUT_EFFECT },
+    'retry-backoff-ms': { argument: 'MS', doc: WITHOUT_EFFECT },
+    'metadata-expiry-ms': { argument: 'MS', doc: WITHOUT_EFFECT },
+    'socket-buffer-size': { argument: 'BYTES', doc: WITHOUT_EFFECT },
+    'line-reader': { argument: 'CLASS', doc: `${WITHOUT_EFFECT}: Java classes cannot be loaded` },
+  },
+  className: 'org.apache.kafka.tools.ConsoleProducer',
+  failure: { prefix: '', to: 'error' },
+  async run(given, context) {
+    const topic = given.required('topic')
+    const { terminal } = context
+    const properties = context.properties(
+      given.one('command-config'),
+      given.all('command-property'),
+    )
+    for (const [option, key] of TIME_LIMITS) {
+      const value = given.one(option)
+      if (value !== undefined) properties.set(key, value)
+    }
+    const format = context.properties(given.one('reader-config'), given.all('reader-property'))
+    const toRecord = recordParser(lineFormat(format))
+    const producerOptions = optionsOf(given, properties)
+    const cluster = await context.connect(given.one('bootstrap-server'), properties)
+    const producer = new Producer(cluster, producerOptions)
+    const isPrompted = terminal.isInteractive && terminal.isTyped
+    const prompt = () => (isPrompted ? terminal.write('>') : undefined)
+    let number = 0
+    prompt()
+    try {
+      for await (const lines of linesOf(terminal.input())) {
+        for (const line of lines) {
+          number++
+          const { delivery } = await producer.send({ topic, ...toRecord(line, number) })
+          const reported = delivery.catch((error: unknown) => {
+            const why = errorText(error)
+            terminal.complain(`ERROR Error when sending message to topic ${topic}: ${why}\n`)
+          })
+          if (given.has('sync')) await reported
+        }
+        prompt()
+      }
+    } finally {
+      // The lines before an invalid one are sent.
+      await producer.flush()
+    }
+  },
+}
+
+const TIME_LIMITS = [
+  ['request-timeout-ms', 'request.timeout.ms'],
+  ['max-block-ms', 'default.api.timeout.ms'],
+] as const
+
+function lineFormat(properties: ReadonlyMap<string, string>): LineFormat {
+  const isTrue = (key: string) => properties.get(key)?.trim().toLowerCase() === 'true'
+  const fallback = DEFAULT_LINE_FORMAT
+  return {
+    hasKey: isTrue('parse.key'),
+    hasHeaders: isTrue('parse.headers'),
+    ignoresErrors: isTrue('ignore.error'),
+    keySeparator: properties.get('key.separator') ?? fallback.keySeparator,
+    headersDelimiter: properties.get('headers.delimiter') ?? fallback.headersDelimiter,
+    headersSeparator: properties.get('headers.separator') ?? fallback.headersSeparator,
+    headerKeySeparator: properties.get('headers.key.separator') ?? fallback.headerKeySeparator,
+    nullMarker: properties.get('null.marker'),
+  }
+}
+
+function optionsOf(
+  given: Given,
+  properties: ReadonlyMap<string, string>,
+): Partial<ProducerOptions> {
+  const codec = given.has('compression-codec')
+    ? (given.one('compression-codec') ?? 'gzip')
+    : properties.get('compression.type')
+  const batchBytes = given.number('batch-size', 1)
+  const bufferBytes = given.number('max-memory-bytes', 1)
+  return {
+    codec: codecOf(codec),
+    acks: acksOf(given.one('request-required-acks') ?? properties.get('acks')),
+    ...(batchBytes === undefined ? {} : { batchBytes }),
+    ...(bufferBytes === undefined ? {} : { bufferBytes }),
+  }
+}

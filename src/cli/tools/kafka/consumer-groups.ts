@@ -1,0 +1,333 @@
+import { ErrorCode, errorName } from '#protocol'
+import { Refusal } from '../../../client/broker-error.ts'
+import { commitOffsets, committedOffsets } from '../../../client/committed-offsets.ts'
+import {
+  describeConsumerGroups,
+  type GroupDescription,
+  type MemberDescription,
+} from '../../../client/group-descriptions.ts'
+import { type GroupPartition, groupProgress } from '../../../client/group-offsets.ts'
+import {
+  consumes,
+  deleteGroups,
+  deleteOffsets,
+  type GroupListing,
+  listGroups,
+} from '../../../client/groups.ts'
+import type { Cluster } from '../../../client/kafka-client.ts'
+import type { Position, TopicPartition } from '../../../client/topic-partition.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+import type { Given } from '../options.ts'
+import { type Column, capitalized, grid, widthOf } from './columns.ts'
+import { javaText } from './exceptions.ts'
+import { groupColumn, isOfGroup, printDeletion, statesOf, wordsOf } from './group-actions.ts'
+import {
+  type Action,
+  chosenAction,
+  connect,
+  connectionOptions,
+  type KafkaTool,
+  refuseTogether,
+} from './kafka-tool.ts'
+import { newPositions, printResets, resetOptions, stateForReset } from './offset-resets.ts'
+import { assigned, partitionsOf } from './partition-words.ts'
+
+const ACTIONS = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'] as const
+const MISSING = '-'
+
+export const kafkaConsumerGroups: KafkaTool = {
+  summary: 'Lists, describes and deletes consumer groups, and sets their offsets.',
+  options: {
+    ...connectionOptions,
+    list: { doc: 'list all groups' },
+    describe: { doc: 'show the offsets and lag of groups, or their --members or --state' },
+    delete: { doc: 'delete groups without members' },
+    'reset-offsets': {
+      doc: 'change the offsets of groups; without --execute, only show the result',
+    },
+    'delete-offsets': { doc: 'delete the committed offsets of topics' },
+    group: { argument: 'ID', doc: 'a group; repeatable' },
+    'all-groups': { doc: 'all groups' },
+    topic: { argument: 'NAME[:P,…]', doc: 'a topic, or some of its partitions; repeatable' },
+    'all-topics': { doc: 'all topics with committed offsets' },
+    members: { doc: 'describe the members' },
+    offsets: { doc: 'describe the offsets (the default)' },
+    state: {
+      argument: 'STATE,…',
+      isOptional: true,
+      doc: 'describe or list the state, or list only groups in these states',
+    },
+    type: {
+      argument: 'TYPE,…',
+      isOptional: true,
+      doc: 'list the type, or list only groups of these types: classic, consumer',
+    },
+    verbose: { doc: 'show more details' },
+    ...resetOptions,
+    'shift-by': { argument: 'N', doc: 'move forward by N records, or back by -N' },
+    'by-duration': { argument: 'PnDTnHnMnS', doc: 'reset to the first record of this last period' },
+    timeout: { argument: 'MS', doc: 'how long temporary errors are retried' },
+  },
+  className: 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand',
+  failure: {
+    prefix: '\nError: Executing consumer group command failed due to ',
+    to: 'output',
+    namesException: (args) => !args.includes('--reset-offsets'),
+    exitCode: 0,
+  },
+  async run(given, context) {
+    const list = '--list, --describe, --delete, --reset-offsets, --delete-offsets'
+    const action = chosenAction(given, ACTIONS, list)
+    if (action !== 'list' && !given.has('group') && !given.has('all-groups')) {
+      throw new UsageError(`Option [${action}] takes one of these options: [all-groups], [group]`)
+    }
+    refuseTogether(given, [
+      ['group', 'all-groups'],
+      ['topic', 'delete'],
+      ['topic', 'describe'],
+      ['execute', 'dry-run'],
+    ])
+    const cluster = await connect(given, context)
+    await actionOf[action](cluster, given, context)
+  },
+}
+
+const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
+  list,
+  describe,
+  async delete(cluster, given, { print }) {
+    printDeletion('consumer', await deleteGroups(cluster, await groupsOf(cluster, given)), print)
+  },
+  'reset-offsets': resetOffsets,
+  'delete-offsets': forgetOffsets,
+}
+
+async function groupsOf(cluster: Cluster, given: Given): Promise<readonly string[]> {
+  if (!given.has('all-groups')) return given.all('group')
+  return (await listGroups(cluster)).filter(consumes).map(({ groupId }) => groupId)
+}
+
+async function list(cluster: Cluster, given: Given, { print }: ToolContext): Promise<void> {
+  const states = statesOf(given, STATES)
+  const types = wordsOf(given.one('type')).map((type) => type.toLowerCase())
+  const groups = (await listGroups(cluster, { states, types })).filter(consumes)
+  const hasType = given.has('type')
+  const hasState = given.has('state')
+  if (!hasType && !hasState) {
+    for (const { groupId } of groups) print(groupId)
+    return
+  }
+  const ids = groups.map(({ groupId }) => groupId)
+  const columns: Column<GroupListing>[] = [
+    { title: 'GROUP', width: widthOf(15, ids) + 10, cell: ({ groupId }) => groupId },
+    { title: 'TYPE', width: 20, isShown: hasType, cell: ({ type }) => capitalized(type) },
+    { title: 'STATE', width: 20, isShown: hasState, cell: ({ state }) => state },
+  ]
+  for (const line of grid(columns, groups)) print(line)
+}
+
+const STATES = [
+  'Stable',
+  'PreparingRebalance',
+  'CompletingRebalance',
+  'Empty',
+  'Dead',
+  'Assigning',
+  'Reconciling',
+  'NotReady',
+]
+
+async function describe(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+  const groupIds = [...(await groupsOf(cluster, given))].sort()
+  const isVerbose = given.has('verbose')
+  if (given.has('state')) {
+    for (const group of await describeConsumerGroups(cluster, groupIds)) {
+      tell(group, context)
+      for (const line of stateTable(group, isVerbose)) context.print(line)
+    }
+  } else if (given.has('members')) {
+    for (const group of await describeConsumerGroups(cluster, groupIds)) {
+      tell(group, context)
+      for (const line of memberTable(group, isVerbose)) context.print(line)
+    }
+  } else {
+    const groups = await describeConsumerGroups(cluster, groupIds)
+    for (const { group, partitions } of await groupProgress(cluster, groups)) {
+      tell(group, context)
+      if (partitions.length === 0) continue
+      for (const line of offsetTable(group.groupId, partitions, isVerbose)) context.print(line)
+    }
+  }
+}
+
+/** Prints the warnings that Kafka's tool adds to the table. */
+function tell({ groupId, state }: GroupDescription, { terminal }: ToolContext): void {
+  if (state === 'Empty') {
+    terminal.complain(`\nConsumer group '${groupId}' has no active members.\n`)
+  } else if (state !== 'Stable') {
+    terminal.complain(`\nWarning: Consumer group '${groupId}' is rebalancing.\n`)
+  }
+}
+
+function offsetTable(
+  groupId: string,
+  partitions: readonly GroupPartition[],
+  isVerbose: boolean,
+): string[] {
+  const epochOf = ({ committed }: GroupPartition) =>
+    committed === undefined || committed.leaderEpoch < 0 ? MISSING : committed.leaderEpoch
+  const columns: Column<GroupPartition>[] = [
+    groupColumn(groupId),
+    { title: 'TOPIC', fits: 15, cell: ({ topic }) => topic },
+    { title: 'PARTITION', width: 10, cell: ({ partition }) => partition },
+    { title: 'LEADER-EPOCH', width: 15, isShown: isVerbose, cell: epochOf },
+    { title: 'CURRENT-OFFSET', width: 15, cell: ({ committed }) => committed?.offset ?? MISSING },
+    { title: 'LOG-END-OFFSET', width: 15, cell: ({ endOffset }) => endOffset ?? MISSING },
+    { title: 'LAG', width: 15, cell: ({ lag }) => lag ?? MISSING },
+    { title: 'CONSUMER-ID', fits: 15, cell: ({ members }) => members[0]?.memberId ?? MISSING },
+    { title: 'HOST', fits: 15, cell: ({ members }) => members[0]?.host ?? MISSING },
+    { title: 'CLIENT-ID', cell: ({ members }) => members[0]?.clientId ?? MISSING },
+  ]
+  return ['', ...grid(columns, partitions)]
+}
+
+function memberTable({ groupId, members }: GroupDescription, isVerbose: boolean): string[] {
+  const hasInstances = members.some(({ instanceId }) => instanceId !== null)
+  const details = { isShown: isVerbose }
+  const epochOf = ({ epoch }: MemberDescription) => epoch ?? MISSING
+  const columns: Column<MemberDescription>[] = [
+    groupColumn(groupId),
+    { title: 'CONSUMER-ID', fits: 15, cell: ({ memberId }) => memberId },
+    {
+      title: 'GROUP-INSTANCE-ID',
+      fits: 17,
+      isShown: hasInstances,
+      cell: ({ instanceId }) => instanceId ?? '',
+    },
+    { title: 'HOST', fits: 15, cell: ({ host }) => host },
+    { title: 'CLIENT-ID', fits: 15, cell: ({ clientId }) => clientId },
+    { title: '#PARTITIONS', width: 15, cell: ({ assignment }) => assignment.length },
+    { title: 'CURRENT-EPOCH', width: 15, ...details, cell: epochOf },
+    {
+      title: 'CURRENT-ASSIGNMENT',
+      fits: 20,
+      ...details,
+      cell: ({ assignment }) => assigned(assignment) || MISSING,
+    },
+    { title: 'TARGET-EPOCH', width: 15, ...details, cell: epochOf },
+    {
+      title: 'TARGET-ASSIGNMENT',
+      fits: 20,
+      ...details,
+      cell: ({ target }) => assigned(target ?? []) || MISSING,
+    },
+  ]
+  const end = isVerbose ? '' : ' '
+  return ['', ...grid(columns, members).map((line) => line + end)]
+}
+
+function stateTable(described: GroupDescription, isVerbose: boolean): string[] {
+  const { host, port, id } = described.coordinator
+  const columns: Column<GroupDescription>[] = [
+    groupColumn(described.groupId),
+    { title: 'COORDINATOR (ID)', fits: 25, cell: () => `${host}:${port}  (${id})` },
+    { title: 'ASSIGNMENT-STRATEGY', width: 20, cell: ({ assignor }) => assignor || MISSING },
+    { title: 'STATE', width: 20, cell: ({ state }) => state },
+    {
+      title: 'GROUP-EPOCH',
+      width: 15,
+      isShown: isVerbose,
+      cell: ({ epochs }) => epochs?.group ?? MISSING,
+    },
+    {
+      title: 'TARGET-ASSIGNMENT-EPOCH',
+      width: 25,
+      isShown: isVerbose,
+      cell: ({ epochs }) => epochs?.assignment ?? MISSING,
+    },
+    { title: '#MEMBERS', cell: ({ members }) => members.length },
+  ]
+  return ['', ...grid(columns, [described])]
+}
+
+async function resetOffsets(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+  const hasScope = ['topic', 'all-topics', 'from-file'].some((option) => given.has(option))
+  if (!hasScope) {
+    throw new UsageError('One of the reset scopes should be defined: --all-topics, --topic.')
+  }
+  const planned = new Map<string, readonly Position[]>()
+  for (const groupId of await groupsOf(cluster, given)) {
+    const state = await stateForReset(describeConsumerGroups(cluster, [groupId]))
+    if (state !== 'Empty') {
+      context.print(
+        `\nError: Assignments can only be reset if the group '${groupId}' is inactive, but the current state is ${state}.`,
+      )
+      planned.set(groupId, [])
+      continue
+    }
+    const positions = await newPositions(cluster, groupId, given, context, () =>
+      committedOffsets(cluster, groupId),
+    )
+    if (given.has('execute')) await commitOffsets(cluster, { groupId }, positions)
+    planned.set(groupId, positions)
+  }
+  if (!given.has('execute') && !given.has('dry-run')) {
+    context.terminal.complain(
+      'WARN: No offset was changed, because the option --execute is missing.\n',
+    )
+  }
+  printResets(planned, given, context)
+}
+
+async function forgetOffsets(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+  const groupId = given.required('group')
+  const words = given.all('topic')
+  if (words.length === 0) {
+    throw new UsageError('Option [delete-offsets] takes the following options: [topic], [group]')
+  }
+  const statuses: { topic: string; partition: number | string; refusal: Refusal | undefined }[] = []
+  const partitions: TopicPartition[] = []
+  for (const word of words) {
+    try {
+      partitions.push(...(await partitionsOf(cluster, [word])))
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error
+      statuses.push({ topic: word, partition: MISSING, refusal: error })
+    }
+  }
+  const results = await deleteOffsets(cluster, groupId, partitions).catch((error: unknown) => {
+    if (!(error instanceof Refusal)) throw error
+    return partitions.map((partition) => ({ ...partition, refusal: error }))
+  })
+  const failure = results.find(({ refusal }) => refusal !== undefined)?.refusal
+  context.print(
+    failure === undefined
+      ? `Request succeeded for deleting offsets from group ${groupId}.`
+      : `\nError: ${reasonOf(failure)}`,
+  )
+  statuses.push(...results)
+  const columns: Column<(typeof statuses)[number]>[] = [
+    { title: 'TOPIC', width: 15, cell: ({ topic }) => topic },
+    { title: 'PARTITION', width: 10, cell: ({ partition }) => partition },
+    {
+      title: 'STATUS',
+      width: 15,
+      cell: ({ refusal }) => (refusal === undefined ? 'Successful' : `Error: ${javaText(refusal)}`),
+    },
+  ]
+  for (const line of ['', ...grid(columns, statuses)]) context.print(line)
+}
+
+function reasonOf({ code, message }: Refusal): string {
+  if (isOfGroup(code)) return message
+  return OF_PARTITIONS.has(code)
+    ? 'Encountered some partition-level error, see the follow-up details.'
+    : `Encountered some unknown error: ${errorName(code)}`
+}
+
+const OF_PARTITIONS: ReadonlySet<number> = new Set([
+  ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC,
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+])

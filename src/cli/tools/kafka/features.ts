@@ -1,0 +1,135 @@
+import { describeFeatures, FeatureChange, updateFeatures } from '../../../client/cluster-info.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { Given } from '../options.ts'
+import { connect, controllerOptions, type KafkaTool } from './kafka-tool.ts'
+
+const METADATA = 'metadata.version'
+/** The releases of the metadata.version levels, starting with level 1. */
+const METADATA_VERSIONS = [
+  ...['3.0-IV1', '3.1-IV0', '3.2-IV0', '3.3-IV0', '3.3-IV1', '3.3-IV2', '3.3-IV3', '3.4-IV0'],
+  ...['3.5-IV0', '3.5-IV1', '3.5-IV2', '3.6-IV0', '3.6-IV1', '3.6-IV2', '3.7-IV0', '3.7-IV1'],
+  ...['3.7-IV2', '3.7-IV3', '3.7-IV4', '3.8-IV0', '3.9-IV0', '4.0-IV0', '4.0-IV1', '4.0-IV2'],
+  ...['4.0-IV3', '4.1-IV0', '4.1-IV1', '4.2-IV0', '4.2-IV1', '4.3-IV0', '4.4-IV0', '4.4-IV1'],
+  '4.4-IV2',
+]
+/** What a release sets besides metadata.version, and the level of that from which it does. */
+const RELEASE_FEATURES = [
+  { name: 'eligible.leader.replicas.version', level: 1, from: 26 },
+  { name: 'group.version', level: 1, from: 22 },
+  { name: 'kraft.version', level: 1, from: 21 },
+  { name: 'share.version', level: 1, from: 28 },
+  { name: 'share.version', level: 2, from: 31 },
+  { name: 'streams.version', level: 1, from: 29 },
+  { name: 'transaction.version', level: 2, from: 24 },
+] as const
+
+const DONE = {
+  upgrade: ['was upgraded', 'can be upgraded'],
+  downgrade: ['was downgraded', 'can be downgraded'],
+  disable: ['was disabled', 'can be disabled'],
+} as const
+type Change = keyof typeof DONE
+
+export const kafkaFeatures: KafkaTool = {
+  summary: 'Describes and changes the feature levels of a cluster.',
+  usage: 'describe | upgrade | downgrade | disable [OPTIONS]',
+  options: {
+    ...controllerOptions,
+    feature: {
+      short: 'f',
+      argument: 'NAME=LEVEL',
+      doc: 'the feature, and its level for upgrade and downgrade; repeatable',
+    },
+    'release-version': {
+      argument: 'VERSION',
+      doc: 'set all features to their levels in this release of Kafka, such as 4.2',
+    },
+    metadata: { argument: 'LEVEL', doc: 'short for --feature metadata.version=LEVEL' },
+    unsafe: { doc: 'allow downgrades that may lose metadata' },
+    'dry-run': { doc: 'only check whether the change is possible' },
+  },
+  takesLastValue: true,
+  className: 'org.apache.kafka.tools.FeatureCommand',
+  failure: { prefix: '', to: 'error' },
+  async run(given, context) {
+    const [command = '', extra] = given.words
+    if (extra !== undefined) throw new UsageError(`unexpected argument "${extra}"`)
+    const change = (['upgrade', 'downgrade', 'disable'] as const).find((each) => each === command)
+    if (command !== 'describe' && change === undefined) {
+      throw new UsageError('expected describe, upgrade, downgrade or disable')
+    }
+    const levels = change === undefined ? new Map<string, number>() : levelsOf(given, change)
+    const cluster = await connect(given, context)
+    if (change === undefined) {
+      const { features, epoch } = await describeFeatures(cluster)
+      for (const { name, minSupported, maxSupported, level } of features) {
+        const cells = [
+          `Feature: ${name}`.padEnd(50),
+          `SupportedMinVersion: ${levelName(name, minSupported)}`.padEnd(37),
+          `SupportedMaxVersion: ${levelName(name, maxSupported)}`.padEnd(37),
+          `FinalizedVersionLevel: ${levelName(name, level)}`.padEnd(39),
+          `Epoch: ${epoch}`,
+        ]
+        context.print(cells.join(' '))
+      }
+      return
+    }
+    const isDry = given.has('dry-run')
+    await updateFeatures(cluster, levels, codeOf(change, given.has('unsafe')), isDry)
+    for (const [name, level] of [...levels].sort()) {
+      const outcome = DONE[change][isDry ? 1 : 0]
+      const to = change === 'disable' ? '' : ` to ${level}`
+      context.print(`${name} ${outcome}${to}.`)
+    }
+  },
+}
+
+function codeOf(change: Change, isUnsafe: boolean) {
+  if (change === 'upgrade') return FeatureChange.upgrade
+  return isUnsafe ? FeatureChange.unsafeDowngrade : FeatureChange.safeDowngrade
+}
+
+function levelsOf(given: Given, change: Change): Map<string, number> {
+  const metadata = given.one('metadata')
+  const release = given.one('release-version')
+  if (release !== undefined && change !== 'disable') {
+    if (metadata === undefined && !given.has('feature')) return levelsOfRelease(release, change)
+    throw new UsageError('Can not specify `release-version` with other feature flags.')
+  }
+  const words = [
+    ...given.all('feature'),
+    ...(metadata === undefined ? [] : [`${METADATA}=${metadata}`]),
+  ]
+  if (words.length === 0) throw new UsageError('You must specify at least one feature to change.')
+  return new Map(
+    words.map((word) => {
+      const [name = '', text = ''] = word.split('=')
+      if (change === 'disable') return [name, 0]
+      const level = (name === METADATA ? releaseLevel(text) : undefined) ?? Number(text)
+      if (text !== '' && Number.isInteger(level)) return [name, level]
+      throw new UsageError(`Can't parse feature=level string ${word}`)
+    }),
+  )
+}
+
+function levelsOfRelease(release: string, change: Change): Map<string, number> {
+  const metadata = releaseLevel(release)
+  if (metadata === undefined) throw new UsageError(`Unknown metadata.version '${release}'`)
+  const levels = new Map([[METADATA, metadata]])
+  for (const { name, level, from } of RELEASE_FEATURES) {
+    if (metadata >= from) levels.set(name, level)
+    else if (change === 'downgrade' && !levels.has(name)) levels.set(name, 0)
+  }
+  return levels
+}
+
+/** Returns the level of metadata.version for `4.2-IV1`, or for the last one of `4.2`. */
+function releaseLevel(release: string): number | undefined {
+  const index = METADATA_VERSIONS.findLastIndex((each) => each.startsWith(release))
+  return release.includes('.') && index >= 0 ? index + 1 : undefined
+}
+
+function levelName(feature: string, level: number): string {
+  const release = feature === METADATA ? METADATA_VERSIONS[level - 1] : undefined
+  return release ?? String(level)
+}

@@ -1,0 +1,100 @@
+import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
+import type { TopicPartition } from '../../../client/topic-partition.ts'
+import { listTopics } from '../../../client/topics.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { Given } from '../options.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { topicFilter } from './topic-filter.ts'
+
+const TIMES: ReadonlyMap<string, number> = new Map([
+  ['latest', OffsetTime.latest],
+  ['earliest', OffsetTime.earliest],
+  ['max-timestamp', OffsetTime.maxTimestamp],
+  ['earliest-local', OffsetTime.earliestLocal],
+  ['latest-tiered', OffsetTime.latestTiered],
+])
+
+export const kafkaGetOffsets: KafkaTool = {
+  summary: 'Prints an offset of each partition, as TOPIC:PARTITION:OFFSET.',
+  options: {
+    ...connectionOptions,
+    topic: { argument: 'REGEX', doc: 'only these topics' },
+    partitions: { argument: 'N,…', doc: 'only these partitions' },
+    'topic-partitions': {
+      argument: 'REGEX:N,…',
+      doc: 'only these; N can also be FROM-TO (excluding TO), FROM- or -TO',
+    },
+    time: {
+      argument: 'TIME',
+      doc: 'latest (-1), earliest (-2), max-timestamp (-3), or milliseconds since 1970 (default: latest)',
+    },
+    'exclude-internal-topics': { doc: 'omit internal topics' },
+  },
+  className: 'org.apache.kafka.tools.GetOffsetShell',
+  failure: { prefix: 'Error occurred: ', to: 'error' },
+  async run(given, context) {
+    const time = timeOf(given.one('time') ?? 'latest')
+    const isMeant = filterOf(given)
+    const cluster = await connect(given, context)
+    const partitions = (await listTopics(cluster))
+      .filter(({ isInternal }) => !(isInternal && given.has('exclude-internal-topics')))
+      .flatMap(({ name: topic, partitionCount }) =>
+        Array.from({ length: partitionCount }, (_, partition) => ({ topic, partition })),
+      )
+      .filter(isMeant)
+    if (partitions.length === 0) {
+      throw new ToolFailure('Could not match any topic-partitions with the specified filters')
+    }
+    const answers = await listOffsets(
+      cluster,
+      partitions.map((partition) => ({ ...partition, time })),
+    )
+    const lines = answers
+      .filter(({ offset }) => offset >= 0)
+      .map(({ topic, partition, offset }) => ({
+        key: `${topic}-${partition}`,
+        topic,
+        partition,
+        offset,
+      }))
+      .sort((left, right) => (left.key < right.key ? -1 : 1))
+    for (const { topic, partition, offset } of lines)
+      context.print(`${topic}:${partition}:${offset}`)
+  },
+}
+
+function timeOf(text: string): number {
+  const time = TIMES.get(text) ?? (/^-?\d{1,15}$/.test(text) ? Number(text) : undefined)
+  if (time !== undefined) return time
+  throw new ToolFailure(
+    `Malformed time argument ${text}. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered, or a specified long format timestamp`,
+  )
+}
+
+type Filter = (partition: TopicPartition) => boolean
+
+function filterOf(given: Given): Filter {
+  const rules = given.one('topic-partitions')
+  if (rules === undefined) {
+    const topic = given.one('topic')
+    const isTopic = topic === undefined ? () => true : topicFilter(topic)
+    const numbers = given.one('partitions')?.split(',').map(Number)
+    return ({ topic: name, partition }) => isTopic(name) && (numbers?.includes(partition) ?? true)
+  }
+  if (given.has('topic') || given.has('partitions')) {
+    throw new ToolFailure('--topic-partitions cannot be used with --topic or --partitions')
+  }
+  const filters = rules.split(',').map(ruleOf)
+  return (partition) => filters.some((isMeant) => isMeant(partition))
+}
+
+function ruleOf(text: string): Filter {
+  const match = /^([^:,]*)(?::(\d*)(-?)(\d*))?$/.exec(text)
+  if (match === null) throw new UsageError(`"${text}" is not of the form REGEX:PARTITIONS`)
+  const [, name = '', from = '', dash = '', to = ''] = match
+  const isTopic = name === '' ? () => true : topicFilter(name)
+  const first = from === '' ? 0 : Number(from)
+  const end = dash === '' ? (from === '' ? Infinity : first + 1) : to === '' ? Infinity : Number(to)
+  return ({ topic, partition }) => isTopic(topic) && partition >= first && partition < end
+}

@@ -1,0 +1,81 @@
+import { ErrorCode } from '#protocol'
+import type { Refusal } from '../../../client/broker-error.ts'
+import { type GroupListing, listGroups } from '../../../client/groups.ts'
+import type { Cluster } from '../../../client/kafka-client.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+import type { Given } from '../options.ts'
+import { type Column, grid } from './columns.ts'
+import { javaText } from './exceptions.ts'
+
+/** Parses `--state empty,stable`. Throws `UsageError` if a state is not one of `valid`. */
+export function statesOf(given: Given, valid: readonly string[]): string[] {
+  return wordsOf(given.one('state')).map((text) => {
+    const state = valid.find((each) => each.toLowerCase() === text.toLowerCase())
+    if (state !== undefined) return state
+    throw new UsageError(`Invalid state list '${text}'. Valid states are: ${valid.join(', ')}`)
+  })
+}
+
+export function wordsOf(text = ''): string[] {
+  const words = text.split(',').map((word) => word.trim())
+  return words.filter((word) => word !== '')
+}
+
+/** Prints the groups of one type, with --state as a table. `states` are those that such a group can have. */
+export async function printGroups(
+  cluster: Cluster,
+  type: 'share' | 'streams',
+  states: readonly string[],
+  given: Given,
+  { print }: ToolContext,
+): Promise<void> {
+  const groups = await listGroups(cluster, { states: statesOf(given, states), types: [type] })
+  if (!given.has('state')) {
+    for (const { groupId } of groups) print(groupId)
+    return
+  }
+  const columns: Column<GroupListing>[] = [
+    { title: 'GROUP', fits: 15, cell: ({ groupId }) => groupId },
+    { title: 'STATE', cell: ({ state }) => state },
+  ]
+  for (const line of grid(columns, groups)) print(line)
+}
+
+/** The first column of tables about one group. */
+export function groupColumn(groupId: string): Column<unknown> {
+  return { title: 'GROUP', width: Math.max(15, groupId.length), cell: () => groupId }
+}
+
+/** Prints the results of `deleteGroups`. */
+export function printDeletion(
+  kind: 'consumer' | 'share',
+  results: ReadonlyMap<string, Refusal | undefined>,
+  print: (line: string) => void,
+): void {
+  const deleted = [...results].flatMap(([id, refusal]) => (refusal ? [] : `'${id}'`)).join(', ')
+  const failures = [...results].flatMap(([groupId, refusal]) =>
+    refusal === undefined
+      ? []
+      : [`* Group '${groupId}' could not be deleted due to: ${javaText(refusal)}`],
+  )
+  if (failures.length === 0) {
+    print(`Deletion of requested ${kind} groups (${deleted}) was successful.`)
+    return
+  }
+  print(`\nError: Deletion of some ${kind} groups failed:`)
+  for (const failure of failures) print(failure)
+  if (deleted !== '') print(`\nThese ${kind} groups were deleted successfully: ${deleted}`)
+}
+
+/** Reports whether --delete-offsets prints the message of an error as the reason for everything. */
+export function isOfGroup(errorCode: number): boolean {
+  return OF_GROUPS.has(errorCode)
+}
+
+const OF_GROUPS: ReadonlySet<number> = new Set([
+  ErrorCode.INVALID_GROUP_ID,
+  ErrorCode.GROUP_ID_NOT_FOUND,
+  ErrorCode.GROUP_AUTHORIZATION_FAILED,
+  ErrorCode.NON_EMPTY_GROUP,
+])

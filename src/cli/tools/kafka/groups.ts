@@ -1,0 +1,49 @@
+import { type GroupListing, listGroups } from '../../../client/groups.ts'
+import { UsageError } from '../../usage-error.ts'
+import { type Column, capitalized, grid, widthOf } from './columns.ts'
+import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+
+const TYPES = ['classic', 'consumer', 'share', 'streams'] as const
+
+export const kafkaGroups: KafkaTool = {
+  summary: 'Lists groups of every kind.',
+  options: {
+    ...connectionOptions,
+    list: { doc: 'accepted; this is what the tool does anyway' },
+    'group-type': { argument: 'TYPE', doc: TYPES.join(', ') },
+    protocol: {
+      argument: 'NAME',
+      doc: 'only groups of this protocol, such as consumer or connect',
+    },
+    consumer: { doc: 'only consumer groups' },
+    share: { doc: 'only share groups' },
+    streams: { doc: 'only streams groups' },
+  },
+  className: 'org.apache.kafka.tools.GroupsCommand',
+  failure: { prefix: 'Error while executing groups command : ', to: 'output' },
+  async run(given, context) {
+    if (!given.has('list')) {
+      throw new UsageError('Command must include exactly one action: --list.')
+    }
+    const type = ['share', 'streams'].find((each) => given.has(each)) ?? given.one('group-type')
+    if (type !== undefined && !TYPES.some((each) => each === type.toLowerCase())) {
+      throw new UsageError(`--group-type must be one of ${TYPES.join(', ')}, not "${type}"`)
+    }
+    const protocol = given.has('consumer') ? 'consumer' : given.one('protocol')
+    const cluster = await connect(given, context)
+    const groups = (await listGroups(cluster)).filter(
+      (group) =>
+        (type === undefined || group.type.toLowerCase() === type.toLowerCase()) &&
+        (protocol === undefined || group.protocolType === protocol),
+    )
+    const ids = groups.map(({ groupId }) => groupId)
+    const width = widthOf(20, ids)
+    const columns: Column<GroupListing>[] = [
+      { title: 'GROUP', width, cell: ({ groupId }) => groupId },
+      { title: 'TYPE', width, cell: (group) => capitalized(group.type) },
+      // In Kafka's table, the last cells are one character wider than their title.
+      { title: 'PROTOCOL', width, cell: ({ protocolType }) => `${protocolType.padEnd(width)} ` },
+    ]
+    for (const line of grid(columns, groups)) context.print(line)
+  },
+}

@@ -1,0 +1,88 @@
+import type { Cluster } from '../../../client/kafka-client.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+import type { Given, ToolOptions } from '../options.ts'
+
+/** A program of Kafka's bin folder. */
+export interface KafkaTool {
+  readonly summary: string
+  /** Arguments after the name of the tool, if it takes more than options. */
+  readonly usage?: string
+  readonly options: ToolOptions
+  /** Whether the last value of a repeated option counts. In most of Kafka's tools, an option with one value cannot be repeated. */
+  readonly takesLastValue?: true
+  /** Throws `UsageError` for an invalid command line. All other errors are reported as `failure` describes. */
+  readonly run: (given: Given, context: ToolContext) => Promise<void>
+  /** The Java class that appears in the tool's log lines. */
+  readonly className: string
+  readonly failure: {
+    /** Printed before the reason of a failure. */
+    readonly prefix: string | ((args: readonly string[]) => string)
+    /** Whether failures are printed to standard output or standard error. */
+    readonly to: 'output' | 'error'
+    /** Whether the name of Java's exception precedes its message. */
+    readonly namesException?: boolean | ((args: readonly string[]) => boolean)
+    /** Default: 1. Some of Kafka's tools exit with 0 even after a failure. */
+    readonly exitCode?: number
+  }
+}
+
+export const connectionOptions = {
+  'bootstrap-server': {
+    argument: 'HOST:PORT,…',
+    aliases: ['broker-list'],
+    doc: 'brokers to connect to (default: KAFKA_BROKERS or localhost:9092)',
+  },
+  'command-config': {
+    argument: 'FILE',
+    doc: 'client properties: TLS, SASL, timeouts',
+  },
+  zookeeper: {
+    argument: 'HOST:PORT',
+    doc: 'accepted, without effect, for scripts from before Kafka 3',
+  },
+} as const satisfies ToolOptions
+
+/** The options of tools that can ask controllers, too. */
+export const controllerOptions = {
+  ...connectionOptions,
+  'bootstrap-controller': {
+    argument: 'HOST:PORT,…',
+    doc: 'controllers to connect to, in place of brokers',
+  },
+} as const satisfies ToolOptions
+
+/** What a tool does for an option such as --list. */
+export type Action = (cluster: Cluster, given: Given, context: ToolContext) => Promise<void>
+
+/** Returns the only action of the command line. Throws `UsageError`, with all of them as Kafka lists them. */
+export function chosenAction<Name extends string>(
+  given: Given,
+  actions: readonly Name[],
+  list: string,
+): Name {
+  const [action, another] = actions.filter((each) => given.has(each))
+  if (action !== undefined && another === undefined) return action
+  throw new UsageError(`Command must include exactly one action: ${list}`)
+}
+
+/**
+ * Throws `UsageError` if both options of a pair are given. If one of them were ignored, the tool could change or delete more than
+ * was meant.
+ */
+export function refuseTogether(
+  given: Given,
+  pairs: readonly (readonly [option: string, other: string])[],
+): void {
+  const pair = pairs.find(([option, other]) => given.has(option) && given.has(other))
+  if (pair === undefined) return
+  throw new UsageError(`Option "[${pair[0]}]" can't be used with option "[${pair[1]}]"`)
+}
+
+/** Connects to the cluster of `connectionOptions` or `controllerOptions`. */
+export function connect(given: Given, context: ToolContext) {
+  refuseTogether(given, [['bootstrap-controller', 'bootstrap-server']])
+  const properties = context.properties(given.one('command-config'))
+  const servers = given.one('bootstrap-controller') ?? given.one('bootstrap-server')
+  return context.connect(servers, properties)
+}

@@ -1,0 +1,94 @@
+import { ErrorCode } from '#protocol'
+import { Refusal } from '../../../client/broker-error.ts'
+import { type Election, electLeaders } from '../../../client/elections.ts'
+import { partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+import { partitionsInFile } from '../json-file.ts'
+import type { Given } from '../options.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import { javaText } from './exceptions.ts'
+import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+
+export const kafkaLeaderElection: KafkaTool = {
+  summary: 'Elects new leaders for partitions.',
+  options: {
+    ...connectionOptions,
+    'command-config': {
+      argument: 'FILE',
+      aliases: ['admin.config'],
+      doc: 'client properties',
+    },
+    'election-type': {
+      argument: 'TYPE',
+      doc: 'preferred: the first replica; unclean: any replica if there is no leader, which may lose records',
+    },
+    topic: { argument: 'NAME', doc: 'with --partition' },
+    partition: { argument: 'N', doc: 'with --topic' },
+    'path-to-json-file': {
+      argument: 'FILE',
+      doc: '{"partitions": [{"topic": "t", "partition": 0}]}',
+    },
+    'all-topic-partitions': { doc: 'all partitions that need an election' },
+  },
+  className: 'org.apache.kafka.tools.LeaderElectionCommand',
+  failure: { prefix: '', to: 'error' },
+  async run(given, context) {
+    const type = given.required('election-type').toLowerCase()
+    if (type !== 'preferred' && type !== 'unclean') {
+      throw new UsageError('--election-type must be preferred or unclean')
+    }
+    const partitions = partitionsOf(given, context)
+    const cluster = await connect(given, context)
+    const elections = await electLeaders(cluster, type, partitions).catch((error: unknown) => {
+      const isRefused =
+        error instanceof Refusal && error.code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+      if (!isRefused) throw error
+      const reason = 'Not authorized to perform leader election'
+      // Java's tool prints the reason on both outputs, too.
+      context.print(reason)
+      throw new ToolFailure(reason)
+    })
+    const isNoop = ({ refusal }: Election) => refusal?.code === ErrorCode.ELECTION_NOT_NEEDED
+    const elected = elections.filter(({ refusal }) => refusal === undefined)
+    const idle = elections.filter(isNoop)
+    const failed = elections.filter((each) => each.refusal !== undefined && !isNoop(each))
+    const kind = type.toUpperCase()
+    if (elected.length > 0) {
+      const names = named(elected)
+      context.print(`Successfully completed leader election (${kind}) for partitions ${names}`)
+    }
+    if (idle.length > 0 && partitions !== undefined) {
+      context.print(`Valid replica already elected for partitions ${named(idle)}`)
+    }
+    for (const each of failed) {
+      const why = each.refusal === undefined ? '' : javaText(each.refusal)
+      context.print(
+        `Error completing leader election (${kind}) for partition: ${named([each])}: ${why}`,
+      )
+    }
+    if (failed.length > 0) {
+      throw new ToolFailure(`${failed.length} replica(s) could not be elected`)
+    }
+  },
+}
+
+function partitionsOf(given: Given, context: ToolContext): TopicPartition[] | undefined {
+  const scopes = ['topic', 'path-to-json-file', 'all-topic-partitions'].filter((option) =>
+    given.has(option),
+  )
+  if (scopes.length !== 1) {
+    throw new UsageError(
+      'One and only one of the following options is required: --topic, --path-to-json-file, --all-topic-partitions',
+    )
+  }
+  const file = given.one('path-to-json-file')
+  if (file !== undefined) return partitionsInFile(context, file)
+  const topic = given.one('topic')
+  if (topic === undefined) return undefined
+  return [{ topic, partition: given.requiredNumber('partition') }]
+}
+
+function named(partitions: readonly TopicPartition[]): string {
+  return partitions.map(partitionKey).join(', ')
+}

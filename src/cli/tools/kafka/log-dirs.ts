@@ -1,0 +1,62 @@
+import { ErrorCode } from '#protocol'
+import { Refusal } from '../../../client/broker-error.ts'
+import { describeLogDirs, type LogDirectory } from '../../../client/log-dirs.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import { exceptionOf } from './exceptions.ts'
+import { wordsOf } from './group-actions.ts'
+import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+
+export const kafkaLogDirs: KafkaTool = {
+  summary: 'Describes the log directories of brokers as JSON.',
+  options: {
+    ...connectionOptions,
+    describe: { doc: 'accepted; this is what the tool does anyway' },
+    'topic-list': { argument: 'NAME,…', doc: 'only these topics' },
+    'broker-list': { argument: 'ID,…', doc: 'only these brokers' },
+  },
+  className: 'org.apache.kafka.tools.LogDirsCommand',
+  failure: { prefix: '', to: 'error' },
+  async run(given, context) {
+    const cluster = await connect(given, context)
+    const topics = new Set(wordsOf(given.one('topic-list')))
+    const existing = (await cluster.patiently(() => cluster.nodes())).map(({ id }) => id)
+    const wanted = wordsOf(given.one('broker-list')).map(Number)
+    const missing = wanted.filter((id) => !existing.includes(id))
+    if (missing.length > 0) {
+      throw new ToolFailure(
+        `ERROR: The given brokers do not exist from --broker-list: ${missing}. Current existent brokers: ${existing}`,
+      )
+    }
+    const ids = wanted.length === 0 ? existing : wanted
+    context.print('Querying brokers for log directories information')
+    const brokers = await describeLogDirs(cluster, ids)
+    context.print(`Received log directory information from brokers ${ids.join(',')}`)
+    context.print(
+      JSON.stringify({
+        brokers: brokers.map(({ brokerId, directories }) => ({
+          broker: brokerId,
+          logDirs: directories.map((directory) => shown(directory, topics)),
+        })),
+        version: 1,
+      }),
+    )
+  },
+}
+
+function shown(directory: LogDirectory, wanted: ReadonlySet<string>) {
+  const { errorCode, logDir, topics } = directory
+  return {
+    partitions: topics
+      .filter(({ name }) => wanted.size === 0 || wanted.has(name))
+      .flatMap(({ name, partitions }) =>
+        partitions.map(({ partitionIndex, partitionSize, offsetLag, isFutureKey }) => ({
+          partition: `${name}-${partitionIndex}`,
+          size: partitionSize,
+          offsetLag,
+          isFuture: isFutureKey,
+        })),
+      ),
+    error: errorCode === ErrorCode.NONE ? null : exceptionOf(new Refusal(errorCode)),
+    logDir,
+  }
+}

@@ -1,0 +1,189 @@
+import { ZERO_UUID } from '#protocol'
+import { hostPort, isAllInterfaces } from '../../../base/host-port.ts'
+import { describeCluster } from '../../../client/cluster-info.ts'
+import type { Cluster } from '../../../client/kafka-client.ts'
+import {
+  addVoter,
+  type ControllerListener,
+  describeQuorum,
+  type Quorum,
+  type QuorumReplica,
+  removeVoter,
+} from '../../../client/quorum.ts'
+import type { BrokerConfig } from '../../../config/broker-config.ts'
+import { ConfigError } from '../../../config/config-error.ts'
+import { listenersOf } from '../../../config/listeners.ts'
+import { hasRole } from '../../../config/node-roles.ts'
+import { NodeDisk } from '../../../env/node/disk.ts'
+import { hostname } from '../../../env/node/network-host.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+import type { Given } from '../options.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import { table } from './columns.ts'
+import { connect, controllerOptions, type KafkaTool } from './kafka-tool.ts'
+import { directoriesOf, metaOf, serverConfig } from './server-config.ts'
+
+export const kafkaMetadataQuorum: KafkaTool = {
+  summary: 'Describes the metadata quorum, and gives votes to controllers or removes them.',
+  usage: 'describe | add-controller | remove-controller',
+  options: {
+    ...controllerOptions,
+    'command-config': {
+      argument: 'FILE',
+      doc: 'client properties; for add-controller, the server.properties of the controller to add',
+    },
+    status: { doc: 'describe the leader, the voters and the observers' },
+    replication: { doc: 'describe how far each replica of the metadata log is' },
+    'human-readable': { doc: 'with --replication: show how long ago, not when' },
+    'controller-id': { short: 'i', argument: 'ID', doc: 'the controller to remove' },
+    'controller-directory-id': {
+      short: 'd',
+      argument: 'ID',
+      doc: 'the id of its metadata directory, as --replication shows it',
+    },
+    'dry-run': { doc: 'only print what would be done' },
+  },
+  takesLastValue: true,
+  className: 'org.apache.kafka.tools.MetadataQuorumCommand',
+  failure: { prefix: '', to: 'error' },
+  async run(given, context) {
+    const [command, extra] = given.words
+    if (extra !== undefined) throw new UsageError(`unexpected argument "${extra}"`)
+    const cluster = await connect(given, context)
+    if (command === 'describe') context.print(await describe(cluster, given, context))
+    else if (command === 'add-controller') context.print(await add(cluster, given, context))
+    else if (command === 'remove-controller') context.print(await remove(cluster, given))
+    else throw new UsageError('expected describe, add-controller or remove-controller')
+  },
+}
+
+async function describe(cluster: Cluster, given: Given, { world }: ToolContext): Promise<string> {
+  const isReadable = given.has('human-readable')
+  if (given.has('status') === given.has('replication')) {
+    throw new UsageError('describe needs either --status or --replication')
+  }
+  if (given.has('replication')) {
+    const quorum = await describeQuorum(cluster)
+    return replicationOf(quorum, isReadable ? world.clock.now() : undefined)
+  }
+  if (isReadable) {
+    throw new UsageError('The option --human-readable is only supported along with --replication')
+  }
+  const { clusterId } = await describeCluster(cluster)
+  return statusOf(clusterId, await describeQuorum(cluster))
+}
+
+function statusOf(clusterId: string, quorum: Quorum): string {
+  const { leader, leaderEpoch, highWatermark, voters, observers } = quorum
+  const last = voters.reduce((least, each) =>
+    each.logEndOffset < least.logEndOffset ? each : least,
+  )
+  const isKnown = leader.lastCaughtUpMs >= 0 && last.lastCaughtUpMs >= 0
+  const lagMs = isKnown ? leader.lastCaughtUpMs - last.lastCaughtUpMs : -1
+  const facts = [
+    ['ClusterId', clusterId],
+    ['LeaderId', leader.id],
+    ['LeaderEpoch', leaderEpoch],
+    ['HighWatermark', highWatermark],
+    ['MaxFollowerLag', leader.logEndOffset - last.logEndOffset],
+    ['MaxFollowerLagTimeMs', last === leader ? 0 : lagMs],
+    ['CurrentVoters', `[${voters.map(replicaText).join(', ')}]`],
+    ['CurrentObservers', `[${observers.map(replicaText).join(', ')}]`],
+  ]
+  return facts.map(([name, value]) => `${name}:`.padEnd(24) + value).join('\n')
+}
+
+function replicaText({ id, directoryId, listeners }: QuorumReplica): string {
+  const endpoints = listeners.map((listener) => `"${listenerText(listener)}"`).join(', ')
+  const facts = [
+    `"id": ${id}`,
+    ...(directoryId === ZERO_UUID ? [] : [`"directoryId": "${directoryId}"`]),
+    ...(endpoints === '' ? [] : [`"endpoints": [${endpoints}]`]),
+  ]
+  return `{${facts.join(', ')}}`
+}
+
+function listenerText({ name, host, port }: ControllerListener): string {
+  return `${name}://${hostPort(host, port)}`
+}
+
+/** `nowMs` is undefined if times are printed as they are. */
+function replicationOf({ leader, voters, observers }: Quorum, nowMs: number | undefined): string {
+  const time = (atMs: number) => {
+    if (nowMs === undefined || atMs < 0) return String(atMs)
+    if (atMs <= nowMs) return `${nowMs - atMs} ms ago`
+    throw new ToolFailure(
+      `Error while computing relative time, possible drift in system clock.\nCurrent timestamp is ${nowMs}, that of a replica is ${atMs}`,
+    )
+  }
+  const cells = (replica: QuorumReplica, status: string) => [
+    replica.id,
+    replica.directoryId,
+    replica.logEndOffset,
+    leader.logEndOffset - replica.logEndOffset,
+    time(replica.lastFetchMs),
+    time(replica.lastCaughtUpMs),
+    status,
+  ]
+  const times = ['LastFetchTimestamp', 'LastCaughtUpTimestamp']
+  return table(
+    ['NodeId', 'DirectoryId', 'LogEndOffset', 'Lag', ...times, 'Status'],
+    [
+      cells(leader, 'Leader'),
+      ...voters.filter((each) => each !== leader).map((each) => cells(each, 'Follower')),
+      ...observers.map((each) => cells(each, 'Observer')),
+    ],
+  )
+}
+
+async function add(cluster: Cluster, given: Given, context: ToolContext): Promise<string> {
+  const path = given.one('command-config')
+  if (path === undefined) {
+    throw new UsageError(
+      'add-controller needs the configuration of the controller in --command-config',
+    )
+  }
+  const config = serverConfig(path, context)
+  if (!hasRole(config, 'controller')) {
+    throw new ToolFailure(`${path} is not the configuration of a controller`)
+  }
+  const id = config.get('node.id')
+  const [first = ''] = directoriesOf(config)
+  const directory = config.get('metadata.log.dir') ?? first
+  const directoryId = metaOf(new NodeDisk(), directory)?.directoryId
+  if (directoryId === undefined) {
+    throw new ToolFailure(`Unable to read meta.properties from ${directory}`)
+  }
+  const listeners = controllerListeners(config)
+  const isDry = given.has('dry-run')
+  if (!isDry) await addVoter(cluster, { id, directoryId }, listeners)
+  const endpoints = listeners.map(listenerText).join(', ')
+  return `${isDry ? 'DRY RUN of adding' : 'Added'} controller ${id} with directory id ${directoryId} and endpoints: ${endpoints}`
+}
+
+function controllerListeners(config: BrokerConfig): ControllerListener[] {
+  try {
+    return listenersOf(config)
+      .filter(({ isController }) => isController)
+      .map(({ name, host, port, advertised }) => {
+        const told = advertised ?? { host, port }
+        return { name, host: isAllInterfaces(told.host) ? hostname() : told.host, port: told.port }
+      })
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error
+    throw new ToolFailure(error.message)
+  }
+}
+
+async function remove(cluster: Cluster, given: Given): Promise<string> {
+  const id = given.number('controller-id')
+  if (id === undefined) throw new UsageError('argument --controller-id/-i is required')
+  const directoryId = given.required('controller-directory-id')
+  if (!/^[\w-]{22}$/.test(directoryId)) {
+    throw new UsageError(`--controller-directory-id must be a UUID in base64, not "${directoryId}"`)
+  }
+  const isDry = given.has('dry-run')
+  if (!isDry) await removeVoter(cluster, { id, directoryId })
+  return `${isDry ? 'DRY RUN of removing' : 'Removed'} KRaft controller ${id} with directory id ${directoryId}`
+}

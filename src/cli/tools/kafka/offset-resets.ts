@@ -1,0 +1,175 @@
+import { ErrorCode } from '#protocol'
+import { Refusal } from '../../../client/broker-error.ts'
+import type { GroupDescription } from '../../../client/group-descriptions.ts'
+import {
+  type Destination,
+  type GroupPosition,
+  plannedOffsets,
+  withinLogs,
+} from '../../../client/group-offsets.ts'
+import type { Cluster } from '../../../client/kafka-client.ts'
+import { Leaders } from '../../../client/leaders.ts'
+import { startingPoints } from '../../../client/starting-points.ts'
+import {
+  type Position,
+  partitionKey,
+  type TopicPartition,
+} from '../../../client/topic-partition.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+import { durationOf, momentOf } from '../moments.ts'
+import type { Given, ToolOptions } from '../options.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import { type Column, grid } from './columns.ts'
+import { partitionsOf } from './partition-words.ts'
+
+/** Options of --reset-offsets for groups of every kind. */
+export const resetOptions = {
+  'dry-run': { doc: 'with --reset-offsets: only show the result' },
+  execute: { doc: 'with --reset-offsets: change the offsets' },
+  export: { doc: 'print the offsets as CSV, for --from-file' },
+  'to-earliest': { doc: 'reset to the earliest record' },
+  'to-latest': { doc: 'reset to the end of the log' },
+  'to-current': { doc: 'reset to the committed offset' },
+  'to-offset': { argument: 'N', doc: 'reset to this offset' },
+  'to-datetime': {
+    argument: 'YYYY-MM-DDTHH:mm:SS.sss',
+    doc: 'reset to the first record since this time',
+  },
+  'from-file': { argument: 'FILE', doc: 'reset to the offsets in a file of --export' },
+} as const satisfies ToolOptions
+
+/** Offsets can also be reset for a group that does not exist yet; its state is 'Empty'. */
+export async function stateForReset(described: Promise<GroupDescription[]>): Promise<string> {
+  try {
+    const [group] = await described
+    return group?.state ?? 'Empty'
+  } catch (error) {
+    if (error instanceof Refusal && error.code === ErrorCode.GROUP_ID_NOT_FOUND) return 'Empty'
+    throw error
+  }
+}
+
+/** Returns the new offsets of a group. `current` returns the partitions of --all-topics and the offsets of --to-current. */
+export async function newPositions(
+  cluster: Cluster,
+  groupId: string,
+  given: Given,
+  context: ToolContext,
+  current: () => Promise<readonly GroupPosition[]>,
+): Promise<readonly Position[]> {
+  if (given.has('from-file')) {
+    const positions = positionsFromFile(given, context, groupId)
+    if (positions.length === 0) context.print(`\nError: No reset plan for group ${groupId} found.`)
+    return withinLogs(cluster, positions)
+  }
+  const destination = destinationOf(given, context)
+  const partitions = given.has('all-topics')
+    ? await current()
+    : await partitionsOf(cluster, given.all('topic'))
+  await requireExisting(cluster, partitions)
+  const positions = await plannedOffsets(cluster, partitions, destination, current).catch(
+    (error: unknown) => {
+      throw error instanceof RangeError ? new UsageError(error.message) : error
+    },
+  )
+  if (typeof destination === 'object' && 'timeMs' in destination) {
+    const ends = await startingPoints(cluster, positions, 'latest')
+    for (const [index, { topic, partition, offset }] of positions.entries()) {
+      if (offset !== ends[index]?.offset) continue
+      context.print(
+        `\nWarn: Partition ${partition} from topic ${topic} is empty. Falling back to latest known offset.`,
+      )
+    }
+  }
+  return positions
+}
+
+async function requireExisting(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+): Promise<void> {
+  const topics = partitions.map(({ topic }) => topic)
+  const { partitionsOf: existing } = await cluster.patiently(() => Leaders.of(cluster, topics))
+  const missing = partitions.filter(
+    ({ topic, partition }) => existing.get(topic)?.includes(partition) !== true,
+  )
+  if (missing.length === 0) return
+  throw new Refusal(
+    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    `The partitions "${missing.map(partitionKey)}" do not exist`,
+  )
+}
+
+/** Prints the new offsets of each group, with --export as CSV. */
+export function printResets(
+  planned: ReadonlyMap<string, readonly Position[]>,
+  given: Given,
+  { print }: ToolContext,
+): void {
+  if (!given.has('export')) {
+    for (const line of resetTable(planned)) print(line)
+    return
+  }
+  const isSingle = given.all('group').length === 1
+  const lines = [...planned].flatMap(([groupId, positions]) =>
+    positions.map(({ topic, partition, offset }) =>
+      [...(isSingle ? [] : [groupId]), topic, partition, offset].join(','),
+    ),
+  )
+  print([...lines, ''].join('\n'))
+}
+
+function resetTable(planned: ReadonlyMap<string, readonly Position[]>): string[] {
+  if (planned.size === 0) return ['']
+  const rows = [...planned].flatMap(([groupId, positions]) =>
+    positions.map((position) => ({ groupId, ...position })),
+  )
+  const columns: Column<(typeof rows)[number]>[] = [
+    { title: 'GROUP', fits: 15, cell: ({ groupId }) => groupId },
+    { title: 'TOPIC', fits: 15, cell: ({ topic }) => topic },
+    { title: 'PARTITION', width: 10, cell: ({ partition }) => partition },
+    { title: 'NEW-OFFSET', cell: ({ offset }) => offset },
+  ]
+  return ['', ...grid(columns, rows)]
+}
+
+function destinationOf(given: Given, { world: { clock } }: ToolContext): Destination {
+  const offset = given.number('to-offset')
+  const shiftBy = given.number('shift-by', Number.NEGATIVE_INFINITY)
+  const moment = given.one('to-datetime')
+  const duration = given.one('by-duration')
+  const chosen: Destination[] = [
+    ...(given.has('to-earliest') ? (['earliest'] as const) : []),
+    ...(given.has('to-latest') ? (['latest'] as const) : []),
+    ...(given.has('to-current') ? (['current'] as const) : []),
+    ...(offset === undefined ? [] : [{ offset }]),
+    ...(shiftBy === undefined ? [] : [{ shiftBy }]),
+    ...(moment === undefined ? [] : [{ timeMs: momentOf(moment) }]),
+    ...(duration === undefined ? [] : [{ timeMs: clock.now() - durationOf(duration) }]),
+  ]
+  const [destination] = chosen
+  if (destination !== undefined && chosen.length === 1) return destination
+  throw new UsageError(
+    "Option '[reset-offsets]' requires one of the following scenarios: [[by-duration], [to-latest], [to-current], [to-earliest], [to-offset], [shift-by], [from-file], [to-datetime]]",
+  )
+}
+
+/** Parses lines `topic,partition,offset`, optionally preceded by the group. */
+function positionsFromFile(given: Given, context: ToolContext, groupId: string): Position[] {
+  const path = given.required('from-file')
+  return context
+    .textIn(path)
+    .split(/\r?\n/)
+    .filter((line) => line.trim() !== '')
+    .flatMap((line) => {
+      const cells = line.split(',').map((cell) => cell.trim().replace(/^"(.*)"$/, '$1'))
+      const [group = groupId, topic = '', partition, offset] =
+        cells.length === 3 ? [groupId, ...cells] : cells
+      const isNumeric = /^\d+$/.test(partition ?? '') && /^\d+$/.test(offset ?? '')
+      if (!isNumeric) throw new ToolFailure(`${path} has an invalid line: ${line}`)
+      return group === groupId
+        ? [{ topic, partition: Number(partition), offset: Number(offset) }]
+        : []
+    })
+}

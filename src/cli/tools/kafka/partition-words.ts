@@ -1,0 +1,38 @@
+import type { Cluster } from '../../../client/kafka-client.ts'
+import {
+  byTopic,
+  inOrder,
+  numbersOf,
+  type TopicPartition,
+} from '../../../client/topic-partition.ts'
+import { describeTopics } from '../../../client/topics.ts'
+import { UsageError } from '../../usage-error.ts'
+
+/** Parses `orders` for all partitions of a topic, and `orders:0,2` for some. Throws `UsageError`. */
+export async function partitionsOf(
+  cluster: Cluster,
+  words: readonly string[],
+): Promise<TopicPartition[]> {
+  const named = words.filter((word) => word.includes(':')).flatMap(somePartitions)
+  const whole = words.filter((word) => !word.includes(':'))
+  const described = await describeTopics(cluster, whole)
+  const all = described.flatMap(({ name: topic, partitions }) =>
+    partitions.map(({ partition }) => ({ topic, partition })),
+  )
+  return [...named, ...all]
+}
+
+function somePartitions(word: string): TopicPartition[] {
+  const [topic = '', numbers = ''] = word.split(':')
+  return numbers.split(',').map((text) => {
+    if (topic !== '' && /^\d{1,9}$/.test(text)) return { topic, partition: Number(text) }
+    throw new UsageError(`Invalid topic arg '${word}', expected topic name and partitions`)
+  })
+}
+
+/** Formats partitions as `orders:0,1;payments:2`. */
+export function assigned(partitions: readonly TopicPartition[]): string {
+  return byTopic(inOrder(partitions))
+    .map(([topic, own]) => `${topic}:${numbersOf(own)}`)
+    .join(';')
+}

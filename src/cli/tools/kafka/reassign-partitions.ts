@@ -1,0 +1,386 @@
+import { ErrorCode } from '#protocol'
+import { describeCluster } from '../../../client/cluster-info.ts'
+import type { Cluster } from '../../../client/kafka-client.ts'
+import { describeLogDirs, moveReplica, type Placement } from '../../../client/log-dirs.ts'
+import {
+  type Assigned,
+  listReassignments,
+  type Move,
+  reassignPartitions,
+} from '../../../client/reassignments.ts'
+import { inOrder, partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
+import { describeTopics } from '../../../client/topics.ts'
+import type { ToolContext } from '../context.ts'
+import { partitionsInFile, topicsInFile } from '../json-file.ts'
+import type { Given } from '../options.ts'
+import { PlainFailure, ToolFailure } from '../tool-failure.ts'
+import {
+  type Action,
+  chosenAction,
+  connect,
+  controllerOptions,
+  type KafkaTool,
+} from './kafka-tool.ts'
+import { clearThrottles, throttleMoves, throttleReplication } from './reassignment-throttles.ts'
+
+const ACTIONS = ['generate', 'execute', 'verify', 'cancel', 'list'] as const
+
+export const kafkaReassignPartitions: KafkaTool = {
+  summary: 'Moves partitions between brokers.',
+  options: {
+    ...controllerOptions,
+    'bootstrap-controller': {
+      ...controllerOptions['bootstrap-controller'],
+      doc: 'with --list or --cancel: controllers to connect to, in place of brokers',
+    },
+    generate: { doc: 'propose an assignment for the partitions of topics' },
+    execute: { doc: 'start the reassignment in the file' },
+    verify: { doc: 'show the progress of the reassignment in the file' },
+    cancel: { doc: 'cancel the reassignment in the file' },
+    list: { doc: 'list all reassignments in progress' },
+    'reassignment-json-file': {
+      argument: 'FILE',
+      doc: '{"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [1, 2]}]}; with "log_dirs", also moves replicas to these directories',
+    },
+    'topics-to-move-json-file': {
+      argument: 'FILE',
+      doc: 'with --generate: {"version": 1, "topics": [{"topic": "t"}]}',
+    },
+    'broker-list': { argument: 'ID,…', doc: 'with --generate: the brokers to use' },
+    additional: { doc: 'with --execute: also while other reassignments are in progress' },
+    throttle: {
+      argument: 'BYTES',
+      doc: 'with --execute: maximum bytes per second between brokers, until --verify finds that everything has moved',
+    },
+    'replica-alter-log-dirs-throttle': {
+      argument: 'BYTES',
+      doc: 'with --execute: the same between the log directories of a broker',
+    },
+    'preserve-throttles': { doc: 'with --verify or --cancel: keep the throttles' },
+    'disable-rack-aware': { doc: 'accepted, but racks are never considered' },
+    timeout: { argument: 'MS', doc: 'accepted, without effect' },
+  },
+  className: 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand',
+  failure: { prefix: 'Error: ', to: 'output' },
+  async run(given, context) {
+    const list = '--generate, --execute, --verify, --cancel, --list'
+    const action = chosenAction(given, ACTIONS, list)
+    if (given.has('bootstrap-controller') && action !== 'list' && action !== 'cancel') {
+      throw new PlainFailure(
+        `--${action} needs --bootstrap-server: controllers only take --list and --cancel.`,
+      )
+    }
+    if (action === 'generate') {
+      given.required('topics-to-move-json-file')
+      given.required('broker-list')
+    } else if (action !== 'list') {
+      given.required('reassignment-json-file')
+    }
+    const cluster = await connect(given, context)
+    await actionOf[action](cluster, given, context)
+  },
+}
+
+const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
+  generate,
+  execute,
+  verify,
+  cancel,
+  async list(cluster, _given, context) {
+    const active = await listReassignments(cluster)
+    if (active.length === 0) {
+      context.print('No partition reassignments found.')
+      return
+    }
+    context.print('Current partition reassignments:')
+    for (const each of inOrder(active)) {
+      const adding = each.addingReplicas.length === 0 ? '' : ` adding: ${each.addingReplicas}.`
+      const removing =
+        each.removingReplicas.length === 0 ? '' : ` removing: ${each.removingReplicas}.`
+      context.print(`${partitionKey(each)}: replicas: ${each.replicas}.${adding}${removing}`)
+    }
+  },
+}
+
+interface Wanted extends Assigned {
+  /** The log directory of each replica. */
+  readonly logDirs: readonly string[]
+}
+
+/** Stands for a directory that the broker chooses. */
+const ANY_DIRECTORY = 'any'
+
+function placementsOf({ topic, partition, replicas, logDirs }: Wanted): Placement[] {
+  return replicas.flatMap((brokerId, index) => {
+    const logDir = logDirs[index] ?? ANY_DIRECTORY
+    return logDir === ANY_DIRECTORY ? [] : [{ topic, partition, brokerId, logDir }]
+  })
+}
+
+async function generate(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+  const topics = topicsInFile(context, given.required('topics-to-move-json-file'))
+  const listed = new Set(given.required('broker-list').split(',').map(Number))
+  const available = (await describeCluster(cluster)).brokers.map(({ id }) => id)
+  const brokers = available.filter((id) => listed.has(id))
+  const described = await describeTopics(cluster, topics)
+  const current = described.flatMap(({ name: topic, partitions }) =>
+    partitions.map(({ partition, replicas }) => ({ topic, partition, replicas })),
+  )
+  const largest = Math.max(0, ...current.map(({ replicas }) => replicas.length))
+  if (largest > brokers.length) {
+    throw new ToolFailure(
+      `Replication factor: ${largest} larger than available brokers: ${brokers.length}.`,
+    )
+  }
+  // Each partition starts at the next broker, to spread the leaders.
+  const proposed = current.map(({ topic, partition, replicas }, index) => ({
+    topic,
+    partition,
+    replicas: replicas.map((_, place) => brokers[(index + place) % brokers.length] ?? 0),
+  }))
+  context.print('Current partition replica assignment')
+  context.print(`${assignmentJson(current, await directoriesOf(cluster))}\n`)
+  context.print('Proposed partition reassignment configuration')
+  context.print(assignmentJson(proposed, new Map()))
+}
+
+async function execute(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+  const { print } = context
+  const wanted = movesOf(given, context)
+  const replicationRate = given.number('throttle', -1) ?? -1
+  const moveRate = given.number('replica-alter-log-dirs-throttle', -1) ?? -1
+  const active = await listReassignments(cluster)
+  if (!given.has('additional') && active.length > 0) {
+    throw new ToolFailure(
+      'Cannot execute because there is an existing partition assignment.  Use --additional to override this and create a new partition assignment in addition to the existing one. The --additional flag can also be used to change the throttle by resubmitting the current reassignment.',
+    )
+  }
+  await requireBrokers(cluster, wanted)
+  const current = await assignmentOf(cluster, wanted)
+  print('Current partition replica assignment\n')
+  print(`${assignmentJson(current, await directoriesOf(cluster))}\n`)
+  print('Save this to use as the --reassignment-json-file option during rollback')
+  const placements = wanted.flatMap(placementsOf)
+  if (replicationRate >= 0 || moveRate >= 0) {
+    print(
+      'Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.',
+    )
+  }
+  if (replicationRate >= 0) {
+    await throttleReplication(cluster, { active, current, wanted }, replicationRate, context)
+    print(`The inter-broker throttle limit was set to ${replicationRate} B/s`)
+  }
+  if (moveRate >= 0) {
+    await throttleMoves(cluster, new Set(placements.map(({ brokerId }) => brokerId)), moveRate)
+    print(`The replica-alter-dir throttle limit was set to ${moveRate} B/s`)
+  }
+  await carryOut(cluster, wanted)
+  const noun = wanted.length === 1 ? 'reassignment' : 'reassignments'
+  print(`Successfully started partition ${noun} for ${named(wanted)}`)
+  await startMoves(cluster, placements, context)
+}
+
+/** Otherwise, throttles would be set before the reassignment is refused. */
+async function requireBrokers(cluster: Cluster, wanted: readonly Assigned[]): Promise<void> {
+  const known = new Set((await describeCluster(cluster)).brokers.map(({ id }) => id))
+  const unknown = wanted.flatMap(({ replicas }) => replicas).find((id) => !known.has(id))
+  if (unknown !== undefined) throw new ToolFailure(`Unknown broker id ${unknown}`)
+}
+
+async function startMoves(
+  cluster: Cluster,
+  placements: readonly Placement[],
+  { print }: ToolContext,
+): Promise<void> {
+  for (const placement of placements) {
+    await moveReplica(cluster, placement)
+    const { brokerId, logDir } = placement
+    print(
+      `Successfully started moving log directory to ${logDir} for replica ${partitionKey(placement)} with broker ${brokerId} `,
+    )
+  }
+}
+
+async function cancel(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+  const wanted = movesOf(given, context)
+  const placements = wanted.flatMap(placementsOf)
+  if (given.has('bootstrap-controller') && placements.length > 0) {
+    throw new PlainFailure(
+      'Controllers do not know "log_dirs": remove them, or use --bootstrap-server.',
+    )
+  }
+  const meant = new Set(wanted.map(partitionKey))
+  const active = (await listReassignments(cluster)).filter((each) => meant.has(partitionKey(each)))
+  if (active.length === 0) {
+    context.print('None of the specified partition reassignments are active.')
+  } else {
+    await carryOut(
+      cluster,
+      active.map(({ topic, partition }) => ({ topic, partition, replicas: null })),
+    )
+    const noun = active.length === 1 ? 'reassignment' : 'reassignments'
+    context.print(`Successfully cancelled partition ${noun} for: ${named(active)}`)
+  }
+  const origins = await originsOf(cluster, placements)
+  // Java's tool does not end this line, either.
+  if (origins.length === 0) {
+    context.terminal.write('None of the specified partition moves are active.')
+  }
+  await startMoves(cluster, origins, context)
+  // Controllers do not list brokers, so the sources are known only from the reassignments.
+  if (!given.has('preserve-throttles'))
+    await clearThrottles(cluster, [...wanted, ...active], context)
+}
+
+/** Returns the current directories of those replicas that are moving to another one. */
+async function originsOf(cluster: Cluster, placements: readonly Placement[]): Promise<Placement[]> {
+  if (placements.length === 0) return []
+  const moving = await directoriesOf(cluster, true)
+  const current = await directoriesOf(cluster)
+  return placements.flatMap((placement) => {
+    const replica = replicaKey(placement)
+    const logDir = current.get(replica)
+    return moving.has(replica) && logDir !== undefined ? [{ ...placement, logDir }] : []
+  })
+}
+
+async function verify(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+  const wanted = movesOf(given, context)
+  const active = new Set((await listReassignments(cluster)).map(partitionKey))
+  const current = new Map(
+    (await assignmentOf(cluster, wanted)).map((each) => [partitionKey(each), each]),
+  )
+  context.print('Status of partition reassignment:')
+  for (const move of inOrder(wanted)) {
+    const name = partitionKey(move)
+    const { replicas = [] } = current.get(name) ?? {}
+    if (active.has(name)) {
+      context.print(`Reassignment of partition ${name} is still in progress.`)
+    } else if (replicas.join() === move.replicas.join()) {
+      context.print(`Reassignment of partition ${name} is completed.`)
+    } else {
+      context.print(
+        `There is no active reassignment of partition ${name}, but replica set is ${replicas} rather than ${move.replicas}.`,
+      )
+    }
+  }
+  const placements = inOrder(wanted).flatMap(placementsOf)
+  const areInPlace = await verifyPlacements(cluster, placements, context)
+  context.print('')
+  // A throttle may also be for the reassignments of other files.
+  if (active.size === 0 && areInPlace && !given.has('preserve-throttles')) {
+    await clearThrottles(cluster, wanted, context)
+  }
+}
+
+/** Resolves to whether no replica is still moving. */
+async function verifyPlacements(
+  cluster: Cluster,
+  placements: readonly Placement[],
+  { print }: ToolContext,
+): Promise<boolean> {
+  if (placements.length === 0) return true
+  const moving = await directoriesOf(cluster, true)
+  const current = await directoriesOf(cluster)
+  for (const placement of placements) {
+    const { brokerId, logDir } = placement
+    const name = partitionKey(placement)
+    const replica = replicaKey(placement)
+    if (moving.has(replica)) {
+      print(`Reassignment of replica ${replica} is still in progress.`)
+    } else if (current.get(replica) === logDir) {
+      print(`Reassignment of replica ${replica} completed successfully.`)
+    } else {
+      print(
+        `Partition ${name} on broker ${brokerId} is not being moved from log dir ${current.get(replica)} to ${logDir}.`,
+      )
+    }
+  }
+  return !placements.some((placement) => moving.has(replicaKey(placement)))
+}
+
+function movesOf(given: Given, context: ToolContext): Wanted[] {
+  const path = given.required('reassignment-json-file')
+  return partitionsInFile(context, path).map(({ topic, partition, replicas, logDirs = [] }) => {
+    if (replicas === undefined) {
+      throw new ToolFailure(`${path}: ${topic}-${partition} has no "replicas"`)
+    }
+    if (new Set(replicas).size < replicas.length) {
+      throw new ToolFailure(`${path}: ${topic}-${partition} has a broker twice in "replicas"`)
+    }
+    if (logDirs.length > 0 && logDirs.length !== replicas.length) {
+      throw new ToolFailure(`${path}: ${topic}-${partition} needs one of "log_dirs" per replica`)
+    }
+    return { topic, partition, replicas, logDirs }
+  })
+}
+
+async function assignmentOf(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+): Promise<Assigned[]> {
+  const topics = [...new Set(partitions.map(({ topic }) => topic))]
+  const meant = new Set(partitions.map(partitionKey))
+  return (await describeTopics(cluster, topics))
+    .flatMap(({ name: topic, partitions: own }) =>
+      own.map(({ partition, replicas }) => ({ topic, partition, replicas })),
+    )
+    .filter((each) => meant.has(partitionKey(each)))
+}
+
+async function carryOut(cluster: Cluster, moves: readonly Move[]): Promise<void> {
+  const results = await reassignPartitions(cluster, moves)
+  const failures = results.flatMap(({ refusal, ...partition }) =>
+    refusal === undefined || refusal.code === ErrorCode.NO_REASSIGNMENT_IN_PROGRESS
+      ? []
+      : [`${partitionKey(partition)}: ${refusal.message}`],
+  )
+  if (failures.length > 0) {
+    throw new ToolFailure(`Error reassigning partition(s):\n${failures.join('\n')}`)
+  }
+}
+
+function replicaKey(placement: Omit<Placement, 'logDir'>): string {
+  return `${partitionKey(placement)}-${placement.brokerId}`
+}
+
+/** Returns the log directory of each replica, by partition and broker; with `isFuture`, the one to which it is moving. */
+async function directoriesOf(
+  cluster: Cluster,
+  isFuture = false,
+): Promise<ReadonlyMap<string, string>> {
+  const brokers = await describeLogDirs(cluster)
+  return new Map(
+    brokers.flatMap(({ brokerId, directories }) =>
+      directories.flatMap(({ logDir, topics }) =>
+        topics.flatMap(({ name: topic, partitions }) =>
+          partitions
+            .filter(({ isFutureKey }) => isFutureKey === isFuture)
+            .map(({ partitionIndex: partition }): [string, string] => [
+              replicaKey({ topic, partition, brokerId }),
+              logDir,
+            ]),
+        ),
+      ),
+    ),
+  )
+}
+
+function assignmentJson(
+  assignment: readonly Assigned[],
+  directories: ReadonlyMap<string, string>,
+): string {
+  const partitions = inOrder(assignment).map((each) => ({
+    topic: each.topic,
+    partition: each.partition,
+    replicas: each.replicas,
+    log_dirs: each.replicas.map(
+      (brokerId) => directories.get(replicaKey({ ...each, brokerId })) ?? ANY_DIRECTORY,
+    ),
+  }))
+  return JSON.stringify({ version: 1, partitions })
+}
+
+function named(partitions: readonly TopicPartition[]): string {
+  return inOrder(partitions).map(partitionKey).join(',')
+}

@@ -1,0 +1,85 @@
+import { Refusal } from '../../../client/broker-error.ts'
+import { ClientSettingsError } from '../../../client/client-settings.ts'
+import { NetworkError } from '../../../env/env.ts'
+import { dateAt } from '../../../env/node/date-at.ts'
+import { type Style, styleFor } from '../../style.ts'
+import { UsageError } from '../../usage-error.ts'
+import { ToolContext, type ToolWorld } from '../context.ts'
+import { optionTable } from '../help.ts'
+import { parseOptions } from '../options.ts'
+import { PlainFailure, ToolFailure } from '../tool-failure.ts'
+import { javaText } from './exceptions.ts'
+import type { KafkaTool } from './kafka-tool.ts'
+
+/** The timeout of Java's clients. Scripts often start a tool together with the broker. */
+const PATIENCE_MS = 60_000
+
+/** Runs one of Kafka's tools like its script. Resolves to the exit code. */
+export async function runKafkaTool(
+  name: string,
+  tool: KafkaTool,
+  args: readonly string[],
+  world: ToolWorld,
+): Promise<number> {
+  const { terminal } = world
+  const style = styleFor(false, terminal.width)
+  if (args.length === 0 || args.includes('--help')) {
+    const help = `${page(name, tool, style)}\n`
+    if (args.length === 0) terminal.complain(help)
+    else terminal.write(help)
+    return args.length === 0 ? 1 : 0
+  }
+  if (args.includes('--version')) {
+    terminal.write(`${world.version}\n`)
+    return 0
+  }
+  const context = new ToolContext(world, name, PATIENCE_MS)
+  try {
+    await tool.run(parseOptions(tool.options, args, tool.takesLastValue !== true), context)
+    return 0
+  } catch (error) {
+    if (error instanceof UsageError) {
+      terminal.complain(`${error.message}\n${page(name, tool, style)}\n`)
+      return 1
+    }
+    if (error instanceof PlainFailure) {
+      terminal.complain(`${error.message}\n`)
+      return 1
+    }
+    if (!(error instanceof Error) || !isExpected(error)) throw error
+    const { prefix, to, namesException = false, exitCode = 1 } = tool.failure
+    const named = javaText(error)
+    const before = typeof prefix === 'string' ? prefix : prefix(args)
+    const isNamed = typeof namesException === 'boolean' ? namesException : namesException(args)
+    const line = `${before}${isNamed ? named : error.message}\n`
+    if (to === 'output') terminal.write(line)
+    else terminal.complain(line)
+    // Scripts search for the names of Java's exceptions.
+    const time = dateAt(world.clock.now())
+      .toISOString()
+      .replace('T', ' ')
+      .replace('.', ',')
+      .slice(0, -1)
+    terminal.complain(`[${time}] ERROR ${named} (${tool.className})\n`)
+    return exitCode
+  } finally {
+    context.close()
+  }
+}
+
+function isExpected(error: Error): boolean {
+  return (
+    error instanceof Refusal ||
+    error instanceof NetworkError ||
+    error instanceof ClientSettingsError ||
+    error instanceof ToolFailure
+  )
+}
+
+function page(
+  name: string,
+  { summary, usage = '[OPTIONS]', options }: KafkaTool,
+  style: Style,
+): string {
+  return `${summary}\n\nUsage: ${name} ${usage}\n\n${optionTable(style, options)}`
+}

@@ -1,0 +1,43 @@
+import { resolve } from 'node:path'
+import {
+  ForeignDirectory,
+  type MetaProperties,
+  readMetaProperties,
+} from '../../../broker/log/meta-properties.ts'
+import { BrokerConfig } from '../../../config/broker-config.ts'
+import { ConfigError } from '../../../config/config-error.ts'
+import { withProvidedValues } from '../../../config/config-providers.ts'
+import { environmentSettings } from '../../../config/environment.ts'
+import { PropertiesError } from '../../../config/properties.ts'
+import { fileSettings } from '../../../config/settings.ts'
+import type { Disk } from '../../../env/env.ts'
+import type { ToolContext } from '../context.ts'
+import { ToolFailure } from '../tool-failure.ts'
+
+/** Loads the configuration as a broker would, including the environment, where containers have most of it. */
+export function serverConfig(path: string, { terminal }: ToolContext): BrokerConfig {
+  const read = (file: string) => terminal.readFile(file).toString('utf8')
+  try {
+    const { settings } = environmentSettings(terminal.variables, read)
+    const written = [...fileSettings(read(path), path), ...settings]
+    return new BrokerConfig(withProvidedValues(written, terminal.variables, read))
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    const isKnown = error instanceof ConfigError || error instanceof PropertiesError
+    throw new ToolFailure(isKnown ? error.message : `cannot read ${path}: ${error.message}`)
+  }
+}
+
+export function directoriesOf(config: BrokerConfig): string[] {
+  return config.get('log.dirs').map((directory) => resolve(directory))
+}
+
+/** Returns undefined for an unused directory. */
+export function metaOf(disk: Disk, directory: string): MetaProperties | undefined {
+  try {
+    return readMetaProperties(disk, directory)
+  } catch (error) {
+    if (!(error instanceof ForeignDirectory)) throw error
+    throw new ToolFailure(error.message)
+  }
+}

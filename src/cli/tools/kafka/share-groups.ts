@@ -1,0 +1,270 @@
+import { ErrorCode } from '#protocol'
+import { Refusal } from '../../../client/broker-error.ts'
+import {
+  describeShareGroups,
+  type GroupDescription,
+  type MemberDescription,
+} from '../../../client/group-descriptions.ts'
+import { deleteGroups, listGroups } from '../../../client/groups.ts'
+import type { Cluster } from '../../../client/kafka-client.ts'
+import {
+  type ForgottenTopic,
+  forgetShareOffsets,
+  moveShareGroup,
+  type ShareProgress,
+  shareProgress,
+} from '../../../client/share-offsets.ts'
+import { inOrder } from '../../../client/topic-partition.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+import type { Given } from '../options.ts'
+import { PlainFailure } from '../tool-failure.ts'
+import { type Column, grid } from './columns.ts'
+import { javaText } from './exceptions.ts'
+import { groupColumn, isOfGroup, printDeletion, printGroups } from './group-actions.ts'
+import {
+  type Action,
+  chosenAction,
+  connect,
+  connectionOptions,
+  type KafkaTool,
+  refuseTogether,
+} from './kafka-tool.ts'
+import { newPositions, printResets, resetOptions, stateForReset } from './offset-resets.ts'
+import { assigned } from './partition-words.ts'
+
+const ACTIONS = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'] as const
+const STATES = ['Empty', 'Stable', 'Dead']
+const MISSING = '-'
+
+export const kafkaShareGroups: KafkaTool = {
+  summary: 'Lists, describes and deletes share groups, and sets their offsets.',
+  options: {
+    ...connectionOptions,
+    list: { doc: 'list all share groups' },
+    describe: { doc: 'show the offsets and lag of groups, or their --members or --state' },
+    delete: { doc: 'delete groups without members' },
+    'reset-offsets': { doc: 'change the offsets of a group without members' },
+    'delete-offsets': { doc: 'delete the offsets of topics' },
+    group: { argument: 'ID', doc: 'a group; repeatable' },
+    'all-groups': { doc: 'all share groups' },
+    topic: {
+      argument: 'NAME[:P,…]',
+      doc: 'a topic; with --reset-offsets also some of its partitions; repeatable',
+    },
+    'all-topics': { doc: 'all topics that the group has subscribed to' },
+    members: { doc: 'describe the members' },
+    offsets: { doc: 'describe the offsets (the default)' },
+    state: {
+      argument: 'STATE,…',
+      isOptional: true,
+      doc: 'describe or list the state, or list only groups in these states',
+    },
+    verbose: { doc: 'show more details' },
+    ...resetOptions,
+    timeout: { argument: 'MS', doc: 'how long temporary errors are retried' },
+  },
+  className: 'org.apache.kafka.tools.consumer.group.ShareGroupCommand',
+  failure: {
+    prefix: '\nError: Executing share group command failed due to ',
+    to: 'output',
+    namesException: (args) => args.includes('--describe'),
+    exitCode: 0,
+  },
+  async run(given, context) {
+    const list = '--list, --describe, --delete, --reset-offsets, --delete-offsets.'
+    const action = chosenAction(given, ACTIONS, list)
+    refuseTogether(given, [['topic', 'delete']])
+    for (const options of REQUIRED[action]) {
+      if (options.filter((option) => given.has(option)).length === 1) continue
+      throw new UsageError(`Option [${action}] takes one of these options: ${options.join(', ')}`)
+    }
+    const cluster = await connect(given, context)
+    await actionOf[action](cluster, given, context)
+  },
+}
+
+/** Exactly one option of each row must be given. */
+const REQUIRED: Readonly<Record<(typeof ACTIONS)[number], readonly (readonly string[])[]>> = {
+  list: [],
+  describe: [['all-groups', 'group']],
+  delete: [['all-groups', 'group']],
+  'reset-offsets': [
+    ['group'],
+    ['dry-run', 'execute'],
+    ['all-topics', 'from-file', 'topic'],
+    ['from-file', 'to-current', 'to-datetime', 'to-earliest', 'to-latest', 'to-offset'],
+  ],
+  'delete-offsets': [['group'], ['topic']],
+}
+
+const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
+  list: (cluster, given, context) => printGroups(cluster, 'share', STATES, given, context),
+  describe,
+  async delete(cluster, given, { print }) {
+    const listed = new Map((await listShareGroups(cluster)).map((each) => [each.groupId, each]))
+    const groupIds = given.has('all-groups') ? [...listed.keys()] : given.all('group')
+    const results = new Map<string, Refusal | undefined>()
+    const deletable = groupIds.filter((groupId) => {
+      const refusal = refusalToDelete(groupId, listed.get(groupId)?.state)
+      if (refusal !== undefined) results.set(groupId, refusal)
+      return refusal === undefined
+    })
+    for (const [groupId, refusal] of await deleteGroups(cluster, deletable)) {
+      results.set(groupId, refusal)
+    }
+    printDeletion('share', results, print)
+  },
+  'reset-offsets': resetOffsets,
+  'delete-offsets': deleteOffsets,
+}
+
+function listShareGroups(cluster: Cluster) {
+  return listGroups(cluster, { types: ['share'] })
+}
+
+/** The broker would also delete groups of other kinds. */
+function refusalToDelete(groupId: string, state: string | undefined): Refusal | undefined {
+  if (state === undefined) {
+    return new Refusal(ErrorCode.GROUP_ID_NOT_FOUND, `Group '${groupId}' is not a share group.`)
+  }
+  if (state === 'Empty') return undefined
+  return new Refusal(ErrorCode.NON_EMPTY_GROUP, `Share group '${groupId}' is not EMPTY.`)
+}
+
+async function describe(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+  const groupIds = given.has('all-groups')
+    ? (await listShareGroups(cluster)).map(({ groupId }) => groupId)
+    : [...given.all('group')].sort()
+  const isVerbose = given.has('verbose')
+  for (const group of await describeShareGroups(cluster, groupIds)) {
+    const { groupId, state, members } = group
+    if (given.has('members') || given.has('state')) {
+      if (state === 'Empty') {
+        context.terminal.complain(`\nShare group '${groupId}' has no active members.\n`)
+      }
+      const hasMembers = given.has('members')
+      if (hasMembers && members.length === 0) continue
+      const lines = hasMembers ? memberTable(group, isVerbose) : stateTable(group, isVerbose)
+      for (const line of lines) context.print(line)
+      continue
+    }
+    const partitions = await shareProgress(cluster, groupId)
+    if (partitions.length === 0) {
+      context.print(`\nShare group '${groupId}' has no offset information.`)
+      continue
+    }
+    for (const line of offsetTable(groupId, partitions, isVerbose)) context.print(line)
+  }
+}
+
+function offsetTable(
+  groupId: string,
+  partitions: readonly ShareProgress[],
+  isVerbose: boolean,
+): string[] {
+  // Of a partition that the group has not read yet, there is nothing to show.
+  const ifRead = (value: (partition: ShareProgress) => number | undefined) => {
+    return (partition: ShareProgress) =>
+      partition.offset === undefined ? MISSING : (value(partition) ?? MISSING)
+  }
+  const epoch = ifRead(({ leaderEpoch }) => leaderEpoch)
+  const columns: Column<ShareProgress>[] = [
+    groupColumn(groupId),
+    { title: 'TOPIC', fits: 15, cell: ({ topic }) => topic },
+    { title: 'PARTITION', width: 10, cell: ({ partition }) => partition },
+    { title: 'LEADER-EPOCH', width: 13, isShown: isVerbose, cell: epoch },
+    { title: 'START-OFFSET', width: 13, cell: ifRead(({ offset }) => offset) },
+    { title: 'LAG', cell: ifRead(({ lag }) => lag) },
+  ]
+  return ['', ...grid(columns, inOrder(partitions))]
+}
+
+function memberTable({ groupId, members }: GroupDescription, isVerbose: boolean): string[] {
+  const columns: Column<MemberDescription>[] = [
+    groupColumn(groupId),
+    { title: 'CONSUMER-ID', fits: 15, cell: ({ memberId }) => memberId },
+    { title: 'HOST', fits: 15, cell: ({ host }) => host },
+    { title: 'CLIENT-ID', fits: 15, cell: ({ clientId }) => clientId },
+    { title: '#PARTITIONS', width: 12, cell: ({ assignment }) => assignment.length },
+    {
+      title: 'MEMBER-EPOCH',
+      width: 13,
+      isShown: isVerbose,
+      cell: ({ epoch }) => epoch ?? MISSING,
+    },
+    { title: 'ASSIGNMENT', cell: ({ assignment }) => assigned(assignment) },
+  ]
+  const sorted = [...members].sort((left, right) => (left.memberId < right.memberId ? -1 : 1))
+  return ['', ...grid(columns, sorted)]
+}
+
+function stateTable(described: GroupDescription, isVerbose: boolean): string[] {
+  const { host, port, id } = described.coordinator
+  const columns: Column<GroupDescription>[] = [
+    groupColumn(described.groupId),
+    { title: 'COORDINATOR (ID)', fits: 25, cell: () => `${host}:${port}  (${id})` },
+    { title: 'STATE', width: 15, cell: ({ state }) => state },
+    {
+      title: 'GROUP-EPOCH',
+      width: 12,
+      isShown: isVerbose,
+      cell: ({ epochs }) => epochs?.group ?? MISSING,
+    },
+    {
+      title: 'ASSIGNMENT-EPOCH',
+      width: 17,
+      isShown: isVerbose,
+      cell: ({ epochs }) => epochs?.assignment ?? MISSING,
+    },
+    { title: '#MEMBERS', cell: ({ members }) => members.length },
+  ]
+  return ['', ...grid(columns, [described])]
+}
+
+async function resetOffsets(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+  const groupId = given.required('group')
+  const state = await stateForReset(describeShareGroups(cluster, [groupId])).catch(
+    (error: unknown) => {
+      throw error instanceof Refusal ? new PlainFailure(error.message) : error
+    },
+  )
+  if (state !== 'Empty') throw new PlainFailure(`Share group '${groupId}' is not empty.`)
+  const positions = await newPositions(cluster, groupId, given, context, () =>
+    shareProgress(cluster, groupId),
+  )
+  if (given.has('execute')) await moveShareGroup(cluster, groupId, positions)
+  printResets(new Map(positions.length === 0 ? [] : [[groupId, positions]]), given, context)
+}
+
+/** Errors that appear only beside their topics. */
+const OF_TOPICS: ReadonlySet<number> = new Set([
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+])
+
+async function deleteOffsets(cluster: Cluster, given: Given, { print }: ToolContext) {
+  const topics = [...new Set(given.all('topic'))].sort()
+  const results = await forgetShareOffsets(cluster, given.required('group'), topics).catch(
+    (error: unknown) => {
+      if (!(error instanceof Refusal)) throw error
+      return topics.map((topic) => ({ topic, refusal: error }))
+    },
+  )
+  const failure = results.find(({ refusal }) => refusal !== undefined)?.refusal
+  if (failure !== undefined && !OF_TOPICS.has(failure.code)) {
+    print(
+      isOfGroup(failure.code)
+        ? `\nError: ${failure.message}`
+        : `\nError: Encounter some unknown error: ${javaText(failure)}`,
+    )
+  }
+  const columns: Column<ForgottenTopic>[] = [
+    { title: 'TOPIC', fits: 15, cell: ({ topic }) => topic },
+    {
+      title: 'STATUS',
+      cell: ({ refusal }) => (refusal === undefined ? 'Successful' : `Error: ${refusal.message}`),
+    },
+  ]
+  for (const line of ['', ...grid(columns, results)]) print(line)
+}

@@ -1,0 +1,179 @@
+import {
+  describeStreamsGroup,
+  type StreamsGroupDescription,
+} from '../../../client/group-descriptions.ts'
+import { groupProgress } from '../../../client/group-offsets.ts'
+import { listGroups } from '../../../client/groups.ts'
+import type { Cluster } from '../../../client/kafka-client.ts'
+import { startingPoints } from '../../../client/starting-points.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+import type { Given } from '../options.ts'
+import { type Column, grid } from './columns.ts'
+import { groupColumn, printGroups } from './group-actions.ts'
+import { chosenAction, connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+
+const STATES = ['Empty', 'NotReady', 'Stable', 'Assigning', 'Reconciling', 'Dead']
+const MISSING = '-'
+
+export const kafkaStreamsGroups: KafkaTool = {
+  summary: 'Lists and describes streams groups.',
+  options: {
+    ...connectionOptions,
+    list: { doc: 'list all streams groups' },
+    describe: { doc: 'show the lag of groups, or their --members or --state' },
+    group: { argument: 'ID', doc: 'a group; repeatable' },
+    'all-groups': { doc: 'all streams groups' },
+    members: { doc: 'describe the members and their tasks' },
+    offsets: { doc: 'describe the offsets (the default)' },
+    state: {
+      argument: 'STATE,…',
+      isOptional: true,
+      doc: 'describe or list the state, or list only groups in these states',
+    },
+    verbose: { doc: 'show more details' },
+    timeout: { argument: 'MS', doc: 'how long temporary errors are retried' },
+  },
+  className: 'org.apache.kafka.tools.streams.StreamsGroupCommand',
+  failure: {
+    prefix: '\nError: Executing streams group command failed due to ',
+    to: 'output',
+    namesException: true,
+  },
+  async run(given, context) {
+    const action = chosenAction(given, ['list', 'describe'], '--list, --describe')
+    if (action === 'describe' && given.has('group') === given.has('all-groups')) {
+      throw new UsageError('Option [describe] takes one of these options: [all-groups], [group]')
+    }
+    const cluster = await connect(given, context)
+    if (action === 'list') await printGroups(cluster, 'streams', STATES, given, context)
+    else await describe(cluster, given, context)
+  },
+}
+
+async function describe(cluster: Cluster, given: Given, { print }: ToolContext): Promise<void> {
+  const groupIds = given.has('all-groups')
+    ? (await listGroups(cluster, { types: ['streams'] })).map(({ groupId }) => groupId)
+    : given.all('group')
+  const isVerbose = given.has('verbose')
+  for (const groupId of groupIds) {
+    const group = await cluster.patiently(() => describeStreamsGroup(cluster, groupId))
+    if (given.has('state')) {
+      if (group.state === 'Empty') {
+        print(`\nError: Streams group '${groupId}' has no active members.`)
+      }
+      for (const line of stateTable(group, isVerbose)) print(line)
+    } else if (group.members.length > 0) {
+      const lines = given.has('members')
+        ? memberTable(group, isVerbose)
+        : await offsetTable(cluster, group, isVerbose)
+      for (const line of lines) print(line)
+    }
+  }
+}
+
+function stateTable(described: StreamsGroupDescription, isVerbose: boolean): string[] {
+  const { host, port, id } = described.coordinator
+  const columns: Column<StreamsGroupDescription>[] = [
+    groupColumn(described.groupId),
+    { title: 'COORDINATOR (ID)', fits: 25, cell: () => `${host}:${port} (${id})` },
+    { title: 'ASSIGNOR', fits: 15, cell: ({ assignor }) => assignor },
+    { title: 'STATE', width: 25, cell: ({ state }) => state },
+    {
+      title: 'GROUP-EPOCH',
+      width: 15,
+      isShown: isVerbose,
+      cell: ({ epochs }) => epochs?.group ?? MISSING,
+    },
+    {
+      title: 'TARGET-ASSIGNMENT-EPOCH',
+      width: 25,
+      isShown: isVerbose,
+      cell: ({ epochs }) => epochs?.assignment ?? MISSING,
+    },
+    { title: '#MEMBERS', cell: ({ members }) => members.length },
+  ]
+  return grid(columns, [described])
+}
+
+type Member = StreamsGroupDescription['details']['members'][number]
+
+function memberTable({ groupId, details }: StreamsGroupDescription, isVerbose: boolean): string[] {
+  const { members, assignmentEpoch, topology } = details
+  const memberId: Column<Member> = { title: 'MEMBER', fits: 15, cell: (member) => member.memberId }
+  const process: Column<Member>[] = [
+    { title: 'PROCESS', fits: 15, cell: ({ processId }) => processId },
+    { title: 'CLIENT-ID', fits: 15, cell: ({ clientId }) => clientId },
+  ]
+  if (!isVerbose) {
+    const tasks = { title: 'ASSIGNMENTS', cell: ({ assignment }: Member) => tasksOf(assignment) }
+    return grid([groupColumn(groupId), memberId, ...process, tasks], members)
+  }
+  const ofGroup: Column<Member>[] = [
+    groupColumn(groupId),
+    { title: 'TARGET-ASSIGNMENT-EPOCH', width: 25, cell: () => assignmentEpoch },
+    { title: 'TOPOLOGY-EPOCH', width: 15, cell: () => topology?.epoch ?? MISSING },
+  ]
+  const ofMember: Column<Member>[] = [
+    memberId,
+    {
+      title: 'MEMBER-PROTOCOL',
+      width: 15,
+      cell: ({ isClassic }) => (isClassic ? 'classic' : 'streams'),
+    },
+    { title: 'MEMBER-EPOCH', width: 15, cell: ({ memberEpoch }) => memberEpoch },
+    ...process,
+    {
+      title: 'ASSIGNMENTS',
+      cell: ({ assignment, targetAssignment }) =>
+        tasksOf(assignment) + tasksOf(targetAssignment, 'TARGET-'),
+    },
+  ]
+  // Kafka's table has no space after the topology's epoch.
+  const ends = grid(ofMember, members)
+  return grid(ofGroup, members).map((start, line) => `${start}${ends[line]}`)
+}
+
+/** Formats tasks as `ACTIVE: 0:[0,1]; STANDBY: 1:[2]; `. */
+function tasksOf(assignment: Member['assignment'], prefix = ''): string {
+  const { activeTasks, standbyTasks, warmupTasks } = assignment
+  const roles = { ACTIVE: activeTasks, STANDBY: standbyTasks, WARMUP: warmupTasks }
+  return Object.entries(roles)
+    .filter(([, tasks]) => tasks.length > 0)
+    .map(([role, tasks]) => {
+      const ids = tasks.map(({ subtopologyId, partitions }) => `${subtopologyId}:[${partitions}]; `)
+      return `${prefix}${role}: ${ids.join('')}`
+    })
+    .join('')
+}
+
+async function offsetTable(
+  cluster: Cluster,
+  group: StreamsGroupDescription,
+  isVerbose: boolean,
+): Promise<string[]> {
+  const { groupId } = group
+  const [progress] = await groupProgress(cluster, [group])
+  const partitions = (progress?.partitions ?? []).filter(({ members }) => members.length > 0)
+  const starts = await startingPoints(cluster, partitions, 'earliest')
+  const rows = partitions.map(({ topic, partition, committed, endOffset = 0 }, index) => {
+    const lag = endOffset - (committed?.offset ?? starts[index]?.offset ?? 0)
+    const { offset = MISSING, leaderEpoch = -1 } = committed ?? {}
+    return { topic, partition, offset, leaderEpoch, endOffset, lag }
+  })
+  const detail = { width: 15, isShown: isVerbose }
+  const columns: Column<(typeof rows)[number]>[] = [
+    groupColumn(groupId),
+    { title: 'TOPIC', fits: 15, cell: ({ topic }) => topic },
+    { title: 'PARTITION', width: 10, cell: ({ partition }) => partition },
+    { title: 'CURRENT-OFFSET', ...detail, cell: ({ offset }) => offset },
+    {
+      title: 'LEADER-EPOCH',
+      ...detail,
+      cell: ({ leaderEpoch }) => (leaderEpoch < 0 ? MISSING : leaderEpoch),
+    },
+    { title: 'LOG-END-OFFSET', ...detail, cell: ({ endOffset }) => endOffset },
+    { title: 'OFFSET-LAG', width: isVerbose ? 15 : 0, cell: ({ lag }) => lag },
+  ]
+  return grid(columns, rows)
+}

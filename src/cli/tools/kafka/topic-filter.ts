@@ -1,0 +1,24 @@
+import { UsageError } from '../../usage-error.ts'
+import type { Given } from '../options.ts'
+
+/** Returns a predicate for `--topic`: regular expressions, separated by commas, that must match the whole name. */
+export function topicFilter(text: string): (name: string) => boolean {
+  const alternatives = text.trim().replaceAll(' ', '').replaceAll(',', '|')
+  const bare = alternatives.replace(/^["']+|["']+$/g, '')
+  try {
+    const pattern = new RegExp(`^(?:${bare})$`)
+    return (name) => pattern.test(name)
+  } catch {
+    throw new UsageError(`${text} is an invalid regex.`)
+  }
+}
+
+/** Returns the topics of `--topic` or `--include`. Throws `UsageError` unless exactly one of them is given. */
+export function topicsOf(given: Given): readonly string[] | ((name: string) => boolean) {
+  const topic = given.one('topic')
+  const include = given.one('include')
+  if ((topic === undefined) === (include === undefined)) {
+    throw new UsageError('Exactly one of --include/--topic is required. ')
+  }
+  return topic === undefined ? topicFilter(include ?? '') : [topic]
+}

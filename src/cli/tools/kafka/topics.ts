@@ -1,0 +1,293 @@
+import { ErrorCode } from '#protocol'
+import { Refusal } from '../../../client/broker-error.ts'
+import {
+  type ConfigEntry,
+  ConfigSource,
+  describeConfigs,
+  ResourceType,
+} from '../../../client/configs.ts'
+import type { Cluster } from '../../../client/kafka-client.ts'
+import { listReassignments, type Reassignment } from '../../../client/reassignments.ts'
+import {
+  createPartitions,
+  createTopic,
+  deleteTopics,
+  describeTopics,
+  listTopics,
+  type PartitionDescription,
+  type TopicDescription,
+  type TopicListing,
+} from '../../../client/topics.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { Given, ToolOptions } from '../options.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import {
+  type Action,
+  chosenAction,
+  connect,
+  connectionOptions,
+  type KafkaTool,
+  refuseTogether,
+} from './kafka-tool.ts'
+import { topicFilter } from './topic-filter.ts'
+
+const options = {
+  ...connectionOptions,
+  list: { doc: 'list all topics' },
+  create: { doc: 'create a topic' },
+  describe: { doc: 'describe topics and their partitions' },
+  alter: { doc: 'add partitions (use kafka-configs for configurations)' },
+  delete: { doc: 'delete topics' },
+  topic: { argument: 'NAME', doc: 'the topic; a regular expression except with --create' },
+  'topic-id': { argument: 'ID', doc: 'the topic to describe, by its id' },
+  partitions: { argument: 'N', doc: 'the new number of partitions' },
+  'replication-factor': { argument: 'N', doc: 'replication factor' },
+  'replica-assignment': {
+    argument: 'B1:B2,B1:B3,…',
+    doc: 'replicas of each partition, instead of the two counts',
+  },
+  config: { argument: 'KEY=VALUE', doc: 'configuration of the new topic; repeatable' },
+  'if-not-exists': { doc: 'do not fail if the topic exists' },
+  'if-exists': { doc: 'do not fail if the topic does not exist' },
+  'exclude-internal': { doc: 'omit internal topics' },
+  'under-replicated-partitions': { doc: 'describe only under-replicated partitions' },
+  'unavailable-partitions': { doc: 'describe only partitions without a leader' },
+  'under-min-isr-partitions': {
+    doc: 'describe only partitions with fewer in-sync replicas than min.insync.replicas',
+  },
+  'at-min-isr-partitions': {
+    doc: 'describe only partitions with exactly min.insync.replicas in-sync replicas',
+  },
+  'topics-with-overrides': { doc: 'describe only topics with configurations of their own' },
+  'partition-size-limit-per-response': {
+    argument: 'N',
+    doc: 'maximum number of partitions per response',
+  },
+  'delete-config': { argument: 'KEY', doc: 'accepted, without effect; use kafka-configs' },
+} as const satisfies ToolOptions
+
+const ACTIONS = ['create', 'list', 'alter', 'describe', 'delete'] as const
+
+export const kafkaTopics: KafkaTool = {
+  summary: 'Creates, deletes, describes and changes topics.',
+  options,
+  className: 'org.apache.kafka.tools.TopicCommand',
+  failure: { prefix: 'Error while executing topic command : ', to: 'output' },
+  async run(given, context) {
+    const list = '--list, --describe, --create, --alter or --delete'
+    const action = chosenAction(given, ACTIONS, list)
+    if (action !== 'list' && action !== 'describe') given.required('topic')
+    if (action === 'alter') given.required('partitions')
+    refuseTogether(given, [['config', 'alter']])
+    const cluster = await connect(given, context)
+    await actionOf[action](cluster, given, context)
+  },
+}
+
+const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
+  async list(cluster, given, context) {
+    const names = (await chosen(cluster, given)).map(({ name }) => name)
+    context.print(names.join('\n'))
+  },
+
+  async create(cluster, given, context) {
+    const name = given.required('topic')
+    if (/[._]/.test(name)) context.print(COLLISION_WARNING)
+    try {
+      await createTopic(cluster, {
+        name,
+        partitionCount: given.number('partitions', 1),
+        replicationFactor: given.number('replication-factor', 1),
+        ...assignmentOf(given),
+        configs: new Map(given.all('config').map(configOf)),
+      })
+      context.print(`Created topic ${name}.`)
+    } catch (error) {
+      const exists = error instanceof Refusal && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
+      if (!exists || !given.has('if-not-exists')) throw error
+    }
+  },
+
+  async alter(cluster, given) {
+    const partitionCount = given.number('partitions', 1) ?? 1
+    const { assignment } = assignmentOf(given)
+    const topics = (await chosen(cluster, given)).map(({ name, partitionCount: existing }) => ({
+      name,
+      partitionCount,
+      // The option lists the replicas of all partitions, but the request only those of new ones.
+      ...(assignment === undefined ? {} : { assignment: assignment.slice(existing) }),
+    }))
+    if (topics.length > 0) await createPartitions(cluster, topics)
+  },
+
+  async delete(cluster, given) {
+    const topics = await chosen(cluster, given)
+    await deleteTopics(
+      cluster,
+      topics.map(({ name }) => name),
+    )
+  },
+
+  async describe(cluster, given, context) {
+    const names = (await chosen(cluster, given)).map(({ name }) => name)
+    const limit = given.number('partition-size-limit-per-response', 1)
+    const topics = await describeTopics(cluster, names, limit)
+    const resources = names.map((name) => ({ type: ResourceType.topic, name }))
+    const configs = await describeConfigs(cluster, resources)
+    const reassignments = names.length === 0 ? [] : await visibleReassignments(cluster)
+    const living = new Set((await cluster.nodes()).map(({ id }) => id))
+    for (const [index, topic] of topics.entries()) {
+      const own = reassignments.filter((each) => each.topic === topic.name)
+      const lines = described(topic, configs[index] ?? [], own, { given, living })
+      for (const line of lines) context.print(line)
+    }
+  },
+}
+
+/** As in Kafka, topics are described without reassignments if the user may not see them, or the cluster has none. */
+async function visibleReassignments(cluster: Cluster): Promise<readonly Reassignment[]> {
+  try {
+    return await listReassignments(cluster)
+  } catch (error) {
+    const mayNotAsk =
+      error instanceof Refusal &&
+      (error.code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED ||
+        error.code === ErrorCode.UNSUPPORTED_VERSION)
+    if (mayNotAsk) return []
+    throw error
+  }
+}
+
+const COLLISION_WARNING =
+  "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. " +
+  'To avoid issues it is best to use either, but not both.'
+
+/** Returns the topics selected by the options. Throws if a requested topic does not exist. */
+async function chosen(cluster: Cluster, given: Given): Promise<TopicListing[]> {
+  const all = (await listTopics(cluster)).filter(
+    ({ isInternal }) => !(isInternal && given.has('exclude-internal')),
+  )
+  const topicId = given.one('topic-id')
+  const name = given.one('topic')
+  const isMeant = name === undefined ? () => true : topicFilter(name)
+  const found = all.filter((topic) =>
+    topicId === undefined ? isMeant(topic.name) : topic.topicId === topicId,
+  )
+  const isOptional = given.has('if-exists') || given.has('list')
+  if (found.length === 0 && !isOptional && (topicId ?? name) !== undefined) {
+    const asked = topicId === undefined ? `Topic '${name}'` : `TopicId '${topicId}'`
+    const reason = `${asked} does not exist as expected`
+    throw new ToolFailure(reason, 'java.lang.IllegalArgumentException')
+  }
+  return found
+}
+
+function assignmentOf(given: Given): { assignment?: number[][] } {
+  const text = given.one('replica-assignment')
+  if (text === undefined || text === '') return {}
+  const assignment = text.split(',').map((brokers) => brokers.split(':').map(Number))
+  if (assignment.flat().some((id) => !Number.isInteger(id))) {
+    throw new UsageError(`--replica-assignment must be like 1:2,2:3, not "${text}"`)
+  }
+  return { assignment }
+}
+
+function configOf(text: string): [string, string] {
+  const equals = text.indexOf('=')
+  if (equals > 0) return [text.slice(0, equals).trim(), text.slice(equals + 1).trim()]
+  throw new UsageError(
+    'Invalid topic config: all configs to be added must be in the format "key=val".',
+  )
+}
+
+const REPORTS = [
+  'under-replicated-partitions',
+  'unavailable-partitions',
+  'under-min-isr-partitions',
+  'at-min-isr-partitions',
+] as const
+
+function described(
+  topic: TopicDescription,
+  configs: readonly ConfigEntry[],
+  reassignments: readonly Reassignment[],
+  { given, living }: { readonly given: Given; readonly living: ReadonlySet<number> },
+): string[] {
+  const reports = REPORTS.filter((report) => given.has(report))
+  const overridden = configs.filter(({ configSource }) => configSource !== ConfigSource.default)
+  const onlyOverrides = given.has('topics-with-overrides')
+  const minIsr = Number(configs.find(({ name }) => name === 'min.insync.replicas')?.value ?? 1)
+  const moving = new Map(reassignments.map((each) => [each.partition, each]))
+  const lines: string[] = []
+  if (reports.length === 0 && (!onlyOverrides || overridden.length > 0)) {
+    lines.push(topicLine(topic, overridden, moving.get(0)))
+  }
+  if (onlyOverrides) return lines
+  for (const partition of topic.partitions) {
+    const reassignment = moving.get(partition.partition)
+    const { leader, isr } = partition
+    const troubles: Readonly<Record<(typeof REPORTS)[number], boolean>> = {
+      'under-replicated-partitions': isr.length < replicationFactor(partition, reassignment),
+      'unavailable-partitions': !living.has(leader),
+      'under-min-isr-partitions': leader < 0 || isr.length < minIsr,
+      'at-min-isr-partitions': isr.length === minIsr,
+    }
+    if (reports.length > 0 && !reports.some((report) => troubles[report])) continue
+    lines.push(partitionLine(topic.name, partition, reassignment))
+  }
+  return lines
+}
+
+function topicLine(
+  { name, topicId, partitions }: TopicDescription,
+  overridden: readonly ConfigEntry[],
+  reassignment: Reassignment | undefined,
+): string {
+  const [first] = partitions
+  const copies = first === undefined ? 0 : replicationFactor(first, reassignment)
+  return [
+    `Topic: ${name}`,
+    `TopicId: ${topicId}`,
+    `PartitionCount: ${partitions.length}`,
+    `ReplicationFactor: ${copies}`,
+    `Configs: ${overridden.map((config) => `${config.name}=${config.value}`).join(',')}`,
+  ].join('\t')
+}
+
+function partitionLine(
+  topic: string,
+  partition: PartitionDescription,
+  reassignment: Reassignment | undefined,
+): string {
+  const { leader, replicas, isr, elr, lastKnownElr } = partition
+  const moving =
+    reassignment === undefined
+      ? []
+      : [
+          `Adding Replicas: ${reassignment.addingReplicas.join(',')}`,
+          `Removing Replicas: ${reassignment.removingReplicas.join(',')}`,
+        ]
+  return [
+    `\tTopic: ${topic}`,
+    `Partition: ${partition.partition}`,
+    `Leader: ${leader < 0 ? 'none' : leader}`,
+    `Replicas: ${replicas.join(',')}`,
+    `Isr: ${isr.join(',')}`,
+    ...moving,
+    `Elr: ${elr?.join(',') ?? 'N/A'}`,
+    `LastKnownElr: ${lastKnownElr?.join(',') ?? 'N/A'}`,
+  ].join('\t')
+}
+
+/** Returns the replication factor, without the replicas that a reassignment is still adding. */
+function replicationFactor(
+  { replicas }: PartitionDescription,
+  reassignment: Reassignment | undefined,
+): number {
+  if (reassignment === undefined) return replicas.length
+  const changing = [...reassignment.addingReplicas, ...reassignment.removingReplicas]
+  const isUnderWay = changing.some((id) => replicas.includes(id))
+  return isUnderWay
+    ? reassignment.replicas.length - reassignment.addingReplicas.length
+    : replicas.length
+}

@@ -1,0 +1,25 @@
+import { version } from '../../base/version.ts'
+import { NodeClock } from '../../env/node/clock.ts'
+import { NodeNetwork } from '../../env/node/network.ts'
+import { NodeRandom } from '../../env/node/random.ts'
+import { NodeTerminal } from '../../env/node/terminal.ts'
+import { quietLogger } from '../../env/quiet-logger.ts'
+import { runTool } from './run-tool.ts'
+
+const terminal = new NodeTerminal()
+const world = {
+  terminal,
+  version,
+  clock: new NodeClock(),
+  network: new NodeNetwork({ logger: quietLogger }),
+  random: new NodeRandom(),
+}
+
+runTool(terminal.args, world).then(
+  (code) => terminal.exit(code),
+  (error: unknown) => {
+    const stack = error instanceof Error ? error.stack : String(error)
+    terminal.complain(`ottla: unexpected failure: ${stack}\n`)
+    terminal.exit(1)
+  },
+)

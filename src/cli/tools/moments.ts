@@ -1,0 +1,36 @@
+import { parseDate } from '../../env/node/date-at.ts'
+import { UsageError } from '../usage-error.ts'
+
+const DATE = String.raw`\d{4}-\d\d-\d\d`
+const TIME = String.raw`T\d\d:\d\d(?::\d\d(?:[.,]\d{1,3})?)?`
+const ZONE = String.raw`Z|[+-]\d\d(?::?\d\d)?`
+const MOMENT = new RegExp(`^(${DATE})(?:(${TIME})(${ZONE})?)?$`)
+
+/**
+ * Parses `2026-12-24T18:00:00.000`, with an optional time zone, or only a date. The default is UTC, as in Kafka's tools.
+ * Throws `UsageError`.
+ */
+export function momentOf(text: string): number {
+  const [, date = '', time = 'T00:00', zone = 'Z'] = MOMENT.exec(text) ?? []
+  // `Date.parse` needs the minutes of a time zone.
+  const minutes = /^[+-]\d\d$/.test(zone) ? ':00' : ''
+  const ms = parseDate(`${date}${time.replace(',', '.')}${zone}${minutes}`)
+  if (!Number.isNaN(ms)) return ms
+  throw new UsageError(`"${text}" is not a time of the form 2026-12-24T18:00:00.000`)
+}
+
+const UNIT_MS = { D: 86_400_000, H: 3_600_000, M: 60_000, S: 1_000 } as const
+
+/** Parses an ISO 8601 duration like Java: `P2DT3H4M5.6S`, also with signs. Throws `UsageError`. */
+export function durationOf(text: string): number {
+  const number = '([+-]?\\d+(?:\\.\\d+)?)'
+  const pattern = `^([+-]?)P(?:${number}D)?(?:T(?:${number}H)?(?:${number}M)?(?:${number}S)?)?$`
+  const match = new RegExp(pattern, 'i').exec(text)
+  const [, sign, ...amounts] = match ?? []
+  if (match === null || amounts.every((amount) => amount === undefined)) {
+    throw new UsageError(`"${text}" is not a duration of the form PnDTnHnMnS`)
+  }
+  const units = [UNIT_MS.D, UNIT_MS.H, UNIT_MS.M, UNIT_MS.S]
+  const ms = units.reduce((sum, unit, index) => sum + unit * Number(amounts[index] ?? 0), 0)
+  return sign === '-' ? -ms : ms
+}

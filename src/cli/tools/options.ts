@@ -1,0 +1,176 @@
+import { getOrMake } from '../../base/get-or-make.ts'
+import { didYouMean } from '../../base/nearest.ts'
+import { UsageError } from '../usage-error.ts'
+
+/** An option of a command. Parsing and help both use it. */
+export interface ToolOption {
+  readonly short?: string
+  /** Name of the argument in the help. Absent for a switch. */
+  readonly argument?: string
+  /** Whether the argument may be omitted. */
+  readonly isOptional?: boolean
+  /** Whether the option takes all words up to the next option. */
+  readonly takesMany?: boolean
+  /** Alternative names, which the help omits. */
+  readonly aliases?: readonly string[]
+  readonly doc: string
+}
+
+export type ToolOptions = Readonly<Record<string, ToolOption>>
+
+/** The parsed command line. */
+export class Given {
+  /** Words that do not belong to an option. */
+  readonly words: readonly string[]
+  /** Names of the options in the order in which they were given, including repetitions. */
+  readonly order: readonly string[]
+  readonly #values: ReadonlyMap<string, readonly string[]>
+  readonly #refusesSeveral: boolean
+
+  constructor(
+    values: ReadonlyMap<string, readonly string[]>,
+    words: readonly string[],
+    order: readonly string[],
+    refusesSeveral: boolean,
+  ) {
+    this.#values = values
+    this.words = words
+    this.order = order
+    this.#refusesSeveral = refusesSeveral
+  }
+
+  has(name: string): boolean {
+    return this.#values.has(name)
+  }
+
+  /** Returns the last value of an option. Throws `UsageError` if there are several and that was not allowed. */
+  one(name: string): string | undefined {
+    const values = this.all(name)
+    if (values.length > 1 && this.#refusesSeveral) {
+      throw new UsageError(
+        `Found multiple arguments for option ${name}, but you asked for only one`,
+      )
+    }
+    return values.at(-1)
+  }
+
+  all(name: string): readonly string[] {
+    return this.#values.get(name) ?? []
+  }
+
+  required(name: string): string {
+    const value = this.one(name)
+    if (value === undefined) throw new UsageError(`Missing required argument "--${name}"`)
+    return value
+  }
+
+  requiredNumber(name: string, least?: number): number {
+    this.required(name)
+    return this.number(name, least) ?? 0
+  }
+
+  /** Throws `UsageError` if the value is not a whole number or is less than `least`. */
+  number(name: string, least = 0): number | undefined {
+    const text = this.one(name)
+    if (text === undefined) return undefined
+    const number = Number(text)
+    if (/^-?\d{1,15}$/.test(text) && number >= least) return number
+    const range = Number.isFinite(least) ? ` of at least ${least}` : ''
+    throw new UsageError(`--${name} must be a whole number${range}, not "${text}"`)
+  }
+}
+
+/**
+ * Parses `--name value`, `--name=value`, `-n value` and `-nvalue`. As in Kafka's tools, names may be abbreviated if
+ * that is unambiguous. Throws `UsageError`. With `refusesSeveral`, an option that has one value cannot be repeated.
+ */
+export function parseOptions(
+  table: ToolOptions,
+  args: readonly string[],
+  refusesSeveral = false,
+): Given {
+  const values = new Map<string, string[]>()
+  const words: string[] = []
+  const order: string[] = []
+  for (let at = 0; at < args.length; at++) {
+    const arg = args[at] ?? ''
+    if (arg === '--') {
+      words.push(...args.slice(at + 1))
+      break
+    }
+    if (!isOption(arg)) {
+      words.push(arg)
+      continue
+    }
+    const { name, attached } = optionOf(table, arg)
+    const given = getOrMake(values, name, () => [])
+    order.push(name)
+    const option = table[name]
+    if (option?.argument === undefined) {
+      if (attached !== undefined) throw new UsageError(`--${name} takes no value`)
+    } else if (attached !== undefined) {
+      given.push(attached)
+    } else {
+      const next = args[at + 1]
+      const hasValue = next !== undefined && !(isOption(next) && looksKnown(table, next))
+      if (!hasValue && option.isOptional !== true) throw new UsageError(`--${name} needs a value`)
+      if (hasValue) given.push(args[++at] ?? '')
+    }
+    while (option?.takesMany === true && at + 1 < args.length && !isOption(args[at + 1] ?? '')) {
+      given.push(args[++at] ?? '')
+    }
+  }
+  return new Given(values, words, order, refusesSeveral)
+}
+
+/** -1 is a number, and - stands for standard input. */
+function isOption(word: string): boolean {
+  return /^-(-[A-Za-z]|[A-Za-z])/.test(word)
+}
+
+/**
+ * Reports whether a word is an existing option: `--throughput -1` and `--property -x` have a value, `--group
+ * --describe` does not.
+ */
+function looksKnown(table: ToolOptions, word: string): boolean {
+  try {
+    optionOf(table, word)
+    return true
+  } catch {
+    return false
+  }
+}
+
+function optionOf(
+  table: ToolOptions,
+  word: string,
+): { readonly name: string; readonly attached: string | undefined } {
+  if (!word.startsWith('--')) {
+    const [name] = Object.entries(table).find(([, { short }]) => short === word[1]) ?? []
+    if (name === undefined) throw new UsageError(`unknown option ${word}`)
+    const rest = word.slice(2).replace(/^=/, '')
+    return { name, attached: word.length > 2 ? rest : undefined }
+  }
+  const equals = word.indexOf('=')
+  const written = word.slice(2, equals === -1 ? undefined : equals)
+  const attached = equals === -1 ? undefined : word.slice(equals + 1)
+  return { name: fullName(table, written), attached }
+}
+
+function fullName(table: ToolOptions, written: string): string {
+  if (written in table) return written
+  const alias = Object.entries(table).find(([, { aliases }]) => aliases?.includes(written))
+  if (alias !== undefined) return alias[0]
+  const longer = Object.keys(table).filter((name) => name.startsWith(written))
+  const [only] = longer
+  if (only === undefined) {
+    const known = Object.keys(table).map((name) => `--${name}`)
+    throw new UsageError(`unknown option --${written}${didYouMean(`--${written}`, known)}`)
+  }
+  if (longer.length > 1) {
+    throw new UsageError(
+      `--${written} is ambiguous: ${longer.map((name) => `--${name}`).join(' or ')}`,
+    )
+  }
+  return only
+}

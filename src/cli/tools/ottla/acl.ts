@@ -1,0 +1,162 @@
+import { ANY_ACL, createAcls, deleteAcls, listAcls } from '../../../client/acls.ts'
+import {
+  type Acl,
+  CLUSTER_NAME,
+  Operation,
+  PatternType,
+  Permission,
+  ResourceType,
+  WILDCARD,
+} from '../../../security/acls/acl.ts'
+import { UsageError } from '../../usage-error.ts'
+import { operationName, operationOf, permissionName, resourceName } from '../acl-words.ts'
+import type { Given, ToolOptions } from '../options.ts'
+import type { Noun } from './command.ts'
+import { type Output, table } from './output.ts'
+
+const resourceOptions = {
+  topic: {
+    short: 't',
+    argument: 'TOPIC',
+    doc: 'a topic, or a prefix such as orders*; repeatable',
+  },
+  group: { short: 'g', argument: 'GROUP', doc: 'a group, or a prefix; repeatable' },
+  'transactional-id': { argument: 'ID', doc: 'a transactional id, or a prefix; repeatable' },
+  cluster: { doc: 'the cluster itself' },
+} as const satisfies ToolOptions
+
+const whoOptions = {
+  allow: { argument: 'USER', doc: 'allow this user, or * for everyone; repeatable' },
+  deny: { argument: 'USER', doc: 'deny this user, or * for everyone; repeatable' },
+  operation: { argument: 'OPERATION', doc: 'read, write, describe, … (default: all); repeatable' },
+  host: { argument: 'ADDRESS', doc: 'only from this address' },
+} as const satisfies ToolOptions
+
+export const acl: Noun = {
+  summary: 'access control lists (ACLs)',
+  examples: [
+    ['ottla acl create --allow shop --operation write -t orders', ''],
+    ["ottla acl create --allow billing --operation read -t 'orders*' -g billing", ''],
+    ['ottla acl delete --allow shop', 'everything that shop was allowed to do'],
+  ],
+  commands: {
+    list: {
+      words: '',
+      wordCount: [0, 0],
+      summary: 'list ACLs',
+      options: resourceOptions,
+      async run(cluster, given) {
+        const resources = resourcesOf(given)
+        const filters = resources.length === 0 ? [{}] : resources
+        const found = await Promise.all(
+          filters.map((filter) => listAcls(cluster, { ...ANY_ACL, ...filter })),
+        )
+        return aclTable(found.flat())
+      },
+    },
+    create: {
+      words: '',
+      wordCount: [0, 0],
+      summary: 'allow or deny operations on resources',
+      options: { ...whoOptions, ...resourceOptions },
+      async run(cluster, given) {
+        const resources = resourcesOf(given)
+        const who = whoOf(given)
+        if (resources.length === 0) throw new UsageError('expected a resource, such as --topic')
+        if (who.length === 0) throw new UsageError('--allow or --deny is needed')
+        const operations = operationsOf(given) ?? [Operation.ALL]
+        const host = given.one('host') ?? WILDCARD
+        const acls = resources.flatMap((resource) =>
+          who.flatMap((each) =>
+            operations.map((operation) => ({ ...resource, ...each, host, operation })),
+          ),
+        )
+        await createAcls(cluster, acls)
+        return aclTable(acls)
+      },
+    },
+    delete: {
+      words: '',
+      wordCount: [0, 0],
+      summary: 'delete all ACLs that match the options',
+      options: { ...whoOptions, ...resourceOptions },
+      async run(cluster, given) {
+        const resources = resourcesOf(given)
+        const who = whoOf(given)
+        if (resources.length + who.length === 0) {
+          throw new UsageError('a resource or a user is needed, or all ACLs would be deleted')
+        }
+        const operations = operationsOf(given) ?? [ANY_ACL.operation]
+        const host = given.one('host') ?? null
+        const filters = (resources.length === 0 ? [{}] : resources).flatMap((resource) =>
+          (who.length === 0 ? [{}] : who).flatMap((each) =>
+            operations.map((operation) => ({ ...ANY_ACL, ...resource, ...each, host, operation })),
+          ),
+        )
+        return aclTable(await deleteAcls(cluster, filters))
+      },
+    },
+  },
+}
+
+function aclTable(acls: readonly Acl[]): Output {
+  const lower = (name: string) => name.toLowerCase().replaceAll('_', ' ')
+  return table(
+    ['principal', 'may', 'operation', 'resource', 'name', 'host'],
+    acls.map((each) => [
+      each.principal,
+      permissionName(each.permissionType) === 'ALLOW' ? 'yes' : 'no',
+      lower(operationName(each.operation)),
+      lower(resourceName(each.resourceType)),
+      each.patternType === PatternType.PREFIXED ? `${each.resourceName}*` : each.resourceName,
+      each.host,
+    ]),
+    'no access control lists',
+  )
+}
+
+type Resource = Pick<Acl, 'resourceType' | 'resourceName' | 'patternType'>
+
+function resourcesOf(given: Given): Resource[] {
+  const named = (option: string, resourceType: number) =>
+    given.all(option).map((name): Resource => {
+      const isPrefix = name.endsWith('*') && name !== WILDCARD
+      return {
+        resourceType,
+        resourceName: isPrefix ? name.slice(0, -1) : name,
+        patternType: isPrefix ? PatternType.PREFIXED : PatternType.LITERAL,
+      }
+    })
+  return [
+    ...named('topic', ResourceType.TOPIC),
+    ...named('group', ResourceType.GROUP),
+    ...named('transactional-id', ResourceType.TRANSACTIONAL_ID),
+    ...(given.has('cluster')
+      ? [
+          {
+            resourceType: ResourceType.CLUSTER,
+            resourceName: CLUSTER_NAME,
+            patternType: PatternType.LITERAL,
+          },
+        ]
+      : []),
+  ]
+}
+
+function whoOf(given: Given): Pick<Acl, 'principal' | 'permissionType'>[] {
+  const principal = (name: string) => (name.includes(':') ? name : `User:${name}`)
+  return [
+    ...given.all('allow').map((name) => ({
+      principal: principal(name),
+      permissionType: Permission.ALLOW,
+    })),
+    ...given.all('deny').map((name) => ({
+      principal: principal(name),
+      permissionType: Permission.DENY,
+    })),
+  ]
+}
+
+function operationsOf(given: Given): readonly number[] | undefined {
+  return given.has('operation') ? given.all('operation').map(operationOf) : undefined
+}

@@ -1,0 +1,39 @@
+import { describeCluster, describeFeatures } from '../../../client/cluster-info.ts'
+import { listTopics } from '../../../client/topics.ts'
+import type { Noun } from './command.ts'
+import { facts, sections, table } from './output.ts'
+
+export const cluster: Noun = {
+  summary: 'information about a cluster',
+  examples: [['ottla cluster info -b kafka.example.com:9092', '']],
+  commands: {
+    info: {
+      words: '',
+      wordCount: [0, 0],
+      summary: 'show brokers, controller and features',
+      options: {},
+      async run(connected) {
+        const { clusterId, controllerId, brokers } = await describeCluster(connected)
+        const { features } = await describeFeatures(connected)
+        const topics = await listTopics(connected)
+        return sections({
+          cluster: facts(clusterId, [
+            ['controller', controllerId],
+            ['brokers', brokers.length],
+            ['topics', topics.length],
+            ['partitions', topics.reduce((sum, { partitionCount }) => sum + partitionCount, 0)],
+            ...features.map(({ name, level }): [string, number] => [name, level]),
+          ]),
+          brokers: table(
+            ['id', 'host', 'port', 'rack', 'state'],
+            brokers.map(({ id, host, port, rack, isFenced }) => [
+              ...[id, host, port, rack],
+              isFenced ? 'out of service' : 'in service',
+            ]),
+            'no brokers',
+          ),
+        })
+      },
+    },
+  },
+}

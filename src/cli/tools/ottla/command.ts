@@ -1,0 +1,87 @@
+import type { Cluster } from '../../../client/kafka-client.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+import { keyValues } from '../key-values.ts'
+import type { Given, ToolOptions } from '../options.ts'
+import type { Output } from './output.ts'
+
+/** A command `ottla NOUN VERB`, or `ottla NOUN` if the verb is empty. */
+export type Command = ClusterCommand | LocalCommand
+
+interface CommandFacts {
+  /** The arguments after the verb, such as `TOPIC…`. */
+  readonly words: string
+  readonly summary: string
+  readonly options: ToolOptions
+  /** Minimum and maximum number of arguments. */
+  readonly wordCount: readonly [least: number, most: number]
+}
+
+/** A command that needs no cluster. */
+interface LocalCommand extends CommandFacts {
+  readonly runLocally: (given: Given, context: ToolContext) => Promise<Output>
+}
+
+interface ClusterCommand extends CommandFacts {
+  /** Resolves to undefined if the command has already printed its output. */
+  readonly run: (
+    cluster: Cluster,
+    given: Given,
+    context: ToolContext,
+  ) => Promise<Output | undefined>
+}
+
+export interface Noun {
+  readonly summary: string
+  readonly commands: Readonly<Record<string, Command>>
+  readonly examples: readonly (readonly [string, string])[]
+}
+
+const localOptions = {
+  output: { short: 'o', argument: 'FORMAT', doc: 'table or json (default: table)' },
+  help: { short: 'h', doc: 'show this help' },
+} as const satisfies ToolOptions
+
+const clusterOptions = {
+  brokers: {
+    short: 'b',
+    argument: 'HOST:PORT,…',
+    aliases: ['bootstrap-server', 'broker-list'],
+    doc: 'brokers to connect to (default: OTTLA_BROKERS, KAFKA_BROKERS or localhost:9092)',
+  },
+  'command-config': { argument: 'FILE', doc: 'client properties: TLS, SASL, timeouts' },
+  property: {
+    short: 'X',
+    argument: 'KEY=VALUE',
+    doc: 'a client property; repeatable',
+  },
+  ...localOptions,
+} as const satisfies ToolOptions
+
+/** Returns the command's own options, followed by those that it shares with others. */
+export function optionsOf(command: Command): ToolOptions {
+  const shared = 'runLocally' in command ? localOptions : clusterOptions
+  return { ...command.options, ...shared, ...command.options }
+}
+
+/** Connects to the cluster of the common options. */
+export function connect(given: Given, context: ToolContext): Promise<Cluster> {
+  const properties = context.properties(given.one('command-config'), given.all('property'))
+  return context.connect(given.one('brokers'), properties)
+}
+
+/** Parses `KEY=VALUE` words. Throws `UsageError`. */
+export function pairsOf(words: readonly string[]): ReadonlyMap<string, string> {
+  for (const word of words) {
+    if (word.indexOf('=') < 1) throw new UsageError(`"${word}" is not of the form KEY=VALUE`)
+  }
+  return keyValues(words)
+}
+
+/** Returns the one option that was given. Throws `UsageError` unless it is exactly one. */
+export function oneOf<Name extends string>(given: Given, names: readonly Name[]): Name {
+  const chosen = names.filter((name) => given.has(name))
+  const [only] = chosen
+  if (only !== undefined && chosen.length === 1) return only
+  throw new UsageError(`exactly one of ${names.map((name) => `--${name}`).join(', ')} is needed`)
+}

@@ -1,0 +1,106 @@
+import {
+  alterConfigs,
+  type ConfigResource,
+  ConfigSource,
+  describeConfigs,
+  ResourceType,
+} from '../../../client/configs.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { Given, ToolOptions } from '../options.ts'
+import { type Noun, pairsOf } from './command.ts'
+import { done, table } from './output.ts'
+
+const resourceOptions = {
+  topic: { short: 't', argument: 'TOPIC', doc: 'a topic' },
+  broker: { argument: 'ID', doc: 'a single broker' },
+  group: { short: 'g', argument: 'GROUP', doc: 'a group' },
+} as const satisfies ToolOptions
+
+export const config: Noun = {
+  summary: 'configuration of topics, brokers and groups',
+  examples: [
+    ['ottla config get -t orders', 'the settings of the topic itself'],
+    ['ottla config get -t orders --all', 'its complete configuration'],
+    ['ottla config set log.retention.ms=3600000', 'for all brokers'],
+    ['ottla config keys retention', 'explain configuration keys'],
+  ],
+  commands: {
+    get: {
+      words: '[KEY…]',
+      wordCount: [0, Infinity],
+      summary: 'show the configuration of a topic, broker or group (default: of all brokers)',
+      options: { ...resourceOptions, all: { short: 'a', doc: 'include default values' } },
+      async run(cluster, given) {
+        const resource = resourceOf(given)
+        const [entries = []] = await describeConfigs(cluster, [resource])
+        const wanted = new Set(given.words)
+        const shown = entries
+          .filter(({ name, configSource }) =>
+            wanted.size > 0 ? wanted.has(name) : given.has('all') || SET.has(configSource),
+          )
+          .sort((left, right) => (left.name < right.name ? -1 : 1))
+        return table(
+          ['key', 'value', 'from'],
+          shown.map(({ name, value, isSensitive, configSource }) => [
+            name,
+            isSensitive ? 'hidden' : value,
+            ORIGINS.get(configSource) ?? 'default',
+          ]),
+          // The settings for all brokers have no defaults: each broker has its own.
+          resource.name === ''
+            ? 'nothing was set for all brokers; --broker ID --all shows the values of one broker'
+            : 'nothing was set',
+        )
+      },
+    },
+    set: {
+      words: 'KEY=VALUE…',
+      wordCount: [1, Infinity],
+      summary: 'change configuration, without a restart',
+      options: resourceOptions,
+      async run(cluster, given) {
+        const pairs = [...pairsOf(given.words)]
+        const changes = pairs.map(([name, value]) => ({ name, operation: 'set' as const, value }))
+        await alterConfigs(cluster, resourceOf(given), changes)
+        return done(`set ${pairs.map(([name]) => name).join(', ')}`)
+      },
+    },
+    unset: {
+      words: 'KEY…',
+      wordCount: [1, Infinity],
+      summary: 'reset configuration to its default',
+      options: resourceOptions,
+      async run(cluster, given) {
+        const changes = given.words.map((name) => ({ name, operation: 'delete' as const }))
+        await alterConfigs(cluster, resourceOf(given), changes)
+        return done(`unset ${given.words.join(', ')}`)
+      },
+    },
+  },
+}
+
+const SET: ReadonlySet<number> = new Set([
+  ConfigSource.dynamicTopic,
+  ConfigSource.dynamicBroker,
+  ConfigSource.dynamicDefaultBroker,
+  ConfigSource.group,
+])
+
+const ORIGINS: ReadonlyMap<number, string> = new Map([
+  [ConfigSource.dynamicTopic, 'topic'],
+  [ConfigSource.dynamicBroker, 'broker'],
+  [ConfigSource.dynamicDefaultBroker, 'all brokers'],
+  [ConfigSource.staticBroker, 'start of the broker'],
+  [ConfigSource.group, 'group'],
+])
+
+function resourceOf(given: Given): ConfigResource {
+  const named = [
+    { type: ResourceType.topic, name: given.one('topic') },
+    { type: ResourceType.broker, name: given.one('broker') },
+    { type: ResourceType.group, name: given.one('group') },
+  ].flatMap(({ type, name }) => (name === undefined ? [] : [{ type, name }]))
+  const [only = { type: ResourceType.broker, name: '' }] = named
+  if (named.length <= 1) return only
+  throw new UsageError('only one of --topic, --broker and --group is allowed')
+}

@@ -1,0 +1,175 @@
+import { Consumer } from '../../../client/consumer.ts'
+import type { Cluster } from '../../../client/kafka-client.ts'
+import { Leaders } from '../../../client/leaders.ts'
+import { type IsolationLevel, listOffsets, OffsetTime } from '../../../client/offsets.ts'
+import { describeUnreadable, type ReceivedRecord } from '../../../client/received-records.ts'
+import type { Start } from '../../../client/starting-points.ts'
+import { dateAt } from '../../../env/node/date-at.ts'
+import { RecordDecoder } from '../../../services/registry/record-decoder.ts'
+import { UsageError } from '../../usage-error.ts'
+import { momentOf } from '../moments.ts'
+import type { Given } from '../options.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import type { Noun } from './command.ts'
+import { recordToJson } from './json-record.ts'
+
+/** Interval at which the command checks whether it should stop. */
+const TURN_MS = 200
+
+export const consume: Noun = {
+  summary: 'print records',
+  examples: [
+    ['ottla consume orders', 'new records, until Ctrl-C'],
+    ['ottla consume orders --from start --exit', 'all records so far'],
+    ['ottla consume orders --tail 5 -e -o json', 'the last five records of each partition'],
+    ["ottla consume orders -f '%t %p %o %k %v\\n'", 'in a custom format'],
+  ],
+  commands: {
+    '': {
+      words: 'TOPIC…',
+      wordCount: [1, Infinity],
+      summary: 'print records as they come',
+      options: {
+        from: {
+          argument: 'WHERE',
+          aliases: ['offset'],
+          doc: 'start, end, an offset, or a time such as 2026-12-24T18:00Z (default: end)',
+        },
+        'from-beginning': { doc: 'short for --from start' },
+        tail: { argument: 'N', doc: 'start with the last N records of each partition' },
+        partition: { short: 'p', argument: 'N,…', doc: 'only these partitions' },
+        number: {
+          short: 'n',
+          argument: 'N',
+          aliases: ['max-messages'],
+          doc: 'stop after N records',
+        },
+        exit: { short: 'e', doc: 'stop at the end of the topic' },
+        group: { short: 'g', argument: 'GROUP', doc: 'read as a member of this group' },
+        committed: { doc: 'omit records of open and aborted transactions' },
+        decode: {
+          doc: 'print Avro and Protobuf as JSON, by the schemas in the cluster; a terminal always gets JSON',
+        },
+        format: {
+          short: 'f',
+          argument: 'FORMAT',
+          doc: '%t topic, %p partition, %o offset, %k key, %v value, %h headers, %d time, \\n \\t (default: %v\\n)',
+        },
+      },
+      async run(cluster, given, { terminal }) {
+        const print = printerOf(given)
+        // Programs get the exact bytes, unless they ask.
+        const isDecoded = terminal.isInteractive || given.has('decode')
+        const decoder = isDecoded ? new RecordDecoder(cluster) : undefined
+        const partitions = partitionsOf(given.one('partition'))
+        const maxCount = given.number('number', 1) ?? Infinity
+        const isolation = given.has('committed') ? 'read_committed' : 'read_uncommitted'
+        const ends = given.has('exit') ? await endsOf(cluster, given.words, isolation) : undefined
+        const start = startOf(given)
+        const groupId = given.one('group')
+        let hasSkipped = false
+        const consumer = new Consumer(cluster, {
+          topics: given.words,
+          partitions,
+          start,
+          groupId,
+          isolation,
+          onUnreadable: (batch) => {
+            hasSkipped = true
+            terminal.complain(`ottla: ${describeUnreadable(batch)}; going on after it\n`)
+          },
+        })
+        // Who has just sent a record would otherwise look at an empty screen and wonder where it is.
+        let hasToExplain =
+          terminal.isInteractive &&
+          start === 'latest' &&
+          groupId === undefined &&
+          !given.has('exit')
+        let isStopped = false
+        terminal.onStop(() => {
+          isStopped = true
+        })
+        let count = 0
+        while (!isStopped && count < maxCount) {
+          const records = (await consumer.next(TURN_MS)).slice(0, maxCount - count)
+          if (hasToExplain) terminal.complain('waiting for new records; --from start shows all\n')
+          hasToExplain = false
+          count += records.length
+          const readable =
+            decoder === undefined
+              ? records
+              : await Promise.all(records.map((record) => decoded(record, decoder)))
+          const text = readable.map(print)
+          if (text.length > 0) terminal.write(Buffer.concat(text))
+          for (const record of records) consumer.passed(record)
+          if (ends !== undefined && consumer.hasPassed(ends)) break
+        }
+        await consumer.close()
+        if (hasSkipped) throw new ToolFailure('not all records could be read')
+        return undefined
+      },
+    },
+  },
+}
+
+async function decoded(record: ReceivedRecord, decoder: RecordDecoder): Promise<ReceivedRecord> {
+  const asJson = async (bytes: Buffer | null) => {
+    const json = bytes === null ? undefined : await decoder.toJson(bytes)
+    return json === undefined ? bytes : Buffer.from(json)
+  }
+  return { ...record, key: await asJson(record.key), value: await asJson(record.value) }
+}
+
+/** Returns the end offsets of all partitions; with `read_committed`, the last stable offsets. */
+async function endsOf(cluster: Cluster, topics: readonly string[], isolation: IsolationLevel) {
+  const leaders = await cluster.patiently(() => Leaders.of(cluster, topics))
+  const questions = leaders.partitions.map((each) => ({ ...each, time: OffsetTime.latest }))
+  return listOffsets(cluster, questions, isolation)
+}
+
+function partitionsOf(text: string | undefined): number[] | undefined {
+  if (text === undefined || /^\d+(,\d+)*$/.test(text)) return text?.split(',').map(Number)
+  throw new UsageError(`--partition must be numbers such as 0,1, not "${text}"`)
+}
+
+function startOf(given: Given): Start {
+  const last = given.number('tail', 1)
+  if (last !== undefined) return { last }
+  const word = given.has('from-beginning') ? 'start' : (given.one('from') ?? 'end')
+  if (word === 'start' || word === 'earliest' || word === 'beginning') return 'earliest'
+  if (word === 'end' || word === 'latest') return 'latest'
+  if (/^\d+$/.test(word)) return { offset: Number(word) }
+  if (/^\d{4}-/.test(word)) return { timeMs: momentOf(word) }
+  throw new UsageError(`--from must be start, end, an offset or a time, not "${word}"`)
+}
+
+type Printer = (record: ReceivedRecord) => Buffer
+
+function printerOf(given: Given): Printer {
+  if (given.one('output') === 'json') return (record) => Buffer.from(`${recordToJson(record)}\n`)
+  const format = given.one('format') ?? '%v\\n'
+  const parts = format.split(/(%[tpokvhds%]|\\[nt\\])/).filter((part) => part !== '')
+  const fields = parts.map((part) => FIELDS.get(part) ?? (() => Buffer.from(part)))
+  return (record) => Buffer.concat(fields.map((field) => field(record)))
+}
+
+const NOTHING = Buffer.alloc(0)
+const text = (of: (record: ReceivedRecord) => string | number): Printer => {
+  return (record) => Buffer.from(String(of(record)))
+}
+
+/** The format of kcat and rpk. */
+const FIELDS: ReadonlyMap<string, Printer> = new Map<string, Printer>([
+  ['%t', text(({ topic }) => topic)],
+  ['%p', text(({ partition }) => partition)],
+  ['%o', text(({ offset }) => offset)],
+  ['%k', ({ key }) => key ?? NOTHING],
+  ['%v', ({ value }) => value ?? NOTHING],
+  ['%s', ({ value }) => value ?? NOTHING],
+  ['%h', text(({ headers }) => headers.map(({ key, value }) => `${key}=${value ?? ''}`).join(','))],
+  ['%d', text(({ timestampMs }) => dateAt(timestampMs).toISOString())],
+  ['%%', text(() => '%')],
+  ['\\n', text(() => '\n')],
+  ['\\t', text(() => '\t')],
+  ['\\\\', text(() => '\\')],
+])

@@ -1,0 +1,167 @@
+import { commitOffsets, committedOffsets } from '../../../client/committed-offsets.ts'
+import { describeAnyGroups } from '../../../client/group-descriptions.ts'
+import {
+  type Destination,
+  type GroupProgress,
+  groupProgress,
+  plannedOffsets,
+} from '../../../client/group-offsets.ts'
+import { deleteGroups, listGroups } from '../../../client/groups.ts'
+import type { Cluster } from '../../../client/kafka-client.ts'
+import type { TopicPartition } from '../../../client/topic-partition.ts'
+import { describeTopics } from '../../../client/topics.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+import { durationOf, momentOf } from '../moments.ts'
+import type { Given } from '../options.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import { type Noun, oneOf } from './command.ts'
+import { all, done, facts, type Output, sections, table } from './output.ts'
+
+export const group: Noun = {
+  summary: 'consumer groups and their offsets',
+  examples: [
+    ['ottla group describe billing', 'members, assigned partitions and lag'],
+    ['ottla group seek billing --to start', 'read everything again'],
+    ['ottla group seek billing --to 2026-12-24T18:00Z --topic orders', ''],
+  ],
+  commands: {
+    list: {
+      words: '',
+      wordCount: [0, 0],
+      summary: 'list groups',
+      options: {},
+      async run(cluster) {
+        const groups = await listGroups(cluster)
+        return table(
+          ['group', 'type', 'state'],
+          groups.map(({ groupId, type, state }) => [groupId, type.toLowerCase(), state]),
+          'no groups',
+        )
+      },
+    },
+    describe: {
+      words: 'GROUP…',
+      wordCount: [1, Infinity],
+      summary: 'show members, offsets and lag of groups',
+      options: {},
+      async run(cluster, given) {
+        const groups = await describeAnyGroups(cluster, given.words)
+        const progress = await groupProgress(cluster, groups)
+        return all(progress.map(description), 'no groups')
+      },
+    },
+    seek: {
+      words: 'GROUP',
+      wordCount: [1, 1],
+      summary: 'set the offsets of a group without members',
+      options: {
+        to: {
+          argument: 'WHERE',
+          doc: 'start, end, an offset, a time such as 2026-12-24T18:00Z, or an age such as PT2H',
+        },
+        by: { argument: 'N', doc: 'move forward by N records, or back by -N' },
+        topic: {
+          short: 't',
+          argument: 'TOPIC',
+          doc: 'a topic (default: all with committed offsets); repeatable',
+        },
+        'dry-run': { doc: 'only show the new offsets' },
+      },
+      async run(cluster, given, context) {
+        const [groupId = ''] = given.words
+        const destination = destinationOf(given, context)
+        const partitions = await partitionsFor(cluster, groupId, given)
+        const positions = await plannedOffsets(cluster, partitions, destination, () =>
+          committedOffsets(cluster, groupId),
+        ).catch((error: unknown) => {
+          throw error instanceof RangeError ? new ToolFailure(error.message) : error
+        })
+        if (!given.has('dry-run')) {
+          await requireEmpty(cluster, groupId)
+          await commitOffsets(cluster, { groupId }, positions)
+        }
+        return table(
+          ['topic', 'partition', 'offset'],
+          positions.map(({ topic, partition, offset }) => [topic, partition, offset]),
+          'no partitions',
+        )
+      },
+    },
+    delete: {
+      words: 'GROUP…',
+      wordCount: [1, Infinity],
+      summary: 'delete groups without members',
+      options: {},
+      async run(cluster, given) {
+        const results = [...(await deleteGroups(cluster, given.words))]
+        const failures = results.flatMap(([id, refusal]) =>
+          refusal === undefined ? [] : [`${id}: ${refusal.message}`],
+        )
+        if (failures.length > 0) throw new ToolFailure(`cannot delete ${failures.join('; ')}`)
+        return done(`deleted ${given.words.join(', ')}`, { deleted: given.words })
+      },
+    },
+  },
+}
+
+function description({ group: described, partitions }: GroupProgress): Output {
+  const lags = partitions.flatMap(({ lag }) => lag ?? [])
+  return sections({
+    group: facts(described.groupId, [
+      ['state', described.state],
+      ['assignor', described.assignor],
+      ['members', described.members.length],
+      ['lag', lags.reduce((sum, lag) => sum + lag, 0)],
+    ]),
+    partitions: table(
+      ['topic', 'partition', 'offset', 'end offset', 'lag', 'client', 'host'],
+      partitions.map(({ topic, partition, committed, endOffset, lag, members }) => [
+        ...[topic, partition, committed?.offset, endOffset, lag],
+        members.map(({ clientId }) => clientId).join(', ') || null,
+        members.map(({ host }) => host.replace(/^\//, '')).join(', ') || null,
+      ]),
+      'no committed offsets',
+    ),
+  })
+}
+
+async function requireEmpty(cluster: Cluster, groupId: string): Promise<void> {
+  const [listed] = (await listGroups(cluster)).filter((each) => each.groupId === groupId)
+  if (listed === undefined) return
+  const [described] = await describeAnyGroups(cluster, [groupId])
+  const count = described?.members.length ?? 0
+  if (count === 0) return
+  throw new ToolFailure(
+    `${groupId} has ${count} ${count === 1 ? 'member' : 'members'}: stop them first`,
+  )
+}
+
+async function partitionsFor(
+  cluster: Cluster,
+  groupId: string,
+  given: Given,
+): Promise<readonly TopicPartition[]> {
+  const topics = given.all('topic')
+  if (topics.length === 0) {
+    const committed = await committedOffsets(cluster, groupId)
+    if (committed.length > 0) return committed
+    throw new ToolFailure(`group ${groupId} has no committed offsets; name topics with --topic`)
+  }
+  return (await describeTopics(cluster, topics)).flatMap(({ name, partitions }) =>
+    partitions.map(({ partition }) => ({ topic: name, partition })),
+  )
+}
+
+function destinationOf(given: Given, { world: { clock } }: ToolContext): Destination {
+  if (oneOf(given, ['to', 'by']) === 'by') {
+    return { shiftBy: given.number('by', Number.NEGATIVE_INFINITY) ?? 0 }
+  }
+  const word = given.required('to')
+  if (word === 'start' || word === 'earliest') return 'earliest'
+  if (word === 'end' || word === 'latest') return 'latest'
+  if (/^\d+$/.test(word)) return { offset: Number(word) }
+  if (/^[+-]?P/i.test(word)) return { timeMs: clock.now() - durationOf(word) }
+  if (/^\d{4}-/.test(word)) return { timeMs: momentOf(word) }
+  throw new UsageError(`--to must be start, end, an offset or a time, not "${word}"`)
+}

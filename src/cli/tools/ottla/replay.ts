@@ -1,0 +1,33 @@
+import { replayed } from '../../../client/replay/replay.ts'
+import type { Noun } from './command.ts'
+import { table } from './output.ts'
+import { readRecording } from './recording.ts'
+
+export const replay: Noun = {
+  summary: 'repeat the requests of a flight recorder',
+  examples: [
+    ['ottla run -- ottla replay failed-test.jsonl', 'against a new, empty broker'],
+    ['ottla replay failed-test.jsonl -b localhost:9092', ''],
+  ],
+  commands: {
+    '': {
+      words: 'FILE',
+      wordCount: [1, 1],
+      summary: 'repeat recorded requests, and show the responses that differ',
+      options: {},
+      async run(cluster, given, context) {
+        const [path = ''] = given.words
+        const requests = readRecording(context.textIn(path), path)
+        const answers = await replayed(cluster, requests)
+        const report = table(
+          ['request', 'client', 'api', 'field', 'was', 'is'],
+          answers.map(({ number, clientId, api, field, was, is }) => [
+            ...[number, clientId, api, field, was, is],
+          ]),
+          `${requests.length} requests, no response differs`,
+        )
+        return { ...report, isFailure: answers.length > 0 }
+      },
+    },
+  },
+}

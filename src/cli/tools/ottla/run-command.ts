@@ -1,0 +1,103 @@
+import { didYouMean } from '../../../base/nearest.ts'
+import { Refusal } from '../../../client/broker-error.ts'
+import { ClientSettingsError } from '../../../client/client-settings.ts'
+import { NetworkError, TlsError } from '../../../env/env.ts'
+import { styleFor, wantsColour } from '../../style.ts'
+import { UsageError } from '../../usage-error.ts'
+import { ToolContext, type ToolWorld } from '../context.ts'
+import { type Given, parseOptions } from '../options.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import { type Command, connect, type Noun, optionsOf } from './command.ts'
+import { commandPage, nounPage } from './pages.ts'
+
+/** Short, because a user is waiting. `-X default.api.timeout.ms=…` overrides it. */
+const PATIENCE_MS = 5_000
+
+const FAILED = 1
+const MISUSED = 2
+
+/** Runs `ottla NOUN [VERB] …`. Resolves to the exit code: 1 for a failure, 2 for an invalid command line. */
+export async function runCommand(
+  name: string,
+  noun: Noun,
+  args: readonly string[],
+  world: ToolWorld,
+): Promise<number> {
+  const { terminal } = world
+  const style = styleFor(wantsColour(terminal.isInteractive, terminal.variables), terminal.width)
+  const single = noun.commands['']
+  const [verb = '', ...afterVerb] = args
+  const command = single ?? noun.commands[verb]
+  const rest = single === undefined ? afterVerb : args
+  const isHelp = args.includes('--help') || args.includes('-h')
+  const full = `ottla ${name}${command === undefined || command === single ? '' : ` ${verb}`}`
+  if (isHelp || (command === undefined && verb === '')) {
+    terminal.write(
+      command === undefined ? nounPage(name, noun, style) : commandPage(full, command, noun, style),
+    )
+    return isHelp ? 0 : MISUSED
+  }
+  const context = new ToolContext(world, 'ottla', PATIENCE_MS)
+  try {
+    if (command === undefined) {
+      const hint = didYouMean(verb, Object.keys(noun.commands), `; see ottla ${name} --help`)
+      throw new UsageError(`unknown command "${name} ${verb}"${hint}`)
+    }
+    const given = read(command, rest, full)
+    const output =
+      'runLocally' in command
+        ? await command.runLocally(given, context)
+        : await command.run(await connect(given, context), given, context)
+    if (output !== undefined) {
+      const isJson = given.one('output') === 'json'
+      terminal.write(isJson ? `${JSON.stringify(output.json, null, 2)}\n` : output.text(style))
+    }
+    return output?.isFailure === true ? FAILED : 0
+  } catch (error) {
+    const reason = reasonOf(error)
+    if (reason === undefined) throw error
+    terminal.complain(`ottla: ${reason}\n`)
+    return error instanceof UsageError ? MISUSED : FAILED
+  } finally {
+    context.close()
+  }
+}
+
+function read(command: Command, args: readonly string[], full: string): Given {
+  const given = parseOptions(optionsOf(command), args)
+  const { wordCount, words } = command
+  const [least, most] = wordCount
+  if (given.words.length < least) {
+    throw new UsageError(`expected ${words}; see ${full} --help`)
+  }
+  const extra = given.words[most]
+  if (extra !== undefined) {
+    throw new UsageError(`unexpected argument "${extra}"; see ${full} --help`)
+  }
+  const format = given.one('output') ?? 'table'
+  if (format === 'table' || format === 'json') return given
+  throw new UsageError(`--output must be table or json, not "${format}"`)
+}
+
+const REASONS: ReadonlyMap<string, string> = new Map([
+  ['ECONNREFUSED', 'connection refused; no broker runs there (ottla serve starts one)'],
+  ['ENOTFOUND', 'unknown host'],
+  ['EAI_AGAIN', 'the host name cannot be resolved'],
+  ['ETIMEDOUT', 'no response'],
+  ['ECONNRESET', 'the connection was closed; is it a listener for another protocol, such as TLS?'],
+])
+
+/** Returns a one-line explanation, or undefined for a bug. */
+function reasonOf(error: unknown): string | undefined {
+  if (error instanceof NetworkError && !(error instanceof TlsError)) {
+    const reason = REASONS.get(error.code)
+    return reason === undefined ? error.message : `${error.message.replace(/: .*$/, '')}: ${reason}`
+  }
+  const isForPeople =
+    error instanceof UsageError ||
+    error instanceof Refusal ||
+    error instanceof ToolFailure ||
+    error instanceof ClientSettingsError ||
+    error instanceof TlsError
+  return isForPeople ? error.message : undefined
+}

@@ -1,0 +1,240 @@
+import { ErrorCode } from '#protocol'
+import { Refusal } from '../../../client/broker-error.ts'
+import {
+  alterConfigs,
+  type ConfigChange,
+  type ConfigEntry,
+  ConfigSource,
+  describeConfigs,
+  ResourceType,
+} from '../../../client/configs.ts'
+import type { Cluster } from '../../../client/kafka-client.ts'
+import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
+import { deleteRecords } from '../../../client/records-deletion.ts'
+import {
+  createPartitions,
+  createTopic,
+  deleteTopics,
+  describeTopics,
+  listTopics,
+  type TopicDescription,
+} from '../../../client/topics.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { Given } from '../options.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import { type Noun, pairsOf } from './command.ts'
+import { all, done, facts, type Output, sections, table } from './output.ts'
+
+export const topic: Noun = {
+  summary: 'topics of a cluster',
+  examples: [
+    ['ottla topic create orders -p 6 -c retention.ms=86400000', ''],
+    ['ottla topic describe orders', 'partitions, leaders, offsets, configuration'],
+    ['ottla topic list -o json', ''],
+  ],
+  commands: {
+    list: {
+      words: '[PATTERN]',
+      wordCount: [0, 1],
+      summary: 'list topics, or those whose names contain PATTERN',
+      options: { internal: { short: 'i', doc: 'include internal topics' } },
+      async run(cluster, given) {
+        const [pattern = ''] = given.words
+        const topics = (await listTopics(cluster)).filter(
+          ({ name, isInternal }) =>
+            name.includes(pattern) && (given.has('internal') || !isInternal),
+        )
+        return table(
+          ['name', 'partitions', 'replicas'],
+          topics.map((each) => [each.name, each.partitionCount, each.replicationFactor]),
+          'no topics',
+        )
+      },
+    },
+    create: {
+      words: 'TOPIC…',
+      wordCount: [1, Infinity],
+      summary: 'create topics',
+      options: {
+        partitions: {
+          short: 'p',
+          argument: 'N',
+          doc: "number of partitions (default: the cluster's)",
+        },
+        'replication-factor': {
+          short: 'r',
+          argument: 'N',
+          aliases: ['replicas'],
+          doc: "replication factor (default: the cluster's)",
+        },
+        config: { short: 'c', argument: 'KEY=VALUE', doc: 'configuration; repeatable' },
+        'if-not-exists': { doc: 'do not fail if the topic exists' },
+      },
+      async run(cluster, given) {
+        const configs = pairsOf(given.all('config'))
+        const partitionCount = given.number('partitions', 1)
+        const replicationFactor = given.number('replication-factor', 1)
+        const created: string[] = []
+        for (const name of given.words) {
+          try {
+            await createTopic(cluster, { name, partitionCount, replicationFactor, configs })
+            created.push(name)
+          } catch (error) {
+            const exists = error instanceof Refusal && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
+            if (!exists || !given.has('if-not-exists')) throw about(name, error)
+          }
+        }
+        return done(created.length === 0 ? 'nothing to create' : `created ${created.join(', ')}`, {
+          created,
+        })
+      },
+    },
+    describe: {
+      words: 'TOPIC…',
+      wordCount: [1, Infinity],
+      summary: 'show partitions, leaders, offsets and configuration of topics',
+      options: {},
+      async run(cluster, given) {
+        const topics = await describeTopics(cluster, given.words)
+        const configs = await describeConfigs(
+          cluster,
+          topics.map(({ name }) => ({ type: ResourceType.topic, name })),
+        )
+        const described: Output[] = []
+        for (const [index, each] of topics.entries()) {
+          described.push(await description(cluster, each, configs[index] ?? []))
+        }
+        return all(described, 'no topics')
+      },
+    },
+    alter: {
+      words: 'TOPIC',
+      wordCount: [1, 1],
+      summary: 'add partitions or change configuration',
+      options: {
+        partitions: { short: 'p', argument: 'N', doc: 'the new number of partitions' },
+        config: { short: 'c', argument: 'KEY=VALUE', doc: 'set a configuration; repeatable' },
+        'delete-config': {
+          argument: 'KEY',
+          doc: 'reset a configuration to its default; repeatable',
+        },
+      },
+      async run(cluster, given) {
+        const [name = ''] = given.words
+        const changes = changesOf(given)
+        const partitionCount = given.number('partitions', 1)
+        if (changes.length === 0 && partitionCount === undefined) {
+          throw new UsageError('expected --partitions, --config or --delete-config')
+        }
+        if (changes.length > 0) {
+          await alterConfigs(cluster, { type: ResourceType.topic, name }, changes)
+        }
+        if (partitionCount !== undefined)
+          await createPartitions(cluster, [{ name, partitionCount }])
+        return done(`changed ${name}`)
+      },
+    },
+    delete: {
+      words: 'TOPIC…',
+      wordCount: [1, Infinity],
+      summary: 'delete topics and their records',
+      options: { 'if-exists': { doc: 'do not fail if the topic does not exist' } },
+      async run(cluster, given) {
+        const existing = new Set((await listTopics(cluster)).map(({ name }) => name))
+        const missing = given.words.find((name) => !existing.has(name))
+        if (missing !== undefined && !given.has('if-exists')) {
+          throw new ToolFailure(`there is no topic ${missing}`)
+        }
+        const deleted = given.words.filter((name) => existing.has(name))
+        await deleteTopics(cluster, deleted)
+        return done(deleted.length === 0 ? 'nothing to delete' : `deleted ${deleted.join(', ')}`, {
+          deleted,
+        })
+      },
+    },
+    trim: {
+      words: 'TOPIC',
+      wordCount: [1, 1],
+      summary: 'delete all records, or those before an offset',
+      options: {
+        partition: { argument: 'N', doc: 'only in this partition' },
+        before: { argument: 'OFFSET', doc: 'delete the records before this offset (default: all)' },
+      },
+      async run(cluster, given) {
+        const [name = ''] = given.words
+        const offset = given.number('before') ?? -1
+        const only = given.number('partition')
+        const [described] = await describeTopics(cluster, [name])
+        const positions = (described?.partitions ?? [])
+          .filter(({ partition }) => only === undefined || partition === only)
+          .map(({ partition }) => ({ topic: name, partition, offset }))
+        if (positions.length === 0) throw new ToolFailure(`${name} has no partition ${only}`)
+        const results = await deleteRecords(cluster, positions)
+        const failure = results.find(({ refusal }) => refusal !== undefined)
+        if (failure?.refusal !== undefined) {
+          throw about(`${name}, partition ${failure.partition}`, failure.refusal)
+        }
+        return table(
+          ['partition', 'start offset'],
+          results.map(({ partition, lowWatermark }) => [partition, lowWatermark]),
+          'no partitions',
+        )
+      },
+    },
+  },
+}
+
+/** Adds the subject to the message of a failure, unless it is there. */
+function about(what: string, error: unknown): unknown {
+  const lacksSubject = error instanceof Refusal && !error.message.includes(`'${what}'`)
+  return lacksSubject ? new Refusal(error.code, `${what}: ${error.message}`) : error
+}
+
+function changesOf(given: Given): ConfigChange[] {
+  return [
+    ...[...pairsOf(given.all('config'))].map(([name, value]) => ({
+      name,
+      operation: 'set' as const,
+      value,
+    })),
+    ...given.all('delete-config').map((name) => ({ name, operation: 'delete' as const })),
+  ]
+}
+
+async function description(
+  cluster: Cluster,
+  { name, topicId, partitions }: TopicDescription,
+  configs: readonly ConfigEntry[],
+): Promise<Output> {
+  const led = partitions.filter(({ leader }) => leader >= 0)
+  const offsets = async (time: number) => {
+    const questions = led.map(({ partition }) => ({ topic: name, partition, time }))
+    const answers = await listOffsets(cluster, questions)
+    return new Map(answers.map(({ partition, offset }) => [partition, offset]))
+  }
+  const [starts, ends] = await Promise.all([
+    offsets(OffsetTime.earliest),
+    offsets(OffsetTime.latest),
+  ])
+  const own = configs.filter(({ configSource }) => configSource === ConfigSource.dynamicTopic)
+  return sections({
+    topic: facts(name, [
+      ['id', topicId],
+      ['partitions', partitions.length],
+      ['replicas', partitions[0]?.replicas.length ?? 0],
+      ...own.map((config): [string, string | null] => [config.name, config.value]),
+    ]),
+    partitions: table(
+      ['partition', 'leader', 'replicas', 'in sync', 'start offset', 'end offset'],
+      partitions.map(({ partition, leader, replicas, isr }) => [
+        partition,
+        leader < 0 ? 'none' : leader,
+        replicas.join(', '),
+        isr.join(', '),
+        starts.get(partition),
+        ends.get(partition),
+      ]),
+      'no partitions',
+    ),
+  })
+}

@@ -1,0 +1,118 @@
+import type { Cluster } from '../../../client/kafka-client.ts'
+import { alterScramUser, scramUsers } from '../../../client/users.ts'
+import type { ScramMechanism } from '../../../security/sasl/scram.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+import { linesOf } from '../lines.ts'
+import type { Given, ToolOptions } from '../options.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import type { Noun } from './command.ts'
+import { done, table } from './output.ts'
+
+const passwordOptions = {
+  password: {
+    short: 'p',
+    argument: 'PASSWORD',
+    doc: 'the password (default: the first line of standard input)',
+  },
+  mechanism: { argument: 'NAME', doc: 'SCRAM-SHA-512 or SCRAM-SHA-256 (default: SCRAM-SHA-512)' },
+  iterations: {
+    argument: 'N',
+    doc: 'iterations of the hash function, 4096 to 16384 (default: 4096)',
+  },
+} as const satisfies ToolOptions
+
+const MECHANISMS = ['SCRAM-SHA-512', 'SCRAM-SHA-256'] as const
+
+export const user: Noun = {
+  summary: 'users for SCRAM authentication',
+  examples: [
+    ['ottla user create shop -p secret', ''],
+    ['ottla user create shop < password.txt', 'without showing the password in the process list'],
+  ],
+  commands: {
+    list: {
+      words: '',
+      wordCount: [0, 0],
+      summary: 'list users',
+      options: {},
+      async run(cluster) {
+        const users = await scramUsers(cluster)
+        return table(
+          ['user', 'mechanism', 'iterations'],
+          users.flatMap(({ name, credentials }) =>
+            credentials.map(({ mechanism, iterations }) => [name, mechanism, iterations]),
+          ),
+          'no users',
+        )
+      },
+    },
+    create: {
+      words: 'USER',
+      wordCount: [1, 1],
+      summary: 'create a user',
+      options: passwordOptions,
+      async run(cluster, given, context) {
+        const [name = ''] = given.words
+        if ((await scramUsers(cluster, [name])).length > 0) {
+          throw new ToolFailure(`the user ${name} exists; ottla user update changes the password`)
+        }
+        await setPassword(cluster, name, given, context)
+        return done(`created ${name}`)
+      },
+    },
+    update: {
+      words: 'USER',
+      wordCount: [1, 1],
+      summary: 'change the password of a user',
+      options: passwordOptions,
+      async run(cluster, given, context) {
+        const [name = ''] = given.words
+        await requireUser(cluster, name)
+        await setPassword(cluster, name, given, context)
+        return done(`updated ${name}`)
+      },
+    },
+    delete: {
+      words: 'USER',
+      wordCount: [1, 1],
+      summary: 'delete a user',
+      options: {},
+      async run(cluster, given) {
+        const [name = ''] = given.words
+        const remove = await requireUser(cluster, name)
+        await alterScramUser(cluster, name, { remove })
+        return done(`deleted ${name}`)
+      },
+    },
+  },
+}
+
+/** Resolves to the mechanisms for which the user has a password. Rejects if the user does not exist. */
+async function requireUser(cluster: Cluster, name: string): Promise<ScramMechanism[]> {
+  const [found] = await scramUsers(cluster, [name])
+  if (found === undefined) throw new ToolFailure(`there is no user ${name}`)
+  return found.credentials.map(({ mechanism }) => mechanism)
+}
+
+async function setPassword(
+  cluster: Cluster,
+  name: string,
+  given: Given,
+  context: ToolContext,
+): Promise<void> {
+  const word = given.one('mechanism') ?? MECHANISMS[0]
+  const mechanism = MECHANISMS.find((each) => each === word.toUpperCase())
+  if (mechanism === undefined)
+    throw new UsageError(`--mechanism must be ${MECHANISMS.join(' or ')}`)
+  const password = given.one('password') ?? (await firstLine(context))
+  const iterations = given.number('iterations', 1)
+  await alterScramUser(cluster, name, { set: [{ mechanism, password, iterations }] })
+}
+
+async function firstLine({ terminal }: ToolContext): Promise<string> {
+  for await (const [line = ''] of linesOf(terminal.input())) {
+    if (line !== '') return Buffer.from(line, 'latin1').toString('utf8')
+  }
+  throw new UsageError('a password is needed, as --password or on standard input')
+}

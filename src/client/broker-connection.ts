@@ -1,0 +1,354 @@
+import {
+  type ApiName,
+  type ApiVersionsResponse,
+  type ClientCodec,
+  clientCodecs,
+  ErrorCode,
+  KafkaError,
+  ProtocolError,
+  type RequestDrafts,
+  type Responses,
+} from '#protocol'
+import type { Endpoint } from '../broker/peer/peer.ts'
+import {
+  type Env,
+  NetworkError,
+  type Socket,
+  type Timer,
+  type TlsClientSettings,
+  TlsError,
+} from '../env/env.ts'
+import { authenticate } from '../security/sasl/sasl-client.ts'
+import { PeerConnection } from '../wire/framed-connection.ts'
+import { framedRequest } from '../wire/request-frame.ts'
+import { Refusal } from './broker-error.ts'
+import type { ClientSettings } from './client-settings.ts'
+
+export type ClientWorld = Pick<Env, 'clock' | 'network' | 'random'>
+
+/** A fetch returns at least one batch, whatever its size. */
+const MAX_FRAME_BYTES = 1 << 30
+const SOFTWARE_NAME = 'ottla'
+/** Minimum time for connecting, even if the settings allow no retries. */
+const LEAST_OPENING_MS = 1_000
+/** Time without a response after which `waiting` is called. New groups wait for 3 s (`group.initial.rebalance.delay.ms`). */
+const SILENT_MS = 4_000
+/** Later versions identify topics by id. Ids do not help users, and would require a lookup before each request. */
+const NEWEST_WITH_NAMES: { readonly [Name in ApiName]?: number } = {
+  Produce: 12,
+  Fetch: 12,
+  OffsetCommit: 9,
+  OffsetFetch: 9,
+}
+
+/** A request in flight; settled exactly once. */
+interface Waiting {
+  readonly correlationId: number
+  readonly timers: readonly Timer[]
+  readonly resolve: (frame: Buffer) => void
+  readonly reject: (error: NetworkError) => void
+}
+
+type VersionRange = ApiVersionsResponse['apiKeys'][number]
+
+/**
+ * A client connection to one broker, with TLS and SASL according to the settings, and the newest version of each API
+ * that both ends support. Requests may overlap, and responses arrive in order. All failures except error codes are
+ * `NetworkError`.
+ */
+export class BrokerConnection {
+  readonly endpoint: Endpoint
+  readonly #world: ClientWorld
+  readonly #settings: ClientSettings
+  readonly #connection: PeerConnection
+  readonly #silent: () => Timer
+  #apiVersions: ApiVersionsResponse | undefined
+  #waiting: Waiting[] = []
+  #lastCorrelationId = 0
+  #broken: NetworkError | undefined
+
+  /**
+   * Rejects with `NetworkError`, or with `Refusal` if the broker does not accept the credentials. `waiting` is called
+   * whenever a response takes long, also for later requests.
+   */
+  static async open(
+    world: ClientWorld,
+    endpoint: Endpoint,
+    settings: ClientSettings,
+    waiting: (error: NetworkError) => void = () => {},
+  ): Promise<BrokerConnection> {
+    const tls =
+      settings.tls === undefined
+        ? undefined
+        : { ...settings.tls, ...(settings.verifiesHostName ? { serverName: endpoint.host } : {}) }
+    const { host, port } = endpoint
+    const silent = () =>
+      world.clock.after(SILENT_MS, () => {
+        waiting(new NetworkError('ETIMEDOUT', `${host}:${port} has not answered yet`))
+      })
+    const notice = silent()
+    const socket = await connected(world, endpoint, tls, openingMs(settings)).finally(() =>
+      notice.cancel(),
+    )
+    const connection = new BrokerConnection(world, endpoint, settings, silent, socket)
+    try {
+      await connection.#introduce()
+      return connection
+    } catch (error) {
+      connection.close()
+      throw error
+    }
+  }
+
+  private constructor(
+    world: ClientWorld,
+    endpoint: Endpoint,
+    settings: ClientSettings,
+    silent: () => Timer,
+    socket: Socket,
+  ) {
+    this.#world = world
+    this.endpoint = endpoint
+    this.#settings = settings
+    this.#silent = silent
+    this.#connection = new PeerConnection(socket, MAX_FRAME_BYTES, {
+      arrived: (frame) => this.#arrived(frame),
+      ended: (reason) => this.#drop(this.#error('ECONNRESET', reason)),
+    })
+  }
+
+  get isOpen(): boolean {
+    return this.#broken === undefined
+  }
+
+  /** The broker's ApiVersions response. */
+  get apiVersions(): ApiVersionsResponse {
+    if (this.#apiVersions === undefined) throw new TypeError('the connection is not open yet')
+    return this.#apiVersions
+  }
+
+  /** Returns the newest version that both ends support, or undefined if there is none. */
+  versionOf(name: ApiName): number | undefined {
+    const { apiKey, oldestVersion, newestVersion } = clientCodecs[name]
+    const offered = this.#apiVersions?.apiKeys.find((range) => range.apiKey === apiKey)
+    if (offered === undefined) return undefined
+    const ours = NEWEST_WITH_NAMES[name] ?? newestVersion
+    const newest = Math.min(ours, offered.maxVersion)
+    return newest < Math.max(oldestVersion, offered.minVersion) ? undefined : newest
+  }
+
+  /** Rejects with UNSUPPORTED_VERSION if the broker does not support the API. */
+  async request<Name extends ApiName>(
+    name: Name,
+    request: RequestDrafts[Name],
+    timeoutMs = this.#settings.requestTimeoutMs,
+  ): Promise<Responses[Name]> {
+    const version = this.versionOf(name)
+    if (version === undefined) {
+      const { host, port } = this.endpoint
+      const reason = `the broker at ${host}:${port} does not support ${name}`
+      throw new Refusal(ErrorCode.UNSUPPORTED_VERSION, reason)
+    }
+    return this.#ask(name, version, request, timeoutMs)
+  }
+
+  /** Sends a request in exactly this version, whatever the broker supports. */
+  requestIn<Name extends ApiName>(
+    version: number,
+    name: Name,
+    request: RequestDrafts[Name],
+  ): Promise<Responses[Name]> {
+    return this.#ask(name, version, request, this.#settings.requestTimeoutMs)
+  }
+
+  /** Sends a request that has no response: a Produce request with acks=0. */
+  tell<Name extends ApiName>(
+    name: Name,
+    request: RequestDrafts[Name],
+    version = this.versionOf(name) ?? 0,
+  ): void {
+    this.#connection.send(this.#frame(name, version, request))
+  }
+
+  close(): void {
+    this.#drop(this.#error('ECANCELED', 'the connection was closed'))
+  }
+
+  async #introduce(): Promise<void> {
+    this.#apiVersions = await this.#askVersions(clientCodecs.ApiVersions.newestVersion)
+    const { sasl } = this.#settings
+    if (sasl === undefined) return
+    const timeoutMs = openingMs(this.#settings)
+    const ask = {
+      handshake: (mechanism: string) => this.#ask('SaslHandshake', 1, { mechanism }, timeoutMs),
+      authenticate: (authBytes: Buffer) =>
+        this.request('SaslAuthenticate', { authBytes }, timeoutMs),
+    }
+    try {
+      await authenticate(sasl, ask, this.#world.random)
+    } catch (error) {
+      throw error instanceof KafkaError ? new Refusal(error.code, error.message) : error
+    }
+  }
+
+  /** A broker that does not support the version responds in version 0 and lists the versions that it does support (KIP-511). */
+  async #askVersions(version: number): Promise<ApiVersionsResponse> {
+    const request = {
+      clientSoftwareName: SOFTWARE_NAME,
+      clientSoftwareVersion: this.#settings.softwareVersion,
+    }
+    const response = await this.#ask('ApiVersions', version, request, openingMs(this.#settings))
+    if (response.errorCode === ErrorCode.NONE) return response
+    const own = ({ apiKey }: VersionRange) => apiKey === clientCodecs.ApiVersions.apiKey
+    const offered = response.apiKeys.find(own)?.maxVersion ?? 0
+    if (response.errorCode !== ErrorCode.UNSUPPORTED_VERSION || offered >= version) {
+      throw new Refusal(response.errorCode)
+    }
+    return this.#askVersions(offered)
+  }
+
+  async #ask<Name extends ApiName>(
+    name: Name,
+    version: number,
+    request: RequestDrafts[Name],
+    timeoutMs: number,
+  ): Promise<Responses[Name]> {
+    const chunks = this.#frame(name, version, request)
+    const frame = await this.#exchange(chunks, this.#lastCorrelationId, timeoutMs)
+    const codec: ClientCodec<Name> = clientCodecs[name]
+    try {
+      return readResponse(codec, name, frame, version)
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error
+      const lost = this.#error('EPROTO', error.message)
+      this.#drop(lost)
+      throw lost
+    }
+  }
+
+  #frame<Name extends ApiName>(
+    name: Name,
+    version: number,
+    request: RequestDrafts[Name],
+  ): Buffer[] {
+    const { apiKey, flexibleSince, writeRequest } = clientCodecs[name]
+    this.#lastCorrelationId = (this.#lastCorrelationId + 1) & 0x7fffffff
+    const header = {
+      requestApiKey: apiKey,
+      requestApiVersion: version,
+      correlationId: this.#lastCorrelationId,
+      clientId: this.#settings.clientId,
+    }
+    try {
+      return framedRequest(header, version >= flexibleSince, (writer) => {
+        writeRequest(writer, request, version)
+      })
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error
+      const reason = `the broker supports ${name} only up to version ${version}, which cannot express this request: ${error.message}`
+      throw new Refusal(ErrorCode.UNSUPPORTED_VERSION, reason)
+    }
+  }
+
+  #exchange(chunks: Buffer[], correlationId: number, timeoutMs: number): Promise<Buffer> {
+    if (this.#broken !== undefined) return Promise.reject(this.#broken)
+    return new Promise((resolve, reject) => {
+      const deadline = this.#world.clock.after(timeoutMs, () => {
+        this.#drop(this.#error('ETIMEDOUT', `no answer within ${timeoutMs} ms`))
+      })
+      const timers = [deadline, this.#silent()]
+      this.#waiting.push({ correlationId, timers, resolve, reject })
+      this.#connection.send(chunks)
+    })
+  }
+
+  #arrived(frame: Buffer): void {
+    const next = this.#waiting[0]
+    if (next === undefined || frame.length < 4 || frame.readInt32BE(0) !== next.correlationId) {
+      this.#drop(this.#error('EPROTO', 'unexpected response'))
+      return
+    }
+    this.#waiting.shift()
+    for (const timer of next.timers) timer.cancel()
+    next.resolve(frame)
+  }
+
+  #drop(error: NetworkError): void {
+    this.#broken ??= error
+    this.#connection.destroy()
+    const waiting = this.#waiting
+    this.#waiting = []
+    for (const { timers, reject } of waiting) {
+      for (const timer of timers) timer.cancel()
+      reject(error)
+    }
+  }
+
+  #error(code: string, reason: string): NetworkError {
+    const { host, port } = this.endpoint
+    return new NetworkError(code, `${host}:${port}: ${reason}`)
+  }
+}
+
+/** Bounded by the retry timeout, so that another broker can still be tried. */
+function openingMs({ requestTimeoutMs, patienceMs }: ClientSettings): number {
+  return Math.min(requestTimeoutMs, Math.max(patienceMs, LEAST_OPENING_MS))
+}
+
+/**
+ * Limits the time for connecting. A machine without power does not refuse connections, and the operating system would
+ * retry for minutes.
+ */
+function connected(
+  { clock, network }: ClientWorld,
+  { host, port }: Endpoint,
+  tls: TlsClientSettings | undefined,
+  timeoutMs: number,
+): Promise<Socket> {
+  return new Promise((resolve, reject) => {
+    let isLate = false
+    const deadline = clock.after(timeoutMs, () => {
+      isLate = true
+      const message = `cannot connect to ${host}:${port}: no answer within ${timeoutMs} ms`
+      reject(new NetworkError('ETIMEDOUT', message))
+    })
+    network
+      .connect(host, port, tls)
+      .then((socket) => {
+        if (isLate) socket.destroy()
+        else resolve(socket)
+      })
+      .catch((error: unknown) => {
+        reject(error instanceof TlsError ? handshakeError(error, `${host}:${port}`) : error)
+      })
+      .finally(() => deadline.cancel())
+  })
+}
+
+/** ApiVersions responses always have the old header, since the client does not know the broker's versions yet (KIP-511). */
+function readResponse<Name extends ApiName>(
+  { flexibleSince, readResponse: read }: ClientCodec<Name>,
+  name: Name,
+  frame: Buffer,
+  version: number,
+): Responses[Name] {
+  const isFlexible = name !== 'ApiVersions' && version >= flexibleSince
+  if (isFlexible && frame[4] !== 0) throw new ProtocolError('response header with tagged fields')
+  const refused =
+    name === 'ApiVersions' &&
+    frame.length >= 6 &&
+    frame.readInt16BE(4) === ErrorCode.UNSUPPORTED_VERSION
+  return read(frame, isFlexible ? 5 : 4, frame.length, refused ? 0 : version)
+}
+
+/** Names the broker, and describes the failure as the client sees it. */
+function handshakeError({ code, message }: TlsError, place: string): TlsError {
+  const reason = HANDSHAKE_FAILURES.get(code) ?? message
+  return new TlsError(code, `TLS connection to ${place} failed: ${reason}`)
+}
+
+const HANDSHAKE_FAILURES: ReadonlyMap<string, string> = new Map([
+  ['ERR_SSL_WRONG_VERSION_NUMBER', 'the listener does not accept TLS connections'],
+  // A broker that refuses further connections does the same.
+  ['ECONNRESET', 'the broker closed the connection; its listener may not accept TLS connections'],
+])

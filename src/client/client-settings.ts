@@ -1,0 +1,223 @@
+import { errorText } from '../base/error-text.ts'
+import type { Endpoint } from '../broker/peer/peer.ts'
+import type { TlsClientSettings, TlsIdentity } from '../env/env.ts'
+import { identityOf, readPem, readStore, trustedOf } from '../security/key-store.ts'
+import { JaasError, parseJaas, parseJaasFile } from '../security/sasl/jaas.ts'
+import type { SaslCredentials } from '../security/sasl/sasl-client.ts'
+import { StoreError } from '../security/store-error.ts'
+
+/** How a client connects to a cluster and authenticates. */
+export interface ClientSettings {
+  readonly bootstrap: readonly Endpoint[]
+  readonly clientId: string
+  readonly softwareVersion: string
+  readonly requestTimeoutMs: number
+  /** How long temporary errors are retried, such as a broker that starts or a partition without a leader. */
+  readonly patienceMs: number
+  readonly tls: TlsClientSettings | undefined
+  readonly verifiesHostName: boolean
+  readonly sasl: SaslCredentials | undefined
+}
+
+/** An invalid client configuration. The message is a single line for the user. */
+export class ClientSettingsError extends Error {
+  override readonly name = 'ClientSettingsError'
+}
+
+/** Properties of Java clients and of librdkafka, by name. Those for other parts of a client are ignored. */
+export type ClientProperties = ReadonlyMap<string, string>
+
+export interface SettingsDefaults {
+  readonly clientId: string
+  readonly softwareVersion: string
+  readonly patienceMs: number
+  /** A JAAS file, whose section KafkaClient stands in for sasl.jaas.config if the properties have no credentials. */
+  readonly jaasFile?: string | undefined
+}
+
+const DEFAULT_PORT = 9092
+const REQUEST_TIMEOUT_MS = 30_000
+
+/** Rejects with `ClientSettingsError`. */
+export async function clientSettings(
+  properties: ClientProperties,
+  readFile: (path: string) => Buffer,
+  defaults: SettingsDefaults,
+): Promise<ClientSettings> {
+  const protocol = (properties.get('security.protocol') ?? 'PLAINTEXT').toUpperCase()
+  if (!/^(PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL)$/.test(protocol)) {
+    throw new ClientSettingsError(`security.protocol=${protocol} is unknown`)
+  }
+  const servers = properties.get('bootstrap.servers') ?? properties.get('metadata.broker.list')
+  return {
+    bootstrap: endpointsOf(servers ?? ''),
+    clientId: properties.get('client.id') ?? defaults.clientId,
+    softwareVersion: defaults.softwareVersion,
+    requestTimeoutMs: milliseconds(properties, 'request.timeout.ms', REQUEST_TIMEOUT_MS),
+    patienceMs: milliseconds(properties, 'default.api.timeout.ms', defaults.patienceMs),
+    tls: protocol.endsWith('SSL') ? await tlsOf(properties, readFile) : undefined,
+    verifiesHostName: properties.get('ssl.endpoint.identification.algorithm') !== '',
+    sasl: protocol.startsWith('SASL_')
+      ? saslOf(properties, jaasOptions(properties, readFile, defaults.jaasFile))
+      : undefined,
+  }
+}
+
+/** Parses `host:port,…`. Each address may have a protocol prefix, as in `listeners`. */
+function endpointsOf(text: string): Endpoint[] {
+  const endpoints = text
+    .split(',')
+    .map((each) => each.trim())
+    .filter((each) => each !== '')
+    .map((each) => {
+      const match = /^(?:[A-Za-z0-9_-]+:\/\/)?(?:\[([^\]]+)\]|([^:[\]]+))(?::(\d{1,5}))?$/.exec(
+        each,
+      )
+      const port = Number(match?.[3] ?? DEFAULT_PORT)
+      if (match === null || port < 1 || port > 65_535) {
+        throw new ClientSettingsError(`"${each}" is not of the form HOST:PORT`)
+      }
+      return { host: match[1] ?? match[2] ?? '', port }
+    })
+  if (endpoints.length === 0) throw new ClientSettingsError('no broker address is given')
+  return endpoints
+}
+
+function milliseconds(properties: ClientProperties, key: string, otherwise: number): number {
+  const text = properties.get(key)
+  if (text === undefined) return otherwise
+  if (!/^\d{1,9}$/.test(text)) throw new ClientSettingsError(`${key}=${text} is not a number`)
+  return Number(text)
+}
+
+async function tlsOf(
+  properties: ClientProperties,
+  readFile: (path: string) => Buffer,
+): Promise<TlsClientSettings> {
+  const stores = new Stores(properties, readFile)
+  const identity = await stores.identity()
+  const trusted = await stores.trusted()
+  return {
+    protocols: ['TLSv1.2', 'TLSv1.3'],
+    cipherSuites: [],
+    ...(identity === undefined ? {} : { identity }),
+    ...(trusted === undefined ? {} : { trusted }),
+  }
+}
+
+/** Loads key and trust stores from the properties of Java clients or of librdkafka. */
+class Stores {
+  readonly #properties: ClientProperties
+  readonly #readFile: (path: string) => Buffer
+
+  constructor(properties: ClientProperties, readFile: (path: string) => Buffer) {
+    this.#properties = properties
+    this.#readFile = readFile
+  }
+
+  async identity(): Promise<TlsIdentity | undefined> {
+    const password = this.#get('ssl.key.password')
+    const key = this.#get('ssl.keystore.key') ?? this.#get('ssl.key.pem')
+    const chain = this.#get('ssl.keystore.certificate.chain') ?? this.#get('ssl.certificate.pem')
+    if (key !== null) {
+      return this.#using('ssl.keystore.key', () =>
+        identityOf(readPem(`${key}\n${chain ?? ''}`, password)),
+      )
+    }
+    const keyFile = this.#get('ssl.key.location')
+    if (keyFile !== null) {
+      return this.#using('ssl.key.location', () => {
+        const files = [keyFile, this.#get('ssl.certificate.location') ?? keyFile]
+        const text = files.map((path) => this.#readFile(path).toString('utf8')).join('\n')
+        return identityOf(readPem(text, password))
+      })
+    }
+    const store = this.#get('ssl.keystore.location')
+    if (store === null) return undefined
+    return this.#using('ssl.keystore.location', async () =>
+      identityOf(
+        await readStore(this.#readFile(store), {
+          store: this.#get('ssl.keystore.password'),
+          key: password,
+        }),
+      ),
+    )
+  }
+
+  async trusted(): Promise<string | undefined> {
+    const inline = this.#get('ssl.truststore.certificates') ?? this.#get('ssl.ca.pem')
+    if (inline !== null) {
+      return this.#using('ssl.truststore.certificates', () => trustedOf(readPem(inline, null)))
+    }
+    for (const name of ['ssl.truststore.location', 'ssl.ca.location']) {
+      const path = this.#get(name)
+      if (path === null) continue
+      const passwords = { store: this.#get('ssl.truststore.password'), key: null }
+      return this.#using(name, async () =>
+        trustedOf(await readStore(this.#readFile(path), passwords)),
+      )
+    }
+    return undefined
+  }
+
+  #get(name: string): string | null {
+    return this.#properties.get(name) ?? null
+  }
+
+  async #using<Value>(name: string, run: () => Value | Promise<Value>): Promise<Value> {
+    try {
+      return await run()
+    } catch (error) {
+      const why = errorText(error)
+      const verb = error instanceof StoreError ? '' : 'cannot be used: '
+      throw new ClientSettingsError(`${name} ${verb}${why}`)
+    }
+  }
+}
+
+const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'] as const
+
+function saslOf(properties: ClientProperties, jaas: ReadonlyMap<string, string>): SaslCredentials {
+  const named = properties.get('sasl.mechanism') ?? properties.get('sasl.mechanisms')
+  const mechanism = (named ?? 'PLAIN').toUpperCase()
+  if (mechanism === 'OAUTHBEARER') {
+    const token = properties.get('sasl.oauthbearer.token')
+    if (token !== undefined) return { mechanism, token }
+    throw new ClientSettingsError('OAUTHBEARER needs a token in sasl.oauthbearer.token')
+  }
+  const known = MECHANISMS.find((each) => each === mechanism)
+  if (known === undefined) {
+    throw new ClientSettingsError(`sasl.mechanism=${mechanism} is not supported`)
+  }
+  const username = properties.get('sasl.username') ?? jaas.get('username')
+  const password = properties.get('sasl.password') ?? jaas.get('password')
+  if (username === undefined || password === undefined) {
+    throw new ClientSettingsError('SASL needs sasl.jaas.config, or sasl.username and sasl.password')
+  }
+  const isToken = jaas.get('tokenauth')?.toLowerCase() === 'true'
+  return { mechanism: known, username, password, isToken }
+}
+
+/** Returns the options of the login module in `sasl.jaas.config`, or in the JAAS file if the properties have no credentials. */
+function jaasOptions(
+  properties: ClientProperties,
+  readFile: (path: string) => Buffer,
+  file: string | undefined,
+): ReadonlyMap<string, string> {
+  const inline = properties.get('sasl.jaas.config')
+  const hasCredentials =
+    (properties.has('sasl.username') && properties.has('sasl.password')) ||
+    properties.has('sasl.oauthbearer.token')
+  if (inline === undefined && (file === undefined || hasCredentials)) return new Map()
+  try {
+    const entries =
+      inline === undefined
+        ? parseJaasFile(readFile(file ?? '').toString('utf8')).get('KafkaClient')
+        : parseJaas(inline)
+    return entries?.[0]?.options ?? new Map()
+  } catch (error) {
+    const source = inline === undefined ? file : 'sasl.jaas.config'
+    const verb = error instanceof JaasError ? '' : 'cannot be read: '
+    throw new ClientSettingsError(`${source} ${verb}${errorText(error)}`)
+  }
+}

@@ -1,0 +1,126 @@
+import { ErrorCode } from '#protocol'
+import type { BrokerConnection } from './broker-connection.ts'
+import { accepted, Refusal } from './broker-error.ts'
+import type { Cluster } from './kafka-client.ts'
+
+export interface BrokerInfo {
+  readonly id: number
+  readonly host: string
+  readonly port: number
+  readonly rack: string | null
+  readonly isFenced: boolean
+}
+
+export interface ClusterInfo {
+  readonly clusterId: string
+  readonly controllerId: number
+  readonly brokers: readonly BrokerInfo[]
+}
+
+const ENDPOINT_TYPES = { broker: 1, controller: 2 } as const
+
+/** Returns the controllers in place of the brokers if the bootstrap servers are controllers (KIP-919). */
+export async function describeCluster(cluster: Cluster): Promise<ClusterInfo> {
+  return cluster.patiently(async () => {
+    const connection = await cluster.anyBroker()
+    const response = await connection.request('DescribeCluster', {
+      includeClusterAuthorizedOperations: false,
+      endpointType: ENDPOINT_TYPES[isController(connection) ? 'controller' : 'broker'],
+    })
+    accepted(response)
+    return {
+      clusterId: response.clusterId,
+      controllerId: response.controllerId,
+      brokers: response.brokers
+        .map(({ brokerId: id, host, port, rack, isFenced }) => ({ id, host, port, rack, isFenced }))
+        .sort((left, right) => left.id - right.id),
+    }
+  })
+}
+
+/** Brokers forward requests to the active controller. Other controllers do not, but know which one it is. */
+export async function activeController(cluster: Cluster): Promise<BrokerConnection> {
+  const connection = await cluster.anyBroker()
+  if (!isController(connection)) return connection
+  const { controllerId, brokers: controllers } = await describeCluster(cluster)
+  const active = controllers.find(({ id }) => id === controllerId)
+  if (active === undefined) throw new Refusal(ErrorCode.NOT_CONTROLLER)
+  return cluster.connectTo(active)
+}
+
+/** Connects to the broker with this id, or to the controller if the bootstrap servers are controllers. */
+export async function nodeWithId(cluster: Cluster, nodeId: number): Promise<BrokerConnection> {
+  if (!isController(await cluster.anyBroker())) return cluster.broker(nodeId)
+  const controller = (await describeCluster(cluster)).brokers.find(({ id }) => id === nodeId)
+  if (controller !== undefined) return cluster.connectTo(controller)
+  const reason = `node ${nodeId} is not a controller: connect to a broker to reach brokers`
+  throw new Refusal(ErrorCode.INVALID_REQUEST, reason)
+}
+
+/** Controllers have no metadata for clients. */
+export function isController(connection: BrokerConnection): boolean {
+  return connection.versionOf('Metadata') === undefined
+}
+
+/** Removes the registration of a broker that will not return. */
+export async function unregisterBroker(cluster: Cluster, brokerId: number): Promise<void> {
+  await cluster.patiently(async () => {
+    accepted(await cluster.ask('UnregisterBroker', { brokerId }))
+  })
+}
+
+export interface Feature {
+  readonly name: string
+  readonly minSupported: number
+  readonly maxSupported: number
+  /** 0 if the feature is disabled. */
+  readonly level: number
+}
+
+export interface Features {
+  readonly features: readonly Feature[]
+  readonly epoch: number
+}
+
+export async function describeFeatures(cluster: Cluster): Promise<Features> {
+  const { apiVersions } = await cluster.patiently(() => cluster.anyBroker())
+  const levels = new Map(
+    apiVersions.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]),
+  )
+  return {
+    epoch: apiVersions.finalizedFeaturesEpoch,
+    features: apiVersions.supportedFeatures
+      .map(({ name, minVersion, maxVersion }) => ({
+        name,
+        minSupported: minVersion,
+        maxSupported: maxVersion,
+        level: levels.get(name) ?? 0,
+      }))
+      .sort((left, right) => (left.name < right.name ? -1 : 1)),
+  }
+}
+
+/** Kafka's codes for the allowed kind of change. */
+export const FeatureChange = { upgrade: 1, safeDowngrade: 2, unsafeDowngrade: 3 } as const
+
+/** Changes all of the features or none. */
+export async function updateFeatures(
+  cluster: Cluster,
+  levels: ReadonlyMap<string, number>,
+  change: (typeof FeatureChange)[keyof typeof FeatureChange],
+  validateOnly: boolean,
+): Promise<void> {
+  const request = {
+    featureUpdates: [...levels].map(([feature, maxVersionLevel]) => ({
+      feature,
+      maxVersionLevel,
+      upgradeType: change,
+    })),
+    validateOnly,
+  }
+  await cluster.patiently(async () => {
+    const response = await cluster.ask('UpdateFeatures', request)
+    accepted(response)
+    for (const result of response.results) accepted(result)
+  })
+}

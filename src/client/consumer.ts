@@ -1,0 +1,171 @@
+import { ErrorCode } from '#protocol'
+import { Refusal } from './broker-error.ts'
+import { commitOffsets, committedOffsets } from './committed-offsets.ts'
+import { GroupMember } from './group-member.ts'
+import type { Cluster } from './kafka-client.ts'
+import { Leaders } from './leaders.ts'
+import type { IsolationLevel } from './offsets.ts'
+import { Reader, type ReaderOptions } from './reader.ts'
+import type { ReceivedRecord } from './received-records.ts'
+import { type Start, startingPoints } from './starting-points.ts'
+import { type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
+import { listTopics } from './topics.ts'
+
+export interface ConsumerOptions extends Pick<ReaderOptions, 'onUnreadable'> {
+  /** Topic names, or a predicate for names, which is evaluated again periodically. */
+  readonly topics: readonly string[] | ((name: string) => boolean)
+  /** Undefined for all partitions. Not supported with a group. */
+  readonly partitions?: readonly number[] | undefined
+  /** Where to start. With a group, this applies to partitions without a committed offset. */
+  readonly start: Start
+  readonly isolation?: IsolationLevel
+  /** The group that assigns the partitions and stores the offsets. */
+  readonly groupId?: string | undefined
+}
+
+/** Interval at which new topics and partitions are looked for. */
+const LOOK_AGAIN_MS = 10_000
+const COMMIT_MS = 5_000
+/** Longest time between two checks whether the group rebalances. */
+const LONGEST_WAIT_MS = 500
+
+/** Reads topics, alone or as a member of a group. */
+export class Consumer {
+  readonly #cluster: Cluster
+  readonly #options: ConsumerOptions
+  readonly #reader: Reader
+  readonly #member: GroupMember | undefined
+  /** Next offsets to commit, by partition. */
+  readonly #passed = new Map<string, Position>()
+  #assigned: ReadonlySet<string> = new Set()
+  #lookAtMs = 0
+  #commitAtMs = 0
+
+  constructor(cluster: Cluster, options: ConsumerOptions) {
+    const { groupId, isolation = 'read_uncommitted', start, onUnreadable } = options
+    this.#cluster = cluster
+    this.#options = options
+    this.#reader = new Reader(cluster, {
+      isolation,
+      onUnreadable,
+      reset: start === 'latest' ? 'latest' : 'earliest',
+    })
+    this.#member = groupId === undefined ? undefined : new GroupMember(cluster, groupId)
+  }
+
+  /** Returns records of one partition, or none after `timeoutMs`. */
+  async next(timeoutMs: number): Promise<readonly ReceivedRecord[]> {
+    const { clock } = this.#cluster.world
+    const endMs = clock.monotonicMs() + timeoutMs
+    for (;;) {
+      await this.#keepAssignment()
+      const leftMs = endMs - clock.monotonicMs()
+      const records = await this.#reader.next(Math.max(0, Math.min(leftMs, LONGEST_WAIT_MS)))
+      if (records.length > 0 || leftMs <= LONGEST_WAIT_MS) return records
+    }
+  }
+
+  /** Marks a record as processed, so that its offset can be committed. */
+  passed({ topic, partition, offset }: ReceivedRecord): void {
+    if (this.#member === undefined) return
+    const next = { topic, partition, offset: offset + 1 }
+    this.#passed.set(partitionKey(next), next)
+  }
+
+  /**
+   * Reports whether all records before these offsets have been returned. Partitions that this consumer does not read
+   * are ignored.
+   */
+  hasPassed(ends: readonly Position[]): boolean {
+    const positions = new Map(
+      this.#reader.undelivered.map((each) => [partitionKey(each), each.offset]),
+    )
+    return ends.every((end) => (positions.get(partitionKey(end)) ?? Infinity) >= end.offset)
+  }
+
+  /** Commits the offsets and leaves the group. */
+  async close(): Promise<void> {
+    if (this.#member === undefined) return
+    await this.#commit()
+    await this.#member.leave()
+  }
+
+  async #keepAssignment(): Promise<void> {
+    const nowMs = this.#cluster.world.clock.monotonicMs()
+    if (this.#member === undefined) {
+      if (nowMs < this.#lookAtMs) return
+      await this.#readAll()
+    } else if (this.#member.mustJoin) {
+      await this.#joinGroup(this.#member)
+    } else if (nowMs >= this.#commitAtMs) {
+      await this.#commit()
+    }
+    this.#lookAtMs = nowMs + LOOK_AGAIN_MS
+  }
+
+  async #readAll(): Promise<void> {
+    const isFirst = this.#assigned.size === 0
+    const partitions = await this.#allPartitions()
+    const fresh = partitions.filter((each) => !this.#assigned.has(partitionKey(each)))
+    if (fresh.length === 0) return
+    // Partitions that appear later are read from their start.
+    const start = isFirst ? this.#options.start : 'earliest'
+    const added = await startingPoints(this.#cluster, fresh, start)
+    // A new assignment discards received records that `next` has not returned yet, so these are fetched again.
+    this.#assign([...this.#reader.undelivered, ...added])
+  }
+
+  async #joinGroup(member: GroupMember): Promise<void> {
+    await this.#commit()
+    const partitions = await member.join(await this.#topicNames())
+    const committed = await committedOffsets(this.#cluster, member.committer.groupId, partitions)
+    const known = new Set(committed.map(partitionKey))
+    const fresh = partitions.filter((each) => !known.has(partitionKey(each)))
+    const started = await startingPoints(this.#cluster, fresh, this.#options.start)
+    this.#assign([...committed, ...started])
+    // Also commits the starting offsets, so that records that arrive while no member is reading are not skipped.
+    for (const position of started) this.#passed.set(partitionKey(position), position)
+  }
+
+  #assign(positions: readonly Position[]): void {
+    this.#assigned = new Set(positions.map(partitionKey))
+    this.#reader.assign(positions)
+  }
+
+  async #topicNames(): Promise<readonly string[]> {
+    const { topics } = this.#options
+    if (typeof topics !== 'function') return topics
+    return (await listTopics(this.#cluster)).map(({ name }) => name).filter(topics)
+  }
+
+  async #allPartitions(): Promise<TopicPartition[]> {
+    const names = await this.#topicNames()
+    const leaders = await this.#cluster.patiently(() =>
+      Leaders.of(this.#cluster, names, { creating: true }),
+    )
+    const { partitions: wanted } = this.#options
+    if (wanted === undefined) return leaders.partitions
+    return names.flatMap((topic) =>
+      wanted.map((partition) => {
+        leaders.of({ topic, partition })
+        return { topic, partition }
+      }),
+    )
+  }
+
+  /** The coordinator rejects commits of an ended generation. Other members then continue from the last commit. */
+  async #commit(): Promise<void> {
+    if (this.#member === undefined) return
+    this.#commitAtMs = this.#cluster.world.clock.monotonicMs() + COMMIT_MS
+    const positions = [...this.#passed.values()]
+    this.#passed.clear()
+    try {
+      await commitOffsets(this.#cluster, this.#member.committer, positions)
+    } catch (error) {
+      const isOver =
+        error instanceof Refusal &&
+        (error.code === ErrorCode.ILLEGAL_GENERATION || error.code === ErrorCode.UNKNOWN_MEMBER_ID)
+      if (!isOver) throw error
+    }
+  }
+}

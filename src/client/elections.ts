@@ -1,0 +1,40 @@
+import { accepted, type Refusal, refusalIn } from './broker-error.ts'
+import type { Cluster } from './kafka-client.ts'
+import { byTopic, numbersOf, type TopicPartition } from './topic-partition.ts'
+
+const TYPES = { preferred: 0, unclean: 1 } as const
+export type ElectionType = keyof typeof TYPES
+
+export interface Election extends TopicPartition {
+  /** Undefined if a new leader was elected. */
+  readonly refusal: Refusal | undefined
+}
+
+const TIMEOUT_MS = 30_000
+
+/**
+ * Elects leaders for these partitions, or for all. In the latter case the result contains only partitions that needed
+ * an election.
+ */
+export async function electLeaders(
+  cluster: Cluster,
+  type: ElectionType,
+  partitions?: readonly TopicPartition[],
+): Promise<Election[]> {
+  const topicPartitions =
+    partitions === undefined
+      ? null
+      : byTopic(partitions).map(([topic, own]) => ({ topic, partitions: numbersOf(own) }))
+  const request = { electionType: TYPES[type], topicPartitions, timeoutMs: TIMEOUT_MS }
+  return cluster.patiently(async () => {
+    const response = await cluster.ask('ElectLeaders', request)
+    accepted(response)
+    return response.replicaElectionResults.flatMap(({ topic, partitionResult }) =>
+      partitionResult.map((answer) => ({
+        topic,
+        partition: answer.partitionId,
+        refusal: refusalIn(answer),
+      })),
+    )
+  })
+}

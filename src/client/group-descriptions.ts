@@ -1,0 +1,243 @@
+import {
+  ErrorCode,
+  type StreamsGroupDescribeResponseDescribedGroup as StreamsGroup,
+} from '#protocol'
+import { accepted, Refusal } from './broker-error.ts'
+import { assignedPartitions } from './group-member.ts'
+import type { Cluster, Node } from './kafka-client.ts'
+import type { TopicPartition } from './topic-partition.ts'
+
+export interface MemberDescription {
+  readonly memberId: string
+  readonly instanceId: string | null
+  readonly clientId: string
+  readonly host: string
+  readonly assignment: readonly TopicPartition[]
+  /** Undefined in groups of the classic protocol. */
+  readonly epoch: number | undefined
+  /** What the member will have after the rebalance. Only in groups of the consumer protocol (KIP-848). */
+  readonly target: readonly TopicPartition[] | undefined
+}
+
+export interface GroupDescription {
+  readonly groupId: string
+  readonly kind: 'consumer' | 'share' | 'streams'
+  readonly state: string
+  readonly assignor: string
+  readonly coordinator: Node
+  readonly members: readonly MemberDescription[]
+  /** Undefined for groups of the classic protocol. */
+  readonly epochs: { readonly group: number; readonly assignment: number } | undefined
+}
+
+/**
+ * Describes consumer groups in the order of `groupIds`. Rejects with GROUP_ID_NOT_FOUND if one does not exist or is of another
+ * kind.
+ */
+export async function describeConsumerGroups(
+  cluster: Cluster,
+  groupIds: readonly string[],
+): Promise<GroupDescription[]> {
+  return Promise.all(
+    groupIds.map((groupId) => cluster.patiently(() => describeConsumerGroup(cluster, groupId))),
+  )
+}
+
+async function describeConsumerGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
+  const connection = await cluster.coordinator(groupId)
+  const coordinator = await cluster.nodeAt(connection.endpoint)
+  if (connection.versionOf('ConsumerGroupDescribe') !== undefined) {
+    const { groups } = await connection.request('ConsumerGroupDescribe', {
+      groupIds: [groupId],
+      includeAuthorizedOperations: false,
+    })
+    const [group] = groups
+    if (group !== undefined && !ELSEWHERE.has(group.errorCode)) {
+      accepted(group)
+      return described('consumer', group, coordinator, ({ assignment, targetAssignment }) => ({
+        assignment: flattened(assignment.topicPartitions),
+        target: flattened(targetAssignment.topicPartitions),
+      }))
+    }
+  }
+  const { groups } = await connection.request('DescribeGroups', { groups: [groupId] })
+  const [group] = groups
+  if (group === undefined || group.groupState === 'Dead') {
+    const reason = group?.errorMessage ?? `there is no group ${groupId}`
+    throw new Refusal(ErrorCode.GROUP_ID_NOT_FOUND, reason)
+  }
+  accepted(group)
+  return {
+    groupId,
+    kind: 'consumer',
+    state: group.groupState,
+    assignor: group.protocolData,
+    coordinator,
+    epochs: undefined,
+    members: group.members.map((member) => ({
+      memberId: member.memberId,
+      instanceId: member.groupInstanceId,
+      clientId: member.clientId,
+      host: member.clientHost,
+      assignment: assignedPartitions(member.memberAssignment),
+      epoch: undefined,
+      target: undefined,
+    })),
+  }
+}
+
+/** Errors for a group that may still be one of another kind. The cluster may have disabled the kind that was asked for. */
+const ELSEWHERE: ReadonlySet<number> = new Set([
+  ErrorCode.GROUP_ID_NOT_FOUND,
+  ErrorCode.UNSUPPORTED_VERSION,
+])
+
+/** Describes share groups in the order of `groupIds`. Rejects with GROUP_ID_NOT_FOUND if one is not a share group. */
+export function describeShareGroups(
+  cluster: Cluster,
+  groupIds: readonly string[],
+): Promise<GroupDescription[]> {
+  return Promise.all(
+    groupIds.map((groupId) => cluster.patiently(() => describeShareGroup(cluster, groupId))),
+  )
+}
+
+async function describeShareGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
+  const request = { groupIds: [groupId], includeAuthorizedOperations: false }
+  const connection = await cluster.coordinator(groupId)
+  const group = only((await connection.request('ShareGroupDescribe', request)).groups)
+  const coordinator = await cluster.nodeAt(connection.endpoint)
+  return described('share', group, coordinator, ({ assignment }) => ({
+    assignment: flattened(assignment.topicPartitions),
+  }))
+}
+
+export interface StreamsGroupDescription extends GroupDescription {
+  /** As the broker described it, with topology and tasks. */
+  readonly details: StreamsGroup
+}
+
+/** Describes a streams group. Rejects with GROUP_ID_NOT_FOUND if it is not one. */
+export async function describeStreamsGroup(
+  cluster: Cluster,
+  groupId: string,
+): Promise<StreamsGroupDescription> {
+  const request = { groupIds: [groupId], includeAuthorizedOperations: false }
+  const connection = await cluster.coordinator(groupId)
+  const details = only((await connection.request('StreamsGroupDescribe', request)).groups)
+  const coordinator = await cluster.nodeAt(connection.endpoint)
+  const common = described('streams', details, coordinator, (member) => ({
+    assignment: readBy(member, details),
+  }))
+  return { ...common, details }
+}
+
+/** Describes groups of any kind in the order of `groupIds`. Rejects with GROUP_ID_NOT_FOUND if one does not exist. */
+export async function describeAnyGroups(
+  cluster: Cluster,
+  groupIds: readonly string[],
+): Promise<GroupDescription[]> {
+  const groups = await Promise.all(
+    groupIds.map((groupId) =>
+      describeConsumerGroups(cluster, [groupId]).catch(async (error: unknown) => {
+        if (!(error instanceof Refusal) || error.code !== ErrorCode.GROUP_ID_NOT_FOUND) throw error
+        const other = await cluster.patiently(() => describeOther(cluster, groupId))
+        if (other === undefined) throw error
+        return [other]
+      }),
+    ),
+  )
+  return groups.flat()
+}
+
+/** Returns undefined if there is no such group. */
+async function describeOther(
+  cluster: Cluster,
+  groupId: string,
+): Promise<GroupDescription | undefined> {
+  for (const describe of [describeShareGroup, describeStreamsGroup]) {
+    try {
+      return await describe(cluster, groupId)
+    } catch (error) {
+      if (!(error instanceof Refusal) || !ELSEWHERE.has(error.code)) throw error
+    }
+  }
+  return undefined
+}
+
+/** Returns the only group that was asked for. */
+function only<Group extends { readonly errorCode: number; readonly errorMessage: string | null }>([
+  group,
+]: readonly Group[]): Group {
+  if (group === undefined) throw new Refusal(ErrorCode.GROUP_ID_NOT_FOUND)
+  accepted(group)
+  return group
+}
+
+/** What the APIs of all newer kinds return. */
+interface DescribedGroup<Member> {
+  readonly groupId: string
+  readonly groupState: string
+  readonly groupEpoch: number
+  readonly assignmentEpoch: number
+  readonly assignorName: string | null
+  readonly members: readonly Member[]
+}
+
+interface DescribedMember {
+  readonly memberId: string
+  readonly memberEpoch: number
+  readonly instanceId?: string | null
+  readonly clientId: string
+  readonly clientHost: string
+}
+
+function described<Member extends DescribedMember>(
+  kind: GroupDescription['kind'],
+  group: DescribedGroup<Member>,
+  coordinator: Node,
+  partitionsOf: (member: Member) => {
+    readonly assignment: TopicPartition[]
+    readonly target?: TopicPartition[]
+  },
+): GroupDescription {
+  return {
+    groupId: group.groupId,
+    kind,
+    state: group.groupState,
+    assignor: group.assignorName ?? '',
+    coordinator,
+    epochs: { group: group.groupEpoch, assignment: group.assignmentEpoch },
+    members: group.members.map((member) => ({
+      memberId: member.memberId,
+      instanceId: member.instanceId ?? null,
+      clientId: member.clientId,
+      host: member.clientHost,
+      epoch: member.memberEpoch,
+      target: undefined,
+      ...partitionsOf(member),
+    })),
+  }
+}
+
+/** A task reads the same partition of each topic of its subtopology. Standby tasks read no input. */
+function readBy(
+  { assignment }: StreamsGroup['members'][number],
+  { topology }: StreamsGroup,
+): TopicPartition[] {
+  return assignment.activeTasks.flatMap(({ subtopologyId, partitions }) => {
+    const own = topology?.subtopologies?.find((each) => each.subtopologyId === subtopologyId)
+    const repartitioned = own?.repartitionSourceTopics.map(({ name }) => name) ?? []
+    return [...(own?.sourceTopics ?? []), ...repartitioned].flatMap((topic) =>
+      partitions.map((partition) => ({ topic, partition })),
+    )
+  })
+}
+
+function flattened(
+  topics: readonly { readonly topicName: string; readonly partitions: readonly number[] }[],
+): TopicPartition[] {
+  return topics.flatMap(({ topicName: topic, partitions }) =>
+    partitions.map((partition) => ({ topic, partition })),
+  )
+}

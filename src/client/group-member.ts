@@ -1,0 +1,197 @@
+import {
+  ErrorCode,
+  readConsumerProtocolAssignment,
+  readConsumerProtocolSubscription,
+  Writer,
+  writeConsumerProtocolAssignment,
+  writeConsumerProtocolSubscription,
+} from '#protocol'
+import type { Timer } from '../env/env.ts'
+import { accepted } from './broker-error.ts'
+import type { Committer } from './committed-offsets.ts'
+import type { Cluster } from './kafka-client.ts'
+import { Leaders } from './leaders.ts'
+import { assignRanges } from './range-assignor.ts'
+import { byTopic, numbersOf, type TopicPartition } from './topic-partition.ts'
+
+const SESSION_TIMEOUT_MS = 45_000
+const REBALANCE_TIMEOUT_MS = 300_000
+const HEARTBEAT_MS = 3_000
+const PROTOCOL = 'range'
+/** Version of the embedded subscription and assignment messages. */
+const MESSAGE_VERSION = 1
+
+/** Errors after which a member must rejoin with a new id. */
+const LOST_MEMBERSHIP: ReadonlySet<number> = new Set([
+  ErrorCode.UNKNOWN_MEMBER_ID,
+  ErrorCode.ILLEGAL_GENERATION,
+])
+
+/** A member of a consumer group with the classic protocol, which every broker supports. */
+export class GroupMember {
+  readonly #cluster: Cluster
+  readonly #groupId: string
+  #memberId = ''
+  #generationId = -1
+  #mustJoin = true
+  #heartbeat: Timer | undefined
+
+  constructor(cluster: Cluster, groupId: string) {
+    this.#cluster = cluster
+    this.#groupId = groupId
+  }
+
+  /** True while the group is rebalancing. The member should commit its offsets and call `join` again. */
+  get mustJoin(): boolean {
+    return this.#mustJoin
+  }
+
+  get committer(): Committer {
+    return {
+      groupId: this.#groupId,
+      memberId: this.#memberId,
+      generationId: this.#generationId,
+    }
+  }
+
+  /** Joins the group. Resolves to the assigned partitions once all members have joined. */
+  async join(topics: readonly string[]): Promise<TopicPartition[]> {
+    this.#heartbeat?.cancel()
+    const assignment = await this.#cluster.patiently(async () => {
+      for (;;) {
+        const joined = await this.#tryToJoin(topics)
+        if (joined !== undefined) return joined
+      }
+    })
+    this.#mustJoin = false
+    this.#beat()
+    return assignment
+  }
+
+  async leave(): Promise<void> {
+    this.#heartbeat?.cancel()
+    if (this.#memberId === '') return
+    const members = [{ memberId: this.#memberId, groupInstanceId: null }]
+    const request = { groupId: this.#groupId, members }
+    accepted(await this.#cluster.askCoordinator(this.#groupId, 'LeaveGroup', request))
+  }
+
+  /** Returns undefined if the attempt must be repeated. */
+  async #tryToJoin(topics: readonly string[]): Promise<TopicPartition[] | undefined> {
+    const metadata = message((writer) =>
+      writeConsumerProtocolSubscription(writer, { topics }, MESSAGE_VERSION),
+    )
+    const joined = await this.#cluster.askCoordinator(
+      this.#groupId,
+      'JoinGroup',
+      {
+        groupId: this.#groupId,
+        sessionTimeoutMs: SESSION_TIMEOUT_MS,
+        rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
+        memberId: this.#memberId,
+        protocolType: 'consumer',
+        protocols: [{ name: PROTOCOL, metadata }],
+      },
+      REBALANCE_TIMEOUT_MS + HEARTBEAT_MS,
+    )
+    if (joined.errorCode === ErrorCode.MEMBER_ID_REQUIRED) {
+      this.#memberId = joined.memberId
+      return undefined
+    }
+    if (this.#isLost(joined.errorCode)) return undefined
+    accepted(joined)
+    this.#memberId = joined.memberId
+    this.#generationId = joined.generationId
+    const isLeader = joined.leader === joined.memberId && !joined.skipAssignment
+    const synced = await this.#cluster.askCoordinator(this.#groupId, 'SyncGroup', {
+      groupId: this.#groupId,
+      generationId: this.#generationId,
+      memberId: this.#memberId,
+      protocolType: 'consumer',
+      protocolName: joined.protocolName ?? PROTOCOL,
+      assignments: isLeader ? await this.#assignments(joined.members) : [],
+    })
+    if (synced.errorCode === ErrorCode.REBALANCE_IN_PROGRESS) return undefined
+    if (this.#isLost(synced.errorCode)) return undefined
+    accepted(synced)
+    return assignedPartitions(synced.assignment)
+  }
+
+  /** The group leader assigns the partitions. */
+  async #assignments(members: readonly { memberId: string; metadata: Buffer }[]) {
+    const subscriptions = new Map(
+      members.map(({ memberId, metadata }) => [memberId, subscribedTopics(metadata)]),
+    )
+    const topics = [...subscriptions.values()].flat()
+    const { partitionsOf } = await Leaders.of(this.#cluster, topics, { creating: true })
+    return [...assignRanges(subscriptions, partitionsOf)].map(([memberId, partitions]) => ({
+      memberId,
+      assignment: message((writer) => {
+        const assignedPartitions = byTopic(partitions).map(([topic, own]) => ({
+          topic,
+          partitions: numbersOf(own),
+        }))
+        writeConsumerProtocolAssignment(writer, { assignedPartitions }, MESSAGE_VERSION)
+      }),
+    }))
+  }
+
+  #isLost(errorCode: number): boolean {
+    if (!LOST_MEMBERSHIP.has(errorCode)) return false
+    this.#memberId = ''
+    this.#generationId = -1
+    return true
+  }
+
+  #beat(): void {
+    const { clock } = this.#cluster.world
+    this.#heartbeat = clock.after(HEARTBEAT_MS, () => {
+      const request = {
+        groupId: this.#groupId,
+        generationId: this.#generationId,
+        memberId: this.#memberId,
+      }
+      this.#cluster.askCoordinator(this.#groupId, 'Heartbeat', request).then(
+        ({ errorCode }) => {
+          if (this.#isLost(errorCode) || errorCode === ErrorCode.REBALANCE_IN_PROGRESS) {
+            this.#mustJoin = true
+          } else if (!this.#mustJoin) {
+            this.#beat()
+          }
+        },
+        // The coordinator has gone. Rejoining finds the new one, or reports the error.
+        () => {
+          this.#mustJoin = true
+        },
+      )
+    })
+  }
+}
+
+function message(write: (writer: Writer) => void): Buffer {
+  const writer = new Writer(2)
+  write(writer)
+  const bytes = Buffer.concat(writer.finish())
+  bytes.writeInt16BE(MESSAGE_VERSION)
+  return bytes
+}
+
+/** Newer versions only append fields. */
+function subscribedTopics(metadata: Buffer): readonly string[] {
+  const version = Math.min(metadata.readInt16BE(0), MESSAGE_VERSION)
+  return readConsumerProtocolSubscription(metadata, 2, metadata.length, version).topics
+}
+
+/** Decodes the assignment of a member of a classic group. */
+export function assignedPartitions(assignment: Buffer): TopicPartition[] {
+  if (assignment.length === 0) return []
+  const version = Math.min(assignment.readInt16BE(0), MESSAGE_VERSION)
+  return readConsumerProtocolAssignment(
+    assignment,
+    2,
+    assignment.length,
+    version,
+  ).assignedPartitions.flatMap(({ topic, partitions }) =>
+    partitions.map((partition) => ({ topic, partition })),
+  )
+}

@@ -1,0 +1,158 @@
+import { type CommittedOffset, committedOffsets } from './committed-offsets.ts'
+import type { GroupDescription, MemberDescription } from './group-descriptions.ts'
+import type { Cluster } from './kafka-client.ts'
+import { listOffsets, OffsetTime } from './offsets.ts'
+import { shareOffsets } from './share-offsets.ts'
+import { startingPoints } from './starting-points.ts'
+import { inOrder, type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
+
+/** The progress of a group in one partition. */
+export interface GroupPartition extends TopicPartition {
+  readonly committed: Omit<CommittedOffset, 'metadata'> | undefined
+  /** Undefined if the partition has no leader, or does not exist any more. */
+  readonly endOffset: number | undefined
+  /** Undefined without a committed offset or an end offset. */
+  readonly lag: number | undefined
+  /** To whom the partition is assigned. Only share groups assign one to several members. */
+  readonly members: readonly MemberDescription[]
+}
+
+export interface GroupProgress {
+  readonly group: GroupDescription
+  /** Assigned partitions come first. */
+  readonly partitions: readonly GroupPartition[]
+}
+
+export function groupProgress(
+  cluster: Cluster,
+  groups: readonly GroupDescription[],
+): Promise<GroupProgress[]> {
+  return Promise.all(
+    groups.map(async (group) => ({ group, partitions: await progressOf(cluster, group) })),
+  )
+}
+
+async function progressOf(
+  cluster: Cluster,
+  { groupId, kind, members }: GroupDescription,
+): Promise<GroupPartition[]> {
+  const committed: readonly (Omit<CommittedOffset, 'metadata'> & {
+    readonly lag?: number | undefined
+  })[] =
+    kind === 'share'
+      ? await shareOffsets(cluster, groupId)
+      : await committedOffsets(cluster, groupId)
+  const byPartition = new Map(committed.map((each) => [partitionKey(each), each]))
+  const readers = new Map<string, TopicPartition & { readonly members: MemberDescription[] }>()
+  for (const member of [...members].sort(
+    (left, right) => right.assignment.length - left.assignment.length,
+  )) {
+    for (const { topic, partition } of inOrder(member.assignment)) {
+      const key = partitionKey({ topic, partition })
+      const known = readers.get(key)
+      if (known === undefined) readers.set(key, { topic, partition, members: [member] })
+      else known.members.push(member)
+    }
+  }
+  const unread = inOrder(committed.filter((each) => !readers.has(partitionKey(each))))
+  const all = [
+    ...readers.values(),
+    ...unread.map(({ topic, partition }) => ({ topic, partition, members: [] })),
+  ]
+  const ends = await endsOf(
+    cluster,
+    all.map(({ topic }) => topic),
+  )
+  return all.map((each) => {
+    const own = byPartition.get(partitionKey(each))
+    const endOffset = ends.get(partitionKey(each))
+    const lag =
+      own === undefined || endOffset === undefined ? undefined : (own.lag ?? endOffset - own.offset)
+    return { ...each, committed: own, endOffset, lag }
+  })
+}
+
+/** Returns the end offsets of all partitions of these topics that have a leader. */
+async function endsOf(
+  cluster: Cluster,
+  names: readonly string[],
+): Promise<ReadonlyMap<string, number>> {
+  const { topics } = await cluster.patiently(() => cluster.metadata([...new Set(names)]))
+  const led = topics.flatMap(({ name, partitions }) =>
+    partitions
+      .filter(({ leaderId }) => leaderId >= 0)
+      .map(({ partitionIndex: partition }) => ({ topic: name ?? '', partition })),
+  )
+  const questions = led.map((each) => ({ ...each, time: OffsetTime.latest }))
+  const ends = await listOffsets(cluster, questions)
+  return new Map(ends.map((each) => [partitionKey(each), each.offset]))
+}
+
+/** Target of an offset reset. */
+export type Destination =
+  | 'earliest'
+  | 'latest'
+  /** The committed offset, or the end of the log if there is none. */
+  | 'current'
+  | { readonly offset: number }
+  | { readonly shiftBy: number }
+  | { readonly timeMs: number }
+
+/** Where a group is in a partition. The offset is undefined if it has not read the partition yet. */
+export interface GroupPosition extends TopicPartition {
+  readonly offset: number | undefined
+}
+
+/**
+ * Returns the offsets for a reset, limited to the range of the log. `current` returns where the group is now. Throws
+ * `RangeError` if `shiftBy` is applied to a partition without a committed offset.
+ */
+export async function plannedOffsets(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  destination: Destination,
+  current: () => Promise<readonly GroupPosition[]>,
+): Promise<Position[]> {
+  const isMoved = typeof destination === 'object' && 'shiftBy' in destination
+  if (!isMoved && destination !== 'current') {
+    const found = await startingPoints(cluster, partitions, destination)
+    return typeof destination === 'object' ? withinLogs(cluster, found) : found
+  }
+  const committed = new Map(
+    (await current()).flatMap(({ offset, ...each }) =>
+      offset === undefined ? [] : [[partitionKey(each), offset]],
+    ),
+  )
+  const shiftBy = isMoved ? destination.shiftBy : 0
+  const missing = partitions.filter((each) => !committed.has(partitionKey(each)))
+  const [unshiftable] = missing
+  if (isMoved && unshiftable !== undefined) {
+    const name = partitionKey(unshiftable)
+    throw new RangeError(
+      `Cannot shift offset for partition ${name} since there is no current committed offset`,
+    )
+  }
+  const moved = partitions.flatMap(({ topic, partition }) => {
+    const offset = committed.get(partitionKey({ topic, partition }))
+    return offset === undefined ? [] : [{ topic, partition, offset: offset + shiftBy }]
+  })
+  return [
+    ...(isMoved ? await withinLogs(cluster, moved) : moved),
+    ...(await startingPoints(cluster, missing, 'latest')),
+  ]
+}
+
+export async function withinLogs(
+  cluster: Cluster,
+  positions: readonly Position[],
+): Promise<Position[]> {
+  const [starts, ends] = await Promise.all([
+    startingPoints(cluster, positions, 'earliest'),
+    startingPoints(cluster, positions, 'latest'),
+  ])
+  return positions.map(({ topic, partition, offset }, index) => ({
+    topic,
+    partition,
+    offset: Math.min(Math.max(offset, starts[index]?.offset ?? 0), ends[index]?.offset ?? offset),
+  }))
+}

@@ -1,0 +1,207 @@
+import { type ApiName, ErrorCode, type RequestDrafts, type Responses } from '#protocol'
+import type { Endpoint } from '../broker/peer/peer.ts'
+import { NetworkError, TlsError } from '../env/env.ts'
+import { pause } from '../env/pause.ts'
+import { BrokerConnection, type ClientWorld } from './broker-connection.ts'
+import { accepted, Refusal } from './broker-error.ts'
+import type { ClientSettings } from './client-settings.ts'
+
+export interface ClusterOptions {
+  readonly world: ClientWorld
+  readonly settings: ClientSettings
+  /** Called for every retry, and when a response takes long. */
+  readonly waiting?: (error: Error) => void
+  /** Returns where to connect to a node. Default: the address that it advertises. */
+  readonly reach?: (node: Node) => Endpoint
+}
+
+export interface Node extends Endpoint {
+  readonly id: number
+  readonly rack: string | null
+}
+
+const FIRST_PAUSE_MS = 50
+const LONGEST_PAUSE_MS = 1_000
+
+/** Key types of FindCoordinator. */
+const GROUP = 0
+const TRANSACTION = 1
+
+/**
+ * A client's view of a cluster. Connects to brokers on demand, and finds the right broker for each request. Temporary
+ * errors, such as a broker that starts or a leader that moves, are retried until the timeout in the settings; then
+ * the last `Refusal` or `NetworkError` is thrown.
+ */
+export class Cluster {
+  readonly settings: ClientSettings
+  readonly world: ClientWorld
+  readonly #options: ClusterOptions
+  /** By host and port, since a bootstrap broker is also one of the brokers in the metadata. */
+  readonly #connections = new Map<string, Promise<BrokerConnection>>()
+  #nodes = new Map<number, Node>()
+
+  constructor(options: ClusterOptions) {
+    this.#options = options
+    this.settings = options.settings
+    this.world = options.world
+  }
+
+  close(): void {
+    for (const connection of this.#connections.values()) {
+      connection.then(
+        (open) => open.close(),
+        () => undefined,
+      )
+    }
+    this.#connections.clear()
+  }
+
+  /** Sends a request to any broker that can be reached. */
+  async ask<Name extends ApiName>(
+    name: Name,
+    request: RequestDrafts[Name],
+  ): Promise<Responses[Name]> {
+    return (await this.anyBroker()).request(name, request)
+  }
+
+  async askBroker<Name extends ApiName>(
+    nodeId: number,
+    name: Name,
+    request: RequestDrafts[Name],
+  ): Promise<Responses[Name]> {
+    return (await this.broker(nodeId)).request(name, request)
+  }
+
+  async askCoordinator<Name extends ApiName>(
+    groupId: string,
+    name: Name,
+    request: RequestDrafts[Name],
+    timeoutMs?: number,
+  ): Promise<Responses[Name]> {
+    return (await this.coordinator(groupId)).request(name, request, timeoutMs)
+  }
+
+  /** Returns all available brokers. */
+  async nodes(): Promise<readonly Node[]> {
+    await this.metadata([])
+    return [...this.#nodes.values()].sort((left, right) => left.id - right.id)
+  }
+
+  /** Returns the metadata of these topics, or of all. With `creating`, missing topics are created if the cluster allows it. */
+  async metadata(
+    topics: readonly string[] | undefined,
+    { creating = false }: { readonly creating?: boolean } = {},
+  ): Promise<Responses['Metadata']> {
+    const response = await this.ask('Metadata', {
+      topics: topics?.map((name) => ({ name })) ?? null,
+      allowAutoTopicCreation: creating,
+    })
+    this.#nodes = new Map(
+      response.brokers.map(({ nodeId, host, port, rack }) => [
+        nodeId,
+        { id: nodeId, host, port, rack: rack ?? null },
+      ]),
+    )
+    return response
+  }
+
+  /** Returns the broker with this address. Its id is -1 if it is not in the metadata. */
+  async nodeAt({ host, port }: Endpoint): Promise<Node> {
+    const isThere = (node: Node) => node.host === host && node.port === port
+    const known = [...this.#nodes.values()].find(isThere) ?? (await this.nodes()).find(isThere)
+    return known ?? { id: -1, host, port, rack: null }
+  }
+
+  async anyBroker(): Promise<BrokerConnection> {
+    let failure: unknown
+    const endpoints = [...this.settings.bootstrap, ...this.#nodes.values()]
+    // Brokers that are already connected come first, since an unreachable one costs time.
+    const known = endpoints.filter((endpoint) => this.#connections.has(placeOf(endpoint)))
+    for (const endpoint of new Set([...known, ...endpoints])) {
+      try {
+        return await this.#connect(endpoint)
+      } catch (error) {
+        if (!(error instanceof NetworkError) || error instanceof TlsError) throw error
+        failure = error
+      }
+    }
+    throw failure
+  }
+
+  async broker(nodeId: number): Promise<BrokerConnection> {
+    if (!this.#nodes.has(nodeId)) await this.metadata([])
+    const node = this.#nodes.get(nodeId)
+    if (node === undefined) {
+      throw new Refusal(ErrorCode.BROKER_NOT_AVAILABLE, `broker ${nodeId} is not available`)
+    }
+    return this.connectTo(node)
+  }
+
+  /** Connects to a node that need not be in the metadata, such as a controller. */
+  connectTo(node: Node): Promise<BrokerConnection> {
+    return this.#connect(this.#options.reach?.(node) ?? node)
+  }
+
+  /** Connects to the coordinator of a group. */
+  coordinator(groupId: string): Promise<BrokerConnection> {
+    return this.#coordinator(GROUP, groupId)
+  }
+
+  transactionCoordinator(transactionalId: string): Promise<BrokerConnection> {
+    return this.#coordinator(TRANSACTION, transactionalId)
+  }
+
+  async #coordinator(keyType: number, key: string): Promise<BrokerConnection> {
+    const request = { keyType, coordinatorKeys: [key] }
+    const { coordinators } = await this.ask('FindCoordinator', request)
+    const [found] = coordinators
+    if (found === undefined) throw new Refusal(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+    accepted(found)
+    const { nodeId: id, host, port } = found
+    return this.connectTo({ id, host, port, rack: null })
+  }
+
+  /** Repeats `run` while it fails with temporary errors. It must be safe to repeat. */
+  async patiently<Value>(run: () => Promise<Value>): Promise<Value> {
+    const { clock } = this.world
+    const endMs = clock.monotonicMs() + this.settings.patienceMs
+    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(LONGEST_PAUSE_MS, pauseMs * 2)) {
+      try {
+        return await run()
+      } catch (error) {
+        const passes = error instanceof Error && mayPass(error)
+        if (!passes || clock.monotonicMs() + pauseMs > endMs) throw error
+        this.#options.waiting?.(error)
+        await pause(clock, pauseMs)
+      }
+    }
+  }
+
+  async #connect({ host, port }: Endpoint): Promise<BrokerConnection> {
+    const key = placeOf({ host, port })
+    const known = this.#connections.get(key)
+    if (known !== undefined && (await known).isOpen) return known
+    const newer = this.#connections.get(key)
+    // Another request that found the old connection closed was faster.
+    if (newer !== undefined && newer !== known) return newer
+    const { waiting } = this.#options
+    const opening = BrokerConnection.open(this.world, { host, port }, this.settings, waiting)
+    this.#connections.set(key, opening)
+    try {
+      return await opening
+    } catch (error) {
+      this.#connections.delete(key)
+      throw error
+    }
+  }
+}
+
+function placeOf({ host, port }: Endpoint): string {
+  return `${host}:${port}`
+}
+
+/** Reports whether a retry may help. It does not for an unknown host name or an invalid certificate. */
+export function mayPass(error: Error): boolean {
+  if (error instanceof Refusal) return error.mayPass
+  return error instanceof NetworkError && !(error instanceof TlsError) && error.code !== 'ENOTFOUND'
+}

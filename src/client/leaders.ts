@@ -1,0 +1,76 @@
+import { ErrorCode } from '#protocol'
+import { groupBy } from '../base/group-by.ts'
+import { Refusal } from './broker-error.ts'
+import type { Cluster } from './kafka-client.ts'
+import { partitionKey, type TopicPartition } from './topic-partition.ts'
+
+/** The leaders of partitions, from one metadata response. */
+export class Leaders {
+  /** Partition numbers by topic, in ascending order. */
+  readonly partitionsOf: ReadonlyMap<string, readonly number[]>
+  readonly #leaders: ReadonlyMap<string, number>
+
+  private constructor(
+    partitionsOf: ReadonlyMap<string, readonly number[]>,
+    leaders: ReadonlyMap<string, number>,
+  ) {
+    this.partitionsOf = partitionsOf
+    this.#leaders = leaders
+  }
+
+  /**
+   * Rejects with a `Refusal` if a topic does not exist. With `creating`, the request may create it, and the error is
+   * retriable.
+   */
+  static async of(
+    cluster: Cluster,
+    topics: readonly string[],
+    options: { readonly creating?: boolean } = {},
+  ): Promise<Leaders> {
+    const partitionsOf = new Map<string, readonly number[]>()
+    const leaders = new Map<string, number>()
+    const names = [...new Set(topics)]
+    const response = names.length === 0 ? undefined : await cluster.metadata(names, options)
+    for (const { errorCode, name, partitions } of response?.topics ?? []) {
+      const topic = name ?? ''
+      if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+        const code = options.creating === true ? ErrorCode.LEADER_NOT_AVAILABLE : errorCode
+        throw new Refusal(code, `there is no topic ${topic}`)
+      }
+      if (errorCode !== ErrorCode.NONE) throw new Refusal(errorCode)
+      const indexes = partitions.map(({ partitionIndex }) => partitionIndex)
+      partitionsOf.set(
+        topic,
+        indexes.sort((left, right) => left - right),
+      )
+      for (const { partitionIndex: partition, leaderId } of partitions) {
+        leaders.set(partitionKey({ topic, partition }), leaderId)
+      }
+    }
+    return new Leaders(partitionsOf, leaders)
+  }
+
+  /** All partitions, by topic and number. */
+  get partitions(): TopicPartition[] {
+    return [...this.partitionsOf].flatMap(([topic, partitions]) =>
+      partitions.map((partition) => ({ topic, partition })),
+    )
+  }
+
+  /** Returns the leader's id. Throws a `Refusal` if the partition does not exist or has no leader. */
+  of(partition: TopicPartition): number {
+    const leader = this.#leaders.get(partitionKey(partition))
+    const name = partitionKey(partition)
+    if (leader === undefined) {
+      throw new Refusal(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `there is no partition ${name}`)
+    }
+    if (leader < 0) throw new Refusal(ErrorCode.LEADER_NOT_AVAILABLE, `${name} has no leader`)
+    return leader
+  }
+
+  byLeader<Each extends TopicPartition>(
+    partitions: readonly Each[],
+  ): ReadonlyMap<number, readonly Each[]> {
+    return groupBy(partitions, (each) => this.of(each))
+  }
+}

@@ -1,0 +1,87 @@
+import { type DescribeQuorumResponseReplicaState, ErrorCode } from '#protocol'
+import type { Endpoint } from '../broker/peer/peer.ts'
+import { CLUSTER_METADATA_TOPIC } from '../config/internal-topics.ts'
+import { accepted, Refusal } from './broker-error.ts'
+import { activeController } from './cluster-info.ts'
+import type { Cluster } from './kafka-client.ts'
+
+/** A controller is identified by its metadata directory, too, because one with a new disk has lost its votes. */
+export interface ReplicaKey {
+  readonly id: number
+  readonly directoryId: string
+}
+
+export interface ControllerListener extends Endpoint {
+  readonly name: string
+}
+
+export interface QuorumReplica extends ReplicaKey {
+  readonly listeners: readonly ControllerListener[]
+  readonly logEndOffset: number
+  /** Wall-clock time; -1 if unknown. */
+  readonly lastFetchMs: number
+  readonly lastCaughtUpMs: number
+}
+
+export interface Quorum {
+  readonly leader: QuorumReplica
+  readonly leaderEpoch: number
+  readonly highWatermark: number
+  /** Including the leader. */
+  readonly voters: readonly QuorumReplica[]
+  readonly observers: readonly QuorumReplica[]
+}
+
+const METADATA_LOG = { topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }
+const TIMEOUT_MS = 30_000
+
+export async function describeQuorum(cluster: Cluster): Promise<Quorum> {
+  return cluster.patiently(async () => {
+    const controller = await activeController(cluster)
+    const response = await controller.request('DescribeQuorum', { topics: [METADATA_LOG] })
+    accepted(response)
+    const [state] = response.topics.flatMap(({ partitions }) => partitions)
+    if (state !== undefined) accepted(state)
+    const listeners = new Map(response.nodes.map((node) => [node.nodeId, node.listeners]))
+    const described = (replica: DescribeQuorumResponseReplicaState): QuorumReplica => ({
+      id: replica.replicaId,
+      directoryId: replica.replicaDirectoryId,
+      listeners: listeners.get(replica.replicaId) ?? [],
+      logEndOffset: replica.logEndOffset,
+      lastFetchMs: replica.lastFetchTimestamp,
+      lastCaughtUpMs: replica.lastCaughtUpTimestamp,
+    })
+    const voters = state?.currentVoters.map(described) ?? []
+    const leader = voters.find(({ id }) => id === state?.leaderId)
+    if (state === undefined || leader === undefined) {
+      throw new Refusal(ErrorCode.LEADER_NOT_AVAILABLE)
+    }
+    const { leaderEpoch, highWatermark, observers } = state
+    return { leader, leaderEpoch, highWatermark, voters, observers: observers.map(described) }
+  })
+}
+
+/** Gives a vote to a controller that already follows the metadata log. */
+export async function addVoter(
+  cluster: Cluster,
+  { id, directoryId }: ReplicaKey,
+  listeners: readonly ControllerListener[],
+): Promise<void> {
+  const voter = { voterId: id, voterDirectoryId: directoryId, listeners }
+  await cluster.patiently(async () => {
+    const controller = await activeController(cluster)
+    const request = { clusterId: null, timeoutMs: TIMEOUT_MS, ...voter }
+    accepted(await controller.request('AddRaftVoter', request))
+  })
+}
+
+export async function removeVoter(
+  cluster: Cluster,
+  { id, directoryId }: ReplicaKey,
+): Promise<void> {
+  await cluster.patiently(async () => {
+    const controller = await activeController(cluster)
+    const request = { clusterId: null, voterId: id, voterDirectoryId: directoryId }
+    accepted(await controller.request('RemoveRaftVoter', request))
+  })
+}

@@ -1,0 +1,186 @@
+import { ErrorCode, type FetchResponse } from '#protocol'
+import { pause, within } from '../env/pause.ts'
+import { accepted, refusalOfLeader } from './broker-error.ts'
+import { type Cluster, mayPass } from './kafka-client.ts'
+import { Leaders } from './leaders.ts'
+import { type IsolationLevel, listOffsets, OffsetTime } from './offsets.ts'
+import { type ReceivedRecord, recordsFrom, type UnreadableBatch } from './received-records.ts'
+import { byTopic, type Position, partitionKey } from './topic-partition.ts'
+
+export interface ReaderOptions {
+  readonly isolation?: IsolationLevel
+  /** Where to continue if the log no longer contains the position. */
+  readonly reset: 'earliest' | 'latest'
+  /** How long a broker waits for new records before it answers. 0 for readers that stop at a known offset. */
+  readonly maxWaitMs?: number
+  /** Maximum size of what a fetch returns of a partition, unless its first batch is larger. Default: 1 MiB. */
+  readonly partitionMaxBytes?: number
+  /** Reading goes on after such a batch. Without this, it fails there. */
+  readonly onUnreadable?: ((batch: UnreadableBatch) => void) | undefined
+}
+
+type FetchedTopic = FetchResponse['responses'][number]
+
+const MAX_WAIT_MS = 500
+const MAX_BYTES = 50 * 1024 * 1024
+const PARTITION_MAX_BYTES = 1024 * 1024
+const PAUSE_MS = 100
+/** Maximum number of received record sets before fetching pauses. */
+const MAX_WAITING = 16
+
+/** Reads partitions from given positions, with one fetch in flight for each leader. */
+export class Reader {
+  readonly #cluster: Cluster
+  readonly #options: ReaderOptions
+  readonly #positions = new Map<string, Position>()
+  /** Fetches in flight, by leader. */
+  readonly #fetches = new Map<number, Promise<void>>()
+  #received: (readonly ReceivedRecord[])[] = []
+  #leaders: Leaders | undefined
+  #failure: Error | undefined
+  /** Time of the first failure since the last success. */
+  #failingSinceMs: number | undefined
+  /** Number of the current assignment. Responses to requests of earlier ones are discarded. */
+  #assignment = 0
+
+  constructor(cluster: Cluster, options: ReaderOptions) {
+    this.#cluster = cluster
+    this.#options = options
+  }
+
+  /** Replaces the partitions and positions to read. */
+  assign(positions: readonly Position[]): void {
+    this.#assignment++
+    this.#received = []
+    this.#leaders = undefined
+    this.#fetches.clear()
+    this.#positions.clear()
+    for (const position of positions) this.#positions.set(partitionKey(position), position)
+  }
+
+  /** For each partition, the offset that `next` will return next. */
+  get undelivered(): readonly Position[] {
+    const first = new Map<string, number>()
+    for (const [record] of this.#received) {
+      if (record === undefined) continue
+      const key = partitionKey(record)
+      if (!first.has(key)) first.set(key, record.offset)
+    }
+    return [...this.#positions.values()].map((position) => {
+      const { topic, partition, offset } = position
+      return { topic, partition, offset: first.get(partitionKey(position)) ?? offset }
+    })
+  }
+
+  /**
+   * Returns records of one partition, in order, or none after `timeoutMs`. Rejects with permanent errors, and with
+   * temporary ones that persist for longer than the retry timeout.
+   */
+  async next(timeoutMs: number): Promise<readonly ReceivedRecord[]> {
+    const { clock } = this.#cluster.world
+    const endMs = clock.monotonicMs() + timeoutMs
+    for (;;) {
+      if (this.#failure !== undefined) throw this.#failure
+      if (this.#received.length < MAX_WAITING) await this.#fetchMore()
+      const records = this.#received.shift()
+      if (records !== undefined) return records
+      const leftMs = endMs - clock.monotonicMs()
+      if (leftMs <= 0) return []
+      await this.#oneFetch(leftMs)
+    }
+  }
+
+  /** Resolves when a fetch has completed, or after `timeoutMs`. */
+  #oneFetch(timeoutMs: number): Promise<void> {
+    const first = Promise.race(this.#fetches.values())
+    return within(this.#cluster.world.clock, timeoutMs, first, () => undefined)
+  }
+
+  async #fetchMore(): Promise<void> {
+    if (this.#positions.size === 0) return
+    const positions = [...this.#positions.values()]
+    const topics = positions.map(({ topic }) => topic)
+    this.#leaders ??= await this.#cluster.patiently(() => Leaders.of(this.#cluster, topics))
+    let byLeader: ReadonlyMap<number, readonly Position[]>
+    try {
+      byLeader = this.#leaders.byLeader(positions)
+    } catch (error) {
+      await this.#failed(error)
+      return
+    }
+    for (const [leader, led] of byLeader) {
+      if (this.#fetches.has(leader)) continue
+      const fetch: Promise<void> = this.#fetch(leader, led)
+        .catch((error: unknown) => this.#failed(error))
+        .then(() => {
+          if (this.#fetches.get(leader) === fetch) this.#fetches.delete(leader)
+        })
+      this.#fetches.set(leader, fetch)
+    }
+  }
+
+  async #fetch(leader: number, positions: readonly Position[]): Promise<void> {
+    const assignment = this.#assignment
+    const { partitionMaxBytes = PARTITION_MAX_BYTES } = this.#options
+    const topics = byTopic(positions).map(([topic, partitions]) => ({
+      topic,
+      partitions: partitions.map(({ partition, offset }) => ({
+        partition,
+        fetchOffset: offset,
+        partitionMaxBytes,
+      })),
+    }))
+    const answer = await this.#cluster.askBroker(leader, 'Fetch', {
+      maxWaitMs: this.#options.maxWaitMs ?? MAX_WAIT_MS,
+      minBytes: 1,
+      maxBytes: MAX_BYTES,
+      isolationLevel: this.#options.isolation === 'read_committed' ? 1 : 0,
+      topics,
+      forgottenTopicsData: [],
+    })
+    if (assignment !== this.#assignment) return
+    accepted(answer)
+    for (const response of answer.responses) await this.#take(response, assignment)
+    this.#failingSinceMs = undefined
+  }
+
+  async #take({ topic, partitions }: FetchedTopic, assignment: number): Promise<void> {
+    for (const fetched of partitions) {
+      const key = partitionKey({ topic, partition: fetched.partitionIndex })
+      const position = this.#positions.get(key)
+      if (position === undefined) continue
+      if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
+        const offset = await this.#resetOffset(position)
+        if (assignment !== this.#assignment) return
+        this.#positions.set(key, { ...position, offset })
+        continue
+      }
+      if (fetched.errorCode !== ErrorCode.NONE) throw refusalOfLeader(fetched.errorCode)
+      const { onUnreadable } = this.#options
+      const { records, nextOffset } = recordsFrom(topic, fetched, position.offset, onUnreadable)
+      this.#positions.set(key, { ...position, offset: nextOffset })
+      if (records.length > 0) this.#received.push(records)
+    }
+  }
+
+  async #resetOffset(position: Position): Promise<number> {
+    const time = OffsetTime[this.#options.reset]
+    const [answer] = await listOffsets(this.#cluster, [{ ...position, time }])
+    return answer?.offset ?? 0
+  }
+
+  /** Retries with new metadata, since the leader may have moved. */
+  async #failed(error: unknown): Promise<void> {
+    if (!(error instanceof Error)) throw error
+    const { clock } = this.#cluster.world
+    const nowMs = clock.monotonicMs()
+    this.#failingSinceMs ??= nowMs
+    const isPatient = nowMs - this.#failingSinceMs < this.#cluster.settings.patienceMs
+    if (!mayPass(error) || !isPatient) {
+      this.#failure = error
+      return
+    }
+    this.#leaders = undefined
+    await pause(clock, PAUSE_MS)
+  }
+}

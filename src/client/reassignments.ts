@@ -1,0 +1,69 @@
+import { accepted, type Refusal, refusalIn } from './broker-error.ts'
+import { activeController } from './cluster-info.ts'
+import type { Cluster } from './kafka-client.ts'
+import { byTopic, type TopicPartition } from './topic-partition.ts'
+
+export interface Assigned extends TopicPartition {
+  readonly replicas: readonly number[]
+}
+
+export interface Reassignment extends Assigned {
+  readonly addingReplicas: readonly number[]
+  readonly removingReplicas: readonly number[]
+}
+
+/** The new replicas of a partition. Null cancels its reassignment. */
+export interface Move extends TopicPartition {
+  readonly replicas: readonly number[] | null
+}
+
+export interface Moved extends TopicPartition {
+  readonly refusal: Refusal | undefined
+}
+
+const TIMEOUT_MS = 30_000
+
+/** Starts reassignments, which then continue by themselves. Each partition is accepted or refused independently. */
+export async function reassignPartitions(
+  cluster: Cluster,
+  moves: readonly Move[],
+): Promise<Moved[]> {
+  const request = {
+    timeoutMs: TIMEOUT_MS,
+    topics: byTopic(moves).map(([name, own]) => ({
+      name,
+      partitions: own.map(({ partition, replicas }) => ({ partitionIndex: partition, replicas })),
+    })),
+  }
+  return cluster.patiently(async () => {
+    const controller = await activeController(cluster)
+    const response = await controller.request('AlterPartitionReassignments', request)
+    accepted(response)
+    return response.responses.flatMap(({ name: topic, partitions }) =>
+      partitions.map((answer) => ({
+        topic,
+        partition: answer.partitionIndex,
+        refusal: refusalIn(answer),
+      })),
+    )
+  })
+}
+
+/** Lists all reassignments in progress. */
+export function listReassignments(cluster: Cluster): Promise<readonly Reassignment[]> {
+  return cluster.patiently(async () => {
+    const request = { timeoutMs: TIMEOUT_MS, topics: null }
+    const controller = await activeController(cluster)
+    const response = await controller.request('ListPartitionReassignments', request)
+    accepted(response)
+    return response.topics.flatMap(({ name, partitions }) =>
+      partitions.map(({ partitionIndex, replicas, addingReplicas, removingReplicas }) => ({
+        topic: name,
+        partition: partitionIndex,
+        replicas,
+        addingReplicas,
+        removingReplicas,
+      })),
+    )
+  })
+}

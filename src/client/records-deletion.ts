@@ -1,0 +1,65 @@
+import { ErrorCode } from '#protocol'
+import { getOrMake } from '../base/get-or-make.ts'
+import { Refusal, refusalOfLeader } from './broker-error.ts'
+import type { Cluster } from './kafka-client.ts'
+import { Leaders } from './leaders.ts'
+import { byTopic, type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
+
+export interface RecordsDeleted extends TopicPartition {
+  /** The new log start offset; -1 if nothing was deleted. */
+  readonly lowWatermark: number
+  readonly refusal: Refusal | undefined
+}
+
+const TIMEOUT_MS = 30_000
+
+/**
+ * Deletes the records before the given offsets; -1 stands for the high watermark. Returns the results in the order of
+ * the positions. A partition that does not exist does not affect the others.
+ */
+export async function deleteRecords(
+  cluster: Cluster,
+  positions: readonly Position[],
+): Promise<RecordsDeleted[]> {
+  const results = new Map<string, RecordsDeleted>()
+  const leadersOf = new Map<string, Promise<Leaders>>()
+  const byLeader = new Map<number, Position[]>()
+  for (const position of positions) {
+    const { topic, partition } = position
+    const leaders = getOrMake(leadersOf, topic, () =>
+      cluster.patiently(() => Leaders.of(cluster, [topic])),
+    )
+    try {
+      getOrMake(byLeader, (await leaders).of(position), () => []).push(position)
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error
+      results.set(partitionKey(position), { topic, partition, lowWatermark: -1, refusal: error })
+    }
+  }
+  for (const [leader, led] of byLeader) {
+    const topics = byTopic(led).map(([name, own]) => ({
+      name,
+      partitions: own.map(({ partition, offset }) => ({ partitionIndex: partition, offset })),
+    }))
+    const request = { topics, timeoutMs: TIMEOUT_MS }
+    const response = await cluster.patiently(() =>
+      cluster.askBroker(leader, 'DeleteRecords', request),
+    )
+    for (const { name: topic, partitions } of response.topics) {
+      for (const { partitionIndex: partition, lowWatermark, errorCode } of partitions) {
+        const refusal = errorCode === ErrorCode.NONE ? undefined : refusalOfLeader(errorCode)
+        const result = { topic, partition, lowWatermark, refusal }
+        results.set(partitionKey(result), result)
+      }
+    }
+  }
+  return positions.map(
+    ({ topic, partition }) =>
+      results.get(partitionKey({ topic, partition })) ?? {
+        topic,
+        partition,
+        lowWatermark: -1,
+        refusal: new Refusal(ErrorCode.UNKNOWN_SERVER_ERROR),
+      },
+  )
+}

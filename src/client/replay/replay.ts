@@ -1,0 +1,86 @@
+import type { ApiName, RequestDrafts } from '#protocol'
+import { NetworkError } from '../../env/env.ts'
+import { BrokerConnection } from '../broker-connection.ts'
+import { Refusal } from '../broker-error.ts'
+import type { Cluster } from '../kafka-client.ts'
+import { CarriedIds } from './carried-ids.ts'
+import { asTold, type ChangedField, differences } from './differences.ts'
+import type { RecordedRequest } from './recorded-request.ts'
+
+export interface ChangedAnswer extends ChangedField {
+  /** Number of the request, counted from 1. */
+  readonly number: number
+  readonly clientId: string | null
+  readonly api: ApiName
+}
+
+/** Omitted, since the settings contain the credentials. */
+const AUTHENTICATION: ReadonlySet<ApiName> = new Set(['SaslHandshake', 'SaslAuthenticate'])
+
+interface UnderWay {
+  /** When the recorded response was sent. */
+  readonly endMs: number
+  readonly answered: Promise<void>
+}
+
+/**
+ * Repeats all requests, over the same number of connections, and returns the responses that differ. A request is sent
+ * once all requests that were answered before it in the recording are answered again. Clients therefore know what
+ * they knew then, and requests that depended on each other still do.
+ */
+export async function replayed(
+  cluster: Cluster,
+  requests: readonly RecordedRequest[],
+): Promise<ChangedAnswer[]> {
+  const { endpoint } = await cluster.patiently(() => cluster.anyBroker())
+  const connections = new Map<number, BrokerConnection>()
+  const ids = new CarriedIds()
+  const found: ChangedAnswer[] = []
+  let underWay: UnderWay[] = []
+  try {
+    for (const [index, recorded] of requests.entries()) {
+      const { connectionId, clientId, api, startMs, durationMs } = recorded
+      if (AUTHENTICATION.has(api)) continue
+      await Promise.all(
+        underWay.filter(({ endMs }) => endMs <= startMs).map((each) => each.answered),
+      )
+      underWay = underWay.filter(({ endMs }) => endMs > startMs)
+      const settings = { ...cluster.settings, clientId: clientId ?? '' }
+      const connection =
+        connections.get(connectionId) ??
+        (await BrokerConnection.open(cluster.world, endpoint, settings))
+      connections.set(connectionId, connection)
+      const answered = repeated(connection, recorded, ids).then((fields) => {
+        found.push(...fields.map((field) => ({ number: index + 1, clientId, api, ...field })))
+      })
+      if (durationMs !== undefined) underWay.push({ endMs: startMs + durationMs, answered })
+    }
+    await Promise.all(underWay.map(({ answered }) => answered))
+    return found.sort((one, other) => one.number - other.number)
+  } finally {
+    for (const connection of connections.values()) connection.close()
+  }
+}
+
+async function repeated(
+  connection: BrokerConnection,
+  { api, apiVersion, request, response }: RecordedRequest,
+  ids: CarriedIds,
+): Promise<ChangedField[]> {
+  // The recorded request was decoded as a request of this API.
+  const draft = ids.carried(request) as RequestDrafts[ApiName]
+  if (response === 'none') {
+    connection.tell(api, draft, apiVersion)
+    return []
+  }
+  const is = await connection.requestIn(apiVersion, api, draft).catch(withoutAnswer)
+  if (response === undefined) return []
+  const was = response === 'closed' ? response : asTold(api, apiVersion, response)
+  return differences(ids, was, is)
+}
+
+function withoutAnswer(error: unknown): string {
+  if (error instanceof NetworkError) return error.code === 'ETIMEDOUT' ? error.message : 'closed'
+  if (error instanceof Refusal) return error.message
+  throw error
+}

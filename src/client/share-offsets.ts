@@ -1,0 +1,90 @@
+import { ErrorCode } from '#protocol'
+import { accepted, type Refusal, refusalIn } from './broker-error.ts'
+import type { Cluster } from './kafka-client.ts'
+import { byTopic, type Position, type TopicPartition } from './topic-partition.ts'
+
+/** The progress of a share group in one partition. */
+export interface ShareProgress extends TopicPartition {
+  /** The first offset that the group has not completed. Undefined if it has not read the partition yet. */
+  readonly offset: number | undefined
+  readonly leaderEpoch: number
+  /** Records that wait for delivery. Undefined if the broker does not know. */
+  readonly lag: number | undefined
+}
+
+/** Returns the partitions of all topics that a share group has subscribed to. A group that does not exist has none. */
+export async function shareProgress(cluster: Cluster, groupId: string): Promise<ShareProgress[]> {
+  return cluster.patiently(async () => {
+    const request = { groups: [{ groupId, topics: null }] }
+    const { groups } = await cluster.askCoordinator(groupId, 'DescribeShareGroupOffsets', request)
+    return groups.flatMap((group) => {
+      accepted(group)
+      return group.topics.flatMap(({ topicName: topic, partitions }) =>
+        partitions
+          .filter(({ errorCode }) => errorCode === ErrorCode.NONE)
+          .map(({ partitionIndex: partition, startOffset, leaderEpoch, lag }) => ({
+            topic,
+            partition,
+            offset: startOffset < 0 ? undefined : startOffset,
+            leaderEpoch,
+            lag: lag < 0 ? undefined : lag,
+          })),
+      )
+    })
+  })
+}
+
+/** Returns the start offsets of the partitions that a share group has read. */
+export async function shareOffsets(cluster: Cluster, groupId: string) {
+  return (await shareProgress(cluster, groupId)).flatMap(({ offset, ...each }) =>
+    offset === undefined ? [] : [{ ...each, offset }],
+  )
+}
+
+/**
+ * Sets where a share group without members continues. Rejects with the first `Refusal`. Other partitions may have been
+ * changed nevertheless.
+ */
+export async function moveShareGroup(
+  cluster: Cluster,
+  groupId: string,
+  positions: readonly Position[],
+): Promise<void> {
+  const topics = byTopic(positions).map(([topicName, own]) => ({
+    topicName,
+    partitions: own.map(({ partition, offset }) => ({
+      partitionIndex: partition,
+      startOffset: offset,
+    })),
+  }))
+  await cluster.patiently(async () => {
+    const request = { groupId, topics }
+    const response = await cluster.askCoordinator(groupId, 'AlterShareGroupOffsets', request)
+    accepted(response)
+    for (const partition of response.responses.flatMap(({ partitions }) => partitions)) {
+      accepted(partition)
+    }
+  })
+}
+
+export interface ForgottenTopic {
+  readonly topic: string
+  readonly refusal: Refusal | undefined
+}
+
+/** Deletes the offsets of a share group without members. Rejects with a `Refusal` if the whole request is refused. */
+export async function forgetShareOffsets(
+  cluster: Cluster,
+  groupId: string,
+  topics: readonly string[],
+): Promise<ForgottenTopic[]> {
+  return cluster.patiently(async () => {
+    const request = { groupId, topics: topics.map((topicName) => ({ topicName })) }
+    const response = await cluster.askCoordinator(groupId, 'DeleteShareGroupOffsets', request)
+    accepted(response)
+    return response.responses.map((answer) => ({
+      topic: answer.topicName,
+      refusal: refusalIn(answer),
+    }))
+  })
+}

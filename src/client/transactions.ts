@@ -1,0 +1,103 @@
+import { ErrorCode } from '#protocol'
+import { accepted } from './broker-error.ts'
+import type { Cluster } from './kafka-client.ts'
+import type { TopicPartition } from './topic-partition.ts'
+
+export interface TransactionListing {
+  readonly transactionalId: string
+  readonly coordinatorId: number
+  readonly producerId: number
+  /** 'Ongoing', 'CompleteCommit' and so on. */
+  readonly state: string
+}
+
+export interface TransactionFilter {
+  readonly producerIds?: readonly number[]
+  /** Only transactions that have been running for longer. Negative: all. */
+  readonly durationMs?: number | undefined
+  /** A regular expression that matches the whole transactional id. */
+  readonly idPattern?: string | undefined
+}
+
+/** Lists the transactions of all coordinators, sorted by transactional id. */
+export async function listTransactions(
+  cluster: Cluster,
+  { producerIds = [], durationMs = -1, idPattern }: TransactionFilter = {},
+): Promise<TransactionListing[]> {
+  const request = {
+    stateFilters: [],
+    producerIdFilters: producerIds,
+    durationFilter: durationMs,
+    transactionalIdPattern: idPattern || null,
+  }
+  return cluster.patiently(async () => {
+    const nodes = await cluster.nodes()
+    const answers = await Promise.all(
+      nodes.map(async ({ id: coordinatorId }) => {
+        const answer = await cluster.askBroker(coordinatorId, 'ListTransactions', request)
+        accepted(answer)
+        return answer.transactionStates.map(
+          ({ transactionalId, producerId, transactionState: state }) => ({
+            transactionalId,
+            coordinatorId,
+            producerId,
+            state,
+          }),
+        )
+      }),
+    )
+    return answers
+      .flat()
+      .sort((left, right) => (left.transactionalId < right.transactionalId ? -1 : 1))
+  })
+}
+
+export interface TransactionDescription extends TransactionListing {
+  readonly producerEpoch: number
+  readonly timeoutMs: number
+  /** Undefined before the first transaction. */
+  readonly startMs: number | undefined
+  /** Partitions that are part of the transaction and do not have its marker yet. */
+  readonly partitions: readonly TopicPartition[]
+}
+
+/** Returns undefined if there is no such transactional id. */
+export function describeTransaction(
+  cluster: Cluster,
+  transactionalId: string,
+): Promise<TransactionDescription | undefined> {
+  return cluster.patiently(async () => {
+    const connection = await cluster.transactionCoordinator(transactionalId)
+    const request = { transactionalIds: [transactionalId] }
+    const [found] = (await connection.request('DescribeTransactions', request)).transactionStates
+    if (found === undefined || found.errorCode === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND) {
+      return undefined
+    }
+    accepted(found)
+    return {
+      transactionalId,
+      coordinatorId: (await cluster.nodeAt(connection.endpoint)).id,
+      producerId: found.producerId,
+      producerEpoch: found.producerEpoch,
+      state: found.transactionState,
+      timeoutMs: found.transactionTimeoutMs,
+      startMs: found.transactionStartTimeMs < 0 ? undefined : found.transactionStartTimeMs,
+      partitions: found.topics.flatMap(({ topic, partitions }) =>
+        partitions.map((partition) => ({ topic, partition })),
+      ),
+    }
+  })
+}
+
+/** Fences the producer of a transactional id. Resolves when its open transaction is aborted. */
+export async function terminateTransaction(
+  cluster: Cluster,
+  transactionalId: string,
+): Promise<void> {
+  const request = { transactionalId, transactionTimeoutMs: cluster.settings.requestTimeoutMs }
+  // The coordinator answers CONCURRENT_TRANSACTIONS until all markers are written.
+  await cluster.patiently(async () => {
+    const connection = await cluster.transactionCoordinator(transactionalId)
+    accepted(await connection.request('InitProducerId', request))
+  })
+}

@@ -1,0 +1,78 @@
+import { ErrorCode } from '#protocol'
+import {
+  MIN_ITERATIONS,
+  mechanismOf,
+  newSalt,
+  SCRAM_CODES,
+  type ScramMechanism,
+  saltedPassword,
+} from '../security/sasl/scram.ts'
+import { accepted } from './broker-error.ts'
+import type { Cluster } from './kafka-client.ts'
+
+export interface ScramUser {
+  readonly name: string
+  readonly credentials: readonly {
+    readonly mechanism: ScramMechanism
+    readonly iterations: number
+  }[]
+}
+
+/** Returns these users, or all, sorted by name. Users without credentials are omitted. */
+export async function scramUsers(
+  cluster: Cluster,
+  names?: readonly string[],
+): Promise<ScramUser[]> {
+  const request = { users: names?.map((name) => ({ name })) ?? null }
+  return cluster.patiently(async () => {
+    const response = await cluster.ask('DescribeUserScramCredentials', request)
+    accepted(response)
+    return response.results
+      .filter(({ errorCode }) => errorCode === ErrorCode.NONE)
+      .map(({ user, credentialInfos }) => ({
+        name: user,
+        credentials: credentialInfos.flatMap(({ mechanism, iterations }) => {
+          const known = mechanismOf(mechanism)
+          return known === undefined ? [] : [{ mechanism: known, iterations }]
+        }),
+      }))
+      .sort((left, right) => (left.name < right.name ? -1 : 1))
+  })
+}
+
+export interface ScramPassword {
+  readonly mechanism: ScramMechanism
+  readonly password: string
+  readonly iterations?: number | undefined
+}
+
+/** Sets and removes credentials of one user, all of them or none. Only salted passwords leave this process. */
+export async function alterScramUser(
+  cluster: Cluster,
+  name: string,
+  changes: {
+    readonly set?: readonly ScramPassword[]
+    readonly remove?: readonly ScramMechanism[]
+  },
+): Promise<void> {
+  const upsertions = (changes.set ?? []).map(
+    ({ mechanism, password, iterations = MIN_ITERATIONS }) => {
+      const salt = newSalt(cluster.world.random)
+      return {
+        name,
+        mechanism: SCRAM_CODES[mechanism],
+        iterations,
+        salt,
+        saltedPassword: saltedPassword(mechanism, password, salt, iterations),
+      }
+    },
+  )
+  const deletions = (changes.remove ?? []).map((mechanism) => ({
+    name,
+    mechanism: SCRAM_CODES[mechanism],
+  }))
+  await cluster.patiently(async () => {
+    const { results } = await cluster.ask('AlterUserScramCredentials', { deletions, upsertions })
+    for (const result of results) accepted(result)
+  })
+}

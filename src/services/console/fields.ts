@@ -1,0 +1,68 @@
+import type { ReceivedRecord } from '../../client/received-records.ts'
+import type { FieldData, RecordData } from './data.ts'
+
+/** Longer fields are cut, so that a page of large records stays small. */
+const LONGEST_TEXT_BYTES = 64 * 1024
+/** Confluent's wire format: a zero byte, the id of the schema, the data. */
+const MAGIC = 0
+const SCHEMA_ID_END = 5
+/** Replaces invalid bytes when UTF-8 is decoded. */
+const REPLACEMENT = '\ufffd'
+
+/** Resolves to undefined for data that has no schema. */
+export type ToJson = (bytes: Buffer) => Promise<string | undefined>
+
+export async function recordData(record: ReceivedRecord, toJson: ToJson): Promise<RecordData> {
+  const { partition, offset, timestampMs, key, value, headers } = record
+  return {
+    partition,
+    offset,
+    timestampMs,
+    key: await fieldData(key, toJson),
+    value: await fieldData(value, toJson),
+    headers: await Promise.all(
+      headers.map(async (header) => ({
+        name: header.key,
+        value: await fieldData(header.value, toJson),
+      })),
+    ),
+  }
+}
+
+async function fieldData(bytes: Buffer | null, toJson: ToJson): Promise<FieldData | null> {
+  if (bytes === null) return null
+  const mayHaveSchema = bytes.length > SCHEMA_ID_END && bytes[0] === MAGIC
+  const json = mayHaveSchema ? await toJson(bytes) : undefined
+  const number = json === undefined ? numberIn(bytes) : undefined
+  const hasSchema = mayHaveSchema && number === undefined
+  const content =
+    json === undefined ? bytes.subarray(hasSchema ? SCHEMA_ID_END : 0) : Buffer.from(json)
+  return {
+    ...(textOf(content) ?? { text: number ?? dotted(content), isBinary: true }),
+    ...(hasSchema ? { schemaId: bytes.readUInt32BE(1) } : {}),
+    bytes: bytes.length,
+  }
+}
+
+/** Returns what Kafka's serializers of integers have written, such as the counts of Kafka Streams. */
+function numberIn(bytes: Buffer): string | undefined {
+  if (bytes.length === 4) return String(bytes.readInt32BE())
+  return bytes.length === 8 ? String(bytes.readBigInt64BE()) : undefined
+}
+
+function textOf(content: Buffer): { readonly text: string; readonly isBinary: false } | undefined {
+  const shown = content.subarray(0, LONGEST_TEXT_BYTES).toString('utf8')
+  // The cut may have split the last character.
+  const text = content.length > LONGEST_TEXT_BYTES ? shown.replace(/\ufffd$/, '') : shown
+  return text.includes(REPLACEMENT) || CONTROL.test(text) ? undefined : { text, isBinary: false }
+}
+
+/** Control characters that texts do not have. */
+const CONTROL = /(?![\t\n\r])\p{Cc}/u
+
+function dotted(content: Buffer): string {
+  return content
+    .subarray(0, LONGEST_TEXT_BYTES)
+    .toString('latin1')
+    .replace(/[^ -~]/g, '·')
+}

@@ -1,0 +1,171 @@
+import type { Cluster } from '../../client/kafka-client.ts'
+import { Reader } from '../../client/reader.ts'
+import type { ReceivedRecord, UnreadableBatch } from '../../client/received-records.ts'
+
+/** The offsets of a partition from `start` up to, but not including, `end`. */
+export interface OffsetRange {
+  readonly partition: number
+  readonly start: number
+  readonly end: number
+}
+
+export interface PageRequest {
+  readonly topic: string
+  /** What may be read. */
+  readonly ranges: readonly OffsetRange[]
+  readonly direction: 'newest first' | 'oldest first'
+  readonly limit: number
+  readonly matches: (record: ReceivedRecord) => boolean
+}
+
+export interface RecordPage {
+  readonly records: readonly ReceivedRecord[]
+  /** What remains of the ranges behind the page. */
+  readonly rest: readonly OffsetRange[]
+  readonly scanned: number
+  /** Batches between the records of the page, or at its ends. */
+  readonly unreadable: readonly UnreadableBatch[]
+}
+
+/** After this time, a search returns what it has found. */
+const SEARCH_MS = 3_000
+const LONGEST_WINDOW = 20_000
+/** When a window has more bytes in its values, the next one is not larger. */
+const WINDOW_BYTES = 256 * 1024
+/** Enough for most records. A small window of each of a hundred partitions must not fetch a megabyte from each. */
+const FETCHED_BYTES_PER_RECORD = 1024
+const MOST_FETCHED_BYTES = 1024 * 1024
+const WAIT_MS = 20
+
+/** One partition while a page is read. */
+interface Strip {
+  readonly partition: number
+  /** Not read yet. */
+  range: OffsetRange
+  /** Read, matching, and not on the page yet, in the order of reading. */
+  readonly found: ReceivedRecord[]
+}
+
+/**
+ * Returns the next records of a topic in the order of their timestamps; those of one partition stay in the order of their
+ * offsets. Reads small windows of the partitions, since records may be large, and larger ones while few match.
+ */
+export async function readPage(cluster: Cluster, request: PageRequest): Promise<RecordPage> {
+  const { topic, ranges, direction, limit, matches } = request
+  const { clock } = cluster.world
+  const isBackwards = direction === 'newest first'
+  const endMs = clock.monotonicMs() + SEARCH_MS
+  const strips = ranges.map((range): Strip => ({ partition: range.partition, range, found: [] }))
+  const byPartition = new Map(strips.map((strip) => [strip.partition, strip]))
+  const records: ReceivedRecord[] = []
+  // Several windows may meet the same batch.
+  const unreadable = new Map<string, UnreadableBatch>()
+  const onUnreadable = (batch: UnreadableBatch) => {
+    unreadable.set(`${batch.partition}:${batch.offset}`, batch)
+  }
+  let scanned = 0
+  let size = Math.ceil(limit / strips.length)
+  while (records.length < limit) {
+    // Any partition may have the next record.
+    const unknown = strips.filter(({ range, found }) => found.length === 0 && !isEmpty(range))
+    if (unknown.length > 0 && clock.monotonicMs() < endMs) {
+      const windows = unknown.map((strip) => takeWindow(strip, size, isBackwards))
+      const read = await readRanges(cluster, topic, windows, matches, onUnreadable)
+      scanned += read.scanned
+      for (const record of isBackwards ? read.matching.reverse() : read.matching) {
+        byPartition.get(record.partition)?.found.push(record)
+      }
+      const isSparse = read.matching.length < windows.length
+      const isSmall = read.bytes < WINDOW_BYTES * windows.length
+      if (isSparse && isSmall) size = Math.min(size * 4, LONGEST_WINDOW)
+    } else {
+      const next = nextOf(strips, isBackwards)?.found.shift()
+      if (next === undefined) break
+      records.push(next)
+    }
+  }
+  const rest = strips.map((strip) => restOf(strip, isBackwards))
+  const isPassed = (batch: UnreadableBatch) =>
+    ranges.some((range) => overlaps(batch, range)) && !rest.some((range) => isWithin(batch, range))
+  return { records, scanned, rest, unreadable: [...unreadable.values()].filter(isPassed) }
+}
+
+function overlaps(batch: UnreadableBatch, { partition, start, end }: OffsetRange): boolean {
+  return batch.partition === partition && batch.offset < end && batch.lastOffset >= start
+}
+
+function isWithin(batch: UnreadableBatch, { partition, start, end }: OffsetRange): boolean {
+  return batch.partition === partition && batch.offset >= start && batch.lastOffset < end
+}
+
+export function isEmpty({ start, end }: OffsetRange): boolean {
+  return start >= end
+}
+
+/** Removes the next window from the unread range. */
+function takeWindow(strip: Strip, size: number, isBackwards: boolean): OffsetRange {
+  const { partition, start, end } = strip.range
+  const border = isBackwards ? Math.max(start, end - size) : Math.min(end, start + size)
+  const [before, behind] = [
+    { partition, start, end: border },
+    { partition, start: border, end },
+  ]
+  strip.range = isBackwards ? before : behind
+  return isBackwards ? behind : before
+}
+
+/** Returns the strip whose next record is the newest or the oldest. */
+function nextOf(strips: readonly Strip[], isBackwards: boolean): Strip | undefined {
+  let best: Strip | undefined
+  for (const strip of strips) {
+    const [record] = strip.found
+    const [bestRecord] = best?.found ?? []
+    if (record === undefined) continue
+    const isNext =
+      bestRecord === undefined ||
+      (isBackwards
+        ? record.timestampMs > bestRecord.timestampMs
+        : record.timestampMs < bestRecord.timestampMs)
+    if (isNext) best = strip
+  }
+  return best
+}
+
+function restOf({ range, found }: Strip, isBackwards: boolean): OffsetRange {
+  const [unshown] = found
+  if (unshown === undefined) return range
+  return isBackwards ? { ...range, end: unshown.offset + 1 } : { ...range, start: unshown.offset }
+}
+
+/** Returns the matching records of these ranges, those of each partition in order. */
+async function readRanges(
+  cluster: Cluster,
+  topic: string,
+  ranges: readonly OffsetRange[],
+  matches: PageRequest['matches'],
+  onUnreadable: (batch: UnreadableBatch) => void,
+): Promise<{ matching: ReceivedRecord[]; scanned: number; bytes: number }> {
+  const ends = new Map(ranges.map(({ partition, end }) => [partition, end]))
+  const endOf = (partition: number) => ends.get(partition) ?? 0
+  const longest = Math.max(...ranges.map(({ start, end }) => end - start))
+  const partitionMaxBytes = Math.min(longest * FETCHED_BYTES_PER_RECORD, MOST_FETCHED_BYTES)
+  const reader = new Reader(cluster, {
+    reset: 'earliest',
+    maxWaitMs: 0,
+    partitionMaxBytes,
+    onUnreadable,
+  })
+  reader.assign(ranges.map(({ partition, start }) => ({ topic, partition, offset: start })))
+  const matching: ReceivedRecord[] = []
+  let scanned = 0
+  let bytes = 0
+  while (reader.undelivered.some(({ partition, offset }) => offset < endOf(partition))) {
+    for (const record of await reader.next(WAIT_MS)) {
+      if (record.offset >= endOf(record.partition)) continue
+      scanned++
+      bytes += record.value?.length ?? 0
+      if (matches(record)) matching.push(record)
+    }
+  }
+  return { matching, scanned, bytes }
+}

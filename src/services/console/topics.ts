@@ -1,0 +1,174 @@
+import type { MetadataResponse } from '#protocol'
+import { hostPort } from '../../base/host-port.ts'
+import { Refusal } from '../../client/broker-error.ts'
+import { describeCluster } from '../../client/cluster-info.ts'
+import { ConfigSource, describeConfigs, ResourceType } from '../../client/configs.ts'
+import type { Cluster } from '../../client/kafka-client.ts'
+import { type BrokerDirectories, describeLogDirs } from '../../client/log-dirs.ts'
+import { listOffsets, OffsetTime } from '../../client/offsets.ts'
+import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
+import { describeTopics } from '../../client/topics.ts'
+import type { ClusterData, TopicData, TopicDetails } from './data.ts'
+
+type TopicMetadata = MetadataResponse['topics'][number]
+type PartitionMetadata = TopicMetadata['partitions'][number]
+
+/** Above this number, asking for the offsets of every partition would be a burden on the cluster. */
+const MOST_COUNTED_PARTITIONS = 5_000
+
+export async function clusterData(cluster: Cluster): Promise<ClusterData> {
+  const [{ clusterId, controllerId, brokers }, { topics }, directories] = await Promise.all([
+    describeCluster(cluster),
+    cluster.metadata(undefined),
+    ifAllowed(describeLogDirs(cluster)),
+  ])
+  const partitions = topics.flatMap((topic) => topic.partitions)
+  const bytes = new Map(directories.map((broker) => [broker.brokerId, bytesOn(broker)]))
+  return {
+    clusterId,
+    ...troublesOf(partitions),
+    brokers: brokers.map(({ id, host, port, rack }) => {
+      const size = bytes.get(id)
+      return {
+        id,
+        address: hostPort(host, port),
+        rack,
+        isController: id === controllerId,
+        leads: partitions.filter(({ leaderId }) => leaderId === id).length,
+        replicas: partitions.filter(({ replicaNodes }) => replicaNodes.includes(id)).length,
+        ...(size === undefined ? {} : { bytes: size }),
+      }
+    }),
+  }
+}
+
+export async function topicsData(cluster: Cluster): Promise<TopicData[]> {
+  const { topics } = await cluster.patiently(() => cluster.metadata(undefined))
+  const counts = await recordCounts(cluster, topics)
+  return topics
+    .map((topic) => {
+      const name = topic.name ?? ''
+      const records = counts?.get(name)
+      return {
+        name,
+        isInternal: topic.isInternal,
+        partitions: topic.partitions.length,
+        replicas: topic.partitions[0]?.replicaNodes.length ?? 0,
+        ...troublesOf(topic.partitions),
+        ...(records === undefined ? {} : { records }),
+      }
+    })
+    .sort((left, right) => (left.name < right.name ? -1 : 1))
+}
+
+export async function topicDetails(cluster: Cluster, name: string): Promise<TopicDetails> {
+  const [topic] = await describeTopics(cluster, [name])
+  const [[settings = []], directories] = await Promise.all([
+    ifAllowed(describeConfigs(cluster, [{ type: ResourceType.topic, name }])),
+    ifAllowed(describeLogDirs(cluster)),
+  ])
+  const partitions = topic?.partitions ?? []
+  const led = partitions.filter(({ leader }) => leader >= 0)
+  const borders = await bordersOf(
+    cluster,
+    led.map(({ partition }) => ({ topic: name, partition })),
+  )
+  return {
+    name,
+    topicId: topic?.topicId ?? '',
+    partitions: partitions.map(({ partition, leader, replicas, isr }) => {
+      const bytes = sizeOn(directories, leader, { topic: name, partition })
+      return {
+        partition,
+        leader,
+        replicas,
+        inSync: isr,
+        ...borders.get(partitionKey({ topic: name, partition })),
+        ...(bytes === undefined ? {} : { bytes }),
+      }
+    }),
+    settings: settings.map(({ name: setting, value, configSource, documentation }) => ({
+      name: setting,
+      value,
+      isDefault: configSource !== ConfigSource.dynamicTopic,
+      documentation: documentation ?? '',
+    })),
+  }
+}
+
+function troublesOf(partitions: readonly PartitionMetadata[]) {
+  return {
+    leaderless: partitions.filter(({ leaderId }) => leaderId < 0).length,
+    underReplicated: partitions.filter(
+      ({ isrNodes, replicaNodes }) => isrNodes.length < replicaNodes.length,
+    ).length,
+  }
+}
+
+/** By topic. Undefined if there are too many partitions. */
+async function recordCounts(
+  cluster: Cluster,
+  topics: readonly TopicMetadata[],
+): Promise<ReadonlyMap<string, number> | undefined> {
+  const led = topics.flatMap(({ name, partitions }) =>
+    partitions
+      .filter(({ leaderId }) => leaderId >= 0)
+      .map(({ partitionIndex: partition }) => ({ topic: name ?? '', partition })),
+  )
+  if (led.length > MOST_COUNTED_PARTITIONS) return undefined
+  const borders = await bordersOf(cluster, led)
+  const counts = new Map<string, number>()
+  for (const each of led) {
+    const { startOffset = 0, endOffset = 0 } = borders.get(partitionKey(each)) ?? {}
+    counts.set(each.topic, (counts.get(each.topic) ?? 0) + endOffset - startOffset)
+  }
+  return counts
+}
+
+/** The first and the next offset of each partition. */
+export async function bordersOf(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+): Promise<ReadonlyMap<string, { readonly startOffset: number; readonly endOffset: number }>> {
+  const at = (time: number) =>
+    listOffsets(
+      cluster,
+      partitions.map((each) => ({ ...each, time })),
+    )
+  const [starts, ends] = await Promise.all([at(OffsetTime.earliest), at(OffsetTime.latest)])
+  return new Map(
+    partitions.map((each, index) => [
+      partitionKey(each),
+      { startOffset: starts[index]?.offset ?? 0, endOffset: ends[index]?.offset ?? 0 },
+    ]),
+  )
+}
+
+/** Resolves to nothing if the cluster refuses, as it does to users without the permission. */
+async function ifAllowed<Each>(asked: Promise<readonly Each[]>): Promise<readonly Each[]> {
+  try {
+    return await asked
+  } catch (error) {
+    if (error instanceof Refusal) return []
+    throw error
+  }
+}
+
+function bytesOn({ directories }: BrokerDirectories): number {
+  return directories
+    .flatMap(({ topics }) => topics.flatMap(({ partitions }) => partitions))
+    .reduce((sum, { partitionSize }) => sum + partitionSize, 0)
+}
+
+function sizeOn(
+  brokers: readonly BrokerDirectories[],
+  brokerId: number,
+  { topic, partition }: TopicPartition,
+): number | undefined {
+  const { directories = [] } = brokers.find((each) => each.brokerId === brokerId) ?? {}
+  const logs = directories
+    .flatMap(({ topics }) => topics)
+    .filter(({ name }) => name === topic)
+    .flatMap(({ partitions }) => partitions)
+  return logs.find(({ partitionIndex }) => partitionIndex === partition)?.partitionSize
+}

@@ -1,0 +1,74 @@
+import type { Cluster } from '../../client/kafka-client.ts'
+import { listOffsets, OffsetTime } from '../../client/offsets.ts'
+import { Reader } from '../../client/reader.ts'
+import type { ReceivedRecord } from '../../client/received-records.ts'
+import { partitionKey } from '../../client/topic-partition.ts'
+import type { RecordData } from './data.ts'
+
+type Transaction = NonNullable<RecordData['transaction']>
+
+/** Enough for a page of most records; those that it does not cover are read one after the other. */
+const FETCHED_BYTES = 64 * 1024
+const WAIT_MS = 20
+
+/** Returns which records belong to transactions that were aborted or are still open: no others are missing for read_committed. */
+export async function unfinished(
+  cluster: Cluster,
+  records: readonly ReceivedRecord[],
+): Promise<ReadonlyMap<ReceivedRecord, Transaction>> {
+  const found = new Map<ReceivedRecord, Transaction>()
+  const ofTransactions = records.filter(({ isTransactional }) => isTransactional)
+  if (ofTransactions.length === 0) return found
+  const partitions = new Map(ofTransactions.map((record) => [partitionKey(record), record]))
+  const questions = [...partitions.values()].map(({ topic, partition }) => {
+    return { topic, partition, time: OffsetTime.latest }
+  })
+  const ends = await listOffsets(cluster, questions, 'read_committed')
+  const stable = new Map(ends.map((end) => [partitionKey(end), end.offset]))
+  const isStable = (record: ReceivedRecord) =>
+    record.offset < (stable.get(partitionKey(record)) ?? 0)
+  for (const record of ofTransactions) if (!isStable(record)) found.set(record, 'open')
+  let unknown = ofTransactions.filter(isStable).sort((one, other) => one.offset - other.offset)
+  while (unknown.length > 0) {
+    const { committed, next } = await readFrom(cluster, firstOfEach(unknown))
+    const isRead = (record: ReceivedRecord) => record.offset < (next.get(partitionKey(record)) ?? 0)
+    for (const record of unknown) {
+      if (isRead(record) && !committed.has(nameOf(record))) found.set(record, 'aborted')
+    }
+    unknown = unknown.filter((record) => !isRead(record))
+  }
+  return found
+}
+
+function firstOfEach(records: readonly ReceivedRecord[]): readonly ReceivedRecord[] {
+  const first = new Map<string, ReceivedRecord>()
+  for (const record of records) {
+    if (!first.has(partitionKey(record))) first.set(partitionKey(record), record)
+  }
+  return [...first.values()]
+}
+
+/** Reads at least these records. Returns the committed ones, and for each partition the offset up to which it was read. */
+async function readFrom(cluster: Cluster, records: readonly ReceivedRecord[]) {
+  const reader = new Reader(cluster, {
+    isolation: 'read_committed',
+    reset: 'earliest',
+    maxWaitMs: 0,
+    partitionMaxBytes: FETCHED_BYTES,
+    // The page reports those in its range.
+    onUnreadable: () => undefined,
+  })
+  reader.assign(records.map(({ topic, partition, offset }) => ({ topic, partition, offset })))
+  const committed = new Set<string>()
+  const offsets = () => new Map(reader.undelivered.map((at) => [partitionKey(at), at.offset]))
+  let next = offsets()
+  while (records.some((record) => (next.get(partitionKey(record)) ?? 0) <= record.offset)) {
+    for (const record of await reader.next(WAIT_MS)) committed.add(nameOf(record))
+    next = offsets()
+  }
+  return { committed, next }
+}
+
+function nameOf({ partition, offset }: ReceivedRecord): string {
+  return `${partition}:${offset}`
+}

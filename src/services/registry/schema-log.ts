@@ -1,0 +1,311 @@
+import { ErrorCode } from '#protocol'
+import { accepted, Refusal, refusalOfLeader } from '../../client/broker-error.ts'
+import { alterConfigs, describeConfigs, ResourceType } from '../../client/configs.ts'
+import type { Cluster } from '../../client/kafka-client.ts'
+import { recordsFrom } from '../../client/received-records.ts'
+import { createTopic } from '../../client/topics.ts'
+import { pause } from '../../env/pause.ts'
+import { buildBatch } from '../../records/build.ts'
+
+export interface SchemaLogOptions {
+  readonly cluster: Cluster
+  /** The topic with the schemas, `_schemas` by default. */
+  readonly topic: string
+  readonly state: SchemaState
+}
+
+/** What the records of the topic amount to. */
+export interface SchemaState {
+  /** Called for each stored record, in order. */
+  apply(record: KeyAndValue): void
+  /** Called when the topic was deleted. */
+  clear(): void
+}
+
+export interface KeyAndValue {
+  readonly key: string
+  /** Null deletes the key. */
+  readonly value: string | null
+}
+
+/** What a change stores, and its result. */
+export interface Decision<Result> {
+  readonly records: readonly KeyAndValue[]
+  readonly result: Result
+}
+
+type Decide<Result> = () => Decision<Result> | Promise<Decision<Result>>
+
+interface Writer {
+  readonly producerId: number
+  readonly producerEpoch: number
+  sequence: number
+}
+
+const TRANSACTION_TIMEOUT_MS = 10_000
+/** How often and at which intervals to look whether another registry is in the middle of a change. */
+const MOST_LOOKS = 20
+const LOOK_PAUSE_MS = 25
+const PARTITION_MAX_BYTES = 1024 * 1024
+/** The newest versions for clients; later ones are for brokers, or end a transaction in another way (KIP-890). */
+const ADD_PARTITIONS_VERSION = 3
+const END_TRANSACTION_VERSION = 3
+
+/**
+ * The compacted topic that stores the schemas. Any number of registries may use it at the same time: each change is a
+ * transaction with the same transactional id, so whoever writes next shuts out the others (KIP-98). They then read what
+ * was written, and decide again.
+ */
+export class SchemaLog {
+  readonly #options: SchemaLogOptions
+  readonly #transactionalId: string
+  #nextOffset = 0
+  #topicId: string | undefined
+  #writer: Writer | undefined
+  #catchingUp: Promise<void> | undefined
+  /** The next reader's turn: it must see all records that were stored before it asked. */
+  #next: Promise<void> | undefined
+  #changing: Promise<unknown> = Promise.resolve()
+
+  constructor(options: SchemaLogOptions) {
+    this.#options = options
+    this.#transactionalId = `ottla-schema-registry-${options.topic}`
+  }
+
+  /** Applies all records that are committed by now. */
+  catchUp(): Promise<void> {
+    if (this.#catchingUp === undefined) {
+      this.#catchingUp = this.#read().finally(() => {
+        this.#catchingUp = undefined
+      })
+      return this.#catchingUp
+    }
+    const again = () => {
+      this.#next = undefined
+      return this.catchUp()
+    }
+    this.#next ??= this.#catchingUp.then(again, again)
+    return this.#next
+  }
+
+  /**
+   * Stores the records that `decide` returns, all or none, applies them, and resolves to its result. `decide` sees everything
+   * stored so far, and is called again if another registry was faster. What it throws is passed on.
+   */
+  change<Result>(decide: Decide<Result>): Promise<Result> {
+    const run = () => this.#options.cluster.patiently(() => this.#tryToChange(decide))
+    const changing = this.#changing.then(run, run)
+    this.#changing = changing
+    return changing
+  }
+
+  /** Reads everything again the next time. */
+  forget(): void {
+    this.#topicId = undefined
+    this.#startAgain()
+  }
+
+  async #tryToChange<Result>(decide: Decide<Result>): Promise<Result> {
+    await this.catchUp()
+    // Without a change there is no need to create the topic, or to shut out another registry.
+    let decision = await decide()
+    if (decision.records.length === 0) return decision.result
+    if (this.#writer === undefined) {
+      await this.#createTopic()
+      await this.catchUp()
+      this.#writer = await this.#takeOver()
+      await this.catchUp()
+      decision = await decide()
+    }
+    const writer = this.#writer
+    // The topic was deleted meanwhile.
+    if (writer === undefined) throw new Refusal(ErrorCode.CONCURRENT_TRANSACTIONS)
+    const { records, result } = decision
+    if (records.length === 0) return result
+    try {
+      await this.#readUntil(await this.#commit(writer, records))
+      return result
+    } catch (error) {
+      // The next attempt ends this transaction first, and finds out whether it was committed.
+      this.#writer = undefined
+      const isOther = error instanceof Refusal && TAKEN_OVER.has(error.code)
+      throw isOther ? new Refusal(ErrorCode.CONCURRENT_TRANSACTIONS, error.message) : error
+    }
+  }
+
+  /** EndTxn is answered before readers can see the records, and the next decision depends on them. */
+  #readUntil(offset: number): Promise<void> {
+    return this.#options.cluster.patiently(async () => {
+      await this.catchUp()
+      if (this.#nextOffset <= offset) throw new Refusal(ErrorCode.CONCURRENT_TRANSACTIONS)
+    })
+  }
+
+  async #createTopic(): Promise<void> {
+    const { cluster, topic } = this.#options
+    const configs = new Map([['cleanup.policy', 'compact']])
+    try {
+      await createTopic(cluster, { name: topic, partitionCount: 1, configs })
+    } catch (error) {
+      const isThere = error instanceof Refusal && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
+      if (!isThere) throw error
+      await this.#keepForever()
+    }
+  }
+
+  /** Whoever reads the topic before there are schemas may create it, and records would then be deleted after a week. */
+  async #keepForever(): Promise<void> {
+    const { cluster, topic } = this.#options
+    const resource = { type: ResourceType.topic, name: topic }
+    const [entries = []] = await describeConfigs(cluster, [resource])
+    const policy = entries.find(({ name }) => name === 'cleanup.policy')?.value ?? ''
+    if (!policy.includes('delete')) return
+    await alterConfigs(cluster, resource, [
+      { name: 'cleanup.policy', operation: 'set', value: 'compact' },
+    ])
+  }
+
+  /** Ends any transaction in progress, and shuts out its writer. */
+  async #takeOver(): Promise<Writer> {
+    const transactionalId = this.#transactionalId
+    const { cluster } = this.#options
+    const coordinator = await cluster.transactionCoordinator(transactionalId)
+    // An interrupted registry would only begin again. One that has crashed leaves its transaction behind.
+    for (let looks = 0; looks < MOST_LOOKS; looks++) {
+      const { transactionStates } = await coordinator.request('DescribeTransactions', {
+        transactionalIds: [transactionalId],
+      })
+      if (transactionStates[0]?.transactionState !== 'Ongoing') break
+      await pause(cluster.world.clock, LOOK_PAUSE_MS)
+    }
+    const answer = await coordinator.request('InitProducerId', {
+      transactionalId,
+      transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
+    })
+    accepted(answer)
+    const { producerId, producerEpoch } = answer
+    return { producerId, producerEpoch, sequence: 0 }
+  }
+
+  /** Returns the offset of the first record. */
+  async #commit(writer: Writer, records: readonly KeyAndValue[]): Promise<number> {
+    const { cluster, topic } = this.#options
+    const transactionalId = this.#transactionalId
+    const { producerId, producerEpoch } = writer
+    const coordinator = await cluster.transactionCoordinator(transactionalId)
+    const added = await coordinator.requestIn(ADD_PARTITIONS_VERSION, 'AddPartitionsToTxn', {
+      v3AndBelowTransactionalId: transactionalId,
+      v3AndBelowProducerId: producerId,
+      v3AndBelowProducerEpoch: producerEpoch,
+      v3AndBelowTopics: [{ name: topic, partitions: [0] }],
+    })
+    for (const { resultsByPartition } of added.resultsByTopicV3AndBelow) {
+      for (const { partitionErrorCode } of resultsByPartition) {
+        accepted({ errorCode: partitionErrorCode })
+      }
+    }
+    const bytes = buildBatch({
+      records: records.map(({ key, value }) => ({
+        key: Buffer.from(key),
+        value: value === null ? null : Buffer.from(value),
+      })),
+      timestampMs: cluster.world.clock.now(),
+      transactional: true,
+      producerId,
+      producerEpoch,
+      baseSequence: writer.sequence,
+    })
+    const leader = await this.#leader()
+    if (leader === undefined) throw new Refusal(ErrorCode.LEADER_NOT_AVAILABLE)
+    const { responses } = await cluster.askBroker(leader, 'Produce', {
+      transactionalId,
+      acks: -1,
+      timeoutMs: cluster.settings.requestTimeoutMs,
+      topicData: [{ name: topic, partitionData: [{ index: 0, records: bytes }] }],
+    })
+    const produced = responses[0]?.partitionResponses[0]
+    if (produced === undefined) throw new Refusal(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    const { errorCode, errorMessage, baseOffset } = produced
+    if (errorCode !== ErrorCode.NONE) throw refusalOfLeader(errorCode, errorMessage)
+    writer.sequence += records.length
+    const ended = await coordinator.requestIn(END_TRANSACTION_VERSION, 'EndTxn', {
+      transactionalId,
+      producerId,
+      producerEpoch,
+      committed: true,
+    })
+    accepted(ended)
+    return baseOffset
+  }
+
+  /** Reads up to the last stable offset, behind which there may be a transaction that is not yet committed. */
+  async #read(): Promise<void> {
+    let endOffset: number
+    do {
+      endOffset = await this.#options.cluster.patiently(() => this.#fetch())
+    } while (this.#nextOffset < endOffset)
+  }
+
+  /** Applies the next records, and returns the last stable offset. */
+  async #fetch(): Promise<number> {
+    const { cluster, topic, state } = this.#options
+    const leader = await this.#leader()
+    if (leader === undefined) return 0
+    const partition = {
+      partition: 0,
+      fetchOffset: this.#nextOffset,
+      partitionMaxBytes: PARTITION_MAX_BYTES,
+    }
+    const { errorCode, responses } = await cluster.askBroker(leader, 'Fetch', {
+      maxWaitMs: 0,
+      minBytes: 0,
+      maxBytes: PARTITION_MAX_BYTES,
+      isolationLevel: 1,
+      topics: [{ topic, partitions: [partition] }],
+      forgottenTopicsData: [],
+    })
+    if (errorCode !== ErrorCode.NONE) throw refusalOfLeader(errorCode)
+    const fetched = responses[0]?.partitions[0]
+    if (fetched === undefined) throw new Refusal(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    if (fetched.errorCode !== ErrorCode.NONE) throw refusalOfLeader(fetched.errorCode)
+    const { records, nextOffset } = recordsFrom(topic, fetched, this.#nextOffset)
+    for (const { key, value } of records) {
+      state.apply({ key: key?.toString() ?? '', value: value?.toString() ?? null })
+    }
+    this.#nextOffset = nextOffset
+    return fetched.lastStableOffset
+  }
+
+  /** Undefined if there is no topic yet. Forgets what a deleted topic contained. */
+  async #leader(): Promise<number | undefined> {
+    const { cluster, topic } = this.#options
+    const { topics } = await cluster.metadata([topic])
+    const [found] = topics
+    const exists = found !== undefined && found.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    if (exists) accepted(found)
+    const topicId = exists ? found.topicId : undefined
+    if (topicId !== this.#topicId) {
+      this.#topicId = topicId
+      this.#startAgain()
+    }
+    if (!exists) return undefined
+    const leader = found.partitions[0]?.leaderId ?? -1
+    if (leader < 0) throw new Refusal(ErrorCode.LEADER_NOT_AVAILABLE, `${topic} has no leader`)
+    return leader
+  }
+
+  #startAgain(): void {
+    this.#nextOffset = 0
+    this.#writer = undefined
+    this.#options.state.clear()
+  }
+}
+
+/** Answers to a writer that another registry has shut out. */
+const TAKEN_OVER: ReadonlySet<number> = new Set([
+  ErrorCode.INVALID_PRODUCER_EPOCH,
+  ErrorCode.PRODUCER_FENCED,
+  ErrorCode.INVALID_TXN_STATE,
+  ErrorCode.INVALID_PRODUCER_ID_MAPPING,
+  ErrorCode.UNKNOWN_PRODUCER_ID,
+])

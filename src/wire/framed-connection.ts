@@ -1,0 +1,82 @@
+import { ProtocolError } from '#protocol'
+import type { Socket, SocketReceiver } from '../env/env.ts'
+import { FrameCutter, ReadScratch } from './frame-decoder.ts'
+import { FrameMemory } from './frame-memory.ts'
+
+export interface PeerConnectionOwner {
+  /** Called with a complete frame, without its length field. The owner may keep it. */
+  arrived(frame: Buffer): void
+  /** Called at most once, and not after `destroy`. */
+  ended(reason: string): void
+}
+
+/** Created with the first connection, since a single node never needs it. */
+let scratch: ReadScratch | undefined
+
+/** Sends and receives frames. There is no limit on received memory: only answers to own requests arrive. */
+export class PeerConnection implements SocketReceiver {
+  readonly #socket: Socket
+  readonly #owner: PeerConnectionOwner
+  readonly #cutter: FrameCutter
+  #open = true
+
+  constructor(socket: Socket, maxFrameBytes: number, owner: PeerConnectionOwner) {
+    this.#socket = socket
+    this.#owner = owner
+    scratch ??= new ReadScratch()
+    const memory = new FrameMemory(
+      Number.MAX_VALUE,
+      () => undefined,
+      () => undefined,
+    )
+    this.#cutter = new FrameCutter(scratch, maxFrameBytes, memory)
+    socket.start(this)
+  }
+
+  send(chunks: readonly Buffer[]): void {
+    if (this.#open) this.#socket.write(chunks)
+  }
+
+  destroy(): void {
+    if (!this.#open) return
+    this.#open = false
+    this.#cutter.close()
+    this.#socket.destroy()
+  }
+
+  readTarget(): Buffer {
+    return this.#cutter.readTarget()
+  }
+
+  received(length: number): void {
+    if (!this.#open) return
+    const cutter = this.#cutter
+    try {
+      cutter.received(length)
+      while (this.#open && cutter.next()) {
+        const { bytes, start, end, borrowed } = cutter
+        const frame = bytes.subarray(start, end)
+        cutter.take()
+        this.#owner.arrived(borrowed ? Buffer.from(frame) : frame)
+      }
+      if (this.#open) cutter.keepRest()
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error
+      this.#end(error.message)
+    }
+  }
+
+  drained(): void {
+    // Requests are few and small, so nothing waits for the socket to drain.
+  }
+
+  closed(error: Error | undefined): void {
+    this.#end(error?.message ?? 'the connection was closed')
+  }
+
+  #end(reason: string): void {
+    if (!this.#open) return
+    this.destroy()
+    this.#owner.ended(reason)
+  }
+}

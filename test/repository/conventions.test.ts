@@ -1,0 +1,127 @@
+import { execFileSync } from 'node:child_process'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { root, type SourceFile, sourcesBelow, withoutComments, withoutStrings } from './sources.ts'
+
+function offences(
+  sources: readonly SourceFile[],
+  pattern: RegExp,
+  clean: (text: string) => string,
+): string[] {
+  return sources.flatMap((source) =>
+    clean(source.text)
+      .split('\n')
+      .flatMap((line, index) =>
+        pattern.test(line) ? [`${source.path}:${index + 1}: ${line.trim()}`] : [],
+      ),
+  )
+}
+
+const codeOnly = (text: string) => withoutStrings(withoutComments(text))
+const asWritten = (text: string) => text
+
+// These access the real environment, or run in the process of a test runner.
+const outsideTheBroker = [
+  'src/env/node/',
+  'src/cli/main.ts',
+  'src/cli/commands/',
+  'src/embed/runners/',
+  'src/services/console/page/',
+]
+const insideTheBroker = sourcesBelow('src').filter(
+  (source) => !outsideTheBroker.some((path) => source.path.startsWith(path)),
+)
+// Except this file, which contains the forbidden words.
+const everything = ['src', 'protocol', 'test', 'compat-tests', 'bench']
+  .flatMap(sourcesBelow)
+  .filter((source) => source.path !== 'test/repository/conventions.test.ts')
+
+describe('habits', () => {
+  it('time, randomness and the process are accessed only through Env', () => {
+    const banned =
+      /\bDate\b|\bperformance\.|\bMath\.random\b|\bset(Timeout|Interval|Immediate)\b|\bprocess\.|\bconsole\./
+    expect(offences(insideTheBroker, banned, codeOnly)).toEqual([])
+  })
+
+  it('there are no any types, suppressed errors or TODO comments', () => {
+    const banned = /\bas any\b|: any\b|<any>|any\[\]/
+    expect(offences(everything, banned, codeOnly)).toEqual([])
+    const silenced = /@ts-(ignore|nocheck|expect-error)|biome-ignore|eslint-disable/
+    expect(offences(everything, silenced, asWritten)).toEqual([])
+    const later = /\b(TODO|FIXME|XXX|HACK)\b/
+    expect(offences(everything, later, asWritten)).toEqual([])
+  })
+
+  it('no test is skipped, focused or retried', () => {
+    const banned = /\b(it|test|describe)\.(skip|only|todo|fails)\b|\bretry: *[1-9]/
+    const tests = everything.filter((source) => source.path.endsWith('.test.ts'))
+    expect(offences(tests, banned, codeOnly)).toEqual([])
+  })
+
+  it('no error is swallowed', () => {
+    const banned = /catch *(\([^)]*\))? *\{ *\}|\.catch\(\(\) *=> *(\{ *\}|undefined|null)\)/
+    expect(offences(sourcesBelow('src'), banned, codeOnly)).toEqual([])
+  })
+
+  it('every room has a README and a specific name', () => {
+    const rooms = readdirSync(join(root, 'src'), { withFileTypes: true }).filter((entry) =>
+      entry.isDirectory(),
+    )
+    expect(
+      rooms
+        .map((room) => room.name)
+        .filter((name) => !existsSync(join(root, 'src', name, 'README.md'))),
+    ).toEqual([])
+    const nameless = ['utils', 'util', 'common', 'helpers', 'shared', 'misc', 'lib']
+    expect(rooms.map((room) => room.name).filter((name) => nameless.includes(name))).toEqual([])
+  })
+
+  it('files are kebab-case', () => {
+    const names = everything.map((source) => source.path.split('/').at(-1)!)
+    expect(
+      names.filter((name) => !/^[a-z0-9]+(-[a-z0-9]+)*(\.(test|config|d|html))*\.tsx?$/.test(name)),
+    ).toEqual([])
+  })
+})
+
+describe('the repository', () => {
+  const tracked = execFileSync('git', ['ls-files'], { cwd: root, encoding: 'utf8' })
+    .trim()
+    .split('\n')
+    .filter((path) => path !== '')
+
+  it('has only the expected files at the top level', () => {
+    const allowed = new Set([
+      'package.json',
+      'package-lock.json',
+      'tsconfig.json',
+      'src',
+      'protocol',
+      'test',
+      'compat-tests',
+      'bench',
+      'Dockerfile',
+      'README.md',
+      'CONTRIBUTING.md',
+      'LICENSE',
+    ])
+    const top = new Set(tracked.map((path) => path.split('/')[0]!))
+    expect([...top].filter((name) => !name.startsWith('.') && !allowed.has(name))).toEqual([])
+  })
+
+  it('has a lock file without download addresses', () => {
+    const lock = readFileSync(join(root, 'package-lock.json'), 'utf8')
+    expect(lock).not.toMatch(/"resolved": *"http/)
+  })
+
+  it('has no dependency with an install script, which would stop `pnpm add ottla`', () => {
+    const lock = readFileSync(join(root, 'package-lock.json'), 'utf8')
+    const packages: Record<string, { dev?: true; hasInstallScript?: true }> =
+      JSON.parse(lock).packages
+    const names = Object.keys(packages).filter((name) => name !== '')
+    expect(names.filter((name) => packages[name]?.hasInstallScript && !packages[name].dev)).toEqual(
+      [],
+    )
+  })
+})

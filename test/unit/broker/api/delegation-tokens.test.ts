@@ -1,0 +1,89 @@
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { ErrorCode } from '#protocol'
+import { HostileClient } from '../../../hostile/hostile-client.ts'
+import { startTestBroker, type TestBroker } from '../../../start-broker.ts'
+
+let broker: TestBroker
+const clients: HostileClient[] = []
+
+beforeAll(async () => {
+  broker = await startTestBroker({
+    listeners: 'SASL_PLAINTEXT://127.0.0.1:0,PLAINTEXT://127.0.0.1:0',
+    'sasl.enabled.mechanisms': 'PLAIN',
+    'ottla.sasl.users': 'ann:secret,bob:secret,zoe:secret,root:secret',
+    'delegation.token.secret.key': 'key',
+    'delegation.token.max.lifetime.ms': '60000',
+    'delegation.token.expiry.time.ms': '10000',
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:root',
+  })
+})
+afterAll(async () => {
+  for (const client of clients) client.destroy()
+  await broker.close()
+})
+
+async function as(name: string): Promise<HostileClient> {
+  const client = await HostileClient.connect(broker.port)
+  clients.push(client)
+  await client.ask('SaslHandshake', 1, { mechanism: 'PLAIN' })
+  const authBytes = Buffer.from(`\0${name}\0secret`)
+  const { errorCode } = await client.ask('SaslAuthenticate', 2, { authBytes })
+  expect(errorCode).toBe(ErrorCode.NONE)
+  return client
+}
+
+const bobRenews = {
+  renewers: [{ principalType: 'User', principalName: 'bob' }],
+  maxLifetimeMs: -1,
+  ownerPrincipalType: null,
+  ownerPrincipalName: null,
+}
+
+test('only owners and renewers can see and change a token', async () => {
+  const [ann, bob, zoe] = [await as('ann'), await as('bob'), await as('zoe')]
+  const token = await ann.ask('CreateDelegationToken', 3, bobRenews)
+  expect(token).toMatchObject({ errorCode: 0, principalName: 'ann' })
+  expect(token.expiryTimestampMs - token.issueTimestampMs).toBe(10_000)
+  expect(token.maxTimestampMs - token.issueTimestampMs).toBe(60_000)
+  const { hmac } = token
+  const seen = async (client: HostileClient) => {
+    const { tokens } = await client.ask('DescribeDelegationToken', 3, { owners: null })
+    return tokens.map(({ tokenId }) => tokenId)
+  }
+  expect(await seen(ann)).toEqual([token.tokenId])
+  expect(await seen(bob)).toEqual([token.tokenId])
+  expect(await seen(zoe)).toEqual([])
+  const renewed = await bob.ask('RenewDelegationToken', 2, { hmac, renewPeriodMs: 10 ** 9 })
+  expect(renewed).toMatchObject({ errorCode: 0, expiryTimestampMs: token.maxTimestampMs })
+  const end = { hmac, expiryTimePeriodMs: -1 }
+  expect(await zoe.ask('ExpireDelegationToken', 2, end)).toMatchObject({
+    errorCode: ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH,
+  })
+  expect(await ann.ask('ExpireDelegationToken', 2, end)).toMatchObject({ errorCode: 0 })
+  expect(await ann.ask('ExpireDelegationToken', 2, end)).toMatchObject({
+    errorCode: ErrorCode.DELEGATION_TOKEN_NOT_FOUND,
+  })
+})
+
+test('a token for another owner requires permission, and authentication in any case', async () => {
+  const forBob = { ...bobRenews, ownerPrincipalType: 'User', ownerPrincipalName: 'bob' }
+  expect(await (await as('ann')).ask('CreateDelegationToken', 3, forBob)).toMatchObject({
+    errorCode: ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED,
+  })
+  expect(await (await as('root')).ask('CreateDelegationToken', 3, forBob)).toMatchObject({
+    errorCode: 0,
+    principalName: 'bob',
+    tokenRequesterPrincipalName: 'root',
+  })
+  const stranger = await HostileClient.connect(broker.ports[1]!)
+  clients.push(stranger)
+  expect(await stranger.ask('CreateDelegationToken', 3, bobRenews)).toMatchObject({
+    errorCode: ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED,
+  })
+  const group = [{ principalType: 'Group', principalName: 'all' }]
+  const wrong = { ...bobRenews, renewers: group }
+  expect(await (await as('ann')).ask('CreateDelegationToken', 3, wrong)).toMatchObject({
+    errorCode: ErrorCode.INVALID_PRINCIPAL_TYPE,
+  })
+})

@@ -1,0 +1,52 @@
+import { expect, test } from 'vitest'
+import { ErrorCode } from '#protocol'
+import { shareFetch } from '../../../../src/broker/api/handlers/share-fetch.ts'
+import type { Controller } from '../../../../src/broker/controller/controller.ts'
+import { ShareReads } from '../../../../src/broker/share/share-partition-manager.ts'
+import {
+  SharePartitions,
+  type SharePartitionsOptions,
+} from '../../../../src/broker/share/share-partitions.ts'
+import { turns } from '../../manual-clock.ts'
+import { watch } from '../../watch.ts'
+import { World } from '../replica/world.ts'
+import { received } from './handler-client.ts'
+
+test('above the session limit a request waits, but not after its client has disconnected', async () => {
+  const config = { 'group.share.max.share.sessions': '1' }
+  const world = await World.with({}, { config })
+  const { clock, metadata } = world
+  const shareReads = new ShareReads({
+    ...{ clock, connectionClock: clock, config: world.config, metadata },
+    memory: world.replicas.fetchMemory,
+    // Members that request no partitions need no session.
+    partitions: new SharePartitions({} as SharePartitionsOptions),
+  })
+  const controller: Pick<Controller, 'finalizedFeatures'> = {
+    finalizedFeatures: () => ({ levels: new Map([['share.version', 1]]), epoch: 0 }),
+  }
+  const ask = (memberId: string, caller = world.caller()) => {
+    const call = world.call(1, 'app', caller)
+    // The handler uses nothing else of the controller.
+    const rooms = { ...call.rooms, shareReads, controller: controller as Controller }
+    const fields = { groupId: 'g', memberId, shareSessionEpoch: 0, topics: [] }
+    const limits = { maxWaitMs: 60_000, minBytes: 1, maxBytes: 1, maxRecords: 0, batchSize: 1 }
+    const draft = { ...fields, ...limits, forgottenTopicsData: [] }
+    const request = received('ShareFetch', 1, draft)
+    return watch(Promise.resolve(shareFetch({ ...call, rooms }, request)))
+  }
+  const first = ask('one')
+  await turns()
+  expect(first.value).toMatchObject({ errorCode: ErrorCode.NONE })
+  const timers = clock.timerCount
+  const caller = world.caller()
+  const [waiting, leaving] = [ask('two'), ask('three', caller)]
+  await turns()
+  expect([waiting.settled, leaving.settled]).toEqual([false, false])
+  caller.close()
+  await turns()
+  expect(leaving.settled).toBe(true)
+  await clock.advance(60_000)
+  expect(waiting.value).toMatchObject({ errorCode: ErrorCode.SHARE_SESSION_LIMIT_REACHED })
+  expect(clock.timerCount).toBe(timers)
+})

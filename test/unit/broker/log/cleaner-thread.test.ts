@@ -1,0 +1,94 @@
+import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { afterAll, expect, it } from 'vitest'
+import { Logs } from '../../../../src/broker/log/log-manager.ts'
+import { BrokerConfig } from '../../../../src/config/broker-config.ts'
+import type { StartThread } from '../../../../src/env/env.ts'
+import { NodeDisk } from '../../../../src/env/node/disk.ts'
+import { threadsOf } from '../../../../src/env/node/thread.ts'
+import { recordsIn } from './compacted-log.ts'
+import { batchOf, TOPIC_ID, testEnv, topicConfig } from './harness.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'ottla-cleaner-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+
+const script = fileURLToPath(new URL('../../../../dist/cleaner-thread.js', import.meta.url))
+
+async function openCompacted(name: string, startCleaner: StartThread) {
+  const env = testEnv(new NodeDisk())
+  const directories = [join(folder, name)]
+  const logs = await Logs.open({
+    env,
+    config: new BrokerConfig(),
+    directories,
+    nodeId: 1,
+    startCleaner,
+  })
+  const settings = topicConfig({ 'cleanup.policy': 'compact', 'segment.bytes': '2000' })
+  const log = await logs.create('t', 0, TOPIC_ID, {
+    config: () => settings,
+    flushPolicy: () => 'os',
+    onProgress: () => undefined,
+  })
+  for (let round = 0; round < 30; round++) {
+    log.append(batchOf(['a', 'b', 'c'].map((key) => `${key.repeat(10)}${round}`)), 'client', 0)
+  }
+  await log.flush()
+  return { env, logs, log }
+}
+
+it('the compaction thread writes new segments, and the broker replaces the old ones', async () => {
+  const { logs, log } = await openCompacted('good', threadsOf(script))
+  const before = log.sizeBytes
+  expect(await logs.cleanOne()).toBe(true)
+  expect(log.sizeBytes).toBeLessThan(before / 2)
+  const newest = new Map((await recordsIn(log)).map(({ key, value }) => [key, value]))
+  expect([...newest.values()]).toEqual(['a', 'b', 'c'].map((key) => `${key.repeat(10)}29`))
+  await logs.close()
+})
+
+it('a compaction thread that fails leaves the log unchanged', async () => {
+  const broken = join(folder, 'broken.js')
+  writeFileSync(broken, "throw new Error('a bug')")
+  const { env, logs, log } = await openCompacted('bad', threadsOf(broken))
+  const before = await recordsIn(log)
+  expect(await logs.cleanOne()).toBe(false)
+  expect(env.lines.at(-1)?.message).toContain('the compaction thread failed')
+  expect(await recordsIn(log)).toEqual(before)
+  await logs.close()
+})
+
+it('a log is compacted later if an upgrade is replacing the script of the thread', async () => {
+  const replaced = join(folder, 'replaced.js')
+  const { logs } = await openCompacted('upgrade', threadsOf(replaced))
+  expect(await logs.cleanOne()).toBe(false)
+  copyFileSync(script, replaced)
+  expect(await logs.cleanOne()).toBe(true)
+  await logs.close()
+})
+
+it.each(['at once', 'a little later'])(
+  'a thread that cannot be started, as reported %s, is started by the next compaction',
+  async (when) => {
+    const start = threadsOf(script)
+    // The error of Node if the process has no file descriptor left.
+    const error = Object.assign(new Error('Worker initialization failure: EMFILE'), {
+      code: 'ERR_WORKER_INIT_FAILED',
+    })
+    let starts = 0
+    const { logs, log } = await openCompacted(when, (heard, failed) => {
+      starts++
+      if (starts > 1) return start(heard, failed)
+      if (when === 'at once') throw error
+      setImmediate(() => failed(error))
+      return { tell: () => undefined, end: () => undefined }
+    })
+    const before = log.sizeBytes
+    expect(await logs.cleanOne()).toBe(false)
+    expect(await logs.cleanOne()).toBe(true)
+    expect(log.sizeBytes).toBeLessThan(before / 2)
+    await logs.close()
+  },
+)

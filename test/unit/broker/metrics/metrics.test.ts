@@ -1,0 +1,212 @@
+import { Kafka, logLevel } from 'kafkajs'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { Broker } from '../../../../src/broker/broker.ts'
+import { partitionFamilies } from '../../../../src/broker/metrics/cluster-families.ts'
+import { exposition } from '../../../../src/broker/metrics/exposition.ts'
+import { groupFamilies } from '../../../../src/broker/metrics/group-families.ts'
+import { MetricsPort } from '../../../../src/broker/metrics/metrics-port.ts'
+import { AppendRequest } from '../../../../src/broker/replica/append-request.ts'
+import { ACKS_LEADER } from '../../../../src/broker/replica/partition.ts'
+import { BrokerConfig } from '../../../../src/config/broker-config.ts'
+import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
+import { NodeClock } from '../../../../src/env/node/clock.ts'
+import { NodeNetwork } from '../../../../src/env/node/network.ts'
+import { NodeRandom } from '../../../../src/env/node/random.ts'
+import { quietLogger } from '../../../../src/env/quiet-logger.ts'
+import { connected } from '../../../connected.ts'
+import { groupWorld } from '../group/group-world.ts'
+import { GatedDisk } from '../replica/gated-disk.ts'
+import { batchOf, World } from '../replica/world.ts'
+
+/** A broker with its metrics port, and a client. */
+async function measured() {
+  const metrics = new MetricsPort(0, new NodeClock(), () => ({
+    idleShare: 0.75,
+    cpuSeconds: 1.5,
+    residentBytes: 2 ** 26,
+    startSeconds: 1_000,
+  }))
+  const keys = {
+    listeners: 'PLAINTEXT://127.0.0.1:0',
+    'ottla.storage': 'memory',
+    'offsets.topic.num.partitions': '1',
+  }
+  const logger = quietLogger
+  const broker = await Broker.start({
+    env: {
+      clock: new NodeClock(),
+      random: new NodeRandom(),
+      disk: new MemoryDisk(),
+      network: new NodeNetwork({ logger }),
+      logger,
+    },
+    apis: metrics.timed(),
+    config: new BrokerConfig(
+      Object.entries(keys).map(([key, value]) => ({ key, value, source: 'test' })),
+    ),
+    dataDirs: ['/memory'],
+  })
+  const url = await metrics.open('127.0.0.1', () => broker.whyNotReady(), logger)
+  metrics.serve(broker)
+  onTestFinished(async () => {
+    await metrics.close()
+    await broker.stop()
+  })
+  const kafka = new Kafka({
+    brokers: [`127.0.0.1:${broker.listeners[0]?.port}`],
+    logLevel: logLevel.NOTHING,
+    retry: { retries: 50, initialRetryTime: 20, maxRetryTime: 200 },
+  })
+  return { url, kafka, rooms: broker.rooms }
+}
+
+describe('metrics', () => {
+  it('describe topics, groups and requests', async () => {
+    const { url, kafka } = await measured()
+    const admin = await connected(kafka.admin())
+    await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 2 }], timeout: 30_000 })
+    const producer = kafka.producer()
+    await producer.connect()
+    await producer.send({
+      topic: 'orders',
+      messages: ['a', 'b', 'c'].map((value) => ({ partition: 1, value })),
+    })
+    await producer.disconnect()
+    await admin.setOffsets({
+      groupId: 'billing',
+      topic: 'orders',
+      partitions: [{ partition: 1, offset: '1' }],
+    })
+
+    const response = await fetch(url)
+    expect(response.headers.get('content-type')).toMatch(/^text\/plain; version=0\.0\.4/)
+    const lines = (await response.text()).split('\n')
+    expect(lines).toEqual(
+      expect.arrayContaining([
+        '# TYPE kafka_topic_partition_current_offset gauge',
+        'kafka_brokers 1',
+        'kafka_topic_partitions{topic="orders"} 2',
+        'kafka_topic_partition_current_offset{topic="orders",partition="0"} 0',
+        'kafka_topic_partition_current_offset{topic="orders",partition="1"} 3',
+        'kafka_topic_partition_under_replicated_partition{topic="orders",partition="1"} 0',
+        'kafka_consumergroup_current_offset{consumergroup="billing",topic="orders",partition="1"} 1',
+        'kafka_consumergroup_lag{consumergroup="billing",topic="orders",partition="1"} 2',
+        'kafka_consumergroup_current_offset_sum{consumergroup="billing",topic="orders"} 1',
+        'kafka_consumergroup_lag_sum{consumergroup="billing",topic="orders"} 2',
+        'kafka_consumergroup_members{consumergroup="billing"} 0',
+        expect.stringMatching(/^kafka_broker_info{id="1",address="127\.0\.0\.1:\d+"} 1$/),
+        'kafka_server_raftmetrics_current_state{current_state="leader"} 1',
+        'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent 0.75',
+        expect.stringMatching(/^kafka_server_socket_server_metrics_connection_count [1-9]/),
+        'kafka_network_requestmetrics_requests_total{request="Produce"} 1',
+        'ottla_request_duration_seconds_bucket{request="Produce",le="+Inf"} 1',
+        'process_resident_memory_bytes 67108864',
+      ]),
+    )
+    // One name, one place, as the format asks.
+    const headed = lines.filter((line) => line.startsWith('# TYPE'))
+    expect(new Set(headed).size).toBe(headed.length)
+  })
+
+  it('count the records and bytes that clients write and read', async () => {
+    const { url, kafka } = await measured()
+    const producer = kafka.producer()
+    await producer.connect()
+    await producer.send({ topic: 'orders', messages: [{ value: 'a' }, { value: 'b' }] })
+    await producer.disconnect()
+    const consumer = await connected(kafka.consumer({ groupId: 'billing' }))
+    await consumer.subscribe({ topic: 'orders', fromBeginning: true })
+    await new Promise<void>((resolve) => {
+      void consumer.run({ eachBatch: async () => resolve() })
+    })
+    const text = await (await fetch(url)).text()
+    const figure = (name: string) =>
+      Number(text.match(new RegExp(`^${name}{topic="orders",partition="0"} (.*)$`, 'm'))?.[1])
+    const sizeBytes = figure('kafka_log_log_size')
+    expect(sizeBytes).toBeGreaterThan(0)
+    expect(figure('kafka_server_brokertopicmetrics_messagesin_total')).toBe(2)
+    expect(figure('kafka_server_brokertopicmetrics_totalproducerequests_total')).toBe(1)
+    expect(figure('kafka_server_brokertopicmetrics_failedproducerequests_total')).toBe(0)
+    expect(figure('kafka_server_brokertopicmetrics_totalfetchrequests_total')).toBeGreaterThan(0)
+    expect(figure('kafka_server_brokertopicmetrics_bytesin_total')).toBe(sizeBytes)
+    expect(figure('kafka_server_brokertopicmetrics_bytesout_total')).toBe(sizeBytes)
+  })
+
+  it('count the members of groups of any kind', async () => {
+    const { url, rooms } = await measured()
+    await rooms.groups.coordinatorOf('queue')
+    await rooms.groups.shares.heartbeat({
+      groupId: 'queue',
+      memberId: 'worker',
+      memberEpoch: 0,
+      rackId: null,
+      clientId: 'client',
+      clientHost: '/127.0.0.1',
+      subscribedTopicNames: ['orders'],
+    })
+    const lines = (await (await fetch(url)).text()).split('\n')
+    expect(lines).toContain('kafka_consumergroup_members{consumergroup="queue"} 1')
+  })
+
+  it('warn of partitions with too few replicas in sync, and of failed log directories', async () => {
+    const disk = new GatedDisk()
+    const world = await World.with(
+      { events: 1 },
+      { disk, config: { 'ottla.flush.policy': 'sync' } },
+    )
+    await world.createShorthanded('orders', { 'min.insync.replicas': '2' })
+    const report = () => exposition(world.clock, partitionFamilies(world.call(0).rooms))
+    const before = await report()
+    expect(before).toContain('kafka_server_replicamanager_underminisrpartitioncount 1\n')
+    expect(before).toContain(
+      'kafka_cluster_partition_underminisr{topic="orders",partition="0"} 1\n',
+    )
+    expect(before).toContain(
+      'kafka_cluster_partition_underminisr{topic="events",partition="0"} 0\n',
+    )
+    expect(before).toContain('kafka_log_logmanager_offlinelogdirectorycount 0\n')
+
+    disk.failSyncs = true
+    const appends = new AppendRequest(ACKS_LEADER, 1_000, world.clock)
+    appends.append(world.partition('events'), batchOf(['x']))
+    await appends.whenSettled()
+    expect(await report()).toContain('kafka_log_logmanager_offlinelogdirectorycount 1\n')
+  })
+
+  it('omit groups while their coordinator is loading', async () => {
+    const { rooms } = await measured()
+    const world = await groupWorld()
+    world.store.holdingLoads = true
+    await world.failOver()
+    expect(await groupFamilies({ ...rooms, groups: world.groups })).toEqual([])
+  })
+
+  it('are on a port that otherwise only offers health checks', async () => {
+    const { url } = await measured()
+    const ask = async (path: string, method = 'GET') =>
+      (await fetch(new URL(path, url), { method })).status
+    expect(await ask('/livez')).toBe(200)
+    expect(await ask('/v1/status/ready')).toBe(200)
+    expect(await ask('/v1/test/reset', 'POST')).toBe(405)
+    expect(await ask('/')).toBe(404)
+  })
+
+  it('are formatted in pieces, with clients served in between', async () => {
+    const clock = new NodeClock()
+    let nowMs = 0
+    vi.spyOn(clock, 'monotonicMs').mockImplementation(() => (nowMs += 10))
+    const samples = Array.from({ length: 200 }, (_, value) => ({ value }))
+    let others = 0
+    setImmediate(() => others++)
+    await exposition(clock, [{ name: 'n', type: 'gauge', help: 'h', samples }])
+    expect(others).toBe(1)
+  })
+
+  it('escape special characters in names of topics', async () => {
+    const sample = { value: Number.POSITIVE_INFINITY, labels: { topic: 'a"b\\c\nd' } }
+    const family = { name: 'n', type: 'gauge', help: 'h', samples: [sample] } as const
+    expect(await exposition(new NodeClock(), [family])).toBe(
+      '# HELP n h\n# TYPE n gauge\nn{topic="a\\"b\\\\c\\nd"} +Inf\n',
+    )
+  })
+})

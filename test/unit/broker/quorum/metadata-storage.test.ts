@@ -1,0 +1,51 @@
+import { expect, it } from 'vitest'
+import { MetadataStorage } from '../../../../src/broker/quorum/metadata-storage.ts'
+import { BrokerConfig } from '../../../../src/config/broker-config.ts'
+import { SimulatedDisk } from '../../../sim/disk.ts'
+import { append, testEnv } from '../log/harness.ts'
+
+it('keeps the old part of the log if the disk is full, even while the end is truncated', async () => {
+  for (let steps = 0; steps < 30; steps++) {
+    const env = testEnv(new SimulatedDisk({ seed: steps }))
+    const storage = new MetadataStorage({
+      env,
+      config: new BrokerConfig(),
+      directory: '/data',
+      clusterId: 'c',
+      onProgress: () => undefined,
+    })
+    await storage.prepare()
+    await storage.open(false)
+    const { log, snapshots } = storage
+    for (let i = 0; i < 9; i++) append(log, 'record')
+    await log.flush()
+    for (const endOffset of [4, 6]) await snapshots.write({ endOffset, epoch: 0 }, [])
+    env.disk.inject({ operation: 'write', path: /own-offsets/, code: 'ENOSPC', times: 1 })
+    const dropped = storage.dropPrefix()
+    for (let i = 0; i < steps; i++) await undefined
+    const cut = log.truncateTo(8).catch(() => undefined)
+    const start = await dropped
+    await cut
+    expect(log.logStartOffset).toBe(start?.endOffset ?? 0)
+  }
+})
+
+it('starts a new segment by the age for the metadata log, not by that for topics', async () => {
+  const env = testEnv(new SimulatedDisk({ seed: 1 }))
+  const storage = new MetadataStorage({
+    env,
+    config: BrokerConfig.of({ 'log.roll.ms': '1000', 'metadata.log.segment.ms': '60000' }),
+    directory: '/data',
+    clusterId: 'c',
+    onProgress: () => undefined,
+  })
+  await storage.prepare()
+  await storage.open(false)
+  const segments = async (ageMs: number) => {
+    append(storage.log, 'record', 1_000_000 + ageMs)
+    await storage.log.flush()
+    const names = env.disk.list('/data/__cluster_metadata-0').map(({ name }) => name)
+    return names.filter((name) => name.endsWith('.log')).length
+  }
+  expect([await segments(0), await segments(60_000), await segments(60_001)]).toEqual([1, 1, 2])
+})

@@ -1,0 +1,14 @@
+import type { Rooms } from '../../../../src/broker/api/request-context.ts'
+
+/** Returns a set of rooms that throws when a handler uses a missing one. Without an authorizer everything is allowed. */
+export function refusingRooms(there: Partial<Rooms>): Rooms {
+  // The cast is safe, since missing rooms throw when they are used.
+  return new Proxy(there, {
+    get: (target, name) => {
+      const value: unknown = Reflect.get(target, name)
+      if (value === undefined && name !== 'authorizer')
+        throw new Error(`this node has no ${String(name)}`)
+      return value
+    },
+  }) as Rooms
+}

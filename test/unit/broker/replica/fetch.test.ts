@@ -1,0 +1,122 @@
+import { expect, it, vi } from 'vitest'
+import { ErrorCode, KafkaError } from '#protocol'
+import { bigBuffers } from '../../../../src/base/big-buffers.ts'
+import { AppendRequest } from '../../../../src/broker/replica/append-request.ts'
+import { Fetch } from '../../../../src/broker/replica/fetch.ts'
+import { ACKS_NONE } from '../../../../src/broker/replica/partition.ts'
+import { PartitionFetch } from '../../../../src/broker/replica/partition-fetch.ts'
+import { SimulatedDisk } from '../../../sim/disk.ts'
+import { turns } from '../../manual-clock.ts'
+import { batchOf, World } from './world.ts'
+
+const FOLLOWER = { brokerId: 2, brokerEpoch: 1 }
+const AT_ONCE = {
+  maxWaitMs: 0,
+  minBytes: 1,
+  maxBytes: 10_000_000,
+  readCommitted: false,
+  rackId: '',
+  onlyNews: false,
+  sendsFiles: false,
+}
+
+function append(world: World, topic: string, value: string): void {
+  new AppendRequest(ACKS_NONE, 0, world.clock).append(world.partition(topic), batchOf([value]))
+}
+
+function target(topic: string, partition = 0): PartitionFetch {
+  return new PartitionFetch(topic, false, {
+    partition,
+    currentLeaderEpoch: -1,
+    fetchOffset: 0,
+    lastFetchedEpoch: -1,
+    logStartOffset: 0,
+    highWatermark: -1,
+    partitionMaxBytes: 10_000_000,
+  })
+}
+
+it('tells a follower the high watermark as of the check that this broker leads', async () => {
+  const world = await World.with({})
+  for (const topic of ['empty', 'large']) await world.createShorthanded(topic, {})
+  for (let count = 0; count < 6; count++) append(world, 'large', 'x'.repeat(900_000))
+  await turns()
+  const fetch = new Fetch(world.replicas, world.clock, [target('empty'), target('large')], {
+    ...AT_ONCE,
+    follower: FOLLOWER,
+  })
+  // Reads the large partition in several turns of the event loop.
+  const answering = fetch.run(world.caller())
+  expect(answering).toBeInstanceOf(Promise)
+  append(world, 'empty', 'x')
+  const answers = await answering
+  expect(world.partition('empty').highWatermark).toBe(1)
+  expect(answers?.map(({ highWatermark }) => highWatermark)).toEqual([0, 6])
+})
+
+it('reads the records of hundreds of partitions in several turns of the event loop', async () => {
+  const world = await World.with({})
+  await world.create('t', 600)
+  const indexes = Array.from({ length: 600 }, (_, index) => index)
+  for (const index of indexes) {
+    new AppendRequest(ACKS_NONE, 0, world.clock).append(world.partition('t', index), batchOf(['x']))
+  }
+  await turns()
+  const targets = indexes.map((index) => target('t', index))
+  const answering = new Fetch(world.replicas, world.clock, targets, AT_ONCE).run(world.caller())
+  expect(answering).toBeInstanceOf(Promise)
+  const answers = await answering
+  expect(answers?.map(({ partitionIndex }) => partitionIndex)).toEqual(indexes)
+  expect(answers?.every(({ records }) => records.length === 1)).toBe(true)
+})
+
+it('releases the memory of an abandoned response once, even if the list of aborted transactions fails', async () => {
+  const world = await World.with({})
+  await world.createShorthanded('t', {})
+  append(world, 't', 'x'.repeat(100_000))
+  await turns()
+  let fail: (error: KafkaError) => void = () => undefined
+  const listing = new Promise<never>((_, reject) => {
+    fail = reject
+  })
+  vi.spyOn(world.partition('t').log, 'abortedTransactions').mockReturnValue(listing)
+  const caller = world.caller()
+  const answering = new Fetch(world.replicas, world.clock, [target('t')], {
+    ...AT_ONCE,
+    readCommitted: true,
+  }).run(caller)
+  caller.close()
+  expect(await answering).toBeUndefined()
+  const inUse = bigBuffers.take(100_000)
+  fail(new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR))
+  await turns()
+  expect(bigBuffers.take(100_000).buffer === inUse.buffer).toBe(false)
+})
+
+it.each([
+  ['an answer has', 0, 1_200_000],
+  ['unread answers have', 64 * 1024 * 1024, 0],
+])(
+  'leaves small parts in their files once %s much in memory',
+  async (_, unsentBytes, mostBytes) => {
+    const world = await World.with({}, { disk: new SimulatedDisk({ seed: 1 }) })
+    const topics = Array.from({ length: 40 }, (_, index) => `t${index}`)
+    for (const topic of topics) {
+      await world.createShorthanded(topic, {})
+      append(world, topic, 'x'.repeat(60_000))
+    }
+    await turns()
+    world.replicas.fetchMemory.unsentBytes = unsentBytes
+    const answers = await new Fetch(
+      world.replicas,
+      world.clock,
+      topics.map((topic) => target(topic)),
+      { ...AT_ONCE, follower: FOLLOWER, sendsFiles: true },
+    ).run(world.caller())
+    const chunks = (answers ?? []).flatMap(({ records }) => records)
+    const sizeOf = (some: typeof chunks) => some.reduce((sum, { length }) => sum + length, 0)
+    expect(sizeOf(chunks)).toBeGreaterThan(40 * 60_000)
+    const inMemory = chunks.filter((chunk) => chunk instanceof Uint8Array)
+    expect(sizeOf(inMemory)).toBeLessThanOrEqual(mostBytes)
+  },
+)

@@ -1,0 +1,51 @@
+import { expect, it } from 'vitest'
+import { Crowd } from '../../../../src/broker/server/burst-queue.ts'
+import { NodeClock } from '../../../../src/env/node/clock.ts'
+
+/** Time passes only by work. */
+class WorkClock extends NodeClock {
+  workedMs = 0
+
+  override monotonicMs(): number {
+    return this.workedMs
+  }
+}
+
+it('many requests at once do not delay others for long, and are handled in order', async () => {
+  const clock = new WorkClock()
+  const crowd = new Crowd(clock)
+  const handled: number[] = []
+  const handle = (request: number) => () => {
+    clock.workedMs += 4
+    handled.push(request)
+    return request
+  }
+  const requests = Array.from({ length: 40 }, (_, index) => index)
+  const answers = requests.map((request) => crowd.run(handle(request), undefined))
+  expect(handled).toEqual([0, 1, 2])
+  let mostInTurn = 0
+  while (handled.length < requests.length) {
+    const before = handled.length
+    await new Promise((resolve) => setImmediate(resolve))
+    mostInTurn = Math.max(mostInTurn, handled.length - before)
+  }
+  // Three steps of 10 ms.
+  expect(mostInTurn).toBeLessThanOrEqual(9)
+  expect(await Promise.all(answers)).toEqual(requests)
+  expect(handled).toEqual(requests)
+  expect(crowd.run(handle(40), undefined)).toBe(40)
+})
+
+it('a failing request does not affect others', async () => {
+  const clock = new WorkClock()
+  const crowd = new Crowd(clock)
+  crowd.run(() => {
+    clock.workedMs += 20
+  }, undefined)
+  const fails = crowd.run(() => {
+    throw new Error('a bug')
+  }, undefined)
+  const next = crowd.run(() => 'answered', undefined)
+  await expect(fails).rejects.toThrow('a bug')
+  expect(await next).toBe('answered')
+})

@@ -1,0 +1,134 @@
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { ErrorCode } from '#protocol'
+import { NODE_CLIENT_ID } from '../../../../src/broker/peer/peer.ts'
+import { buildBatch } from '../../../../src/records/build.ts'
+import { BrokerClient } from '../../../broker-client.ts'
+import { startTestBroker, type TestBroker } from '../../../start-broker.ts'
+
+let broker: TestBroker
+let client: BrokerClient
+
+beforeEach(async () => {
+  broker = await startTestBroker()
+  client = await BrokerClient.connect(broker.port)
+  await create('orders')
+})
+afterEach(async () => {
+  client.close()
+  await broker.close()
+})
+
+function create(name: string) {
+  const topics = [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }]
+  return client.ask('CreateTopics', 7, { topics, timeoutMs: 10_000, validateOnly: false })
+}
+
+async function setQuota(key: string, value: number): Promise<void> {
+  const entity = [{ entityType: 'user', entityName: 'ANONYMOUS' }]
+  const entries = [{ entity, ops: [{ key, value, remove: false }] }]
+  const answer = await client.ask('AlterClientQuotas', 1, { entries, validateOnly: false })
+  expect(answer.entries[0]).toMatchObject({ errorCode: ErrorCode.NONE })
+}
+
+function produce(bytes: number, clientId?: string) {
+  const records = buildBatch({
+    records: [{ key: null, value: Buffer.alloc(bytes) }],
+    timestampMs: 1,
+  })
+  const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }]
+  return client.ask('Produce', 9, { acks: 1, timeoutMs: 10_000, topicData }, clientId)
+}
+
+function fetch() {
+  const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000_000 }]
+  const topics = [{ topic: 'orders', partitions }]
+  return client.ask('Fetch', 12, { maxWaitMs: 0, minBytes: 1, topics })
+}
+
+test('Produce above the quota is stored and answered at once; then the connection pauses', async () => {
+  await setQuota('producer_byte_rate', 1_000)
+  const startMs = performance.now()
+  const { throttleTimeMs, responses } = await produce(10_200)
+  expect(responses[0]!.partitionResponses[0]).toMatchObject({ errorCode: 0, baseOffset: 0 })
+  // 10,200 bytes and the request around them, averaged over ten seconds.
+  expect(throttleTimeMs).toBeGreaterThan(200)
+  await client.ask('ApiVersions', 0, {})
+  expect(performance.now() - startMs).toBeGreaterThan(throttleTimeMs * 0.95)
+})
+
+test('batches that another node passes on are not charged again', async () => {
+  await setQuota('producer_byte_rate', 1_000)
+  expect((await produce(50_000, `${NODE_CLIENT_ID}1`)).throttleTimeMs).toBe(0)
+  expect((await produce(50_000)).throttleTimeMs).toBeGreaterThan(0)
+})
+
+test('batches of a client that calls itself a node are charged if its listener is not for nodes', async () => {
+  await broker.close()
+  broker = await startTestBroker({
+    listeners: 'CLIENTS://127.0.0.1:0,NODES://127.0.0.1:0',
+    'listener.security.protocol.map': 'CLIENTS:PLAINTEXT,NODES:PLAINTEXT',
+    'inter.broker.listener.name': 'NODES',
+  })
+  client = await BrokerClient.connect(broker.port)
+  await create('orders')
+  await setQuota('producer_byte_rate', 1_000)
+  expect((await produce(50_000, `${NODE_CLIENT_ID}1`)).throttleTimeMs).toBeGreaterThan(0)
+})
+
+test('Fetch above the quota returns no records', async () => {
+  await produce(6_000)
+  await setQuota('consumer_byte_rate', 1_000)
+  expect((await fetch()).responses[0]!.partitions[0]!.records).toHaveLength(1)
+  const refused = await fetch()
+  expect(refused).toMatchObject({ errorCode: 0, responses: [] })
+  expect(refused.throttleTimeMs).toBeGreaterThan(1_000)
+})
+
+test('changes above the quota fail with THROTTLING_QUOTA_EXCEEDED', async () => {
+  // Allows one partition now and one in advance.
+  await setQuota('controller_mutation_rate', 0.1)
+  expect((await create('a')).topics[0]).toMatchObject({ errorCode: 0 })
+  expect((await create('b')).topics[0]).toMatchObject({ errorCode: 0 })
+  const refused = await create('c')
+  expect(refused.topics[0]).toMatchObject({ errorCode: ErrorCode.THROTTLING_QUOTA_EXCEEDED })
+  expect(refused.throttleTimeMs).toBeGreaterThan(0)
+})
+
+test('topics created on demand count towards the quota', async () => {
+  await setQuota('controller_mutation_rate', 0.1)
+  const asked = (name: string) =>
+    client.ask('Metadata', 9, { topics: [{ name }], allowAutoTopicCreation: true })
+  expect((await asked('a')).topics[0]).toMatchObject({ errorCode: 0 })
+  expect((await asked('b')).topics[0]).toMatchObject({ errorCode: 0 })
+  const refused = await asked('c')
+  expect(refused.topics[0]).toMatchObject({ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION })
+  // Not throttled, so that requests for other topics on the same connection continue.
+  expect(refused.throttleTimeMs).toBe(0)
+})
+
+test('a quota or an entity that a request names twice is refused, and others are set', async () => {
+  const admin = await BrokerClient.connect(broker.port)
+  const quota = (entityName: string, ...keys: string[]) => ({
+    entity: [{ entityType: 'user', entityName }],
+    ops: keys.map((key, index) => ({ key, value: 1_000 + index, remove: false })),
+  })
+  const { entries } = await admin.ask('AlterClientQuotas', 1, {
+    entries: [
+      quota('ann', 'producer_byte_rate', 'producer_byte_rate'),
+      quota('ben', 'producer_byte_rate'),
+      quota('cat', 'producer_byte_rate'),
+      quota('ben', 'consumer_byte_rate'),
+    ],
+    validateOnly: false,
+  })
+  const { INVALID_REQUEST, NONE } = ErrorCode
+  expect(entries.map(({ errorCode }) => errorCode)).toEqual([
+    INVALID_REQUEST,
+    INVALID_REQUEST,
+    NONE,
+    INVALID_REQUEST,
+  ])
+  const described = await admin.ask('DescribeClientQuotas', 1, { components: [], strict: false })
+  expect(described.entries?.map(({ entity }) => entity[0]?.entityName)).toEqual(['cat'])
+  admin.close()
+})

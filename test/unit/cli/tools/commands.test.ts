@@ -1,0 +1,340 @@
+import { exec } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { Kafka, logLevel } from 'kafkajs'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { kafkaTools } from '../../../../src/cli/tools/kafka/kafka-tools.ts'
+import { nouns } from '../../../../src/cli/tools/ottla/nouns.ts'
+import { connected } from '../../../connected.ts'
+import { HostileClient } from '../../../hostile/hostile-client.ts'
+import { startTestBroker, type TestBroker } from '../../../start-broker.ts'
+import { all, ShareClient } from '../../broker/share/share-client.ts'
+import { type ToolInput, tool } from './tool-run.ts'
+
+const main = fileURLToPath(new URL('../../../../dist/main.js', import.meta.url))
+
+let broker: TestBroker
+
+beforeAll(async () => {
+  broker = await startTestBroker({
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:ANONYMOUS',
+    'group.initial.rebalance.delay.ms': '0',
+    'group.streams.initial.rebalance.delay.ms': '0',
+    'offsets.topic.num.partitions': '1',
+  })
+})
+afterAll(() => broker.close())
+
+const ottla = (line: string, given: ToolInput = {}) => {
+  const variables = { KAFKA_BROKERS: `127.0.0.1:${broker.port}`, ...given.variables }
+  return tool(line.split(' '), { ...given, variables })
+}
+const told = async (line: string, given?: ToolInput) => {
+  const { code, stdout, stderr } = await ottla(line, given)
+  expect([code, stderr], line).toEqual([0, ''])
+  return stdout
+}
+
+describe('ottla topic', () => {
+  it('creates, lists, alters, describes, trims and deletes topics', async () => {
+    expect(await told('topic create orders -p 2 -c retention.ms=9000')).toBe('created orders\n')
+    expect(await told('topic list')).toBe(
+      'NAME    PARTITIONS  REPLICAS\norders           2         1\n',
+    )
+    expect((await ottla('topic create orders')).stderr).toBe(
+      "ottla: Topic 'orders' already exists.\n",
+    )
+    await told('topic alter orders -p 3 --delete-config retention.ms -c cleanup.policy=compact')
+    const [described] = JSON.parse(await told('topic describe orders -o json'))
+    expect(described).toMatchObject({
+      topic: { partitions: 3, replicas: 1, 'cleanup.policy': 'compact' },
+      partitions: [{ partition: 0, leader: 1, endOffset: 0 }, {}, {}],
+    })
+    await told('topic alter orders --delete-config cleanup.policy')
+    await told('produce orders -p 1 -v x')
+    expect(await told('topic trim orders --partition 1')).toMatch(/^ +1 +1$/m)
+    expect(await ottla('topic trim orders --partition 9')).toMatchObject({
+      code: 1,
+      stderr: 'ottla: orders has no partition 9\n',
+    })
+    expect(await told('topic delete orders')).toBe('deleted orders\n')
+    expect(await told('topic list')).toBe('no topics\n')
+  })
+})
+
+describe('ottla produce and consume', () => {
+  it.skipIf(process.platform === 'win32')(
+    'consume ends when nothing reads its output, even without a record to print',
+    async () => {
+      await told('topic create silent')
+      const address = `127.0.0.1:${broker.port}`
+      // The shell waits for both commands.
+      await promisify(exec)(`"${process.execPath}" "${main}" consume silent -b ${address} | true`)
+    },
+  )
+
+  it('tell who uses a terminal what they wait for', async () => {
+    await told('topic create typed -p 1')
+    expect((await ottla('produce typed one')).stderr).toBe(
+      'ottla: unexpected argument "one"; see ottla produce --help\n',
+    )
+    const isTerminal = true
+    expect(await ottla('produce typed', { isTerminal, input: 'one\n' })).toMatchObject({
+      stdout: 'sent 1 record to typed\n',
+      stderr: 'each line is a record; Ctrl-D ends\n',
+    })
+    const consuming = ottla('consume typed -n 1', {
+      isTerminal,
+      whenTold: () => void told('produce typed -v two'),
+    })
+    expect(await consuming).toMatchObject({
+      stdout: 'two\n',
+      stderr: 'waiting for new records; --from start shows all\n',
+    })
+    expect(await ottla('consume typed --from start -n 1', { isTerminal })).toMatchObject({
+      stdout: 'one\n',
+      stderr: '',
+    })
+  })
+
+  it('preserve lines, keys, headers and JSON', async () => {
+    await told('topic create events -p 1')
+    expect(await told('produce events', { input: 'one\ntwo\n' })).toBe('sent 2 records to events\n')
+    await told('produce events -K : -H from=test', { input: 'a:1\nb:2' })
+    const all = 'consume events --from start --exit'
+    expect(await told(all)).toBe('one\ntwo\n1\n2\n')
+    expect(await told(`${all} --tail 2 -f %t/%p/%o|%k|%v|%h\\n`)).toBe(
+      'events/0/2|a|1|from=test\nevents/0/3|b|2|from=test\n',
+    )
+    const json = await told(`${all} -o json`)
+    await told('topic create copy -p 1')
+    await told('produce copy -J', { input: json })
+    const copied = await told('consume copy --from start --exit -o json')
+    expect(copied.replaceAll('"copy"', '"events"')).toBe(json)
+  })
+
+  it('preserve invalid UTF-8 and the order of headers in JSON', async () => {
+    await told('topic create raw -p 1')
+    await told('topic create raw-copy -p 1')
+    const producer = await connected(
+      new Kafka({ brokers: [`127.0.0.1:${broker.port}`], logLevel: logLevel.NOTHING }).producer(),
+    )
+    const bytes = Buffer.from([0xff, 0x00, 0x80, 0x0a])
+    const headers = { trace: ['a', 'b'], 7: 'seven', raw: bytes }
+    const messages = [{ key: bytes, value: bytes, headers }, { value: 'text' }]
+    await producer.send({ topic: 'raw', messages })
+    const json = await told('consume raw --from start --exit -o json')
+    await told('produce raw-copy -J', { input: json })
+    const copied = await told('consume raw-copy --from start --exit -o json')
+    expect(copied.replaceAll('"raw-copy"', '"raw"')).toBe(json)
+    const [binary, text] = json
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line))
+    expect(binary).toMatchObject({
+      keyBase64: '/wCACg==',
+      valueBase64: '/wCACg==',
+      headers: { trace: 'b' },
+      headerList: [
+        { key: '7', value: 'seven' },
+        { key: 'trace', value: 'a' },
+        { key: 'trace', value: 'b' },
+        { key: 'raw', valueBase64: '/wCACg==' },
+      ],
+    })
+    expect(Object.keys(text)).not.toContain('valueBase64')
+  })
+
+  it('produce explains which line of JSON is not a record', async () => {
+    await told('topic create checked -p 1')
+    const refusal = async (input: string) => {
+      const { code, stderr } = await ottla('produce checked -J', { input })
+      return [code, stderr]
+    }
+    expect(await refusal('{"value":"good"}\r\n\r\n{"value":"bad"')).toEqual([
+      1,
+      'ottla: line 3 is not JSON\n',
+    ])
+    expect(await refusal('{"id":7,"value":"x"}')).toEqual([
+      1,
+      'ottla: line 1 has the unknown field "id"; without --json, the line becomes the value\n',
+    ])
+    for (const field of ['"partition":"0"', '"timestamp":"2026-12-24"', '"headers":["a"]']) {
+      expect(await refusal(`{${field}}`)).toEqual([1, expect.stringMatching(/^ottla: line 1 has /)])
+    }
+    expect(await refusal('{"value":"x","partition":-1}')).toEqual([
+      1,
+      'ottla: checked has no partition -1, only 1\n',
+    ])
+    await told('produce checked -J', { input: '\n{"value":"last","partition":null}\n\n' })
+    expect(await told('consume checked --from start --exit')).toBe('good\nlast\n')
+  })
+
+  it('produce sends the lines before an invalid one', async () => {
+    await told('topic create early -p 1')
+    const input = `${`{"value":"${'x'.repeat(900_000)}"}\n`.repeat(20)}{`
+    expect((await ottla('produce early -J', { input })).code).toBe(1)
+    expect(await told('kafka-get-offsets --topic early')).toBe('early:0:20\n')
+  })
+
+  it('committed records end before the first open transaction', async () => {
+    await told('topic create paid -p 1')
+    await told('produce paid -v settled')
+    const brokers = [`127.0.0.1:${broker.port}`]
+    const producer = await connected(
+      new Kafka({ brokers, logLevel: logLevel.NOTHING }).producer({
+        transactionalId: 'payments',
+        maxInFlightRequests: 1,
+      }),
+    )
+    const transaction = await producer.transaction()
+    onTestFinished(() => transaction.abort())
+    await transaction.send({ topic: 'paid', messages: [{ value: 'open' }] })
+    expect(await told('consume paid --from start --exit')).toBe('settled\nopen\n')
+    expect(await told('consume paid --from start --exit --committed')).toBe('settled\n')
+  })
+
+  it('prints Avro as JSON on a terminal or on demand, and else the exact bytes', async () => {
+    const key = { keytype: 'SCHEMA', subject: 'name', version: 1, magic: 1 }
+    const value = { subject: 'name', version: 1, id: 7, schema: '"string"', deleted: false }
+    await told('topic create _schemas names')
+    const stored = { key: JSON.stringify(key), value: JSON.stringify(value) }
+    await told('produce _schemas -J', { input: JSON.stringify(stored) })
+    const anna = '\0\0\0\0\x07\x08Anna'
+    const unknown = '\0\0\0\0\0\0\0*'
+    await told('produce names', { input: `${anna}\n${unknown}` })
+    const consume = 'consume names --from start --exit'
+    expect(await told(consume)).toBe(`${anna}\n${unknown}\n`)
+    expect(await told(`${consume} --decode`)).toBe(`"Anna"\n${unknown}\n`)
+    expect(await told(consume, { isTerminal: true })).toBe(`"Anna"\n${unknown}\n`)
+  })
+
+  it('a group shares the partitions, and its offsets can be changed', async () => {
+    await told('topic create work -p 1')
+    await told('produce work', { input: '0\n1\n2\n3' })
+    expect(await told('consume work --from start -g team -n 3')).toBe('0\n1\n2\n')
+    expect(await told('group list')).toMatch(/^team +classic +Empty$/m)
+    expect(await told('group describe team')).toMatch(/^work +0 +3 +4 +1 /m)
+    expect(await told('group seek team --to start')).toMatch(/^work +0 +0$/m)
+    expect(await told('group seek team --by 2')).toMatch(/^work +0 +2$/m)
+    expect(await told('consume work -g team -n 1')).toBe('2\n')
+    expect(await told('group delete team')).toBe('deleted team\n')
+  })
+
+  it('a share group shows who reads, and how many records wait', async () => {
+    await told('topic create jobs -p 1')
+    const [worker] = await Promise.all(
+      ['a', 'b'].map((id) => ShareClient.join(broker.port, id, 'workers', 'jobs')),
+    )
+    await worker?.fetch()
+    await worker?.produce('1', '2', '3')
+    await worker?.fetch()
+    await worker?.acknowledge([all('accept', 0)])
+    expect(await told('group describe workers')).toMatch(/^jobs +0 +1 +3 +2 +\S+, \S+ /m)
+  })
+
+  it('a streams group shows the input of its tasks', async () => {
+    await told('topic create lines -p 1')
+    await told('produce lines -v x')
+    const connection = await HostileClient.connect(broker.port)
+    const none = { sourceTopicRegex: [], repartitionSinkTopics: [], copartitionGroups: [] }
+    const inner = { stateChangelogTopics: [], repartitionSourceTopics: [] }
+    const reads = { subtopologyId: '0', sourceTopics: ['lines'] }
+    await connection.ask('StreamsGroupHeartbeat', 0, {
+      ...{ groupId: 'app', memberId: 'm', memberEpoch: 0, endpointInformationEpoch: -1 },
+      ...{ rebalanceTimeoutMs: 1_000, processId: 'p', clientTags: [] },
+      ...{ activeTasks: [], standbyTasks: [], warmupTasks: [] },
+      topology: { epoch: 0, subtopologies: [{ ...reads, ...none, ...inner }] },
+    })
+    await expect.poll(() => told('group describe app')).toMatch(/^lines +0 +- +1 +- +\S+ /m)
+  })
+
+  it('a group is described although the cluster has disabled the newer kinds', async () => {
+    await told('topic create letters -p 1')
+    await told('produce letters -v a')
+    await told('consume letters -g readers --from start -n 1')
+    const change = async (command: string, level: string) => {
+      const server = ['--bootstrap-server', `127.0.0.1:${broker.port}`]
+      const features = ['group.version', 'share.version'].flatMap((name) => [
+        '--feature',
+        `${name}${level}`,
+      ])
+      const { code, stderr } = await tool(['kafka-features', command, ...features, ...server])
+      expect([code, stderr]).toEqual([0, ''])
+    }
+    await change('disable', '')
+    onTestFinished(() => change('upgrade', '=1'))
+    expect(await told('group describe readers')).toMatch(/^letters +0 +1 +1 +0/m)
+    const { stderr } = await ottla('group describe nobody')
+    expect(stderr).toMatch(/Group nobody not found|no group/)
+  })
+})
+
+describe('ottla config, acl, user, quota, cluster', () => {
+  it('set, show and reset values', async () => {
+    await told('config set log.retention.ms=5000000')
+    expect(await told('config get')).toMatch(/^log\.retention\.ms +5000000 +all brokers$/m)
+    await told('config unset log.retention.ms')
+    expect(await told('config get')).toMatch(/^nothing was set for all brokers; --broker/)
+    expect(await told('config get --broker 1 num.partitions')).toMatch(/^num\.partitions +\d/m)
+
+    await told('acl create --allow shop --operation write -t ord*')
+    expect(await told('acl list')).toMatch(/^User:shop +yes +write +topic +ord\* +\*$/m)
+    await told('acl delete --allow shop')
+    expect(await told('acl list')).toBe('no access control lists\n')
+
+    await told('user create ada', { input: 'secret\n' })
+    expect(await told('user list')).toMatch(/^ada +SCRAM-SHA-512 +4096$/m)
+    await told('user delete ada')
+    expect(await told('user list')).toBe('no users\n')
+
+    await told('quota set -u ada producer_byte_rate=1000')
+    expect(await told('quota list')).toMatch(/^user ada +producer_byte_rate +1000$/m)
+    await told('quota unset -u ada producer_byte_rate')
+    expect(await told('quota list')).toBe('no quotas\n')
+
+    expect(await told('cluster info')).toMatch(/^ 1 +127\.0\.0\.1 +\d+ +- {5}in service$/m)
+  })
+})
+
+describe('errors', () => {
+  it.each([
+    ['topic delete nothing', 1, 'there is no topic nothing'],
+    ['topic describe nothing', 1, 'there is no topic nothing'],
+    ['topic list -b 127.0.0.1:1 -X default.api.timeout.ms=1', 1, 'connection refused'],
+    ['topic list -X security.protocol=SSL', 1, 'listener may not accept TLS connections'],
+    ['topic create', 2, 'expected TOPIC…; see ottla topic create --help'],
+    ['topic lst', 2, 'unknown command "topic lst"; did you mean list?'],
+    ['topic list --outptu json', 2, 'unknown option --outptu'],
+    ['topic list -o yaml', 2, '--output must be table or json, not "yaml"'],
+    ['group describe nobody', 1, 'Group nobody not found.'],
+    ['group seek nobody --to start', 1, 'group nobody has no committed offsets'],
+    ['consume orders -p first', 2, '--partition must be numbers such as 0,1, not "first"'],
+    ['group seek g --to there', 2, '--to must be start, end, an offset or a time'],
+    ['nothing', 2, 'unknown command "nothing"'],
+  ])('ottla %s prints one line and exits with code %i', async (line, code, message) => {
+    const ended = await ottla(line)
+    expect(ended.stderr).toMatch(/^ottla: [^\n]+\n$/)
+    expect(ended.stderr).toContain(message)
+    expect([ended.code, ended.stdout]).toEqual([code, ''])
+  })
+
+  it('help on every command fits a terminal of 80 columns', async () => {
+    const ofNouns = [...nouns].map(async ([name, load]) =>
+      Object.keys((await load()).commands).map((verb) =>
+        [name, verb].filter((word) => word !== ''),
+      ),
+    )
+    const commands = [...nouns.keys(), ...kafkaTools.keys()].map((name) => [name])
+    for (const command of [...commands, ...(await Promise.all(ofNouns)).flat()]) {
+      const { stdout } = await tool([...command, '--help'], { width: 80 })
+      expect(stdout.split('\n').filter((line) => line.length > 80)).toEqual([])
+    }
+  })
+
+  it('help lists the commands', async () => {
+    expect(await told('topic --help')).toContain('ottla topic create TOPIC…')
+    expect(await told('help topic create')).toContain('--replication-factor N')
+  })
+})

@@ -1,0 +1,20 @@
+import { expect, it } from 'vitest'
+import { momentOf } from '../../../../src/cli/tools/moments.ts'
+
+it.each([
+  ['2026-12-24', '2026-12-24T00:00:00.000Z'],
+  ['2026-12-24T18:00', '2026-12-24T18:00:00.000Z'],
+  ['2026-12-24T18:00:00,5', '2026-12-24T18:00:00.500Z'],
+  ['2026-12-24T18:00+02', '2026-12-24T16:00:00.000Z'],
+  ['2026-12-24T18:00+0200', '2026-12-24T16:00:00.000Z'],
+  ['2026-12-24T18:00:00.123-01:30', '2026-12-24T19:30:00.123Z'],
+])('the moment %s is %s', (text, time) => {
+  expect(momentOf(text)).toBe(Date.parse(time))
+})
+
+it.each(['', 'noon', '2026-13-24', '2026-12-24T', '2026-12-24Z', '24.12.2026'])(
+  '"%s" is no moment',
+  (text) => {
+    expect(() => momentOf(text)).toThrow('is not a time of the form 2026-12-24T18:00:00.000')
+  },
+)

@@ -1,0 +1,83 @@
+import { readFileSync } from 'node:fs'
+import { runTool } from '../../../../src/cli/tools/run-tool.ts'
+import { NodeClock } from '../../../../src/env/node/clock.ts'
+import { NodeNetwork } from '../../../../src/env/node/network.ts'
+import { NodeRandom } from '../../../../src/env/node/random.ts'
+import { quietLogger } from '../../../../src/env/quiet-logger.ts'
+import type { Terminal } from '../../../../src/env/terminal.ts'
+
+export interface ToolEnded {
+  readonly code: number
+  readonly stdout: string
+  readonly stderr: string
+}
+
+export interface ToolInput {
+  readonly input?: string
+  readonly variables?: Readonly<Record<string, string>>
+  /** Whether standard input and output are a terminal. Default: no. */
+  readonly isTerminal?: boolean
+  /** Width of the terminal. Default: unknown. */
+  readonly width?: number
+  /** Called after each message on standard error. */
+  readonly whenTold?: () => void
+  /** Called with all output so far. Returns true to stop the tool, like Ctrl-C. */
+  readonly stopWhen?: (stdout: string) => boolean
+}
+
+/** A terminal that records its output. */
+class RecordingTerminal implements Terminal {
+  readonly args: readonly string[]
+  readonly variables: Readonly<Record<string, string>>
+  readonly isInteractive: boolean
+  readonly width: number | undefined
+  readonly isTyped: boolean
+  stdout = ''
+  stderr = ''
+  readonly #given: ToolInput
+  #stop: () => void = () => undefined
+
+  constructor(args: readonly string[], given: ToolInput) {
+    this.args = args
+    this.variables = given.variables ?? {}
+    this.width = given.width
+    this.isInteractive = given.isTerminal ?? false
+    this.isTyped = this.isInteractive
+    this.#given = given
+  }
+
+  write(content: string | Buffer): void {
+    this.stdout += content.toString()
+    if (this.#given.stopWhen?.(this.stdout) === true) this.#stop()
+  }
+
+  complain(text: string): void {
+    this.stderr += text
+    this.#given.whenTold?.()
+  }
+
+  async *input(): AsyncIterable<Buffer> {
+    yield Buffer.from(this.#given.input ?? '')
+  }
+
+  readFile(path: string): Buffer {
+    return readFileSync(path)
+  }
+
+  onStop(run: () => void): void {
+    this.#stop = run
+  }
+}
+
+/** Runs a command in this process like `ottla ARGS…`. */
+export async function tool(args: readonly string[], given: ToolInput = {}): Promise<ToolEnded> {
+  const terminal = new RecordingTerminal(args, given)
+  const code = await runTool(args, {
+    terminal,
+    version: '1.2.3',
+    clock: new NodeClock(),
+    network: new NodeNetwork({ logger: quietLogger }),
+    random: new NodeRandom(),
+  })
+  return { code, stdout: terminal.stdout, stderr: terminal.stderr }
+}

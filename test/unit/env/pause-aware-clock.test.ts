@@ -1,0 +1,30 @@
+import { describe, expect, it } from 'vitest'
+import { LivedClock } from '../../../src/env/pause-aware-clock.ts'
+import { SettlingClock } from '../manual-clock.ts'
+
+describe('LivedClock', () => {
+  it('stops while its process is suspended', async () => {
+    const inner = new SettlingClock()
+    const clock = new LivedClock(inner)
+    const fired: number[] = []
+    for (const delayMs of [900, 500, 700]) clock.after(delayMs, () => fired.push(delayMs))
+    await inner.advance(200)
+    expect(clock.monotonicMs()).toBe(200)
+    inner.pause(5_000)
+    expect(clock.monotonicMs()).toBe(300)
+    expect(fired).toEqual([])
+    await inner.advance(450)
+    expect(fired).toEqual([500, 700])
+    expect(clock.now()).toBe(inner.now())
+  })
+
+  it('removes a cancelled timer, also after it has checked the time', async () => {
+    const inner = new SettlingClock()
+    const timer = new LivedClock(inner).after(300, () => {
+      throw new Error('it was cancelled')
+    })
+    await inner.advance(200)
+    timer.cancel()
+    expect(inner.timerCount).toBe(0)
+  })
+})

@@ -1,0 +1,26 @@
+import { expect, it } from 'vitest'
+import { SchemaParser } from '../../../../src/services/registry/parse-schema.ts'
+import {
+  type Schema,
+  StoredSchemas,
+  schemaRecord,
+} from '../../../../src/services/registry/stored-schemas.ts'
+
+it('parses a schema once, and again when something else is behind its references', () => {
+  const stored = new StoredSchemas()
+  const parser = new SchemaParser(stored)
+  const store = (symbol: string) => {
+    const schema = `{"type":"enum","name":"E","symbols":["${symbol}"]}`
+    const version = { subject: 'e', version: 1, id: 1, guid: '', deleted: false }
+    stored.apply(schemaRecord({ ...version, schemaType: 'AVRO', schema, references: [] }))
+  }
+  const references = [{ name: 'E', subject: 'e', version: 1 }]
+  const schema: Schema = { schemaType: 'AVRO', schema: '{"type":"array","items":"E"}', references }
+  store('A')
+  const first = parser.parse(schema)
+  expect(parser.parse({ ...schema })).toBe(first)
+  store('B')
+  expect(first.problemsReading(parser.parse(schema))).toEqual([
+    expect.stringMatching(/^MISSING_ENUM_SYMBOLS/),
+  ])
+})

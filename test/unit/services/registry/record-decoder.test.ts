@@ -1,0 +1,38 @@
+import { expect, it, onTestFinished } from 'vitest'
+import { startBroker } from '../../../../src/embed/index.ts'
+import { SteeredClock } from '../../../../src/env/controllable/clock.ts'
+import { NodeClock } from '../../../../src/env/node/clock.ts'
+import { RecordDecoder } from '../../../../src/services/registry/record-decoder.ts'
+import { clusterClient } from '../../../cluster-client.ts'
+
+async function setUp() {
+  const broker = await startBroker({ schemaRegistry: true })
+  onTestFinished(() => broker.close())
+  const clock = new SteeredClock(new NodeClock())
+  const cluster = await clusterClient(broker.bootstrapServers, { clock, patienceMs: 500 })
+  onTestFinished(() => cluster.close())
+  const register = async (schema: string) => {
+    const body = JSON.stringify({ schema: JSON.stringify(schema) })
+    await fetch(`${broker.schemaRegistryUrl}/subjects/a/versions`, { method: 'POST', body })
+  }
+  return { broker, clock, register, decoder: new RecordDecoder(cluster) }
+}
+
+const withFirstSchema = Buffer.from([0, 0, 0, 0, 1, 2])
+
+it('an id that stands for another schema after a reset is noticed', async () => {
+  const { broker, clock, register, decoder } = await setUp()
+  await register('int')
+  expect(await decoder.toJson(withFirstSchema)).toBe('1')
+  await broker.reset()
+  await register('boolean')
+  await clock.advance(1_000)
+  expect(await decoder.toJson(Buffer.from([0, 0, 0, 0, 1, 1]))).toBe('true')
+})
+
+it('records are left as they are while the schemas cannot be read', async () => {
+  const { broker, decoder } = await setUp()
+  await broker.close()
+  expect(await decoder.toJson(withFirstSchema)).toBeUndefined()
+  expect(await decoder.toJson(withFirstSchema)).toBeUndefined()
+})

@@ -1,0 +1,41 @@
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { startBroker } from '../../../../src/embed/start-broker.ts'
+import { SchemaLog } from '../../../../src/services/registry/schema-log.ts'
+import { clusterClient } from '../../../cluster-client.ts'
+
+it('lets another registry finish its change', async () => {
+  const broker = await startBroker({ topics: ['t'] })
+  const cluster = await clusterClient(broker.bootstrapServers)
+  onTestFinished(async () => {
+    cluster.close()
+    await broker.close()
+  })
+  const transactionalId = 'ottla-schema-registry-t'
+  const coordinator = await cluster.transactionCoordinator(transactionalId)
+  const writer = await coordinator.request('InitProducerId', {
+    transactionalId,
+    transactionTimeoutMs: 10_000,
+  })
+  const { producerId, producerEpoch } = writer
+  await coordinator.requestIn(3, 'AddPartitionsToTxn', {
+    v3AndBelowTransactionalId: transactionalId,
+    v3AndBelowProducerId: producerId,
+    v3AndBelowProducerEpoch: producerEpoch,
+    v3AndBelowTopics: [{ name: 't', partitions: [0] }],
+  })
+  const applied: string[] = []
+  const state = { apply: ({ key }: { key: string }) => applied.push(key), clear: () => undefined }
+  const log = new SchemaLog({ cluster, topic: 't', state })
+  const changed = log.change(() => ({
+    records: applied.length === 0 ? [{ key: 'a', value: 'b' }] : [],
+    result: undefined,
+  }))
+  await vi.waitFor(() => {
+    const apis = broker.recorder.requests.map(({ api }) => api)
+    expect(apis).toContain('DescribeTransactions')
+  })
+  const end = { transactionalId, producerId, producerEpoch, committed: true }
+  expect(await coordinator.requestIn(3, 'EndTxn', end)).toMatchObject({ errorCode: 0 })
+  await changed
+  expect(applied).toEqual(['a'])
+})
