@@ -64,7 +64,7 @@ async function fill(client: BrokerClient): Promise<void> {
     { name: 'min.cleanable.dirty.ratio', value: '1' },
   ]
   const topic = { name: 'compacted', numPartitions: 1, replicationFactor: 1, assignments: [] }
-  await client.ask('CreateTopics', 7, { topics: [{ ...topic, configs }], timeoutMs: 30_000 })
+  await client.send('CreateTopics', 7, { topics: [{ ...topic, configs }], timeoutMs: 30_000 })
   const value = Buffer.alloc(valueBytes, 'x')
   for (let batch = 0; batch < BATCHES; batch++) {
     const records = Array.from({ length: RECORDS_PER_BATCH }, (_, index) => ({
@@ -74,7 +74,7 @@ async function fill(client: BrokerClient): Promise<void> {
     const partitionData = [{ index: 0, records: buildBatch({ records, timestampMs: Date.now() }) }]
     const topicData = [{ name: 'compacted', partitionData }]
     const request = { transactionalId: null, acks: 1, timeoutMs: 30_000, topicData }
-    const { responses } = await client.ask('Produce', 9, request)
+    const { responses } = await client.send('Produce', 9, request)
     const errorCode = responses[0]?.partitionResponses[0]?.errorCode
     if (errorCode !== 0) throw new Error(`produce answered error ${errorCode}`)
   }
@@ -83,12 +83,12 @@ async function fill(client: BrokerClient): Promise<void> {
 async function configure(client: BrokerClient, name: string, value: string): Promise<void> {
   const configs = [{ name, configOperation: 0, value }]
   const resources = [{ resourceType: 2, resourceName: 'compacted', configs }]
-  await client.ask('IncrementalAlterConfigs', 1, { resources, validateOnly: false })
+  await client.send('IncrementalAlterConfigs', 1, { resources, validateOnly: false })
 }
 
 async function sizeBytes(client: BrokerClient): Promise<number> {
   const topics = [{ topic: 'compacted', partitions: [0] }]
-  const { results } = await client.ask('DescribeLogDirs', 4, { topics })
+  const { results } = await client.send('DescribeLogDirs', 4, { topics })
   return results[0]?.topics[0]?.partitions[0]?.partitionSize ?? 0
 }
 

@@ -28,7 +28,7 @@ for (let start = 0; start < count; start++) {
   try {
     const server = await startOttla({ folder })
     times.push(performance.now() - began)
-    await server.answers()
+    await server.responses()
     const exitCode = await server.stop()
     if (exitCode !== 0) throw new Error(`it ended with ${exitCode}`)
   } catch (error) {

@@ -93,30 +93,30 @@ export function createTopicFrame(topic: string, partitions: number): Buffer {
  * Returns the size of the records in a Fetch v11 response with one partition, and the offset after them, or -1 if there are none.
  */
 export function fetchedRecords(
-  answer: Buffer,
+  response: Buffer,
   topicBytes: number,
 ): { nextOffset: number; recordBytes: number } {
   // length 4, correlation 4, throttle 4, error 2, session 4, topics 4, name 2 + n, partitions 4, index 4, error 2,
   // high watermark 8, last stable 8, log start 8, aborted 4 (null), preferred replica 4, record bytes 4
   const errorAt = 4 + 4 + 4 + 2 + 4 + 4 + 2 + topicBytes + 4 + 4
-  const errorCode = answer.readInt16BE(errorAt)
+  const errorCode = response.readInt16BE(errorAt)
   if (errorCode !== 0) throw new Error(`fetch answered error ${errorCode}`)
   const lengthAt = errorAt + 2 + 8 + 8 + 8 + 4 + 4
-  const recordBytes = answer.readInt32BE(lengthAt)
+  const recordBytes = response.readInt32BE(lengthAt)
   let position = lengthAt + 4
   const end = position + Math.max(recordBytes, 0)
   let nextOffset = -1
   while (position + 61 <= end) {
-    nextOffset = Number(answer.readBigInt64BE(position)) + answer.readInt32BE(position + 23) + 1
-    position += 12 + answer.readInt32BE(position + 8)
+    nextOffset = Number(response.readBigInt64BE(position)) + response.readInt32BE(position + 23) + 1
+    position += 12 + response.readInt32BE(position + 8)
   }
   return { nextOffset, recordBytes: Math.max(recordBytes, 0) }
 }
 
-export function errorOfProduceAnswer(answer: Buffer, topicBytes: number): number {
-  return answer.readInt16BE(4 + 4 + 4 + 2 + topicBytes + 4 + 4)
+export function errorOfProduceResponse(response: Buffer, topicBytes: number): number {
+  return response.readInt16BE(4 + 4 + 4 + 2 + topicBytes + 4 + 4)
 }
 
-export function baseOffsetOfProduceAnswer(answer: Buffer, topicBytes: number): number {
-  return Number(answer.readBigInt64BE(4 + 4 + 4 + 2 + topicBytes + 4 + 4 + 2))
+export function baseOffsetOfProduceResponse(response: Buffer, topicBytes: number): number {
+  return Number(response.readBigInt64BE(4 + 4 + 4 + 2 + topicBytes + 4 + 4 + 2))
 }

@@ -5,10 +5,10 @@
  */
 import {
   apiVersionsFrame,
-  baseOffsetOfProduceAnswer,
+  baseOffsetOfProduceResponse,
   correlationIdAt,
   createTopicFrame,
-  errorOfProduceAnswer,
+  errorOfProduceResponse,
   fetchedRecords,
   fetchFrame,
   metadataFrame,
@@ -25,7 +25,7 @@ import {
   until,
   warmPageCache,
 } from './measuring.ts'
-import { ask, Peer } from './peer.ts'
+import { exchange, Peer } from './peer.ts'
 
 /** During the warm-up, the server spends much of its time compiling its own code. */
 const warmUpMs = Number(process.env['OTTLA_BENCH_WARM_SECONDS'] ?? 3) * 1000
@@ -68,14 +68,14 @@ function framesFor(
   )
 }
 
-function checked(load: Target, answer: Buffer): void {
+function checked(load: Target, response: Buffer): void {
   if (load.topic === '') return // a baseline's answers have no meaning
-  const errorCode = errorOfProduceAnswer(answer, Buffer.byteLength(load.topic))
+  const errorCode = errorOfProduceResponse(response, Buffer.byteLength(load.topic))
   if (errorCode !== 0) throw new Error(`produce answered error ${errorCode}`)
 }
 
 async function createTopic(load: LoadOf<'create-topic'>): Promise<Partial<Measured>> {
-  await ask(load, createTopicFrame(load.topic, load.partitions))
+  await exchange(load, createTopicFrame(load.topic, load.partitions))
   return {}
 }
 
@@ -84,18 +84,18 @@ async function closedLoop(load: LoadOf<'closed'>): Promise<Partial<Measured>> {
   const latencies = new Latencies()
   let counting = false
   let running = true
-  let answers = 0
-  const onAnswer = (peer: Peer, answer: Buffer) => {
+  let responses = 0
+  const onResponse = (peer: Peer, response: Buffer) => {
     const started = peer.sentAt.shift()!
     if (counting) latencies.add(performance.now() - started)
-    if (answers++ % 1024 === 0) checked(load, answer)
+    if (responses++ % 1024 === 0) checked(load, response)
     if (running) send(peer)
   }
   const send = (peer: Peer) => {
     peer.sentAt.push(performance.now())
     peer.send(peer.frame)
   }
-  const peers = await connectInBursts({ ...load, burst: 500 }, onAnswer, () => {})
+  const peers = await connectInBursts({ ...load, burst: 500 }, onResponse, () => {})
   peers.forEach((peer, index) => {
     peer.frame = frames[index % frames.length]!
     for (let i = 0; i < load.depth; i++) send(peer)
@@ -136,12 +136,12 @@ async function openLoop(load: LoadOf<'open'>): Promise<Partial<Measured>> {
   const frames = framesFor(load)
   const latencies = new Latencies()
   let counting = false
-  const onAnswer = (peer: Peer, answer: Buffer) => {
-    checked(load, answer)
+  const onResponse = (peer: Peer, response: Buffer) => {
+    checked(load, response)
     const at = peer.sentAt.shift()!
     if (counting) latencies.add(performance.now() - at)
   }
-  const peers = await connectInBursts({ ...load, burst: 500 }, onAnswer, () => {})
+  const peers = await connectInBursts({ ...load, burst: 500 }, onResponse, () => {})
   let next = 0
   const isAnswered = () => peers.every(({ sentAt }) => sentAt.length === 0)
   const stop = await pacedWhenWarm(load.rate, isAnswered, (at) => {
@@ -168,8 +168,8 @@ async function fill(load: LoadOf<'fill'>): Promise<Partial<Measured>> {
       done = resolve
     })
     let underWay = 0
-    const peer = await Peer.connect(load, (self, answer) => {
-      checked(load, answer)
+    const peer = await Peer.connect(load, (self, response) => {
+      checked(load, response)
       underWay--
       if (left > 0) {
         left--
@@ -190,18 +190,18 @@ async function fetchLoop(load: LoadOf<'fetch'>): Promise<Partial<Measured>> {
   let bytes = 0
   let requests = 0
   let running = true
-  const onAnswer = (peer: Peer, answer: Buffer) => {
-    bytes += answer.length
+  const onResponse = (peer: Peer, response: Buffer) => {
+    bytes += response.length
     requests++
     if (!running) return
     if (load.topic !== '') {
-      const { nextOffset } = fetchedRecords(answer, topicBytes)
+      const { nextOffset } = fetchedRecords(response, topicBytes)
       const offset = BigInt(nextOffset === -1 ? 0 : nextOffset)
       peer.frame.writeBigInt64BE(offset, fetchOffsetAt(peer.frame))
     }
     peer.send(peer.frame)
   }
-  const peers = await connectInBursts({ ...load, burst: 500 }, onAnswer, () => {})
+  const peers = await connectInBursts({ ...load, burst: 500 }, onResponse, () => {})
   peers.forEach((peer, index) => {
     const partition = index % Math.max(load.partitions, 1)
     const { topic, maxBytes } = load
@@ -228,15 +228,15 @@ async function endToEnd(load: LoadOf<'end-to-end'>): Promise<Partial<Measured>> 
   let firstOffset = -1
   let seen = 0
   let counting = false
-  const producer = await Peer.connect(load, (_, answer) => {
-    checked(load, answer)
-    if (firstOffset === -1) firstOffset = baseOffsetOfProduceAnswer(answer, topicBytes)
+  const producer = await Peer.connect(load, (_, response) => {
+    checked(load, response)
+    if (firstOffset === -1) firstOffset = baseOffsetOfProduceResponse(response, topicBytes)
   })
   producer.send(frame)
   await until(() => firstOffset !== -1)
   seen = firstOffset + load.records
-  const consumer = await Peer.connect(load, (peer, answer) => {
-    const { nextOffset } = fetchedRecords(answer, topicBytes)
+  const consumer = await Peer.connect(load, (peer, response) => {
+    const { nextOffset } = fetchedRecords(response, topicBytes)
     const now = performance.now()
     while (nextOffset !== -1 && seen < nextOffset) {
       const at = intended.shift()!
@@ -274,14 +274,14 @@ function parkedFetch(load: Target, offset: number): Buffer {
 
 async function connectInBursts(
   load: Target & { connections: number; burst: number },
-  onAnswer: (peer: Peer, answer: Buffer) => void,
+  onResponse: (peer: Peer, response: Buffer) => void,
   onConnected: (peer: Peer) => void,
 ): Promise<Peer[]> {
   const peers: Peer[] = []
   while (peers.length < load.connections) {
     const count = Math.min(load.burst, load.connections - peers.length)
     const burst = await Promise.all(
-      Array.from({ length: count }, () => Peer.connect(load, onAnswer)),
+      Array.from({ length: count }, () => Peer.connect(load, onResponse)),
     )
     burst.forEach(onConnected)
     peers.push(...burst)
@@ -289,19 +289,19 @@ async function connectInBursts(
   return peers
 }
 
-/** Opens the connections, and waits for an answer on each. `onMore` is called for every further one. */
+/** Opens the connections, and waits for a response on each. `onMore` is called for every further one. */
 async function connectIdle(
   load: Target & { connections: number; burst: number },
   onMore: () => void = () => {},
 ): Promise<Peer[]> {
   const frame = apiVersionsFrame()
-  let answers = 0
-  const onAnswer = () => {
-    answers++
-    if (answers > load.connections) onMore()
+  let responses = 0
+  const onResponse = () => {
+    responses++
+    if (responses > load.connections) onMore()
   }
-  const peers = await connectInBursts(load, onAnswer, (peer) => peer.send(frame))
-  await until(() => answers === load.connections)
+  const peers = await connectInBursts(load, onResponse, (peer) => peer.send(frame))
+  await until(() => responses === load.connections)
   return peers
 }
 
@@ -351,26 +351,26 @@ async function besideIdle(load: LoadOf<'beside-idle'>): Promise<Partial<Measured
 
 /** Appends a batch and returns the offset after it. */
 async function endAfterOneBatch(load: LoadOf<'hold' | 'fan-out'>): Promise<number> {
-  const answer = await ask(load, framesFor({ ...load, partitions: 1 })[0]!)
-  checked(load, answer)
-  return baseOffsetOfProduceAnswer(answer, Buffer.byteLength(load.topic)) + load.records
+  const response = await exchange(load, framesFor({ ...load, partitions: 1 })[0]!)
+  checked(load, response)
+  return baseOffsetOfProduceResponse(response, Buffer.byteLength(load.topic)) + load.records
 }
 
 async function fanOut(load: LoadOf<'fan-out'>): Promise<Partial<Measured>> {
   const parked = parkedFetch(load, await endAfterOneBatch(load))
-  let answers = 0
+  let responses = 0
   const peers = await connectInBursts(
     load,
-    () => answers++,
+    () => responses++,
     (peer) => peer.send(parked),
   )
   await pause(1500) // time for all fetches to arrive and wait; none may be answered yet
-  if (answers > 0) throw new Error('a parked fetch answered before anything was appended')
-  const producer = await Peer.connect(load, (_, answer) => checked(load, answer))
+  if (responses > 0) throw new Error('a parked fetch answered before anything was appended')
+  const producer = await Peer.connect(load, (_, response) => checked(load, response))
   const stretch = new Stretch(load.pid)
   const begin = performance.now()
   producer.send(framesFor({ ...load, partitions: 1 })[0]!)
-  await until(() => answers === load.connections)
+  await until(() => responses === load.connections)
   const elapsedMs = performance.now() - begin
   const rates = stretch.end(load.connections)
   producer.close()
@@ -381,14 +381,14 @@ async function fanOut(load: LoadOf<'fan-out'>): Promise<Partial<Measured>> {
 async function mixed(load: LoadOf<'mixed'>): Promise<Partial<Measured>> {
   const frames = framesFor(load)
   const latencies = new Latencies()
-  const asked: number[] = []
+  const requested: number[] = []
   let counting = false
   const producers = await Promise.all(
-    Array.from({ length: 4 }, () => Peer.connect(load, (_, answer) => checked(load, answer))),
+    Array.from({ length: 4 }, () => Peer.connect(load, (_, response) => checked(load, response))),
   )
   const metadata = metadataFrame(load.topic)
-  const asker = await Peer.connect(load, () => {
-    const at = asked.shift()!
+  const requester = await Peer.connect(load, () => {
+    const at = requested.shift()!
     if (counting) latencies.add(performance.now() - at)
   })
   const topicBytes = Buffer.byteLength(load.topic)
@@ -404,9 +404,9 @@ async function mixed(load: LoadOf<'mixed'>): Promise<Partial<Measured>> {
     })
   const fetchers = await Promise.all(
     Array.from({ length: load.fetchers }, (_, index) =>
-      Peer.connect(load, (peer, answer) => {
-        fetchedBytes += answer.length
-        const { nextOffset } = fetchedRecords(answer, topicBytes)
+      Peer.connect(load, (peer, response) => {
+        fetchedBytes += response.length
+        const { nextOffset } = fetchedRecords(response, topicBytes)
         const offset = nextOffset === -1 ? peer.fetchOffset : nextOffset
         peer.fetchOffset = offset
         peer.send(nextFetch(index, offset))
@@ -422,8 +422,8 @@ async function mixed(load: LoadOf<'mixed'>): Promise<Partial<Measured>> {
     next++
   })
   const stopAsking = paced(load.metadataRate, (at) => {
-    asked.push(at)
-    asker.send(metadata)
+    requested.push(at)
+    requester.send(metadata)
   })
   await pause(warmUpMs)
   counting = true
@@ -433,7 +433,7 @@ async function mixed(load: LoadOf<'mixed'>): Promise<Partial<Measured>> {
   const rates = stretch.end(latencies.count)
   stopProducing()
   stopAsking()
-  for (const peer of [...producers, ...fetchers, asker]) peer.close()
+  for (const peer of [...producers, ...fetchers, requester]) peer.close()
   return {
     ...rates,
     ...latencies.percentiles(),

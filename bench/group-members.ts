@@ -85,7 +85,7 @@ class ConsumerMember extends Member {
   async step(): Promise<number> {
     const joins = this.#epoch === 0
     const topic = { topicId: this.#topicId, partitions: [...this.owned] }
-    const answer = await this.client.ask('ConsumerGroupHeartbeat', 1, {
+    const response = await this.client.send('ConsumerGroupHeartbeat', 1, {
       groupId: 'consumers',
       memberId: this.#memberId,
       memberEpoch: this.#epoch,
@@ -94,18 +94,19 @@ class ConsumerMember extends Member {
       subscribedTopicRegex: null,
       topicPartitions: this.owned.size === 0 ? [] : [topic],
     })
-    if (answer.errorCode !== ErrorCode.NONE) throw new Error(`heartbeat: ${answer.errorMessage}`)
-    this.#epoch = answer.memberEpoch
-    if (answer.assignment === null) return answer.heartbeatIntervalMs
+    if (response.errorCode !== ErrorCode.NONE)
+      throw new Error(`heartbeat: ${response.errorMessage}`)
+    this.#epoch = response.memberEpoch
+    if (response.assignment === null) return response.heartbeatIntervalMs
     const { size } = this.owned
-    this.take(answer.assignment.topicPartitions.flatMap((each) => each.partitions))
+    this.take(response.assignment.topicPartitions.flatMap((each) => each.partitions))
     // A member that has given up partitions reports that immediately.
-    return this.owned.size < size ? 0 : answer.heartbeatIntervalMs
+    return this.owned.size < size ? 0 : response.heartbeatIntervalMs
   }
 
   async leave(): Promise<void> {
     const request = { groupId: 'consumers', memberId: this.#memberId, memberEpoch: -1 }
-    await this.client.ask('ConsumerGroupHeartbeat', 1, {
+    await this.client.send('ConsumerGroupHeartbeat', 1, {
       ...request,
       subscribedTopicRegex: null,
     })
@@ -125,7 +126,7 @@ class ClassicMember extends Member {
   }
 
   async #heartbeat(): Promise<number> {
-    const { errorCode } = await this.client.ask('Heartbeat', 4, {
+    const { errorCode } = await this.client.send('Heartbeat', 4, {
       groupId: 'classics',
       generationId: this.#generationId,
       memberId: this.#memberId,
@@ -135,7 +136,7 @@ class ClassicMember extends Member {
 
   async #join(): Promise<void> {
     for (;;) {
-      const joined = await this.client.ask('JoinGroup', 9, {
+      const joined = await this.client.send('JoinGroup', 9, {
         groupId: 'classics',
         sessionTimeoutMs: 45_000,
         rebalanceTimeoutMs: 300_000,
@@ -148,7 +149,7 @@ class ClassicMember extends Member {
       if (joined.errorCode !== ErrorCode.NONE) throw new Error(`JoinGroup: ${joined.errorCode}`)
       this.joins++
       this.#generationId = joined.generationId
-      const synced = await this.client.ask('SyncGroup', 5, {
+      const synced = await this.client.send('SyncGroup', 5, {
         groupId: 'classics',
         generationId: joined.generationId,
         memberId: this.#memberId,
@@ -168,7 +169,7 @@ class ClassicMember extends Member {
 
   async leave(): Promise<void> {
     const members = [{ memberId: this.#memberId }]
-    await this.client.ask('LeaveGroup', 5, { groupId: 'classics', members })
+    await this.client.send('LeaveGroup', 5, { groupId: 'classics', members })
   }
 }
 
@@ -221,13 +222,13 @@ const server = await startOttla()
 try {
   const admin = await BrokerClient.connect(server.port)
   const topic = { name: TOPIC, numPartitions: partitions, replicationFactor: 1 }
-  await admin.ask('CreateTopics', 7, {
+  await admin.send('CreateTopics', 7, {
     topics: [{ ...topic, assignments: [], configs: [] }],
     timeoutMs: 60_000,
     validateOnly: false,
   })
-  const { topics } = await admin.ask('Metadata', 12, { topics: [{ name: TOPIC }] })
-  await admin.ask('FindCoordinator', 4, { keyType: 0, coordinatorKeys: ['consumers', 'classics'] })
+  const { topics } = await admin.send('Metadata', 12, { topics: [{ name: TOPIC }] })
+  await admin.send('FindCoordinator', 4, { keyType: 0, coordinatorKeys: ['consumers', 'classics'] })
   const topicId = topics[0]!.topicId!
   const many = <M>(count: string, make: () => M) => Array.from({ length: Number(count) }, make)
   await run(

@@ -203,7 +203,7 @@ async function onThreeNodes(): Promise<Comparison[]> {
   }
 }
 
-/** Measures three replicas that are all synced before the answer. Kafka has no such setting to compare with. */
+/** Measures three replicas that are all synced before the response. Kafka has no such setting to compare with. */
 async function synced(): Promise<void> {
   const ottla = await startRival('ottla', 3, { 'ottla.flush.policy': 'sync' })
   try {

@@ -5,7 +5,7 @@ export interface Target {
   readonly port: number
   /** Process id of the server, to measure its processor time; 0 if that is not possible. */
   readonly pid: number
-  /** Empty for a baseline, whose answers have no meaning. */
+  /** Empty for a baseline, whose responses have no meaning. */
   readonly topic: string
   readonly partitions: number
   /** Fills the page cache before a load that writes much (see `warmPageCache`). */
@@ -22,7 +22,7 @@ export type Work =
   | { kind: 'create-topic' }
   /** Keeps `depth` produce requests in flight on every connection. */
   | (ProduceShape & { kind: 'closed'; connections: number; depth: number; seconds: number })
-  /** Sends `rate` produce requests per second, independently of the answers. Latency counts from the intended send time. */
+  /** Sends `rate` produce requests per second, independently of the responses. Latency counts from the intended send time. */
   | (ProduceShape & { kind: 'open'; connections: number; rate: number; seconds: number })
   /** Appends until each partition has `megabytes`. */
   | (ProduceShape & { kind: 'fill'; megabytes: number })
@@ -36,7 +36,7 @@ export type Work =
    * Does the same, then leaves the connections idle, then sends a fetch that waits on each, to measure the memory per connection.
    */
   | (ProduceShape & { kind: 'hold'; connections: number; burst: number })
-  /** Sends a waiting fetch on each of `connections`, then appends once and waits for all answers. */
+  /** Sends a waiting fetch on each of `connections`, then appends once and waits for all responses. */
   | (ProduceShape & { kind: 'fan-out'; connections: number; burst: number })
   /** Produces on one connection, before and after `connections` idle ones are opened. */
   | (ProduceShape & { kind: 'beside-idle'; connections: number; burst: number; seconds: number })

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { fileURLToPath } from 'node:url'
 import type { Log } from '../src/broker/log/log.ts'
-import { Logs } from '../src/broker/log/log-manager.ts'
+import { LogManager } from '../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../src/config/broker-config.ts'
 import type { Logger } from '../src/env/env.ts'
 import { NodeClock } from '../src/env/node/clock.ts'
@@ -45,9 +45,9 @@ const config = BrokerConfig.of({
 const startCleaner = threadsOf(fileURLToPath(new URL('../dist/cleaner-thread.js', import.meta.url)))
 const folder = temporaryFolder('log-life')
 
-async function open(): Promise<{ logs: Logs; log: Log }> {
+async function open(): Promise<{ logs: LogManager; log: Log }> {
   const directories = [join(folder, 'data')]
-  const logs = await Logs.open({ env, config, directories, nodeId: 1, startCleaner })
+  const logs = await LogManager.open({ env, config, directories, nodeId: 1, startCleaner })
   const log = await logs.create('bench', 0, 'AAAAAAAAQACAAAAAAAAAAQ', {
     config: () => config.topicConfig(new Map()),
     flushPolicy: () => 'os',

@@ -32,7 +32,7 @@ const partitions = Number(options.partitions)
 const topics = Number(options.topics)
 const folder = options.folder ?? temporaryFolder('many-partitions')
 const TOPICS_AT_ONCE = 10
-const LONGEST_STEP_MS = 900_000
+const MAX_STEP_MS = 900_000
 const main = fileURLToPath(new URL('../dist/main.js', import.meta.url))
 
 class Nodes {
@@ -71,7 +71,7 @@ class Nodes {
   }
 
   async until(isReached: (view: NodeView) => boolean): Promise<ClusterStatus> {
-    const deadlineMs = performance.now() + LONGEST_STEP_MS
+    const deadlineMs = performance.now() + MAX_STEP_MS
     for (;;) {
       const status = await this.control.status()
       if (status.view !== undefined && isReached(status.view)) return status

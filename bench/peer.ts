@@ -7,20 +7,20 @@ export class Peer {
   readonly sentAt: number[] = []
   fetchOffset = 0
   readonly #socket: net.Socket
-  readonly #onAnswer: (peer: Peer, answer: Buffer) => void
-  /** Buffer for answers that need more than one read; reused. */
+  readonly #onResponse: (peer: Peer, response: Buffer) => void
+  /** Buffer for responses that need more than one read; reused. */
   #big: Buffer = nothing
   #bigFilled = 0
-  /** Length of the answer being received in `#big`, or 0. */
+  /** Length of the response being received in `#big`, or 0. */
   #bigSize = 0
   readonly #head = Buffer.alloc(4)
   #headFilled = 0
 
   private constructor(
     address: { host: string; port: number },
-    onAnswer: (peer: Peer, answer: Buffer) => void,
+    onResponse: (peer: Peer, response: Buffer) => void,
   ) {
-    this.#onAnswer = onAnswer
+    this.#onResponse = onResponse
     this.#socket = net.connect({
       ...address,
       onread: {
@@ -39,10 +39,10 @@ export class Peer {
   /** Connects to a server. `answer` is valid only during the callback: all connections of the process share one read buffer. */
   static connect(
     address: { host: string; port: number },
-    onAnswer: (peer: Peer, answer: Buffer) => void,
+    onResponse: (peer: Peer, response: Buffer) => void,
   ): Promise<Peer> {
     return new Promise((resolve, reject) => {
-      const peer = new Peer(address, onAnswer)
+      const peer = new Peer(address, onResponse)
       const socket = peer.#socket
       socket.once('error', reject)
       socket.once('connect', () => {
@@ -76,7 +76,7 @@ export class Peer {
       if (this.#headFilled === 0 && length - position >= 4) {
         const size = 4 + scratch.readInt32BE(position)
         if (size <= length - position) {
-          this.#onAnswer(this, scratch.subarray(position, position + size))
+          this.#onResponse(this, scratch.subarray(position, position + size))
           position += size
           continue
         }
@@ -84,7 +84,7 @@ export class Peer {
       this.#head[this.#headFilled++] = scratch[position++]!
       if (this.#headFilled < 4) continue
       this.#beginBig()
-      // The answer is incomplete, so the rest of this read belongs to it.
+      // The response is incomplete, so the rest of this read belongs to it.
       const taken = Math.min(this.#bigSize - 4, length - position)
       scratch.copy(this.#big, 4, position, position + taken)
       position += taken
@@ -103,21 +103,24 @@ export class Peer {
   #bigGrew(length: number): void {
     this.#bigFilled += length
     if (this.#bigFilled < this.#bigSize) return
-    const answer = this.#big.subarray(0, this.#bigSize)
+    const response = this.#big.subarray(0, this.#bigSize)
     this.#bigSize = 0
-    this.#onAnswer(this, answer)
+    this.#onResponse(this, response)
   }
 }
 
-/** Sends one request on a connection of its own, and returns the answer. */
-export async function ask(address: { host: string; port: number }, frame: Buffer): Promise<Buffer> {
-  let answered: (answer: Buffer) => void = () => {}
-  const answer = new Promise<Buffer>((resolve) => {
+/** Sends one request on a connection of its own, and returns the response. */
+export async function exchange(
+  address: { host: string; port: number },
+  frame: Buffer,
+): Promise<Buffer> {
+  let answered: (response: Buffer) => void = () => {}
+  const response = new Promise<Buffer>((resolve) => {
     answered = resolve
   })
   const peer = await Peer.connect(address, (_, bytes) => answered(Buffer.from(bytes)))
   peer.send(frame)
-  const bytes = await answer
+  const bytes = await response
   peer.close()
   return bytes
 }

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { apiVersionsFrame } from './frames.ts'
 import type { Load, Measured } from './load.ts'
 import { pause, residentMegabytes, temporaryFolder } from './measuring.ts'
-import { ask } from './peer.ts'
+import { exchange } from './peer.ts'
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 
@@ -26,7 +26,7 @@ export interface Server {
   /** 0 for a server that this process did not start. */
   readonly pid: number
   /** Resolves once the server has answered a request. */
-  answers(): Promise<void>
+  responses(): Promise<void>
   /** Stops the server and resolves to its exit code. */
   stop(): Promise<number | null>
 }
@@ -81,7 +81,7 @@ export function elsewhere(address: string): Server {
     host: host ?? '127.0.0.1',
     port: Number(port),
     pid: 0,
-    answers: () => answered(host ?? '127.0.0.1', Number(port)),
+    responses: () => answered(host ?? '127.0.0.1', Number(port)),
     stop: async () => 0,
   }
 }
@@ -91,7 +91,7 @@ function watched(child: ChildProcess, port: number, cleanUp: () => void): Server
     host: '127.0.0.1',
     port,
     pid: child.pid!,
-    answers: () => answered('127.0.0.1', port),
+    responses: () => answered('127.0.0.1', port),
     stop: async () => {
       await stopped(child)
       cleanUp()
@@ -101,7 +101,7 @@ function watched(child: ChildProcess, port: number, cleanUp: () => void): Server
 }
 
 async function answered(host: string, port: number): Promise<void> {
-  await ask({ host, port }, apiVersionsFrame())
+  await exchange({ host, port }, apiVersionsFrame())
 }
 
 /** Stops a process, unless it has already ended. */

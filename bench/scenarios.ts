@@ -65,7 +65,7 @@ function closed(
 
 const one = closed(1, 1, 1, 100)
 const tiny = closed(50, 1, 1, 100)
-/** Baseline of loads with a fixed rate. Between two requests the processor sleeps, and waking it takes as long as an answer. */
+/** Baseline of loads with a fixed rate. Between two requests the processor sleeps, and waking it takes as long as a response. */
 const oneAt = (rate: number): Work => ({
   kind: 'open',
   connections: 1,

@@ -61,7 +61,7 @@ async function timed(run: () => Promise<unknown>): Promise<number> {
 }
 
 async function prepare(admin: BrokerClient): Promise<string> {
-  await admin.ask('CreateTopics', 7, {
+  await admin.send('CreateTopics', 7, {
     topics: [
       {
         name: TOPIC,
@@ -77,7 +77,7 @@ async function prepare(admin: BrokerClient): Promise<string> {
   const reset = { name: 'share.auto.offset.reset', configOperation: 0, value: 'earliest' }
   // Each crash counts as a delivery: with the default of 5, some records would be archived.
   const limit = { name: 'share.delivery.count.limit', configOperation: 0, value: '10' }
-  await admin.ask('IncrementalAlterConfigs', 1, {
+  await admin.send('IncrementalAlterConfigs', 1, {
     resources: [{ resourceType: 32, resourceName: GROUP, configs: [reset, limit] }],
     validateOnly: false,
   })
@@ -91,9 +91,9 @@ async function prepare(admin: BrokerClient): Promise<string> {
   for (let sent = 0; sent < records / partitions; sent += RECORDS_PER_BATCH) {
     const partitionData = partitionsOf(batch).map((bytes, index) => ({ index, records: bytes }))
     const topicData = [{ name: TOPIC, partitionData }]
-    await admin.ask('Produce', 9, { transactionalId: null, acks: 1, timeoutMs: 30_000, topicData })
+    await admin.send('Produce', 9, { transactionalId: null, acks: 1, timeoutMs: 30_000, topicData })
   }
-  const { topics } = await admin.ask('Metadata', 12, { topics: [{ name: TOPIC }] })
+  const { topics } = await admin.send('Metadata', 12, { topics: [{ name: TOPIC }] })
   return topics[0]!.topicId!
 }
 
@@ -103,7 +103,7 @@ async function readPlainly(port: number, topicId: string): Promise<void> {
     partitionsOf(() => 0).map(async (_, partition) => {
       const client = await BrokerClient.connect(port)
       for (let offset = 0; offset < records / partitions; ) {
-        const answer = await client.ask('Fetch', 13, {
+        const response = await client.send('Fetch', 13, {
           maxWaitMs: 500,
           minBytes: 1,
           maxBytes: RECORDS_PER_BATCH * 5 * 115,
@@ -117,12 +117,12 @@ async function readPlainly(port: number, topicId: string): Promise<void> {
             },
           ],
         })
-        const bytes = Buffer.concat(answer.responses[0]?.partitions[0]?.records ?? [])
+        const bytes = Buffer.concat(response.responses[0]?.partitions[0]?.records ?? [])
         for (let at = 0; at < bytes.length; at += 12 + bytes.readInt32BE(at + 8)) {
           offset = Number(bytes.readBigInt64BE(at)) + bytes.readInt32BE(at + 23) + 1
         }
         const commit = { partitionIndex: partition, committedOffset: offset, committedMetadata: '' }
-        await client.ask('OffsetCommit', 8, {
+        await client.send('OffsetCommit', 8, {
           groupId: 'plain',
           generationIdOrMemberEpoch: -1,
           memberId: '',
@@ -150,7 +150,7 @@ async function work(
   while (count.acknowledged < records) {
     const client = await BrokerClient.connect(port)
     const memberId = Buffer.from(crypto.getRandomValues(new Uint8Array(16))).toString('base64url')
-    await client.ask('ShareGroupHeartbeat', 1, {
+    await client.send('ShareGroupHeartbeat', 1, {
       groupId: GROUP,
       memberId,
       memberEpoch: 0,
@@ -173,7 +173,7 @@ async function serve(
     acknowledgementBatches: [],
   }))
   for (let epoch = 0; count.acknowledged < records; epoch += 2) {
-    const { responses } = await client.ask('ShareFetch', 2, {
+    const { responses } = await client.send('ShareFetch', 2, {
       groupId: GROUP,
       memberId,
       shareSessionEpoch: epoch,
@@ -197,7 +197,7 @@ async function serve(
       count.crashes++
       return
     }
-    const answer = await client.ask('ShareAcknowledge', 2, {
+    const response = await client.send('ShareAcknowledge', 2, {
       groupId: GROUP,
       memberId,
       shareSessionEpoch: epoch + 1,
@@ -215,7 +215,7 @@ async function serve(
         },
       ],
     })
-    for (const { partitionIndex, errorCode } of answer.responses[0]?.partitions ?? []) {
+    for (const { partitionIndex, errorCode } of response.responses[0]?.partitions ?? []) {
       const { acquiredRecords } = held.find((one) => one.partitionIndex === partitionIndex)!
       if (errorCode !== 0) continue
       for (const { firstOffset, lastOffset } of acquiredRecords) {
@@ -228,7 +228,7 @@ async function serve(
 
 async function lagOf(admin: BrokerClient): Promise<number> {
   const groups = [{ groupId: GROUP, topics: null }]
-  const answer = await admin.ask('DescribeShareGroupOffsets', 1, { groups })
-  const found = answer.groups[0]?.topics[0]?.partitions ?? []
+  const response = await admin.send('DescribeShareGroupOffsets', 1, { groups })
+  const found = response.groups[0]?.topics[0]?.partitions ?? []
   return found.reduce((sum, { lag }) => sum + lag, 0)
 }

@@ -137,7 +137,7 @@ async function compareAll(): Promise<Comparison[]> {
   }
 }
 
-/** Measures the cost of syncing before the answer, on Ottla only. */
+/** Measures the cost of syncing before the response, on Ottla only. */
 async function durable(round: number): Promise<number> {
   const rates = { sync: 0, os: 0 }
   const order = round % 2 === 0 ? (['sync', 'os'] as const) : (['os', 'sync'] as const)

@@ -4,7 +4,7 @@ import { ErrorCode, errorName } from './generated/errors.ts'
 const USUAL_STACK_FRAMES = 10
 
 /**
- * An expected error with Kafka's error code. The room that detects the problem chooses the code; handlers do not
+ * An expected error with Kafka's error code. The module that detects the problem chooses the code; handlers do not
  * translate it. The error has a stack trace only with a raised limit (`node --stack-trace-limit=50`), because capturing
  * one costs six times as much as everything else, and a request may name a hundred thousand unknown items.
  */

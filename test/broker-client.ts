@@ -15,7 +15,7 @@ export class BrokerClient {
   }
 
   /** Sends the request at once. Answers arrive in the order of the requests. */
-  async ask<Name extends ApiName>(
+  async send<Name extends ApiName>(
     name: Name,
     version: number,
     draft: RequestDrafts[Name],
@@ -23,12 +23,12 @@ export class BrokerClient {
   ): Promise<Responses[Name]> {
     const index = this.#sent++
     this.#connection.send(requestFrame(name, version, index, draft, clientId))
-    await this.#connection.answers(index + 1)
-    const answer = this.#connection.frames[index]
-    if (answer === undefined) throw new Error(`${name} v${version}: the connection was closed`)
+    await this.#connection.responses(index + 1)
+    const response = this.#connection.frames[index]
+    if (response === undefined) throw new Error(`${name} v${version}: the connection was closed`)
     // Frees the response, which may be large.
     this.#connection.frames[index] = Buffer.alloc(0)
-    return responseIn(name, version, answer)
+    return responseIn(name, version, response)
   }
 
   close(): void {

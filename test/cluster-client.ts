@@ -1,5 +1,5 @@
 import { clientSettings } from '../src/client/client-settings.ts'
-import { Cluster } from '../src/client/kafka-client.ts'
+import { KafkaClient } from '../src/client/kafka-client.ts'
 import type { Clock } from '../src/env/env.ts'
 import { NodeClock } from '../src/env/node/clock.ts'
 import { readConfigFile } from '../src/env/node/config-file.ts'
@@ -10,11 +10,11 @@ import { quietLogger } from '../src/env/quiet-logger.ts'
 /** Returns a client of the brokers at these addresses, for the caller to close. */
 export async function clusterClient(
   servers: string,
-  { clock = new NodeClock(), patienceMs = 5_000 }: { clock?: Clock; patienceMs?: number } = {},
-): Promise<Cluster> {
+  { clock = new NodeClock(), timeoutMs = 5_000 }: { clock?: Clock; timeoutMs?: number } = {},
+): Promise<KafkaClient> {
   const properties = new Map([['bootstrap.servers', servers]])
-  const options = { clientId: 'test', softwareVersion: '1', patienceMs }
-  return new Cluster({
+  const options = { clientId: 'test', softwareVersion: '1', timeoutMs }
+  return new KafkaClient({
     world: { clock, network: new NodeNetwork({ logger: quietLogger }), random: new NodeRandom() },
     settings: await clientSettings(properties, readConfigFile, options),
   })

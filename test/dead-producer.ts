@@ -18,15 +18,15 @@ interface Death extends TopicPartition {
 /** Writes a record in a transaction, and disconnects. Returns the producer's id. */
 export async function deadProducer(servers: string, death: Death): Promise<number> {
   const { transactionalId, topic, partition, timestampMs, isCoordinated } = death
-  const cluster = await clusterClient(servers, { patienceMs: 30_000 })
+  const cluster = await clusterClient(servers, { timeoutMs: 30_000 })
   try {
     // The first transactional id creates a topic, which may take a while.
-    const { coordinator, producerId, producerEpoch } = await cluster.patiently(async () => {
+    const { coordinator, producerId, producerEpoch } = await cluster.withRetries(async () => {
       const connection = await cluster.transactionCoordinator(transactionalId)
       const request = { transactionalId, transactionTimeoutMs: 600_000 }
-      const answer = await connection.request('InitProducerId', request)
-      accepted(answer)
-      return { coordinator: connection, ...answer }
+      const response = await connection.request('InitProducerId', request)
+      accepted(response)
+      return { coordinator: connection, ...response }
     })
     if (isCoordinated) {
       await coordinator.requestIn(3, 'AddPartitionsToTxn', {

@@ -90,7 +90,7 @@ export class RawClient {
     return this.frames.map((frame) => frame.readInt32BE(0))
   }
 
-  answers(count: number): Promise<void> {
+  responses(count: number): Promise<void> {
     return this.until(() => this.frames.length >= count || this.closed)
   }
 

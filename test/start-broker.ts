@@ -14,7 +14,7 @@ export interface TestBroker {
   /** Port of the first listener. */
   readonly port: number
   readonly ports: readonly number[]
-  readonly rooms: Broker['rooms']
+  readonly context: Broker['context']
   close(): Promise<void>
 }
 
@@ -42,7 +42,7 @@ export async function startTestBroker(
     host: '127.0.0.1',
     port: listener.port,
     ports: broker.listeners.map(({ port }) => port),
-    rooms: broker.rooms,
+    context: broker.context,
     close: () => broker.stop(),
   }
 }

@@ -7,7 +7,7 @@ import { MemoryDisk } from '../src/env/memory/memory-disk.ts'
 import { NodeClock } from '../src/env/node/clock.ts'
 import { NodeNetwork } from '../src/env/node/network.ts'
 import { NodeRandom } from '../src/env/node/random.ts'
-import { LivedClock } from '../src/env/pause-aware-clock.ts'
+import { PauseAwareClock } from '../src/env/pause-aware-clock.ts'
 import { quietLogger } from '../src/env/quiet-logger.ts'
 import { HOST } from './host.ts'
 
@@ -27,7 +27,7 @@ export async function startNode(
 ): Promise<Broker> {
   const broker = await Broker.start({
     env: {
-      clock: new LivedClock(new NodeClock()),
+      clock: new PauseAwareClock(new NodeClock()),
       random: new NodeRandom(),
       disk: new MemoryDisk(),
       network,

@@ -9,8 +9,8 @@ const directory = temporaryFolder('raw')
 process.on('exit', () => rmSync(directory, { recursive: true, force: true }))
 process.on('SIGTERM', () => process.exit(0))
 
-const answer = Buffer.alloc(60)
-answer.writeInt32BE(56, 0)
+const response = Buffer.alloc(60)
+response.writeInt32BE(56, 0)
 let files = 0
 
 sendPort(
@@ -32,7 +32,7 @@ sendPort(
         writeSync(file, bytes)
         size += bytes.length
       },
-      frame: () => socket.write(answer),
+      frame: () => socket.write(response),
     }
   }),
 )

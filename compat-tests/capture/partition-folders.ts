@@ -62,8 +62,8 @@ async function writeTransaction(text: string, committed: boolean): Promise<void>
     return (await client.findTransactionCoordinator(id)) === 0
   })
   const identity = await until('it knows the producer', async () => {
-    const answer = await client.takeOver(id, 60_000, undefined)
-    return answer.errorCode === 0 && answer
+    const response = await client.takeOver(id, 60_000, undefined)
+    return response.errorCode === 0 && response
   })
   const partition = { topic: COMPACTED, index: 0 }
   await until('it knows the partition', async () => {
@@ -87,8 +87,8 @@ async function writeTransaction(text: string, committed: boolean): Promise<void>
 async function recordsFrom(topic: string): Promise<Folder['records']> {
   const records: [number, string, string | null][] = []
   for (let offset = 0; ; ) {
-    const answer = await client.fetch({ topic, index: 0, offset }, 0)
-    const bytes = Buffer.concat(answer.records ?? [])
+    const response = await client.fetch({ topic, index: 0, offset }, 0)
+    const bytes = Buffer.concat(response.records ?? [])
     if (bytes.length === 0) return records
     for (let at = 0; at < bytes.length; at += sizeOf(bytes, at)) {
       const cursor = recordsOf(bytes, at, limits)

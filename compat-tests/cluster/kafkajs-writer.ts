@@ -1,5 +1,5 @@
 import { Kafka, logLevel, type Producer } from 'kafkajs'
-import { patienceMs, until } from '../servers/until.ts'
+import { timeoutMs, until } from '../servers/until.ts'
 
 const PARTITIONS = [0, 1, 2]
 const END = 'end'
@@ -34,7 +34,7 @@ export class KafkajsWriter {
     const numPartitions = PARTITIONS.length
     await admin.createTopics({
       waitForLeaders: true,
-      timeout: patienceMs,
+      timeout: timeoutMs,
       topics: [{ topic: this.#topic, numPartitions, replicationFactor: 3 }],
     })
     await admin.disconnect()

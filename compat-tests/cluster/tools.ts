@@ -50,9 +50,9 @@ export class Tools {
       tool === 'kafka-cluster'
         ? [first, ...this.#bootstrap, ...rest]
         : [...this.#bootstrap, ...parameters]
-    const answer = new Promise<string>((resolve) => this.#waiting.push(resolve))
+    const response = new Promise<string>((resolve) => this.#waiting.push(resolve))
     this.#child.stdin?.write(`${[mainClasses[tool], ...words].join('\t')}\n`)
-    const line = await within(`${tool} ${parameters.join(' ')} ends`, answer)
+    const line = await within(`${tool} ${parameters.join(' ')} ends`, response)
     const [code, printed = ''] = line.split(' ')
     return { code: Number(code), printed: Buffer.from(printed, 'base64').toString() }
   }

@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline'
 import { check, isLine, print } from '../runner/check.ts'
 import { clientJars, compatFolder, kafkaVersion } from '../runner/toolchains.ts'
 import { startCluster } from '../servers/cluster.ts'
-import { patienceMs, until } from '../servers/until.ts'
+import { timeoutMs, until } from '../servers/until.ts'
 import { KafkajsWriter } from './kafkajs-writer.ts'
 
 // Runs transactions of kafkajs and the Java client while each node fails once: it is killed, or it is suspended and resumes while
@@ -57,7 +57,7 @@ try {
     const goOn = async (why: string, clients: readonly { readonly committed: number }[]) => {
       const wanted = clients.map(({ committed }) => committed + STEP)
       const areThere = () => clients.every(({ committed }, index) => committed >= wanted[index]!)
-      await until(`all clients commit ${why}`, areThere, 5 * patienceMs)
+      await until(`all clients commit ${why}`, areThere, 5 * timeoutMs)
     }
     await goOn('at first', [java, kafkajs])
     for (const { id, process } of cluster.nodes) {

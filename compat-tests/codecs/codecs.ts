@@ -70,8 +70,8 @@ await check('compression', 'malformed batches are refused, and unusual ones take
   try {
     for (const { name, batch, offsets } of compressedCases()) {
       const topicData = [{ name: 'cases', partitionData: [{ index: 0, records: batch }] }]
-      const answer = await client.ask('Produce', 9, { acks: 1, timeoutMs: 30_000, topicData })
-      equal(answer.responses[0]?.partitionResponses[0]?.errorCode === 0, offsets > 0, name)
+      const response = await client.send('Produce', 9, { acks: 1, timeoutMs: 30_000, topicData })
+      equal(response.responses[0]?.partitionResponses[0]?.errorCode === 0, offsets > 0, name)
     }
   } finally {
     client.close()

@@ -80,6 +80,9 @@ export async function read(broker: string, topic: string): Promise<void> {
 /** Registers a schema, the first one, for the topic `orders`. */
 export async function registerSchema(registry: string): Promise<void> {
   const body = JSON.stringify({ schema: '"string"' })
-  const answer = await fetch(`${registry}/subjects/orders-value/versions`, { method: 'POST', body })
-  match(await answer.text(), /^\{"id":1,/)
+  const response = await fetch(`${registry}/subjects/orders-value/versions`, {
+    method: 'POST',
+    body,
+  })
+  match(await response.text(), /^\{"id":1,/)
 }

@@ -11,7 +11,7 @@ import {
 } from 'kafkajs'
 import { describe, expect, inject, it } from 'vitest'
 import { isSecured, nodeCount } from '../servers/nodes.ts'
-import { patienceMs, until } from '../servers/until.ts'
+import { timeoutMs, until } from '../servers/until.ts'
 import { createTopic, fresh, newKafka, openAdmin, openConsumer, openProducer } from './clients.ts'
 import { listen, numbered, readFromBeginning } from './inbox.ts'
 
@@ -54,7 +54,7 @@ describe('admin: topics', () => {
     const admin = await openAdmin()
     const topic = fresh('created')
     const topics = [{ topic, numPartitions: 3, replicationFactor: 1 }]
-    const request = { timeout: patienceMs, topics }
+    const request = { timeout: timeoutMs, topics }
     expect(await admin.createTopics(request)).toBe(true)
     expect(await admin.createTopics(request)).toBe(false)
     expect(await admin.listTopics()).toContain(topic)
@@ -70,7 +70,7 @@ describe('admin: topics', () => {
   it('createTopics uses the default numbers of partitions and replicas', async () => {
     const admin = await openAdmin()
     const topic = fresh('defaults')
-    await admin.createTopics({ timeout: patienceMs, topics: [{ topic }] })
+    await admin.createTopics({ timeout: timeoutMs, topics: [{ topic }] })
     const partitions = await partitionsOf(admin, topic)
     expect(partitions).toHaveLength(1)
     expect(partitions[0]?.replicas).toHaveLength(1)
@@ -85,7 +85,7 @@ describe('admin: topics', () => {
       { partition: 0, replicas: [nodeId] },
       { partition: 1, replicas: [nodeId] },
     ]
-    await admin.createTopics({ timeout: patienceMs, topics: [{ topic, replicaAssignment }] })
+    await admin.createTopics({ timeout: timeoutMs, topics: [{ topic, replicaAssignment }] })
     expect(await partitionsOf(admin, topic)).toHaveLength(2)
   })
 
@@ -136,7 +136,7 @@ describe('admin: topics', () => {
     const admin = await impatientAdmin()
     const topic = fresh('good')
     const topics = [{ topic }, { topic: fresh('bad'), numPartitions: 0 }]
-    await expect(admin.createTopics({ timeout: patienceMs, topics })).rejects.toThrow()
+    await expect(admin.createTopics({ timeout: timeoutMs, topics })).rejects.toThrow()
     expect(await admin.listTopics()).toContain(topic)
   })
 
@@ -165,7 +165,7 @@ describe('admin: topics', () => {
   it('createPartitions grows a topic, and refuses to shrink it', async () => {
     const admin = await impatientAdmin()
     const topic = await topicWith(numbered(4), 2)
-    await admin.createPartitions({ timeout: patienceMs, topicPartitions: [{ topic, count: 5 }] })
+    await admin.createPartitions({ timeout: timeoutMs, topicPartitions: [{ topic, count: 5 }] })
     await until('five', async () => (await partitionsOf(admin, topic)).length === 5)
     await expect(
       admin.createPartitions({ topicPartitions: [{ topic, count: 3 }] }),

@@ -11,7 +11,7 @@ import {
 } from 'kafkajs'
 import { inject, onTestFinished } from 'vitest'
 import { accessProfile } from '../servers/nodes.ts'
-import { patienceMs, within } from '../servers/until.ts'
+import { timeoutMs, within } from '../servers/until.ts'
 
 /**
  * Returns a stock kafkajs client for the shared broker or for `brokers`, without logging and with long timeouts for slow
@@ -22,7 +22,7 @@ export function newKafka(options: Partial<KafkaConfig> = {}): Kafka {
     clientId: 'compat',
     brokers: [inject('address')],
     logLevel: logLevel.NOTHING,
-    connectionTimeout: patienceMs,
+    connectionTimeout: timeoutMs,
     retry: { initialRetryTime: 50, maxRetryTime: 1_000, retries: 30 },
     ...accessProfile()?.kafkajs,
     ...options,
@@ -83,7 +83,7 @@ export async function createTopic(
   try {
     await admin.createTopics({
       waitForLeaders: true,
-      timeout: patienceMs,
+      timeout: timeoutMs,
       topics: [
         {
           topic,

@@ -9,7 +9,7 @@ import {
   PartitionAssigners,
 } from 'kafkajs'
 import { describe, expect, inject, it, onTestFinished } from 'vitest'
-import { patienceMs, until } from '../servers/until.ts'
+import { timeoutMs, until } from '../servers/until.ts'
 import { createTopic, fresh, openAdmin, openConsumer, openProducer } from './clients.ts'
 import { Inbox, listen, numbered } from './inbox.ts'
 
@@ -207,7 +207,7 @@ describe('groups', () => {
     const { membership, inbox } = await join(fresh('group'), [topic], { metadataMaxAge: 300 })
     expect(membership.partitions(topic)).toEqual([0])
     const admin = await openAdmin()
-    await admin.createPartitions({ timeout: patienceMs, topicPartitions: [{ topic, count: 3 }] })
+    await admin.createPartitions({ timeout: timeoutMs, topicPartitions: [{ topic, count: 3 }] })
     await until('three partitions', () => membership.partitions(topic).length === 3)
     const producer = await openProducer()
     await producer.send({ topic, messages: [{ value: 'new partition', partition: 2 }] })

@@ -58,11 +58,11 @@ describe('idempotence', () => {
     const producer = await openProducer(idempotent, proxy.kafka())
     await producer.send({ topic, messages: [{ value: 'before' }] })
     for (const round of [1, 2, 3]) {
-      proxy.loseNextAnswerTo(produceKey)
+      proxy.loseNextResponseTo(produceKey)
       await producer.send({ topic, messages: [{ value: `lost-${round}` }] })
     }
     await producer.send({ topic, messages: [{ value: 'after' }] })
-    expect(proxy.answersLost).toBe(3)
+    expect(proxy.responsesLost).toBe(3)
     const deliveries = await readFromBeginning(topic, 5)
     expect(deliveries.map(({ value }) => value?.toString())).toEqual([
       'before',
@@ -81,7 +81,7 @@ describe('idempotence', () => {
     await proxy.listen()
     const producer = await openProducer({}, proxy.kafka())
     await producer.send({ topic, messages: [{ value: 'before' }] })
-    proxy.loseNextAnswerTo(produceKey)
+    proxy.loseNextResponseTo(produceKey)
     await producer.send({ topic, messages: [{ value: 'twice' }] })
     const deliveries = await readFromBeginning(topic, 3)
     expect(deliveries.map(({ value }) => value?.toString())).toEqual(['before', 'twice', 'twice'])

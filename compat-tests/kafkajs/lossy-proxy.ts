@@ -12,8 +12,8 @@ export class LossyProxy {
   /** Ports of the proxy, by the port of the broker behind them. */
   private readonly ports = new Map<number, number>()
   /** API key of the request whose next response is dropped; undefined for none. */
-  private loseAnswerTo: number | undefined
-  answersLost = 0
+  private loseResponseTo: number | undefined
+  responsesLost = 0
 
   async listen(): Promise<void> {
     const { brokers } = await (await openAdmin()).describeCluster()
@@ -39,8 +39,8 @@ export class LossyProxy {
     return newKafka({ socketFactory: this.socketFactory })
   }
 
-  loseNextAnswerTo(apiKey: number): void {
-    this.loseAnswerTo = apiKey
+  loseNextResponseTo(apiKey: number): void {
+    this.loseResponseTo = apiKey
   }
 
   private join(client: Socket, broker: Socket): void {
@@ -59,15 +59,15 @@ export class LossyProxy {
     }
     client.on('data', (bytes) => {
       // kafkajs sends each request in one write; its API key is the int16 after the length.
-      if (bytes.length > 6 && bytes.readInt16BE(4) === this.loseAnswerTo) {
-        this.loseAnswerTo = undefined
+      if (bytes.length > 6 && bytes.readInt16BE(4) === this.loseResponseTo) {
+        this.loseResponseTo = undefined
         victim = true
       }
       broker.write(bytes)
     })
     broker.on('data', (bytes) => {
       if (victim) {
-        this.answersLost += 1
+        this.responsesLost += 1
         end()
       } else {
         client.write(bytes)

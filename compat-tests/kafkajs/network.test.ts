@@ -115,10 +115,10 @@ describe('network', () => {
     const [busy, quiet] = [await createTopic(), await createTopic()]
     await listen(await openConsumer({ maxWaitTimeInMs: 5_000 }), { topics: [quiet] })
     const producer = await openProducer({ maxInFlightRequests: 5 })
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       numbered(100).map((value) => producer.send({ topic: busy, messages: [{ value }] })),
     )
-    const offsets = answers.map(([answer]) => Number(answer?.baseOffset))
+    const offsets = responses.map(([response]) => Number(response?.baseOffset))
     expect(new Set(offsets).size).toBe(100)
   })
 
@@ -131,10 +131,10 @@ describe('network', () => {
     const values = numbered(300)
     for (const [index, value] of values.entries()) {
       await producer.send({ topic, messages: [{ value }] })
-      if (index % 100 === 50) proxy.loseNextAnswerTo(1)
+      if (index % 100 === 50) proxy.loseNextResponseTo(1)
     }
     await inbox.holdsAll(values)
-    await until('a connection was cut', () => proxy.answersLost > 0)
+    await until('a connection was cut', () => proxy.responsesLost > 0)
     expect(inbox.values).toEqual(values)
   })
 
@@ -143,10 +143,10 @@ describe('network', () => {
     const groupId = fresh('group')
     const proxy = new LossyProxy()
     await proxy.listen()
-    proxy.loseNextAnswerTo(11)
+    proxy.loseNextResponseTo(11)
     const unlucky = await openConsumer({ groupId, sessionTimeout: 2_000 }, proxy.kafka())
     const inbox = await listen(unlucky, { topics: [topic] })
-    expect(proxy.answersLost).toBe(1)
+    expect(proxy.responsesLost).toBe(1)
     const producer = await openProducer()
     await producer.send({ topic, messages: [{ value: 'all is well', partition: 1 }] })
     await inbox.holdsAll(['all is well'])

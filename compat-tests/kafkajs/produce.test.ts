@@ -17,12 +17,17 @@ describe('produce', () => {
   it('acks=-1 returns partition and base offset, and the records are readable', async () => {
     const topic = await createTopic()
     const producer = await openProducer()
-    const [answer] = await producer.send({
+    const [response] = await producer.send({
       topic,
       acks: -1,
       messages: [{ value: 'a' }, { value: 'b' }],
     })
-    expect(answer).toMatchObject({ topicName: topic, partition: 0, errorCode: 0, baseOffset: '0' })
+    expect(response).toMatchObject({
+      topicName: topic,
+      partition: 0,
+      errorCode: 0,
+      baseOffset: '0',
+    })
     const deliveries = await readFromBeginning(topic, 2)
     expect(deliveries.map(({ value }) => value?.toString())).toEqual(['a', 'b'])
   })
@@ -30,8 +35,8 @@ describe('produce', () => {
   it('acks=1 returns the base offset', async () => {
     const topic = await createTopic()
     const producer = await openProducer()
-    const [answer] = await producer.send({ topic, acks: 1, messages: [{ value: 'a' }] })
-    expect(answer).toMatchObject({ errorCode: 0, baseOffset: '0' })
+    const [response] = await producer.send({ topic, acks: 1, messages: [{ value: 'a' }] })
+    expect(response).toMatchObject({ errorCode: 0, baseOffset: '0' })
   })
 
   it('the end offset includes a record as soon as acks=1 is acknowledged', async () => {
@@ -50,8 +55,8 @@ describe('produce', () => {
     for (const value of numbered(20)) {
       await producer.send({ topic, acks: 0, messages: [{ value }] })
     }
-    const [answer] = await producer.send({ topic, acks: -1, messages: [{ value: 'last' }] })
-    expect(answer?.baseOffset).toBe('20')
+    const [response] = await producer.send({ topic, acks: -1, messages: [{ value: 'last' }] })
+    expect(response?.baseOffset).toBe('20')
     const deliveries = await readFromBeginning(topic, 21)
     expect(deliveries.map(({ value }) => value?.toString())).toEqual([...numbered(20), 'last'])
   })
@@ -70,8 +75,8 @@ describe('produce', () => {
   it('logAppendTime is -1 and the log start offset is 0 for a topic with create time', async () => {
     const topic = await createTopic()
     const producer = await openProducer()
-    const [answer] = await producer.send({ topic, messages: [{ value: 'a' }] })
-    expect(answer).toMatchObject({ logAppendTime: '-1', logStartOffset: '0' })
+    const [response] = await producer.send({ topic, messages: [{ value: 'a' }] })
+    expect(response).toMatchObject({ logAppendTime: '-1', logStartOffset: '0' })
   })
 
   it('keys and values: text, bytes, unicode, empty and null come back as sent', async () => {
@@ -131,10 +136,10 @@ describe('produce', () => {
     const topic = await createTopic()
     const producer = await openProducer()
     const values = numbered(300)
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       values.map((value) => producer.send({ topic, messages: [{ value }] })),
     )
-    const offsets = answers.map(([answer]) => Number(answer?.baseOffset))
+    const offsets = responses.map(([response]) => Number(response?.baseOffset))
     expect([...offsets].sort((a, b) => a - b)).toEqual(values.map((_, index) => index))
     const deliveries = await readFromBeginning(topic, values.length)
     for (const [index, offset] of offsets.entries()) {
@@ -151,7 +156,7 @@ describe('produce', () => {
   it('sendBatch writes several topics and partitions in one call and answers for each', async () => {
     const topics = [await createTopic({ partitions: 2 }), await createTopic({ partitions: 3 })]
     const producer = await openProducer()
-    const answers = await producer.sendBatch({
+    const responses = await producer.sendBatch({
       topicMessages: topics.map((topic, index) => ({
         topic,
         messages: Array.from({ length: index + 2 }, (_, partition) => ({
@@ -161,7 +166,7 @@ describe('produce', () => {
       })),
     })
     expect(
-      answers
+      responses
         .map(({ topicName, partition, baseOffset }) => [topicName, partition, baseOffset].join(' '))
         .sort(),
     ).toEqual(
@@ -248,8 +253,8 @@ describe('produce', () => {
   it('min.insync.replicas above the number of replicas does not block writes', async () => {
     const topic = await createTopic({ config: { 'min.insync.replicas': '2' } })
     const producer = await openProducer({}, impatient())
-    const [answer] = await producer.send({ topic, acks: -1, messages: [{ value: 'a' }] })
-    expect(answer).toMatchObject({ errorCode: 0, baseOffset: '0' })
+    const [response] = await producer.send({ topic, acks: -1, messages: [{ value: 'a' }] })
+    expect(response).toMatchObject({ errorCode: 0, baseOffset: '0' })
   })
 
   it('a compacted topic refuses records without a key', async () => {
@@ -258,8 +263,8 @@ describe('produce', () => {
     await expect(producer.send({ topic, messages: [{ value: 'no key' }] })).rejects.toMatchObject({
       type: 'INVALID_RECORD',
     })
-    const [answer] = await producer.send({ topic, messages: [{ key: 'k', value: 'v' }] })
-    expect(answer?.baseOffset).toBe('0')
+    const [response] = await producer.send({ topic, messages: [{ key: 'k', value: 'v' }] })
+    expect(response?.baseOffset).toBe('0')
   })
 })
 
@@ -279,8 +284,8 @@ describe('produce: size limits', () => {
     await expect(
       producer.send({ topic, messages: [{ value: Buffer.alloc(1_048_588, 'x') }] }),
     ).rejects.toMatchObject({ type: 'MESSAGE_TOO_LARGE' })
-    const [answer] = await producer.send({ topic, messages: [{ value: 'small' }] })
-    expect(answer?.baseOffset).toBe('0')
+    const [response] = await producer.send({ topic, messages: [{ value: 'small' }] })
+    expect(response?.baseOffset).toBe('0')
   })
 
   it('a lower max.message.bytes of a topic applies', async () => {
@@ -289,8 +294,8 @@ describe('produce: size limits', () => {
     await expect(
       producer.send({ topic, messages: [{ value: Buffer.alloc(1_001) }] }),
     ).rejects.toMatchObject({ type: 'MESSAGE_TOO_LARGE' })
-    const [answer] = await producer.send({ topic, messages: [{ value: Buffer.alloc(800) }] })
-    expect(answer?.errorCode).toBe(0)
+    const [response] = await producer.send({ topic, messages: [{ value: Buffer.alloc(800) }] })
+    expect(response?.errorCode).toBe(0)
   })
 
   it('a higher max.message.bytes of a topic allows messages of many megabytes', async () => {
@@ -322,12 +327,12 @@ describe('produce: timestamps', () => {
     const topic = await createTopic({ config: { 'message.timestamp.type': 'LogAppendTime' } })
     const producer = await openProducer()
     const before = Date.now()
-    const [answer] = await producer.send({ topic, messages: [{ value: 'a', timestamp: '1000' }] })
+    const [response] = await producer.send({ topic, messages: [{ value: 'a', timestamp: '1000' }] })
     const after = Date.now()
-    expect(Number(answer?.logAppendTime)).toBeGreaterThanOrEqual(before)
-    expect(Number(answer?.logAppendTime)).toBeLessThanOrEqual(after)
+    expect(Number(response?.logAppendTime)).toBeGreaterThanOrEqual(before)
+    expect(Number(response?.logAppendTime)).toBeLessThanOrEqual(after)
     const [delivery] = await readFromBeginning(topic, 1)
-    expect(delivery?.timestamp).toBe(answer?.logAppendTime)
+    expect(delivery?.timestamp).toBe(response?.logAppendTime)
   })
 
   it('a timestamp outside the allowed distance is refused', async () => {
@@ -339,7 +344,7 @@ describe('produce: timestamps', () => {
     await expect(
       producer.send({ topic, messages: [{ value: 'a', timestamp: tooOld }] }),
     ).rejects.toMatchObject({ type: 'INVALID_TIMESTAMP' })
-    const [answer] = await producer.send({ topic, messages: [{ value: 'now' }] })
-    expect(answer?.baseOffset).toBe('0')
+    const [response] = await producer.send({ topic, messages: [{ value: 'now' }] })
+    expect(response?.baseOffset).toBe('0')
   })
 })

@@ -113,8 +113,8 @@ describe('restart', () => {
         while (going) {
           const value = `value-${sent}`
           sent += 1
-          const [answer] = await producer.send({ topic, acks: -1, messages: [{ value }] })
-          acknowledged.push({ value, offset: Number(answer?.baseOffset) })
+          const [response] = await producer.send({ topic, acks: -1, messages: [{ value }] })
+          acknowledged.push({ value, offset: Number(response?.baseOffset) })
         }
       })()
       for (const _ of [1, 2]) {

@@ -74,7 +74,7 @@ async function runSuite(suite: Suite, program: Program): Promise<SuiteResult> {
     logFile.write(bytes)
     complaints = (complaints + bytes).slice(-2_000)
   })
-  // A suite that has ended does not read the answer to its request.
+  // A suite that has ended does not read the response to its request.
   child.stdin.on('error', () => child.stdin.destroy())
   createInterface({ input: child.stdout }).on('line', (text) => {
     logFile.write(`${text}\n`)

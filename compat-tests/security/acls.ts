@@ -10,7 +10,7 @@ import { BrokerProcess } from '../servers/broker-process.ts'
 import { ottlaMain, startOrCleanUp } from '../servers/ottla.ts'
 import { freePort } from '../servers/readiness.ts'
 import { testSettings } from '../servers/server.ts'
-import { patienceMs, within } from '../servers/until.ts'
+import { timeoutMs, within } from '../servers/until.ts'
 
 /** Tests Kafka's ACL tool, and kafkajs with the permissions that it grants, over SASL_PLAINTEXT. */
 export async function checkAcls(): Promise<void> {
@@ -61,7 +61,7 @@ sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule require
       brokers: [address],
       sasl: { mechanism: 'plain', username, password: `${username}-secret` },
       logLevel: logLevel.NOTHING,
-      connectionTimeout: patienceMs,
+      connectionTimeout: timeoutMs,
       retry: { retries: 2 },
     })
   const send = async (username: string) => {
@@ -81,7 +81,7 @@ sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule require
   await check('security', 'without ACLs, kafkajs cannot write and sees no topics', async () => {
     const admin = clientOf('root').admin()
     await admin.connect()
-    await admin.createTopics({ timeout: patienceMs, topics: [{ topic: 'orders' }] })
+    await admin.createTopics({ timeout: timeoutMs, topics: [{ topic: 'orders' }] })
     await admin.disconnect()
     await rejects(send('ann'), /authoriz/i)
     const seeing = clientOf('ann').admin()

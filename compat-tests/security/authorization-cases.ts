@@ -11,7 +11,7 @@ const GROUP = 'g'
 const TRANSACTION = 'x'
 const NO_ID = 'AAAAAAAAAAAAAAAAAAAAAA'
 
-function ask<Name extends ApiName>(name: Name, request: RequestDrafts[Name]): AuthorizationCase {
+function send<Name extends ApiName>(name: Name, request: RequestDrafts[Name]): AuthorizationCase {
   return { name, request }
 }
 
@@ -23,31 +23,31 @@ const group = { resourceType: 32, resourceName: GROUP }
 const retention = [{ name: 'retention.ms', value: '1000' }]
 
 export const authorizationCases: readonly AuthorizationCase[] = [
-  ask('Produce', {
+  send('Produce', {
     acks: 1,
     timeoutMs: 1000,
     topicData: [{ name: TOPIC, partitionData: [{ index: 0, records: Buffer.alloc(0) }] }],
   }),
-  ask('Produce', {
+  send('Produce', {
     transactionalId: TRANSACTION,
     acks: 1,
     timeoutMs: 1000,
     topicData: [{ name: TOPIC, partitionData: [{ index: 0, records: Buffer.alloc(0) }] }],
   }),
-  ask('Fetch', {
+  send('Fetch', {
     maxWaitMs: 0,
     minBytes: 0,
     topics: [
       { topic: TOPIC, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 100 }] },
     ],
   }),
-  ask('ListOffsets', {
+  send('ListOffsets', {
     replicaId: -1,
     topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, timestamp: -1 }] }],
   }),
-  ask('Metadata', { topics: [{ name: TOPIC, topicId: NO_ID }], allowAutoTopicCreation: false }),
-  ask('Metadata', { topics: null, allowAutoTopicCreation: false }),
-  ask('OffsetCommit', {
+  send('Metadata', { topics: [{ name: TOPIC, topicId: NO_ID }], allowAutoTopicCreation: false }),
+  send('Metadata', { topics: null, allowAutoTopicCreation: false }),
+  send('OffsetCommit', {
     ...{ groupId: GROUP, generationIdOrMemberEpoch: -1, memberId: '' },
     topics: [
       {
@@ -56,50 +56,50 @@ export const authorizationCases: readonly AuthorizationCase[] = [
       },
     ],
   }),
-  ask('OffsetFetch', {
+  send('OffsetFetch', {
     groups: [{ groupId: GROUP, topics: [{ name: TOPIC, partitionIndexes: [0] }] }],
   }),
-  ask('FindCoordinator', { keyType: 0, coordinatorKeys: [GROUP] }),
-  ask('FindCoordinator', { keyType: 1, coordinatorKeys: [TRANSACTION] }),
+  send('FindCoordinator', { keyType: 0, coordinatorKeys: [GROUP] }),
+  send('FindCoordinator', { keyType: 1, coordinatorKeys: [TRANSACTION] }),
   // The session timeout is too short, so that no member joins.
-  ask('JoinGroup', {
+  send('JoinGroup', {
     ...{ groupId: GROUP, sessionTimeoutMs: 1, rebalanceTimeoutMs: 1, memberId: '' },
     ...{ protocolType: 'consumer', protocols: [{ name: 'range', metadata: Buffer.alloc(0) }] },
   }),
-  ask('SyncGroup', {
+  send('SyncGroup', {
     ...member,
     ...{ protocolType: 'consumer', protocolName: 'range', assignments: [] },
   }),
-  ask('Heartbeat', member),
-  ask('LeaveGroup', { groupId: GROUP, members: [{ memberId: 'nobody', groupInstanceId: null }] }),
-  ask('DescribeGroups', { groups: [GROUP], includeAuthorizedOperations: true }),
-  ask('ListGroups', {}),
-  ask('DeleteGroups', { groupsNames: ['gone'] }),
-  ask('OffsetDelete', {
+  send('Heartbeat', member),
+  send('LeaveGroup', { groupId: GROUP, members: [{ memberId: 'nobody', groupInstanceId: null }] }),
+  send('DescribeGroups', { groups: [GROUP], includeAuthorizedOperations: true }),
+  send('ListGroups', {}),
+  send('DeleteGroups', { groupsNames: ['gone'] }),
+  send('OffsetDelete', {
     groupId: GROUP,
     topics: [{ name: TOPIC, partitions: [{ partitionIndex: 7 }] }],
   }),
-  ask('ConsumerGroupDescribe', { groupIds: [GROUP], includeAuthorizedOperations: true }),
-  ask('CreateTopics', {
+  send('ConsumerGroupDescribe', { groupIds: [GROUP], includeAuthorizedOperations: true }),
+  send('CreateTopics', {
     topics: [{ name: 'new', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
     timeoutMs: 1000,
     validateOnly: true,
   }),
-  ask('DeleteTopics', { topics: [{ name: 'gone', topicId: NO_ID }], timeoutMs: 1000 }),
-  ask('DeleteRecords', {
+  send('DeleteTopics', { topics: [{ name: 'gone', topicId: NO_ID }], timeoutMs: 1000 }),
+  send('DeleteRecords', {
     topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, offset: 0 }] }],
     timeoutMs: 1000,
   }),
-  ask('CreatePartitions', {
+  send('CreatePartitions', {
     topics: [{ name: TOPIC, count: 2, assignments: null }],
     timeoutMs: 1000,
     validateOnly: true,
   }),
-  ask('InitProducerId', { transactionalId: null, transactionTimeoutMs: 1000 }),
-  ask('InitProducerId', { transactionalId: TRANSACTION, transactionTimeoutMs: 0 }),
-  ask('AddOffsetsToTxn', { transactionalId: TRANSACTION, ...producer, groupId: GROUP }),
-  ask('EndTxn', { transactionalId: TRANSACTION, ...producer, committed: true }),
-  ask('TxnOffsetCommit', {
+  send('InitProducerId', { transactionalId: null, transactionTimeoutMs: 1000 }),
+  send('InitProducerId', { transactionalId: TRANSACTION, transactionTimeoutMs: 0 }),
+  send('AddOffsetsToTxn', { transactionalId: TRANSACTION, ...producer, groupId: GROUP }),
+  send('EndTxn', { transactionalId: TRANSACTION, ...producer, committed: true }),
+  send('TxnOffsetCommit', {
     ...{ transactionalId: TRANSACTION, groupId: GROUP, ...producer },
     topics: [
       {
@@ -108,53 +108,56 @@ export const authorizationCases: readonly AuthorizationCase[] = [
       },
     ],
   }),
-  ask('OffsetForLeaderEpoch', {
+  send('OffsetForLeaderEpoch', {
     topics: [{ topic: TOPIC, partitions: [{ partition: 0, leaderEpoch: 0 }] }],
   }),
-  ask('DescribeConfigs', {
+  send('DescribeConfigs', {
     resources: [config, broker, group].map((each) => ({ ...each, configurationKeys: ['none'] })),
   }),
-  ask('AlterConfigs', {
+  send('AlterConfigs', {
     resources: [config, broker].map((each) => ({ ...each, configs: retention })),
     validateOnly: true,
   }),
-  ask('IncrementalAlterConfigs', {
+  send('IncrementalAlterConfigs', {
     resources: [config, broker].map((each) => ({
       ...each,
       configs: retention.map((entry) => ({ ...entry, configOperation: 0 })),
     })),
     validateOnly: true,
   }),
-  ask('DescribeLogDirs', { topics: [] }),
-  ask('AlterPartitionReassignments', { timeoutMs: 1000, topics: [] }),
-  ask('ListPartitionReassignments', { timeoutMs: 1000, topics: [] }),
-  ask('ElectLeaders', { electionType: 0, topicPartitions: [], timeoutMs: 1000 }),
-  ask('UpdateFeatures', { timeoutMs: 1000, featureUpdates: [], validateOnly: true }),
-  ask('UnregisterBroker', { brokerId: 99 }),
-  ask('DescribeAcls', {
+  send('DescribeLogDirs', { topics: [] }),
+  send('AlterPartitionReassignments', { timeoutMs: 1000, topics: [] }),
+  send('ListPartitionReassignments', { timeoutMs: 1000, topics: [] }),
+  send('ElectLeaders', { electionType: 0, topicPartitions: [], timeoutMs: 1000 }),
+  send('UpdateFeatures', { timeoutMs: 1000, featureUpdates: [], validateOnly: true }),
+  send('UnregisterBroker', { brokerId: 99 }),
+  send('DescribeAcls', {
     ...{ resourceTypeFilter: 2, resourceNameFilter: 'none', patternTypeFilter: 3 },
     ...{ principalFilter: null, hostFilter: null, operation: 1, permissionType: 1 },
   }),
-  ask('CreateAcls', { creations: [] }),
-  ask('DeleteAcls', { filters: [] }),
-  ask('DescribeUserScramCredentials', { users: [] }),
-  ask('AlterUserScramCredentials', { deletions: [{ name: 'gone', mechanism: 1 }], upsertions: [] }),
-  ask('DescribeClientQuotas', { components: [], strict: false }),
-  ask('AlterClientQuotas', {
+  send('CreateAcls', { creations: [] }),
+  send('DeleteAcls', { filters: [] }),
+  send('DescribeUserScramCredentials', { users: [] }),
+  send('AlterUserScramCredentials', {
+    deletions: [{ name: 'gone', mechanism: 1 }],
+    upsertions: [],
+  }),
+  send('DescribeClientQuotas', { components: [], strict: false }),
+  send('AlterClientQuotas', {
     entries: [{ entity: [{ entityType: 'user', entityName: 'gone' }], ops: [] }],
     validateOnly: true,
   }),
-  ask('DescribeCluster', { includeClusterAuthorizedOperations: true }),
-  ask('DescribeProducers', { topics: [{ name: TOPIC, partitionIndexes: [0] }] }),
-  ask('DescribeTransactions', { transactionalIds: [TRANSACTION] }),
-  ask('ListTransactions', { stateFilters: [], producerIdFilters: [] }),
-  ask('ListConfigResources', {}),
-  ask('DescribeTopicPartitions', {
+  send('DescribeCluster', { includeClusterAuthorizedOperations: true }),
+  send('DescribeProducers', { topics: [{ name: TOPIC, partitionIndexes: [0] }] }),
+  send('DescribeTransactions', { transactionalIds: [TRANSACTION] }),
+  send('ListTransactions', { stateFilters: [], producerIdFilters: [] }),
+  send('ListConfigResources', {}),
+  send('DescribeTopicPartitions', {
     topics: [{ name: TOPIC }],
     responsePartitionLimit: 10,
     cursor: null,
   }),
-  ask('DescribeQuorum', {
+  send('DescribeQuorum', {
     topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }],
   }),
 ]

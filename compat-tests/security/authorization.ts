@@ -84,7 +84,7 @@ async function connect(port: number, user?: string): Promise<BrokerConnection> {
     ['request.timeout.ms', '10000'],
     ...(user === undefined ? [] : login),
   ])
-  const defaults = { clientId: 'authorization', softwareVersion: '1', patienceMs: 60_000 }
+  const defaults = { clientId: 'authorization', softwareVersion: '1', timeoutMs: 60_000 }
   const noFile = (path: string) => {
     throw new Error(`nobody needs ${path}`)
   }
@@ -175,7 +175,7 @@ async function prepare(port: number): Promise<void> {
 const REFUSALS = new Set([29, 30, 31, 53, 65])
 
 /** Returns what a response reveals about permissions: authorization errors, authorized operations, and visible topics. */
-function verdictOf(answer: unknown): string {
+function verdictOf(response: unknown): string {
   const found = new Set<string>()
   const look = (value: unknown, path: string) => {
     if (Array.isArray(value)) {
@@ -190,7 +190,7 @@ function verdictOf(answer: unknown): string {
       found.add('sees t')
     }
   }
-  look(answer, '')
+  look(response, '')
   return [...found].sort().join(', ') || 'allowed'
 }
 
@@ -223,10 +223,10 @@ try {
       verdicts(ottla.port, name, cases),
       verdicts(kafka.port, name, cases),
     ])
-    for (const [index, asked] of cases.entries()) {
+    for (const [index, requested] of cases.entries()) {
       if (ours[index] === theirs[index]) continue
       differences++
-      console.log(`${asked.name} with ${means}: Ottla ${ours[index]}; Kafka ${theirs[index]}`)
+      console.log(`${requested.name} with ${means}: Ottla ${ours[index]}; Kafka ${theirs[index]}`)
     }
   }
   console.log(`${users.length * cases.length} requests, ${differences} refused differently`)

@@ -12,7 +12,7 @@ import { BrokerProcess } from '../servers/broker-process.ts'
 import { ottlaMain, startOrCleanUp } from '../servers/ottla.ts'
 import { freePort } from '../servers/readiness.ts'
 import { testSettings } from '../servers/server.ts'
-import { patienceMs, until, within } from '../servers/until.ts'
+import { timeoutMs, until, within } from '../servers/until.ts'
 import { checkAcls } from './acls.ts'
 import { Credentials, STORE_PASSWORD } from './profiles.ts'
 import { checkTokens } from './tokens.ts'
@@ -109,7 +109,7 @@ for (const profile of [
     const kafka = new Kafka({
       brokers: [address],
       logLevel: logLevel.NOTHING,
-      connectionTimeout: patienceMs,
+      connectionTimeout: timeoutMs,
       ...profile.kafkajs,
     })
     const producer = kafka.producer()

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, existsSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { answers } from './readiness.ts'
+import { responses } from './readiness.ts'
 import type { Server } from './server.ts'
 import { until, within } from './until.ts'
 
@@ -61,7 +61,7 @@ export class BrokerProcess implements Server {
             `${this.kind} ended with ${child.exitCode ?? child.signalCode}:\n${this.log()}`,
           )
         }
-        return answers(this.host, this.options.port)
+        return responses(this.host, this.options.port)
       },
       180_000,
     )
@@ -80,7 +80,7 @@ export class BrokerProcess implements Server {
     return this.end('SIGKILL')
   }
 
-  /** Suspends the process (SIGSTOP): its connections stay open, but get no answers. */
+  /** Suspends the process (SIGSTOP): its connections stay open, but get no responses. */
   pause(): void {
     this.child?.kill('SIGSTOP')
   }

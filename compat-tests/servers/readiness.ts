@@ -44,7 +44,7 @@ function metadataRequest(): Buffer {
 }
 
 /** Reports whether the broker lists itself in its Metadata response. An open port alone does not mean that it is ready. */
-export function answers(host: string, port: number): Promise<boolean> {
+export function responses(host: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const received: Buffer[] = []
     const socket: Socket = connect({ host, port })
@@ -58,8 +58,8 @@ export function answers(host: string, port: number): Promise<boolean> {
     socket.on('connect', () => socket.write(metadataRequest()))
     socket.on('data', (chunk) => {
       received.push(chunk)
-      const answer = Buffer.concat(received)
-      if (answer.length >= 12) finish(answer.readInt32BE(8) > 0)
+      const response = Buffer.concat(received)
+      if (response.length >= 12) finish(response.readInt32BE(8) > 0)
     })
   })
 }

@@ -1,6 +1,6 @@
 import { accessProfile, nodeCount, startNodes } from './nodes.ts'
 import { startOttla } from './ottla.ts'
-import { answers } from './readiness.ts'
+import { responses } from './readiness.ts'
 import { startRealKafka } from './real-kafka.ts'
 
 /** A broker under test. */
@@ -62,7 +62,7 @@ async function joinExternal(address: string): Promise<Server> {
   if (host === undefined || !/^\d+$/.test(port ?? '')) {
     throw new Error(`KAFKA must be ottla, real or host:port, not ${address}`)
   }
-  if (!(await answers(host, Number(port)))) throw new Error(`no broker answers on ${address}`)
+  if (!(await responses(host, Number(port)))) throw new Error(`no broker answers on ${address}`)
   const refuse = () => Promise.reject(new Error('a broker given by its address is not ours to end'))
   return {
     kind: 'external',

@@ -1,11 +1,11 @@
 /** Generous, because the suites may run on a small, busy machine. */
-export const patienceMs = 60_000
+export const timeoutMs = 60_000
 
 /** Polls `probe` until it returns a value. Throws after the deadline, with `what` in the error. */
 export async function until<T>(
   what: string,
   probe: () => T | Promise<T>,
-  deadlineMs: number = patienceMs,
+  deadlineMs: number = timeoutMs,
 ): Promise<Exclude<T, undefined | null | false>> {
   const deadline = performance.now() + deadlineMs
   for (;;) {
@@ -26,7 +26,7 @@ function isThere<T>(found: T): found is Exclude<T, undefined | null | false> {
 export async function within<T>(
   what: string,
   promise: Promise<T>,
-  deadlineMs: number = patienceMs,
+  deadlineMs: number = timeoutMs,
 ): Promise<T> {
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<never>((_, reject) => {

@@ -1,7 +1,7 @@
 /** Below this size Node's own allocation costs less than the bookkeeping here. */
 export const POOLED_FROM_BYTES = 32 * 1024
-const SMALLEST_BLOCK_BYTES = 64 * 1024
-const LARGEST_BLOCK_BYTES = 4 * 1024 * 1024
+const MIN_BLOCK_BYTES = 64 * 1024
+const MAX_BLOCK_BYTES = 4 * 1024 * 1024
 /** Limit on all free blocks together; further ones are left to the garbage collector. */
 const KEPT_BYTES = 24 * 1024 * 1024
 
@@ -12,7 +12,7 @@ interface MaybePooled {
 }
 
 /**
- * A pool of reference-counted memory for large, short-lived bytes: request frames, and records read for an answer. Fresh
+ * A pool of reference-counted memory for large, short-lived bytes: request frames, and records read for a response. Fresh
  * memory of that size has to be faulted in page by page, and makes V8 collect garbage every few megabytes.
  *
  * `take` and `retain` add a reference, `release` drops one, and a block without references is reused. A missing `release`
@@ -26,12 +26,12 @@ class BigBuffers {
   readonly #users = new WeakMap<ArrayBufferLike, number>()
 
   take(sizeBytes: number): Buffer {
-    if (sizeBytes < POOLED_FROM_BYTES || sizeBytes > LARGEST_BLOCK_BYTES) {
+    if (sizeBytes < POOLED_FROM_BYTES || sizeBytes > MAX_BLOCK_BYTES) {
       return Buffer.allocUnsafe(sizeBytes)
     }
     const sizeClass = sizeClassOf(sizeBytes)
     let block = this.#free[sizeClass]?.pop()
-    if (block === undefined) block = Buffer.allocUnsafeSlow(SMALLEST_BLOCK_BYTES << sizeClass)
+    if (block === undefined) block = Buffer.allocUnsafeSlow(MIN_BLOCK_BYTES << sizeClass)
     else this.#freeBytes -= block.length
     this.#users.set(block.buffer, 1)
     return sizeBytes === block.length ? block : block.subarray(0, sizeBytes)
@@ -66,7 +66,7 @@ class BigBuffers {
 
 function sizeClassOf(sizeBytes: number): number {
   let sizeClass = 0
-  while (SMALLEST_BLOCK_BYTES << sizeClass < sizeBytes) sizeClass++
+  while (MIN_BLOCK_BYTES << sizeClass < sizeBytes) sizeClass++
   return sizeClass
 }
 

@@ -1,3 +1,8 @@
+export interface Endpoint {
+  readonly host: string
+  readonly port: number
+}
+
 /** `127.0.0.1:9092`, `[::1]:9092`. */
 export function hostPort(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`

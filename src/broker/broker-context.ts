@@ -1,14 +1,14 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { hasRole } from '../config/node-roles.ts'
 import { configuredAuthorizer } from '../security/acls/configured-authorizer.ts'
-import type { Rooms } from './api/request-context.ts'
+import type { BrokerContext } from './api/request-context.ts'
 import { ControllerService } from './controller/controller-service.ts'
-import { makeServices } from './coordinators.ts'
+import { makeCoordinators } from './coordinators.ts'
 import { tlsProblem } from './listener-security.ts'
 import { cordonedProblem } from './log/cordoned-directories.ts'
 import type { makeNode } from './node.ts'
 import type { BrokerOptions } from './options.ts'
-import { VoteSeeker } from './quorum/auto-join.ts'
+import { AutoJoin } from './quorum/auto-join.ts'
 import { QuorumAdministration } from './quorum/quorum-administration.ts'
 import { ClientQuotas } from './quota/client-quotas.ts'
 import { ConnectionRates } from './quota/connection-rates.ts'
@@ -20,17 +20,17 @@ import { ClientTelemetry } from './telemetry/client-telemetry.ts'
 import { TransactionService } from './txn/transaction-service.ts'
 
 /** Creates everything that requests of clients use. Nothing runs yet. */
-export function makeRooms(options: BrokerOptions, node: ReturnType<typeof makeNode>) {
+export function makeBrokerContext(options: BrokerOptions, node: ReturnType<typeof makeNode>) {
   const { env, config, connectionClock = env.clock } = options
   const { clock, random, logger } = env
-  const { brokerId, metadata, journal, channel, replicas, controller } = node
-  const services = makeServices(options, node)
-  const { transactions, localMarkers, shareStates } = services
+  const { brokerId, metadata, metadataLog, channel, replicas, controller } = node
+  const services = makeCoordinators(options, node)
+  const { transactions, localMarkers, shareCoordinator } = services
   const quotas = new ClientQuotas(config, connectionClock, metadata)
   const connectionRates = new ConnectionRates(config, connectionClock, metadata)
   const fetchSessions = new FetchSessions(config, connectionClock, random)
-  const quorum = new QuorumAdministration(journal, clock)
-  const rooms: Rooms = {
+  const quorum = new QuorumAdministration(metadataLog, clock)
+  const broker: BrokerContext = {
     brokerId,
     clock: connectionClock,
     logger: logger.child({ room: 'api' }),
@@ -44,14 +44,14 @@ export function makeRooms(options: BrokerOptions, node: ReturnType<typeof makeNo
     fetchSessions,
     telemetry: new ClientTelemetry(connectionClock, random, config, metadata),
     control: [
-      journal,
+      metadataLog,
       quorum,
       new ControllerService(controller, metadata),
       new TransactionService({ clock, transactions, local: localMarkers }),
-      shareStates,
+      shareCoordinator,
       ...(channel === undefined
         ? []
-        : [new ForwardedRequests(servedApis(options), quotas, () => rooms)]),
+        : [new ForwardedRequests(servedApis(options), quotas, () => broker)]),
     ],
     authorizer: configuredAuthorizer(config),
     configProblem: async (altered, changed) => {
@@ -77,13 +77,13 @@ export function makeRooms(options: BrokerOptions, node: ReturnType<typeof makeNo
     ...node,
     ...services,
     /** Undefined unless this controller should join the voters. */
-    voteSeeker: wantsVote(config)
-      ? new VoteSeeker(clock, logger.child({ room: 'quorum' }), journal)
+    autoJoin: wantsVote(config)
+      ? new AutoJoin(clock, logger.child({ room: 'quorum' }), metadataLog)
       : undefined,
     forwarder,
     quotas,
     connectionRates,
-    rooms,
+    context: broker,
   }
 }
 

@@ -5,11 +5,11 @@ import { isAlone, servedListeners } from '../config/node-roles.ts'
 import type { Listener, TlsServerSettings } from '../env/env.ts'
 import type { SaslMechanisms } from '../security/sasl/session.ts'
 import type { ApiTable } from './api/api-row.ts'
-import type { Rooms } from './api/request-context.ts'
+import type { BrokerContext } from './api/request-context.ts'
 import { controllerApis } from './api/table.ts'
-import { makeRooms } from './broker-context.ts'
+import { makeBrokerContext } from './broker-context.ts'
 import { requireUsableListeners, saslOf } from './listener-security.ts'
-import { Logs } from './log/log-manager.ts'
+import { LogManager } from './log/log-manager.ts'
 import { NoDirectoryLeft } from './log/no-directory-left.ts'
 import { makeNode, type OpenListeners, registration } from './node.ts'
 import type { BrokerOptions } from './options.ts'
@@ -21,20 +21,20 @@ import { type OpenListener, Server } from './server/server.ts'
 /** How long requests in flight may take to finish when the broker stops. */
 const STOP_DEADLINE_MS = 5_000
 
-/** The composition root: the only class that knows every room. */
+/** The composition root: the only class that knows every module. */
 export class Broker {
   /** The client listeners. On a node that is only a controller, those of the controller. */
   readonly listeners: readonly OpenListener[]
   /** Resolves with the reason when the broker can no longer keep its promises. The owner should then stop it. */
   readonly failed: Promise<Error>
   /** For an owner in the same process. */
-  readonly rooms: Rooms
+  readonly context: BrokerContext
   readonly #parts: Parts
   #stopped: Promise<void> | undefined
 
   private constructor(parts: Parts, listeners: readonly OpenListener[], failed: Promise<Error>) {
     this.#parts = parts
-    this.rooms = parts.rooms
+    this.context = parts.context
     this.listeners = listeners
     this.failed = failed
   }
@@ -67,15 +67,15 @@ export class Broker {
 
   /** Ids of the controllers that vote, as far as this node knows. */
   get voterIds(): readonly number[] {
-    return this.#parts.journal.raft.voters.voters.map(({ id }) => id)
+    return this.#parts.metadataLog.raft.voters.voters.map(({ id }) => id)
   }
 
   /** Returns why this node cannot do its work at the moment, the cause first; nothing if it can. */
   whyNotReady(): readonly string[] {
     if (this.#stopped !== undefined) return ['the node is stopping']
-    const { journal, lifecycle } = this.#parts
+    const { metadataLog, lifecycle } = this.#parts
     const reasons: string[] = []
-    if (journal.leaderId === -1) reasons.push('no contact with a quorum of controllers')
+    if (metadataLog.leaderId === -1) reasons.push('no contact with a quorum of controllers')
     if (lifecycle?.isFenced) reasons.push('the controller has fenced this broker')
     else if (lifecycle?.isInTouch === false) {
       reasons.push('the controller has not confirmed its heartbeats, so it may be fenced')
@@ -109,12 +109,12 @@ export class Broker {
   }
 }
 
-interface Parts extends ReturnType<typeof makeRooms> {
-  readonly logs: Logs
+interface Parts extends ReturnType<typeof makeBrokerContext> {
+  readonly logs: LogManager
   readonly open: OpenListeners
   /** Undefined on a node that is only a controller. */
   readonly server: Server | undefined
-  /** Serves the controller listeners, and stays open as long as the journal. Undefined if there are none. */
+  /** Serves the controller listeners, and stays open as long as the metadata log. Undefined if there are none. */
   readonly controllerServer: Server | undefined
 }
 
@@ -123,7 +123,7 @@ async function build(options: BrokerOptions, fail: (error: Error) => void): Prom
   const logs = await openLogs(options, fail)
   try {
     const open: OpenListeners = { ofController: [], ofClients: [] }
-    const parts = makeRooms(options, makeNode(options, logs, open, fail))
+    const parts = makeBrokerContext(options, makeNode(options, logs, open, fail))
     const { ofController, ofClients } = servedListeners(options.config)
     const serverOf = (apis: ApiTable, listeners: readonly ListenerConfig[]) =>
       listeners.length === 0 ? undefined : makeServer(options, parts, { apis, listeners }, fail)
@@ -140,13 +140,13 @@ async function build(options: BrokerOptions, fail: (error: Error) => void): Prom
   }
 }
 
-async function openLogs(options: BrokerOptions, fail: (error: Error) => void): Promise<Logs> {
+async function openLogs(options: BrokerOptions, fail: (error: Error) => void): Promise<LogManager> {
   const { env, config } = options
   const clusterId = config.get('ottla.cluster.id') ?? undefined
   const newClusterId = config.get('ottla.new.cluster.id') ?? undefined
   // Counted here because a directory may fail before `logs` is assigned.
   let working = options.dataDirs.length
-  const logs = await Logs.open({
+  const logs = await LogManager.open({
     env,
     config,
     directories: options.dataDirs,
@@ -179,14 +179,20 @@ async function openLogs(options: BrokerOptions, fail: (error: Error) => void): P
 
 function makeServer(
   options: BrokerOptions,
-  { rooms, metadata, forwarder, quotas, connectionRates }: ReturnType<typeof makeRooms>,
+  {
+    context: broker,
+    metadata,
+    forwarder,
+    quotas,
+    connectionRates,
+  }: ReturnType<typeof makeBrokerContext>,
   served: { readonly apis: ApiTable; readonly listeners: readonly ListenerConfig[] },
   fail: (error: Error) => void,
 ): Server {
   const { env, config, connectionClock = env.clock } = options
   return new Server({
     ...served,
-    rooms,
+    context: broker,
     quotas,
     connectionRates,
     clock: connectionClock,
@@ -199,7 +205,7 @@ function makeServer(
     readFile: options.readFile,
     forwarder,
     onUnsentChanged: (bytes) => {
-      rooms.replicas.fetchMemory.unsentBytes = bytes
+      broker.replicas.fetchMemory.unsentBytes = bytes
     },
     onBrokenInvariant: fail,
   })
@@ -230,9 +236,9 @@ async function joinCluster(options: BrokerOptions, parts: Parts): Promise<void> 
     if (server !== undefined) open.ofClients.push(...(await server.listen()))
     options.onStep?.('waiting for a quorum of controllers')
     await controller.start()
-    parts.voteSeeker?.start()
+    parts.autoJoin?.start()
     options.onStep?.('registering with the controller')
-    // The other rooms see the metadata only after the registration. By then, partitions that this broker led before
+    // The other modules see the metadata only after the registration. By then, partitions that this broker led before
     // have a new leader epoch.
     await lifecycle?.start()
     options.config.onChange((changed) => {
@@ -251,24 +257,24 @@ async function stopParts(
   how: 'in order' | 'alone' | 'before service',
 ): Promise<void> {
   const { server, controllerServer, groups, transactions, replicas, controller, peers } = parts
-  const { logs, metadata, rooms, lifecycle, voteSeeker } = parts
-  voteSeeker?.stop()
-  const handsOver = how === 'in order' && rooms.config.get('controlled.shutdown.enable')
+  const { logs, metadata, context: broker, lifecycle, autoJoin } = parts
+  autoJoin?.stop()
+  const handsOver = how === 'in order' && broker.config.get('controlled.shutdown.enable')
   const leftInOrder = handsOver ? await lifecycle?.shutDown(STOP_DEADLINE_MS) : undefined
   lifecycle?.stop()
-  if (leftInOrder === false) rooms.logger.warn({}, 'stopping before leadership was handed over')
+  if (leftInOrder === false) broker.logger.warn({}, 'stopping before leadership was handed over')
   await server?.stop(STOP_DEADLINE_MS, () => {
-    replicas.answerParkedFetches()
-    rooms.shareReads.answerParked()
+    replicas.completeParkedFetches()
+    broker.sharePartitionManager.completeParked()
     transactions.stop()
     groups.stop()
-    rooms.shareStates.stop()
+    broker.shareCoordinator.stop()
     replicas.leaveFollowers()
   })
   replicas.stop()
   const isMetadataClean = await controller.stop()
   peers.close()
   await controllerServer?.stop(STOP_DEADLINE_MS)
-  const brokerEpoch = metadata.current.brokers.get(rooms.brokerId)?.brokerEpoch
+  const brokerEpoch = metadata.current.brokers.get(broker.brokerId)?.brokerEpoch
   await logs.close(brokerEpoch, how !== 'before service', isMetadataClean)
 }

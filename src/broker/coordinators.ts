@@ -1,32 +1,32 @@
 import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../config/internal-topics.ts'
 import { LocalMarkers } from './api/local-markers.ts'
-import { Groups } from './group/group-coordinator.ts'
+import { GroupCoordinator } from './group/group-coordinator.ts'
 import type { makeNode } from './node.ts'
 import type { BrokerOptions } from './options.ts'
 import { BrokerPeers } from './peer/broker-peers.ts'
 import { InternalTopicStore } from './replica/internal-topic-store.ts'
 import { PartitionLeaders } from './replica/partition-leaders.ts'
 import { DeadLetters } from './share/dead-letters.ts'
-import { ShareStates } from './share/share-coordinator.ts'
-import { ShareReads } from './share/share-partition-manager.ts'
+import { ShareCoordinator } from './share/share-coordinator.ts'
+import { SharePartitionManager } from './share/share-partition-manager.ts'
 import { SharePartitions } from './share/share-partitions.ts'
 import { ClusterCoordinators } from './txn/cluster-coordinators.ts'
 import { ClusterMarkers } from './txn/cluster-markers.ts'
 import { OtherBrokers } from './txn/other-brokers.ts'
-import { Transactions } from './txn/transaction-coordinator.ts'
+import { TransactionCoordinator } from './txn/transaction-coordinator.ts'
 
 /** Creates the services for clients: groups, transactions and share groups. */
-export function makeServices(
+export function makeCoordinators(
   options: BrokerOptions,
   { brokerId, metadata, brokerAt, replicas, controller }: ReturnType<typeof makeNode>,
 ) {
   const { env, config, connectionClock = env.clock } = options
   const { clock, random, logger } = env
   // Separate connections, so that requests that wait for replicas do not delay the others.
-  const keepers = new BrokerPeers(brokerAt)
+  const persisters = new BrokerPeers(brokerAt)
   const leaders = new BrokerPeers(brokerAt)
   const coordinators = new BrokerPeers(brokerAt)
-  const shareStates = new ShareStates({
+  const shareCoordinator = new ShareCoordinator({
     clock,
     logger: logger.child({ room: 'share' }),
     config,
@@ -34,9 +34,9 @@ export function makeServices(
     store: new InternalTopicStore(SHARE_STATE_TOPIC, replicas, clock),
     brokerId,
     internalTopics: controller.topics,
-    keeper: (id) => keepers.to(id),
+    persister: (id) => persisters.to(id),
   })
-  const groups = new Groups({
+  const groups = new GroupCoordinator({
     clock,
     random,
     logger: logger.child({ room: 'group' }),
@@ -45,7 +45,7 @@ export function makeServices(
     store: new InternalTopicStore(OFFSETS_TOPIC, replicas, clock),
     brokerId,
     internalTopics: controller.topics,
-    shareStates,
+    shareCoordinator,
   })
   const partitionLeaders = new PartitionLeaders({
     clock,
@@ -54,7 +54,7 @@ export function makeServices(
     replicas,
     peer: (id) => leaders.to(id),
   })
-  const shareReads = new ShareReads({
+  const sharePartitionManager = new SharePartitionManager({
     clock,
     connectionClock,
     config,
@@ -66,7 +66,7 @@ export function makeServices(
       config,
       metadata,
       logs: replicas,
-      states: shareStates,
+      states: shareCoordinator,
       deadLetters: new DeadLetters({
         clock,
         config,
@@ -85,7 +85,7 @@ export function makeServices(
     },
     () => metadata.current.brokers.get(brokerId)?.brokerEpoch ?? -1,
   )
-  const transactions = new Transactions({
+  const transactions = new TransactionCoordinator({
     clock,
     logger: logger.child({ room: 'txn' }),
     config,
@@ -102,8 +102,8 @@ export function makeServices(
     transactions,
     coordinators: new ClusterCoordinators({ clock, brokerId, transactions, others }),
     localMarkers,
-    shareReads,
-    shareStates,
+    sharePartitionManager,
+    shareCoordinator,
     partitionLeaders,
     coordinatorAt: (id: number) => coordinators.to(id),
   }

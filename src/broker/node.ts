@@ -13,7 +13,7 @@ import { BrokerPresence } from './controller/broker-presence.ts'
 import { Controller } from './controller/controller.ts'
 import { ControllerChannel } from './controller/controller-channel.ts'
 import { supportedFeatures } from './controller/features.ts'
-import type { Logs } from './log/log-manager.ts'
+import type { LogManager } from './log/log-manager.ts'
 import { followBrokerConfigs } from './metadata/broker-configs.ts'
 import { MetadataStore } from './metadata/metadata-store.ts'
 import { type BrokerOptions, noFile } from './options.ts'
@@ -21,9 +21,9 @@ import { MovingPeer } from './peer/moving-peer.ts'
 import { Peers } from './peer/peers.ts'
 import { readFirstRecords } from './quorum/first-records.ts'
 import { quorumPlace } from './quorum/quorum-config.ts'
-import { RaftJournal } from './quorum/raft-driver.ts'
+import { RaftDriver } from './quorum/raft-driver.ts'
 import { PeerLeader } from './replica/peer-leader.ts'
-import { Replicas } from './replica/replica-manager.ts'
+import { ReplicaManager } from './replica/replica-manager.ts'
 import type { PartitionAlterations } from './replica/replication.ts'
 import type { OpenListener } from './server/server.ts'
 
@@ -36,7 +36,7 @@ export interface OpenListeners {
 /** Creates this node's part in the cluster: metadata, quorum, connections to other nodes, replicas and controller. */
 export function makeNode(
   options: BrokerOptions,
-  logs: Logs,
+  logs: LogManager,
   open: OpenListeners,
   failed: (error: Error) => void,
 ) {
@@ -61,7 +61,7 @@ export function makeNode(
   const { toBrokers, toControllers } = nodeLogins(options)
   const [brokers, controllers] = [peersOf(toBrokers), peersOf(toControllers)]
   const { path: directory, directoryId, wasClean } = first
-  const journal = new RaftJournal({
+  const metadataLog = new RaftDriver({
     env,
     config,
     directory,
@@ -81,7 +81,7 @@ export function makeNode(
         brokerId,
         metadata,
         controller: () => controller,
-        leaderEndpoint: () => journal.leaderEndpoint,
+        leaderEndpoint: () => metadataLog.leaderEndpoint,
         peers: controllers,
         requestTimeoutMs: () => config.get('controller.quorum.request.timeout.ms'),
       })
@@ -97,7 +97,7 @@ export function makeNode(
           registration: () => registration(options, logs, open),
           lacksRoom: () => logs.lacksRoom,
           isCordoned: () => logs.areAllCordoned,
-          mayHaveController: () => journal.mayHaveLeader(),
+          mayHaveController: () => metadataLog.mayHaveLeader(),
           heartbeatMs: () => config.get('broker.heartbeat.interval.ms'),
           registrationTimeoutMs: config.get('initial.broker.registration.timeout.ms'),
           failed,
@@ -107,7 +107,7 @@ export function makeNode(
     new MovingPeer(brokers, () =>
       metadata.current.brokers.get(id)?.endpoints.get(betweenBrokers?.name ?? ''),
     )
-  const replicas = new Replicas({
+  const replicas = new ReplicaManager({
     clock,
     disk: env.disk,
     logger: logger.child({ room: 'replica' }),
@@ -140,7 +140,7 @@ export function makeNode(
     logger: logger.child({ room: 'controller' }),
     config,
     brokerId,
-    journal,
+    metadataLog,
     store: metadata,
     partitions: replicas,
     remote: channel,
@@ -156,7 +156,7 @@ export function makeNode(
   return {
     brokerId,
     metadata,
-    journal,
+    metadataLog,
     channel,
     lifecycle,
     replicas,
@@ -169,7 +169,7 @@ export function makeNode(
 /** Returns what this broker registers with the cluster. */
 export function registration(
   { env, config, hostname = 'localhost' }: BrokerOptions,
-  logs: Logs,
+  logs: LogManager,
   { ofClients }: OpenListeners,
 ) {
   const listeners = listenersOf(config).map((listener) => {

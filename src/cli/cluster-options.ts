@@ -31,8 +31,8 @@ export type ClusterCommand =
     }
 
 const DEFAULT_DIRECTORY = './cluster-data'
-const MOST_NODES = 99
-const LAST_BASE_PORT = 65_535 - CONTROLLER_PORT_DISTANCE - MOST_NODES
+const MAX_NODES = 99
+const LAST_BASE_PORT = 65_535 - CONTROLLER_PORT_DISTANCE - MAX_NODES
 
 /** Parses `ottla cluster [OPTIONS]`, `ottla cluster status` and `ottla cluster ACTION NODE`. */
 export function parseCluster(argv: readonly string[]): ClusterCommand {
@@ -61,7 +61,7 @@ export function parseCluster(argv: readonly string[]): ClusterCommand {
 function optionsOf(values: ReturnType<typeof read>['values'], dataDir: string): ClusterOptions {
   return {
     dataDir,
-    nodeCount: numberOf('nodes', values.nodes ?? '3', 1, MOST_NODES),
+    nodeCount: numberOf('nodes', values.nodes ?? '3', 1, MAX_NODES),
     basePort: numberOf('base-port', values['base-port'] ?? '9092', 0, LAST_BASE_PORT),
     host: values.host ?? '127.0.0.1',
     racks: (values.rack ?? '').split(',').filter((rack) => rack !== ''),

@@ -7,7 +7,7 @@ import {
   ResourceType,
 } from '../security/acls/acl.ts'
 import { accepted } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import type { KafkaClient } from './kafka-client.ts'
 
 /** Matches every ACL. */
 export const ANY_ACL: AclFilter = {
@@ -33,9 +33,9 @@ function filterFields(filter: AclFilter) {
   }
 }
 
-export async function listAcls(cluster: Cluster, filter: AclFilter): Promise<Acl[]> {
-  return cluster.patiently(async () => {
-    const response = await cluster.ask('DescribeAcls', filterFields(filter))
+export async function listAcls(cluster: KafkaClient, filter: AclFilter): Promise<Acl[]> {
+  return cluster.withRetries(async () => {
+    const response = await cluster.send('DescribeAcls', filterFields(filter))
     accepted(response)
     return response.resources.flatMap(({ acls, resourceType, resourceName, patternType }) =>
       acls.map((acl) => ({ resourceType, resourceName, patternType, ...acl })),
@@ -43,21 +43,24 @@ export async function listAcls(cluster: Cluster, filter: AclFilter): Promise<Acl
   })
 }
 
-export async function createAcls(cluster: Cluster, acls: readonly Acl[]): Promise<void> {
+export async function createAcls(cluster: KafkaClient, acls: readonly Acl[]): Promise<void> {
   const creations = acls.map(({ patternType: resourcePatternType, ...acl }) => ({
     ...acl,
     resourcePatternType,
   }))
-  await cluster.patiently(async () => {
-    const { results } = await cluster.ask('CreateAcls', { creations })
+  await cluster.withRetries(async () => {
+    const { results } = await cluster.send('CreateAcls', { creations })
     for (const result of results) accepted(result)
   })
 }
 
 /** Resolves to the deleted ACLs. */
-export async function deleteAcls(cluster: Cluster, filters: readonly AclFilter[]): Promise<Acl[]> {
-  return cluster.patiently(async () => {
-    const { filterResults } = await cluster.ask('DeleteAcls', {
+export async function deleteAcls(
+  cluster: KafkaClient,
+  filters: readonly AclFilter[],
+): Promise<Acl[]> {
+  return cluster.withRetries(async () => {
+    const { filterResults } = await cluster.send('DeleteAcls', {
       filters: filters.map(filterFields),
     })
     for (const result of filterResults) accepted(result)

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
-import { Refusal, refusalOfLeader } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import { BrokerError, errorOfLeader } from './broker-error.ts'
+import type { KafkaClient } from './kafka-client.ts'
 import { Leaders } from './leaders.ts'
 import { byTopic, numbersOf, partitionKey, type TopicPartition } from './topic-partition.ts'
 
@@ -18,24 +18,24 @@ export interface ActiveProducer extends TopicPartition {
 
 /** Describes the producers of these partitions, as the leaders know them or the replicas of one broker. */
 export function describeProducers(
-  cluster: Cluster,
+  cluster: KafkaClient,
   partitions: readonly TopicPartition[],
   brokerId?: number,
 ): Promise<ActiveProducer[]> {
-  return cluster.patiently(async () => {
+  return cluster.withRetries(async () => {
     if (brokerId !== undefined) {
-      return ask(cluster, brokerId, partitions, (code, message, partition) => {
-        if (!ABSENT.has(code)) return new Refusal(code, message)
+      return send(cluster, brokerId, partitions, (code, message, partition) => {
+        if (!ABSENT.has(code)) return new BrokerError(code, message)
         const reason = `broker ${brokerId} has no replica of ${partitionKey(partition)}`
-        return new Refusal(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, reason)
+        return new BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, reason)
       })
     }
     const topics = partitions.map(({ topic }) => topic)
     const byLeader = (await Leaders.of(cluster, topics)).byLeader(partitions)
-    const answers = await Promise.all(
-      [...byLeader].map(([leader, own]) => ask(cluster, leader, own, refusalOfLeader)),
+    const responses = await Promise.all(
+      [...byLeader].map(([leader, own]) => send(cluster, leader, own, errorOfLeader)),
     )
-    return answers.flat()
+    return responses.flat()
   })
 }
 
@@ -44,19 +44,21 @@ const ABSENT: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
 ])
 
-async function ask(
-  cluster: Cluster,
+async function send(
+  cluster: KafkaClient,
   brokerId: number,
   partitions: readonly TopicPartition[],
-  refusal: (code: number, message: string | null, partition: TopicPartition) => Refusal,
+  refusal: (code: number, message: string | null, partition: TopicPartition) => BrokerError,
 ): Promise<ActiveProducer[]> {
-  const asked = byTopic(partitions).map(([name, own]) => ({
+  const requested = byTopic(partitions).map(([name, own]) => ({
     name,
     partitionIndexes: numbersOf(own),
   }))
-  const { topics } = await cluster.askBroker(brokerId, 'DescribeProducers', { topics: asked })
-  return topics.flatMap(({ name: topic, partitions: answers }) =>
-    answers.flatMap(({ partitionIndex: partition, errorCode, errorMessage, activeProducers }) => {
+  const { topics } = await cluster.sendToBroker(brokerId, 'DescribeProducers', {
+    topics: requested,
+  })
+  return topics.flatMap(({ name: topic, partitions: responses }) =>
+    responses.flatMap(({ partitionIndex: partition, errorCode, errorMessage, activeProducers }) => {
       if (errorCode !== ErrorCode.NONE) {
         throw refusal(errorCode, errorMessage, { topic, partition })
       }

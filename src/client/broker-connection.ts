@@ -9,7 +9,7 @@ import {
   type RequestDrafts,
   type Responses,
 } from '#protocol'
-import type { Endpoint } from '../broker/peer/peer.ts'
+import type { Endpoint } from '../base/host-port.ts'
 import {
   type Env,
   NetworkError,
@@ -19,9 +19,9 @@ import {
   TlsError,
 } from '../env/env.ts'
 import { authenticate } from '../security/sasl/sasl-client.ts'
-import { PeerConnection } from '../wire/framed-connection.ts'
+import { FramedConnection } from '../wire/framed-connection.ts'
 import { framedRequest } from '../wire/request-frame.ts'
-import { Refusal } from './broker-error.ts'
+import { BrokerError } from './broker-error.ts'
 import type { ClientSettings } from './client-settings.ts'
 
 export type ClientWorld = Pick<Env, 'clock' | 'network' | 'random'>
@@ -30,7 +30,7 @@ export type ClientWorld = Pick<Env, 'clock' | 'network' | 'random'>
 const MAX_FRAME_BYTES = 1 << 30
 const SOFTWARE_NAME = 'ottla'
 /** Minimum time for connecting, even if the settings allow no retries. */
-const LEAST_OPENING_MS = 1_000
+const MIN_OPENING_MS = 1_000
 /** Time without a response after which `waiting` is called. New groups wait for 3 s (`group.initial.rebalance.delay.ms`). */
 const SILENT_MS = 4_000
 /** Later versions identify topics by id. Ids do not help users, and would require a lookup before each request. */
@@ -60,7 +60,7 @@ export class BrokerConnection {
   readonly endpoint: Endpoint
   readonly #world: ClientWorld
   readonly #settings: ClientSettings
-  readonly #connection: PeerConnection
+  readonly #connection: FramedConnection
   readonly #silent: () => Timer
   #apiVersions: ApiVersionsResponse | undefined
   #waiting: Waiting[] = []
@@ -111,7 +111,7 @@ export class BrokerConnection {
     this.endpoint = endpoint
     this.#settings = settings
     this.#silent = silent
-    this.#connection = new PeerConnection(socket, MAX_FRAME_BYTES, {
+    this.#connection = new FramedConnection(socket, MAX_FRAME_BYTES, {
       arrived: (frame) => this.#arrived(frame),
       ended: (reason) => this.#drop(this.#error('ECONNRESET', reason)),
     })
@@ -147,9 +147,9 @@ export class BrokerConnection {
     if (version === undefined) {
       const { host, port } = this.endpoint
       const reason = `the broker at ${host}:${port} does not support ${name}`
-      throw new Refusal(ErrorCode.UNSUPPORTED_VERSION, reason)
+      throw new BrokerError(ErrorCode.UNSUPPORTED_VERSION, reason)
     }
-    return this.#ask(name, version, request, timeoutMs)
+    return this.#send(name, version, request, timeoutMs)
   }
 
   /** Sends a request in exactly this version, whatever the broker supports. */
@@ -158,7 +158,7 @@ export class BrokerConnection {
     name: Name,
     request: RequestDrafts[Name],
   ): Promise<Responses[Name]> {
-    return this.#ask(name, version, request, this.#settings.requestTimeoutMs)
+    return this.#send(name, version, request, this.#settings.requestTimeoutMs)
   }
 
   /** Sends a request that has no response: a Produce request with acks=0. */
@@ -175,39 +175,39 @@ export class BrokerConnection {
   }
 
   async #introduce(): Promise<void> {
-    this.#apiVersions = await this.#askVersions(clientCodecs.ApiVersions.newestVersion)
+    this.#apiVersions = await this.#requestVersions(clientCodecs.ApiVersions.newestVersion)
     const { sasl } = this.#settings
     if (sasl === undefined) return
     const timeoutMs = openingMs(this.#settings)
-    const ask = {
-      handshake: (mechanism: string) => this.#ask('SaslHandshake', 1, { mechanism }, timeoutMs),
+    const send = {
+      handshake: (mechanism: string) => this.#send('SaslHandshake', 1, { mechanism }, timeoutMs),
       authenticate: (authBytes: Buffer) =>
         this.request('SaslAuthenticate', { authBytes }, timeoutMs),
     }
     try {
-      await authenticate(sasl, ask, this.#world.random)
+      await authenticate(sasl, send, this.#world.random)
     } catch (error) {
-      throw error instanceof KafkaError ? new Refusal(error.code, error.message) : error
+      throw error instanceof KafkaError ? new BrokerError(error.code, error.message) : error
     }
   }
 
   /** A broker that does not support the version responds in version 0 and lists the versions that it does support (KIP-511). */
-  async #askVersions(version: number): Promise<ApiVersionsResponse> {
+  async #requestVersions(version: number): Promise<ApiVersionsResponse> {
     const request = {
       clientSoftwareName: SOFTWARE_NAME,
       clientSoftwareVersion: this.#settings.softwareVersion,
     }
-    const response = await this.#ask('ApiVersions', version, request, openingMs(this.#settings))
+    const response = await this.#send('ApiVersions', version, request, openingMs(this.#settings))
     if (response.errorCode === ErrorCode.NONE) return response
     const own = ({ apiKey }: VersionRange) => apiKey === clientCodecs.ApiVersions.apiKey
     const offered = response.apiKeys.find(own)?.maxVersion ?? 0
     if (response.errorCode !== ErrorCode.UNSUPPORTED_VERSION || offered >= version) {
-      throw new Refusal(response.errorCode)
+      throw new BrokerError(response.errorCode)
     }
-    return this.#askVersions(offered)
+    return this.#requestVersions(offered)
   }
 
-  async #ask<Name extends ApiName>(
+  async #send<Name extends ApiName>(
     name: Name,
     version: number,
     request: RequestDrafts[Name],
@@ -246,7 +246,7 @@ export class BrokerConnection {
     } catch (error) {
       if (!(error instanceof RangeError)) throw error
       const reason = `the broker supports ${name} only up to version ${version}, which cannot express this request: ${error.message}`
-      throw new Refusal(ErrorCode.UNSUPPORTED_VERSION, reason)
+      throw new BrokerError(ErrorCode.UNSUPPORTED_VERSION, reason)
     }
   }
 
@@ -291,8 +291,8 @@ export class BrokerConnection {
 }
 
 /** Bounded by the retry timeout, so that another broker can still be tried. */
-function openingMs({ requestTimeoutMs, patienceMs }: ClientSettings): number {
-  return Math.min(requestTimeoutMs, Math.max(patienceMs, LEAST_OPENING_MS))
+function openingMs({ requestTimeoutMs, timeoutMs }: ClientSettings): number {
+  return Math.min(requestTimeoutMs, Math.max(timeoutMs, MIN_OPENING_MS))
 }
 
 /**

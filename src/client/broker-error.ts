@@ -1,7 +1,7 @@
 import { ErrorCode, errorName, isRetriable } from '#protocol'
 
 /** An error code in a broker's response. The message is the broker's own if it sent one. */
-export class Refusal extends Error {
+export class BrokerError extends Error {
   override readonly name = 'Refusal'
   readonly code: number
 
@@ -11,7 +11,7 @@ export class Refusal extends Error {
   }
 
   /** Reports whether a retry may help. */
-  get mayPass(): boolean {
+  get isRetriable(): boolean {
     return isRetriable(this.code) && !STAYS.has(this.code)
   }
 }
@@ -41,23 +41,23 @@ const STAYS: ReadonlySet<number> = new Set([
  * Returns the error of a partition leader. UNKNOWN_TOPIC_OR_PARTITION becomes retriable, since a new leader may not
  * have received the metadata yet.
  */
-export function refusalOfLeader(errorCode: number, message?: string | null): Refusal {
+export function errorOfLeader(errorCode: number, message?: string | null): BrokerError {
   const isNew = errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-  return new Refusal(isNew ? ErrorCode.NOT_LEADER_OR_FOLLOWER : errorCode, message)
+  return new BrokerError(isNew ? ErrorCode.NOT_LEADER_OR_FOLLOWER : errorCode, message)
 }
 
 /** A response, or a part of one, that may contain an error. */
-interface Answer {
+interface Response {
   readonly errorCode: number
   readonly errorMessage?: string | null
 }
 
-export function refusalIn({ errorCode, errorMessage }: Answer): Refusal | undefined {
-  return errorCode === ErrorCode.NONE ? undefined : new Refusal(errorCode, errorMessage)
+export function errorIn({ errorCode, errorMessage }: Response): BrokerError | undefined {
+  return errorCode === ErrorCode.NONE ? undefined : new BrokerError(errorCode, errorMessage)
 }
 
-/** Throws a `Refusal` if the answer contains an error. */
-export function accepted(answer: Answer): void {
-  const refusal = refusalIn(answer)
-  if (refusal !== undefined) throw refusal
+/** Throws a `Refusal` if the response contains an error. */
+export function accepted(response: Response): void {
+  const brokerError = errorIn(response)
+  if (brokerError !== undefined) throw brokerError
 }

@@ -1,5 +1,5 @@
 import { errorText } from '../base/error-text.ts'
-import type { Endpoint } from '../broker/peer/peer.ts'
+import type { Endpoint } from '../base/host-port.ts'
 import type { TlsClientSettings, TlsIdentity } from '../env/env.ts'
 import { identityOf, readPem, readStore, trustedOf } from '../security/key-store.ts'
 import { JaasError, parseJaas, parseJaasFile } from '../security/sasl/jaas.ts'
@@ -13,7 +13,7 @@ export interface ClientSettings {
   readonly softwareVersion: string
   readonly requestTimeoutMs: number
   /** How long temporary errors are retried, such as a broker that starts or a partition without a leader. */
-  readonly patienceMs: number
+  readonly timeoutMs: number
   readonly tls: TlsClientSettings | undefined
   readonly verifiesHostName: boolean
   readonly sasl: SaslCredentials | undefined
@@ -30,7 +30,7 @@ export type ClientProperties = ReadonlyMap<string, string>
 export interface SettingsDefaults {
   readonly clientId: string
   readonly softwareVersion: string
-  readonly patienceMs: number
+  readonly timeoutMs: number
   /** A JAAS file, whose section KafkaClient stands in for sasl.jaas.config if the properties have no credentials. */
   readonly jaasFile?: string | undefined
 }
@@ -54,7 +54,7 @@ export async function clientSettings(
     clientId: properties.get('client.id') ?? defaults.clientId,
     softwareVersion: defaults.softwareVersion,
     requestTimeoutMs: milliseconds(properties, 'request.timeout.ms', REQUEST_TIMEOUT_MS),
-    patienceMs: milliseconds(properties, 'default.api.timeout.ms', defaults.patienceMs),
+    timeoutMs: milliseconds(properties, 'default.api.timeout.ms', defaults.timeoutMs),
     tls: protocol.endsWith('SSL') ? await tlsOf(properties, readFile) : undefined,
     verifiesHostName: properties.get('ssl.endpoint.identification.algorithm') !== '',
     sasl: protocol.startsWith('SASL_')

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
 import type { BrokerConnection } from './broker-connection.ts'
-import { accepted, Refusal } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import { accepted, BrokerError } from './broker-error.ts'
+import type { KafkaClient } from './kafka-client.ts'
 
 export interface BrokerInfo {
   readonly id: number
@@ -20,8 +20,8 @@ export interface ClusterInfo {
 const ENDPOINT_TYPES = { broker: 1, controller: 2 } as const
 
 /** Returns the controllers in place of the brokers if the bootstrap servers are controllers (KIP-919). */
-export async function describeCluster(cluster: Cluster): Promise<ClusterInfo> {
-  return cluster.patiently(async () => {
+export async function describeCluster(cluster: KafkaClient): Promise<ClusterInfo> {
+  return cluster.withRetries(async () => {
     const connection = await cluster.anyBroker()
     const response = await connection.request('DescribeCluster', {
       includeClusterAuthorizedOperations: false,
@@ -39,22 +39,22 @@ export async function describeCluster(cluster: Cluster): Promise<ClusterInfo> {
 }
 
 /** Brokers forward requests to the active controller. Other controllers do not, but know which one it is. */
-export async function activeController(cluster: Cluster): Promise<BrokerConnection> {
+export async function activeController(cluster: KafkaClient): Promise<BrokerConnection> {
   const connection = await cluster.anyBroker()
   if (!isController(connection)) return connection
   const { controllerId, brokers: controllers } = await describeCluster(cluster)
   const active = controllers.find(({ id }) => id === controllerId)
-  if (active === undefined) throw new Refusal(ErrorCode.NOT_CONTROLLER)
+  if (active === undefined) throw new BrokerError(ErrorCode.NOT_CONTROLLER)
   return cluster.connectTo(active)
 }
 
 /** Connects to the broker with this id, or to the controller if the bootstrap servers are controllers. */
-export async function nodeWithId(cluster: Cluster, nodeId: number): Promise<BrokerConnection> {
+export async function nodeWithId(cluster: KafkaClient, nodeId: number): Promise<BrokerConnection> {
   if (!isController(await cluster.anyBroker())) return cluster.broker(nodeId)
   const controller = (await describeCluster(cluster)).brokers.find(({ id }) => id === nodeId)
   if (controller !== undefined) return cluster.connectTo(controller)
   const reason = `node ${nodeId} is not a controller: connect to a broker to reach brokers`
-  throw new Refusal(ErrorCode.INVALID_REQUEST, reason)
+  throw new BrokerError(ErrorCode.INVALID_REQUEST, reason)
 }
 
 /** Controllers have no metadata for clients. */
@@ -63,9 +63,9 @@ export function isController(connection: BrokerConnection): boolean {
 }
 
 /** Removes the registration of a broker that will not return. */
-export async function unregisterBroker(cluster: Cluster, brokerId: number): Promise<void> {
-  await cluster.patiently(async () => {
-    accepted(await cluster.ask('UnregisterBroker', { brokerId }))
+export async function unregisterBroker(cluster: KafkaClient, brokerId: number): Promise<void> {
+  await cluster.withRetries(async () => {
+    accepted(await cluster.send('UnregisterBroker', { brokerId }))
   })
 }
 
@@ -82,8 +82,8 @@ export interface Features {
   readonly epoch: number
 }
 
-export async function describeFeatures(cluster: Cluster): Promise<Features> {
-  const { apiVersions } = await cluster.patiently(() => cluster.anyBroker())
+export async function describeFeatures(cluster: KafkaClient): Promise<Features> {
+  const { apiVersions } = await cluster.withRetries(() => cluster.anyBroker())
   const levels = new Map(
     apiVersions.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]),
   )
@@ -105,7 +105,7 @@ export const FeatureChange = { upgrade: 1, safeDowngrade: 2, unsafeDowngrade: 3 
 
 /** Changes all of the features or none. */
 export async function updateFeatures(
-  cluster: Cluster,
+  cluster: KafkaClient,
   levels: ReadonlyMap<string, number>,
   change: (typeof FeatureChange)[keyof typeof FeatureChange],
   validateOnly: boolean,
@@ -118,8 +118,8 @@ export async function updateFeatures(
     })),
     validateOnly,
   }
-  await cluster.patiently(async () => {
-    const response = await cluster.ask('UpdateFeatures', request)
+  await cluster.withRetries(async () => {
+    const response = await cluster.send('UpdateFeatures', request)
     accepted(response)
     for (const result of response.results) accepted(result)
   })

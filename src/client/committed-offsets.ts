@@ -1,5 +1,5 @@
 import { accepted } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import type { KafkaClient } from './kafka-client.ts'
 import { byTopic, numbersOf, type Position, type TopicPartition } from './topic-partition.ts'
 
 export interface CommittedOffset extends Position {
@@ -10,7 +10,7 @@ export interface CommittedOffset extends Position {
 
 /** Returns the committed offsets of a group for these partitions, or for all. Partitions without a commit are omitted. */
 export async function committedOffsets(
-  cluster: Cluster,
+  cluster: KafkaClient,
   groupId: string,
   partitions?: readonly TopicPartition[],
 ): Promise<CommittedOffset[]> {
@@ -19,21 +19,21 @@ export async function committedOffsets(
       ? null
       : byTopic(partitions).map(([name, own]) => ({ name, partitionIndexes: numbersOf(own) }))
   const request = { groups: [{ groupId, topics }], requireStable: false }
-  return cluster.patiently(async () => {
-    const response = await cluster.askCoordinator(groupId, 'OffsetFetch', request)
+  return cluster.withRetries(async () => {
+    const response = await cluster.sendToCoordinator(groupId, 'OffsetFetch', request)
     return response.groups.flatMap((group) => {
       accepted(group)
-      return group.topics.flatMap(({ name: topic, partitions: answers }) =>
-        answers.flatMap((answer) => {
-          accepted(answer)
-          if (answer.committedOffset < 0) return []
+      return group.topics.flatMap(({ name: topic, partitions: responses }) =>
+        responses.flatMap((response) => {
+          accepted(response)
+          if (response.committedOffset < 0) return []
           return [
             {
               topic,
-              partition: answer.partitionIndex,
-              offset: answer.committedOffset,
-              metadata: answer.metadata ?? '',
-              leaderEpoch: answer.committedLeaderEpoch,
+              partition: response.partitionIndex,
+              offset: response.committedOffset,
+              metadata: response.metadata ?? '',
+              leaderEpoch: response.committedLeaderEpoch,
             },
           ]
         }),
@@ -51,7 +51,7 @@ export interface Committer {
 
 /** Rejects with the first `Refusal`. Other partitions may have been committed nevertheless. */
 export async function commitOffsets(
-  cluster: Cluster,
+  cluster: KafkaClient,
   { groupId, memberId = '', generationId = -1 }: Committer,
   positions: readonly Position[],
 ): Promise<void> {
@@ -69,8 +69,8 @@ export async function commitOffsets(
       })),
     })),
   }
-  await cluster.patiently(async () => {
-    const { topics } = await cluster.askCoordinator(groupId, 'OffsetCommit', request)
-    for (const answer of topics.flatMap(({ partitions }) => partitions)) accepted(answer)
+  await cluster.withRetries(async () => {
+    const { topics } = await cluster.sendToCoordinator(groupId, 'OffsetCommit', request)
+    for (const response of topics.flatMap(({ partitions }) => partitions)) accepted(response)
   })
 }

@@ -2,7 +2,7 @@ import type { DescribeConfigsResponseResourceResult } from '#protocol'
 import { groupBy } from '../base/group-by.ts'
 import { accepted } from './broker-error.ts'
 import { activeController, isController, nodeWithId } from './cluster-info.ts'
-import type { Cluster } from './kafka-client.ts'
+import type { KafkaClient } from './kafka-client.ts'
 
 /** Kafka's codes for configurable resources. */
 export const ResourceType = {
@@ -38,7 +38,7 @@ export type ConfigEntry = DescribeConfigsResponseResourceResult
  * requested from that node.
  */
 export async function describeConfigs(
-  cluster: Cluster,
+  cluster: KafkaClient,
   resources: readonly ConfigResource[],
 ): Promise<readonly (readonly ConfigEntry[])[]> {
   const entries = new Map<string, readonly ConfigEntry[]>()
@@ -51,7 +51,7 @@ export async function describeConfigs(
       })),
       includeSynonyms: true,
     }
-    await cluster.patiently(async () => {
+    await cluster.withRetries(async () => {
       const connection = await (owner === undefined
         ? cluster.anyBroker()
         : nodeWithId(cluster, owner))
@@ -69,8 +69,8 @@ export async function describeConfigs(
  * Returns the names of all resources of this type that have a configuration of their own. Kafka before 4.1 lists only
  * client metrics, and no other type.
  */
-export async function listConfigResources(cluster: Cluster, type: number): Promise<string[]> {
-  return cluster.patiently(async () => {
+export async function listConfigResources(cluster: KafkaClient, type: number): Promise<string[]> {
+  return cluster.withRetries(async () => {
     const connection = await cluster.anyBroker()
     const takesTypes = (connection.versionOf('ListConfigResources') ?? 0) >= 1
     if (!takesTypes && type !== ResourceType.clientMetrics) return []
@@ -93,7 +93,7 @@ const OPERATIONS = { set: 0, delete: 1, append: 2, subtract: 3 } as const
 
 /** Makes all of the changes or none. */
 export async function alterConfigs(
-  cluster: Cluster,
+  cluster: KafkaClient,
   resource: ConfigResource,
   changes: readonly ConfigChange[],
 ): Promise<void> {
@@ -112,7 +112,7 @@ export async function alterConfigs(
     ],
     validateOnly: false,
   }
-  await cluster.patiently(async () => {
+  await cluster.withRetries(async () => {
     // Controllers accept the configuration of every broker, but each node has its own loggers.
     const any = await activeController(cluster)
     const isForAny =

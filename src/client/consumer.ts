@@ -1,8 +1,8 @@
 import { ErrorCode } from '#protocol'
-import { Refusal } from './broker-error.ts'
+import { BrokerError } from './broker-error.ts'
 import { commitOffsets, committedOffsets } from './committed-offsets.ts'
 import { GroupMember } from './group-member.ts'
-import type { Cluster } from './kafka-client.ts'
+import type { KafkaClient } from './kafka-client.ts'
 import { Leaders } from './leaders.ts'
 import type { IsolationLevel } from './offsets.ts'
 import { Reader, type ReaderOptions } from './reader.ts'
@@ -27,11 +27,11 @@ export interface ConsumerOptions extends Pick<ReaderOptions, 'onUnreadable'> {
 const LOOK_AGAIN_MS = 10_000
 const COMMIT_MS = 5_000
 /** Longest time between two checks whether the group rebalances. */
-const LONGEST_WAIT_MS = 500
+const MAX_WAIT_MS = 500
 
 /** Reads topics, alone or as a member of a group. */
 export class Consumer {
-  readonly #cluster: Cluster
+  readonly #cluster: KafkaClient
   readonly #options: ConsumerOptions
   readonly #reader: Reader
   readonly #member: GroupMember | undefined
@@ -41,7 +41,7 @@ export class Consumer {
   #lookAtMs = 0
   #commitAtMs = 0
 
-  constructor(cluster: Cluster, options: ConsumerOptions) {
+  constructor(cluster: KafkaClient, options: ConsumerOptions) {
     const { groupId, isolation = 'read_uncommitted', start, onUnreadable } = options
     this.#cluster = cluster
     this.#options = options
@@ -60,8 +60,8 @@ export class Consumer {
     for (;;) {
       await this.#keepAssignment()
       const leftMs = endMs - clock.monotonicMs()
-      const records = await this.#reader.next(Math.max(0, Math.min(leftMs, LONGEST_WAIT_MS)))
-      if (records.length > 0 || leftMs <= LONGEST_WAIT_MS) return records
+      const records = await this.#reader.next(Math.max(0, Math.min(leftMs, MAX_WAIT_MS)))
+      if (records.length > 0 || leftMs <= MAX_WAIT_MS) return records
     }
   }
 
@@ -140,7 +140,7 @@ export class Consumer {
 
   async #allPartitions(): Promise<TopicPartition[]> {
     const names = await this.#topicNames()
-    const leaders = await this.#cluster.patiently(() =>
+    const leaders = await this.#cluster.withRetries(() =>
       Leaders.of(this.#cluster, names, { creating: true }),
     )
     const { partitions: wanted } = this.#options
@@ -163,7 +163,7 @@ export class Consumer {
       await commitOffsets(this.#cluster, this.#member.committer, positions)
     } catch (error) {
       const isOver =
-        error instanceof Refusal &&
+        error instanceof BrokerError &&
         (error.code === ErrorCode.ILLEGAL_GENERATION || error.code === ErrorCode.UNKNOWN_MEMBER_ID)
       if (!isOver) throw error
     }

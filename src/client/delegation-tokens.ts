@@ -1,5 +1,5 @@
 import { accepted } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import type { KafkaClient } from './kafka-client.ts'
 
 export interface DelegationToken {
   readonly tokenId: string
@@ -14,7 +14,7 @@ export interface DelegationToken {
 
 /** Creates a token for the given owner, or else for the user of this connection. A lifetime of -1 is the longest possible. */
 export async function createToken(
-  cluster: Cluster,
+  cluster: KafkaClient,
   renewers: readonly string[],
   maxLifetimeMs: number,
   owner: string | undefined,
@@ -26,7 +26,7 @@ export async function createToken(
     renewers: renewers.map(partsOf),
     maxLifetimeMs,
   }
-  const token = await cluster.ask('CreateDelegationToken', request)
+  const token = await cluster.send('CreateDelegationToken', request)
   accepted(token)
   return {
     tokenId: token.tokenId,
@@ -42,11 +42,11 @@ export async function createToken(
 
 /** Returns the tokens of these owners, or all, as far as the user of this connection may see them. */
 export async function describeTokens(
-  cluster: Cluster,
+  cluster: KafkaClient,
   owners: readonly string[],
 ): Promise<DelegationToken[]> {
   const request = { owners: owners.length === 0 ? null : owners.map(partsOf) }
-  const response = await cluster.patiently(() => cluster.ask('DescribeDelegationToken', request))
+  const response = await cluster.withRetries(() => cluster.send('DescribeDelegationToken', request))
   accepted(response)
   return response.tokens.map((token) => ({
     tokenId: token.tokenId,
@@ -61,15 +61,15 @@ export async function describeTokens(
 }
 
 /** Returns the new time of expiry. A period of -1 is the longest possible. */
-export async function renewToken(cluster: Cluster, hmac: Buffer, periodMs: number) {
-  const response = await cluster.ask('RenewDelegationToken', { hmac, renewPeriodMs: periodMs })
+export async function renewToken(cluster: KafkaClient, hmac: Buffer, periodMs: number) {
+  const response = await cluster.send('RenewDelegationToken', { hmac, renewPeriodMs: periodMs })
   accepted(response)
   return response.expiryTimestampMs
 }
 
 /** Returns the new time of expiry. A period of -1 ends the token at once. */
-export async function expireToken(cluster: Cluster, hmac: Buffer, periodMs: number) {
-  const response = await cluster.ask('ExpireDelegationToken', {
+export async function expireToken(cluster: KafkaClient, hmac: Buffer, periodMs: number) {
+  const response = await cluster.send('ExpireDelegationToken', {
     hmac,
     expiryTimePeriodMs: periodMs,
   })

@@ -1,5 +1,5 @@
-import { accepted, type Refusal, refusalIn } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import { accepted, type BrokerError, errorIn } from './broker-error.ts'
+import type { KafkaClient } from './kafka-client.ts'
 import { byTopic, numbersOf, type TopicPartition } from './topic-partition.ts'
 
 const TYPES = { preferred: 0, unclean: 1 } as const
@@ -7,7 +7,7 @@ export type ElectionType = keyof typeof TYPES
 
 export interface Election extends TopicPartition {
   /** Undefined if a new leader was elected. */
-  readonly refusal: Refusal | undefined
+  readonly refusal: BrokerError | undefined
 }
 
 const TIMEOUT_MS = 30_000
@@ -17,7 +17,7 @@ const TIMEOUT_MS = 30_000
  * an election.
  */
 export async function electLeaders(
-  cluster: Cluster,
+  cluster: KafkaClient,
   type: ElectionType,
   partitions?: readonly TopicPartition[],
 ): Promise<Election[]> {
@@ -26,14 +26,14 @@ export async function electLeaders(
       ? null
       : byTopic(partitions).map(([topic, own]) => ({ topic, partitions: numbersOf(own) }))
   const request = { electionType: TYPES[type], topicPartitions, timeoutMs: TIMEOUT_MS }
-  return cluster.patiently(async () => {
-    const response = await cluster.ask('ElectLeaders', request)
+  return cluster.withRetries(async () => {
+    const response = await cluster.send('ElectLeaders', request)
     accepted(response)
     return response.replicaElectionResults.flatMap(({ topic, partitionResult }) =>
-      partitionResult.map((answer) => ({
+      partitionResult.map((response) => ({
         topic,
-        partition: answer.partitionId,
-        refusal: refusalIn(answer),
+        partition: response.partitionId,
+        refusal: errorIn(response),
       })),
     )
   })

@@ -2,9 +2,9 @@ import {
   ErrorCode,
   type StreamsGroupDescribeResponseDescribedGroup as StreamsGroup,
 } from '#protocol'
-import { accepted, Refusal } from './broker-error.ts'
+import { accepted, BrokerError } from './broker-error.ts'
 import { assignedPartitions } from './group-member.ts'
-import type { Cluster, Node } from './kafka-client.ts'
+import type { KafkaClient, Node } from './kafka-client.ts'
 import type { TopicPartition } from './topic-partition.ts'
 
 export interface MemberDescription {
@@ -35,15 +35,18 @@ export interface GroupDescription {
  * kind.
  */
 export async function describeConsumerGroups(
-  cluster: Cluster,
+  cluster: KafkaClient,
   groupIds: readonly string[],
 ): Promise<GroupDescription[]> {
   return Promise.all(
-    groupIds.map((groupId) => cluster.patiently(() => describeConsumerGroup(cluster, groupId))),
+    groupIds.map((groupId) => cluster.withRetries(() => describeConsumerGroup(cluster, groupId))),
   )
 }
 
-async function describeConsumerGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
+async function describeConsumerGroup(
+  cluster: KafkaClient,
+  groupId: string,
+): Promise<GroupDescription> {
   const connection = await cluster.coordinator(groupId)
   const coordinator = await cluster.nodeAt(connection.endpoint)
   if (connection.versionOf('ConsumerGroupDescribe') !== undefined) {
@@ -64,7 +67,7 @@ async function describeConsumerGroup(cluster: Cluster, groupId: string): Promise
   const [group] = groups
   if (group === undefined || group.groupState === 'Dead') {
     const reason = group?.errorMessage ?? `there is no group ${groupId}`
-    throw new Refusal(ErrorCode.GROUP_ID_NOT_FOUND, reason)
+    throw new BrokerError(ErrorCode.GROUP_ID_NOT_FOUND, reason)
   }
   accepted(group)
   return {
@@ -94,15 +97,18 @@ const ELSEWHERE: ReadonlySet<number> = new Set([
 
 /** Describes share groups in the order of `groupIds`. Rejects with GROUP_ID_NOT_FOUND if one is not a share group. */
 export function describeShareGroups(
-  cluster: Cluster,
+  cluster: KafkaClient,
   groupIds: readonly string[],
 ): Promise<GroupDescription[]> {
   return Promise.all(
-    groupIds.map((groupId) => cluster.patiently(() => describeShareGroup(cluster, groupId))),
+    groupIds.map((groupId) => cluster.withRetries(() => describeShareGroup(cluster, groupId))),
   )
 }
 
-async function describeShareGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
+async function describeShareGroup(
+  cluster: KafkaClient,
+  groupId: string,
+): Promise<GroupDescription> {
   const request = { groupIds: [groupId], includeAuthorizedOperations: false }
   const connection = await cluster.coordinator(groupId)
   const group = only((await connection.request('ShareGroupDescribe', request)).groups)
@@ -119,7 +125,7 @@ export interface StreamsGroupDescription extends GroupDescription {
 
 /** Describes a streams group. Rejects with GROUP_ID_NOT_FOUND if it is not one. */
 export async function describeStreamsGroup(
-  cluster: Cluster,
+  cluster: KafkaClient,
   groupId: string,
 ): Promise<StreamsGroupDescription> {
   const request = { groupIds: [groupId], includeAuthorizedOperations: false }
@@ -134,14 +140,15 @@ export async function describeStreamsGroup(
 
 /** Describes groups of any kind in the order of `groupIds`. Rejects with GROUP_ID_NOT_FOUND if one does not exist. */
 export async function describeAnyGroups(
-  cluster: Cluster,
+  cluster: KafkaClient,
   groupIds: readonly string[],
 ): Promise<GroupDescription[]> {
   const groups = await Promise.all(
     groupIds.map((groupId) =>
       describeConsumerGroups(cluster, [groupId]).catch(async (error: unknown) => {
-        if (!(error instanceof Refusal) || error.code !== ErrorCode.GROUP_ID_NOT_FOUND) throw error
-        const other = await cluster.patiently(() => describeOther(cluster, groupId))
+        if (!(error instanceof BrokerError) || error.code !== ErrorCode.GROUP_ID_NOT_FOUND)
+          throw error
+        const other = await cluster.withRetries(() => describeOther(cluster, groupId))
         if (other === undefined) throw error
         return [other]
       }),
@@ -152,14 +159,14 @@ export async function describeAnyGroups(
 
 /** Returns undefined if there is no such group. */
 async function describeOther(
-  cluster: Cluster,
+  cluster: KafkaClient,
   groupId: string,
 ): Promise<GroupDescription | undefined> {
   for (const describe of [describeShareGroup, describeStreamsGroup]) {
     try {
       return await describe(cluster, groupId)
     } catch (error) {
-      if (!(error instanceof Refusal) || !ELSEWHERE.has(error.code)) throw error
+      if (!(error instanceof BrokerError) || !ELSEWHERE.has(error.code)) throw error
     }
   }
   return undefined
@@ -169,7 +176,7 @@ async function describeOther(
 function only<Group extends { readonly errorCode: number; readonly errorMessage: string | null }>([
   group,
 ]: readonly Group[]): Group {
-  if (group === undefined) throw new Refusal(ErrorCode.GROUP_ID_NOT_FOUND)
+  if (group === undefined) throw new BrokerError(ErrorCode.GROUP_ID_NOT_FOUND)
   accepted(group)
   return group
 }

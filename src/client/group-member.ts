@@ -9,7 +9,7 @@ import {
 import type { Timer } from '../env/env.ts'
 import { accepted } from './broker-error.ts'
 import type { Committer } from './committed-offsets.ts'
-import type { Cluster } from './kafka-client.ts'
+import type { KafkaClient } from './kafka-client.ts'
 import { Leaders } from './leaders.ts'
 import { assignRanges } from './range-assignor.ts'
 import { byTopic, numbersOf, type TopicPartition } from './topic-partition.ts'
@@ -29,14 +29,14 @@ const LOST_MEMBERSHIP: ReadonlySet<number> = new Set([
 
 /** A member of a consumer group with the classic protocol, which every broker supports. */
 export class GroupMember {
-  readonly #cluster: Cluster
+  readonly #cluster: KafkaClient
   readonly #groupId: string
   #memberId = ''
   #generationId = -1
   #mustJoin = true
   #heartbeat: Timer | undefined
 
-  constructor(cluster: Cluster, groupId: string) {
+  constructor(cluster: KafkaClient, groupId: string) {
     this.#cluster = cluster
     this.#groupId = groupId
   }
@@ -57,7 +57,7 @@ export class GroupMember {
   /** Joins the group. Resolves to the assigned partitions once all members have joined. */
   async join(topics: readonly string[]): Promise<TopicPartition[]> {
     this.#heartbeat?.cancel()
-    const assignment = await this.#cluster.patiently(async () => {
+    const assignment = await this.#cluster.withRetries(async () => {
       for (;;) {
         const joined = await this.#tryToJoin(topics)
         if (joined !== undefined) return joined
@@ -73,7 +73,7 @@ export class GroupMember {
     if (this.#memberId === '') return
     const members = [{ memberId: this.#memberId, groupInstanceId: null }]
     const request = { groupId: this.#groupId, members }
-    accepted(await this.#cluster.askCoordinator(this.#groupId, 'LeaveGroup', request))
+    accepted(await this.#cluster.sendToCoordinator(this.#groupId, 'LeaveGroup', request))
   }
 
   /** Returns undefined if the attempt must be repeated. */
@@ -81,7 +81,7 @@ export class GroupMember {
     const metadata = message((writer) =>
       writeConsumerProtocolSubscription(writer, { topics }, MESSAGE_VERSION),
     )
-    const joined = await this.#cluster.askCoordinator(
+    const joined = await this.#cluster.sendToCoordinator(
       this.#groupId,
       'JoinGroup',
       {
@@ -103,7 +103,7 @@ export class GroupMember {
     this.#memberId = joined.memberId
     this.#generationId = joined.generationId
     const isLeader = joined.leader === joined.memberId && !joined.skipAssignment
-    const synced = await this.#cluster.askCoordinator(this.#groupId, 'SyncGroup', {
+    const synced = await this.#cluster.sendToCoordinator(this.#groupId, 'SyncGroup', {
       groupId: this.#groupId,
       generationId: this.#generationId,
       memberId: this.#memberId,
@@ -151,7 +151,7 @@ export class GroupMember {
         generationId: this.#generationId,
         memberId: this.#memberId,
       }
-      this.#cluster.askCoordinator(this.#groupId, 'Heartbeat', request).then(
+      this.#cluster.sendToCoordinator(this.#groupId, 'Heartbeat', request).then(
         ({ errorCode }) => {
           if (this.#isLost(errorCode) || errorCode === ErrorCode.REBALANCE_IN_PROGRESS) {
             this.#mustJoin = true

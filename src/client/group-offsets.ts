@@ -1,6 +1,6 @@
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts'
 import type { GroupDescription, MemberDescription } from './group-descriptions.ts'
-import type { Cluster } from './kafka-client.ts'
+import type { KafkaClient } from './kafka-client.ts'
 import { listOffsets, OffsetTime } from './offsets.ts'
 import { shareOffsets } from './share-offsets.ts'
 import { startingPoints } from './starting-points.ts'
@@ -24,7 +24,7 @@ export interface GroupProgress {
 }
 
 export function groupProgress(
-  cluster: Cluster,
+  cluster: KafkaClient,
   groups: readonly GroupDescription[],
 ): Promise<GroupProgress[]> {
   return Promise.all(
@@ -33,7 +33,7 @@ export function groupProgress(
 }
 
 async function progressOf(
-  cluster: Cluster,
+  cluster: KafkaClient,
   { groupId, kind, members }: GroupDescription,
 ): Promise<GroupPartition[]> {
   const committed: readonly (Omit<CommittedOffset, 'metadata'> & {
@@ -74,10 +74,10 @@ async function progressOf(
 
 /** Returns the end offsets of all partitions of these topics that have a leader. */
 async function endsOf(
-  cluster: Cluster,
+  cluster: KafkaClient,
   names: readonly string[],
 ): Promise<ReadonlyMap<string, number>> {
-  const { topics } = await cluster.patiently(() => cluster.metadata([...new Set(names)]))
+  const { topics } = await cluster.withRetries(() => cluster.metadata([...new Set(names)]))
   const led = topics.flatMap(({ name, partitions }) =>
     partitions
       .filter(({ leaderId }) => leaderId >= 0)
@@ -108,7 +108,7 @@ export interface GroupPosition extends TopicPartition {
  * `RangeError` if `shiftBy` is applied to a partition without a committed offset.
  */
 export async function plannedOffsets(
-  cluster: Cluster,
+  cluster: KafkaClient,
   partitions: readonly TopicPartition[],
   destination: Destination,
   current: () => Promise<readonly GroupPosition[]>,
@@ -143,7 +143,7 @@ export async function plannedOffsets(
 }
 
 export async function withinLogs(
-  cluster: Cluster,
+  cluster: KafkaClient,
   positions: readonly Position[],
 ): Promise<Position[]> {
   const [starts, ends] = await Promise.all([

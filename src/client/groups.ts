@@ -1,5 +1,5 @@
-import { accepted, Refusal, refusalIn } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import { accepted, BrokerError, errorIn } from './broker-error.ts'
+import type { KafkaClient } from './kafka-client.ts'
 import { byTopic, type TopicPartition } from './topic-partition.ts'
 
 export interface GroupListing {
@@ -13,20 +13,20 @@ export interface GroupListing {
 
 /** Lists the groups of all brokers, sorted by id. */
 export async function listGroups(
-  cluster: Cluster,
+  cluster: KafkaClient,
   filter: { readonly states?: readonly string[]; readonly types?: readonly string[] } = {},
 ): Promise<GroupListing[]> {
   const request = { statesFilter: filter.states ?? [], typesFilter: filter.types ?? [] }
-  return cluster.patiently(async () => {
+  return cluster.withRetries(async () => {
     const nodes = await cluster.nodes()
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       nodes.map(async ({ id }) => {
-        const answer = await cluster.askBroker(id, 'ListGroups', request)
-        accepted(answer)
-        return answer.groups
+        const response = await cluster.sendToBroker(id, 'ListGroups', request)
+        accepted(response)
+        return response.groups
       }),
     )
-    return answers
+    return responses
       .flat()
       .map(({ groupId, protocolType, groupState, groupType }) => ({
         groupId,
@@ -45,31 +45,31 @@ export function consumes({ protocolType }: GroupListing): boolean {
 
 /** Deletes each group independently. The result is undefined for deleted groups, and the reason for the others. */
 export async function deleteGroups(
-  cluster: Cluster,
+  cluster: KafkaClient,
   groupIds: readonly string[],
-): Promise<ReadonlyMap<string, Refusal | undefined>> {
-  const results = new Map<string, Refusal | undefined>()
+): Promise<ReadonlyMap<string, BrokerError | undefined>> {
+  const results = new Map<string, BrokerError | undefined>()
   for (const groupId of groupIds) {
     results.set(groupId, await refusalOf(() => deleteGroup(cluster, groupId)))
   }
   return results
 }
 
-async function deleteGroup(cluster: Cluster, groupId: string): Promise<void> {
-  await cluster.patiently(async () => {
+async function deleteGroup(cluster: KafkaClient, groupId: string): Promise<void> {
+  await cluster.withRetries(async () => {
     const request = { groupsNames: [groupId] }
-    const { results } = await cluster.askCoordinator(groupId, 'DeleteGroups', request)
+    const { results } = await cluster.sendToCoordinator(groupId, 'DeleteGroups', request)
     for (const result of results) accepted(result)
   })
 }
 
 export interface DeletedOffset extends TopicPartition {
-  readonly refusal: Refusal | undefined
+  readonly refusal: BrokerError | undefined
 }
 
 /** Deletes committed offsets. Rejects with a `Refusal` if the whole request is refused. */
 export async function deleteOffsets(
-  cluster: Cluster,
+  cluster: KafkaClient,
   groupId: string,
   partitions: readonly TopicPartition[],
 ): Promise<DeletedOffset[]> {
@@ -77,26 +77,26 @@ export async function deleteOffsets(
     name,
     partitions: own.map(({ partition: partitionIndex }) => ({ partitionIndex })),
   }))
-  return cluster.patiently(async () => {
+  return cluster.withRetries(async () => {
     const request = { groupId, topics }
-    const response = await cluster.askCoordinator(groupId, 'OffsetDelete', request)
+    const response = await cluster.sendToCoordinator(groupId, 'OffsetDelete', request)
     accepted(response)
-    return response.topics.flatMap(({ name: topic, partitions: answers }) =>
-      answers.map((answer) => ({
+    return response.topics.flatMap(({ name: topic, partitions: responses }) =>
+      responses.map((response) => ({
         topic,
-        partition: answer.partitionIndex,
-        refusal: refusalIn(answer),
+        partition: response.partitionIndex,
+        refusal: errorIn(response),
       })),
     )
   })
 }
 
-async function refusalOf(run: () => Promise<void>): Promise<Refusal | undefined> {
+async function refusalOf(run: () => Promise<void>): Promise<BrokerError | undefined> {
   try {
     await run()
     return undefined
   } catch (error) {
-    if (error instanceof Refusal) return error
+    if (error instanceof BrokerError) return error
     throw error
   }
 }

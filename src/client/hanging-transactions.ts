@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { type ActiveProducer, describeProducers } from './active-producers.ts'
-import { refusalOfLeader } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import { errorOfLeader } from './broker-error.ts'
+import type { KafkaClient } from './kafka-client.ts'
 import { Leaders } from './leaders.ts'
 import { partitionKey, type TopicPartition } from './topic-partition.ts'
 import { describeTopics, listTopics } from './topics.ts'
@@ -26,7 +26,7 @@ const PARTITIONS_PER_REQUEST = 500
  * `read_committed` wait for them forever.
  */
 export async function findHangingTransactions(
-  cluster: Cluster,
+  cluster: KafkaClient,
   search: HangingSearch,
 ): Promise<ActiveProducer[]> {
   const partitions = await partitionsOf(cluster, search)
@@ -59,7 +59,7 @@ function keyOf(producerId: number, partition: TopicPartition): string {
 }
 
 async function partitionsOf(
-  cluster: Cluster,
+  cluster: KafkaClient,
   { topic, partition, brokerId }: HangingSearch,
 ): Promise<TopicPartition[]> {
   if (topic !== undefined && partition !== undefined) return [{ topic, partition }]
@@ -77,7 +77,7 @@ export type TransactionToAbort = TopicPartition &
 
 /** Ends a transaction in one partition, without its coordinator. */
 export async function abortTransaction(
-  cluster: Cluster,
+  cluster: KafkaClient,
   { topic, partition, producerId, producerEpoch, coordinatorEpoch }: TransactionToAbort,
 ): Promise<void> {
   const marker = {
@@ -88,12 +88,12 @@ export async function abortTransaction(
     coordinatorEpoch: Math.max(0, coordinatorEpoch),
     topics: [{ name: topic, partitionIndexes: [partition] }],
   }
-  await cluster.patiently(async () => {
+  await cluster.withRetries(async () => {
     const leader = (await Leaders.of(cluster, [topic])).of({ topic, partition })
-    const { markers } = await cluster.askBroker(leader, 'WriteTxnMarkers', { markers: [marker] })
+    const { markers } = await cluster.sendToBroker(leader, 'WriteTxnMarkers', { markers: [marker] })
     const results = markers.flatMap(({ topics }) => topics.flatMap(({ partitions }) => partitions))
     for (const { errorCode } of results) {
-      if (errorCode !== ErrorCode.NONE) throw refusalOfLeader(errorCode)
+      if (errorCode !== ErrorCode.NONE) throw errorOfLeader(errorCode)
     }
   })
 }

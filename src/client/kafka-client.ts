@@ -1,12 +1,12 @@
 import { type ApiName, ErrorCode, type RequestDrafts, type Responses } from '#protocol'
-import type { Endpoint } from '../broker/peer/peer.ts'
+import type { Endpoint } from '../base/host-port.ts'
 import { NetworkError, TlsError } from '../env/env.ts'
 import { pause } from '../env/pause.ts'
 import { BrokerConnection, type ClientWorld } from './broker-connection.ts'
-import { accepted, Refusal } from './broker-error.ts'
+import { accepted, BrokerError } from './broker-error.ts'
 import type { ClientSettings } from './client-settings.ts'
 
-export interface ClusterOptions {
+export interface KafkaClientOptions {
   readonly world: ClientWorld
   readonly settings: ClientSettings
   /** Called for every retry, and when a response takes long. */
@@ -21,7 +21,7 @@ export interface Node extends Endpoint {
 }
 
 const FIRST_PAUSE_MS = 50
-const LONGEST_PAUSE_MS = 1_000
+const MAX_PAUSE_MS = 1_000
 
 /** Key types of FindCoordinator. */
 const GROUP = 0
@@ -32,15 +32,15 @@ const TRANSACTION = 1
  * errors, such as a broker that starts or a leader that moves, are retried until the timeout in the settings; then
  * the last `Refusal` or `NetworkError` is thrown.
  */
-export class Cluster {
+export class KafkaClient {
   readonly settings: ClientSettings
   readonly world: ClientWorld
-  readonly #options: ClusterOptions
+  readonly #options: KafkaClientOptions
   /** By host and port, since a bootstrap broker is also one of the brokers in the metadata. */
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
   #nodes = new Map<number, Node>()
 
-  constructor(options: ClusterOptions) {
+  constructor(options: KafkaClientOptions) {
     this.#options = options
     this.settings = options.settings
     this.world = options.world
@@ -57,14 +57,14 @@ export class Cluster {
   }
 
   /** Sends a request to any broker that can be reached. */
-  async ask<Name extends ApiName>(
+  async send<Name extends ApiName>(
     name: Name,
     request: RequestDrafts[Name],
   ): Promise<Responses[Name]> {
     return (await this.anyBroker()).request(name, request)
   }
 
-  async askBroker<Name extends ApiName>(
+  async sendToBroker<Name extends ApiName>(
     nodeId: number,
     name: Name,
     request: RequestDrafts[Name],
@@ -72,7 +72,7 @@ export class Cluster {
     return (await this.broker(nodeId)).request(name, request)
   }
 
-  async askCoordinator<Name extends ApiName>(
+  async sendToCoordinator<Name extends ApiName>(
     groupId: string,
     name: Name,
     request: RequestDrafts[Name],
@@ -92,7 +92,7 @@ export class Cluster {
     topics: readonly string[] | undefined,
     { creating = false }: { readonly creating?: boolean } = {},
   ): Promise<Responses['Metadata']> {
-    const response = await this.ask('Metadata', {
+    const response = await this.send('Metadata', {
       topics: topics?.map((name) => ({ name })) ?? null,
       allowAutoTopicCreation: creating,
     })
@@ -132,7 +132,7 @@ export class Cluster {
     if (!this.#nodes.has(nodeId)) await this.metadata([])
     const node = this.#nodes.get(nodeId)
     if (node === undefined) {
-      throw new Refusal(ErrorCode.BROKER_NOT_AVAILABLE, `broker ${nodeId} is not available`)
+      throw new BrokerError(ErrorCode.BROKER_NOT_AVAILABLE, `broker ${nodeId} is not available`)
     }
     return this.connectTo(node)
   }
@@ -153,23 +153,23 @@ export class Cluster {
 
   async #coordinator(keyType: number, key: string): Promise<BrokerConnection> {
     const request = { keyType, coordinatorKeys: [key] }
-    const { coordinators } = await this.ask('FindCoordinator', request)
+    const { coordinators } = await this.send('FindCoordinator', request)
     const [found] = coordinators
-    if (found === undefined) throw new Refusal(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+    if (found === undefined) throw new BrokerError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
     accepted(found)
     const { nodeId: id, host, port } = found
     return this.connectTo({ id, host, port, rack: null })
   }
 
   /** Repeats `run` while it fails with temporary errors. It must be safe to repeat. */
-  async patiently<Value>(run: () => Promise<Value>): Promise<Value> {
+  async withRetries<Value>(run: () => Promise<Value>): Promise<Value> {
     const { clock } = this.world
-    const endMs = clock.monotonicMs() + this.settings.patienceMs
-    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(LONGEST_PAUSE_MS, pauseMs * 2)) {
+    const endMs = clock.monotonicMs() + this.settings.timeoutMs
+    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(MAX_PAUSE_MS, pauseMs * 2)) {
       try {
         return await run()
       } catch (error) {
-        const passes = error instanceof Error && mayPass(error)
+        const passes = error instanceof Error && isRetriable(error)
         if (!passes || clock.monotonicMs() + pauseMs > endMs) throw error
         this.#options.waiting?.(error)
         await pause(clock, pauseMs)
@@ -201,7 +201,7 @@ function placeOf({ host, port }: Endpoint): string {
 }
 
 /** Reports whether a retry may help. It does not for an unknown host name or an invalid certificate. */
-export function mayPass(error: Error): boolean {
-  if (error instanceof Refusal) return error.mayPass
+export function isRetriable(error: Error): boolean {
+  if (error instanceof BrokerError) return error.isRetriable
   return error instanceof NetworkError && !(error instanceof TlsError) && error.code !== 'ENOTFOUND'
 }

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { groupBy } from '../base/group-by.ts'
-import { Refusal } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import { BrokerError } from './broker-error.ts'
+import type { KafkaClient } from './kafka-client.ts'
 import { partitionKey, type TopicPartition } from './topic-partition.ts'
 
 /** The leaders of partitions, from one metadata response. */
@@ -23,7 +23,7 @@ export class Leaders {
    * retriable.
    */
   static async of(
-    cluster: Cluster,
+    cluster: KafkaClient,
     topics: readonly string[],
     options: { readonly creating?: boolean } = {},
   ): Promise<Leaders> {
@@ -35,9 +35,9 @@ export class Leaders {
       const topic = name ?? ''
       if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
         const code = options.creating === true ? ErrorCode.LEADER_NOT_AVAILABLE : errorCode
-        throw new Refusal(code, `there is no topic ${topic}`)
+        throw new BrokerError(code, `there is no topic ${topic}`)
       }
-      if (errorCode !== ErrorCode.NONE) throw new Refusal(errorCode)
+      if (errorCode !== ErrorCode.NONE) throw new BrokerError(errorCode)
       const indexes = partitions.map(({ partitionIndex }) => partitionIndex)
       partitionsOf.set(
         topic,
@@ -62,9 +62,9 @@ export class Leaders {
     const leader = this.#leaders.get(partitionKey(partition))
     const name = partitionKey(partition)
     if (leader === undefined) {
-      throw new Refusal(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `there is no partition ${name}`)
+      throw new BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `there is no partition ${name}`)
     }
-    if (leader < 0) throw new Refusal(ErrorCode.LEADER_NOT_AVAILABLE, `${name} has no leader`)
+    if (leader < 0) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, `${name} has no leader`)
     return leader
   }
 

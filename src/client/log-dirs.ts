@@ -1,6 +1,6 @@
 import { type DescribeLogDirsResponse, ErrorCode } from '#protocol'
 import { accepted } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import type { KafkaClient } from './kafka-client.ts'
 import type { TopicPartition } from './topic-partition.ts'
 
 export type LogDirectory = DescribeLogDirsResponse['results'][number]
@@ -12,14 +12,14 @@ export interface BrokerDirectories {
 
 /** Describes the log directories of these brokers, or of all. */
 export async function describeLogDirs(
-  cluster: Cluster,
+  cluster: KafkaClient,
   brokerIds?: readonly number[],
 ): Promise<BrokerDirectories[]> {
-  const ids = brokerIds ?? (await cluster.patiently(() => cluster.nodes())).map(({ id }) => id)
+  const ids = brokerIds ?? (await cluster.withRetries(() => cluster.nodes())).map(({ id }) => id)
   return Promise.all(
     ids.map((brokerId) =>
-      cluster.patiently(async () => {
-        const response = await cluster.askBroker(brokerId, 'DescribeLogDirs', { topics: null })
+      cluster.withRetries(async () => {
+        const response = await cluster.sendToBroker(brokerId, 'DescribeLogDirs', { topics: null })
         accepted(response)
         return { brokerId, directories: response.results }
       }),
@@ -34,14 +34,14 @@ export interface Placement extends TopicPartition {
 }
 
 /** Starts to move a replica to another log directory of its broker. */
-export async function moveReplica(cluster: Cluster, placement: Placement): Promise<void> {
+export async function moveReplica(cluster: KafkaClient, placement: Placement): Promise<void> {
   const { topic, partition, brokerId, logDir } = placement
   const request = { dirs: [{ path: logDir, topics: [{ name: topic, partitions: [partition] }] }] }
-  const { results } = await cluster.patiently(() =>
-    cluster.askBroker(brokerId, 'AlterReplicaLogDirs', request),
+  const { results } = await cluster.withRetries(() =>
+    cluster.sendToBroker(brokerId, 'AlterReplicaLogDirs', request),
   )
-  for (const answer of results.flatMap(({ partitions }) => partitions)) {
+  for (const response of results.flatMap(({ partitions }) => partitions)) {
     // The broker will create a replica that it does not have yet in this directory.
-    if (answer.errorCode !== ErrorCode.REPLICA_NOT_AVAILABLE) accepted(answer)
+    if (response.errorCode !== ErrorCode.REPLICA_NOT_AVAILABLE) accepted(response)
   }
 }

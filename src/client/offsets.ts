@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
-import { refusalOfLeader } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import { errorOfLeader } from './broker-error.ts'
+import type { KafkaClient } from './kafka-client.ts'
 import { Leaders } from './leaders.ts'
 import { byTopic, partitionKey, type TopicPartition } from './topic-partition.ts'
 
@@ -18,7 +18,7 @@ export interface OffsetQuestion extends TopicPartition {
   readonly time: number
 }
 
-export interface OffsetAnswer extends TopicPartition {
+export interface OffsetResponse extends TopicPartition {
   /** -1 if there is no such record. */
   readonly offset: number
   readonly timestampMs: number
@@ -26,22 +26,22 @@ export interface OffsetAnswer extends TopicPartition {
 
 export type IsolationLevel = 'read_uncommitted' | 'read_committed'
 
-/** Returns the answers in the order of the questions. */
+/** Returns the responses in the order of the questions. */
 export async function listOffsets(
-  cluster: Cluster,
+  cluster: KafkaClient,
   questions: readonly OffsetQuestion[],
   isolation: IsolationLevel = 'read_uncommitted',
-): Promise<OffsetAnswer[]> {
+): Promise<OffsetResponse[]> {
   if (questions.length === 0) return []
-  return cluster.patiently(async () => {
+  return cluster.withRetries(async () => {
     const topics = questions.map(({ topic }) => topic)
     const leaders = await Leaders.of(cluster, topics)
-    const answers = new Map<string, OffsetAnswer>()
-    const ask = async (leader: number, asked: readonly OffsetQuestion[]): Promise<void> => {
-      const response = await cluster.askBroker(leader, 'ListOffsets', {
+    const responses = new Map<string, OffsetResponse>()
+    const send = async (leader: number, requested: readonly OffsetQuestion[]): Promise<void> => {
+      const response = await cluster.sendToBroker(leader, 'ListOffsets', {
         replicaId: -1,
         isolationLevel: isolation === 'read_committed' ? 1 : 0,
-        topics: byTopic(asked).map(([name, own]) => ({
+        topics: byTopic(requested).map(([name, own]) => ({
           name,
           partitions: own.map(({ partition, time }) => ({
             partitionIndex: partition,
@@ -51,17 +51,17 @@ export async function listOffsets(
       })
       for (const { name: topic, partitions } of response.topics) {
         for (const { partitionIndex: partition, errorCode, offset, timestamp } of partitions) {
-          if (errorCode !== ErrorCode.NONE) throw refusalOfLeader(errorCode)
-          const answer = { topic, partition, offset, timestampMs: timestamp }
-          answers.set(partitionKey(answer), answer)
+          if (errorCode !== ErrorCode.NONE) throw errorOfLeader(errorCode)
+          const response = { topic, partition, offset, timestampMs: timestamp }
+          responses.set(partitionKey(response), response)
         }
       }
     }
     const byLeader = leaders.byLeader(questions)
-    await Promise.all([...byLeader].map(([leader, asked]) => ask(leader, asked)))
+    await Promise.all([...byLeader].map(([leader, requested]) => send(leader, requested)))
     return questions.map(({ topic, partition }) => {
       const unanswered = { topic, partition, offset: -1, timestampMs: -1 }
-      return answers.get(partitionKey(unanswered)) ?? unanswered
+      return responses.get(partitionKey(unanswered)) ?? unanswered
     })
   })
 }

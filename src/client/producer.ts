@@ -4,9 +4,9 @@ import { endOfTurn, pause } from '../env/pause.ts'
 import { buildBatch, type RecordToBuild, recordBytes } from '../records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../records/codecs/codec.ts'
 import { codecByName } from '../records/codecs/codecs.ts'
-import { repacked } from '../records/decompress.ts'
-import { accepted, Refusal, refusalOfLeader } from './broker-error.ts'
-import { type Cluster, mayPass } from './kafka-client.ts'
+import { recompressed } from '../records/decompress.ts'
+import { accepted, BrokerError, errorOfLeader } from './broker-error.ts'
+import { isRetriable, type KafkaClient } from './kafka-client.ts'
 import { Leaders } from './leaders.ts'
 import { Partitioner } from './partitioner.ts'
 import { byTopic, type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
@@ -67,7 +67,7 @@ const PAUSE_MS = 100
  * whose response was lost is sent again with the same sequence number (KIP-98).
  */
 export class Producer {
-  readonly #cluster: Cluster
+  readonly #cluster: KafkaClient
   readonly #options: ProducerOptions
   readonly #partitioner: Partitioner
   readonly #queues = new Map<string, Queue>()
@@ -82,7 +82,7 @@ export class Producer {
   /** Called when records have been acknowledged. */
   #waiting: (() => void)[] = []
 
-  constructor(cluster: Cluster, options: Partial<ProducerOptions> = {}) {
+  constructor(cluster: KafkaClient, options: Partial<ProducerOptions> = {}) {
     this.#cluster = cluster
     this.#options = { ...DEFAULT_PRODUCER_OPTIONS, ...options }
     this.#partitioner = new Partitioner(cluster.world.random)
@@ -102,7 +102,7 @@ export class Producer {
     const { topic, partition = this.#partitionOf(record, sizeBytes, partitionCount) } = record
     if (partition < 0 || partition >= partitionCount) {
       const reason = `${topic} has no partition ${partition}, only ${partitionCount}`
-      throw new Refusal(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, reason)
+      throw new BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, reason)
     }
     const queue = this.#queueOf({ topic, partition })
     if (queue.broken !== undefined) throw queue.broken
@@ -138,7 +138,7 @@ export class Producer {
   }
 
   async #leadersOf(topic: string): Promise<Leaders> {
-    const leaders = await this.#cluster.patiently(async () => {
+    const leaders = await this.#cluster.withRetries(async () => {
       const found = await Leaders.of(this.#cluster, [topic], { creating: true })
       // A new topic has no leaders for a moment.
       for (const partition of found.partitions) found.of(partition)
@@ -152,10 +152,10 @@ export class Producer {
     // Idempotence requires acks=all.
     if (this.#options.acks !== -1) return
     const request = { transactionalId: null, transactionTimeoutMs: 60_000 }
-    this.#producer = await this.#cluster.patiently(async () => {
-      const answer = await this.#cluster.ask('InitProducerId', request)
-      accepted(answer)
-      return { producerId: answer.producerId, producerEpoch: answer.producerEpoch }
+    this.#producer = await this.#cluster.withRetries(async () => {
+      const response = await this.#cluster.send('InitProducerId', request)
+      accepted(response)
+      return { producerId: response.producerId, producerEpoch: response.producerEpoch }
     })
   }
 
@@ -241,22 +241,22 @@ export class Producer {
     const bytes =
       codecId === undefined
         ? plain
-        : repacked(plain, codecId, DEFAULT_LEVEL, DEFAULT_DECOMPRESSION_LIMITS)
+        : recompressed(plain, codecId, DEFAULT_LEVEL, DEFAULT_DECOMPRESSION_LIMITS)
     return { records, bytes, sinceMs: this.#cluster.world.clock.monotonicMs() }
   }
 
   async #answered(queues: readonly Queue[], { responses }: ProduceResponse): Promise<void> {
-    const troubled = new Map<Queue, Refusal>()
+    const troubled = new Map<Queue, BrokerError>()
     for (const { name, partitionResponses } of responses) {
       for (const { index, errorCode, errorMessage, baseOffset } of partitionResponses) {
         const queue = queues.find(({ topic, partition }) => topic === name && partition === index)
         if (queue === undefined) continue
         const isThere = errorCode === ErrorCode.DUPLICATE_SEQUENCE_NUMBER
         if (errorCode === ErrorCode.NONE || isThere) this.#delivered(queue, baseOffset)
-        else troubled.set(queue, refusalOfLeader(errorCode, errorMessage))
+        else troubled.set(queue, errorOfLeader(errorCode, errorMessage))
       }
     }
-    for (const [queue, refusal] of troubled) await this.#refused([queue], refusal)
+    for (const [queue, brokerError] of troubled) await this.#refused([queue], brokerError)
   }
 
   #delivered(queue: Queue, baseOffset: number): void {
@@ -273,7 +273,7 @@ export class Producer {
   /** Retries after temporary errors, splits batches that are too large, and fails all others. */
   async #refused(queues: readonly Queue[], error: Error): Promise<void> {
     const { clock } = this.#cluster.world
-    const isTooLarge = error instanceof Refusal && error.code === ErrorCode.MESSAGE_TOO_LARGE
+    const isTooLarge = error instanceof BrokerError && error.code === ErrorCode.MESSAGE_TOO_LARGE
     let isWaiting = false
     for (const queue of queues) {
       const { batch } = queue
@@ -283,7 +283,7 @@ export class Producer {
         queue.maxRecords = Math.ceil(batch.records.length / 2)
         queue.records.unshift(...batch.records)
         queue.batch = undefined
-      } else if (mayPass(error) && ageMs < this.#cluster.settings.patienceMs) {
+      } else if (isRetriable(error) && ageMs < this.#cluster.settings.timeoutMs) {
         isWaiting = true
       } else {
         this.#giveUp(queue, batch, error)
@@ -301,7 +301,7 @@ export class Producer {
 
   #giveUp(queue: Queue, { records }: Batch, error: Error): void {
     /** True if the batch was certainly not stored. */
-    const isKnown = error instanceof Refusal && !error.mayPass
+    const isKnown = error instanceof BrokerError && !error.isRetriable
     const lost = isKnown ? records : [...records, ...queue.records.splice(0)]
     if (!isKnown) queue.broken = error
     queue.batch = undefined

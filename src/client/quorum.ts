@@ -1,9 +1,9 @@
 import { type DescribeQuorumResponseReplicaState, ErrorCode } from '#protocol'
-import type { Endpoint } from '../broker/peer/peer.ts'
+import type { Endpoint } from '../base/host-port.ts'
 import { CLUSTER_METADATA_TOPIC } from '../config/internal-topics.ts'
-import { accepted, Refusal } from './broker-error.ts'
+import { accepted, BrokerError } from './broker-error.ts'
 import { activeController } from './cluster-info.ts'
-import type { Cluster } from './kafka-client.ts'
+import type { KafkaClient } from './kafka-client.ts'
 
 /** A controller is identified by its metadata directory, too, because one with a new disk has lost its votes. */
 export interface ReplicaKey {
@@ -35,8 +35,8 @@ export interface Quorum {
 const METADATA_LOG = { topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }
 const TIMEOUT_MS = 30_000
 
-export async function describeQuorum(cluster: Cluster): Promise<Quorum> {
-  return cluster.patiently(async () => {
+export async function describeQuorum(cluster: KafkaClient): Promise<Quorum> {
+  return cluster.withRetries(async () => {
     const controller = await activeController(cluster)
     const response = await controller.request('DescribeQuorum', { topics: [METADATA_LOG] })
     accepted(response)
@@ -54,7 +54,7 @@ export async function describeQuorum(cluster: Cluster): Promise<Quorum> {
     const voters = state?.currentVoters.map(described) ?? []
     const leader = voters.find(({ id }) => id === state?.leaderId)
     if (state === undefined || leader === undefined) {
-      throw new Refusal(ErrorCode.LEADER_NOT_AVAILABLE)
+      throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE)
     }
     const { leaderEpoch, highWatermark, observers } = state
     return { leader, leaderEpoch, highWatermark, voters, observers: observers.map(described) }
@@ -63,12 +63,12 @@ export async function describeQuorum(cluster: Cluster): Promise<Quorum> {
 
 /** Gives a vote to a controller that already follows the metadata log. */
 export async function addVoter(
-  cluster: Cluster,
+  cluster: KafkaClient,
   { id, directoryId }: ReplicaKey,
   listeners: readonly ControllerListener[],
 ): Promise<void> {
   const voter = { voterId: id, voterDirectoryId: directoryId, listeners }
-  await cluster.patiently(async () => {
+  await cluster.withRetries(async () => {
     const controller = await activeController(cluster)
     const request = { clusterId: null, timeoutMs: TIMEOUT_MS, ...voter }
     accepted(await controller.request('AddRaftVoter', request))
@@ -76,10 +76,10 @@ export async function addVoter(
 }
 
 export async function removeVoter(
-  cluster: Cluster,
+  cluster: KafkaClient,
   { id, directoryId }: ReplicaKey,
 ): Promise<void> {
-  await cluster.patiently(async () => {
+  await cluster.withRetries(async () => {
     const controller = await activeController(cluster)
     const request = { clusterId: null, voterId: id, voterDirectoryId: directoryId }
     accepted(await controller.request('RemoveRaftVoter', request))

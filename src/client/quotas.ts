@@ -1,5 +1,5 @@
 import { accepted } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import type { KafkaClient } from './kafka-client.ts'
 
 const QUOTA_ENTITIES = ['user', 'client-id', 'ip'] as const
 export type QuotaEntityType = (typeof QUOTA_ENTITIES)[number]
@@ -16,7 +16,7 @@ const MATCH = { exact: 0, default: 1, any: 2 } as const
 
 /** Returns quotas whose entity has exactly these types. An undefined name matches every name. */
 export async function describeQuotas(
-  cluster: Cluster,
+  cluster: KafkaClient,
   wanted: ReadonlyMap<QuotaEntityType, string | null | undefined>,
 ): Promise<Quota[]> {
   const components = [...wanted].map(([entityType, name]) => ({
@@ -24,8 +24,8 @@ export async function describeQuotas(
     matchType: name === undefined ? MATCH.any : name === null ? MATCH.default : MATCH.exact,
     match: name ?? null,
   }))
-  return cluster.patiently(async () => {
-    const response = await cluster.ask('DescribeClientQuotas', { components, strict: true })
+  return cluster.withRetries(async () => {
+    const response = await cluster.send('DescribeClientQuotas', { components, strict: true })
     accepted(response)
     return (response.entries ?? []).map(({ entity, values }) => ({
       entity: new Map(
@@ -41,7 +41,7 @@ export async function describeQuotas(
 
 /** Sets limits. Undefined removes one. */
 export async function alterQuota(
-  cluster: Cluster,
+  cluster: KafkaClient,
   entity: QuotaEntity,
   limits: ReadonlyMap<string, number | undefined>,
 ): Promise<void> {
@@ -53,9 +53,9 @@ export async function alterQuota(
       remove: value === undefined,
     })),
   }
-  await cluster.patiently(async () => {
+  await cluster.withRetries(async () => {
     const request = { entries: [entry], validateOnly: false }
-    const { entries } = await cluster.ask('AlterClientQuotas', request)
+    const { entries } = await cluster.send('AlterClientQuotas', request)
     for (const result of entries) accepted(result)
   })
 }

@@ -1,7 +1,7 @@
 import { ErrorCode, type FetchResponse } from '#protocol'
 import { pause, within } from '../env/pause.ts'
-import { accepted, refusalOfLeader } from './broker-error.ts'
-import { type Cluster, mayPass } from './kafka-client.ts'
+import { accepted, errorOfLeader } from './broker-error.ts'
+import { isRetriable, type KafkaClient } from './kafka-client.ts'
 import { Leaders } from './leaders.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from './offsets.ts'
 import { type ReceivedRecord, recordsFrom, type UnreadableBatch } from './received-records.ts'
@@ -30,7 +30,7 @@ const MAX_WAITING = 16
 
 /** Reads partitions from given positions, with one fetch in flight for each leader. */
 export class Reader {
-  readonly #cluster: Cluster
+  readonly #cluster: KafkaClient
   readonly #options: ReaderOptions
   readonly #positions = new Map<string, Position>()
   /** Fetches in flight, by leader. */
@@ -43,7 +43,7 @@ export class Reader {
   /** Number of the current assignment. Responses to requests of earlier ones are discarded. */
   #assignment = 0
 
-  constructor(cluster: Cluster, options: ReaderOptions) {
+  constructor(cluster: KafkaClient, options: ReaderOptions) {
     this.#cluster = cluster
     this.#options = options
   }
@@ -100,7 +100,7 @@ export class Reader {
     if (this.#positions.size === 0) return
     const positions = [...this.#positions.values()]
     const topics = positions.map(({ topic }) => topic)
-    this.#leaders ??= await this.#cluster.patiently(() => Leaders.of(this.#cluster, topics))
+    this.#leaders ??= await this.#cluster.withRetries(() => Leaders.of(this.#cluster, topics))
     let byLeader: ReadonlyMap<number, readonly Position[]>
     try {
       byLeader = this.#leaders.byLeader(positions)
@@ -130,7 +130,7 @@ export class Reader {
         partitionMaxBytes,
       })),
     }))
-    const answer = await this.#cluster.askBroker(leader, 'Fetch', {
+    const reply = await this.#cluster.sendToBroker(leader, 'Fetch', {
       maxWaitMs: this.#options.maxWaitMs ?? MAX_WAIT_MS,
       minBytes: 1,
       maxBytes: MAX_BYTES,
@@ -139,8 +139,8 @@ export class Reader {
       forgottenTopicsData: [],
     })
     if (assignment !== this.#assignment) return
-    accepted(answer)
-    for (const response of answer.responses) await this.#take(response, assignment)
+    accepted(reply)
+    for (const response of reply.responses) await this.#take(response, assignment)
     this.#failingSinceMs = undefined
   }
 
@@ -155,7 +155,7 @@ export class Reader {
         this.#positions.set(key, { ...position, offset })
         continue
       }
-      if (fetched.errorCode !== ErrorCode.NONE) throw refusalOfLeader(fetched.errorCode)
+      if (fetched.errorCode !== ErrorCode.NONE) throw errorOfLeader(fetched.errorCode)
       const { onUnreadable } = this.#options
       const { records, nextOffset } = recordsFrom(topic, fetched, position.offset, onUnreadable)
       this.#positions.set(key, { ...position, offset: nextOffset })
@@ -165,8 +165,8 @@ export class Reader {
 
   async #resetOffset(position: Position): Promise<number> {
     const time = OffsetTime[this.#options.reset]
-    const [answer] = await listOffsets(this.#cluster, [{ ...position, time }])
-    return answer?.offset ?? 0
+    const [response] = await listOffsets(this.#cluster, [{ ...position, time }])
+    return response?.offset ?? 0
   }
 
   /** Retries with new metadata, since the leader may have moved. */
@@ -175,8 +175,8 @@ export class Reader {
     const { clock } = this.#cluster.world
     const nowMs = clock.monotonicMs()
     this.#failingSinceMs ??= nowMs
-    const isPatient = nowMs - this.#failingSinceMs < this.#cluster.settings.patienceMs
-    if (!mayPass(error) || !isPatient) {
+    const isPatient = nowMs - this.#failingSinceMs < this.#cluster.settings.timeoutMs
+    if (!isRetriable(error) || !isPatient) {
       this.#failure = error
       return
     }

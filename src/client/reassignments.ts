@@ -1,6 +1,6 @@
-import { accepted, type Refusal, refusalIn } from './broker-error.ts'
+import { accepted, type BrokerError, errorIn } from './broker-error.ts'
 import { activeController } from './cluster-info.ts'
-import type { Cluster } from './kafka-client.ts'
+import type { KafkaClient } from './kafka-client.ts'
 import { byTopic, type TopicPartition } from './topic-partition.ts'
 
 export interface Assigned extends TopicPartition {
@@ -18,14 +18,14 @@ export interface Move extends TopicPartition {
 }
 
 export interface Moved extends TopicPartition {
-  readonly refusal: Refusal | undefined
+  readonly refusal: BrokerError | undefined
 }
 
 const TIMEOUT_MS = 30_000
 
 /** Starts reassignments, which then continue by themselves. Each partition is accepted or refused independently. */
 export async function reassignPartitions(
-  cluster: Cluster,
+  cluster: KafkaClient,
   moves: readonly Move[],
 ): Promise<Moved[]> {
   const request = {
@@ -35,23 +35,23 @@ export async function reassignPartitions(
       partitions: own.map(({ partition, replicas }) => ({ partitionIndex: partition, replicas })),
     })),
   }
-  return cluster.patiently(async () => {
+  return cluster.withRetries(async () => {
     const controller = await activeController(cluster)
     const response = await controller.request('AlterPartitionReassignments', request)
     accepted(response)
     return response.responses.flatMap(({ name: topic, partitions }) =>
-      partitions.map((answer) => ({
+      partitions.map((response) => ({
         topic,
-        partition: answer.partitionIndex,
-        refusal: refusalIn(answer),
+        partition: response.partitionIndex,
+        refusal: errorIn(response),
       })),
     )
   })
 }
 
 /** Lists all reassignments in progress. */
-export function listReassignments(cluster: Cluster): Promise<readonly Reassignment[]> {
-  return cluster.patiently(async () => {
+export function listReassignments(cluster: KafkaClient): Promise<readonly Reassignment[]> {
+  return cluster.withRetries(async () => {
     const request = { timeoutMs: TIMEOUT_MS, topics: null }
     const controller = await activeController(cluster)
     const response = await controller.request('ListPartitionReassignments', request)

@@ -13,7 +13,7 @@ import {
 } from '../records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../records/codecs/codec.ts'
 import { recordsOf, recordsOrDefect } from '../records/decompress.ts'
-import { Refusal } from './broker-error.ts'
+import { BrokerError } from './broker-error.ts'
 
 export interface ReceivedRecord {
   readonly topic: string
@@ -45,7 +45,7 @@ export function describeUnreadable(batch: UnreadableBatch): string {
 
 /** For readers that must not miss a record. */
 function refuseUnreadable(batch: UnreadableBatch): never {
-  throw new Refusal(ErrorCode.INVALID_RECORD, describeUnreadable(batch))
+  throw new BrokerError(ErrorCode.INVALID_RECORD, describeUnreadable(batch))
 }
 
 type FetchedPartition = FetchResponse['responses'][number]['partitions'][number]

@@ -1,14 +1,14 @@
 import { ErrorCode } from '#protocol'
 import { getOrMake } from '../base/get-or-make.ts'
-import { Refusal, refusalOfLeader } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import { BrokerError, errorOfLeader } from './broker-error.ts'
+import type { KafkaClient } from './kafka-client.ts'
 import { Leaders } from './leaders.ts'
 import { byTopic, type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
 
 export interface RecordsDeleted extends TopicPartition {
   /** The new log start offset; -1 if nothing was deleted. */
   readonly lowWatermark: number
-  readonly refusal: Refusal | undefined
+  readonly refusal: BrokerError | undefined
 }
 
 const TIMEOUT_MS = 30_000
@@ -18,7 +18,7 @@ const TIMEOUT_MS = 30_000
  * the positions. A partition that does not exist does not affect the others.
  */
 export async function deleteRecords(
-  cluster: Cluster,
+  cluster: KafkaClient,
   positions: readonly Position[],
 ): Promise<RecordsDeleted[]> {
   const results = new Map<string, RecordsDeleted>()
@@ -27,12 +27,12 @@ export async function deleteRecords(
   for (const position of positions) {
     const { topic, partition } = position
     const leaders = getOrMake(leadersOf, topic, () =>
-      cluster.patiently(() => Leaders.of(cluster, [topic])),
+      cluster.withRetries(() => Leaders.of(cluster, [topic])),
     )
     try {
       getOrMake(byLeader, (await leaders).of(position), () => []).push(position)
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error
+      if (!(error instanceof BrokerError)) throw error
       results.set(partitionKey(position), { topic, partition, lowWatermark: -1, refusal: error })
     }
   }
@@ -42,13 +42,13 @@ export async function deleteRecords(
       partitions: own.map(({ partition, offset }) => ({ partitionIndex: partition, offset })),
     }))
     const request = { topics, timeoutMs: TIMEOUT_MS }
-    const response = await cluster.patiently(() =>
-      cluster.askBroker(leader, 'DeleteRecords', request),
+    const response = await cluster.withRetries(() =>
+      cluster.sendToBroker(leader, 'DeleteRecords', request),
     )
     for (const { name: topic, partitions } of response.topics) {
       for (const { partitionIndex: partition, lowWatermark, errorCode } of partitions) {
-        const refusal = errorCode === ErrorCode.NONE ? undefined : refusalOfLeader(errorCode)
-        const result = { topic, partition, lowWatermark, refusal }
+        const brokerError = errorCode === ErrorCode.NONE ? undefined : errorOfLeader(errorCode)
+        const result = { topic, partition, lowWatermark, refusal: brokerError }
         results.set(partitionKey(result), result)
       }
     }
@@ -59,7 +59,7 @@ export async function deleteRecords(
         topic,
         partition,
         lowWatermark: -1,
-        refusal: new Refusal(ErrorCode.UNKNOWN_SERVER_ERROR),
+        refusal: new BrokerError(ErrorCode.UNKNOWN_SERVER_ERROR),
       },
   )
 }

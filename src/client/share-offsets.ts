@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
-import { accepted, type Refusal, refusalIn } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import { accepted, type BrokerError, errorIn } from './broker-error.ts'
+import type { KafkaClient } from './kafka-client.ts'
 import { byTopic, type Position, type TopicPartition } from './topic-partition.ts'
 
 /** The progress of a share group in one partition. */
@@ -13,10 +13,17 @@ export interface ShareProgress extends TopicPartition {
 }
 
 /** Returns the partitions of all topics that a share group has subscribed to. A group that does not exist has none. */
-export async function shareProgress(cluster: Cluster, groupId: string): Promise<ShareProgress[]> {
-  return cluster.patiently(async () => {
+export async function shareProgress(
+  cluster: KafkaClient,
+  groupId: string,
+): Promise<ShareProgress[]> {
+  return cluster.withRetries(async () => {
     const request = { groups: [{ groupId, topics: null }] }
-    const { groups } = await cluster.askCoordinator(groupId, 'DescribeShareGroupOffsets', request)
+    const { groups } = await cluster.sendToCoordinator(
+      groupId,
+      'DescribeShareGroupOffsets',
+      request,
+    )
     return groups.flatMap((group) => {
       accepted(group)
       return group.topics.flatMap(({ topicName: topic, partitions }) =>
@@ -35,7 +42,7 @@ export async function shareProgress(cluster: Cluster, groupId: string): Promise<
 }
 
 /** Returns the start offsets of the partitions that a share group has read. */
-export async function shareOffsets(cluster: Cluster, groupId: string) {
+export async function shareOffsets(cluster: KafkaClient, groupId: string) {
   return (await shareProgress(cluster, groupId)).flatMap(({ offset, ...each }) =>
     offset === undefined ? [] : [{ ...each, offset }],
   )
@@ -46,7 +53,7 @@ export async function shareOffsets(cluster: Cluster, groupId: string) {
  * changed nevertheless.
  */
 export async function moveShareGroup(
-  cluster: Cluster,
+  cluster: KafkaClient,
   groupId: string,
   positions: readonly Position[],
 ): Promise<void> {
@@ -57,9 +64,9 @@ export async function moveShareGroup(
       startOffset: offset,
     })),
   }))
-  await cluster.patiently(async () => {
+  await cluster.withRetries(async () => {
     const request = { groupId, topics }
-    const response = await cluster.askCoordinator(groupId, 'AlterShareGroupOffsets', request)
+    const response = await cluster.sendToCoordinator(groupId, 'AlterShareGroupOffsets', request)
     accepted(response)
     for (const partition of response.responses.flatMap(({ partitions }) => partitions)) {
       accepted(partition)
@@ -69,22 +76,22 @@ export async function moveShareGroup(
 
 export interface ForgottenTopic {
   readonly topic: string
-  readonly refusal: Refusal | undefined
+  readonly refusal: BrokerError | undefined
 }
 
 /** Deletes the offsets of a share group without members. Rejects with a `Refusal` if the whole request is refused. */
 export async function forgetShareOffsets(
-  cluster: Cluster,
+  cluster: KafkaClient,
   groupId: string,
   topics: readonly string[],
 ): Promise<ForgottenTopic[]> {
-  return cluster.patiently(async () => {
+  return cluster.withRetries(async () => {
     const request = { groupId, topics: topics.map((topicName) => ({ topicName })) }
-    const response = await cluster.askCoordinator(groupId, 'DeleteShareGroupOffsets', request)
+    const response = await cluster.sendToCoordinator(groupId, 'DeleteShareGroupOffsets', request)
     accepted(response)
-    return response.responses.map((answer) => ({
-      topic: answer.topicName,
-      refusal: refusalIn(answer),
+    return response.responses.map((response) => ({
+      topic: response.topicName,
+      refusal: errorIn(response),
     }))
   })
 }

@@ -1,4 +1,4 @@
-import type { Cluster } from './kafka-client.ts'
+import type { KafkaClient } from './kafka-client.ts'
 import { listOffsets, OffsetTime } from './offsets.ts'
 import type { Position, TopicPartition } from './topic-partition.ts'
 
@@ -12,7 +12,7 @@ export type Start =
 
 /** Returns the offsets in the order of the partitions. A time after the last record stands for the end. */
 export async function startingPoints(
-  cluster: Cluster,
+  cluster: KafkaClient,
   partitions: readonly TopicPartition[],
   start: Start,
 ): Promise<Position[]> {
@@ -20,11 +20,11 @@ export async function startingPoints(
     return partitions.map((partition) => ({ ...partition, offset: start.offset }))
   }
   const at = async (time: number) => {
-    const answers = await listOffsets(
+    const responses = await listOffsets(
       cluster,
       partitions.map((partition) => ({ ...partition, time })),
     )
-    return answers.map(({ offset }) => offset)
+    return responses.map(({ offset }) => offset)
   }
   if (typeof start === 'string') return located(partitions, await at(OffsetTime[start]))
   const ends = await at(OffsetTime.latest)

@@ -1,6 +1,6 @@
 import { type DescribeTopicPartitionsResponse, ErrorCode } from '#protocol'
-import { accepted, Refusal } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import { accepted, BrokerError } from './broker-error.ts'
+import type { KafkaClient } from './kafka-client.ts'
 
 export interface TopicListing {
   readonly name: string
@@ -47,8 +47,8 @@ const DEFAULT_COUNT = -1
 const PAGE_PARTITIONS = 2_000
 
 /** Returns all topics, sorted by name. */
-export async function listTopics(cluster: Cluster): Promise<TopicListing[]> {
-  const { topics } = await cluster.patiently(() => cluster.metadata(undefined))
+export async function listTopics(cluster: KafkaClient): Promise<TopicListing[]> {
+  const { topics } = await cluster.withRetries(() => cluster.metadata(undefined))
   return topics
     .map(({ name, topicId, isInternal, partitions }) => ({
       name: name ?? '',
@@ -62,11 +62,11 @@ export async function listTopics(cluster: Cluster): Promise<TopicListing[]> {
 
 /** Returns the topics in the order of `names`. Rejects with UNKNOWN_TOPIC_OR_PARTITION if one does not exist. */
 export async function describeTopics(
-  cluster: Cluster,
+  cluster: KafkaClient,
   names: readonly string[],
   pagePartitions = PAGE_PARTITIONS,
 ): Promise<TopicDescription[]> {
-  const connection = await cluster.patiently(() => cluster.anyBroker())
+  const connection = await cluster.withRetries(() => cluster.anyBroker())
   const described =
     connection.versionOf('DescribeTopicPartitions') === undefined
       ? await describeByMetadata(cluster, names)
@@ -75,7 +75,7 @@ export async function describeTopics(
 }
 
 async function describeByPages(
-  cluster: Cluster,
+  cluster: KafkaClient,
   names: readonly string[],
   responsePartitionLimit: number,
 ): Promise<Map<string, TopicDescription>> {
@@ -84,12 +84,12 @@ async function describeByPages(
   let cursor: DescribeTopicPartitionsResponse['nextCursor'] = null
   while (topics.length > 0) {
     const request = { topics, responsePartitionLimit, cursor }
-    const page: DescribeTopicPartitionsResponse = await cluster.patiently(() =>
-      cluster.ask('DescribeTopicPartitions', request),
+    const page: DescribeTopicPartitionsResponse = await cluster.withRetries(() =>
+      cluster.send('DescribeTopicPartitions', request),
     )
     for (const { errorCode, name: given, topicId, isInternal, partitions } of page.topics) {
       const name = given ?? ''
-      if (errorCode !== ErrorCode.NONE) throw new Refusal(errorCode, missing(errorCode, name))
+      if (errorCode !== ErrorCode.NONE) throw new BrokerError(errorCode, missing(errorCode, name))
       const topic = described.get(name) ?? { name, topicId, isInternal, partitions: [] }
       for (const each of partitions) {
         topic.partitions.push({
@@ -114,14 +114,14 @@ async function describeByPages(
 }
 
 async function describeByMetadata(
-  cluster: Cluster,
+  cluster: KafkaClient,
   names: readonly string[],
 ): Promise<Map<string, TopicDescription>> {
-  const { topics } = await cluster.patiently(() => cluster.metadata(names))
+  const { topics } = await cluster.withRetries(() => cluster.metadata(names))
   return new Map(
     topics.map(({ errorCode, name: given, topicId, isInternal, partitions }) => {
       const name = given ?? ''
-      if (errorCode !== ErrorCode.NONE) throw new Refusal(errorCode, missing(errorCode, name))
+      if (errorCode !== ErrorCode.NONE) throw new BrokerError(errorCode, missing(errorCode, name))
       const ordered = partitions
         .map((each) => ({
           partition: each.partitionIndex,
@@ -143,7 +143,7 @@ function missing(errorCode: number, name: string): string | undefined {
   return `there is no topic ${name}`
 }
 
-export async function createTopic(cluster: Cluster, topic: TopicToCreate): Promise<void> {
+export async function createTopic(cluster: KafkaClient, topic: TopicToCreate): Promise<void> {
   const { name, partitionCount, replicationFactor, assignment = [], configs = new Map() } = topic
   const request = {
     topics: [
@@ -157,21 +157,21 @@ export async function createTopic(cluster: Cluster, topic: TopicToCreate): Promi
     ],
     timeoutMs: TIMEOUT_MS,
   }
-  await cluster.patiently(async () => {
-    const { topics } = await cluster.ask('CreateTopics', request)
+  await cluster.withRetries(async () => {
+    const { topics } = await cluster.send('CreateTopics', request)
     for (const result of topics) accepted(result)
   })
 }
 
-export async function deleteTopics(cluster: Cluster, names: readonly string[]): Promise<void> {
+export async function deleteTopics(cluster: KafkaClient, names: readonly string[]): Promise<void> {
   if (names.length === 0) return
   const request = {
     topics: names.map((name) => ({ name })),
     topicNames: names,
     timeoutMs: TIMEOUT_MS,
   }
-  await cluster.patiently(async () => {
-    const { responses } = await cluster.ask('DeleteTopics', request)
+  await cluster.withRetries(async () => {
+    const { responses } = await cluster.send('DeleteTopics', request)
     for (const result of responses) accepted(result)
   })
 }
@@ -185,7 +185,7 @@ export interface MorePartitions {
 }
 
 export async function createPartitions(
-  cluster: Cluster,
+  cluster: KafkaClient,
   topics: readonly MorePartitions[],
 ): Promise<void> {
   const request = {
@@ -197,8 +197,8 @@ export async function createPartitions(
     timeoutMs: TIMEOUT_MS,
     validateOnly: false,
   }
-  await cluster.patiently(async () => {
-    const { results } = await cluster.ask('CreatePartitions', request)
+  await cluster.withRetries(async () => {
+    const { results } = await cluster.send('CreatePartitions', request)
     for (const result of results) accepted(result)
   })
 }

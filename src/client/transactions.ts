@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { accepted } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import type { KafkaClient } from './kafka-client.ts'
 import type { TopicPartition } from './topic-partition.ts'
 
 export interface TransactionListing {
@@ -21,7 +21,7 @@ export interface TransactionFilter {
 
 /** Lists the transactions of all coordinators, sorted by transactional id. */
 export async function listTransactions(
-  cluster: Cluster,
+  cluster: KafkaClient,
   { producerIds = [], durationMs = -1, idPattern }: TransactionFilter = {},
 ): Promise<TransactionListing[]> {
   const request = {
@@ -30,13 +30,13 @@ export async function listTransactions(
     durationFilter: durationMs,
     transactionalIdPattern: idPattern || null,
   }
-  return cluster.patiently(async () => {
+  return cluster.withRetries(async () => {
     const nodes = await cluster.nodes()
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       nodes.map(async ({ id: coordinatorId }) => {
-        const answer = await cluster.askBroker(coordinatorId, 'ListTransactions', request)
-        accepted(answer)
-        return answer.transactionStates.map(
+        const response = await cluster.sendToBroker(coordinatorId, 'ListTransactions', request)
+        accepted(response)
+        return response.transactionStates.map(
           ({ transactionalId, producerId, transactionState: state }) => ({
             transactionalId,
             coordinatorId,
@@ -46,7 +46,7 @@ export async function listTransactions(
         )
       }),
     )
-    return answers
+    return responses
       .flat()
       .sort((left, right) => (left.transactionalId < right.transactionalId ? -1 : 1))
   })
@@ -63,10 +63,10 @@ export interface TransactionDescription extends TransactionListing {
 
 /** Returns undefined if there is no such transactional id. */
 export function describeTransaction(
-  cluster: Cluster,
+  cluster: KafkaClient,
   transactionalId: string,
 ): Promise<TransactionDescription | undefined> {
-  return cluster.patiently(async () => {
+  return cluster.withRetries(async () => {
     const connection = await cluster.transactionCoordinator(transactionalId)
     const request = { transactionalIds: [transactionalId] }
     const [found] = (await connection.request('DescribeTransactions', request)).transactionStates
@@ -91,12 +91,12 @@ export function describeTransaction(
 
 /** Fences the producer of a transactional id. Resolves when its open transaction is aborted. */
 export async function terminateTransaction(
-  cluster: Cluster,
+  cluster: KafkaClient,
   transactionalId: string,
 ): Promise<void> {
   const request = { transactionalId, transactionTimeoutMs: cluster.settings.requestTimeoutMs }
   // The coordinator answers CONCURRENT_TRANSACTIONS until all markers are written.
-  await cluster.patiently(async () => {
+  await cluster.withRetries(async () => {
     const connection = await cluster.transactionCoordinator(transactionalId)
     accepted(await connection.request('InitProducerId', request))
   })

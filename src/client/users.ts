@@ -8,7 +8,7 @@ import {
   saltedPassword,
 } from '../security/sasl/scram.ts'
 import { accepted } from './broker-error.ts'
-import type { Cluster } from './kafka-client.ts'
+import type { KafkaClient } from './kafka-client.ts'
 
 export interface ScramUser {
   readonly name: string
@@ -20,12 +20,12 @@ export interface ScramUser {
 
 /** Returns these users, or all, sorted by name. Users without credentials are omitted. */
 export async function scramUsers(
-  cluster: Cluster,
+  cluster: KafkaClient,
   names?: readonly string[],
 ): Promise<ScramUser[]> {
   const request = { users: names?.map((name) => ({ name })) ?? null }
-  return cluster.patiently(async () => {
-    const response = await cluster.ask('DescribeUserScramCredentials', request)
+  return cluster.withRetries(async () => {
+    const response = await cluster.send('DescribeUserScramCredentials', request)
     accepted(response)
     return response.results
       .filter(({ errorCode }) => errorCode === ErrorCode.NONE)
@@ -48,7 +48,7 @@ export interface ScramPassword {
 
 /** Sets and removes credentials of one user, all of them or none. Only salted passwords leave this process. */
 export async function alterScramUser(
-  cluster: Cluster,
+  cluster: KafkaClient,
   name: string,
   changes: {
     readonly set?: readonly ScramPassword[]
@@ -71,8 +71,8 @@ export async function alterScramUser(
     name,
     mechanism: SCRAM_CODES[mechanism],
   }))
-  await cluster.patiently(async () => {
-    const { results } = await cluster.ask('AlterUserScramCredentials', { deletions, upsertions })
+  await cluster.withRetries(async () => {
+    const { results } = await cluster.send('AlterUserScramCredentials', { deletions, upsertions })
     for (const result of results) accepted(result)
   })
 }

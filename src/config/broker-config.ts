@@ -143,7 +143,7 @@ export class BrokerConfig {
     return this.#chain(key).some(({ source }) => source !== ConfigSource.default)
   }
 
-  /** Returns where a static value was written, for error messages of other rooms. */
+  /** Returns where a static value was written, for error messages of other modules. */
   sourceOf(key: BrokerKey): string {
     return this.#static.get(key)?.source ?? 'default'
   }
@@ -344,7 +344,7 @@ function requireValid(key: BrokerKey, { key: written, value, source }: Setting):
   if ('reason' in parsed) throw new ConfigError(written, value, parsed.reason, source)
 }
 
-/** Matches `listener.name.<name>.<key>`, which sets a key for one listener. The room that opens the listener reads these. */
+/** Matches `listener.name.<name>.<key>`, which sets a key for one listener. The module that opens the listener reads these. */
 function isListenerKey(key: string): boolean {
   return key.startsWith(LISTENER_PREFIX)
 }

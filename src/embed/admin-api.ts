@@ -10,7 +10,7 @@ import type {
 import { KeptSnapshots } from './kept-snapshots.ts'
 import { GROUP_STATES } from './running-broker.ts'
 
-const MOST_BROKERS = 1_000
+const MAX_BROKERS = 1_000
 const JSON_TYPE = 'application/json'
 
 /** An invalid request. The message tells the client what is wrong. */
@@ -18,7 +18,7 @@ class BadRequest extends Error {
   override readonly name = 'BadRequest'
 }
 
-interface Ask {
+interface Send {
   readonly broker: EmbeddedBroker
   readonly snapshots: KeptSnapshots
   /** The part of the path that the route's group matches. */
@@ -27,7 +27,7 @@ interface Ask {
   readonly body: Readonly<Record<string, unknown>>
 }
 
-type Route = readonly [method: string, path: RegExp, run: (ask: Ask) => unknown]
+type Route = readonly [method: string, path: RegExp, run: (send: Send) => unknown]
 
 /**
  * The functions of the embedded broker over HTTP, for tests in any language. Below `/v1/test/brokers/ID` they apply
@@ -50,15 +50,16 @@ export class AdminApi {
     try {
       const own = /^\/v1\/test\/brokers\/([^/]+)(\/.*)?$/.exec(path)
       if (path === '/v1/test/brokers') return await this.#allBrokers(method, body)
-      if (own === null) return await this.#ask(this.#broker, method, path, query, body)
+      if (own === null) return await this.#send(this.#broker, method, path, query, body)
       const [, id = '', rest] = own
       const broker = this.#brokers.get(id)
-      if (broker === undefined) return answer(404, { error: `there is no broker ${id}` })
-      if (rest !== undefined) return await this.#ask(broker, method, `/v1/test${rest}`, query, body)
-      if (method !== 'DELETE') return answer(405, { error: `${method} is not allowed here` })
+      if (broker === undefined) return respond(404, { error: `there is no broker ${id}` })
+      if (rest !== undefined)
+        return await this.#send(broker, method, `/v1/test${rest}`, query, body)
+      if (method !== 'DELETE') return respond(405, { error: `${method} is not allowed here` })
       this.#brokers.delete(id)
       await broker.close()
-      return answer(200, {})
+      return respond(200, {})
     } catch (error) {
       return explained(error)
     }
@@ -73,14 +74,14 @@ export class AdminApi {
 
   async #allBrokers(method: string, body: string): Promise<HttpResponse> {
     if (method === 'GET') {
-      return answer(
+      return respond(
         200,
         [...this.#brokers].map(([id, { bootstrapServers }]) => ({ id, bootstrapServers })),
       )
     }
-    if (method !== 'POST') return answer(405, { error: `${method} is not allowed here` })
-    if (this.#brokers.size >= MOST_BROKERS) {
-      throw new BadRequest(`the limit of ${MOST_BROKERS} brokers is reached`)
+    if (method !== 'POST') return respond(405, { error: `${method} is not allowed here` })
+    if (this.#brokers.size >= MAX_BROKERS) {
+      throw new BadRequest(`the limit of ${MAX_BROKERS} brokers is reached`)
     }
     const { topics, properties, snapshot } = parsed(body)
     // `startBroker` checks the options, and its errors become the response.
@@ -93,10 +94,10 @@ export class AdminApi {
     const id = String(++this.#started)
     const broker = await this.#start(options)
     this.#brokers.set(id, broker)
-    return answer(201, { id, bootstrapServers: broker.bootstrapServers })
+    return respond(201, { id, bootstrapServers: broker.bootstrapServers })
   }
 
-  async #ask(
+  async #send(
     broker: EmbeddedBroker,
     method: string,
     path: string,
@@ -104,14 +105,14 @@ export class AdminApi {
     body: string,
   ): Promise<HttpResponse> {
     const here = routes.filter(([, pattern]) => pattern.test(path))
-    if (here.length === 0) return answer(404, { error: `there is nothing at ${path}` })
+    if (here.length === 0) return respond(404, { error: `there is nothing at ${path}` })
     const route = here.find((each) => each[0] === method)
-    if (route === undefined) return answer(405, { error: `${method} is not allowed here` })
+    if (route === undefined) return respond(405, { error: `${method} is not allowed here` })
     const argument = decodeURIComponent(route[1].exec(path)?.[1] ?? '')
     const snapshots = this.#snapshots
     const result = await route[2]({ broker, snapshots, argument, query, body: parsed(body) })
     if (typeof result === 'string') return { status: 200, contentType: 'text/plain', body: result }
-    return answer(200, result ?? {})
+    return respond(200, result ?? {})
   }
 }
 
@@ -209,7 +210,7 @@ const routes: readonly Route[] = [
   ['DELETE', /^\/v1\/test\/recorder$/, ({ broker }) => broker.recorder.clear()],
 ]
 
-function topicsOf({ topics }: Ask['body']): Parameters<EmbeddedBroker['createTopics']>[0] {
+function topicsOf({ topics }: Send['body']): Parameters<EmbeddedBroker['createTopics']>[0] {
   const isSpec = (each: unknown) =>
     typeof each === 'string' || typeof Object(each).name === 'string'
   if (Array.isArray(topics) && topics.every(isSpec)) return topics
@@ -217,7 +218,7 @@ function topicsOf({ topics }: Ask['body']): Parameters<EmbeddedBroker['createTop
 }
 
 /** A `clientId` between slashes is a regular expression. */
-function ruleOf(body: Ask['body']): FaultRule {
+function ruleOf(body: Send['body']): FaultRule {
   const { action, clientId } = body
   if (typeof action !== 'object' || action === null) {
     throw new BadRequest(
@@ -246,11 +247,11 @@ function shown({ topic, partition, offset, timestamp, key, value, headers }: Sto
   }
 }
 
-function waitOf(body: Ask['body']): { readonly timeoutMs?: number } {
+function waitOf(body: Send['body']): { readonly timeoutMs?: number } {
   return numberOf(body, 'timeoutMs')
 }
 
-function numberOf(body: Ask['body'], name: string): Record<string, number> {
+function numberOf(body: Send['body'], name: string): Record<string, number> {
   const value = body[name]
   if (value === undefined) return {}
   if (typeof value !== 'number') throw new BadRequest(`${name} must be a number`)
@@ -264,7 +265,7 @@ function numberIn(query: URLSearchParams, name: string): Record<string, number> 
   return { [name]: Number(text) }
 }
 
-function parsed(body: string): Ask['body'] {
+function parsed(body: string): Send['body'] {
   if (body.trim() === '') return {}
   let value: unknown
   try {
@@ -278,17 +279,17 @@ function parsed(body: string): Ask['body'] {
   return { ...value }
 }
 
-function answer(status: number, body: unknown): HttpResponse {
+function respond(status: number, body: unknown): HttpResponse {
   return { status, contentType: JSON_TYPE, body: `${JSON.stringify(body)}\n` }
 }
 
 /** Converts errors that the client can cause, such as timeouts, unknown names and invalid options, to a response. */
 function explained(error: unknown): HttpResponse {
   if (error instanceof BadRequest || error instanceof RangeError) {
-    return answer(400, { error: error.message })
+    return respond(400, { error: error.message })
   }
-  if (error instanceof KafkaError) return answer(404, { error: error.message })
-  if (error instanceof URIError) return answer(400, { error: 'the path is malformed' })
-  if (error instanceof Error) return answer(409, { error: error.message })
+  if (error instanceof KafkaError) return respond(404, { error: error.message })
+  if (error instanceof URIError) return respond(400, { error: 'the path is malformed' })
+  if (error instanceof Error) return respond(409, { error: error.message })
   throw error
 }

@@ -1,6 +1,6 @@
 import type { ApiTable } from '../broker/api/api-row.ts'
 import { apis } from '../broker/api/table.ts'
-import { SteeredClock } from '../env/controllable/clock.ts'
+import { ControllableClock } from '../env/controllable/clock.ts'
 import type { Clock } from '../env/env.ts'
 import { FaultRules } from './faults/fault-rules.ts'
 import { RequestRing } from './flight-recorder.ts'
@@ -17,7 +17,7 @@ const RECORDED_REQUESTS = 1_000
 export class Instruments {
   /** Runs independently of the broker's clock. */
   readonly machineClock: Clock
-  readonly clock: SteeredClock
+  readonly clock: ControllableClock
   readonly faults: FaultRules
   readonly recorder: RequestRing
   readonly apis: ApiTable
@@ -27,7 +27,7 @@ export class Instruments {
     { seed = 1, recordedRequests = RECORDED_REQUESTS }: InstrumentOptions = {},
   ) {
     this.machineClock = machineClock
-    this.clock = new SteeredClock(machineClock)
+    this.clock = new ControllableClock(machineClock)
     this.faults = new FaultRules(Object.keys(apis), seed)
     this.recorder = new RequestRing(machineClock, recordedRequests)
     this.apis = watchedApis(apis, {

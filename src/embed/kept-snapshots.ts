@@ -1,4 +1,4 @@
-const MOST_SNAPSHOTS = 100
+const MAX_SNAPSHOTS = 100
 
 /** Snapshots by the names that tests gave them. */
 export class KeptSnapshots {
@@ -11,8 +11,8 @@ export class KeptSnapshots {
 
   /** Replaces a snapshot of the same name. */
   keep(name: string, snapshot: Buffer): void {
-    if (!this.#byName.has(name) && this.#byName.size >= MOST_SNAPSHOTS) {
-      throw new RangeError(`the limit of ${MOST_SNAPSHOTS} snapshots is reached`)
+    if (!this.#byName.has(name) && this.#byName.size >= MAX_SNAPSHOTS) {
+      throw new RangeError(`the limit of ${MAX_SNAPSHOTS} snapshots is reached`)
     }
     this.#byName.set(name, snapshot)
   }

@@ -2,7 +2,7 @@ import { ErrorCode, errorCodeOf, inMemory, KafkaError, ZERO_UUID } from '#protoc
 import { bigBuffers } from '../base/big-buffers.ts'
 import { decompressionLimits } from '../broker/api/decompression-limits.ts'
 import { fetch } from '../broker/api/handlers/fetch.ts'
-import type { Call, Rooms } from '../broker/api/request-context.ts'
+import type { BrokerContext, RequestContext } from '../broker/api/request-context.ts'
 import { AbortedRanges } from '../records/aborted-ranges.ts'
 import { baseOffsetOf, lastOffsetOf, recordTimestampOf, sizeOf } from '../records/batch.ts'
 import { recordsOrDefect } from '../records/decompress.ts'
@@ -28,11 +28,11 @@ interface PartitionReadOptions {
 
 /** Reads topics as a consumer does, through the Fetch handler, and decodes the records. */
 export class RecordReader {
-  readonly #rooms: Rooms
-  readonly #call: Call
+  readonly #broker: BrokerContext
+  readonly #call: RequestContext
 
-  constructor(rooms: Rooms, advertised: { readonly host: string; readonly port: number }) {
-    this.#rooms = rooms
+  constructor(broker: BrokerContext, advertised: { readonly host: string; readonly port: number }) {
+    this.#broker = broker
     this.#call = {
       apiVersion: FETCH_VERSION,
       clientId: 'ottla',
@@ -43,19 +43,19 @@ export class RecordReader {
         listenerName: 'PLAINTEXT',
         principal: ANONYMOUS,
         sasl: undefined,
-        closeBehindAnswer: () => {},
+        closeBehindResponse: () => {},
         advertised,
         closed: false,
         onClose: () => () => {},
       },
-      rooms,
+      broker,
     }
   }
 
   /** Throws `KafkaError` with UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. */
   async read(topic: string, options: ReadOptions = {}): Promise<StoredRecord[]> {
     const { limit = DEFAULT_LIMIT } = options
-    const image = this.#rooms.metadata.current.topicsByName.get(topic)
+    const image = this.#broker.metadata.current.topicsByName.get(topic)
     if (image === undefined) {
       throw refusal(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `there is no topic ${topic}`)
     }
@@ -81,9 +81,9 @@ export class RecordReader {
 
   /** Returns the last stable offset of each partition. */
   endOffsets(topic: string): number[] {
-    const partitions = this.#rooms.metadata.current.topicsByName.get(topic)?.partitions ?? []
+    const partitions = this.#broker.metadata.current.topicsByName.get(topic)?.partitions ?? []
     return partitions.map(
-      (_, index) => this.#rooms.replicas.leaderOf(topic, index).lastStableOffset,
+      (_, index) => this.#broker.replicas.leaderOf(topic, index).lastStableOffset,
     )
   }
 
@@ -94,7 +94,7 @@ export class RecordReader {
     records: StoredRecord[],
   ): Promise<void> {
     const readCommitted = isolationLevel === 'read_committed'
-    const partition = this.#rooms.replicas.leaderOf(topic, index)
+    const partition = this.#broker.replicas.leaderOf(topic, index)
     const end = partition.readableUpTo(readCommitted)
     let offset = Math.max(startOffset, partition.log.logStartOffset)
     while (offset < end && records.length < limit) {
@@ -120,7 +120,7 @@ export class RecordReader {
     fetchOffset: number,
     readCommitted: boolean,
   ): Promise<{ chunks: readonly Buffer[]; aborted: readonly AbortedTransaction[] }> {
-    const answer = await fetch(this.#call, {
+    const response = await fetch(this.#call, {
       clusterId: null,
       replicaId: CONSUMER,
       replicaState: { replicaId: CONSUMER, replicaEpoch: NOT_CHECKED },
@@ -151,7 +151,7 @@ export class RecordReader {
       forgottenTopicsData: [],
       rackId: '',
     })
-    const fetched = typeof answer === 'symbol' ? undefined : answer.responses[0]?.partitions[0]
+    const fetched = typeof response === 'symbol' ? undefined : response.responses[0]?.partitions[0]
     if (fetched === undefined) throw refusal(ErrorCode.UNKNOWN_SERVER_ERROR)
     if (fetched.errorCode !== ErrorCode.NONE) throw refusal(errorCodeOf(fetched.errorCode))
     return {
@@ -166,7 +166,7 @@ export class RecordReader {
     bytes: Buffer,
     at: number,
   ): Generator<StoredRecord> {
-    const cursor = recordsOrDefect(bytes, at, decompressionLimits(this.#rooms.config))
+    const cursor = recordsOrDefect(bytes, at, decompressionLimits(this.#broker.config))
     const baseOffset = baseOffsetOf(bytes, at)
     while (cursor.next()) {
       yield new DecodedRecord({

@@ -1,6 +1,6 @@
 import { ErrorCode, errorName } from '#protocol'
 import { hostPort } from '../base/host-port.ts'
-import type { Rooms } from '../broker/api/request-context.ts'
+import type { BrokerContext } from '../broker/api/request-context.ts'
 import type { Broker } from '../broker/broker.ts'
 import { unlessRefused } from '../broker/group/unless-refused.ts'
 import { OFFSETS_TOPIC } from '../config/internal-topics.ts'
@@ -101,22 +101,22 @@ export class RunningBroker implements EmbeddedBroker {
   }
 
   #listenTo(broker: Broker): RecordReader {
-    broker.rooms.metadata.subscribe((_image, delta) => {
+    broker.context.metadata.subscribe((_image, delta) => {
       for (const { name, partitions } of delta.created) {
         this.#events.emit('topicCreated', { topic: name, partitions: partitions.length })
       }
       for (const { name } of delta.deleted) this.#events.emit('topicDeleted', { topic: name })
     })
     broker.failed.then((error) => this.#events.emit('failed', { error }))
-    return new RecordReader(broker.rooms, this)
+    return new RecordReader(broker.context, this)
   }
 
   get clusterId(): string {
-    return this.#rooms.metadata.current.clusterId
+    return this.#context.metadata.current.clusterId
   }
 
-  get #rooms(): Rooms {
-    return this.#broker.rooms
+  get #context(): BrokerContext {
+    return this.#broker.context
   }
 
   #requireOpen(): void {
@@ -143,14 +143,14 @@ export class RunningBroker implements EmbeddedBroker {
 
   async createTopics(topics: readonly (string | TopicSpec)[]): Promise<void> {
     this.#requireOpen()
-    await createTopics(this.#rooms, topics)
+    await createTopics(this.#context, topics)
   }
 
   /** Creates groups by committing their offsets. The topics must exist. */
   async createGroups(groups: readonly GroupSpec[]): Promise<void> {
     for (const { groupId, offsets } of groups) {
-      await this.#rooms.groups.coordinatorOf(groupId)
-      const codes = await this.#rooms.groups.commitOffsets({
+      await this.#context.groups.coordinatorOf(groupId)
+      const codes = await this.#context.groups.commitOffsets({
         groupId,
         memberId: '',
         groupInstanceId: null,
@@ -176,13 +176,13 @@ export class RunningBroker implements EmbeddedBroker {
 
   async reset(): Promise<void> {
     this.#requireOpen()
-    await this.#rooms.controller.removeEverything()
+    await this.#context.controller.removeEverything()
     await this.prepareGroups()
   }
 
   /** Creates the topic of committed offsets, so that the first consumer need not wait for it. */
   async prepareGroups(): Promise<void> {
-    await this.#rooms.controller.topics.ensureInternalTopic(OFFSETS_TOPIC)
+    await this.#context.controller.topics.ensureInternalTopic(OFFSETS_TOPIC)
   }
 
   async records(topic: string, options: ReadOptions = {}): Promise<StoredRecord[]> {
@@ -275,7 +275,7 @@ export class RunningBroker implements EmbeddedBroker {
 
   /** Describes the partitions that the group has not fully committed; empty if it has caught up. */
   async #lagOf(groupId: string, topic: string | undefined): Promise<string[]> {
-    const committed = await unlessRefused(this.#rooms.groups.allCommittedOffsets(groupId))
+    const committed = await unlessRefused(this.#context.groups.allCommittedOffsets(groupId))
     const names = topic === undefined ? (committed ?? []).map((each) => each.topic) : [topic]
     if (names.length === 0) return ['it has no committed offsets']
     if (topic !== undefined && !this.#exists(topic)) return [`there is no topic ${topic}`]
@@ -298,7 +298,7 @@ export class RunningBroker implements EmbeddedBroker {
 
   /** Describes a group of the consumer protocol (KIP-848), with the state names of the classic one. */
   async #consumerGroup(groupId: string): Promise<GroupSnapshot | undefined> {
-    const group = await unlessRefused(this.#rooms.groups.describeConsumer(groupId))
+    const group = await unlessRefused(this.#context.groups.describeConsumer(groupId))
     if (group === undefined) return undefined
     return {
       groupId,
@@ -313,7 +313,7 @@ export class RunningBroker implements EmbeddedBroker {
   }
 
   async #group(groupId: string): Promise<GroupSnapshot | undefined> {
-    const group = await unlessRefused(this.#rooms.groups.describe(groupId))
+    const group = await unlessRefused(this.#context.groups.describe(groupId))
     if (group === undefined) return this.#consumerGroup(groupId)
     return {
       groupId,
@@ -328,16 +328,16 @@ export class RunningBroker implements EmbeddedBroker {
   }
 
   async #isListed(groupId: string): Promise<boolean> {
-    const groups = await unlessRefused(this.#rooms.groups.list())
+    const groups = await unlessRefused(this.#context.groups.list())
     return groups === undefined || groups.some((group) => group.groupId === groupId)
   }
 
   #exists(topic: string): boolean {
-    return this.#rooms.metadata.current.topicsByName.has(topic)
+    return this.#context.metadata.current.topicsByName.has(topic)
   }
 
   #topicIdOf(topic: string, partition: number): string {
-    const image = this.#rooms.metadata.current.topicsByName.get(topic)
+    const image = this.#context.metadata.current.topicsByName.get(topic)
     if (image === undefined) throw new Error(`there is no topic ${topic}`)
     if (image.partitions[partition] === undefined) {
       throw new Error(`there is no partition ${partition} of topic ${topic}`)

@@ -11,7 +11,7 @@ import {
   clusterSettings,
 } from '../config/cluster-nodes.ts'
 import { commandLineSetting } from '../config/settings.ts'
-import { SteeredNetwork } from '../env/controllable/network.ts'
+import { ControllableNetwork } from '../env/controllable/network.ts'
 import type { Disk, Logger } from '../env/env.ts'
 import { freePorts } from '../env/free-ports.ts'
 import { MemoryDisk } from '../env/memory/memory-disk.ts'
@@ -20,7 +20,7 @@ import { NodeDisk } from '../env/node/disk.ts'
 import { keptAlive } from '../env/node/kept-alive.ts'
 import { NodeNetwork } from '../env/node/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
-import { LivedClock } from '../env/pause-aware-clock.ts'
+import { PauseAwareClock } from '../env/pause-aware-clock.ts'
 import {
   COUNT,
   checkOptions,
@@ -124,11 +124,11 @@ class InProcessCluster implements EmbeddedCluster {
   async createTopics(topics: readonly (string | TopicSpec)[]): Promise<void> {
     if (topics.length === 0) return
     const brokers = this.nodes.flatMap(({ broker }) => (broker === undefined ? [] : [broker]))
-    const active = brokers.find(({ rooms }) => rooms.controller.isActive)
+    const active = brokers.find(({ context: broker }) => broker.controller.isActive)
     if (active === undefined) throw new Error('the cluster has no active controller')
-    await createTopics(active.rooms, topics)
+    await createTopics(active.context, topics)
     // Clients may ask any of the nodes.
-    await active.rooms.controller.appliedEverywhere()
+    await active.context.controller.appliedEverywhere()
   }
 
   close(): Promise<void> {
@@ -144,7 +144,7 @@ class InProcessCluster implements EmbeddedCluster {
 class InProcessNode implements EmbeddedNode {
   readonly id: number
   readonly bootstrapServers: string
-  readonly #network: SteeredNetwork
+  readonly #network: ControllableNetwork
   readonly #disk: Disk
   readonly #config: () => BrokerConfig
   readonly #dataDir: string
@@ -162,7 +162,7 @@ class InProcessNode implements EmbeddedNode {
     this.id = node.id
     this.bootstrapServers = hostPort(node.host, node.port)
     this.#logger = logger.child({ node: node.id })
-    this.#network = new SteeredNetwork(new NodeNetwork({ logger: this.#logger }))
+    this.#network = new ControllableNetwork(new NodeNetwork({ logger: this.#logger }))
     this.#disk = storage === 'memory' ? new MemoryDisk() : new NodeDisk()
     this.#dataDir = storage === 'memory' ? MEMORY_DIRECTORY : directoryOf(storage.dir, node.id)
     const defaults = {
@@ -197,7 +197,7 @@ class InProcessNode implements EmbeddedNode {
       limitMemory(this.#disk, config)
       const starting = Broker.start({
         env: {
-          clock: new LivedClock(new NodeClock()),
+          clock: new PauseAwareClock(new NodeClock()),
           random: new NodeRandom(),
           disk: this.#disk,
           network: this.#network,

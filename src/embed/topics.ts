@@ -1,5 +1,5 @@
 import { ErrorCode, type KafkaError } from '#protocol'
-import type { Rooms } from '../broker/api/request-context.ts'
+import type { BrokerContext } from '../broker/api/request-context.ts'
 import type { TopicToCreate } from '../config/environment.ts'
 import type { TopicSpec } from './contract.ts'
 
@@ -10,7 +10,7 @@ const TIMEOUT_MS = 30_000
  * be created.
  */
 export async function createMissingTopics(
-  { controller }: Pick<Rooms, 'controller'>,
+  { controller }: Pick<BrokerContext, 'controller'>,
   topics: readonly TopicToCreate[],
   refused: (name: string, error: KafkaError) => Error,
 ): Promise<void> {
@@ -24,13 +24,13 @@ export async function createMissingTopics(
 }
 
 export async function createTopics(
-  rooms: Pick<Rooms, 'controller'>,
+  broker: Pick<BrokerContext, 'controller'>,
   topics: readonly (string | TopicSpec)[],
 ): Promise<void> {
   const wanted = topics.map((topic) =>
     topicToCreate(typeof topic === 'string' ? { name: topic } : topic),
   )
-  await createMissingTopics(rooms, wanted, (name, error) => {
+  await createMissingTopics(broker, wanted, (name, error) => {
     return new Error(`topic ${name} cannot be created: ${error.message}`, { cause: error })
   })
 }

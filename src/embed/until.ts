@@ -3,7 +3,7 @@ import { pause } from '../env/pause.ts'
 
 const DEFAULT_TIMEOUT_MS = 10_000
 const FIRST_PAUSE_MS = 1
-const LONGEST_PAUSE_MS = 20
+const MAX_PAUSE_MS = 20
 
 export interface Condition<Value> {
   /** Resolves to undefined while the condition does not hold. */
@@ -19,7 +19,7 @@ export async function until<Value>(
   { probe, complaint }: Condition<Value>,
 ): Promise<Value> {
   const deadlineMs = clock.monotonicMs() + timeoutMs
-  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 2, LONGEST_PAUSE_MS)) {
+  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS)) {
     const found = await probe()
     if (found !== undefined) return found
     if (clock.monotonicMs() >= deadlineMs) throw new Error(`after ${timeoutMs} ms: ${complaint()}`)

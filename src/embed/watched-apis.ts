@@ -1,15 +1,15 @@
 import type { ApiName, Requests } from '#protocol'
 import { type ApiRow, type ApiTable, withRows } from '../broker/api/api-row.ts'
 import {
-  type Answer,
-  type Call,
   CLOSE_CONNECTION,
+  type HandlerResult,
   NO_RESPONSE,
+  type RequestContext,
 } from '../broker/api/request-context.ts'
-import { whenAnswered } from '../broker/api/responses.ts'
+import { onResponse } from '../broker/api/responses.ts'
 import type { Clock } from '../env/env.ts'
 import type { FaultAction } from './contract.ts'
-import { errorAnswer } from './faults/error-responses.ts'
+import { errorResponse } from './faults/error-responses.ts'
 import { errorCodeOf, type FaultRules } from './faults/fault-rules.ts'
 import type { RequestRing } from './flight-recorder.ts'
 
@@ -34,49 +34,49 @@ function watchedRow<Name extends ApiName>(
   const { borrowsUpToBytes: _, ...owning } = row
   const disturbed = async (
     action: FaultAction,
-    call: Call,
+    context: RequestContext,
     request: Requests[Name],
-  ): Promise<Answer<Name>> => {
+  ): Promise<HandlerResult<Name>> => {
     if ('error' in action) {
       const errorCode = errorCodeOf(action.error)
-      return errorAnswer(name, request, errorCode, call.apiVersion) ?? CLOSE_CONNECTION
+      return errorResponse(name, request, errorCode, context.apiVersion) ?? CLOSE_CONNECTION
     }
     if ('delayMs' in action) {
       const goesOn = await faults.hold((release) => clock.after(action.delayMs, release))
-      return goesOn ? row.handle(call, request) : CLOSE_CONNECTION
+      return goesOn ? row.handle(context, request) : CLOSE_CONNECTION
     }
     if ('hang' in action) {
       const goesOn = await faults.hold((release) => void faults.cleared.then(release))
-      return goesOn ? row.handle(call, request) : CLOSE_CONNECTION
+      return goesOn ? row.handle(context, request) : CLOSE_CONNECTION
     }
-    if (action.drop === 'after') await row.handle(call, request)
+    if (action.drop === 'after') await row.handle(context, request)
     return CLOSE_CONNECTION
   }
-  const handle = (call: Call, request: Requests[Name]) => {
-    const { apiVersion, clientId, rooms } = call
-    const action = faults.decide({ api: name, apiVersion, clientId, request }, rooms.metadata)
-    return action === undefined ? row.handle(call, request) : disturbed(action, call, request)
+  const handle = (context: RequestContext, request: Requests[Name]) => {
+    const { apiVersion, clientId, broker } = context
+    const action = faults.decide({ api: name, apiVersion, clientId, request }, broker.metadata)
+    return action === undefined ? row.handle(context, request) : disturbed(action, context, request)
   }
   if (!recorder.isOn) return { ...owning, handle }
   return {
     ...owning,
-    handle: (call, request) => {
+    handle: (context, request) => {
       const answered = recorder.begin({
-        connectionId: call.caller.connectionId,
-        clientId: call.clientId,
+        connectionId: context.caller.connectionId,
+        clientId: context.clientId,
         api: name,
-        apiVersion: call.apiVersion,
+        apiVersion: context.apiVersion,
         request,
       })
-      return whenAnswered(handle(call, request), (answer) => {
-        answered(recordedAnswer(answer))
-        return answer
+      return onResponse(handle(context, request), (response) => {
+        answered(recordedResponse(response))
+        return response
       })
     },
   }
 }
 
-function recordedAnswer(answer: Answer<ApiName>): unknown {
-  if (answer === NO_RESPONSE) return 'none'
-  return answer === CLOSE_CONNECTION ? 'closed' : answer
+function recordedResponse(response: HandlerResult<ApiName>): unknown {
+  if (response === NO_RESPONSE) return 'none'
+  return response === CLOSE_CONNECTION ? 'closed' : response
 }

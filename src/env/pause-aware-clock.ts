@@ -3,7 +3,7 @@ import type { Clock, Timer } from './env.ts'
 /** Interval at which the time is checked. */
 const LOOK_MS = 50
 /** If more time passes between two checks, the process was suspended for the rest of it. */
-const LONGEST_STEP_MS = 100
+const MAX_STEP_MS = 100
 /** Node's timers may fire this much too early. */
 const EARLY_MS = 1
 
@@ -12,7 +12,7 @@ const EARLY_MS = 1
  * several nodes in one process: they are suspended together, and must not take each other for dead. Time is tracked while
  * a timer is pending.
  */
-export class LivedClock implements Clock {
+export class PauseAwareClock implements Clock {
   readonly #inner: Clock
   readonly #pending = new Set<object>()
   #look: Timer | undefined
@@ -30,7 +30,7 @@ export class LivedClock implements Clock {
 
   monotonicMs(): number {
     const nowMs = this.#inner.monotonicMs()
-    this.#lostMs += Math.max(0, nowMs - this.#seenMs - LONGEST_STEP_MS)
+    this.#lostMs += Math.max(0, nowMs - this.#seenMs - MAX_STEP_MS)
     this.#seenMs = nowMs
     return nowMs - this.#lostMs
   }

@@ -7,7 +7,7 @@ const SLICE_MS = 5
 const SLICE_ELEMENTS = 64
 
 /** The time that a long list takes, in slices with turns for other requests in between. Nested lists share it. */
-export class Slice {
+export class TimeBudget {
   readonly #clock: Clock
   #startMs: number
   #earlierMs = 0
@@ -37,11 +37,11 @@ export class Slice {
   }
 }
 
-/** Number of items that `eachInPieces` works on at the same time. Thousands at once would block the event loop for a second. */
+/** Number of items that `eachInChunks` works on at the same time. Thousands at once would block the event loop for a second. */
 export const PIECE_SIZE = 250
 
 /** Runs `work` for all items, a piece at a time with turns for other requests in between. Returns the results in order. */
-export async function eachInPieces<Item, Result>(
+export async function eachInChunks<Item, Result>(
   clock: Clock,
   items: readonly Item[],
   work: (item: Item) => Promise<Result>,

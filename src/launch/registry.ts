@@ -78,7 +78,7 @@ function accessThrough(
         ? certificates.principalOf(securityProtocol === 'SSL' ? certificate : undefined)
         : user(userName)
     if (principal === undefined) return 'unknown'
-    const { authorizer, metadata } = broker.rooms
+    const { authorizer, metadata } = broker.context
     const operation = isChange ? Operation.WRITE : Operation.READ
     const isAllowed = authorizer
       ?.accessOf({ principal, remoteAddress }, metadata.current.acls)

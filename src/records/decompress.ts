@@ -1,5 +1,5 @@
 import { codecOf, HEADER_BYTES, recordCountOf, sizeOf, stampCrc, stampPacking } from './batch.ts'
-import { CodecError, type DecompressionLimits, unpackedLimit } from './codecs/codec.ts'
+import { CodecError, type DecompressionLimits, decompressedLimit } from './codecs/codec.ts'
 import { codecById } from './codecs/codecs.ts'
 import { RecordCursor } from './record-cursor.ts'
 
@@ -14,8 +14,8 @@ export function recordsOf(
   const count = recordCountOf(bytes, position)
   const codecId = codecOf(bytes, position)
   if (codecId === 0) return new RecordCursor(bytes, start, end, count)
-  const unpacked = unpackWithin(limits, bytes.subarray(start, end), codecId)
-  return new RecordCursor(unpacked, 0, unpacked.length, count)
+  const decompressed = decompressWithin(limits, bytes.subarray(start, end), codecId)
+  return new RecordCursor(decompressed, 0, decompressed.length, count)
 }
 
 /** As `recordsOf`, but records that cannot be decompressed are a `defect` of the cursor, as malformed ones are. */
@@ -35,24 +35,24 @@ export function recordsOrDefect(
 }
 
 /** Throws `CodecError` if the data is invalid or would exceed the limits. For `isStrict`, see `Codec`. */
-export function unpackWithin(
+export function decompressWithin(
   limits: DecompressionLimits,
   packed: Buffer,
   codecId: number,
   isStrict = false,
 ): Buffer {
-  return unpack(packed, codecId, unpackedLimit(packed.length, limits), isStrict)
+  return decompress(packed, codecId, decompressedLimit(packed.length, limits), isStrict)
 }
 
-let unpackedBytes = 0
+let decompressedBytes = 0
 
 /** Returns how many bytes this thread has decompressed so far: a measure of the time that it took. */
-export function bytesUnpacked(): number {
-  return unpackedBytes
+export function bytesDecompressed(): number {
+  return decompressedBytes
 }
 
 /** Throws `CodecError` if the data is invalid or would exceed `maxBytes`. */
-export function unpack(
+export function decompress(
   packed: Buffer,
   codecId: number,
   maxBytes: number,
@@ -61,14 +61,14 @@ export function unpack(
   const codec = codecById(codecId)
   if (codec === undefined) throw new CodecError(`no codec has the number ${codecId}`)
   // What exceeds the limit takes as long as what reaches it.
-  unpackedBytes += maxBytes
-  const unpacked = codec.decompress(packed, maxBytes, isStrict)
-  unpackedBytes += unpacked.length - maxBytes
-  return unpacked
+  decompressedBytes += maxBytes
+  const decompressed = codec.decompress(packed, maxBytes, isStrict)
+  decompressedBytes += decompressed.length - maxBytes
+  return decompressed
 }
 
 /** Returns the batch with its records compressed by another codec (0: none), and with a new checksum. */
-export function repacked(
+export function recompressed(
   batch: Buffer,
   codecId: number,
   level: number,
@@ -76,12 +76,12 @@ export function repacked(
 ): Buffer {
   const packed = batch.subarray(HEADER_BYTES, sizeOf(batch, 0))
   const from = codecOf(batch, 0)
-  const plain = from === 0 ? packed : unpackWithin(limits, packed, from)
-  return packedAs(codecId, plain, batch, level)
+  const plain = from === 0 ? packed : decompressWithin(limits, packed, from)
+  return compressedAs(codecId, plain, batch, level)
 }
 
 /** Returns a batch with the header of `batch` and these uncompressed records, which the codec compresses (0: none). */
-export function packedAs(codecId: number, plain: Buffer, batch: Buffer, level: number): Buffer {
+export function compressedAs(codecId: number, plain: Buffer, batch: Buffer, level: number): Buffer {
   const codec = codecById(codecId)
   const records = codec === undefined ? plain : codec.compress(plain, level)
   const result = Buffer.allocUnsafe(HEADER_BYTES + records.length)

@@ -86,7 +86,7 @@ function behindVarint(bytes: Buffer, start: number): number {
  * the uncompressed records, `horizonMs` is the new delete horizon or undefined to keep the old one, and `level` is the
  * compression level.
  */
-export function thinned(
+export function filteredBatch(
   bytes: Buffer,
   position: number,
   source: Buffer,

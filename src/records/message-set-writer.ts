@@ -39,7 +39,7 @@ const CHUNK_BYTES = 64 * 1024
 
 /**
  * Converts batches to messages of format v0 or v1, with their original offsets. The messages are not compressed, so the
- * client need not support the codec, and an answer can end after any of them. Headers cannot be expressed in these
+ * client need not support the codec, and a response can end after any of them. Headers cannot be expressed in these
  * formats and are dropped, as are control batches.
  */
 export class MessageSetWriter {
@@ -75,7 +75,7 @@ export class MessageSetWriter {
 
   #addBatch(bytes: Buffer, at: number): number {
     const { fromOffset, limits } = this.#options
-    const records = unpacked(bytes, at, limits)
+    const records = decompressed(bytes, at, limits)
     const baseOffset = baseOffsetOf(bytes, at)
     const baseTimestampMs = baseTimestampOf(bytes, at)
     const appendTimeMs = isLogAppendTime(bytes, at) ? maxTimestampOf(bytes, at) : undefined
@@ -133,7 +133,7 @@ export class MessageSetWriter {
   }
 }
 
-function unpacked(bytes: Buffer, at: number, limits: DecompressionLimits): RecordCursor {
+function decompressed(bytes: Buffer, at: number, limits: DecompressionLimits): RecordCursor {
   try {
     return recordsOf(bytes, at, limits)
   } catch (error) {

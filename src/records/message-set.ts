@@ -1,8 +1,8 @@
 import { ErrorCode } from '#protocol'
 import { HEADER_BYTES, NO_TIMESTAMP, stampCrc, writeHeader } from './batch.ts'
 import { putRecord, recordBytes } from './build.ts'
-import { CodecError, type DecompressionLimits, unpackedLimit } from './codecs/codec.ts'
-import { repacked, unpack } from './decompress.ts'
+import { CodecError, type DecompressionLimits, decompressedLimit } from './codecs/codec.ts'
+import { decompress, recompressed } from './decompress.ts'
 import { APPEND_TIME_BIT, MessageCursor } from './message-cursor.ts'
 import type { BatchDefect } from './validate.ts'
 
@@ -48,7 +48,7 @@ function convert(set: Buffer, rules: MessageSetRules): Buffer | BatchDefect {
   if (first.next()) return invalid('a compressed message must be alone', 1)
   if (first.defect !== undefined) return corrupt(first)
   const plain = plainBatch(wrapped, first.magic, Number.POSITIVE_INFINITY)
-  return plain instanceof Buffer ? repacked(plain, codec, rules.gzipLevel, rules.limits) : plain
+  return plain instanceof Buffer ? recompressed(plain, codec, rules.gzipLevel, rules.limits) : plain
 }
 
 function unwrap(wrapper: MessageCursor, rules: MessageSetRules): Buffer | BatchDefect {
@@ -59,9 +59,9 @@ function unwrap(wrapper: MessageCursor, rules: MessageSetRules): Buffer | BatchD
   if (hasAppendTime(wrapper)) return appendTime
   const packed = wrapper.value()
   if (packed === null) return invalid('a compressed message has no value', 0)
-  const bound = unpackedLimit(packed.length, rules.limits)
+  const bound = decompressedLimit(packed.length, rules.limits)
   const most = Math.min(bound, UNPACKED_BATCHES * rules.maxBatchBytes)
-  return unpack(packed, wrapper.codec, most)
+  return decompress(packed, wrapper.codec, most)
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Size of the shortest record: length, attributes, two deltas, two lengths, header count. */
-export const SHORTEST_RECORD_BYTES = 7
+export const MIN_RECORD_BYTES = 7
 
 /**
  * Iterates over the uncompressed records of a batch without allocating. The public fields describe the record that `next`
@@ -65,7 +65,7 @@ export class RecordCursor {
     this.start = this.#at
     const length = this.#varint()
     const recordEnd = this.#at + length
-    if (length < SHORTEST_RECORD_BYTES - 1 || recordEnd > this.#end) {
+    if (length < MIN_RECORD_BYTES - 1 || recordEnd > this.#end) {
       return this.#broken('length of the record is wrong')
     }
     this.#at++

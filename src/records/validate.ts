@@ -19,7 +19,7 @@ import {
   recordCountOf,
   sizeOf,
 } from './batch.ts'
-import { type RecordCursor, SHORTEST_RECORD_BYTES } from './record-cursor.ts'
+import { MIN_RECORD_BYTES, type RecordCursor } from './record-cursor.ts'
 
 /** A defect of a batch, as reported to clients. */
 export interface BatchDefect {
@@ -29,10 +29,10 @@ export interface BatchDefect {
   readonly batchIndexes?: readonly number[]
 }
 
-/** Limit on the number of invalid records listed, so that an answer cannot be much larger than its request. */
-export const MOST_RECORDS_TOLD = 10_000
+/** Limit on the number of invalid records listed, so that a response cannot be much larger than its request. */
+export const MAX_RECORDS_TOLD = 10_000
 
-const MOST_SAFE_PRODUCER_ID = Number.MAX_SAFE_INTEGER
+const MAX_SAFE_PRODUCER_ID = Number.MAX_SAFE_INTEGER
 const HIGHEST_CODEC = 4
 
 function defect(errorCode: ErrorCode, message: string): BatchDefect {
@@ -86,7 +86,7 @@ export function clientDefectOf(batch: Buffer): BatchDefect | undefined {
   const count = recordCountOf(batch, 0)
   if (count <= 0 || lastOffsetDeltaOf(batch, 0) !== count - 1) return wrongCount
   // Checked before any loop over the records, whose number the client could choose freely.
-  if (codec === 0 && count > (batch.length - HEADER_BYTES) / SHORTEST_RECORD_BYTES) {
+  if (codec === 0 && count > (batch.length - HEADER_BYTES) / MIN_RECORD_BYTES) {
     return countTooLarge
   }
   return hasSoundProducer(batch) ? undefined : wrongProducer
@@ -95,7 +95,7 @@ export function clientDefectOf(batch: Buffer): BatchDefect | undefined {
 function hasSoundProducer(batch: Buffer): boolean {
   const producerId = producerIdOf(batch, 0)
   if (producerId === NO_PRODUCER_ID) return !isTransactional(batch, 0)
-  if (producerId < 0 || producerId > MOST_SAFE_PRODUCER_ID) return false
+  if (producerId < 0 || producerId > MAX_SAFE_PRODUCER_ID) return false
   return producerEpochOf(batch, 0) >= 0 && baseSequenceOf(batch, 0) >= 0
 }
 
@@ -143,7 +143,7 @@ export function walkRecords(
     }
     if (keysRequired && cursor.keyStart < 0) {
       keyless ??= []
-      if (keyless.length < MOST_RECORDS_TOLD) keyless.push(cursor.index)
+      if (keyless.length < MAX_RECORDS_TOLD) keyless.push(cursor.index)
     }
     const delta = cursor.timestampDelta
     if (delta > maxTimestampDelta) maxTimestampDelta = delta

@@ -26,7 +26,7 @@ const MECHANISMS = ['SCRAM-SHA-512', 'SCRAM-SHA-256', 'PLAIN'] as const
  */
 export class NodeLogin {
   /** Undefined if the listener has no SASL. */
-  readonly authenticate: ((ask: SaslRequests) => Promise<number>) | undefined
+  readonly authenticate: ((send: SaslRequests) => Promise<number>) | undefined
   readonly #options: NodeLoginOptions
   #credentials: SaslCredentials | undefined
   #settings: TlsClientSettings | undefined
@@ -37,7 +37,7 @@ export class NodeLogin {
     this.#options = options
     if (!usesSasl(options.listener.securityProtocol)) return
     this.#credentials = credentialsOf(options)
-    this.authenticate = (ask) => authenticate(this.#currentCredentials(), ask, options.random)
+    this.authenticate = (send) => authenticate(this.#currentCredentials(), send, options.random)
   }
 
   /** Reads the credentials again, since they may have changed. Those that cannot be used leave the previous ones in effect. */

@@ -13,7 +13,7 @@ const CARRY_BYTES = 32 * 1024
 const HEAD_BYTES = 4 * 1024
 const LENGTH_BYTES = 4
 /** Least memory of a frame that arrives in pieces. An idle connection costs about as much. */
-const LEAST_FRAME_BYTES = 8 * 1024
+const MIN_FRAME_BYTES = 8 * 1024
 
 /** The buffer that all connections read into, one after the other. Its content is valid until the read callback returns. */
 export class ReadScratch {
@@ -34,7 +34,7 @@ const NOTHING = Buffer.alloc(0)
  * In each read callback the owner calls `received`, then `next` and `take` for each frame it wants, then `keepRest`. The
  * owner limits how many bytes wait after a frame that is not taken (`waitingBytes`), by pausing the socket.
  */
-export class FrameCutter {
+export class FrameDecoder {
   /** Buffer with the frame found by `next`; `start` and `end` exclude the length field. */
   bytes: Buffer = NOTHING
   start = 0
@@ -251,8 +251,8 @@ export class FrameCutter {
   #keepPartial(rest: number): void {
     const frameBytes = rest < LENGTH_BYTES ? 0 : this.#lengthAt(this.#position)
     // A frame that was carried over and is still incomplete arrives in small pieces; carrying it again would copy it each time.
-    const inPieces = this.#position === this.#carriedTo && frameBytes > 0
-    if (LENGTH_BYTES + frameBytes <= CARRY_BYTES && !inPieces) {
+    const inChunks = this.#position === this.#carriedTo && frameBytes > 0
+    if (LENGTH_BYTES + frameBytes <= CARRY_BYTES && !inChunks) {
       const carry = Buffer.allocUnsafe(rest)
       this.#source.copy(carry, 0, this.#position, this.#limit)
       this.#carry = carry
@@ -309,5 +309,5 @@ export class FrameCutter {
 
 /** Buffer size for a frame of which `receivedBytes` have arrived: it grows in few steps, but only with what has arrived. */
 function capacityFor(frameBytes: number, receivedBytes: number): number {
-  return Math.min(frameBytes, Math.max(LEAST_FRAME_BYTES, 4 * receivedBytes))
+  return Math.min(frameBytes, Math.max(MIN_FRAME_BYTES, 4 * receivedBytes))
 }

@@ -1,9 +1,9 @@
 import { ProtocolError } from '#protocol'
 import type { Socket, SocketReceiver } from '../env/env.ts'
-import { FrameCutter, ReadScratch } from './frame-decoder.ts'
+import { FrameDecoder, ReadScratch } from './frame-decoder.ts'
 import { FrameMemory } from './frame-memory.ts'
 
-export interface PeerConnectionOwner {
+export interface FramedConnectionOwner {
   /** Called with a complete frame, without its length field. The owner may keep it. */
   arrived(frame: Buffer): void
   /** Called at most once, and not after `destroy`. */
@@ -13,14 +13,14 @@ export interface PeerConnectionOwner {
 /** Created with the first connection, since a single node never needs it. */
 let scratch: ReadScratch | undefined
 
-/** Sends and receives frames. There is no limit on received memory: only answers to own requests arrive. */
-export class PeerConnection implements SocketReceiver {
+/** Sends and receives frames. There is no limit on received memory: only responses to own requests arrive. */
+export class FramedConnection implements SocketReceiver {
   readonly #socket: Socket
-  readonly #owner: PeerConnectionOwner
-  readonly #cutter: FrameCutter
+  readonly #owner: FramedConnectionOwner
+  readonly #decoder: FrameDecoder
   #open = true
 
-  constructor(socket: Socket, maxFrameBytes: number, owner: PeerConnectionOwner) {
+  constructor(socket: Socket, maxFrameBytes: number, owner: FramedConnectionOwner) {
     this.#socket = socket
     this.#owner = owner
     scratch ??= new ReadScratch()
@@ -29,7 +29,7 @@ export class PeerConnection implements SocketReceiver {
       () => undefined,
       () => undefined,
     )
-    this.#cutter = new FrameCutter(scratch, maxFrameBytes, memory)
+    this.#decoder = new FrameDecoder(scratch, maxFrameBytes, memory)
     socket.start(this)
   }
 
@@ -40,26 +40,26 @@ export class PeerConnection implements SocketReceiver {
   destroy(): void {
     if (!this.#open) return
     this.#open = false
-    this.#cutter.close()
+    this.#decoder.close()
     this.#socket.destroy()
   }
 
   readTarget(): Buffer {
-    return this.#cutter.readTarget()
+    return this.#decoder.readTarget()
   }
 
   received(length: number): void {
     if (!this.#open) return
-    const cutter = this.#cutter
+    const decoder = this.#decoder
     try {
-      cutter.received(length)
-      while (this.#open && cutter.next()) {
-        const { bytes, start, end, borrowed } = cutter
+      decoder.received(length)
+      while (this.#open && decoder.next()) {
+        const { bytes, start, end, borrowed } = decoder
         const frame = bytes.subarray(start, end)
-        cutter.take()
+        decoder.take()
         this.#owner.arrived(borrowed ? Buffer.from(frame) : frame)
       }
-      if (this.#open) cutter.keepRest()
+      if (this.#open) decoder.keepRest()
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error
       this.#end(error.message)

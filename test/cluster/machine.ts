@@ -2,12 +2,12 @@ import { pino } from 'pino'
 import { Broker } from '../../src/broker/broker.ts'
 import { BrokerConfig, type BrokerKey } from '../../src/config/broker-config.ts'
 import { type ClusterPlan, clusterSettings } from '../../src/config/cluster-nodes.ts'
-import { SteeredNetwork } from '../../src/env/controllable/network.ts'
+import { ControllableNetwork } from '../../src/env/controllable/network.ts'
 import type { Clock, Listener, Network, Timer } from '../../src/env/env.ts'
 import { NodeClock } from '../../src/env/node/clock.ts'
 import { NodeNetwork } from '../../src/env/node/network.ts'
 import { NodeRandom } from '../../src/env/node/random.ts'
-import { LivedClock } from '../../src/env/pause-aware-clock.ts'
+import { PauseAwareClock } from '../../src/env/pause-aware-clock.ts'
 import { SimulatedDisk } from '../sim/disk.ts'
 
 const logger = pino({ level: process.env['OTTLA_TEST_LOG'] ?? 'silent' })
@@ -25,7 +25,7 @@ const SETTINGS: Partial<Record<BrokerKey, string>> = {
 
 /** A clock whose timers stop firing after `stop`. */
 class MortalClock implements Clock {
-  readonly #inner = new LivedClock(new NodeClock())
+  readonly #inner = new PauseAwareClock(new NodeClock())
   #alive = true
 
   now(): number {
@@ -51,14 +51,14 @@ class MortalClock implements Clock {
 
 /** The real network of a process that can crash, which frees its ports. */
 class MortalNetwork {
-  readonly #steered = new SteeredNetwork(new NodeNetwork({ logger }))
+  readonly #controllable = new ControllableNetwork(new NodeNetwork({ logger }))
   readonly #listeners: Listener[] = []
 
   get seen(): Network {
     return {
-      connect: (host, port, tls) => this.#steered.connect(host, port, tls),
+      connect: (host, port, tls) => this.#controllable.connect(host, port, tls),
       listen: async (host, port, accept, tls) => {
-        const listener = await this.#steered.listen(host, port, accept, tls)
+        const listener = await this.#controllable.listen(host, port, accept, tls)
         this.#listeners.push(listener)
         return listener
       },
@@ -66,7 +66,7 @@ class MortalNetwork {
   }
 
   async die(): Promise<void> {
-    this.#steered.cut()
+    this.#controllable.cut()
     await Promise.all(this.#listeners.map((listener) => listener.close()))
   }
 }

@@ -57,7 +57,7 @@ async function until(done: () => boolean, waitingFor: string): Promise<void> {
 /** Returns the partitions in the latest metadata of any machine. */
 function partitionsOf(machines: readonly Machine[]): readonly PartitionImage[] {
   const images = machines.flatMap(({ broker }) =>
-    broker === undefined ? [] : [broker.rooms.metadata.current],
+    broker === undefined ? [] : [broker.context.metadata.current],
   )
   const [newest] = images.sort((a, b) => b.offset - a.offset)
   return newest?.topicsByName.get(TOPIC)?.partitions ?? []
@@ -138,18 +138,18 @@ describe('three brokers on real sockets', () => {
   it('all know a new topic when CreateTopics is answered, whichever of them got the request', async () => {
     const machines = await threeMachines()
     await Promise.all(machines.map((machine) => machine.start()))
-    for (const asked of machines) {
-      const admin = clientOf([asked]).admin()
+    for (const requested of machines) {
+      const admin = clientOf([requested]).admin()
       await admin.connect()
       for (let number = 0; number < 10; number++) {
-        const topic = `topic-${asked.id}-${number}`
+        const topic = `topic-${requested.id}-${number}`
         await admin.createTopics({
           topics: [{ topic }],
           timeout: PATIENCE_MS,
           waitForLeaders: false,
         })
         for (const { broker } of machines) {
-          expect(broker?.rooms.metadata.current.topicsByName.has(topic)).toBe(true)
+          expect(broker?.context.metadata.current.topicsByName.has(topic)).toBe(true)
         }
       }
       await admin.disconnect()
@@ -201,7 +201,7 @@ describe('three brokers on real sockets', () => {
       await allInSync()
     }
 
-    const controller = machines.find(({ broker }) => broker?.rooms.controller.isActive)
+    const controller = machines.find(({ broker }) => broker?.context.controller.isActive)
     await controller?.cutPower()
     await allGoOn('after the controller lost power')
     await controller?.start()
@@ -266,25 +266,25 @@ describe('three brokers on real sockets', () => {
     onTestFinished(() => producer.disconnect())
     await (await producer.transaction()).abort()
     const coordinator = machines.find(
-      ({ id, broker }) => broker?.rooms.transactions.leaderOf(transactionalId) === id,
+      ({ id, broker }) => broker?.context.transactions.leaderOf(transactionalId) === id,
     )
     const { producerId, producerEpoch } =
-      await coordinator!.broker!.rooms.transactions.describe(transactionalId)
+      await coordinator!.broker!.context.transactions.describe(transactionalId)
     const writer = { transactionalId, producerId, producerEpoch }
 
     for (const { address } of machines) {
       const client = await BrokerClient.connect(Number(address.split(':')[1]), HOST)
       onTestFinished(() => client.close())
-      const added = await client.ask('AddPartitionsToTxn', 1, {
+      const added = await client.send('AddPartitionsToTxn', 1, {
         v3AndBelowTransactionalId: transactionalId,
         v3AndBelowProducerId: producerId,
         v3AndBelowProducerEpoch: producerEpoch,
         v3AndBelowTopics: [{ name: TOPIC, partitions: [0] }],
       })
       expect(added.resultsByTopicV3AndBelow[0]?.resultsByPartition[0]?.partitionErrorCode).toBe(0)
-      const offsets = await client.ask('AddOffsetsToTxn', 1, { ...writer, groupId: GROUP })
+      const offsets = await client.send('AddOffsetsToTxn', 1, { ...writer, groupId: GROUP })
       expect(offsets.errorCode).toBe(0)
-      const committed = await client.ask('TxnOffsetCommit', 1, {
+      const committed = await client.send('TxnOffsetCommit', 1, {
         ...writer,
         groupId: GROUP,
         topics: [
@@ -295,7 +295,7 @@ describe('three brokers on real sockets', () => {
         ],
       })
       expect(committed.topics[0]?.partitions[0]?.errorCode).toBe(0)
-      const ended = await client.ask('EndTxn', 1, { ...writer, committed: true })
+      const ended = await client.send('EndTxn', 1, { ...writer, committed: true })
       expect(ended.errorCode).toBe(0)
     }
   }, 60_000)
@@ -314,8 +314,8 @@ describe('three brokers on real sockets', () => {
       partitionsOf(machines).every(({ inSyncReplicas }) => inSyncReplicas.length === 3)
     /** Returns the disk with which a node votes, or an empty string. */
     const votingDisk = (id: number) => {
-      const controller = machines.find(({ broker }) => broker?.rooms.controller.isActive)
-      const { voters = [] } = controller?.broker?.rooms.quorum.describe() ?? {}
+      const controller = machines.find(({ broker }) => broker?.context.controller.isActive)
+      const { voters = [] } = controller?.broker?.context.quorum.describe() ?? {}
       return voters.find((voter) => voter.id === id)?.directoryId ?? ''
     }
     await until(allInSync, 'all are in sync at first')

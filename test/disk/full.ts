@@ -36,10 +36,10 @@ export async function runFull(): Promise<string[]> {
     const other = new Witness({ topic: 'given-up', index: 0 }, VALUE_BYTES)
     for (const topic of ['kept', 'given-up']) await client.createTopic(topic, 1)
     for (let count = 0; count < 50; count++) await witness.write(client)
-    const answer = await untilRefused(() => other.write(client))
+    const response = await untilRefused(() => other.write(client))
     const { bavail, bsize } = statfsSync(machine.dataDirectory)
     const left = `${Math.round((bavail * bsize) / 1024 / 1024)} MiB left`
-    lines.push(`clients are refused with error ${answer} (retriable), ${left}`)
+    lines.push(`clients are refused with error ${response} (retriable), ${left}`)
     if ((await client.createTopic('made-meanwhile', 1)).errorCode !== 0) {
       throw new Error('no topic can be made in the reserve')
     }

@@ -4,9 +4,9 @@ import { Machine, pause } from './machine.ts'
 import { Witness } from './witness.ts'
 
 const PARTITIONS = 6
-/** An answer takes as long as an fdatasync, which several batches of a partition can share. */
+/** A response takes as long as an fdatasync, which several batches of a partition can share. */
 const CLIENTS_PER_PARTITION = 4
-const LONGEST_WRITING_MS = 2_000
+const MAX_WRITING_MS = 2_000
 /** Value size in bytes, and records per batch. */
 const SHAPES = [
   [10, 100],
@@ -67,18 +67,18 @@ export async function killAgainAndAgain(seconds: number, copyTo?: string): Promi
 }
 
 /**
- * Kills the broker a random time after the first answer. Counting from the start, a slow broker would be killed before it
- * acknowledged anything. Returns the time from the first answer to the kill, in milliseconds.
+ * Kills the broker a random time after the first response. Counting from the start, a slow broker would be killed before it
+ * acknowledged anything. Returns the time from the first response to the kill, in milliseconds.
  */
 async function writeUntilKilled(machine: Machine, witnesses: readonly Witness[]): Promise<number> {
   let isAlive = true
-  let firstAnswer: () => void = () => undefined
+  let firstResponse: () => void = () => undefined
   const answered = new Promise<void>((resolve) => {
-    firstAnswer = resolve
+    firstResponse = resolve
   })
   const write = async (witness: Witness, client: Client) => {
     while (isAlive) {
-      if ((await witness.write(client)) === 0) firstAnswer()
+      if ((await witness.write(client)) === 0) firstResponse()
       else await pause(1)
     }
     client.close()
@@ -88,7 +88,7 @@ async function writeUntilKilled(machine: Machine, witnesses: readonly Witness[])
   )
   await answered
   const startMs = performance.now()
-  await pause(Math.random() * LONGEST_WRITING_MS)
+  await pause(Math.random() * MAX_WRITING_MS)
   await machine.end('SIGKILL')
   const livedMs = performance.now() - startMs
   isAlive = false

@@ -6,7 +6,7 @@ import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { pino } from 'pino'
 import { fileName } from '../../src/broker/log/file-names.ts'
 import type { Log, LogOwner } from '../../src/broker/log/log.ts'
-import { Logs } from '../../src/broker/log/log-manager.ts'
+import { LogManager } from '../../src/broker/log/log-manager.ts'
 import { encodeProducers } from '../../src/broker/log/producer-snapshot.ts'
 import { ProducerState } from '../../src/broker/log/producer-state.ts'
 import { BrokerConfig } from '../../src/config/broker-config.ts'
@@ -31,8 +31,8 @@ const owner: LogOwner = {
   onProgress: () => undefined,
 }
 
-async function open(folder: string): Promise<Logs> {
-  return Logs.open({
+async function open(folder: string): Promise<LogManager> {
+  return LogManager.open({
     env: {
       clock: new NodeClock(),
       random: new NodeRandom(),

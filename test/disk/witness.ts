@@ -1,7 +1,7 @@
 import { baseOffsetOf, sizeOf } from '../../src/records/batch.ts'
 import { buildBatch } from '../../src/records/build.ts'
 import { recordsOf } from '../../src/records/decompress.ts'
-import { AnswerLost, type Client, type Partition } from '../sim/client.ts'
+import { type Client, type Partition, ResponseLost } from '../sim/client.ts'
 
 const VISIBLE_WITHIN_MS = 5_000
 const limits = { maxBytes: 1 << 24, maxRatio: 100 }
@@ -27,7 +27,7 @@ export class Witness {
     return this.#acknowledged.size
   }
 
-  /** Writes one batch; calls may overlap. Returns the error code, or undefined if the answer was lost. */
+  /** Writes one batch; calls may overlap. Returns the error code, or undefined if the response was lost. */
   async write(client: Client): Promise<number | undefined> {
     const values = Array.from({ length: this.#recordsPerBatch }, () => `${this.#count++} `)
     const records = values.map((value) => ({
@@ -43,7 +43,7 @@ export class Witness {
       }
       return errorCode
     } catch (error) {
-      if (error instanceof AnswerLost) return undefined
+      if (error instanceof ResponseLost) return undefined
       throw error
     }
   }
@@ -56,9 +56,9 @@ export class Witness {
     const found = new Map<number, string>()
     while (offset <= (wanted.at(-1) ?? -1)) {
       // After a start, the high watermark may take a moment to advance; records above it are only hidden.
-      const answer = await client.fetch({ ...this.#partition, offset }, VISIBLE_WITHIN_MS)
-      const { errorCode, highWatermark } = answer
-      const records = Buffer.concat(answer.records ?? [])
+      const response = await client.fetch({ ...this.#partition, offset }, VISIBLE_WITHIN_MS)
+      const { errorCode, highWatermark } = response
+      const records = Buffer.concat(response.records ?? [])
       if (errorCode !== 0 || records.length === 0) {
         missing.push(`offset ${offset} answers ${errorCode}, high watermark ${highWatermark}`)
         break

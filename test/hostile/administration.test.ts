@@ -15,46 +15,46 @@ const join: JoinGroupRequestDraft = {
 
 describe('groups', () => {
   test.each([0, 1, -1, 2147483647])('H40: a session timeout of %i ms', async (sessionTimeoutMs) => {
-    const answer = await suite.ask('JoinGroup', 5, { ...join, sessionTimeoutMs })
-    expect(answer.errorCode).toBe(ErrorCode.INVALID_SESSION_TIMEOUT)
+    const response = await suite.send('JoinGroup', 5, { ...join, sessionTimeoutMs })
+    expect(response.errorCode).toBe(ErrorCode.INVALID_SESSION_TIMEOUT)
   })
 
   test('H40: an unknown member, a group without protocols', async () => {
-    const ghost = await suite.ask('JoinGroup', 5, { ...join, memberId: 'ghost' })
+    const ghost = await suite.send('JoinGroup', 5, { ...join, memberId: 'ghost' })
     expect(ghost.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
-    const bare = await suite.ask('JoinGroup', 5, { ...join, protocols: [] })
+    const bare = await suite.send('JoinGroup', 5, { ...join, protocols: [] })
     expect(bare.errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
   })
 
   test('H40: clients that request a member id and never rejoin', async () => {
     const client = await suite.connect()
     for (let member = 0; member < 2000; member++) {
-      const answer = await client.ask('JoinGroup', 5, { ...join, groupId: 'ghosts' })
+      const response = await client.send('JoinGroup', 5, { ...join, groupId: 'ghosts' })
       expect([ErrorCode.MEMBER_ID_REQUIRED, ErrorCode.GROUP_MAX_SIZE_REACHED]).toContain(
-        answer.errorCode,
+        response.errorCode,
       )
     }
   })
 
   test('H40: 5 MB of metadata', async () => {
     const metadata = Buffer.alloc(5_000_000, 1)
-    const answer = await suite.ask('JoinGroup', 5, {
+    const response = await suite.send('JoinGroup', 5, {
       ...join,
       protocols: [{ name: 'range', metadata }],
     })
-    expect(answer.errorCode).not.toBe(ErrorCode.NONE)
+    expect(response.errorCode).not.toBe(ErrorCode.NONE)
   })
 
   test('H41: SyncGroup from an unknown member and with a wrong generation', async () => {
     const client = await suite.connect()
     const sync = { groupId: 'victims', generationId: 1, memberId: 'ghost', assignments: [] }
-    expect((await client.ask('SyncGroup', 3, sync)).errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
-    const { memberId } = await client.ask('JoinGroup', 5, join)
-    const joined = await client.ask('JoinGroup', 5, { ...join, memberId })
+    expect((await client.send('SyncGroup', 3, sync)).errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
+    const { memberId } = await client.send('JoinGroup', 5, join)
+    const joined = await client.send('JoinGroup', 5, { ...join, memberId })
     expect(joined.errorCode).toBe(ErrorCode.NONE)
     const wrong = { ...sync, memberId, generationId: joined.generationId + 5 }
-    expect((await client.ask('SyncGroup', 3, wrong)).errorCode).toBe(ErrorCode.ILLEGAL_GENERATION)
-    const left = await client.ask('LeaveGroup', 1, { groupId: 'victims', memberId })
+    expect((await client.send('SyncGroup', 3, wrong)).errorCode).toBe(ErrorCode.ILLEGAL_GENERATION)
+    const left = await client.send('LeaveGroup', 1, { groupId: 'victims', memberId })
     expect(left.errorCode).toBe(ErrorCode.NONE)
   })
 
@@ -69,9 +69,9 @@ describe('groups', () => {
   })
 
   test('H43: an empty group id, metadata that is too long', async () => {
-    const nameless = await suite.ask('JoinGroup', 5, { ...join, groupId: '' })
+    const nameless = await suite.send('JoinGroup', 5, { ...join, groupId: '' })
     expect(nameless.errorCode).toBe(ErrorCode.INVALID_GROUP_ID)
-    const long = await suite.ask('OffsetCommit', 5, commit('commits', 1, 'x'.repeat(5000)))
+    const long = await suite.send('OffsetCommit', 5, commit('commits', 1, 'x'.repeat(5000)))
     const { errorCode } = long.topics[0]!.partitions[0]!
     expect(errorCode).toBe(ErrorCode.OFFSET_METADATA_TOO_LARGE)
   })
@@ -81,12 +81,12 @@ describe('groups', () => {
     const times = Array.from({ length: 20_000 }, (_, index) => index)
     const ghost = { groupId: 'repeats', memberId: 'ghost', memberEpoch: 5 }
     const topicId = 'AAAAAAAAAAAAAAAAAAAABw'
-    const consumer = await suite.ask('ConsumerGroupHeartbeat', 0, {
+    const consumer = await suite.send('ConsumerGroupHeartbeat', 0, {
       ...ghost,
       topicPartitions: times.map((partition) => ({ topicId, partitions: [partition] })),
     })
     expect(consumer.errorCode).not.toBe(ErrorCode.NONE)
-    const streams = await suite.ask('StreamsGroupHeartbeat', 0, {
+    const streams = await suite.send('StreamsGroupHeartbeat', 0, {
       ...ghost,
       endpointInformationEpoch: -1,
       activeTasks: times.map((partition) => ({ subtopologyId: 'a', partitions: [partition] })),
@@ -94,7 +94,7 @@ describe('groups', () => {
       warmupTasks: [],
     })
     expect(streams.errorCode).not.toBe(ErrorCode.NONE)
-    const { topics } = await suite.ask('DescribeProducers', 0, {
+    const { topics } = await suite.send('DescribeProducers', 0, {
       topics: times.map((partition) => ({ name: 'bystander', partitionIndexes: [partition] })),
     })
     expect(topics[0]!.partitions).toHaveLength(times.length)
@@ -102,8 +102,8 @@ describe('groups', () => {
 
   // kafkajs 2.2 commits -1 and -2 for "latest" and "earliest" (admin.resetOffsets).
   test.each([-3, -1000, Number.MIN_SAFE_INTEGER])('H44: committed offset %i', async (offset) => {
-    const answer = await suite.ask('OffsetCommit', 5, commit('commits', offset, ''))
-    expect(answer.topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.INVALID_REQUEST)
+    const response = await suite.send('OffsetCommit', 5, commit('commits', offset, ''))
+    expect(response.topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.INVALID_REQUEST)
   })
 })
 
@@ -122,8 +122,8 @@ async function createError(name: string, shape: TopicShape = {}): Promise<number
     assignments: shape.assignments ?? [],
     configs: shape.configs ?? [],
   }
-  const answer = await suite.ask('CreateTopics', 5, { topics: [topic], timeoutMs: 1000 })
-  return answer.topics[0]!.errorCode
+  const response = await suite.send('CreateTopics', 5, { topics: [topic], timeoutMs: 1000 })
+  return response.topics[0]!.errorCode
 }
 
 describe('topics', () => {
@@ -145,12 +145,12 @@ describe('topics', () => {
 
   test.each(names)('H45: %j is not a valid topic name', async (name) => {
     expect(await createError(name)).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION)
-    const metadata = await suite.ask('Metadata', 9, {
+    const metadata = await suite.send('Metadata', 9, {
       topics: [{ name }],
       allowAutoTopicCreation: true,
     })
     expect(metadata.topics[0]!.errorCode).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION)
-    const deleted = await suite.ask('DeleteTopics', 5, { topicNames: [name], timeoutMs: 1000 })
+    const deleted = await suite.send('DeleteTopics', 5, { topicNames: [name], timeoutMs: 1000 })
     expect(deleted.responses[0]!.errorCode).not.toBe(ErrorCode.NONE)
   })
 
@@ -165,7 +165,7 @@ describe('topics', () => {
       expect([ErrorCode.INVALID_TOPIC_EXCEPTION, ErrorCode.TOPIC_ALREADY_EXISTS]).toContain(
         await createError(name),
       )
-      const deleted = await suite.ask('DeleteTopics', 5, { topicNames: [name], timeoutMs: 1000 })
+      const deleted = await suite.send('DeleteTopics', 5, { topicNames: [name], timeoutMs: 1000 })
       expect(deleted.responses[0]!.errorCode).not.toBe(ErrorCode.NONE)
     },
   )
@@ -196,12 +196,12 @@ describe('topics', () => {
     await suite.topic('growing')
     const client = await suite.connect()
     for (const count of [0, 1, -1, 2147483647]) {
-      const answer = await client.ask('CreatePartitions', 1, {
+      const response = await client.send('CreatePartitions', 1, {
         topics: [{ name: 'growing', count, assignments: null }],
         timeoutMs: 1000,
         validateOnly: false,
       })
-      expect(answer.results[0]!.errorCode).toBe(ErrorCode.INVALID_PARTITIONS)
+      expect(response.results[0]!.errorCode).toBe(ErrorCode.INVALID_PARTITIONS)
     }
   })
 
@@ -220,7 +220,7 @@ describe('topics', () => {
   ])('H48: config %j = %j', async (name, value) => {
     const code = await createError('configured', { configs: [{ name, value }] })
     expect(code).toBe(ErrorCode.INVALID_CONFIG)
-    const altered = await suite.ask('IncrementalAlterConfigs', 0, {
+    const altered = await suite.send('IncrementalAlterConfigs', 0, {
       resources: [
         {
           resourceType: 2,
@@ -243,14 +243,14 @@ describe('long lists', () => {
   test('H20: thirty thousand users to describe', async () => {
     const client = await suite.connect()
     const users = listOf(30_000, (index) => ({ name: `user-${index}` }))
-    const { results } = await client.ask('DescribeUserScramCredentials', 0, { users })
+    const { results } = await client.send('DescribeUserScramCredentials', 0, { users })
     expect(results).toHaveLength(users.length)
   })
 
   test('H20: ten thousand users whose credentials are deleted', async () => {
     const client = await suite.connect()
     const deletions = listOf(10_000, (index) => ({ name: `user-${index}`, mechanism: 1 }))
-    const { results } = await client.ask('AlterUserScramCredentials', 0, {
+    const { results } = await client.send('AlterUserScramCredentials', 0, {
       deletions,
       upsertions: [],
     })
@@ -260,7 +260,7 @@ describe('long lists', () => {
   test('H20: leader elections for forty thousand partitions', async () => {
     const client = await suite.connect()
     const partitions = listOf(40_000, (index) => index + 1)
-    const { replicaElectionResults } = await client.ask('ElectLeaders', 2, {
+    const { replicaElectionResults } = await client.send('ElectLeaders', 2, {
       electionType: 0,
       topicPartitions: [{ topic: 'bystander', partitions }],
       timeoutMs: 1000,
@@ -276,11 +276,11 @@ describe('long lists', () => {
       partitionIndex,
       startOffset: 0,
     }))
-    const answer = await suite.ask('AlterShareGroupOffsets', 0, {
+    const response = await suite.send('AlterShareGroupOffsets', 0, {
       groupId: 'nobody',
       topics: [{ topicName: 'wide', partitions }],
     })
-    expect(answer.errorCode).toBe(ErrorCode.NONE)
+    expect(response.errorCode).toBe(ErrorCode.NONE)
   })
 
   test('H20: markers for twenty thousand unknown topics', async () => {
@@ -289,7 +289,7 @@ describe('long lists', () => {
     const topics = listOf(20_000, (index) => ({ name: `unknown-${index}`, partitions }))
     const frame = client.frame('ListOffsets', 7, { replicaId: -1, topics })
     client.raw.send(frame)
-    await client.raw.answers(1)
+    await client.raw.responses(1)
     expect(client.raw.closed).toBe(false)
   })
 })

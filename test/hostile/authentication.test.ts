@@ -25,7 +25,7 @@ beforeAll(async () => {
   })
   const nodes = await connect(0)
   const topic = { name: 'hidden', numPartitions: 1, replicationFactor: 1 }
-  await nodes.ask('CreateTopics', 5, { topics: [{ ...topic, assignments: [], configs: [] }] })
+  await nodes.send('CreateTopics', 5, { topics: [{ ...topic, assignments: [], configs: [] }] })
 })
 afterEach(() => {
   for (const client of clients.splice(0)) client.destroy()
@@ -40,14 +40,14 @@ async function connect(listener = 1): Promise<HostileClient> {
 
 async function begin(mechanism: string): Promise<HostileClient> {
   const client = await connect()
-  await client.ask('SaslHandshake', 1, { mechanism })
+  await client.send('SaslHandshake', 1, { mechanism })
   return client
 }
 
 async function as(user: string): Promise<HostileClient> {
   const client = await begin('PLAIN')
   const authBytes = Buffer.from(`\0${user}\0secret`)
-  expect(await client.ask('SaslAuthenticate', 2, { authBytes })).toMatchObject({ errorCode: 0 })
+  expect(await client.send('SaslAuthenticate', 2, { authBytes })).toMatchObject({ errorCode: 0 })
   return client
 }
 
@@ -75,23 +75,23 @@ describe('before authentication', () => {
   })
 
   test('SCRAM answers unknown users like known ones, and always the same (H51)', async () => {
-    const firstAnswer = async (user: string) => {
+    const firstResponse = async (user: string) => {
       const client = await begin('SCRAM-SHA-256')
       const authBytes = Buffer.from(`n,,n=${user},r=abcdef`)
-      const { errorCode, authBytes: answer } = await client.ask('SaslAuthenticate', 2, {
+      const { errorCode, authBytes: response } = await client.send('SaslAuthenticate', 2, {
         authBytes,
       })
       expect(errorCode).toBe(0)
-      return answer.toString().replace(/^r=[^,]+/, '')
+      return response.toString().replace(/^r=[^,]+/, '')
     }
-    const before = await firstAnswer('nobody')
-    expect(before.length).toBe((await firstAnswer('ann')).length)
+    const before = await firstResponse('nobody')
+    expect(before.length).toBe((await firstResponse('ann')).length)
     const salt = Buffer.from('salt')
     const zoe = { name: 'zoe', mechanism: 1, iterations: 4096, salt, saltedPassword: salt }
     const nodes = await connect(0)
-    await nodes.ask('AlterUserScramCredentials', 0, { deletions: [], upsertions: [zoe] })
-    expect(await firstAnswer('zoe')).toContain(salt.toString('base64'))
-    expect(await firstAnswer('nobody')).toBe(before)
+    await nodes.send('AlterUserScramCredentials', 0, { deletions: [], upsertions: [zoe] })
+    expect(await firstResponse('zoe')).toContain(salt.toString('base64'))
+    expect(await firstResponse('nobody')).toBe(before)
   })
 
   test('unsigned tokens, and those signed with a public key, are refused (H52)', async () => {
@@ -103,7 +103,7 @@ describe('before authentication', () => {
     for (const token of [unsigned, `${symmetric}.${signature}`, 'x'.repeat(900)]) {
       const client = await begin('OAUTHBEARER')
       const authBytes = Buffer.from(`n,,\u0001auth=Bearer ${token}\u0001\u0001`)
-      const { authBytes: refusal } = await client.ask('SaslAuthenticate', 2, { authBytes })
+      const { authBytes: refusal } = await client.send('SaslAuthenticate', 2, { authBytes })
       expect(refusal.toString()).toContain('invalid_token')
     }
   })
@@ -112,18 +112,18 @@ describe('before authentication', () => {
 describe('after authentication', () => {
   test('a client without permissions sees nothing, not even log directories (H60)', async () => {
     const ann = await as('ann')
-    const metadata = await ann.ask('Metadata', 9, { topics: null })
+    const metadata = await ann.send('Metadata', 9, { topics: null })
     expect(metadata.topics).toEqual([])
-    const directories = await ann.ask('DescribeLogDirs', 4, { topics: null })
+    const directories = await ann.send('DescribeLogDirs', 4, { topics: null })
     expect(directories).toMatchObject({ errorCode: 31, results: [] })
-    expect(await ann.ask('ListGroups', 4, {})).toMatchObject({ groups: [] })
+    expect(await ann.send('ListGroups', 4, {})).toMatchObject({ groups: [] })
   })
 
   test('another client id does not evade the quota of a user (H57)', async () => {
     const root = await as('root')
     const entity = [{ entityType: 'user', entityName: 'root' }]
     const ops = [{ key: 'producer_byte_rate', value: 1, remove: false }]
-    await root.ask('AlterClientQuotas', 1, { entries: [{ entity, ops }], validateOnly: false })
+    await root.send('AlterClientQuotas', 1, { entries: [{ entity, ops }], validateOnly: false })
     const produced = async (clientId: string) => {
       const client = await as('root')
       const topicData = [
@@ -131,7 +131,7 @@ describe('after authentication', () => {
       ]
       const frame = client.frame('Produce', 9, { acks: 1, timeoutMs: 1000, topicData }, clientId)
       client.raw.send(frame)
-      return (await client.answer('Produce', 9)).throttleTimeMs
+      return (await client.respond('Produce', 9)).throttleTimeMs
     }
     const first = await produced('one')
     expect(first).toBeGreaterThan(1_000)
@@ -154,7 +154,7 @@ describe('after authentication', () => {
       { ...acl, resourceName: '' },
       { ...acl, host: '' },
     ]
-    const { results } = await root.ask('CreateAcls', 3, { creations: odd })
+    const { results } = await root.send('CreateAcls', 3, { creations: odd })
     const codes = results.map(({ errorCode }) => errorCode)
     expect(codes).toEqual(odd.map(() => ErrorCode.INVALID_REQUEST))
   })
@@ -165,7 +165,7 @@ describe('a listener for nodes (H58)', () => {
     const garbage = await connect(0)
     await garbage.mustClose(garbage.frame('OttlaControl', 0, { message: Buffer.alloc(100, 0xff) }))
     const stranger = await connect(0)
-    const { message } = await stranger.ask('OttlaControl', 0, control('another'))
+    const { message } = await stranger.send('OttlaControl', 0, control('another'))
     expect(decodeControlResponse(message).errorCode).toBe(ErrorCode.INCONSISTENT_CLUSTER_ID)
   })
 })

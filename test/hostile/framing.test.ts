@@ -36,7 +36,7 @@ describe('frames', () => {
 
   test('H4: a frame that arrives too slowly', async () => {
     const client = await suite.connect()
-    await client.ask('Metadata', 9, metadataOfAll)
+    await client.send('Metadata', 9, metadataOfAll)
     client.raw.send(length(1000))
     const trickle = setInterval(() => client.raw.send(Buffer.alloc(1)), 20)
     await client.closed()
@@ -85,8 +85,8 @@ describe('headers', () => {
     })
     frame.writeInt16BE(version, 6)
     client.raw.send(frame)
-    const answer = await client.nextFrame()
-    const response = responseIn('ApiVersions', 0, answer)
+    const reply = await client.nextFrame()
+    const response = responseIn('ApiVersions', 0, reply)
     expect(response.errorCode).toBe(ErrorCode.UNSUPPORTED_VERSION)
     expect(response.apiKeys.find(({ apiKey }) => apiKey === ApiKey.ApiVersions)).toBeDefined()
   })
@@ -113,8 +113,8 @@ describe('headers', () => {
         writer.uvarint(0)
       }
       client.raw.send(client.frame('Metadata', 9, body, clientId))
-      const answer = await client.answer('Metadata', 9)
-      expect(answer.brokers.length).toBe(1)
+      const response = await client.respond('Metadata', 9)
+      expect(response.brokers.length).toBe(1)
     },
   )
 
@@ -205,14 +205,14 @@ describe('bodies', () => {
   test('H17: unknown tagged fields', async () => {
     const client = await suite.connect()
     client.raw.send(client.frame('Heartbeat', 4, withTags('020503aabbcc0900')))
-    const answer = await client.answer('Heartbeat', 4)
-    expect(answer.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
+    const response = await client.respond('Heartbeat', 4)
+    expect(response.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
   })
 
   test('H18: a topic name of 32,767 bytes', async () => {
     const name = 'x'.repeat(32_767)
-    const answer = await suite.ask('Metadata', 9, { topics: [{ name }] })
-    expect(answer.topics[0]!.errorCode).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION)
+    const response = await suite.send('Metadata', 9, { topics: [{ name }] })
+    expect(response.topics[0]!.errorCode).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION)
   })
 
   test('H19: trailing bytes after the body', async () => {
@@ -220,8 +220,8 @@ describe('bodies', () => {
     const frame = Buffer.concat([client.frame('Heartbeat', 4, heartbeat), Buffer.alloc(100, 0xee)])
     frame.writeInt32BE(frame.length - 4)
     client.raw.send(frame)
-    const answer = await client.answer('Heartbeat', 4)
-    expect(answer.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
+    const response = await client.respond('Heartbeat', 4)
+    expect(response.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
   })
 
   test('H20: more elements than a request may have', async () => {
@@ -237,8 +237,8 @@ describe('bodies', () => {
 
   test('H20: 20,000 unknown topics', async () => {
     const topics = Array.from({ length: 20_000 }, (_, index) => ({ name: `unknown-${index}` }))
-    const answer = await suite.ask('Metadata', 9, { topics, allowAutoTopicCreation: false })
-    expect(answer.topics.length).toBe(20_000)
+    const response = await suite.send('Metadata', 9, { topics, allowAutoTopicCreation: false })
+    expect(response.topics.length).toBe(20_000)
   })
 })
 
@@ -246,7 +246,7 @@ describe('floods', () => {
   test('H54: 900 connections at once, then gone', async () => {
     const clients = await Promise.all(Array.from({ length: 900 }, () => suite.connect()))
     for (const client of clients) client.raw.send(client.frame('Metadata', 9, { topics: [] }))
-    await Promise.all(clients.map((client) => client.raw.answers(1)))
+    await Promise.all(clients.map((client) => client.raw.responses(1)))
     expect(clients.filter((client) => client.raw.frames.length !== 1)).toEqual([])
     for (const client of clients) client.raw.socket.resetAndDestroy()
   })
@@ -259,7 +259,7 @@ describe('floods', () => {
     const frame = client.frame('Metadata', 9, { topics, allowAutoTopicCreation: false })
     for (let sent = 0; sent < 1500; sent++) client.raw.send(frame)
     const other = await suite.connect()
-    await other.ask('Metadata', 9, metadataOfAll)
+    await other.send('Metadata', 9, metadataOfAll)
     // The client only notices the close when it writes, if the kernel's buffers have taken all its data so far.
     const writing = setInterval(() => client.raw.send(frame), 20)
     await gone
@@ -272,8 +272,8 @@ describe('floods', () => {
     const frames = Array.from({ length: count }, () => client.frame('Heartbeat', 4, heartbeat))
     client.raw.send(Buffer.concat(frames))
     const other = await suite.connect()
-    await other.ask('Metadata', 9, metadataOfAll)
-    await client.raw.answers(count)
+    await other.send('Metadata', 9, metadataOfAll)
+    await client.raw.responses(count)
     const correlationIds = client.raw.correlationIds
     expect(correlationIds.every((id, index) => id === correlationIds[0]! + index)).toBe(true)
     expect(correlationIds.length).toBe(count)

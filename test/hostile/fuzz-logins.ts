@@ -39,7 +39,7 @@ export async function fuzzLogins(port: number, cases: number, seed: number): Pro
       if (client.raw.closed) break
       const due = client.raw.frames.length + 1
       client.raw.send(step)
-      await withinPatience(client.raw.answers(due), `an answer to ${step.toString('hex')}`)
+      await withinPatience(client.raw.responses(due), `an answer to ${step.toString('hex')}`)
     }
     if (client.raw.closed) counts.closed++
     else {

@@ -89,7 +89,7 @@ async function createTopics(port: number): Promise<string[]> {
   const client = await HostileClient.connect(port)
   const names = Array.from({ length: TARGETS }, (_, index) => `target-${index}`)
   const shape = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
-  const { topics } = await client.ask('CreateTopics', 7, {
+  const { topics } = await client.send('CreateTopics', 7, {
     topics: [WITNESS_TOPIC, ...names].map((name) => ({ name, ...shape })),
     timeoutMs: 10_000,
   })
@@ -101,7 +101,7 @@ async function createTopics(port: number): Promise<string[]> {
 export async function expectHealthy(port: number): Promise<void> {
   const client = await HostileClient.connect(port)
   const name = WITNESS_TOPIC
-  const produced = await client.ask('Produce', 9, {
+  const produced = await client.send('Produce', 9, {
     acks: -1,
     timeoutMs: 10_000,
     topicData: [{ name, partitionData: [{ index: 0, records: batchOf(oneRecord) }] }],
@@ -109,7 +109,7 @@ export async function expectHealthy(port: number): Promise<void> {
   const { errorCode, baseOffset } = produced.responses[0]!.partitionResponses[0]!
   if (errorCode !== 0) throw new Error(`produce answered ${errorCode} after the fuzz`)
   const partition = { partition: 0, fetchOffset: baseOffset, partitionMaxBytes: 100_000 }
-  const fetched = await client.ask('Fetch', 11, {
+  const fetched = await client.send('Fetch', 11, {
     maxWaitMs: 100,
     minBytes: 1,
     topics: [{ topic: name, partitions: [partition] }],

@@ -23,7 +23,7 @@ test('JoinGroup requests of 10 MiB that wait for other members keep no memory of
     client.raw.send(frame)
   }
   const members = async () => {
-    const { groups } = await suite.ask('DescribeGroups', 5, { groups: ['crowd'] })
+    const { groups } = await suite.send('DescribeGroups', 5, { groups: ['crowd'] })
     return groups[0]!.members.length
   }
   await expect.poll(members, { timeout: 20_000 }).toBe(5)

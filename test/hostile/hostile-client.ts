@@ -26,14 +26,14 @@ export class HostileClient {
   }
 
   /** Sends a correct request. Rejects if the broker closes the connection or does not answer. */
-  async ask<Name extends ApiName>(
+  async send<Name extends ApiName>(
     name: Name,
     version: number,
     request: RequestDrafts[Name],
   ): Promise<Responses[Name]> {
     const frame = this.frame(name, version, request)
     this.raw.send(frame)
-    return this.answer(name, version)
+    return this.respond(name, version)
   }
 
   /** Builds a frame with a correct header, and with a correct request or the body that `request` writes. */
@@ -46,8 +46,8 @@ export class HostileClient {
     return requestFrame(name, version, ++this.#correlationId, request, clientId)
   }
 
-  /** Resolves to the next answer, which must belong to the last frame built. */
-  async answer<Name extends ApiName>(name: Name, version: number): Promise<Responses[Name]> {
+  /** Resolves to the next response, which must belong to the last frame built. */
+  async respond<Name extends ApiName>(name: Name, version: number): Promise<Responses[Name]> {
     const frame = await this.nextFrame()
     if (frame.readInt32BE(0) !== this.#correlationId) {
       throw new Error(`answer ${frame.readInt32BE(0)} where ${this.#correlationId} was due`)
@@ -57,14 +57,14 @@ export class HostileClient {
 
   async nextFrame(): Promise<Buffer> {
     const due = this.#seen + 1
-    await withinPatience(this.raw.answers(due), 'an answer')
+    await withinPatience(this.raw.responses(due), 'an answer')
     const frame = this.raw.frames[this.#seen]
     if (frame === undefined) throw new Unanswered('the broker closed the connection')
     this.#seen = due
     return frame
   }
 
-  /** Sends bytes, and expects the connection to close without an answer. */
+  /** Sends bytes, and expects the connection to close without a response. */
   async mustClose(bytes: Buffer): Promise<void> {
     this.raw.send(bytes)
     await this.closed()
@@ -72,8 +72,8 @@ export class HostileClient {
 
   async closed(): Promise<void> {
     await withinPatience(this.raw.closing(), 'a close')
-    const answers = this.raw.frames.length - this.#seen
-    if (answers > 0) throw new Error(`${answers} answers before the close`)
+    const responses = this.raw.frames.length - this.#seen
+    if (responses > 0) throw new Error(`${responses} answers before the close`)
   }
 
   destroy(): void {

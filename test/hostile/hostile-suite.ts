@@ -25,7 +25,7 @@ export interface HostileSuite {
   /** Opens a connection, which is destroyed after the test. */
   connect(): Promise<HostileClient>
   /** Sends one request on a separate connection. */
-  ask<Name extends ApiName>(
+  send<Name extends ApiName>(
     name: Name,
     version: number,
     request: RequestDrafts[Name],
@@ -59,9 +59,9 @@ export function hostileSuite(overrides: Record<string, string> = {}): HostileSui
       clients.push(client)
       return client
     },
-    ask: async (name, version, request) => {
+    send: async (name, version, request) => {
       const client = await suite.connect()
-      const response = await client.ask(name, version, request)
+      const response = await client.send(name, version, request)
       client.destroy()
       return response
     },
@@ -73,35 +73,35 @@ export function hostileSuite(overrides: Record<string, string> = {}): HostileSui
         assignments: [],
         configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
       }
-      const answer = await suite.ask('CreateTopics', 5, { topics: [topic], timeoutMs: 10_000 })
-      expect(answer.topics.map(({ errorCode }) => errorCode)).toEqual([ErrorCode.NONE])
+      const response = await suite.send('CreateTopics', 5, { topics: [topic], timeoutMs: 10_000 })
+      expect(response.topics.map(({ errorCode }) => errorCode)).toEqual([ErrorCode.NONE])
     },
     produceError: async (topic, records, version = 9) => {
-      const answer = await suite.ask('Produce', version, {
+      const response = await suite.send('Produce', version, {
         acks: 1,
         timeoutMs: 10_000,
         topicData: [{ name: topic, partitionData: [{ index: 0, records }] }],
       })
-      return answer.responses[0]!.partitionResponses[0]!.errorCode
+      return response.responses[0]!.partitionResponses[0]!.errorCode
     },
     endOffset: async (topic) => {
-      const answer = await suite.ask('ListOffsets', 6, {
+      const response = await suite.send('ListOffsets', 6, {
         replicaId: -1,
         topics: [{ name: topic, partitions: [{ partitionIndex: 0, timestamp: -1 }] }],
       })
-      return answer.topics[0]!.partitions[0]!.offset
+      return response.topics[0]!.partitions[0]!.offset
     },
   }
 
   async function bystanderWorks(): Promise<void> {
-    const answer = await bystander!.ask('Produce', 9, {
+    const response = await bystander!.send('Produce', 9, {
       acks: 1,
       timeoutMs: 10_000,
       topicData: [
         { name: 'bystander', partitionData: [{ index: 0, records: batchOf(oneRecord) }] },
       ],
     })
-    expect(answer.responses[0]!.partitionResponses[0]).toMatchObject({
+    expect(response.responses[0]!.partitionResponses[0]).toMatchObject({
       errorCode: ErrorCode.NONE,
       baseOffset: produced++,
     })
@@ -154,13 +154,13 @@ export function hostileSuite(overrides: Record<string, string> = {}): HostileSui
 /** The first FindCoordinator request creates __consumer_offsets. */
 async function coordinatorReady(client: HostileClient): Promise<void> {
   for (;;) {
-    const { errorCode } = await client.ask('FindCoordinator', 1, { key: 'group', keyType: 0 })
+    const { errorCode } = await client.send('FindCoordinator', 1, { key: 'group', keyType: 0 })
     if (errorCode === ErrorCode.NONE) break
     expect(errorCode).toBe(ErrorCode.COORDINATOR_NOT_AVAILABLE)
   }
   for (;;) {
     const heartbeat = { groupId: 'group', generationId: 1, memberId: 'nobody' }
-    const { errorCode } = await client.ask('Heartbeat', 1, heartbeat)
+    const { errorCode } = await client.send('Heartbeat', 1, heartbeat)
     if (errorCode === ErrorCode.UNKNOWN_MEMBER_ID) return
     expect(errorCode).toBe(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
   }

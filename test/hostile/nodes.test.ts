@@ -27,16 +27,16 @@ async function connect(at = port): Promise<HostileClient> {
 /** Connects as a node of this cluster, or of another one. */
 async function say(body: ControlRequestBody, clusterId = CLUSTER_ID): Promise<ControlResponse> {
   const message = encodeControlRequest(body, clusterId, 9)
-  const answer = await (await connect()).ask('OttlaControl', 0, { message })
-  return decodeControlResponse(answer.message)
+  const response = await (await connect()).send('OttlaControl', 0, { message })
+  return decodeControlResponse(response.message)
 }
 
 /** Everything that a forged message could have changed. */
-function stateOf({ rooms }: Broker) {
-  const { offset, brokers, topicsById } = rooms.metadata.current
-  const { leaderId, leaderEpoch, voters } = rooms.quorum.describe()
+function stateOf({ context: broker }: Broker) {
+  const { offset, brokers, topicsById } = broker.metadata.current
+  const { leaderId, leaderEpoch, voters } = broker.quorum.describe()
   const ids = voters.map(({ id }) => id)
-  const { log } = rooms.replicas.leaderOf('orders', 0)
+  const { log } = broker.replicas.leaderOf('orders', 0)
   const [topic] = topicsById.values()
   return {
     offset,
@@ -65,7 +65,7 @@ beforeEach(async () => {
     assignments: [],
     configs: [],
   }
-  await broker.rooms.controller.topics.createTopics([topic], {
+  await broker.context.controller.topics.createTopics([topic], {
     validateOnly: false,
     timeoutMs: 10_000,
   })
@@ -79,7 +79,7 @@ afterEach(() => {
 /** Checks that nothing has changed and that the node is still working. */
 async function expectUntouched(): Promise<void> {
   expect(stateOf(broker)).toEqual(before)
-  await broker.rooms.controller.allocateProducerId()
+  await broker.context.controller.allocateProducerId()
 }
 
 const key = (nodeId: number) => ({ nodeId, directoryId: DISK })
@@ -125,8 +125,8 @@ describe('forged messages between nodes', () => {
         fetchSnapshot,
         errorCode,
       } = await say(message)
-      const answer = voted ?? beginQuorumEpoch ?? endQuorumEpoch ?? quorumFetch ?? fetchSnapshot
-      expect(errorCode || answer?.errorCode, JSON.stringify(message)).toBeGreaterThan(0)
+      const response = voted ?? beginQuorumEpoch ?? endQuorumEpoch ?? quorumFetch ?? fetchSnapshot
+      expect(errorCode || response?.errorCode, JSON.stringify(message)).toBeGreaterThan(0)
     }
     await expectUntouched()
   })
@@ -175,7 +175,7 @@ describe('forged messages between nodes', () => {
 
   it('that are invalid or too large', async () => {
     const garbage = await connect()
-    await expect(garbage.ask('OttlaControl', 0, { message: DISK })).rejects.toThrow()
+    await expect(garbage.send('OttlaControl', 0, { message: DISK })).rejects.toThrow()
     const oversize = await connect()
     oversize.raw.send(Buffer.from('7fffffff0000', 'hex'))
     await oversize.raw.closing()
@@ -185,8 +185,8 @@ describe('forged messages between nodes', () => {
 
 it('fetches of a follower', async () => {
   const clientPort = broker.listeners[0]?.port ?? 0
-  const { brokerEpoch = 0 } = broker.rooms.metadata.current.brokers.get(1) ?? {}
-  const { topicId = '' } = broker.rooms.metadata.current.topicsByName.get('orders') ?? {}
+  const { brokerEpoch = 0 } = broker.context.metadata.current.brokers.get(1) ?? {}
+  const { topicId = '' } = broker.context.metadata.current.topicsByName.get('orders') ?? {}
   const partitions = [{ partition: 0, fetchOffset: 1e9, partitionMaxBytes: 1e6 }]
   for (const [replicaId, replicaEpoch] of [
     [9, 0],
@@ -195,13 +195,13 @@ it('fetches of a follower', async () => {
     [1, brokerEpoch - 1],
   ] as const) {
     const client = await connect(clientPort)
-    const answer = await client.ask('Fetch', 17, {
+    const response = await client.send('Fetch', 17, {
       replicaState: { replicaId, replicaEpoch },
       maxWaitMs: 0,
       minBytes: 0,
       topics: [{ topicId, partitions }],
     })
-    expect(answer.errorCode).toBe(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+    expect(response.errorCode).toBe(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
   }
   await expectUntouched()
 })

@@ -45,15 +45,15 @@ describe('Fetch and ListOffsets', () => {
     [{ maxWaitMs: 1, minBytes: 0, maxBytes: 2147483647 }],
   ])('H21: limits %j are clamped', async (limits) => {
     await suite.produceError('plain', batchOf(oneRecord))
-    const answer = await suite.ask('Fetch', 11, fetchOf(0, limits))
-    expect(answer.errorCode).toBe(ErrorCode.NONE)
-    expect(answer.responses[0]!.partitions[0]!.errorCode).toBe(ErrorCode.NONE)
+    const response = await suite.send('Fetch', 11, fetchOf(0, limits))
+    expect(response.errorCode).toBe(ErrorCode.NONE)
+    expect(response.responses[0]!.partitions[0]!.errorCode).toBe(ErrorCode.NONE)
   })
 
   test.each([-1, 1_000_000, Number.MAX_SAFE_INTEGER])('H22: fetch offset %i', async (offset) => {
     const limits = { maxWaitMs: 0, minBytes: 0, maxBytes: 1000 }
-    const answer = await suite.ask('Fetch', 11, fetchOf(offset, limits))
-    const { errorCode } = answer.responses[0]!.partitions[0]!
+    const response = await suite.send('Fetch', 11, fetchOf(offset, limits))
+    const { errorCode } = response.responses[0]!.partitions[0]!
     expect(errorCode).toBe(ErrorCode.OFFSET_OUT_OF_RANGE)
   })
 
@@ -61,8 +61,8 @@ describe('Fetch and ListOffsets', () => {
     const limits = { maxWaitMs: 0, minBytes: 0, maxBytes: 1000 }
     for (const sessionId of [12345, -1, 2147483647]) {
       const request = { ...fetchOf(0, limits), sessionId, sessionEpoch: 7 }
-      const answer = await suite.ask('Fetch', 11, request)
-      expect(answer.errorCode).toBe(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
+      const response = await suite.send('Fetch', 11, request)
+      expect(response.errorCode).toBe(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
     }
   })
 
@@ -71,16 +71,16 @@ describe('Fetch and ListOffsets', () => {
     const limits = { maxWaitMs: 0, minBytes: 0, maxBytes: 1 }
     for (let session = 0; session < 1500; session++) {
       const request = { ...fetchOf(0, limits), sessionId: 0, sessionEpoch: 0 }
-      expect((await client.ask('Fetch', 11, request)).errorCode).toBe(ErrorCode.NONE)
+      expect((await client.send('Fetch', 11, request)).errorCode).toBe(ErrorCode.NONE)
     }
   })
 
   test.each([-7, -100, -9_000_000_000])('H25: timestamp %i', async (timestamp) => {
-    const answer = await suite.ask('ListOffsets', 6, {
+    const response = await suite.send('ListOffsets', 6, {
       replicaId: -1,
       topics: [{ name: 'plain', partitions: [{ partitionIndex: 0, timestamp }] }],
     })
-    const { errorCode, offset } = answer.topics[0]!.partitions[0]!
+    const { errorCode, offset } = response.topics[0]!.partitions[0]!
     expect([ErrorCode.INVALID_REQUEST, ErrorCode.UNSUPPORTED_VERSION]).toContain(errorCode)
     expect(offset).toBe(-1)
   })
@@ -89,12 +89,12 @@ describe('Fetch and ListOffsets', () => {
 describe('Produce', () => {
   test.each([2, -2, 32767, -32768])('H26: acks %i', async (acks) => {
     const before = await suite.endOffset('plain')
-    const answer = await suite.ask('Produce', 9, {
+    const response = await suite.send('Produce', 9, {
       acks,
       timeoutMs: 1000,
       topicData: [{ name: 'plain', partitionData: [{ index: 0, records: batchOf(oneRecord) }] }],
     })
-    const { errorCode } = answer.responses[0]!.partitionResponses[0]!
+    const { errorCode } = response.responses[0]!.partitionResponses[0]!
     expect(errorCode).toBe(ErrorCode.INVALID_REQUIRED_ACKS)
     expect(await suite.endOffset('plain')).toBe(before)
   })
@@ -267,12 +267,12 @@ describe('Produce', () => {
 
   describe('H36: sequences', () => {
     async function producerId(): Promise<number> {
-      const answer = await suite.ask('InitProducerId', 4, {
+      const response = await suite.send('InitProducerId', 4, {
         transactionalId: null,
         transactionTimeoutMs: 60_000,
       })
-      expect(answer.errorCode).toBe(ErrorCode.NONE)
-      return answer.producerId
+      expect(response.errorCode).toBe(ErrorCode.NONE)
+      return response.producerId
     }
 
     test('a gap, an old epoch, a duplicate', async () => {

@@ -61,7 +61,7 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: PATIENCE_MS },
     let count = 0
     for (const { name, batch, offsets } of compressedCases()) {
       const topicData = [{ name: 't', partitionData: [{ index: 0, records: batch }] }]
-      const { responses } = await client.ask('Produce', 9, {
+      const { responses } = await client.send('Produce', 9, {
         acks: 1,
         timeoutMs: 30_000,
         topicData,

@@ -64,7 +64,7 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: PATIENCE_MS },
       onTestFinished(() => client.close())
       const codeFor = async (transactionalIdPattern: string) => {
         const request = { stateFilters: [], producerIdFilters: [], transactionalIdPattern }
-        return (await client.ask('ListTransactions', 2, request)).errorCode
+        return (await client.send('ListTransactions', 2, request)).errorCode
       }
       expect(await codeFor('a.*')).toBe(ErrorCode.NONE)
       expect(await codeFor('a(')).toBe(ErrorCode.INVALID_REGULAR_EXPRESSION)

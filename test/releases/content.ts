@@ -87,7 +87,7 @@ async function fillUnchecked(deployment: Deployment): Promise<void> {
     const [host, port] = address.split(':')
     const client = await BrokerClient.connect(Number(port), host)
     const topicData = [{ name: 'unchecked', partitionData: [{ index: 0, records }] }]
-    await client.ask('Produce', 9, { acks: -1, timeoutMs: 30_000, topicData })
+    await client.send('Produce', 9, { acks: -1, timeoutMs: 30_000, topicData })
     client.close()
   }
   await told(deployment, 'produce unchecked -v after')

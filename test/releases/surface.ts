@@ -53,7 +53,7 @@ export async function openPorts(main: string) {
   const web = new OttlaProcess(['console', '--port', '0', '-b', addresses[0]], '.', {}, main)
   const [page] = await web.prints(/http:\/\/[\d.]+:\d+/)
   const urls: Record<PortName, string> = { admin, metrics, registry: schemaRegistry, console: page }
-  const ask = async (port: PortName, route: string) => {
+  const send = async (port: PortName, route: string) => {
     const [method = '', path = ''] = route.split(' ')
     const body = method === 'POST' || method === 'PUT' ? '{"timeoutMs":0}' : null
     const response = await fetch(new URL(path, urls[port]), { method, body })
@@ -62,8 +62,8 @@ export async function openPorts(main: string) {
   return {
     /** A route may well refuse the request, but not in the way in which its port refuses an unknown one. */
     async has(port: PortName, route: string): Promise<boolean> {
-      const answer = await ask(port, route)
-      return !answer.startsWith('405') && answer !== (await ask(port, 'GET /no/such/route'))
+      const response = await send(port, route)
+      return !response.startsWith('405') && response !== (await send(port, 'GET /no/such/route'))
     },
     async close(): Promise<void> {
       for (const each of [web, broker]) each.process.kill('SIGKILL')

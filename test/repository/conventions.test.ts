@@ -37,7 +37,7 @@ const everything = ['src', 'protocol', 'test', 'compat-tests', 'bench']
   .flatMap(sourcesBelow)
   .filter((source) => source.path !== 'test/repository/conventions.test.ts')
 
-describe('habits', () => {
+describe('conventions', () => {
   it('time, randomness and the process are accessed only through Env', () => {
     const banned =
       /\bDate\b|\bperformance\.|\bMath\.random\b|\bset(Timeout|Interval|Immediate)\b|\bprocess\.|\bconsole\./
@@ -64,17 +64,19 @@ describe('habits', () => {
     expect(offences(sourcesBelow('src'), banned, codeOnly)).toEqual([])
   })
 
-  it('every room has a README and a specific name', () => {
-    const rooms = readdirSync(join(root, 'src'), { withFileTypes: true }).filter((entry) =>
+  it('every module has a README and a specific name', () => {
+    const broker = readdirSync(join(root, 'src'), { withFileTypes: true }).filter((entry) =>
       entry.isDirectory(),
     )
     expect(
-      rooms
-        .map((room) => room.name)
+      broker
+        .map((module) => module.name)
         .filter((name) => !existsSync(join(root, 'src', name, 'README.md'))),
     ).toEqual([])
     const nameless = ['utils', 'util', 'common', 'helpers', 'shared', 'misc', 'lib']
-    expect(rooms.map((room) => room.name).filter((name) => nameless.includes(name))).toEqual([])
+    expect(broker.map((module) => module.name).filter((name) => nameless.includes(name))).toEqual(
+      [],
+    )
   })
 
   it('files are kebab-case', () => {
@@ -102,6 +104,10 @@ describe('the repository', () => {
       'compat-tests',
       'bench',
       'Dockerfile',
+      'docs',
+      'examples',
+      'deploy',
+      'scripts',
       'README.md',
       'CONTRIBUTING.md',
       'LICENSE',

@@ -1,125 +1,132 @@
 import { posix } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { importsOf, type SourceFile, sourcesBelow } from './sources.ts'
+import { importsOf, sourcesBelow } from './sources.ts'
 
-/** The floor of each room. Imports may only go to a lower floor. */
-const floorOf: Readonly<Record<string, number>> = {
-  base: 0,
-  '#protocol': 1,
-  env: 2,
-  config: 2,
-  wire: 3,
-  records: 3,
-  log: 4,
-  client: 4,
-  security: 4,
-  metadata: 4,
-  quorum: 5,
-  coordinator: 5,
-  admin: 5,
-  quota: 5,
-  replica: 6,
-  controller: 6,
-  group: 6,
-  txn: 6,
-  share: 6,
-  telemetry: 6,
-  registry: 6,
-  api: 7,
-  import: 7,
-  server: 8,
-  metrics: 8,
-  cli: 9,
-  console: 9,
-  broker: 9,
-  commands: 11,
-  'main.ts': 12,
-  embed: 10,
-  cluster: 10,
-  tools: 10,
+/**
+ * The layers of the modules in a folder, from the top. A module imports only from lower layers.
+ * `.` stands for the files of the folder itself.
+ */
+const layersIn = {
+  src: [
+    ['cli'],
+    ['embed'],
+    ['launch'],
+    ['gateways'],
+    ['services'],
+    ['client', 'broker', 'http'],
+    ['security', 'wire', 'records'],
+    ['config', 'env'],
+    ['#protocol'],
+    ['base'],
+  ],
+  'src/broker': [
+    ['.'],
+    ['server', 'metrics'],
+    ['api'],
+    ['replica', 'controller', 'group', 'share', 'txn', 'telemetry'],
+    ['quorum', 'coordinator', 'quota'],
+    ['log', 'metadata', 'peer'],
+  ],
 }
 
-/** Forbidden imports, although they go to a lower floor. */
-const closedDoors: Readonly<Record<string, readonly string[]>> = {
-  log: ['wire'],
-  group: ['wire', 'log', 'records', 'client'],
-  txn: ['wire', 'log', 'records', 'client'],
-  share: ['wire', 'client'],
-  controller: ['wire', 'log', 'records', 'client'],
-  api: ['log', 'wire', 'client'],
+/** Imports that are forbidden, although they go to a lower layer. */
+const forbidden = {
+  'broker/log': ['wire'],
+  'broker/group': ['wire', 'records', 'broker/log', 'broker/peer'],
+  'broker/txn': ['wire', 'records', 'broker/log', 'broker/peer'],
+  'broker/share': ['wire', 'broker/peer'],
+  'broker/controller': ['wire', 'records', 'broker/log', 'broker/peer'],
+  'broker/api': ['wire', 'broker/log', 'broker/peer'],
 }
 
-/** Modules that access the outside world; only `env/node` may import them. */
-const outsideWorld = [
-  'node:fs',
-  'node:fs/promises',
-  'node:net',
-  'node:tls',
-  'node:http',
-  'node:https',
-  'node:os',
-  'node:worker_threads',
-  'node:child_process',
-  'node:timers',
-  'node:timers/promises',
-]
+/** Node's modules that access the outside world. */
+const outsideWorld =
+  /^node:(fs|net|tls|https?|http2|dgram|dns|os|worker_threads|child_process|timers)(\/|$)/
 
-const sources = sourcesBelow('src')
+/** Every import of the source. `to` is a path from the root, or the name of a package. */
+const imports = sourcesBelow('src').flatMap((source) =>
+  importsOf(source).map((specifier) => ({
+    from: source.path,
+    to: specifier.startsWith('.')
+      ? posix.join(posix.dirname(source.path), specifier)
+      : specifier.replace('#protocol', 'src/#protocol/'),
+  })),
+)
 
-function roomOf(path: string): string {
-  return path.split('/')[1]!
+function offences(isOffence: (from: string, to: string) => boolean): string[] {
+  return imports
+    .filter(({ from, to }) => isOffence(from, to))
+    .map(({ from, to }) => `${from} imports ${to}`)
 }
 
-function roomBehind(source: SourceFile, specifier: string): string | undefined {
-  if (specifier === '#protocol') return specifier
-  if (!specifier.startsWith('.')) return undefined
-  const target = posix.normalize(posix.join(posix.dirname(source.path), specifier))
-  expect(target, `${source.path} leaves src through a relative path`).toMatch(/^src\//)
-  return roomOf(target)
+/** Returns undefined for a path outside `folder`. */
+function moduleOf(path: string, folder: string): string | undefined {
+  if (!path.startsWith(`${folder}/`)) return undefined
+  const parts = path.slice(folder.length + 1).split('/')
+  return parts.length === 1 ? '.' : parts[0]
 }
 
-describe('floors', () => {
-  it('every room has a floor', () => {
-    expect(
-      [...new Set(sources.map((source) => roomOf(source.path)))].filter(
-        (room) => !(room in floorOf),
+describe('layers', () => {
+  describe.each(Object.entries(layersIn))('in %s', (folder, layers) => {
+    const depthOf = (module: string) => layers.findIndex((layer) => layer.includes(module))
+
+    it('every module has a layer', () => {
+      const modules = new Set(sourcesBelow(folder).map(({ path }) => moduleOf(path, folder)!))
+      expect([...modules].filter((module) => depthOf(module) === -1)).toEqual([])
+    })
+
+    it('modules import only from lower layers', () => {
+      const found = offences((from, to) => {
+        const [importer, imported] = [moduleOf(from, folder), moduleOf(to, folder)]
+        if (importer === undefined || imported === undefined) return false
+        return importer !== imported && depthOf(imported) <= depthOf(importer)
+      })
+      expect(found).toEqual([])
+    })
+  })
+
+  it('modules of the broker do not reach past their neighbours', () => {
+    const found = offences((from, to) =>
+      Object.entries(forbidden).some(
+        ([module, others]) =>
+          from.startsWith(`src/${module}/`) && others.some((name) => to.startsWith(`src/${name}/`)),
       ),
-    ).toEqual([])
+    )
+    expect(found).toEqual([])
   })
 
-  it('rooms import only from lower floors, except for forbidden imports', () => {
-    const offences: string[] = []
-    for (const source of sources) {
-      const room = roomOf(source.path)
-      for (const specifier of importsOf(source)) {
-        const target = roomBehind(source, specifier)
-        if (target === undefined || target === room) continue
-        const down = floorOf[target]! < floorOf[room]!
-        if (!down || closedDoors[room]?.includes(target)) {
-          offences.push(`${source.path} imports ${specifier}`)
-        }
-      }
-    }
-    expect(offences).toEqual([])
+  it('gateways, services and the client never import the broker', () => {
+    const found = offences(
+      (from, to) => /^src\/(gateways|services|client)\//.test(from) && to.startsWith('src/broker/'),
+    )
+    expect(found).toEqual([])
   })
 
-  it('only env/node and commands import modules that access the outside world', () => {
-    const offences = sources
-      .filter(({ path }) => !/^src\/(env\/node|commands)\//.test(path))
-      .flatMap((source) =>
-        importsOf(source)
-          .filter((specifier) => outsideWorld.includes(specifier))
-          .map((specifier) => `${source.path} imports ${specifier}`),
-      )
-    expect(offences).toEqual([])
+  it('no gateway imports another', () => {
+    const found = offences((from, to) => {
+      const [importer, imported] = [moduleOf(from, 'src/gateways'), moduleOf(to, 'src/gateways')]
+      return importer !== undefined && imported !== undefined && importer !== imported
+    })
+    expect(found).toEqual([])
+  })
+
+  it('only env/node and cli/commands import modules that access the outside world', () => {
+    const found = offences(
+      (from, to) => !/^src\/(env\/node|cli\/commands)\//.test(from) && outsideWorld.test(to),
+    )
+    expect(found).toEqual([])
+  })
+
+  it('the source does not leave src through a relative path', () => {
+    expect(offences((_, to) => to.endsWith('.ts') && !to.startsWith('src/'))).toEqual([])
   })
 
   it('the protocol does not import from src', () => {
-    const offences = sourcesBelow('protocol').flatMap((source) =>
+    const found = sourcesBelow('protocol').flatMap((source) =>
       importsOf(source)
         .filter((specifier) => specifier.includes('src/'))
         .map((specifier) => `${source.path} imports ${specifier}`),
     )
-    expect(offences).toEqual([])
+    expect(found).toEqual([])
   })
 })

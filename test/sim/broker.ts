@@ -71,11 +71,11 @@ export class SimBroker {
 
   /** The cluster metadata as this broker has it, or undefined while no process runs. */
   get image(): ClusterImage | undefined {
-    return this.#broker?.rooms.metadata.current
+    return this.#broker?.context.metadata.current
   }
 
   get isController(): boolean {
-    return this.#broker?.rooms.controller.isActive ?? false
+    return this.#broker?.context.controller.isActive ?? false
   }
 
   get pendingTimers(): number {
@@ -84,7 +84,7 @@ export class SimBroker {
 
   /** Bytes that count as read for fetches and not sent yet. */
   get fetchedBytes(): number {
-    return this.#broker?.rooms.replicas.fetchMemory.usedBytes ?? 0
+    return this.#broker?.context.replicas.fetchMemory.usedBytes ?? 0
   }
 
   get flushPolicy(): 'sync' | 'os' {

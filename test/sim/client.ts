@@ -15,9 +15,9 @@ import {
   type Writer,
 } from '#protocol'
 import { type Clock, type Network, NetworkError } from '../../src/env/env.ts'
-import { AnswerLost, Connection } from './connection.ts'
+import { Connection, ResponseLost } from './connection.ts'
 
-export { AnswerLost } from './connection.ts'
+export { ResponseLost } from './connection.ts'
 
 export interface Address {
   readonly host: string
@@ -43,7 +43,7 @@ export interface ClientOptions {
   readonly timeoutMs: number
   /** Selects the Produce and Fetch versions of an old, a middle or a new client. */
   readonly generation: Generation
-  /** Simulates a stale coordinator: every fourth OffsetFetch returns the first answer. */
+  /** Simulates a stale coordinator: every fourth OffsetFetch returns the first response. */
   readonly isStale: boolean
   /** Simulates a broken last stable offset: read_committed fetches use read_uncommitted. */
   readonly seesUncommitted: boolean
@@ -68,7 +68,7 @@ export interface Partition {
   readonly topicId?: string
 }
 
-export interface FetchAsk extends Partition {
+export interface FetchQuery extends Partition {
   readonly offset: number
 }
 
@@ -96,7 +96,7 @@ export class Client {
   readonly #connections = new Map<number, Connection | Promise<Connection>>()
   #session: FetchSession = NO_SESSION
   #firstCommitted: number | undefined
-  #committedAnswers = 0
+  #committedResponses = 0
 
   constructor(options: ClientOptions) {
     this.options = options
@@ -121,8 +121,8 @@ export class Client {
     }
     const version = topicId === undefined ? PRODUCE_VERSIONS[this.options.generation] : BY_ID
     const wanted = { partition, producer: this.options.name }
-    const answer = await this.ask('Produce', version, request, wanted)
-    return only(only(answer.responses).partitionResponses)
+    const response = await this.send('Produce', version, request, wanted)
+    return only(only(response.responses).partitionResponses)
   }
 
   async initProducerId(): Promise<{
@@ -131,43 +131,43 @@ export class Client {
     producerEpoch: number
   }> {
     const request = { transactionalId: null, transactionTimeoutMs: 60_000 }
-    return this.ask('InitProducerId', 4, request)
+    return this.send('InitProducerId', 4, request)
   }
 
   /** Sends a full fetch of one partition, without a session. */
   async fetch(
-    ask: FetchAsk,
+    send: FetchQuery,
     maxWaitMs: number,
     isolation: Isolation = 'uncommitted',
   ): Promise<FetchResponsePartitionData> {
-    const version = ask.topicId === undefined ? FETCH_VERSIONS[this.options.generation] : BY_ID
-    const answer = await this.#fetch([ask], maxWaitMs, { id: 0, epoch: -1 }, version, isolation)
-    return only(only(answer.responses).partitions)
+    const version = send.topicId === undefined ? FETCH_VERSIONS[this.options.generation] : BY_ID
+    const response = await this.#fetch([send], maxWaitMs, { id: 0, epoch: -1 }, version, isolation)
+    return only(only(response.responses).partitions)
   }
 
   /** Fetches within a session (KIP-227): only changed partitions are requested and returned. */
   async fetchInSession(
-    asks: readonly FetchAsk[],
+    asks: readonly FetchQuery[],
     maxWaitMs: number,
   ): Promise<Map<string, FetchResponsePartitionData>> {
     const session = this.#session
-    const changed = asks.filter((ask) => session.offsets.get(keyOf(ask)) !== ask.offset)
-    let answer: FetchResponse
+    const changed = asks.filter((send) => session.offsets.get(keyOf(send)) !== send.offset)
+    let response: FetchResponse
     try {
-      answer = await this.#fetch(changed, maxWaitMs, session, 12)
+      response = await this.#fetch(changed, maxWaitMs, session, 12)
     } catch (error) {
       this.#session = NO_SESSION
       throw error
     }
-    if (answer.errorCode !== 0) {
+    if (response.errorCode !== 0) {
       this.#session = NO_SESSION
       return new Map()
     }
-    const isOpen = answer.sessionId !== 0
-    const offsets = new Map(isOpen ? asks.map((ask) => [keyOf(ask), ask.offset]) : [])
-    this.#session = { id: answer.sessionId, epoch: isOpen ? session.epoch + 1 : 0, offsets }
+    const isOpen = response.sessionId !== 0
+    const offsets = new Map(isOpen ? asks.map((send) => [keyOf(send), send.offset]) : [])
+    this.#session = { id: response.sessionId, epoch: isOpen ? session.epoch + 1 : 0, offsets }
     const partitions = new Map<string, FetchResponsePartitionData>()
-    for (const { topic, partitions: answered } of answer.responses) {
+    for (const { topic, partitions: answered } of response.responses) {
       for (const data of answered)
         partitions.set(keyOf({ topic, index: data.partitionIndex }), data)
     }
@@ -175,7 +175,7 @@ export class Client {
   }
 
   #fetch(
-    asks: readonly FetchAsk[],
+    asks: readonly FetchQuery[],
     maxWaitMs: number,
     session: { id: number; epoch: number },
     version: number,
@@ -196,7 +196,7 @@ export class Client {
         ],
       })),
     }
-    return this.ask(
+    return this.send(
       'Fetch',
       version,
       request,
@@ -210,13 +210,13 @@ export class Client {
   ): Promise<{ errorCode: number; offset: number }> {
     const partitions = [{ partitionIndex: index, timestamp }]
     const request = { replicaId: -1, topics: [{ name: topic, partitions }] }
-    const answer = await this.ask('ListOffsets', 7, request, { partition: { topic, index } })
-    return only(only(answer.topics).partitions)
+    const response = await this.send('ListOffsets', 7, request, { partition: { topic, index } })
+    return only(only(response.topics).partitions)
   }
 
   metadata(topics: readonly string[]): Promise<MetadataResponse> {
     const request = { topics: topics.map((name) => ({ name })), allowAutoTopicCreation: false }
-    return this.ask('Metadata', 12, request)
+    return this.send('Metadata', 12, request)
   }
 
   async createTopic(
@@ -225,20 +225,20 @@ export class Client {
     configs: readonly CreateTopicsRequestCreatableTopicConfigDraft[] = [],
   ): Promise<CreateTopicsResponseCreatableTopicResult> {
     const topic = { name, numPartitions, replicationFactor: -1, assignments: [], configs }
-    const answer = await this.ask('CreateTopics', 7, { topics: [topic], timeoutMs: 10_000 })
-    return only(answer.topics)
+    const response = await this.send('CreateTopics', 7, { topics: [topic], timeoutMs: 10_000 })
+    return only(response.topics)
   }
 
   async deleteTopic(name: string): Promise<number> {
-    const answer = await this.ask('DeleteTopics', 5, { topicNames: [name], timeoutMs: 10_000 })
-    return only(answer.responses).errorCode
+    const response = await this.send('DeleteTopics', 5, { topicNames: [name], timeoutMs: 10_000 })
+    return only(response.responses).errorCode
   }
 
   /** Deletes a topic by its id. */
   async deleteTopicId(topicId: string): Promise<number> {
     const request = { topics: [{ name: null, topicId }], timeoutMs: 10_000 }
-    const answer = await this.ask('DeleteTopics', 6, request)
-    return only(answer.responses).errorCode
+    const response = await this.send('DeleteTopics', 6, request)
+    return only(response.responses).errorCode
   }
 
   /** Returns undefined if the broker does not know the topic. */
@@ -259,21 +259,21 @@ export class Client {
     }))
     const resources = [{ resourceType: RESOURCE_TYPES[resource], resourceName: name, configs }]
     const request = { resources, validateOnly: false }
-    const answer = await this.ask('IncrementalAlterConfigs', 1, request)
-    return only(answer.responses).errorCode
+    const response = await this.send('IncrementalAlterConfigs', 1, request)
+    return only(response.responses).errorCode
   }
 
   /** Moves a partition to these brokers; null cancels a move. Failures are of no interest. */
   async reassign({ topic, index }: Partition, replicas: readonly number[] | null): Promise<void> {
     const partitions = [{ partitionIndex: index, replicas }]
     const request = { timeoutMs: 10_000, topics: [{ name: topic, partitions }] }
-    await this.ask('AlterPartitionReassignments', 0, request)
+    await this.send('AlterPartitionReassignments', 0, request)
   }
 
   /** Moves a broker's replica to another of its log directories. Failures are of no interest. */
   async moveLog(address: Address, { topic, index }: Partition, path: string): Promise<void> {
     const dirs = [{ path, topics: [{ name: topic, partitions: [index] }] }]
-    await this.askAt(address, 'AlterReplicaLogDirs', 2, { dirs })
+    await this.sendAt(address, 'AlterReplicaLogDirs', 2, { dirs })
   }
 
   async deleteRecords(
@@ -282,13 +282,13 @@ export class Client {
   ): Promise<{ errorCode: number; lowWatermark: number }> {
     const partitions = [{ partitionIndex: index, offset }]
     const request = { topics: [{ name: topic, partitions }], timeoutMs: 10_000 }
-    const answer = await this.ask('DeleteRecords', 2, request, { partition: { topic, index } })
-    return only(only(answer.topics).partitions)
+    const response = await this.send('DeleteRecords', 2, request, { partition: { topic, index } })
+    return only(only(response.topics).partitions)
   }
 
   async findCoordinator(group: string): Promise<number> {
-    const answer = await this.ask('FindCoordinator', 3, { key: group, keyType: 0 })
-    return answer.errorCode
+    const response = await this.send('FindCoordinator', 3, { key: group, keyType: 0 })
+    return response.errorCode
   }
 
   joinGroup(group: string, memberId: string, sessionTimeoutMs: number): Promise<JoinGroupResponse> {
@@ -300,7 +300,7 @@ export class Client {
       protocolType: 'consumer',
       protocols: [{ name: 'simulated', metadata: Buffer.alloc(0) }],
     }
-    return this.ask('JoinGroup', 7, request, {
+    return this.send('JoinGroup', 7, request, {
       group,
     })
   }
@@ -317,21 +317,21 @@ export class Client {
       protocolName: 'simulated',
       assignments,
     }
-    return this.ask('SyncGroup', 5, request, {
+    return this.send('SyncGroup', 5, request, {
       group: committer.group,
     })
   }
 
   async heartbeat({ group, generation, memberId }: Committer): Promise<number> {
     const request = { groupId: group, generationId: generation, memberId }
-    const answer = await this.ask('Heartbeat', 4, request, { group })
-    return answer.errorCode
+    const response = await this.send('Heartbeat', 4, request, { group })
+    return response.errorCode
   }
 
   async leaveGroup({ group, memberId }: Committer): Promise<number> {
     const request = { groupId: group, members: [{ memberId }] }
-    const answer = await this.ask('LeaveGroup', 4, request, { group })
-    return answer.errorCode
+    const response = await this.send('LeaveGroup', 4, request, { group })
+    return response.errorCode
   }
 
   async commit(committer: Committer, { topic, index }: Partition, offset: number): Promise<number> {
@@ -342,8 +342,8 @@ export class Client {
       memberId: committer.memberId,
       topics: [{ name: topic, partitions }],
     }
-    const answer = await this.ask('OffsetCommit', 9, request, { group: committer.group })
-    return only(only(answer.topics).partitions).errorCode
+    const response = await this.send('OffsetCommit', 9, request, { group: committer.group })
+    return only(only(response.topics).partitions).errorCode
   }
 
   /** Returns offset -1 if nothing is committed. */
@@ -353,9 +353,9 @@ export class Client {
   ): Promise<{ errorCode: number; offset: number }> {
     const topics = [{ name: topic, partitionIndexes: [index] }]
     const request = { groupId: group, topics, requireStable: true }
-    const answer: OffsetFetchResponse = await this.ask('OffsetFetch', 7, request, { group })
-    if (answer.errorCode !== 0) return { errorCode: answer.errorCode, offset: -1 }
-    const { errorCode, committedOffset } = only(only(answer.topics).partitions)
+    const response: OffsetFetchResponse = await this.send('OffsetFetch', 7, request, { group })
+    if (response.errorCode !== 0) return { errorCode: response.errorCode, offset: -1 }
+    const { errorCode, committedOffset } = only(only(response.topics).partitions)
     if (this.options.isStale && errorCode === 0)
       return { errorCode, offset: this.#stale(committedOffset) }
     return { errorCode, offset: committedOffset }
@@ -363,20 +363,20 @@ export class Client {
 
   #stale(offset: number): number {
     this.#firstCommitted ??= offset
-    return ++this.#committedAnswers % 4 === 0 ? this.#firstCommitted : offset
+    return ++this.#committedResponses % 4 === 0 ? this.#firstCommitted : offset
   }
 
-  protected ask<Name extends ApiName>(
+  protected send<Name extends ApiName>(
     name: Name,
     version: number,
     request: RequestDrafts[Name],
     wanted?: Wanted,
   ): Promise<Responses[Name]> {
-    return this.askAt(this.options.addressOf(wanted), name, version, request)
+    return this.sendAt(this.options.addressOf(wanted), name, version, request)
   }
 
   /** Sends the request to a certain broker. */
-  protected async askAt<Name extends ApiName>(
+  protected async sendAt<Name extends ApiName>(
     address: Address,
     name: Name,
     version: number,
@@ -414,7 +414,7 @@ export class Client {
       return connection
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error
-      throw new AnswerLost(error.message, { cause: error })
+      throw new ResponseLost(error.message, { cause: error })
     }
   }
 }

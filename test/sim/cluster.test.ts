@@ -51,10 +51,10 @@ class Run {
       const value = `${index}.${number}`
       const records = [{ key: null, value: Buffer.from(value) }]
       const batch = buildBatch({ records, timestampMs: this.#clock.now() })
-      const answer = await this.client
+      const response = await this.client
         .produce({ topic: TOPIC, index }, -1, batch)
         .catch(() => undefined)
-      if (answer?.errorCode === ErrorCode.NONE) acked.set(answer.baseOffset, value)
+      if (response?.errorCode === ErrorCode.NONE) acked.set(response.baseOffset, value)
       await this.world.sleep(20)
     }
     return acked
@@ -64,9 +64,9 @@ class Run {
   async read(index: number): Promise<Map<number, string>> {
     const values = new Map<number, string>()
     for (let offset = 0; ; ) {
-      const answer = await this.client.fetch({ topic: TOPIC, index, offset }, 100)
-      expect(answer.errorCode).toBe(ErrorCode.NONE)
-      const { records, nextPosition } = readBatches(answer.records, offset)
+      const response = await this.client.fetch({ topic: TOPIC, index, offset }, 100)
+      expect(response.errorCode).toBe(ErrorCode.NONE)
+      const { records, nextPosition } = readBatches(response.records, offset)
       if (nextPosition === offset) return values
       for (const record of records) values.set(record.offset, record.value)
       offset = nextPosition

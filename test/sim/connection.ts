@@ -4,14 +4,14 @@ import { framedRequest } from '../../src/wire/request-frame.ts'
 
 const READ_BYTES = 64 * 1024
 
-/** The outcome of a request is unknown because its answer did not arrive. */
-export class AnswerLost extends Error {
+/** The outcome of a request is unknown because its response did not arrive. */
+export class ResponseLost extends Error {
   override readonly name = 'AnswerLost'
 }
 
 interface Pending {
   readonly resolve: (frame: Buffer) => void
-  readonly reject: (error: AnswerLost) => void
+  readonly reject: (error: ResponseLost) => void
   readonly timer: Timer
 }
 
@@ -60,11 +60,11 @@ export class Connection implements SocketReceiver {
     const header = { requestApiKey: ApiKey[name], requestApiVersion: version, correlationId }
     const chunks = framedRequest({ ...header, clientId: this.#clientId }, isFlexible, writeBody)
     return new Promise((resolve, reject) => {
-      if (this.#isClosed) return reject(new AnswerLost('the connection is closed'))
+      if (this.#isClosed) return reject(new ResponseLost('the connection is closed'))
       const timer = this.#clock.after(timeoutMs, () => this.close('timeout'))
       // Flexible response headers have an additional byte for tagged fields. ApiVersions, the exception, is not used here.
       const bodyAt = isFlexible ? 5 : 4
-      const resolveBody = (answer: Buffer) => resolve(answer.subarray(bodyAt))
+      const resolveBody = (response: Buffer) => resolve(response.subarray(bodyAt))
       this.#pending.set(correlationId, { resolve: resolveBody, reject, timer })
       this.#socket.write([Buffer.concat(chunks)])
     })
@@ -110,7 +110,7 @@ export class Connection implements SocketReceiver {
     this.#pending.clear()
     for (const { reject, timer } of pending) {
       timer.cancel()
-      reject(new AnswerLost(why))
+      reject(new ResponseLost(why))
     }
   }
 }

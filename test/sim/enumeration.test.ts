@@ -3,14 +3,14 @@ import { lyingSync } from './breakages.ts'
 import type { LostWrite } from './disk-nodes.ts'
 import { logPoints } from './enumeration/all-points.ts'
 import { brokenCompactionBy, compactionPoints } from './enumeration/compaction.ts'
-import { brokenJournalBy, journalPoints } from './enumeration/journal.ts'
+import { brokenMetadataLogBy, metadataLogPoints } from './enumeration/journal.ts'
 import { brokenBy, pointsOfRecovery, VARIANTS } from './enumeration/recovered-log.ts'
 
 // A test that takes a second on an idle machine may take a minute on a busy one.
 vi.setConfig({ testTimeout: 180_000 })
 
 const points = await logPoints()
-const metadata = await journalPoints()
+const metadata = await metadataLogPoints()
 const compaction = await compactionPoints()
 
 /** Returns a different sample of the points for each variant. `npm run sim -- --crash-points` tests all of them. */
@@ -61,7 +61,7 @@ test.each(VARIANTS)(
     expect(metadata.length).toBeGreaterThan(100)
     const broken: string[] = []
     for (const point of some(metadata, variant)) {
-      broken.push(...(await brokenJournalBy(point, variant)))
+      broken.push(...(await brokenMetadataLogBy(point, variant)))
     }
     expect(broken).toEqual([])
   },

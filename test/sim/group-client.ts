@@ -48,15 +48,15 @@ export class GroupClient extends Client {
       memberEpoch: epoch,
       ...(owned === undefined ? {} : news),
     }
-    const answer = await this.ask('ConsumerGroupHeartbeat', 1, request, { group })
-    return beatOf(answer, topic)
+    const response = await this.send('ConsumerGroupHeartbeat', 1, request, { group })
+    return beatOf(response, topic)
   }
 
   async shareHeartbeat({ group, memberId, epoch, topic }: Membership): Promise<Beat> {
     const subscribedTopicNames = epoch === 0 ? [topic] : null
     const request = { groupId: group, memberId, memberEpoch: epoch, subscribedTopicNames }
-    const answer = await this.ask('ShareGroupHeartbeat', 1, request, { group })
-    return beatOf(answer, topic)
+    const response = await this.send('ShareGroupHeartbeat', 1, request, { group })
+    return beatOf(response, topic)
   }
 
   /** Acquires records of all partitions in the member's session with the leader of this one. Adds it to the session. */
@@ -66,7 +66,7 @@ export class GroupClient extends Client {
     maxWaitMs: number,
   ): Promise<{ errorCode: number; partitions: readonly ShareFetchResponsePartitionData[] }> {
     const partitions = [{ partitionIndex: partition.index, acknowledgementBatches: [] }]
-    const answer = await this.#inSession(partition, (address, shareSessionEpoch) => {
+    const reply = await this.#inSession(partition, (address, shareSessionEpoch) => {
       const request = {
         groupId: group,
         memberId,
@@ -79,11 +79,11 @@ export class GroupClient extends Client {
         topics: [{ topicId, partitions }],
         forgottenTopicsData: [],
       }
-      return this.askAt(address, 'ShareFetch', 2, request)
+      return this.sendAt(address, 'ShareFetch', 2, request)
     })
     return {
-      errorCode: answer.errorCode,
-      partitions: answer.responses.flatMap((response) => response.partitions),
+      errorCode: reply.errorCode,
+      partitions: reply.responses.flatMap((response) => response.partitions),
     }
   }
 
@@ -94,13 +94,13 @@ export class GroupClient extends Client {
     acknowledgementBatches: readonly ShareFetchRequestAcknowledgementBatchDraft[],
   ): Promise<number> {
     const partitions = [{ partitionIndex: partition.index, acknowledgementBatches }]
-    const answer = await this.#inSession(partition, (address, shareSessionEpoch) => {
+    const response = await this.#inSession(partition, (address, shareSessionEpoch) => {
       const topics = [{ topicId, partitions }]
       const request = { groupId: group, memberId, shareSessionEpoch, topics }
-      return this.askAt(address, 'ShareAcknowledge', 2, request)
+      return this.sendAt(address, 'ShareAcknowledge', 2, request)
     })
-    if (answer.errorCode !== 0) return answer.errorCode
-    return only(only(answer.responses).partitions).errorCode
+    if (response.errorCode !== 0) return response.errorCode
+    return only(only(response.responses).partitions).errorCode
   }
 
   /** Sends the next request of a share session. After an error or a lost answer, a new session begins. */
@@ -111,17 +111,17 @@ export class GroupClient extends Client {
     const address = this.options.addressOf({ partition })
     const epoch = this.#sessions.get(address.port) ?? 0
     this.#sessions.delete(address.port)
-    const answer = await send(address, epoch)
-    if (answer.errorCode === 0) this.#sessions.set(address.port, epoch + 1)
-    return answer
+    const response = await send(address, epoch)
+    if (response.errorCode === 0) this.#sessions.set(address.port, epoch + 1)
+    return response
   }
 }
 
 function beatOf(
-  answer: Pick<ConsumerGroupHeartbeatResponse, 'errorCode' | 'memberEpoch' | 'assignment'>,
+  response: Pick<ConsumerGroupHeartbeatResponse, 'errorCode' | 'memberEpoch' | 'assignment'>,
   topic: string,
 ): Beat {
-  const { errorCode, memberEpoch: epoch, assignment } = answer
+  const { errorCode, memberEpoch: epoch, assignment } = response
   const assigned = assignment?.topicPartitions.flatMap(({ partitions }) =>
     partitions.map((index) => ({ topic, index })),
   )

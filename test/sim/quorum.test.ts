@@ -100,12 +100,12 @@ describe('a quorum whose machines lose power', () => {
       const write = () => {
         for (const { node } of machines) {
           if (node === undefined || !node.leads) continue
-          const { leaderEpoch } = node.journal
+          const { leaderEpoch } = node.metadataLog
           const other = leaders.get(leaderEpoch) ?? node.id
           if (other !== node.id) world.fail(new Error(`two leaders in epoch ${leaderEpoch}`))
           leaders.set(leaderEpoch, node.id)
           const name = `f${++written}`
-          node.journal.append(feature(name)).committed.then(
+          node.metadataLog.append(feature(name)).committed.then(
             () => acked.push(name),
             () => world.note('not acknowledged'),
           )
@@ -148,13 +148,17 @@ describe('a quorum whose machines lose power', () => {
         const leader = () => machines.find(({ node }) => node?.leads)?.node
         const hasAll = ({ node }: Machine) => {
           if (!node?.store.current.features.has('one')) return false
-          const { log, voters } = node.journal.raft
+          const { log, voters } = node.metadataLog.raft
           const knowsDisks = voters.voters.every(({ directoryId }) => directoryId !== '')
           return knowsDisks && log.durableOffset === log.endOffset
         }
         for (const machine of machines) machine.start()
         await world.runUntil(() => leader() !== undefined, 10_000, 'a leader')
-        await world.finish(leader()!.journal.append(feature('one')).committed, 10_000, 'a commit')
+        await world.finish(
+          leader()!.metadataLog.append(feature('one')).committed,
+          10_000,
+          'a commit',
+        )
         await world.runUntil(() => machines.every(hasAll), 10_000, 'everybody')
 
         for (const machine of machines) machine.cutPower()
@@ -198,7 +202,7 @@ describe('a quorum whose machines lose power', () => {
     for (const place of places) expect(warnings.join()).toContain(`"controller":"${place}"`)
     expect(warnings[0]).toContain('a new cluster begins once all its controllers have been reached')
     for (const machine of others) machine.start()
-    const hasLeader = ({ node }: Machine) => (node?.journal.leaderId ?? -1) !== -1
+    const hasLeader = ({ node }: Machine) => (node?.metadataLog.leaderId ?? -1) !== -1
     await world.runUntil(() => machines.every(hasLeader), 10_000, 'a leader')
     await world.finish(world.sleep(60_000), 70_000, 'no more reports')
     expect(first!.log.filter((line) => line.includes('waiting'))).toEqual(warnings)
@@ -229,7 +233,7 @@ describe('a quorum whose machines lose power', () => {
     const internet = new SimInternet(world)
     const machines = IDS.map((id) => new Machine(world, internet, id))
     for (const machine of machines) machine.start()
-    const hasLeader = ({ node }: Machine) => (node?.journal.leaderId ?? -1) !== -1
+    const hasLeader = ({ node }: Machine) => (node?.metadataLog.leaderId ?? -1) !== -1
     await world.runUntil(() => machines.every(hasLeader), 10_000, 'a leader')
     const last = machines.find(({ node }) => !node?.leads)!
     for (const machine of machines) if (machine !== last) machine.cutPower()
@@ -243,11 +247,11 @@ describe('a quorum whose machines lose power', () => {
     const world = new World(1)
     const internet = new SimInternet(world)
     const machines = IDS.map((id) => new Machine(world, internet, id))
-    const leader = () => machines.find(({ node }) => node?.leads && node.journal.isCaughtUp)
+    const leader = () => machines.find(({ node }) => node?.leads && node.metadataLog.isCaughtUp)
     let written = 0
     const write = () => {
       leader()
-        ?.node?.journal.append(feature(`f${++written}`))
+        ?.node?.metadataLog.append(feature(`f${++written}`))
         .committed.catch(() => world.note('not acknowledged'))
       world.schedule(20, 'write', write)
     }

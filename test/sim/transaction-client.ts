@@ -22,8 +22,8 @@ const OFFSET_COMMIT_VERSIONS = { 1: 3, 2: 5 } as const
 export class TransactionClient extends Client {
   async findTransactionCoordinator(transactionalId: string): Promise<number> {
     const request = { key: transactionalId, keyType: TRANSACTION }
-    const answer = await this.ask('FindCoordinator', 3, request)
-    return answer.errorCode
+    const response = await this.send('FindCoordinator', 3, request)
+    return response.errorCode
   }
 
   /** `known` is the producer's current identity (KIP-360), or undefined if it has none. */
@@ -34,7 +34,7 @@ export class TransactionClient extends Client {
   ): Promise<InitProducerIdResponse> {
     const { producerId = -1, producerEpoch = -1 } = known ?? {}
     const request = { transactionalId, transactionTimeoutMs, producerId, producerEpoch }
-    return this.ask('InitProducerId', 4, request, { transactionalId })
+    return this.send('InitProducerId', 4, request, { transactionalId })
   }
 
   async addPartition(
@@ -48,8 +48,8 @@ export class TransactionClient extends Client {
       v3AndBelowProducerEpoch: identity.producerEpoch,
       v3AndBelowTopics: [{ name: topic, partitions: [index] }],
     }
-    const answer = await this.ask('AddPartitionsToTxn', 3, request, { transactionalId })
-    return only(only(answer.resultsByTopicV3AndBelow).resultsByPartition).partitionErrorCode
+    const response = await this.send('AddPartitionsToTxn', 3, request, { transactionalId })
+    return only(only(response.resultsByTopicV3AndBelow).resultsByPartition).partitionErrorCode
   }
 
   async produceInTransaction(
@@ -64,10 +64,10 @@ export class TransactionClient extends Client {
       timeoutMs: 10_000,
       topicData: [{ name: topic, partitionData: [{ index, records: batch }] }],
     }
-    const answer = await this.ask('Produce', PRODUCE_VERSIONS[version], request, {
+    const response = await this.send('Produce', PRODUCE_VERSIONS[version], request, {
       partition: { topic, index },
     })
-    return only(only(answer.responses).partitionResponses)
+    return only(only(response.responses).partitionResponses)
   }
 
   async addOffsets(
@@ -77,8 +77,8 @@ export class TransactionClient extends Client {
   ): Promise<number> {
     const { producerId, producerEpoch } = identity
     const request = { transactionalId, producerId, producerEpoch, groupId }
-    const answer = await this.ask('AddOffsetsToTxn', 3, request, { transactionalId })
-    return answer.errorCode
+    const response = await this.send('AddOffsetsToTxn', 3, request, { transactionalId })
+    return response.errorCode
   }
 
   async commitInTransaction(
@@ -98,10 +98,10 @@ export class TransactionClient extends Client {
       producerEpoch,
       topics: [{ name: topic, partitions }],
     }
-    const answer = await this.ask('TxnOffsetCommit', OFFSET_COMMIT_VERSIONS[version], request, {
+    const response = await this.send('TxnOffsetCommit', OFFSET_COMMIT_VERSIONS[version], request, {
       group: groupId,
     })
-    return only(only(answer.topics).partitions).errorCode
+    return only(only(response.topics).partitions).errorCode
   }
 
   /**
@@ -116,6 +116,6 @@ export class TransactionClient extends Client {
   ): Promise<ProducerIdentity & { readonly errorCode: number }> {
     const { producerId, producerEpoch } = identity
     const request = { transactionalId, producerId, producerEpoch, committed }
-    return this.ask('EndTxn', END_VERSIONS[version], request, { transactionalId })
+    return this.send('EndTxn', END_VERSIONS[version], request, { transactionalId })
   }
 }

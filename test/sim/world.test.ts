@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { buildBatch } from '../../src/records/build.ts'
 import { startSimBroker } from './broker.ts'
-import { AnswerLost, Client } from './client.ts'
+import { Client, ResponseLost } from './client.ts'
 import { SimClock } from './clock.ts'
 import { SimulatedDisk } from './disk.ts'
 import { SimInternet } from './network.ts'
@@ -38,11 +38,11 @@ test('a simulated broker keeps acknowledged records in a power cut', async () =>
   const { errorCode, baseOffset } = await run(client.produce(PARTITION, -1, batch))
   expect([errorCode, baseOffset]).toEqual([0, 0])
   broker.crash('power')
-  await expect(run(client.metadata(['orders']))).rejects.toThrow(AnswerLost)
+  await expect(run(client.metadata(['orders']))).rejects.toThrow(ResponseLost)
   broker.start()
   await world.runUntil(() => broker.isUp, 10_000, 'the restart')
-  const answer = await run(client.fetch({ ...PARTITION, offset: 0 }, 0))
-  expect(readBatches(answer.records, 0).records).toEqual([{ offset: 0, value: 'first' }])
+  const response = await run(client.fetch({ ...PARTITION, offset: 0 }, 0))
+  expect(readBatches(response.records, 0).records).toEqual([{ offset: 0, value: 'first' }])
 })
 
 test('an hour of virtual time passes immediately', async () => {

@@ -95,7 +95,7 @@ export class SettlingClock extends ManualClock {
   }
 }
 
-/** Lets several turns of the event loop pass: enough for a write, a sync and their answers. */
+/** Lets several turns of the event loop pass: enough for a write, a sync and their responses. */
 export async function turns(count = 6): Promise<void> {
   for (let turn = 0; turn < count; turn++) await new Promise((resolve) => setImmediate(resolve))
 }

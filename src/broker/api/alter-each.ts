@@ -1,8 +1,8 @@
 import type { Alteration } from '../../config/alter.ts'
 import type { Outcome } from '../controller/decision.ts'
 import { ConfigResourceType } from '../metadata/metadata-image.ts'
-import { inPieces } from './in-chunks.ts'
-import type { Call } from './request-context.ts'
+import { inChunks } from './in-chunks.ts'
+import type { RequestContext } from './request-context.ts'
 import { errorFields } from './responses.ts'
 import { unusableConfigs } from './unusable-configs.ts'
 
@@ -24,13 +24,13 @@ export interface AlterRules<Config> {
 /** Alters the configs of each resource, and returns one result for each, in order. */
 export async function alterEach<
   Config extends { readonly name: string; readonly value: string | null },
->(call: Call, request: AlterRequest<Config>, rules: AlterRules<Config>) {
-  const { clock, controller } = call.rooms
+>(context: RequestContext, request: AlterRequest<Config>, rules: AlterRules<Config>) {
+  const { clock, controller } = context.broker
   const { resources, validateOnly } = request
   const { replaceAll, alterationOf } = rules
-  const refused = call.isForwarded
-    ? call.configRefusal
-    : await unusableConfigs(call, request, rules)
+  const refused = context.isForwarded
+    ? context.configRefusal
+    : await unusableConfigs(context, request, rules)
   const changes = resources.map(({ resourceType: type, resourceName: name, configs }) => ({
     key: `${type}/${name}`,
     size: 1,
@@ -41,7 +41,7 @@ export async function alterEach<
     refusal:
       type === ConfigResourceType.BROKER && name === refused?.brokerId ? refused.reason : undefined,
   }))
-  const outcomes = await inPieces(
+  const outcomes = await inChunks(
     { clock, controller, validateOnly },
     changes,
     (piece) => controller.alterConfigs(piece, validateOnly),

@@ -1,20 +1,23 @@
 import type { ApiName, Requests, ResponseDrafts } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { ConfigRefusal } from '../controller/forwarded-request.ts'
-import type { Call, Handler, Rooms } from './request-context.ts'
+import type { BrokerContext, Handler, RequestContext } from './request-context.ts'
 
 /** How requests of this API are forwarded to the active controller (KIP-590). */
 export interface Forwarding<Name extends ApiName> {
   /** Reports whether the request changes only this node, which then handles it itself. */
   isLocal?(request: Requests[Name]): boolean
   /** Resolves to the reason if this node cannot use the configs that the request gives it. The controller then refuses them. */
-  refusedConfigs?(call: Call, request: Requests[Name]): Promise<ConfigRefusal | undefined>
+  refusedConfigs?(
+    context: RequestContext,
+    request: Requests[Name],
+  ): Promise<ConfigRefusal | undefined>
   /** Returns the client's timeout, for APIs that have one. */
   timeoutMs?(request: Requests[Name]): number
-  /** Returns topics that must be open on this node before the client gets its answer. */
+  /** Returns topics that must be open on this node before the client gets its response. */
   topicsToOpen?(request: Requests[Name]): readonly string[]
-  /** Reports whether the answer is valid even if the controller has lost its leadership meanwhile. Others are asked for again. */
-  isFinal?(answer: ResponseDrafts[Name]): boolean
+  /** Reports whether the response is valid even if the controller has lost its leadership meanwhile. Others are asked for again. */
+  isFinal?(response: ResponseDrafts[Name]): boolean
 }
 
 /** What the server needs to serve one API. */
@@ -61,14 +64,14 @@ export interface ApiRow<Name extends ApiName> {
   /** Memory that a waiting request takes for each of its bytes, if that is much more than one. */
   readonly heldPerByte?: number
   /** True if thousands of clients may send it at the same moment. These requests then take turns with all others (server/crowd.ts). */
-  readonly comesInCrowds?: boolean
-  /** True if many clients may get the same answer object, which must never change: its encoding is kept with it. */
-  readonly repeatsAnswers?: boolean
+  readonly bursty?: boolean
+  /** True if many clients may get the same response object, which must never change: its encoding is kept with it. */
+  readonly repeatsResponses?: boolean
   /**
    * Back-pressure. While this returns a promise, the request and all later ones of the connection wait; when the
    * promise resolves, it is called again. The handler has not started by then, so the order is kept.
    */
-  readonly admit?: (rooms: Rooms) => Promise<void> | undefined
+  readonly admit?: (broker: BrokerContext) => Promise<void> | undefined
 }
 
 /** Returns the lowest version of the API that is served. */

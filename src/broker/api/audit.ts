@@ -2,8 +2,8 @@ import { type ApiName, ErrorCode, errorName, type Requests } from '#protocol'
 import { loggable } from '../../base/loggable.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import { type ApiRow, type ApiTable, withRows } from './api-row.ts'
-import type { Call } from './request-context.ts'
-import { whenAnswered } from './responses.ts'
+import type { RequestContext } from './request-context.ts'
+import { onResponse } from './responses.ts'
 
 /** Returns the names of what a request changes. Values are left out, because they may be secret. */
 type Subjects = { readonly [Name in ApiName]?: (request: Requests[Name]) => readonly string[] }
@@ -97,11 +97,11 @@ function auditedRow<Name extends ApiName>(
   const subjectsOf: Subjects[Name] = subjects[name]
   return {
     ...row,
-    handle: (call, request) => {
+    handle: (context, request) => {
       const what = subjectsOf?.(request)
-      return whenAnswered(row.handle(call, request), (answer) => {
-        audit.answered(name, call, what, answer)
-        return answer
+      return onResponse(row.handle(context, request), (response) => {
+        audit.answered(name, context, what, response)
+        return response
       })
     },
   }
@@ -119,12 +119,12 @@ class Audit {
 
   answered(
     api: ApiName,
-    { caller, clientId }: Call,
+    { caller, clientId }: RequestContext,
     what: readonly string[] | undefined,
-    answer: unknown,
+    response: unknown,
   ): void {
     const codes = new Set<number>()
-    collectErrors(answer, codes)
+    collectErrors(response, codes)
     const isRefused = [...codes].some((code) => REFUSALS.has(code))
     if (what === undefined && !isRefused) return
     const { principal, remoteAddress } = caller
@@ -163,7 +163,7 @@ class Audit {
 /** Names of error code fields; AddPartitionsToTxn has one of its own. */
 const ERROR_FIELDS: ReadonlySet<string> = new Set(['errorCode', 'partitionErrorCode'])
 
-/** Collects all error codes in an answer, at any level. */
+/** Collects all error codes in a response, at any level. */
 function collectErrors(value: unknown, codes: Set<number>): void {
   if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return
   if (Array.isArray(value)) {

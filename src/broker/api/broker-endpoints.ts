@@ -1,5 +1,5 @@
 import type { BrokerImage, ClusterImage } from '../metadata/image.ts'
-import type { Call } from './request-context.ts'
+import type { RequestContext } from './request-context.ts'
 
 /** A broker with the address under which the calling client reaches it. */
 export interface ReachableBroker extends BrokerImage {
@@ -12,19 +12,22 @@ export interface ReachableBroker extends BrokerImage {
  * it is the address advertised to the caller. Undefined if the broker is unknown or has no such listener.
  */
 export function endpointOf(
-  { rooms, caller }: Call,
+  { broker, caller }: RequestContext,
   brokerId: number,
 ): { readonly host: string; readonly port: number } | undefined {
-  if (brokerId === rooms.brokerId) return caller.advertised
-  return rooms.metadata.current.brokers.get(brokerId)?.endpoints.get(caller.listenerName)
+  if (brokerId === broker.brokerId) return caller.advertised
+  return broker.metadata.current.brokers.get(brokerId)?.endpoints.get(caller.listenerName)
 }
 
 /** Returns all brokers that the caller can reach; fenced ones only if `includeFenced` is set. */
-export function reachableBrokers(call: Call, includeFenced = false): ReachableBroker[] {
+export function reachableBrokers(
+  context: RequestContext,
+  includeFenced = false,
+): ReachableBroker[] {
   const brokers: ReachableBroker[] = []
-  for (const broker of call.rooms.metadata.current.brokers.values()) {
+  for (const broker of context.broker.metadata.current.brokers.values()) {
     if (broker.fenced && !includeFenced) continue
-    const endpoint = endpointOf(call, broker.brokerId)
+    const endpoint = endpointOf(context, broker.brokerId)
     if (endpoint === undefined) continue
     brokers.push({ ...broker, host: endpoint.host, port: endpoint.port })
   }

@@ -3,25 +3,25 @@ import { AlterOperation } from '../../config/alter.ts'
 import { ConfigSource } from '../../config/broker-config.ts'
 import type { ConfigEntry } from '../../config/describe.ts'
 import { ROOT_LOGGER } from '../../env/log-levels.ts'
-import type { Rooms } from './request-context.ts'
+import type { BrokerContext } from './request-context.ts'
 
 type AlteredLoggers = Pick<
   IncrementalAlterConfigsRequest['resources'][number],
   'resourceName' | 'configs'
 >
-type LoggingRooms = Pick<Rooms, 'brokerId' | 'logger' | 'logLevels'>
+type LoggingContext = Pick<BrokerContext, 'brokerId' | 'logger' | 'logLevels'>
 
 const LEVELS = ['FATAL', 'ERROR', 'WARN', 'INFO', 'DEBUG', 'TRACE']
 
 /** Throws if the resource is another broker, whose configuration this one does not know. */
-export function requireThisBroker({ brokerId }: LoggingRooms, resourceName: string): void {
+export function requireThisBroker({ brokerId }: LoggingContext, resourceName: string): void {
   if (resourceName === String(brokerId)) return
   const reason = `this is broker ${brokerId}: send requests about another broker to that one`
   throw new KafkaError(ErrorCode.INVALID_REQUEST, reason)
 }
 
 /** Returns the level of each logger: that of the root, and those of the rooms of the broker. */
-export function describeLoggers({ logger, logLevels }: LoggingRooms): ConfigEntry[] {
+export function describeLoggers({ logger, logLevels }: LoggingContext): ConfigEntry[] {
   const levels = logLevels?.current() ?? new Map([[ROOT_LOGGER, logger.level]])
   return [...levels].map(([name, level]) => ({
     name,
@@ -37,12 +37,12 @@ export function describeLoggers({ logger, logLevels }: LoggingRooms): ConfigEntr
 
 /** Changes levels until the process ends (KIP-412). Changes either all of the given loggers or none. */
 export function alterLoggers(
-  rooms: LoggingRooms,
+  broker: LoggingContext,
   { resourceName, configs }: AlteredLoggers,
   validateOnly: boolean,
 ): void {
-  requireThisBroker(rooms, resourceName)
-  const { logger, logLevels } = rooms
+  requireThisBroker(broker, resourceName)
+  const { logger, logLevels } = broker
   if (logLevels === undefined) {
     const reason = 'the application that contains this broker sets its log levels'
     throw new KafkaError(ErrorCode.INVALID_REQUEST, reason)

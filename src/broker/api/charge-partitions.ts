@@ -1,5 +1,5 @@
 import type { ChargePartitions } from '../controller/decision.ts'
-import type { Call } from './request-context.ts'
+import type { RequestContext } from './request-context.ts'
 
 /**
  * Returns the function that charges created and deleted partitions to the caller's quota (KIP-599); undefined if no
@@ -7,7 +7,7 @@ import type { Call } from './request-context.ts'
  * with a longer throttle time.
  */
 export function chargePartitions(
-  { usage, apiVersion }: Call,
+  { usage, apiVersion }: RequestContext,
   strictFrom: number,
 ): ChargePartitions | undefined {
   if (usage === undefined) return undefined

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
 import type { OffsetToCommit } from '../group/offsets/offset-protocol.ts'
 import type { TopicImage } from '../metadata/image.ts'
-import type { Call } from './request-context.ts'
+import type { RequestContext } from './request-context.ts'
 
 /** Topic in an OffsetCommit or TxnOffsetCommit request. */
 interface RequestedTopic {
@@ -15,7 +15,7 @@ interface RequestedTopic {
   }[]
 }
 
-interface PartitionAnswer {
+interface PartitionResponse {
   readonly partitionIndex: number
   errorCode: ErrorCode
 }
@@ -25,23 +25,23 @@ interface PartitionAnswer {
  * which identify topics by id. `commit` resolves to one code per offset, or to a single code for all of them.
  */
 export async function commitEach(
-  { rooms }: Call,
+  { broker }: RequestContext,
   requested: readonly RequestedTopic[],
   byId: boolean,
   commit: (offsets: readonly OffsetToCommit[]) => Promise<readonly ErrorCode[] | ErrorCode>,
 ) {
-  const { topicsById, topicsByName } = rooms.metadata.current
+  const { topicsById, topicsByName } = broker.metadata.current
   const offsets: OffsetToCommit[] = []
   /** Results still to be completed, in the same order as `offsets`. */
-  const open: PartitionAnswer[] = []
+  const open: PartitionResponse[] = []
   const topics = requested.map(({ name, topicId, partitions }) => {
     const topic = byId ? topicsById.get(topicId) : topicsByName.get(name)
-    const answers = partitions.map((partition) => {
+    const responses = partitions.map((partition) => {
       const { partitionIndex } = partition
       const errorCode = refusal(topic, partitionIndex, byId)
-      const answer: PartitionAnswer = { partitionIndex, errorCode }
+      const response: PartitionResponse = { partitionIndex, errorCode }
       if (topic !== undefined && errorCode === ErrorCode.NONE) {
-        open.push(answer)
+        open.push(response)
         offsets.push({
           topic: topic.name,
           topicId,
@@ -51,14 +51,14 @@ export async function commitEach(
           metadata: partition.committedMetadata,
         })
       }
-      return answer
+      return response
     })
-    return { name, topicId, partitions: answers }
+    return { name, topicId, partitions: responses }
   })
   if (offsets.length > 0) {
     const codes = await commit(offsets)
-    open.forEach((answer, index) => {
-      answer.errorCode = typeof codes === 'number' ? codes : codes[index]!
+    open.forEach((response, index) => {
+      response.errorCode = typeof codes === 'number' ? codes : codes[index]!
     })
   }
   return topics

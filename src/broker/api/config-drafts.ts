@@ -2,7 +2,7 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import type { ConfigEntry } from '../../config/describe.ts'
 
 /**
- * Converts configs to the form that they have in an answer. What several resources have in common becomes one object: single configs,
+ * Converts configs to the form that they have in a response. What several resources have in common becomes one object: single configs,
  * and whole lists. Each is then encoded only once.
  */
 export class ConfigDrafts<Draft> {

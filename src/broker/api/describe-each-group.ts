@@ -2,7 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import type { Assignment } from '../group/assignment.ts'
 import { GROUP_OPERATIONS, OPERATIONS_NOT_REQUESTED } from './authorized-operations.ts'
 import { eachAtOnce } from './each-partition.ts'
-import type { Call } from './request-context.ts'
+import type { RequestContext } from './request-context.ts'
 import { requireFeature } from './required-feature.ts'
 
 const FEATURES = {
@@ -19,7 +19,7 @@ interface DescribeRequest {
 
 /** Describes each group once, one after the other. A group that does not exist or is of another kind gets GROUP_ID_NOT_FOUND. */
 export async function describeEachGroup<Described extends object>(
-  call: Call,
+  context: RequestContext,
   { groupIds, includeAuthorizedOperations }: DescribeRequest,
   kind: keyof typeof FEATURES,
   describe: (groupId: string) => Promise<Described | undefined>,
@@ -28,14 +28,14 @@ export async function describeEachGroup<Described extends object>(
     ? GROUP_OPERATIONS
     : OPERATIONS_NOT_REQUESTED
   const groups = await eachAtOnce<string, Described | ReturnType<typeof undescribed>>(
-    call,
+    context,
     [...new Set(groupIds)],
     async (groupId) => {
-      requireFeature(call.rooms, FEATURES[kind])
+      requireFeature(context.broker, FEATURES[kind])
       if (groupId === '') throw new KafkaError(ErrorCode.INVALID_GROUP_ID)
       const described = await describe(groupId)
       if (described !== undefined) return { authorizedOperations, ...described }
-      const isOther = await call.rooms.groups.exists(groupId)
+      const isOther = await context.broker.groups.exists(groupId)
       const reason = isOther ? `is not a ${kind} group.` : 'not found.'
       throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} ${reason}`)
     },
@@ -69,8 +69,8 @@ export function headOf(group: {
 }
 
 /** Returns the assignment with topic names. Deleted topics are left out. */
-export function namedPartitions({ rooms }: Call, assignment: Assignment) {
-  const { topicsById } = rooms.metadata.current
+export function namedPartitions({ broker }: RequestContext, assignment: Assignment) {
+  const { topicsById } = broker.metadata.current
   return {
     topicPartitions: [...assignment].flatMap(([topicId, partitions]) => {
       const topicName = topicsById.get(topicId)?.name

@@ -1,18 +1,18 @@
 import { ErrorCode, errorName, KafkaError } from '#protocol'
 import { BrokenInvariant } from '../../base/assert.ts'
-import { eachInPieces, Slice } from '../../env/time-budget.ts'
-import type { Call } from './request-context.ts'
+import { eachInChunks, TimeBudget } from '../../env/time-budget.ts'
+import type { RequestContext } from './request-context.ts'
 
 /**
  * Calls `work` for each element in turn, and yields to other requests during long lists. A `KafkaError` is passed to
  * `failed` with its code. Any other error is a bug: it is logged, and `failed` gets UNKNOWN_SERVER_ERROR.
  */
 export async function eachElement<Element, Result>(
-  call: Call,
+  context: RequestContext,
   elements: readonly Element[],
   work: (element: Element) => Result | Promise<Result>,
   failed: (element: Element, errorCode: ErrorCode, message: string) => Result,
-  slice = new Slice(call.rooms.clock),
+  budget = new TimeBudget(context.broker.clock),
 ): Promise<Result[]> {
   const results: Result[] = []
   for (const element of elements) {
@@ -22,9 +22,9 @@ export async function eachElement<Element, Result>(
       mayBeLong = result instanceof Promise
       results.push(result instanceof Promise ? await result : result)
     } catch (error) {
-      results.push(resultOf(call, error, element, failed))
+      results.push(resultOf(context, error, element, failed))
     }
-    if (slice.isOver(mayBeLong)) await slice.pause()
+    if (budget.isOver(mayBeLong)) await budget.pause()
   }
   return results
 }
@@ -34,50 +34,53 @@ export async function eachElement<Element, Result>(
  * broker: the waits of thousands of elements would add up to more than clients are patient.
  */
 export function eachAtOnce<Element, Result>(
-  call: Call,
+  context: RequestContext,
   elements: readonly Element[],
   work: (element: Element) => Promise<Result>,
   failed: (element: Element, errorCode: ErrorCode, message: string) => Result,
 ): Promise<Result[]> {
-  return eachInPieces(call.rooms.clock, elements, (element) =>
-    work(element).catch((error: unknown) => resultOf(call, error, element, failed)),
+  return eachInChunks(context.broker.clock, elements, (element) =>
+    work(element).catch((error: unknown) => resultOf(context, error, element, failed)),
   )
 }
 
 /** Like `eachElement`, for the partitions of each topic in messages that group partitions by topic name. */
 export async function eachPartition<Partition, Result>(
-  call: Call,
+  context: RequestContext,
   topics: readonly { readonly name: string; readonly partitions: readonly Partition[] }[],
   work: (topic: string, partition: Partition) => Result | Promise<Result>,
   failed: (partition: Partition, errorCode: ErrorCode, message: string) => Result,
 ): Promise<{ name: string; partitions: Result[] }[]> {
   const answered: { name: string; partitions: Result[] }[] = []
-  const slice = new Slice(call.rooms.clock)
+  const budget = new TimeBudget(context.broker.clock)
   for (const { name, partitions } of topics) {
     const workOn = (partition: Partition) => work(name, partition)
     answered.push({
       name,
-      partitions: await eachElement(call, partitions, workOn, failed, slice),
+      partitions: await eachElement(context, partitions, workOn, failed, budget),
     })
   }
   return answered
 }
 
 function resultOf<Element, Result>(
-  call: Call,
+  context: RequestContext,
   error: unknown,
   element: Element,
   failed: (element: Element, errorCode: ErrorCode, message: string) => Result,
 ): Result {
-  const errorCode = codeOf(call, error)
+  const errorCode = codeOf(context, error)
   const message = error instanceof KafkaError ? error.message : errorName(errorCode)
   return failed(element, errorCode, message)
 }
 
 /** Returns the error code to answer with. A `BrokenInvariant` is thrown again, and ends the process. */
-function codeOf(call: Call, error: unknown): ErrorCode {
+function codeOf(context: RequestContext, error: unknown): ErrorCode {
   if (error instanceof KafkaError) return error.code
   if (error instanceof BrokenInvariant) throw error
-  call.rooms.logger.error({ err: error, clientId: call.clientId }, 'request failed unexpectedly')
+  context.broker.logger.error(
+    { err: error, clientId: context.clientId },
+    'request failed unexpectedly',
+  )
   return ErrorCode.UNKNOWN_SERVER_ERROR
 }

@@ -6,13 +6,13 @@ import { MAX_CHANGES_PER_REQUEST, MAX_CONFIG_CHARS_PER_REQUEST } from '../contro
 import { orKafkaError } from './responses.ts'
 
 /** Changes on which the controller decides in one turn of the event loop: about 10 ms. */
-const PIECE_SIZE = 250
+const CHUNK_SIZE = 250
 
 interface Means {
   readonly clock: Clock
   readonly controller: Pick<Controller, 'openBatch'>
   readonly whole?: boolean
-  /** True if nothing is to change, so that the pieces need no common batch. */
+  /** True if nothing is to change, so that the chunks need no common batch. */
   readonly validateOnly?: boolean
 }
 
@@ -25,18 +25,18 @@ interface Change {
 }
 
 /**
- * Has the controller decide on a long list of changes in pieces, with turns for other requests in between: thousands of changes take
+ * Has the controller decide on a long list of changes in chunks, with turns for other requests in between: thousands of changes take
  * tenths of a second. Their records are one atomic batch, as in Kafka. Otherwise the next controller, which gets the request again if
- * this one fails, would find some of the changes made. Lists that the controller has to see as a whole stay in one piece: those that
+ * this one fails, would find some of the changes made. Lists that the controller has to see as a whole stay in one chunk: those that
  * name something twice, those with more changes than one request may have, and those that the caller passes as `whole`. Lists with
  * too long configs are refused: replicating them would take longer than the controller may be silent.
  *
- * `change` resolves to the results of a piece. If it rejects with a `KafkaError`, each change of the piece gets the result of `failed`.
+ * `change` resolves to the results of a chunk. If it rejects with a `KafkaError`, each change of the chunk gets the result of `failed`.
  */
-export async function inPieces<Changed extends Change, Result>(
+export async function inChunks<Changed extends Change, Result>(
   { clock, controller, whole = false, validateOnly = false }: Means,
   changes: readonly Changed[],
-  change: (piece: readonly Changed[]) => Promise<Iterable<Result>>,
+  change: (chunk: readonly Changed[]) => Promise<Iterable<Result>>,
   failed: (change: Changed, error: KafkaError) => Result,
 ): Promise<Result[]> {
   if (configChars(changes) > MAX_CONFIG_CHARS_PER_REQUEST) {
@@ -44,18 +44,18 @@ export async function inPieces<Changed extends Change, Result>(
     const error = new KafkaError(ErrorCode.POLICY_VIOLATION, reason)
     return changes.map((each) => failed(each, error))
   }
-  const pieces = whole ? [changes] : piecesOf(changes)
-  const needsBatch = pieces.length > 1 && !validateOnly
+  const chunks = whole ? [changes] : chunksOf(changes)
+  const needsBatch = chunks.length > 1 && !validateOnly
   const closeBatch = needsBatch ? await controller.openBatch() : undefined
   let turn = Promise.resolve()
-  const changing = pieces.map(async (piece) => {
+  const changing = chunks.map(async (chunk) => {
     const mayStart = turn
     turn = turn.then(() => othersTurn(clock))
     await mayStart
-    const results = await orKafkaError(change(piece))
-    return results instanceof KafkaError ? piece.map((each) => failed(each, results)) : [...results]
+    const results = await orKafkaError(change(chunk))
+    return results instanceof KafkaError ? chunk.map((each) => failed(each, results)) : [...results]
   })
-  // By then, all pieces have been decided on.
+  // By then, all chunks have been decided on.
   void turn.then(closeBatch)
   return (await Promise.all(changing)).flat()
 }
@@ -65,24 +65,24 @@ export function areTooMany(changes: readonly Change[]): boolean {
   return changes.reduce((sum, change) => sum + sizeOf(change), 0) > MAX_CHANGES_PER_REQUEST
 }
 
-function piecesOf<Changed extends Change>(
+function chunksOf<Changed extends Change>(
   changes: readonly Changed[],
 ): readonly (readonly Changed[])[] {
   const isWhole =
     changes.length > MAX_CHANGES_PER_REQUEST ||
     new Set(changes.map(({ key }) => key)).size < changes.length
   if (isWhole || changes.length === 0) return [changes]
-  const pieces: Changed[][] = []
+  const chunks: Changed[][] = []
   let room = 0
   for (const change of changes) {
     if (room <= 0) {
-      pieces.push([])
-      room = PIECE_SIZE
+      chunks.push([])
+      room = CHUNK_SIZE
     }
-    pieces.at(-1)?.push(change)
+    chunks.at(-1)?.push(change)
     room -= sizeOf(change)
   }
-  return pieces
+  return chunks
 }
 
 function configChars(changes: readonly Change[]): number {

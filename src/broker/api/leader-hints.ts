@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { endpointOf } from './broker-endpoints.ts'
-import type { Call } from './request-context.ts'
+import type { RequestContext } from './request-context.ts'
 
 export interface LeaderHint {
   readonly leaderId: number
@@ -22,12 +22,12 @@ export interface LeaderEndpoint {
  * request (KIP-951).
  */
 export class LeaderHints {
-  readonly #call: Call
+  readonly #call: RequestContext
   /** One entry per leader returned as a hint that this client can reach. */
   readonly endpoints: LeaderEndpoint[] = []
 
-  constructor(call: Call) {
-    this.#call = call
+  constructor(context: RequestContext) {
+    this.#call = context
   }
 
   /** Returns undefined if the error has another cause, or if the leader is unknown. */
@@ -43,7 +43,7 @@ export class LeaderHints {
     ) {
       return undefined
     }
-    const { brokerId, metadata, replicas } = this.#call.rooms
+    const { brokerId, metadata, replicas } = this.#call.broker
     const { current } = metadata
     const topic = byId ? current.topicsById.get(nameOrId) : current.topicsByName.get(nameOrId)
     const partition = topic?.partitions[index]
@@ -59,7 +59,7 @@ export class LeaderHints {
     const endpoint = endpointOf(this.#call, leaderId)
     if (endpoint === undefined) return
     const { host, port } = endpoint
-    const rack = this.#call.rooms.metadata.current.brokers.get(leaderId)?.rack ?? null
+    const rack = this.#call.broker.metadata.current.brokers.get(leaderId)?.rack ?? null
     this.endpoints.push({ nodeId: leaderId, host, port, rack })
   }
 }

@@ -1,6 +1,6 @@
 import { KafkaError } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
-import type { Call, Caller } from './request-context.ts'
+import type { Caller, RequestContext } from './request-context.ts'
 
 /** Members that joined over each connection, with the function that cancels their removal on disconnect. */
 const watched = new WeakMap<Caller, Map<string, () => void>>()
@@ -10,24 +10,28 @@ const watched = new WeakMap<Caller, Map<string, () => void>>()
  * consumer should not hold its partitions until its session times out. A client that has only lost its connection
  * rejoins.
  */
-export function leaveOnDisconnect(call: Call, groupId: string, memberId: string): void {
-  const { caller, rooms } = call
-  if (!rooms.config.get('ottla.group.leave.on.disconnect')) return
+export function leaveOnDisconnect(
+  context: RequestContext,
+  groupId: string,
+  memberId: string,
+): void {
+  const { caller, broker } = context
+  if (!broker.config.get('ottla.group.leave.on.disconnect')) return
   const members = getOrMake(watched, caller, () => new Map())
   // A rebalance must not register the member twice.
   if (members.has(memberId)) return
   const forget = caller.onClose(() => {
-    rooms.groups.leave(groupId, [{ memberId, groupInstanceId: null }]).catch((error: unknown) => {
+    broker.groups.leave(groupId, [{ memberId, groupInstanceId: null }]).catch((error: unknown) => {
       // The coordinator has moved or the broker is stopping; the session will time out.
       if (!(error instanceof KafkaError)) throw error
-      rooms.logger.debug({ err: error, groupId, memberId }, 'a disconnected member did not leave')
+      broker.logger.debug({ err: error, groupId, memberId }, 'a disconnected member did not leave')
     })
   })
   members.set(memberId, forget)
 }
 
 /** Cancels the removal of a member that has left by itself. A connection may serve any number of members. */
-export function hasLeft({ caller }: Call, memberId: string): void {
+export function hasLeft({ caller }: RequestContext, memberId: string): void {
   const members = watched.get(caller)
   members?.get(memberId)?.()
   members?.delete(memberId)

@@ -2,9 +2,9 @@ import { ErrorCode, KafkaError } from '#protocol'
 import { OFFSETS_TOPIC } from '../../config/internal-topics.ts'
 import type { Clock } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
-import type { Groups } from '../group/group-coordinator.ts'
+import type { GroupCoordinator } from '../group/group-coordinator.ts'
 import { appended } from '../replica/pending-appends.ts'
-import type { Replicas } from '../replica/replica-manager.ts'
+import type { ReplicaManager } from '../replica/replica-manager.ts'
 import type { MarkedPartition, MarkerDestination, MarkersToWrite } from '../txn/markers.ts'
 
 /** Number of markers written in one turn of the event loop. Tens of thousands at once would take almost a second. */
@@ -12,13 +12,13 @@ const PIECE_SIZE = 100
 
 /** Writes transaction markers to partitions that this broker leads. */
 export class LocalMarkers implements MarkerDestination {
-  readonly #replicas: Pick<Replicas, 'leaderOf'>
-  readonly #groups: Pick<Groups, 'endTransaction'>
+  readonly #replicas: Pick<ReplicaManager, 'leaderOf'>
+  readonly #groups: Pick<GroupCoordinator, 'endTransaction'>
   readonly #clock: Clock
 
   constructor(
-    replicas: Pick<Replicas, 'leaderOf'>,
-    groups: Pick<Groups, 'endTransaction'>,
+    replicas: Pick<ReplicaManager, 'leaderOf'>,
+    groups: Pick<GroupCoordinator, 'endTransaction'>,
     clock: Clock,
   ) {
     this.#replicas = replicas

@@ -1,6 +1,6 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { ClusterImage, PartitionImage, TopicImage } from '../metadata/image.ts'
-import type { Call } from './request-context.ts'
+import type { RequestContext } from './request-context.ts'
 
 const guesses = new WeakMap<ClusterImage, ClusterImage>()
 
@@ -9,12 +9,12 @@ const guesses = new WeakMap<ClusterImage, ClusterImage>()
  * state, in which this broker is fenced and another in-sync replica leads its partitions. Some clients (kafkajs 2.2)
  * request metadata only from brokers they are connected to, and would otherwise keep returning to this one.
  */
-export function withSuccessors(call: Call): Call {
-  const { rooms } = call
-  const { current } = rooms.metadata
-  const guess = getOrMake(guesses, current, () => without(rooms.brokerId, current))
+export function withPresumedLeaders(context: RequestContext): RequestContext {
+  const { broker } = context
+  const { current } = broker.metadata
+  const guess = getOrMake(guesses, current, () => without(broker.brokerId, current))
   const metadata = { current: guess, subscribe: () => undefined }
-  return { ...call, rooms: { ...rooms, metadata } }
+  return { ...context, broker: { ...broker, metadata } }
 }
 
 function without(brokerId: number, image: ClusterImage): ClusterImage {

@@ -13,22 +13,22 @@ import type { Principal } from '../../security/principal.ts'
 import type { SaslSession } from '../../security/sasl/session.ts'
 import type { Controller } from '../controller/controller.ts'
 import type { ConfigRefusal } from '../controller/forwarded-request.ts'
-import type { Groups } from '../group/group-coordinator.ts'
+import type { GroupCoordinator } from '../group/group-coordinator.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import type { QuorumAdministration } from '../quorum/quorum-administration.ts'
 import type { Usage } from '../quota/usage.ts'
 import type { FetchSessions } from '../replica/fetch-sessions.ts'
 import type { OtherBroker, PartitionLeaders } from '../replica/partition-leaders.ts'
-import type { Replicas } from '../replica/replica-manager.ts'
-import type { ShareStates } from '../share/share-coordinator.ts'
-import type { ShareReads } from '../share/share-partition-manager.ts'
+import type { ReplicaManager } from '../replica/replica-manager.ts'
+import type { ShareCoordinator } from '../share/share-coordinator.ts'
+import type { SharePartitionManager } from '../share/share-partition-manager.ts'
 import type { ClientTelemetry } from '../telemetry/client-telemetry.ts'
 import type { Coordinators } from '../txn/add-partitions.ts'
 import type { MarkerDestination } from '../txn/markers.ts'
-import type { Transactions } from '../txn/transaction-coordinator.ts'
+import type { TransactionCoordinator } from '../txn/transaction-coordinator.ts'
 
 /** What handlers may use. One object per broker. */
-export interface Rooms {
+export interface BrokerContext {
   readonly brokerId: number
   readonly clock: Clock
   readonly logger: Logger
@@ -36,16 +36,16 @@ export interface Rooms {
   readonly logLevels?: LogLevels | undefined
   readonly config: BrokerConfig
   readonly metadata: MetadataView
-  readonly replicas: Replicas
+  readonly replicas: ReplicaManager
   readonly controller: Controller
   /** Administration of the metadata quorum. */
   readonly quorum: QuorumAdministration
-  readonly groups: Groups
-  readonly transactions: Transactions
+  readonly groups: GroupCoordinator
+  readonly transactions: TransactionCoordinator
   /** Acquires and acknowledges records for members of share groups. */
-  readonly shareReads: ShareReads
+  readonly sharePartitionManager: SharePartitionManager
   /** Progress of share groups. */
-  readonly shareStates: ShareStates
+  readonly shareCoordinator: ShareCoordinator
   readonly partitionLeaders: PartitionLeaders
   /** Returns a connection to another broker for requests about transactions. Throws `NetworkError` while its address is unknown. */
   readonly coordinatorAt: (brokerId: number) => OtherBroker
@@ -69,7 +69,7 @@ export interface Rooms {
 
 /**
  * Answers its own messages of control.proto, and returns undefined for all others. A thrown `KafkaError` becomes the
- * error of the answer. The sender belongs to this cluster, but the node id it states is not verified.
+ * error of the response. The sender belongs to this cluster, but the node id it states is not verified.
  */
 export interface ControlReceiver {
   receive(
@@ -95,10 +95,10 @@ export interface Caller {
   metadataVersion?: number
   /** Set for a client that may lose records when a request is not answered: a server that stops ends its connection between requests. */
   endsBetweenRequests?: boolean
-  /** Set once the connection only awaits its last answers: whatever cannot be done at once should be refused. */
+  /** Set once the connection only awaits its last responses: whatever cannot be done at once should be refused. */
   isEnding?: boolean
-  /** Closes the connection after the answer to this request. `why` is logged. */
-  closeBehindAnswer(why: string): void
+  /** Closes the connection after the response to this request. `why` is logged. */
+  closeBehindResponse(why: string): void
   /** Name of the listener that accepted the connection. */
   readonly listenerName: string
   /** True if the connection came through a listener for other nodes. */
@@ -114,18 +114,18 @@ export interface Caller {
 }
 
 /** One request being handled. */
-export interface Call {
+export interface RequestContext {
   readonly apiVersion: number
   readonly clientId: string | null
   readonly caller: Caller
-  readonly rooms: Rooms
+  readonly broker: BrokerContext
   /** Charges the request to the client's quotas; undefined if no quota applies. */
   readonly usage?: Usage | undefined
   /** True if another node forwarded the request. That node waits for the created topics itself. */
   readonly isForwarded?: boolean
   /** Set by the node that forwarded the request if it cannot use its new configs. */
   readonly configRefusal?: ConfigRefusal | undefined
-  /** Set by the handler of a pipelined API if the next request has to wait: until the promise resolves, or for the answer. */
+  /** Set by the handler of a pipelined API if the next request has to wait: until the promise resolves, or for the response. */
   nextWaits?: Promise<void> | 'for the answer'
 }
 
@@ -136,18 +136,18 @@ export const CLOSE_CONNECTION: unique symbol = Symbol('close the connection')
 
 /** What a request leads to: a response, or one of the two symbols. */
 export type ResponseOrNone<Response> = Response | typeof NO_RESPONSE | typeof CLOSE_CONNECTION
-export type Answer<Name extends ApiName> = ResponseOrNone<ResponseDrafts[Name]>
+export type HandlerResult<Name extends ApiName> = ResponseOrNone<ResponseDrafts[Name]>
 
 /**
- * Handles one request: checks it, calls one or two rooms, and builds the answer. Everything before the first `await`
+ * Handles one request: checks it, calls one or two modules, and builds the response. Everything before the first `await`
  * runs in the order in which the requests of a connection arrived. The handler must catch each `KafkaError` and put it
- * into the answer's error field. Any other error is a bug: it is logged and closes the connection.
+ * into the response's error field. Any other error is a bug: it is logged and closes the connection.
  *
  * `bytes` and `records` fields of the request are views of the received frame. `borrowsUpToBytes` of the API's row
  * (api-row.ts) says how long they are valid. Anything kept for long must be copied, since a view of ten bytes keeps the
  * whole frame in memory.
  */
 export type Handler<Name extends ApiName> = (
-  call: Call,
+  context: RequestContext,
   request: Requests[Name],
-) => Answer<Name> | Promise<Answer<Name>>
+) => HandlerResult<Name> | Promise<HandlerResult<Name>>

@@ -10,15 +10,15 @@ export function errorFields(error: KafkaError | undefined): {
     : { errorCode: error.code, errorMessage: error.message }
 }
 
-/** Calls `run` with an answer as soon as there is one: at once if the handler did not have to wait. */
-export function whenAnswered<Answer, Result>(
-  answer: Answer | Promise<Answer>,
-  run: (answer: Answer) => Result,
+/** Calls `run` with a response as soon as there is one: at once if the handler did not have to wait. */
+export function onResponse<Response, Result>(
+  response: Response | Promise<Response>,
+  run: (response: Response) => Result,
 ): Result | Promise<Result> {
-  return answer instanceof Promise ? answer.then(run) : run(answer)
+  return response instanceof Promise ? response.then(run) : run(response)
 }
 
-/** Resolves to the error fields of an answer about a single change. */
+/** Resolves to the error fields of a response about a single change. */
 export async function outcomeOf(change: Promise<unknown>) {
   const outcome = await orKafkaError(change)
   return errorFields(outcome instanceof KafkaError ? outcome : undefined)

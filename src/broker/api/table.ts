@@ -1,8 +1,8 @@
 import { type ApiName, ErrorCode } from '#protocol'
 import type { ApiTable } from './api-row.ts'
-import { gatedApis } from './authorization/authorization.ts'
-import { controllerDescriptionGate } from './authorization/nodes.ts'
-import { gates } from './authorization/table.ts'
+import { authorizedApis } from './authorization/authorization.ts'
+import { controllerDescriptionAuthorization } from './authorization/nodes.ts'
+import { authorizations } from './authorization/table.ts'
 import { addRaftVoter } from './handlers/add-raft-voter.ts'
 import { alterClientQuotas } from './handlers/alter-client-quotas.ts'
 import { alterConfigs, replacement } from './handlers/alter-configs.ts'
@@ -111,7 +111,7 @@ const rows: ApiTable = {
   // 216 bytes for each partition, which takes 33 bytes in a request.
   Fetch: { versions: [0, 18], modernFrom: 4, handle: fetch, heldPerByte: 7 },
   ListOffsets: { versions: [0, 11], modernFrom: 1, handle: listOffsets },
-  Metadata: { versions: [0, 13], handle: metadata, repeatsAnswers: true, comesInCrowds: true },
+  Metadata: { versions: [0, 13], handle: metadata, repeatsResponses: true, bursty: true },
   OffsetCommit: {
     versions: [0, 10],
     modernFrom: 2,
@@ -146,10 +146,12 @@ const rows: ApiTable = {
   AlterConfigs: {
     versions: [0, 2],
     handle: alterConfigs,
-    forwarding: { refusedConfigs: (call, request) => unusableConfigs(call, request, replacement) },
+    forwarding: {
+      refusedConfigs: (context, request) => unusableConfigs(context, request, replacement),
+    },
   },
   AlterReplicaLogDirs: { versions: [1, 2], handle: alterReplicaLogDirs },
-  DescribeLogDirs: { versions: [0, 5], handle: describeLogDirs, comesInCrowds: true },
+  DescribeLogDirs: { versions: [0, 5], handle: describeLogDirs, bursty: true },
   SaslAuthenticate: { versions: [0, 2], handle: saslAuthenticate },
   CreatePartitions: { versions: [0, 3], handle: createPartitions, forwarding: createsTopics },
   CreateDelegationToken: { versions: [1, 3], handle: createDelegationToken, forwarding: {} },
@@ -162,7 +164,7 @@ const rows: ApiTable = {
     handle: incrementalAlterConfigs,
     forwarding: {
       isLocal: ({ resources }) => resources.every(isLogger),
-      refusedConfigs: (call, request) => unusableConfigs(call, request, incremental),
+      refusedConfigs: (context, request) => unusableConfigs(context, request, incremental),
     },
   },
   AlterPartitionReassignments: {
@@ -196,7 +198,7 @@ const rows: ApiTable = {
     // A controller that removes itself is no longer the leader. The next one would not find the voter.
     forwarding: { isFinal: ({ errorCode }) => errorCode === ErrorCode.NONE },
   },
-  ConsumerGroupHeartbeat: { versions: [0, 1], handle: consumerGroupHeartbeat, comesInCrowds: true },
+  ConsumerGroupHeartbeat: { versions: [0, 1], handle: consumerGroupHeartbeat, bursty: true },
   ConsumerGroupDescribe: { versions: [0, 1], handle: consumerGroupDescribe },
   DescribeProducers: { versions: [0, 0], handle: describeProducers },
   DescribeTransactions: { versions: [0, 0], handle: describeTransactions },
@@ -216,13 +218,13 @@ const rows: ApiTable = {
   DescribeTopicPartitions: {
     versions: [0, 0],
     handle: describeTopicPartitions,
-    comesInCrowds: true,
+    bursty: true,
   },
-  ShareGroupHeartbeat: { versions: [1, 1], handle: shareGroupHeartbeat, comesInCrowds: true },
+  ShareGroupHeartbeat: { versions: [1, 1], handle: shareGroupHeartbeat, bursty: true },
   ShareGroupDescribe: { versions: [1, 1], handle: shareGroupDescribe },
   ShareFetch: { versions: [1, 2], handle: shareFetch },
   ShareAcknowledge: { versions: [1, 2], handle: shareAcknowledge },
-  StreamsGroupHeartbeat: { versions: [0, 1], handle: streamsGroupHeartbeat, comesInCrowds: true },
+  StreamsGroupHeartbeat: { versions: [0, 1], handle: streamsGroupHeartbeat, bursty: true },
   StreamsGroupDescribe: { versions: [0, 1], handle: streamsGroupDescribe },
   DescribeShareGroupOffsets: { versions: [0, 1], handle: describeShareGroupOffsets },
   AlterShareGroupOffsets: { versions: [0, 0], handle: alterShareGroupOffsets },
@@ -231,7 +233,7 @@ const rows: ApiTable = {
 }
 
 /** The APIs with authorization. */
-export const apis: ApiTable = gatedApis(rows, gates)
+export const apis: ApiTable = authorizedApis(rows, authorizations)
 
 /** The APIs on controller listeners, for nodes and for admin tools that connect to a controller directly (KIP-919). */
 export const controllerApis: ApiTable = {
@@ -259,7 +261,10 @@ export const controllerApis: ApiTable = {
     'DeleteTopics',
   ),
   // Addresses of controllers are shown only to clients with Alter on the cluster.
-  ...gatedApis(pick('DescribeCluster'), { ...gates, DescribeCluster: controllerDescriptionGate }),
+  ...authorizedApis(pick('DescribeCluster'), {
+    ...authorizations,
+    DescribeCluster: controllerDescriptionAuthorization,
+  }),
   ApiVersions: { versions: [0, 5], handle: apiVersionsHandler(() => controllerApis) },
 }
 

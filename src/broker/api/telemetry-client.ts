@@ -1,9 +1,9 @@
 import type { TelemetryClient } from '../telemetry/subscriptions.ts'
-import type { Call } from './request-context.ts'
+import type { RequestContext } from './request-context.ts'
 
 /** Returns the caller's attributes, against which client metrics subscriptions match. */
 export function telemetryClient(
-  { clientId, caller }: Call,
+  { clientId, caller }: RequestContext,
   clientInstanceId: string,
 ): TelemetryClient {
   return {

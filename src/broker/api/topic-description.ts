@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol'
 import type { ClusterImage, PartitionImage } from '../metadata/image.ts'
 import { refuseTopicName } from '../metadata/topic-name.ts'
 import { endpointOf } from './broker-endpoints.ts'
-import type { Call } from './request-context.ts'
+import type { RequestContext } from './request-context.ts'
 
 const NO_LEADER = -1
 
@@ -11,13 +11,13 @@ const NO_LEADER = -1
  * reach the leader through its listener, the partition has no leader; replicas it cannot reach are offline.
  */
 export function partitionState(
-  call: Call,
+  context: RequestContext,
   { brokers }: ClusterImage,
   partition: PartitionImage,
   partitionIndex: number,
 ) {
   const { leaderId, leaderEpoch, replicas, inSyncReplicas } = partition
-  const isReachable = endpointOf(call, leaderId) !== undefined
+  const isReachable = endpointOf(context, leaderId) !== undefined
   return {
     errorCode: isReachable ? ErrorCode.NONE : unreachableError(brokers.has(leaderId)),
     partitionIndex,
@@ -26,7 +26,7 @@ export function partitionState(
     replicaNodes: replicas,
     isrNodes: inSyncReplicas,
     offlineReplicas: replicas.filter((id) => {
-      return brokers.get(id)?.fenced !== false || endpointOf(call, id) === undefined
+      return brokers.get(id)?.fenced !== false || endpointOf(context, id) === undefined
     }),
   }
 }

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
 import type { Partition } from '../replica/partition.ts'
 import type { Verification } from '../replica/verifications.ts'
-import type { Call } from './request-context.ts'
+import type { RequestContext } from './request-context.ts'
 
 /** The transaction in which a client writes. */
 export interface TransactionalWriter {
@@ -21,7 +21,7 @@ export type Joining = 'add' | 'verify'
  * guarantee covers the synchronous part of `run`. Calls for the same producer and partition run in order.
  */
 export async function whenInTransaction<Result>(
-  call: Call,
+  context: RequestContext,
   writer: TransactionalWriter,
   joining: Joining,
   partitions: readonly Partition[],
@@ -39,7 +39,7 @@ export async function whenInTransaction<Result>(
         isOpen ? undefined : those.begin(producerId, producerEpoch, joining === 'add'),
       )
     }
-    return await run(await ask(call, writer, joining, partitions, verifications))
+    return await run(await send(context, writer, joining, partitions, verifications))
   } finally {
     verifications.forEach((verification, index) => {
       if (verification !== undefined) partitions[index]!.verifications.end(verification)
@@ -49,38 +49,39 @@ export async function whenInTransaction<Result>(
 }
 
 /** Asks the coordinator about the partitions that need verification. Returns one code per partition. */
-async function ask(
-  call: Call,
+async function send(
+  context: RequestContext,
   writer: TransactionalWriter,
   joining: Joining,
   partitions: readonly Partition[],
   verifications: readonly (Verification | undefined)[],
 ): Promise<readonly ErrorCode[]> {
-  const asked = partitions.filter((_, index) => verifications[index] !== undefined)
-  const answers = asked.length === 0 ? [] : await answersOf(call, writer, joining, asked)
+  const requested = partitions.filter((_, index) => verifications[index] !== undefined)
+  const responses =
+    requested.length === 0 ? [] : await responsesOf(context, writer, joining, requested)
   let next = 0
   return verifications.map((verification) => {
     if (verification === undefined) return ErrorCode.NONE
-    const code = answers[next++]!
+    const code = responses[next++]!
     verification.verified = code === ErrorCode.NONE
     return code
   })
 }
 
-async function answersOf(
-  { rooms }: Call,
+async function responsesOf(
+  { broker }: RequestContext,
   writer: TransactionalWriter,
   joining: Joining,
-  asked: readonly Partition[],
+  requested: readonly Partition[],
 ): Promise<readonly ErrorCode[]> {
   const { transactionalId, producerId, producerEpoch } = writer
   const verifyOnly = joining === 'verify'
-  if (verifyOnly && !rooms.config.get('transaction.partition.verification.enable')) {
-    return asked.map(() => ErrorCode.NONE)
+  if (verifyOnly && !broker.config.get('transaction.partition.verification.enable')) {
+    return requested.map(() => ErrorCode.NONE)
   }
-  const partitions = asked.map(({ topic, index }) => ({ topic, partition: index }))
+  const partitions = requested.map(({ topic, index }) => ({ topic, partition: index }))
   const producer = { transactionalId, producerId, producerEpoch }
-  return rooms.coordinators.join({ ...producer, verifyOnly, partitions })
+  return broker.coordinators.join({ ...producer, verifyOnly, partitions })
 }
 
 /**

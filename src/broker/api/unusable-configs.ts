@@ -7,19 +7,19 @@ import { MAX_CONFIG_VALUE_BYTES } from '../controller/limits.ts'
 import { ConfigResourceType } from '../metadata/metadata-image.ts'
 import type { AlterRequest, AlterRules } from './alter-each.ts'
 import { accessOf } from './authorization/authorization.ts'
-import type { Call } from './request-context.ts'
+import type { RequestContext } from './request-context.ts'
 
 /**
  * Returns why this broker could not use its key stores, trust stores or `cordoned.log.dirs` after the request. Only this broker
  * knows its files, so it checks them before the controller gets the request. Resolves to undefined if nothing is wrong.
  */
 export async function unusableConfigs<Config extends { readonly name: string }>(
-  call: Call,
+  context: RequestContext,
   { resources }: Pick<AlterRequest<Config>, 'resources'>,
   { replaceAll, alterationOf }: AlterRules<Config>,
 ): Promise<ConfigRefusal | undefined> {
-  const { config, metadata, configProblem } = call.rooms
-  const brokerId = String(call.rooms.brokerId)
+  const { config, metadata, configProblem } = context.broker
+  const brokerId = String(context.broker.brokerId)
   const own = resources.find(
     ({ resourceType, resourceName }) =>
       resourceType === ConfigResourceType.BROKER && resourceName === brokerId,
@@ -30,7 +30,7 @@ export async function unusableConfigs<Config extends { readonly name: string }>(
   if (replaceAll) names.push(...before.keys())
   const changed = names.map((name) => keyOfListenerKey(name) ?? name).filter(namesFiles)
   if (changed.length === 0) return undefined
-  if (accessOf(call)?.mayOnCluster(Operation.ALTER_CONFIGS) === false) return undefined
+  if (accessOf(context)?.mayOnCluster(Operation.ALTER_CONFIGS) === false) return undefined
   const base = replaceAll ? new Map<string, string>() : before
   const altered = alterConfigs(base, own.configs.map(alterationOf), brokerKeyRows)
   // The controller reports what is wrong with the request itself. Reading thousands of certificates would take seconds.

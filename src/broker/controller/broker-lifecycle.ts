@@ -2,7 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import { type Clock, type Logger, NetworkError, type Timer } from '../../env/env.ts'
 import { pause, within } from '../../env/pause.ts'
 import type { MetadataView } from '../metadata/image.ts'
-import type { BrokerHeartbeat, HeartbeatAnswer } from './heartbeat.ts'
+import type { BrokerHeartbeat, BrokerHeartbeatReply } from './heartbeat.ts'
 import type { Registration } from './registration.ts'
 
 export interface BrokerLifecycleOptions {
@@ -12,7 +12,7 @@ export interface BrokerLifecycleOptions {
   readonly metadata: MetadataView
   readonly channel: {
     registerBroker(registration: Registration): Promise<number>
-    heartbeat(heartbeat: BrokerHeartbeat): Promise<HeartbeatAnswer>
+    heartbeat(heartbeat: BrokerHeartbeat): Promise<BrokerHeartbeatReply>
   }
   /** Returns the data to register, with a new incarnation id on each call. */
   readonly registration: () => Registration
@@ -30,7 +30,7 @@ export interface BrokerLifecycleOptions {
 }
 
 const FIRST_RETRY_MS = 50
-const LONGEST_RETRY_MS = 1_000
+const MAX_RETRY_MS = 1_000
 /** Minimum number of heartbeats per session, so that one or two may be lost, even if a longer interval is configured. */
 const HEARTBEATS_PER_SESSION = 3
 /**
@@ -124,16 +124,16 @@ export class BrokerLifecycle {
     const deadlineMs = clock.monotonicMs() + registrationTimeoutMs
     const registration = this.#options.registration()
     let reported = ''
-    for (let retryMs = FIRST_RETRY_MS; ; retryMs = Math.min(2 * retryMs, LONGEST_RETRY_MS)) {
+    for (let retryMs = FIRST_RETRY_MS; ; retryMs = Math.min(2 * retryMs, MAX_RETRY_MS)) {
       try {
         this.#brokerEpoch = await this.#options.channel.registerBroker(registration)
         break
       } catch (error) {
-        if (!mayPass(error) || this.#stopped || clock.monotonicMs() >= deadlineMs) {
+        if (!isRetriable(error) || this.#stopped || clock.monotonicMs() >= deadlineMs) {
           throw error instanceof KafkaError ? new RegistrationRefused(brokerId, error) : error
         }
         const { message: reason } = error
-        if (retryMs === LONGEST_RETRY_MS && reason !== reported) {
+        if (retryMs === MAX_RETRY_MS && reason !== reported) {
           reported = reason
           logger.warn({ reason }, 'waiting for the registration of this broker')
         }
@@ -232,7 +232,7 @@ export class BrokerLifecycle {
     this.#lackedRoom = lacksRoom
     this.#saidCordoned = this.#options.isCordoned()
     try {
-      const answer = await channel.heartbeat({
+      const response = await channel.heartbeat({
         brokerId: this.#options.brokerId,
         brokerEpoch: this.#brokerEpoch,
         metadataOffset: metadata.current.offset,
@@ -241,10 +241,10 @@ export class BrokerLifecycle {
         lacksRoom,
         isCordoned: this.#saidCordoned,
       })
-      const { isFenced, shouldShutDown, sessionMs } = answer
+      const { isFenced, shouldShutDown, sessionMs } = response
       const untilMs = sentMs + SURE_SHARE * sessionMs
       this.#leases = this.#leases.filter((lease) => lease.untilMs > sentMs)
-      this.#leases.push({ offset: answer.metadataOffset, untilMs })
+      this.#leases.push({ offset: response.metadataOffset, untilMs })
       if (isFenced !== this.#isFenced) logger.info({ isFenced }, 'heartbeat answered')
       this.#isFenced = isFenced
       this.#sessionMs = sessionMs
@@ -262,7 +262,7 @@ export class BrokerLifecycle {
       }
       if (!(error instanceof KafkaError || error instanceof NetworkError)) throw error
       const fields = { reason: error.message }
-      if (mayPass(error)) logger.debug(fields, 'heartbeat not answered')
+      if (isRetriable(error)) logger.debug(fields, 'heartbeat not answered')
       else logger.error(fields, 'heartbeat refused')
       if (this.#wantShutDown) this.#isStranded = !(await this.#options.mayHaveController())
     }
@@ -313,7 +313,7 @@ export class BrokerLifecycle {
  * Reports whether a request can be retried: it was not answered, there is no controller,
  * its disk is full, or the session of an earlier incarnation has not expired yet.
  */
-function mayPass(error: unknown): error is KafkaError | NetworkError {
+function isRetriable(error: unknown): error is KafkaError | NetworkError {
   if (error instanceof NetworkError) return true
   if (!(error instanceof KafkaError)) return false
   return (

@@ -45,8 +45,8 @@ export class BrokerPresence {
       const place = placeOf(endpoint)
       places.add(place)
       if (fenced || this.#reached.has(place)) continue
-      void this.#answerOf(endpoint).then((answer) => {
-        if (answer === 'accepted') this.#reached.add(place)
+      void this.#responseOf(endpoint).then((response) => {
+        if (response === 'accepted') this.#reached.add(place)
       })
     }
     for (const place of this.#reached) if (!places.has(place)) this.#reached.delete(place)
@@ -58,9 +58,9 @@ export class BrokerPresence {
     if (endpoint === undefined) return false
     const place = placeOf(endpoint)
     if (!this.#reached.has(place) || this.#misleading.has(place)) return false
-    if ((await this.#answerOf(endpoint)) !== 'refused') return false
+    if ((await this.#responseOf(endpoint)) !== 'refused') return false
     await pause(this.#options.clock, SECOND_LOOK_MS)
-    return (await this.#answerOf(endpoint)) === 'refused'
+    return (await this.#responseOf(endpoint)) === 'refused'
   }
 
   /** Called when a broker turns out to be alive after `isGone` returned true. Its address is not trusted again. */
@@ -76,7 +76,7 @@ export class BrokerPresence {
     return endpoints?.get(listenerName) ?? endpoints?.values().next().value
   }
 
-  async #answerOf({ host, port }: Endpoint): Promise<'accepted' | 'refused' | 'none'> {
+  async #responseOf({ host, port }: Endpoint): Promise<'accepted' | 'refused' | 'none'> {
     try {
       const socket = await this.#options.network.connect(host, port)
       socket.destroy()

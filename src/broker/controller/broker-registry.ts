@@ -12,12 +12,12 @@ import { decideBalancing } from './elect-leaders.ts'
 import { initialFeatureLevels } from './features.ts'
 import {
   type BrokerHeartbeat,
+  type BrokerHeartbeatReply,
   decideHeartbeat,
-  type HeartbeatAnswer,
   livingBroker,
 } from './heartbeat.ts'
 import type { MetadataWriter } from './metadata-writer.ts'
-import { Chores } from './periodic-tasks.ts'
+import { PeriodicTasks } from './periodic-tasks.ts'
 import {
   decideLoneRegistration,
   decideRegistration,
@@ -36,7 +36,7 @@ export class BrokerRegistry {
   readonly #presence: BrokerPresence | undefined
   readonly #firstRecords: () => readonly MetadataRecord[]
   readonly #sessions = new BrokerSessions()
-  readonly #chores: Chores
+  readonly #periodicTasks: PeriodicTasks
   /** Epochs of brokers that were fenced because their process seemed to be gone, by broker id. Some may turn out to be alive. */
   readonly #takenForGone = new Map<number, number>()
   /** True after `registerAlone`. */
@@ -51,7 +51,7 @@ export class BrokerRegistry {
     this.#writer = writer
     this.#presence = options.presence
     this.#firstRecords = options.firstRecords ?? (() => [])
-    this.#chores = new Chores(this.#clock, this.#logger, {
+    this.#periodicTasks = new PeriodicTasks(this.#clock, this.#logger, {
       sessionMs: () => this.#sessionMs,
       balanceMs: () => this.#config.get('leader.imbalance.check.interval.seconds') * 1_000,
       fenceSilentBrokers: () => this.#fenceSilentBrokers(),
@@ -117,15 +117,15 @@ export class BrokerRegistry {
     }
     const { brokerEpoch } = broker
     this.#sessions.heard(brokerId, brokerEpoch, -1, this.#clock.monotonicMs())
-    this.#chores.begin()
+    this.#periodicTasks.begin()
     this.#logger.info({ brokerId, brokerEpoch }, 'broker registered')
     return brokerEpoch
   }
 
   /** Records a heartbeat, and moves the broker to its next state if necessary. */
-  async heartbeat(heartbeat: BrokerHeartbeat): Promise<HeartbeatAnswer> {
+  async heartbeat(heartbeat: BrokerHeartbeat): Promise<BrokerHeartbeatReply> {
     const { brokerId, brokerEpoch, metadataOffset } = heartbeat
-    // An answer lets the broker lead partitions until its session ends.
+    // A response lets the broker lead partitions until its session ends.
     this.#writer.requireLeadership()
     if (this.#takenForGone.get(brokerId) === brokerEpoch) {
       this.#takenForGone.delete(brokerId)
@@ -158,14 +158,14 @@ export class BrokerRegistry {
     const { current } = this.#store
     this.#sessions.begin(current, this.#clock.monotonicMs())
     const others = [...current.brokers.keys()].filter((brokerId) => brokerId !== this.#brokerId)
-    if (others.length > 0) this.#chores.begin()
+    if (others.length > 0) this.#periodicTasks.begin()
     // The previous controller may have been a broker as well, and others may have died with it.
     for (const brokerId of others) void this.doubt(brokerId)
   }
 
   /** Called when this node is no longer the active controller, or stops. Idempotent. */
   end(): void {
-    this.#chores.end()
+    this.#periodicTasks.end()
   }
 
   get #sessionMs(): number {

@@ -2,7 +2,7 @@ import { type controlWire, ErrorCode, errorCodeOf, KafkaError, toNumber } from '
 import { SECURITY_PROTOCOLS } from '../../config/listeners.ts'
 import type { OwnTopic } from '../coordinator/internal-topics.ts'
 import type { AlterPartitionRequest, PartitionAltered } from '../metadata/partition-alteration.ts'
-import type { BrokerHeartbeat, HeartbeatAnswer } from './heartbeat.ts'
+import type { BrokerHeartbeat, BrokerHeartbeatReply } from './heartbeat.ts'
 import type { TopicSize } from './internal-topic-settings.ts'
 import { endpointsAndFeatures, type Registration } from './registration.ts'
 
@@ -89,7 +89,7 @@ export function heartbeatFromWire(wire: Heartbeat): BrokerHeartbeat {
   }
 }
 
-export function heartbeatAnswerFromWire(wire: HeartbeatResponse): HeartbeatAnswer {
+export function heartbeatResponseFromWire(wire: HeartbeatResponse): BrokerHeartbeatReply {
   return {
     isFenced: wire.isFenced ?? false,
     shouldShutDown: wire.shouldShutDown ?? false,
@@ -98,11 +98,11 @@ export function heartbeatAnswerFromWire(wire: HeartbeatResponse): HeartbeatAnswe
   }
 }
 
-export function heartbeatAnswerToWire({
+export function heartbeatResponseToWire({
   sessionMs: sessionTimeoutMs,
-  ...answer
-}: HeartbeatAnswer): HeartbeatResponse {
-  return { ...answer, sessionTimeoutMs }
+  ...response
+}: BrokerHeartbeatReply): HeartbeatResponse {
+  return { ...response, sessionTimeoutMs }
 }
 
 export function alterPartitionToWire(request: AlterPartitionRequest): AlterPartition {

@@ -16,13 +16,17 @@ import type { AlterPartitionRequest, PartitionAltered } from '../metadata/partit
 import {
   alteredFromWire,
   alterPartitionToWire,
-  heartbeatAnswerFromWire,
+  heartbeatResponseFromWire,
   registrationToWire,
   topicsToWire,
 } from './control-messages.ts'
 import type { Controller, RemoteController } from './controller.ts'
-import { type ForwardedAnswer, type ForwardedRequest, forwardToWire } from './forwarded-request.ts'
-import type { BrokerHeartbeat, HeartbeatAnswer } from './heartbeat.ts'
+import {
+  type ForwardedRequest,
+  type ForwardedResponse,
+  forwardToWire,
+} from './forwarded-request.ts'
+import type { BrokerHeartbeat, BrokerHeartbeatReply } from './heartbeat.ts'
 import type { TopicSize } from './internal-topic-settings.ts'
 import type { Registration } from './registration.ts'
 
@@ -49,7 +53,7 @@ export interface ControllerChannelOptions {
   /** Address of the quorum's leader; undefined while it is unknown. */
   readonly leaderEndpoint: () => ControllerEndpoint | undefined
   readonly peers: { to(endpoint: ControllerEndpoint): ControllerPeer }
-  /** `controller.quorum.request.timeout.ms`, the time limit for one answer. */
+  /** `controller.quorum.request.timeout.ms`, the time limit for one response. */
   readonly requestTimeoutMs: () => number
 }
 
@@ -65,7 +69,7 @@ const FORWARD_ATTEMPT_MS = 10_000
  * Maximum number of connections for client requests. Each one is answered in
  * order, so a slow request, such as adding a voter, delays those after it.
  */
-const MOST_FORWARDING = 4
+const MAX_FORWARDING = 4
 /** Maximum time that this broker waits to see the result of its own request in the metadata. */
 const FOLLOW_FOR_MS = 5_000
 
@@ -92,18 +96,18 @@ export class ControllerChannel implements RemoteController {
     const active = this.#activeHere()
     if (active !== undefined) return active.brokers.register(registration)
     const body = { registerBroker: registrationToWire(registration) }
-    const response = await this.#session.ask(body, (message) => message.registerBroker)
+    const response = await this.#session.send(body, (message) => message.registerBroker)
     return toNumber(response.brokerEpoch ?? 0)
   }
 
-  async heartbeat(heartbeat: BrokerHeartbeat): Promise<HeartbeatAnswer> {
+  async heartbeat(heartbeat: BrokerHeartbeat): Promise<BrokerHeartbeatReply> {
     const active = this.#activeHere()
     if (active !== undefined) return active.brokers.heartbeat(heartbeat)
-    const response = await this.#session.ask(
+    const response = await this.#session.send(
       { brokerHeartbeat: heartbeat },
       (message) => message.brokerHeartbeat,
     )
-    return heartbeatAnswerFromWire(response)
+    return heartbeatResponseFromWire(response)
   }
 
   async alterPartition(
@@ -113,10 +117,10 @@ export class ControllerChannel implements RemoteController {
     const active = this.#activeHere()
     if (active !== undefined) return active.alterPartition(own)
     const body = { alterPartition: alterPartitionToWire(own) }
-    return alteredFromWire(await this.#work.ask(body, (message) => message.alterPartition))
+    return alteredFromWire(await this.#work.send(body, (message) => message.alterPartition))
   }
 
-  /** Allocates a block of producer ids. If the answer is lost, so is the block: ids are never used twice. */
+  /** Allocates a block of producer ids. If the response is lost, so is the block: ids are never used twice. */
   allocateProducerIds(): Promise<number> {
     return this.#retried(async () => {
       const { brokerId, metadata } = this.#options
@@ -124,7 +128,7 @@ export class ControllerChannel implements RemoteController {
       const owner = { brokerId, brokerEpoch }
       const active = this.#activeHere()
       if (active !== undefined) return active.allocateProducerIds(owner)
-      const response = await this.#work.ask(
+      const response = await this.#work.send(
         { allocateProducerIds: owner },
         (message) => message.allocateProducerIds,
       )
@@ -137,7 +141,7 @@ export class ControllerChannel implements RemoteController {
       const active = this.#activeHere()
       if (active !== undefined) return active.topics.createWithDefaults(names)
       const body = { createTopicsOnDemand: { names: [...names], ...size } }
-      const response = await this.#work.ask(body, (message) => message.createTopicsOnDemand)
+      const response = await this.#work.send(body, (message) => message.createTopicsOnDemand)
       await this.#seen(toNumber(response.metadataOffset ?? 0), this.#after(FOLLOW_FOR_MS))
     })
   }
@@ -147,7 +151,7 @@ export class ControllerChannel implements RemoteController {
       const active = this.#activeHere()
       if (active !== undefined) return active.topics.createOwnTopics(topics)
       const body = { createTopics: topicsToWire(topics) }
-      const response = await this.#work.ask(body, (message) => message.createTopics)
+      const response = await this.#work.send(body, (message) => message.createTopics)
       await this.#seen(toNumber(response.metadataOffset ?? 0), this.#after(FOLLOW_FOR_MS))
       return new Map(response.failures?.map(({ name, reason }) => [name ?? '', reason ?? '']))
     })
@@ -156,35 +160,35 @@ export class ControllerChannel implements RemoteController {
   /**
    * Forwards a client's request to the active controller. Resolves to the encoded response when this broker has applied the
    * metadata that it is based on, or when `patience` ends; resolves to undefined if this node is the active controller. Retries
-   * while there is no controller, so a request whose answer was lost is carried out twice. Rejects if there is no answer in time.
+   * while there is no controller, so a request whose response was lost is carried out twice. Rejects if there is no response in time.
    */
   async forward(
     request: ForwardedRequest,
     patience: { readonly ms: number; readonly isOver: () => boolean },
-  ): Promise<ForwardedAnswer | undefined> {
+  ): Promise<ForwardedResponse | undefined> {
     const { clock } = this.#options
     const body = { forward: forwardToWire(request) }
     const untilMs = clock.monotonicMs() + patience.ms
     const isOver = () => patience.isOver() || clock.monotonicMs() >= untilMs
-    const answer = await this.#retriedUntil(isOver, async () => {
+    const response = await this.#retriedUntil(isOver, async () => {
       if (this.#activeHere() !== undefined) return undefined
       const peer = this.#leastBusy()
-      const asked = peer.ask(body, (message) => message.forward, FORWARD_ATTEMPT_MS)
+      const requested = peer.send(body, (message) => message.forward, FORWARD_ATTEMPT_MS)
       const leftMs = untilMs - clock.monotonicMs()
-      return within(clock, leftMs, asked, () => {
+      return within(clock, leftMs, requested, () => {
         const reason = `no controller has answered within ${leftMs} ms`
         return Promise.reject(new NetworkError('ETIMEDOUT', reason))
       })
     })
-    if (answer === undefined) return undefined
-    await this.#seen(toNumber(answer.metadataOffset ?? 0), isOver)
-    const { throttleMs } = answer
-    return { body: asBuffer(answer.body ?? new Uint8Array()), throttleMs: throttleMs ?? 0 }
+    if (response === undefined) return undefined
+    await this.#seen(toNumber(response.metadataOffset ?? 0), isOver)
+    const { throttleMs } = response
+    return { body: asBuffer(response.body ?? new Uint8Array()), throttleMs: throttleMs ?? 0 }
   }
 
   #leastBusy(): LeaderPeer {
     const peers = this.#forwards
-    if (peers.length < MOST_FORWARDING && peers.every(({ underWay }) => underWay > 0)) {
+    if (peers.length < MAX_FORWARDING && peers.every(({ underWay }) => underWay > 0)) {
       peers.push(new LeaderPeer(this.#options))
     }
     return peers.reduce((one, other) => (other.underWay < one.underWay ? other : one))
@@ -195,15 +199,15 @@ export class ControllerChannel implements RemoteController {
     return controller?.isActive ? controller : undefined
   }
 
-  #retried<Value>(ask: () => Promise<Value>): Promise<Value> {
-    return this.#retriedUntil(this.#after(RETRY_FOR_MS), ask)
+  #retried<Value>(send: () => Promise<Value>): Promise<Value> {
+    return this.#retriedUntil(this.#after(RETRY_FOR_MS), send)
   }
 
   /** Retries while there is no controller, or a different one than expected. */
-  async #retriedUntil<Value>(isOver: () => boolean, ask: () => Promise<Value>): Promise<Value> {
+  async #retriedUntil<Value>(isOver: () => boolean, send: () => Promise<Value>): Promise<Value> {
     for (;;) {
       try {
-        return await ask()
+        return await send()
       } catch (error) {
         if (!isLeaderless(error) || isOver()) throw error
       }
@@ -236,7 +240,7 @@ export function isLeaderless(error: unknown): boolean {
 class LeaderPeer {
   readonly #options: ControllerChannelOptions
   #peer: ControllerPeer | undefined
-  /** Number of requests without an answer. */
+  /** Number of requests without a response. */
   underWay = 0
 
   constructor(options: ControllerChannelOptions) {
@@ -244,15 +248,15 @@ class LeaderPeer {
   }
 
   /** Sends a request. Returns the part of the response that `answerOf` selects. */
-  async ask<Answer>(
+  async send<Response>(
     body: ControlRequestBody,
-    answerOf: (response: ControlResponse) => Answer | null | undefined,
+    responseOf: (response: ControlResponse) => Response | null | undefined,
     timeoutMs = this.#options.requestTimeoutMs(),
-  ): Promise<Answer> {
+  ): Promise<Response> {
     const response = await this.#exchange(body, timeoutMs)
     requireAccepted(response)
-    const answer = answerOf(response)
-    if (answer !== undefined && answer !== null) return answer
+    const reply = responseOf(response)
+    if (reply !== undefined && reply !== null) return reply
     throw new NetworkError('EPROTO', 'unexpected response from the controller')
   }
 

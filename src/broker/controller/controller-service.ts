@@ -4,8 +4,8 @@ import type { MetadataView } from '../metadata/image.ts'
 import {
   alteredToWire,
   alterPartitionFromWire,
-  heartbeatAnswerToWire,
   heartbeatFromWire,
+  heartbeatResponseToWire,
   ownerFromWire,
   registrationFromWire,
   sizeFromWire,
@@ -36,7 +36,7 @@ export class ControllerService {
     this.#metadata = metadata
   }
 
-  /** Returns undefined if the message is for another room. */
+  /** Returns undefined if the message is for another module. */
   receive(
     request: ControlRequest,
     connection: Connection,
@@ -75,9 +75,9 @@ export class ControllerService {
     heartbeat: BrokerHeartbeat,
     connection: Connection,
   ): Promise<ControlResponseBody> {
-    const answer = await this.#controller.brokers.heartbeat(heartbeat)
+    const response = await this.#controller.brokers.heartbeat(heartbeat)
     this.#watch(heartbeat.brokerId, connection)
-    return { brokerHeartbeat: heartbeatAnswerToWire(answer) }
+    return { brokerHeartbeat: heartbeatResponseToWire(response) }
   }
 
   /**

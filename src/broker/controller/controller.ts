@@ -9,7 +9,7 @@ import type { DelegationTokenImage, TopicImage } from '../metadata/image.ts'
 import { ConfigResourceType, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataStore } from '../metadata/metadata-store.ts'
 import type { AlterPartitionRequest, PartitionAltered } from '../metadata/partition-alteration.ts'
-import { type MetadataJournal, notController } from '../quorum/metadata-log.ts'
+import { type MetadataLog, notController } from '../quorum/metadata-log.ts'
 import { type AclsDeleted, decideCreateAcls, decideDeleteAcls } from './acls.ts'
 import { decideAlterClientQuotas, type QuotaAlteration } from './alter-client-quotas.ts'
 import { decideAlterConfigs, type ResourceAlteration } from './alter-configs.ts'
@@ -49,7 +49,7 @@ export interface ControllerOptions {
   readonly logger: Logger
   readonly config: BrokerConfig
   readonly brokerId: number
-  readonly journal: MetadataJournal
+  readonly metadataLog: MetadataLog
   readonly store: MetadataStore
   readonly partitions: PartitionsReady
   /** The interface to the active controller when it runs on another node. */
@@ -84,7 +84,7 @@ export class Controller {
   readonly #logger: Logger
   readonly #config: BrokerConfig
   readonly #brokerId: number
-  readonly #journal: MetadataJournal
+  readonly #metadataLog: MetadataLog
   readonly #store: MetadataStore
   readonly #producerIds: ProducerIds
   readonly #writer: MetadataWriter
@@ -97,13 +97,13 @@ export class Controller {
     this.#logger = options.logger
     this.#config = options.config
     this.#brokerId = options.brokerId
-    this.#journal = options.journal
+    this.#metadataLog = options.metadataLog
     this.#store = options.store
     this.#producerIds = new ProducerIds(() => this.#takeProducerIdBlock())
     this.#remote = options.remote
     this.#writer = new MetadataWriter({
       clock: this.#clock,
-      journal: this.#journal,
+      metadataLog: this.#metadataLog,
       store: this.#store,
       nodeId: this.#brokerId,
       activated: () => {
@@ -111,14 +111,17 @@ export class Controller {
         applyBrokerConfigs(this.#store.current, this.#config, options)
         this.brokers.begin()
         this.#logger.debug(
-          { epoch: this.#journal.leaderEpoch },
+          { epoch: this.#metadataLog.leaderEpoch },
           'this node is the active controller',
         )
         void this.#reviewEligibility()
       },
       deactivated: () => {
         this.brokers.end()
-        this.#logger.info({ epoch: this.#journal.leaderEpoch }, 'no longer the active controller')
+        this.#logger.info(
+          { epoch: this.#metadataLog.leaderEpoch },
+          'no longer the active controller',
+        )
       },
     })
     this.brokers = new BrokerRegistry(options, this.#writer)
@@ -135,10 +138,10 @@ export class Controller {
 
   /**
    * Resolves when all brokers have applied the metadata, so that
-   * clients read their writes from any of them. See `MetadataJournal`.
+   * clients read their writes from any of them. See `MetadataLog`.
    */
   appliedEverywhere(): Promise<void> {
-    return this.#journal.appliedEverywhere()
+    return this.#metadataLog.appliedEverywhere()
   }
 
   /** See `MetadataWriter`. */
@@ -153,7 +156,7 @@ export class Controller {
 
   /** Reads the metadata log and follows it. Subscribers of the image are first called by `store.announce`. */
   async start(): Promise<void> {
-    await this.#journal.start(this.#writer)
+    await this.#metadataLog.start(this.#writer)
   }
 
   /**
@@ -161,7 +164,7 @@ export class Controller {
    */
   freeNodeId(): number {
     this.requireActive()
-    const known = [...this.#store.current.brokers.keys(), ...this.#journal.nodeIds]
+    const known = [...this.#store.current.brokers.keys(), ...this.#metadataLog.nodeIds]
     const nodeId = Math.max(this.#lastGivenNodeId, ...known) + 1
     if (nodeId > HIGHEST_NODE_ID) {
       const reason = `node ${HIGHEST_NODE_ID} leaves no id above it: choose one with node.id`
@@ -209,7 +212,7 @@ export class Controller {
   /** Resolves to true if the next start need not check the metadata log. */
   stop(): Promise<boolean> {
     this.brokers.end()
-    return this.#journal.stop()
+    return this.#metadataLog.stop()
   }
 
   /** Deletes all topics, including internal ones, and resets all configs and quotas. */

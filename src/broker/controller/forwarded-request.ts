@@ -24,7 +24,7 @@ export interface ConfigRefusal {
   readonly reason: string
 }
 
-export interface ForwardedAnswer {
+export interface ForwardedResponse {
   /** The response without its header. */
   readonly body: Buffer
   /** How long the client must pause because of a quota. */

@@ -34,7 +34,7 @@ export interface HeartbeatDecision {
 }
 
 /** The response to a heartbeat. */
-export interface HeartbeatAnswer extends HeartbeatDecision {
+export interface BrokerHeartbeatReply extends HeartbeatDecision {
   /**
    * End offset up to which the controller has applied the metadata log. It
    * covers everything that the controller has decided about the broker.
@@ -73,7 +73,7 @@ export function decideHeartbeat(
   const { wantFence } = heartbeat
   // A controlled shutdown cannot be cancelled; the broker has to register again.
   const wantShutDown = heartbeat.wantShutDown || inControlledShutdown
-  const answer = (isFenced: boolean, shouldShutDown = false): HeartbeatDecision => ({
+  const respond = (isFenced: boolean, shouldShutDown = false): HeartbeatDecision => ({
     isFenced,
     shouldShutDown,
     sessionMs: config.get('broker.session.timeout.ms'),
@@ -81,22 +81,22 @@ export function decideHeartbeat(
   const { lacksRoom = false, isCordoned = false } = heartbeat
   const cordonChanges = cordonRecords(broker, isCordoned)
   if (fenced) {
-    if (wantShutDown) return { records: [], response: answer(true, true) }
+    if (wantShutDown) return { records: [], response: respond(true, true) }
     const hasAppliedRegistration = heartbeat.metadataOffset > brokerEpoch
-    if (wantFence || !hasAppliedRegistration) return { records: [], response: answer(true) }
+    if (wantFence || !hasAppliedRegistration) return { records: [], response: respond(true) }
     const records = [...unfenceRecords(image, config, broker), ...cordonChanges]
-    return { records, response: answer(false) }
+    return { records, response: respond(false) }
   }
   if (wantShutDown) {
     if (!inControlledShutdown) {
-      return { records: shutdownRecords(image, config, broker), response: answer(false) }
+      return { records: shutdownRecords(image, config, broker), response: respond(false) }
     }
     const isDone =
       !leadsAnything(image, brokerId) && sessions.othersHaveSeenShutdown(image, brokerId)
-    if (!isDone) return { records: [], response: answer(false) }
-    return { records: fenceRecords(image, config, broker), response: answer(true, true) }
+    if (!isDone) return { records: [], response: respond(false) }
+    return { records: fenceRecords(image, config, broker), response: respond(true, true) }
   }
-  if (wantFence) return { records: fenceRecords(image, config, broker), response: answer(true) }
+  if (wantFence) return { records: fenceRecords(image, config, broker), response: respond(true) }
   const roomChanges = lacksRoom === broker.lacksRoom ? [] : roomRecords(image, config, broker)
-  return { records: [...roomChanges, ...cordonChanges], response: answer(false) }
+  return { records: [...roomChanges, ...cordonChanges], response: respond(false) }
 }

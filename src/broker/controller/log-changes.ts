@@ -1,10 +1,10 @@
 import type { Logger } from '../../env/env.ts'
 
 /** More changes of one request share a line of the log. Thousands of lines would occupy the event loop. */
-export const MOST_LINES = 20
+export const MAX_LINES = 20
 
 /** Logs a line for each change, or a single one with all of them if there are many. */
 export function logChanges(logger: Logger, message: string, changes: readonly object[]): void {
-  if (changes.length > MOST_LINES) logger.info({ changes }, message)
+  if (changes.length > MAX_LINES) logger.info({ changes }, message)
   else for (const change of changes) logger.info(change, message)
 }

@@ -2,17 +2,13 @@ import { KafkaError, type MetadataRecord } from '#protocol'
 import type { Clock } from '../../env/env.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import { applied, type MetadataStore } from '../metadata/metadata-store.ts'
-import {
-  type JournalListener,
-  type MetadataJournal,
-  notController,
-} from '../quorum/metadata-log.ts'
+import { type MetadataListener, type MetadataLog, notController } from '../quorum/metadata-log.ts'
 import type { Decide } from './decision.ts'
 import { OpenBatch } from './open-batch.ts'
 
 export interface MetadataWriterOptions {
   readonly clock: Clock
-  readonly journal: MetadataJournal
+  readonly metadataLog: MetadataLog
   readonly store: MetadataStore
   readonly nodeId: number
   /** Called when this node has become the active controller, and has applied everything committed before. */
@@ -26,7 +22,7 @@ export interface MetadataWriterOptions {
  * of the quorum can do so, after it has applied everything that was committed before its election. When it loses its leadership,
  * pending operations fail with NOT_CONTROLLER, and the speculative image is discarded.
  */
-export class MetadataWriter implements JournalListener {
+export class MetadataWriter implements MetadataListener {
   readonly #options: MetadataWriterOptions
   /** The quorum epoch in which this node is the active controller. */
   #activeEpoch: number | undefined
@@ -74,9 +70,9 @@ export class MetadataWriter implements JournalListener {
   async openBatch(): Promise<() => void> {
     while (this.#batch !== undefined) await this.#batch.closed
     if (!this.isActive) return () => undefined
-    const { clock, journal, store } = this.#options
+    const { clock, metadataLog, store } = this.#options
     const [ahead, lastAppend] = [this.#ahead, this.#lastAppend]
-    const batch = new OpenBatch(clock, journal)
+    const batch = new OpenBatch(clock, metadataLog)
     this.#batch = batch
     return () => {
       if (this.#batch !== batch) return
@@ -89,9 +85,9 @@ export class MetadataWriter implements JournalListener {
     }
   }
 
-  /** See `MetadataJournal`. */
+  /** See `MetadataLog`. */
   requireLeadership(): void {
-    this.#options.journal.requireLeadership()
+    this.#options.metadataLog.requireLeadership()
   }
 
   load(records: Iterable<MetadataRecord>, endOffset: number): void {
@@ -107,9 +103,9 @@ export class MetadataWriter implements JournalListener {
   }
 
   leaderChanged(leaderId: number): void {
-    const { journal, nodeId, store } = this.#options
+    const { metadataLog, nodeId, store } = this.#options
     const leads = leaderId === nodeId
-    if (!(leads && this.#activeEpoch === journal.leaderEpoch)) {
+    if (!(leads && this.#activeEpoch === metadataLog.leaderEpoch)) {
       const wasActive = this.isActive
       this.#activeEpoch = undefined
       this.#ahead = undefined
@@ -124,9 +120,9 @@ export class MetadataWriter implements JournalListener {
   }
 
   #takeOver(): void {
-    const { journal, store } = this.#options
-    const epoch = journal.leaderEpoch
-    if (journal.isCaughtUp || store.current.offset === journal.endOffset) {
+    const { metadataLog, store } = this.#options
+    const epoch = metadataLog.leaderEpoch
+    if (metadataLog.isCaughtUp || store.current.offset === metadataLog.endOffset) {
       this.#activate(epoch)
       return
     }
@@ -144,7 +140,7 @@ export class MetadataWriter implements JournalListener {
 
   /** Appends a record. Once a record of this epoch is committed and applied, so is everything before it. */
   #passEverything(): Promise<void> {
-    return this.#options.journal.append([{ type: 'NoOpRecord' }]).committed
+    return this.#options.metadataLog.append([{ type: 'NoOpRecord' }]).committed
   }
 
   #activate(epoch: number): void {
@@ -168,9 +164,9 @@ export class MetadataWriter implements JournalListener {
   }
 
   #append(image: MetadataImage, records: readonly MetadataRecord[]): Promise<void> {
-    const { journal, store } = this.#options
+    const { metadataLog, store } = this.#options
     const batch = this.#batch
-    const { baseOffset, committed } = (batch ?? journal).append(records)
+    const { baseOffset, committed } = (batch ?? metadataLog).append(records)
     const { image: ahead } = applied(image, records, baseOffset)
     this.#ahead = ahead
     this.#lastAppend = committed.finally(() => {

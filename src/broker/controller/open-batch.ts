@@ -1,48 +1,48 @@
 import { encodeMetadataRecord, type MetadataRecord } from '#protocol'
 import type { Clock } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
-import { type JournalAppend, type MetadataJournal, notController } from '../quorum/metadata-log.ts'
+import { type MetadataAppend, type MetadataLog, notController } from '../quorum/metadata-log.ts'
 
 /** Collects the records of several operations, which become one atomic batch of the metadata log. */
 export class OpenBatch {
   /** Resolves when the batch is closed or discarded, to a function that returns when its records are committed. */
   readonly closed: Promise<() => Promise<void>>
-  /** True if the journal has refused the records, so that nothing of them is left. */
+  /** True if the metadata log has refused the records, so that nothing of them is left. */
   isRefused = false
   readonly #clock: Clock
-  readonly #journal: Pick<MetadataJournal, 'append' | 'endOffset'>
+  readonly #metadataLog: Pick<MetadataLog, 'append' | 'endOffset'>
   readonly #baseOffset: number
   readonly #records: MetadataRecord[] = []
   readonly #encoded: Buffer[] = []
-  #lastAnswer: Promise<void> | undefined
+  #lastResponse: Promise<void> | undefined
   #settle: (whenCommitted: () => Promise<void>) => void = () => undefined
 
-  constructor(clock: Clock, journal: Pick<MetadataJournal, 'append' | 'endOffset'>) {
+  constructor(clock: Clock, metadataLog: Pick<MetadataLog, 'append' | 'endOffset'>) {
     this.#clock = clock
-    this.#journal = journal
-    this.#baseOffset = journal.endOffset
+    this.#metadataLog = metadataLog
+    this.#baseOffset = metadataLog.endOffset
     this.closed = new Promise((resolve) => {
       this.#settle = resolve
     })
   }
 
-  append(records: readonly MetadataRecord[]): JournalAppend {
+  append(records: readonly MetadataRecord[]): MetadataAppend {
     const baseOffset = this.#baseOffset + this.#records.length
     for (const each of records) {
       const record = this.#withBrokerEpoch(each)
       this.#records.push(record)
       this.#encoded.push(encodeMetadataRecord(record))
     }
-    this.#lastAnswer = this.#committed(this.#lastAnswer)
-    return { baseOffset, committed: this.#lastAnswer }
+    this.#lastResponse = this.#committed(this.#lastResponse)
+    return { baseOffset, committed: this.#lastResponse }
   }
 
   /** Each operation is answered in a turn of its own, since its results may take as long as the decision. */
-  async #committed(answerBefore: Promise<void> | undefined): Promise<void> {
+  async #committed(responseBefore: Promise<void> | undefined): Promise<void> {
     const whenCommitted = await this.closed
     await whenCommitted()
-    if (answerBefore === undefined) return
-    await answerBefore
+    if (responseBefore === undefined) return
+    await responseBefore
     await endOfTurn(this.#clock)
   }
 
@@ -55,13 +55,13 @@ export class OpenBatch {
     return { ...record, brokerEpoch: this.#baseOffset + this.#records.length }
   }
 
-  /** Appends the records to the journal. */
+  /** Appends the records to the metadata log. */
   close(): void {
     try {
       const isEmpty = this.#records.length === 0
       const committed = isEmpty
         ? Promise.resolve()
-        : this.#journal.append(this.#records, this.#encoded).committed
+        : this.#metadataLog.append(this.#records, this.#encoded).committed
       this.#settle(() => committed)
     } catch (error) {
       this.isRefused = true

@@ -1,7 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { Clock, Logger, Timer } from '../../env/env.ts'
 
-export interface ChoresOfController {
+export interface ControllerTasks {
   readonly sessionMs: () => number
   readonly balanceMs: () => number
   fenceSilentBrokers(): Promise<void>
@@ -14,16 +14,16 @@ export interface ChoresOfController {
 const LOOKS_PER_SESSION = 10
 
 /** Runs the periodic tasks of the active controller in a cluster of several brokers. */
-export class Chores {
+export class PeriodicTasks {
   readonly #clock: Clock
   readonly #logger: Logger
-  readonly #work: ChoresOfController
+  readonly #work: ControllerTasks
   #timer: Timer | undefined
   #nextBalanceMs = 0
   /** Incremented at each begin and end, so that a step that was running then does not schedule another one. */
   #shift = 0
 
-  constructor(clock: Clock, logger: Logger, work: ChoresOfController) {
+  constructor(clock: Clock, logger: Logger, work: ControllerTasks) {
     this.#clock = clock
     this.#logger = logger
     this.#work = work

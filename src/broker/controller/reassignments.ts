@@ -185,10 +185,13 @@ export interface OngoingReassignment {
  */
 export function ongoingReassignments(
   image: ClusterImage,
-  asked: readonly { readonly name: string; readonly partitionIndexes: readonly number[] }[] | null,
+  requested:
+    | readonly { readonly name: string; readonly partitionIndexes: readonly number[] }[]
+    | null,
 ): OngoingReassignment[] {
   const named =
-    asked ?? [...image.topicsByName.values()].map(({ name }) => ({ name, partitionIndexes: null }))
+    requested ??
+    [...image.topicsByName.values()].map(({ name }) => ({ name, partitionIndexes: null }))
   return named.flatMap(({ name, partitionIndexes }) => {
     const all = image.topicsByName.get(name)?.partitions ?? []
     const indexes = partitionIndexes === null ? all.keys() : new Set(partitionIndexes)

@@ -20,7 +20,7 @@ import { type DeletedTopic, decideDeleteTopics, type TopicToDelete } from './del
 import { DeletedNames } from './deleted-names.ts'
 import { FormerEpochs } from './former-epochs.ts'
 import { configuredSize, internalTopic, type TopicSize } from './internal-topic-settings.ts'
-import { logChanges, MOST_LINES } from './log-changes.ts'
+import { logChanges, MAX_LINES } from './log-changes.ts'
 import type { MetadataWriter } from './metadata-writer.ts'
 import type { PartitionsReady } from './partitions-ready.ts'
 
@@ -245,7 +245,7 @@ export class TopicRegistry {
   }
 
   #log(change: 'created' | 'deleted', topics: readonly { readonly topic: string | null }[]): void {
-    if (topics.length > MOST_LINES) {
+    if (topics.length > MAX_LINES) {
       this.#logger.info({ topics: topics.map(({ topic }) => topic) }, `topics ${change}`)
     } else {
       for (const fields of topics) this.#logger.info(fields, `topic ${change}`)

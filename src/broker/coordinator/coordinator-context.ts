@@ -1,9 +1,9 @@
 import { ErrorCode, KafkaError, ProtocolError } from '#protocol'
 import { BrokenInvariant } from '../../base/assert.ts'
 import type { Clock, Timer } from '../../env/env.ts'
-import { Slice } from '../../env/time-budget.ts'
-import { answerForFailedAppend } from './append-error.ts'
-import type { Decision, Machine, RecordCodec, Shell } from './coordinator-shard.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
+import { responseForFailedAppend } from './append-error.ts'
+import type { CoordinatorShard, Decision, RecordCodec, ShardHost } from './coordinator-shard.ts'
 import { Deadlines } from './deadlines.ts'
 import { Parked } from './parked.ts'
 import type {
@@ -19,36 +19,36 @@ const REPLICAS_RETRY_MS = 1_000
 const RECORD_OVERHEAD_BYTES = 32
 export const BATCH_OVERHEAD_BYTES = 61
 
-/** What all machines of an internal topic have in common. */
-export interface MachineOptions<M, R> {
+/** What all shards of an internal topic have in common. */
+export interface ShardOptions<M, R> {
   readonly store: PartitionStore
   readonly codec: RecordCodec<R>
   readonly clock: Clock
-  readonly createMachine: (shell: Shell<R>) => M
+  readonly createShard: (host: ShardHost<R>) => M
   /** Returns the size of the largest batch that the internal topic accepts. */
   readonly maxBatchBytes: () => number
 }
 
-export interface IncarnationOptions<M, R> extends MachineOptions<M, R> {
+export interface CoordinatorContextOptions<M, R> extends ShardOptions<M, R> {
   readonly partition: number
   readonly leaderEpoch: number
-  /** Called when the machine must be dropped, because a decision could not be stored or a bug has left it in an unknown state. */
+  /** Called when the shard must be dropped, because a decision could not be stored or a bug has left it in an unknown state. */
   readonly failed: (error: unknown) => void
 }
 
-/** A batch that is being appended, and the answers to release when it is committed. */
+/** A batch that is being appended, and the responses to release when it is committed. */
 interface PendingAppend {
   committed: boolean
-  readonly answers: Answer[]
+  readonly responses: Reply[]
 }
 
-interface Answer {
+interface Reply {
   resolve(): void
   reject(error: KafkaError): void
 }
 
 /**
- * One machine from its load until it is dropped. It belongs to one leader epoch, and a failure starts another one
+ * One shard from its load until it is dropped. It belongs to one leader epoch, and a failure starts another one
  * in the same epoch.
  *
  * | state   | meaning                                                 |
@@ -57,26 +57,26 @@ interface Answer {
  * | active  | decides, appends, replays, answers                      |
  * | dropped | answers nothing more; waiting requests got errors       |
  */
-export class Incarnation<M extends Machine<R>, R> implements Shell<R> {
+export class CoordinatorContext<M extends CoordinatorShard<R>, R> implements ShardHost<R> {
   readonly partition: number
   readonly leaderEpoch: number
   readonly deadlines = new Deadlines<R>()
-  readonly machine: M
-  readonly #options: IncarnationOptions<M, R>
+  readonly shard: M
+  readonly #options: CoordinatorContextOptions<M, R>
   #state: 'loading' | 'active' | 'dropped' = 'loading'
   readonly #parked = new Set<{ reject(error: KafkaError): void }>()
-  /** Oldest first. The records are replayed already, but no answer that depends on them has been sent. */
+  /** Oldest first. The records are replayed already, but no response that depends on them has been sent. */
   readonly #appends: PendingAppend[] = []
   /** Answers given by the current decision. They wait for its own records, too. */
-  #answers: Answer[] = []
+  #responses: Reply[] = []
   #timer: Timer | undefined
   #timerMs = Number.POSITIVE_INFINITY
 
-  constructor(options: IncarnationOptions<M, R>) {
+  constructor(options: CoordinatorContextOptions<M, R>) {
     this.#options = options
     this.partition = options.partition
     this.leaderEpoch = options.leaderEpoch
-    this.machine = options.createMachine(this)
+    this.shard = options.createShard(this)
   }
 
   get isActive(): boolean {
@@ -98,23 +98,23 @@ export class Incarnation<M extends Machine<R>, R> implements Shell<R> {
         if (this.isDropped) return
         const record = decodeOrUndefined(codec, stored)
         if (record === undefined) unreadable++
-        else this.machine.replay(record, timestampMs, producer)
+        else this.shard.replay(record, timestampMs, producer)
       },
       (marker) => {
-        if (!this.isDropped) this.machine.replayMarker?.(marker)
+        if (!this.isDropped) this.shard.replayMarker?.(marker)
       },
     )
     if (this.isDropped) return unreadable
-    this.machine.loaded()
+    this.shard.loaded()
     this.#state = 'active'
     this.#afterDecision()
     this.#arm()
     return unreadable
   }
 
-  /** Runs a decision, and appends and replays its records. The answer is released when they are committed. */
-  run<Response>(decide: (machine: M) => Decision<R, Response>): Response | Promise<Response> {
-    const decision = this.#guarded(() => decide(this.machine))
+  /** Runs a decision, and appends and replays its records. The response is released when they are committed. */
+  run<Response>(decide: (shard: M) => Decision<R, Response>): Response | Promise<Response> {
+    const decision = this.#guarded(() => decide(this.shard))
     const { records, mayBeSplit, response } = decision
     if (decision.canBeRefused && records.length > 0) this.#requireReplicas()
     try {
@@ -124,9 +124,9 @@ export class Incarnation<M extends Machine<R>, R> implements Shell<R> {
       throw error
     }
     if (!(response instanceof Parked)) return this.#release(response)
-    const answer = response.wait()
+    const reply = response.wait()
     this.#afterDecision()
-    return answer
+    return reply
   }
 
   /**
@@ -135,10 +135,10 @@ export class Incarnation<M extends Machine<R>, R> implements Shell<R> {
    */
   runTransactional<Response>(
     producer: TransactionalProducer,
-    decide: (machine: M) => Decision<R, Response>,
+    decide: (shard: M) => Decision<R, Response>,
   ): Response | Promise<Response> {
     const { store, codec, clock, maxBatchBytes } = this.#options
-    const { records, response } = this.#guarded(() => decide(this.machine))
+    const { records, response } = this.#guarded(() => decide(this.shard))
     if (response instanceof Parked) throw new BrokenInvariant('transactional writes do not park')
     if (records.length > 0) {
       const stored = records.map((record) => codec.encode(record))
@@ -148,7 +148,7 @@ export class Incarnation<M extends Machine<R>, R> implements Shell<R> {
       const { partition, leaderEpoch } = this
       this.#track(store.appendTransactional(partition, leaderEpoch, producer, stored))
       const nowMs = clock.now()
-      for (const record of records) this.machine.replay(record, nowMs, producer)
+      for (const record of records) this.shard.replay(record, nowMs, producer)
     }
     return this.#release(response)
   }
@@ -156,33 +156,34 @@ export class Incarnation<M extends Machine<R>, R> implements Shell<R> {
   /** Ends a transaction in this partition. Throws if the log refuses the marker; resolves when it is committed. */
   async endTransaction(marker: MarkerToAppend): Promise<void> {
     this.#track(this.#options.store.appendMarker(this.partition, this.leaderEpoch, marker))
-    this.#guarded(() => this.machine.replayMarker?.(marker))
+    this.#guarded(() => this.shard.replayMarker?.(marker))
     return this.#release(undefined)
   }
 
-  /** Runs `read`, which stores nothing. The answer is released when everything that it may depend on is committed. */
-  read<Response>(read: (machine: M) => Response): Response | Promise<Response> {
-    return this.#release(this.#guarded(() => read(this.machine)))
+  /** Runs `read`, which stores nothing. The response is released when everything that it may depend on is committed. */
+  read<Response>(read: (shard: M) => Response): Response | Promise<Response> {
+    return this.#release(this.#guarded(() => read(this.shard)))
   }
 
   drop(error: KafkaError): void {
     if (this.isDropped) return
     this.#state = 'dropped'
     this.#timer?.cancel()
-    for (const append of this.#appends) for (const answer of append.answers) answer.reject(error)
-    for (const answer of this.#answers) answer.reject(error)
+    for (const append of this.#appends)
+      for (const response of append.responses) response.reject(error)
+    for (const response of this.#responses) response.reject(error)
     for (const parked of this.#parked) parked.reject(error)
     this.#appends.length = 0
-    this.#answers = []
+    this.#responses = []
     this.#parked.clear()
-    this.machine.dropped?.()
+    this.shard.dropped?.()
   }
 
   park<Response>(): Parked<Response> {
     const parked = new Parked<Response>((self, response) => {
-      // A request of a dropped machine has been answered with an error.
+      // A request of a dropped shard has been answered with an error.
       if (!this.#parked.delete(self)) return
-      this.#answers.push({
+      this.#responses.push({
         resolve: () => self.resolve(response),
         reject: (error) => self.reject(error),
       })
@@ -192,7 +193,7 @@ export class Incarnation<M extends Machine<R>, R> implements Shell<R> {
   }
 
   whenCommitted(run: () => void): void {
-    this.#answers.push({ resolve: run, reject: () => undefined })
+    this.#responses.push({ resolve: run, reject: () => undefined })
   }
 
   fits(records: readonly R[]): boolean {
@@ -202,14 +203,14 @@ export class Incarnation<M extends Machine<R>, R> implements Shell<R> {
 
   /** Ends a decision. Returns the response at once, or when everything that it may depend on is committed. */
   #release<Response>(response: Response): Response | Promise<Response> {
-    const answer =
+    const reply =
       this.#appends.length === 0
         ? response
         : new Promise<Response>((resolve, reject) => {
-            this.#answers.push({ resolve: () => resolve(response), reject })
+            this.#responses.push({ resolve: () => resolve(response), reject })
           })
     this.#afterDecision()
-    return answer
+    return reply
   }
 
   get #hasEnoughReplicas(): boolean {
@@ -218,7 +219,7 @@ export class Incarnation<M extends Machine<R>, R> implements Shell<R> {
 
   #requireReplicas(): void {
     if (this.#hasEnoughReplicas) return
-    throw answerForFailedAppend(new KafkaError(ErrorCode.NOT_ENOUGH_REPLICAS))
+    throw responseForFailedAppend(new KafkaError(ErrorCode.NOT_ENOUGH_REPLICAS))
   }
 
   /**
@@ -235,7 +236,7 @@ export class Incarnation<M extends Machine<R>, R> implements Shell<R> {
   }
 
   /**
-   * If this throws, part of the decision may have taken effect, and the machine cannot continue. A single record is
+   * If this throws, part of the decision may have taken effect, and the shard cannot continue. A single record is
    * stored whatever its size: the limit may have been lowered since a similar one was stored, which must not keep
    * anything from ending.
    */
@@ -266,11 +267,11 @@ export class Incarnation<M extends Machine<R>, R> implements Shell<R> {
     const { clock, store, leaderEpoch } = this.#options
     this.#track(store.append(this.partition, leaderEpoch, stored))
     const nowMs = clock.now()
-    for (const record of records) this.machine.replay(record, nowMs)
+    for (const record of records) this.shard.replay(record, nowMs)
   }
 
   #track(appending: Promise<void>): void {
-    const append: PendingAppend = { committed: false, answers: [] }
+    const append: PendingAppend = { committed: false, responses: [] }
     this.#appends.push(append)
     appending.then(
       () => this.#committed(append),
@@ -283,18 +284,18 @@ export class Incarnation<M extends Machine<R>, R> implements Shell<R> {
   #committed(append: PendingAppend): void {
     append.committed = true
     while (this.#appends[0]?.committed) {
-      for (const answer of this.#appends.shift()!.answers) answer.resolve()
+      for (const response of this.#appends.shift()!.responses) response.resolve()
     }
   }
 
   #afterDecision(): void {
-    if (this.#answers.length > 0) {
-      const answers = this.#answers
-      this.#answers = []
+    if (this.#responses.length > 0) {
+      const responses = this.#responses
+      this.#responses = []
       const newest = this.#appends.at(-1)
-      for (const answer of answers) {
-        if (newest === undefined) answer.resolve()
-        else newest.answers.push(answer)
+      for (const response of responses) {
+        if (newest === undefined) response.resolve()
+        else newest.responses.push(response)
       }
     }
     if (this.deadlines.nextMs < this.#timerMs) this.#arm()
@@ -315,8 +316,8 @@ export class Incarnation<M extends Machine<R>, R> implements Shell<R> {
   #expire(): void {
     if (this.isDropped) return
     const { clock } = this.#options
-    const slice = new Slice(clock)
-    while (!slice.isOver(true)) {
+    const budget = new TimeBudget(clock)
+    while (!budget.isOver(true)) {
       const nowMs = clock.monotonicMs()
       const due = this.deadlines.popDue(nowMs)
       if (due === undefined) break

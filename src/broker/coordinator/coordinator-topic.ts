@@ -2,7 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import type { ClusterImage, MetadataView, TopicImage } from '../metadata/image.ts'
-import type { Decision, Machine, RecordCodec, Shell } from './coordinator-shard.ts'
+import type { CoordinatorShard, Decision, RecordCodec, ShardHost } from './coordinator-shard.ts'
 import { followLeadership } from './follow-leadership.ts'
 import type { InternalTopics } from './internal-topics.ts'
 import { coordinatorPartition } from './java-hash.ts'
@@ -24,10 +24,10 @@ export interface CoordinatorOptions {
 const LOAD_WAIT_MS = 500
 
 /**
- * The internal topic of one kind of coordinator, with a machine for each partition that this broker leads. The coordinator of a
+ * The internal topic of one kind of coordinator, with a shard for each partition that this broker leads. The coordinator of a
  * key, such as a group id, is the leader of the partition that the key hashes to.
  */
-export class CoordinatorTopic<M extends Machine<R>, R> {
+export class CoordinatorTopic<M extends CoordinatorShard<R>, R> {
   readonly runtime: CoordinatorRuntime<M, R>
   readonly #name: string
   readonly #options: CoordinatorOptions
@@ -40,24 +40,24 @@ export class CoordinatorTopic<M extends Machine<R>, R> {
     name: string,
     options: CoordinatorOptions,
     codec: RecordCodec<R>,
-    createMachine: (shell: Shell<R>) => M,
+    createShard: (host: ShardHost<R>) => M,
   ) {
     this.#name = name
     this.#options = options
     const { store, clock, logger, metadata, brokerId } = options
     const maxBatchBytes = () => this.maxBatchBytes
-    const parts = { store, clock, logger, codec, createMachine, maxBatchBytes }
+    const parts = { store, clock, logger, codec, createShard, maxBatchBytes }
     this.runtime = new CoordinatorRuntime(parts)
     followLeadership(metadata, name, brokerId, this.runtime)
   }
 
-  /** Runs a decision on the machine of the key, as `CoordinatorRuntime` does. Throws, or rejects with, `KafkaError`. */
-  run<Response>(key: string, decide: (machine: M) => Decision<R, Response>): Promise<Response> {
+  /** Runs a decision on the shard of the key, as `CoordinatorRuntime` does. Throws, or rejects with, `KafkaError`. */
+  run<Response>(key: string, decide: (shard: M) => Decision<R, Response>): Promise<Response> {
     return this.runtime.run(this.partitionOf(key), decide)
   }
 
   /** Like `run`, but stores nothing, and returns synchronously if it can. */
-  read<Response>(key: string, read: (machine: M) => Response): Response | Promise<Response> {
+  read<Response>(key: string, read: (shard: M) => Response): Response | Promise<Response> {
     return this.runtime.read(this.partitionOf(key), read)
   }
 

@@ -8,7 +8,7 @@ export class Deadline<R> {
   index = -1
   /** Called when the deadline is due. Returns the records to store, which may be split over several batches. */
   readonly expire: () => readonly R[]
-  /** True for chores. While the partition lacks replicas, their records would be refused, and the machine dropped. */
+  /** True for chores. While the partition lacks replicas, their records would be refused, and the shard dropped. */
   readonly waitsForReplicas: boolean
 
   constructor(expire: () => readonly R[], { waitsForReplicas = false } = {}) {

@@ -14,11 +14,11 @@ export class Parked<Response> {
    * Answers the request when everything stored so far is committed, including the records of the current decision. Further
    * calls have no effect.
    */
-  answer(response: Response): void {
+  respond(response: Response): void {
     this.#release(this, response)
   }
 
-  /** Returns the answer. Called by the runtime, before it releases anything. */
+  /** Returns the response. Called by the runtime, before it releases anything. */
   wait(): Promise<Response> {
     return new Promise((resolve, reject) => {
       this.#resolve = resolve
@@ -26,12 +26,12 @@ export class Parked<Response> {
     })
   }
 
-  /** Releases the answer. Called by the runtime. */
+  /** Releases the response. Called by the runtime. */
   resolve(response: Response): void {
     this.#resolve?.(response)
   }
 
-  /** Answers with an error. Called by the runtime when the machine is dropped. */
+  /** Answers with an error. Called by the runtime when the shard is dropped. */
   reject(error: KafkaError): void {
     this.#reject?.(error)
   }

@@ -1,25 +1,25 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { Logger, Timer } from '../../env/env.ts'
-import { answerForFailedAppend } from './append-error.ts'
-import { Incarnation, type MachineOptions } from './coordinator-context.ts'
-import type { Decision, Machine } from './coordinator-shard.ts'
+import { responseForFailedAppend } from './append-error.ts'
+import { CoordinatorContext, type ShardOptions } from './coordinator-context.ts'
+import type { CoordinatorShard, Decision } from './coordinator-shard.ts'
 import type { MarkerToAppend, TransactionalProducer } from './partition-store.ts'
 import { ReloadLog } from './reload-log.ts'
 
 /** Delay before a failed load is retried. It doubles with each attempt, up to the longest. */
 const FIRST_RELOAD_DELAY_MS = 10
-const LONGEST_RELOAD_DELAY_MS = 1_000
+const MAX_RELOAD_DELAY_MS = 1_000
 
-export interface RuntimeOptions<M extends Machine<R>, R> extends MachineOptions<M, R> {
+export interface RuntimeOptions<M extends CoordinatorShard<R>, R> extends ShardOptions<M, R> {
   readonly logger: Logger
 }
 
 /** State of one partition of the internal topic. */
-interface Seat<M extends Machine<R>, R> {
+interface Seat<M extends CoordinatorShard<R>, R> {
   /** Latest leader epoch seen. Events of older epochs are ignored. */
   leaderEpoch: number
   /** Undefined unless this broker leads the partition. */
-  incarnation: Incarnation<M, R> | undefined
+  context: CoordinatorContext<M, R> | undefined
   retry: Timer | undefined
   retryDelayMs: number
 }
@@ -31,16 +31,16 @@ interface Waiter {
 }
 
 /**
- * Runs the machines of one internal topic, one for each partition that this broker leads: decide, append, replay, answer.
+ * Runs the shards of one internal topic, one for each partition that this broker leads: decide, append, replay, answer.
  *
  * | event            | effect                                                           |
  * | ---------------- | ---------------------------------------------------------------- |
- * | lead(epoch)      | a new machine replays the log, then answers requests             |
- * | resign(epoch)    | the machine is dropped; waiting requests get NOT_COORDINATOR     |
- * | append fails     | the machine is dropped; a new one replays the log (same epoch)   |
+ * | lead(epoch)      | a new shard replays the log, then answers requests             |
+ * | resign(epoch)    | the shard is dropped; waiting requests get NOT_COORDINATOR     |
+ * | append fails     | the shard is dropped; a new one replays the log (same epoch)   |
  * | load fails       | retried after a delay, until the leader epoch changes            |
  */
-export class CoordinatorRuntime<M extends Machine<R>, R> {
+export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
   readonly #options: RuntimeOptions<M, R>
   readonly #seats = new Map<number, Seat<M, R>>()
   readonly #waiters = new Set<Waiter>()
@@ -77,10 +77,10 @@ export class CoordinatorRuntime<M extends Machine<R>, R> {
     this.#seats.delete(partition)
   }
 
-  /** Runs a decision on the machine of the partition. Rejects with `KafkaError` if there is none that can answer. */
+  /** Runs a decision on the shard of the partition. Rejects with `KafkaError` if there is none that can answer. */
   async run<Response>(
     partition: number,
-    decide: (machine: M) => Decision<R, Response>,
+    decide: (shard: M) => Decision<R, Response>,
   ): Promise<Response> {
     return this.#active(partition).run(decide)
   }
@@ -92,7 +92,7 @@ export class CoordinatorRuntime<M extends Machine<R>, R> {
   async runTransactional<Response>(
     partition: number,
     producer: TransactionalProducer,
-    decide: (machine: M) => Decision<R, Response>,
+    decide: (shard: M) => Decision<R, Response>,
   ): Promise<Response> {
     return this.#active(partition).runTransactional(producer, decide)
   }
@@ -103,12 +103,12 @@ export class CoordinatorRuntime<M extends Machine<R>, R> {
   }
 
   /** Like `run`, but stores nothing. While no append is pending it returns, or throws, synchronously. */
-  read<Response>(partition: number, read: (machine: M) => Response): Response | Promise<Response> {
+  read<Response>(partition: number, read: (shard: M) => Response): Response | Promise<Response> {
     return this.#active(partition).read(read)
   }
 
   /** Like `read`, for each partition that this broker coordinates. One that moves away meanwhile is left to its new leader. */
-  async readEach<Response>(read: (machine: M) => Response): Promise<Response[]> {
+  async readEach<Response>(read: (shard: M) => Response): Promise<Response[]> {
     const responses: Response[] = []
     for (const partition of this.ledPartitions()) {
       try {
@@ -123,14 +123,14 @@ export class CoordinatorRuntime<M extends Machine<R>, R> {
   /** Returns the partitions that this broker coordinates, including those that are still loading. */
   ledPartitions(): number[] {
     return [...this.#seats]
-      .filter(([, seat]) => seat.incarnation !== undefined)
+      .filter(([, seat]) => seat.context !== undefined)
       .map(([partition]) => partition)
       .sort((a, b) => a - b)
   }
 
   /** Waits until the partition is loaded, for at most `timeoutMs`. Resolves to whether it can answer. */
   async whenActive(partition: number, timeoutMs: number): Promise<boolean> {
-    if (this.#seats.get(partition)?.incarnation?.isActive) return true
+    if (this.#seats.get(partition)?.context?.isActive) return true
     if (this.#stopped) return false
     return new Promise((resolve) => {
       const waiter: Waiter = {
@@ -142,7 +142,7 @@ export class CoordinatorRuntime<M extends Machine<R>, R> {
     })
   }
 
-  /** Drops all machines. Waiting requests get COORDINATOR_NOT_AVAILABLE, so that their clients look for another coordinator. */
+  /** Drops all shards. Waiting requests get COORDINATOR_NOT_AVAILABLE, so that their clients look for another coordinator. */
   stop(): void {
     this.#stopped = true
     this.#reloads.stop()
@@ -156,7 +156,7 @@ export class CoordinatorRuntime<M extends Machine<R>, R> {
     if (seat === undefined) {
       seat = {
         leaderEpoch,
-        incarnation: undefined,
+        context: undefined,
         retry: undefined,
         retryDelayMs: FIRST_RELOAD_DELAY_MS,
       }
@@ -172,32 +172,32 @@ export class CoordinatorRuntime<M extends Machine<R>, R> {
     seat.retry?.cancel()
     seat.retry = undefined
     seat.retryDelayMs = FIRST_RELOAD_DELAY_MS
-    const { incarnation } = seat
-    seat.incarnation = undefined
-    incarnation?.drop(new KafkaError(code))
+    const { context } = seat
+    seat.context = undefined
+    context?.drop(new KafkaError(code))
   }
 
   #start(partition: number, seat: Seat<M, R>): void {
-    const incarnation = new Incarnation<M, R>({
+    const context = new CoordinatorContext<M, R>({
       ...this.#options,
       partition,
       leaderEpoch: seat.leaderEpoch,
       failed: (error) => {
         this.#reloads.failed(partition, error)
-        this.#replace(partition, seat, incarnation, error)
+        this.#replace(partition, seat, context, error)
       },
     })
-    seat.incarnation = incarnation
-    this.#load(partition, seat, incarnation)
+    seat.context = context
+    this.#load(partition, seat, context)
   }
 
-  #load(partition: number, seat: Seat<M, R>, incarnation: Incarnation<M, R>): void {
+  #load(partition: number, seat: Seat<M, R>, context: CoordinatorContext<M, R>): void {
     const { clock, logger } = this.#options
     const { leaderEpoch } = seat
     const startMs = clock.monotonicMs()
-    incarnation.load().then(
+    context.load().then(
       (unreadable) => {
-        if (incarnation.isDropped) return
+        if (context.isDropped) return
         seat.retryDelayMs = FIRST_RELOAD_DELAY_MS
         const tookMs = Math.round(clock.monotonicMs() - startMs)
         logger.debug({ partition, leaderEpoch, tookMs }, 'coordinator state loaded')
@@ -213,40 +213,40 @@ export class CoordinatorRuntime<M extends Machine<R>, R> {
         }
       },
       (error: unknown) => {
-        if (incarnation.isDropped) return
+        if (context.isDropped) return
         const delayMs = seat.retryDelayMs
-        seat.retryDelayMs = Math.min(2 * delayMs, LONGEST_RELOAD_DELAY_MS)
+        seat.retryDelayMs = Math.min(2 * delayMs, MAX_RELOAD_DELAY_MS)
         this.#reloads.failed(partition, error)
-        seat.retry = clock.after(delayMs, () => this.#replace(partition, seat, incarnation, error))
+        seat.retry = clock.after(delayMs, () => this.#replace(partition, seat, context, error))
       },
     )
   }
 
-  /** Replaces a machine whose records could not be stored, or that could not be loaded, with a new one that replays the log. */
+  /** Replaces a shard whose records could not be stored, or that could not be loaded, with a new one that replays the log. */
   #replace(
     partition: number,
     seat: Seat<M, R>,
-    incarnation: Incarnation<M, R>,
+    context: CoordinatorContext<M, R>,
     error: unknown,
   ): void {
     seat.retry = undefined
-    incarnation.drop(answerForFailedAppend(error))
-    if (seat.incarnation === incarnation) this.#start(partition, seat)
+    context.drop(responseForFailedAppend(error))
+    if (seat.context === context) this.#start(partition, seat)
   }
 
-  #active(partition: number): Incarnation<M, R> {
-    const incarnation = this.#seats.get(partition)?.incarnation
-    if (incarnation === undefined) {
+  #active(partition: number): CoordinatorContext<M, R> {
+    const context = this.#seats.get(partition)?.context
+    if (context === undefined) {
       throw new KafkaError(
         this.#stopped ? ErrorCode.COORDINATOR_NOT_AVAILABLE : ErrorCode.NOT_COORDINATOR,
       )
     }
-    if (!incarnation.isActive) throw new KafkaError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
+    if (!context.isActive) throw new KafkaError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
     // Another broker may lead without this one knowing, so the state may be out of date.
-    if (!this.#options.store.leads(partition, incarnation.leaderEpoch)) {
+    if (!this.#options.store.leads(partition, context.leaderEpoch)) {
       throw new KafkaError(ErrorCode.NOT_COORDINATOR)
     }
-    return incarnation
+    return context
   }
 
   #wake(waiter: Waiter, loaded: boolean): void {

@@ -1,7 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock, Random } from '../../env/env.ts'
-import type { Decision, Machine, Shell } from '../coordinator/coordinator-shard.ts'
+import type { CoordinatorShard, Decision, ShardHost } from '../coordinator/coordinator-shard.ts'
 import { Deadline } from '../coordinator/deadlines.ts'
 import type { OwnTopic } from '../coordinator/internal-topics.ts'
 import type { TransactionalProducer, TransactionMarker } from '../coordinator/partition-store.ts'
@@ -16,18 +16,18 @@ import type {
   SyncRequest,
 } from './classic/classic-requests.ts'
 import {
-  type JoinAnswer,
+  type JoinResponse,
   refusedJoin,
   refusedSync,
-  type SyncAnswer,
+  type SyncResponse,
 } from './classic/classic-responses.ts'
 import type { ConsumerGroup } from './consumer/consumer-group.ts'
 import { ConsumerProtocol } from './consumer/consumer-protocol.ts'
 import type { ResolvedPattern } from './consumer/consumer-records.ts'
 import type {
   ConsumerGroupDescription,
-  ConsumerHeartbeatAnswer,
   ConsumerHeartbeatRequest,
+  ConsumerHeartbeatResponse,
   TopicFilter,
 } from './consumer/consumer-requests.ts'
 import { groupTombstones } from './consumer/consumer-tombstones.ts'
@@ -54,8 +54,8 @@ import { ShareProtocol, unlisted } from './share/share-protocol.ts'
 import { isShareRecord, type StatefulTopic } from './share/share-records.ts'
 import type {
   ShareGroupDescription,
-  ShareHeartbeatAnswer,
   ShareHeartbeatRequest,
+  ShareHeartbeatResponse,
   StartingTopic,
 } from './share/share-requests.ts'
 import type { StreamsGroup, StreamsGroupState } from './streams/streams-group.ts'
@@ -63,11 +63,11 @@ import { StreamsProtocol } from './streams/streams-protocol.ts'
 import { isStreamsRecord } from './streams/streams-records.ts'
 import type {
   StreamsGroupDescription,
-  StreamsHeartbeatAnswer,
   StreamsHeartbeatRequest,
+  StreamsHeartbeatResponse,
 } from './streams/streams-requests.ts'
 
-export interface GroupMachineOptions extends ProtocolOptions {
+export interface GroupCoordinatorShardOptions extends ProtocolOptions {
   readonly random: Random
   /** Schedules all patterns to be resolved again. */
   readonly refreshPatterns: () => void
@@ -106,9 +106,9 @@ const GROUP_EPOCHS: ReadonlySet<string> = new Set<EpochRecord['type']>([
 ])
 
 /** All groups of one partition of `__consumer_offsets`, with their committed offsets. */
-export class GroupMachine implements Machine<GroupRecord> {
+export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   readonly offsets: GroupOffsets
-  readonly #shell: Shell<GroupRecord>
+  readonly #host: ShardHost<GroupRecord>
   readonly #clock: Clock
   readonly #config: BrokerConfig
   readonly #metadata: MetadataView
@@ -127,8 +127,8 @@ export class GroupMachine implements Machine<GroupRecord> {
   #sweepRest: Iterator<Group> | undefined
   #isLoading = true
 
-  constructor(options: GroupMachineOptions) {
-    this.#shell = options.shell
+  constructor(options: GroupCoordinatorShardOptions) {
+    this.#host = options.host
     this.#clock = options.clock
     this.#config = options.config
     this.#metadata = options.metadata
@@ -279,7 +279,7 @@ export class GroupMachine implements Machine<GroupRecord> {
 
   streamsHeartbeat(
     request: StreamsHeartbeatRequest,
-  ): Decision<GroupRecord, StreamsHeartbeatAnswer> {
+  ): Decision<GroupRecord, StreamsHeartbeatResponse> {
     const { groupId, memberEpoch } = request
     const group = this.#streamsGroup(request)
     if (memberEpoch < 0) return this.#streams.leave(group, request)
@@ -335,7 +335,7 @@ export class GroupMachine implements Machine<GroupRecord> {
   shareHeartbeat(
     request: ShareHeartbeatRequest,
     prepared: readonly StatefulTopic[],
-  ): Decision<GroupRecord, ShareHeartbeatAnswer> {
+  ): Decision<GroupRecord, ShareHeartbeatResponse> {
     const group = this.#shareGroupFor(request)
     return request.memberEpoch < 0
       ? this.#share.leave(group, request)
@@ -392,7 +392,7 @@ export class GroupMachine implements Machine<GroupRecord> {
   consumerHeartbeat(
     request: ConsumerHeartbeatRequest,
     pattern: ResolvedPattern | undefined,
-  ): Decision<GroupRecord, ConsumerHeartbeatAnswer> {
+  ): Decision<GroupRecord, ConsumerHeartbeatResponse> {
     const { groupId, memberEpoch } = request
     const existing = this.#groups.get(groupId)
     if (existing?.type === 'consumer') {
@@ -421,7 +421,7 @@ export class GroupMachine implements Machine<GroupRecord> {
     classic: ClassicGroup,
     request: ConsumerHeartbeatRequest,
     pattern: ResolvedPattern | undefined,
-  ): Decision<GroupRecord, ConsumerHeartbeatAnswer> {
+  ): Decision<GroupRecord, ConsumerHeartbeatResponse> {
     const { groupId, isStored } = classic
     const group = this.#consumer.newGroup(groupId)
     const taken = isVacant(classic) ? [] : this.#migration.upgrade(classic)
@@ -474,7 +474,7 @@ export class GroupMachine implements Machine<GroupRecord> {
 
   // Members of classic groups
 
-  join(request: JoinRequest): Decision<GroupRecord, JoinAnswer> {
+  join(request: JoinRequest): Decision<GroupRecord, JoinResponse> {
     const { groupId, memberId } = request
     const existing = this.#groups.get(groupId)
     if (existing?.type === 'classic') return this.#classic.join(existing, request)
@@ -506,7 +506,7 @@ export class GroupMachine implements Machine<GroupRecord> {
     return { ...decision, records: [...replaced, ...decision.records] }
   }
 
-  sync(request: SyncRequest): Decision<GroupRecord, SyncAnswer> {
+  sync(request: SyncRequest): Decision<GroupRecord, SyncResponse> {
     const group = this.#groups.get(request.groupId)
     if (group?.type === 'classic') return this.#classic.sync(group, request)
     const response =
@@ -639,7 +639,7 @@ export class GroupMachine implements Machine<GroupRecord> {
 
   #scheduleSweep(): void {
     const delayMs = this.#config.get('offsets.retention.check.interval.ms')
-    this.#shell.deadlines.set(this.#sweepDeadline, this.#clock.monotonicMs() + delayMs)
+    this.#host.deadlines.set(this.#sweepDeadline, this.#clock.monotonicMs() + delayMs)
   }
 
   /** Runs one slice of the expiry. The next one follows at once, until all groups have been checked. */
@@ -656,7 +656,7 @@ export class GroupMachine implements Machine<GroupRecord> {
       }
       for (const record of this.#expired(next.value, nowMs)) records.push(record)
     }
-    this.#shell.deadlines.set(this.#sweepDeadline, this.#clock.monotonicMs())
+    this.#host.deadlines.set(this.#sweepDeadline, this.#clock.monotonicMs())
     return records
   }
 

@@ -13,18 +13,18 @@ import type {
   SyncRequest,
 } from './classic/classic-requests.ts'
 import {
-  type JoinAnswer,
+  type JoinResponse,
   refusedJoin,
   refusedSync,
-  type SyncAnswer,
+  type SyncResponse,
 } from './classic/classic-responses.ts'
 import type {
   ConsumerGroupDescription,
-  ConsumerHeartbeatAnswer,
   ConsumerHeartbeatRequest,
+  ConsumerHeartbeatResponse,
 } from './consumer/consumer-requests.ts'
 import { PatternSubscriptions } from './consumer/pattern-subscriptions.ts'
-import { type GroupListing, GroupMachine } from './group-coordinator-shard.ts'
+import { GroupCoordinatorShard, type GroupListing } from './group-coordinator-shard.ts'
 import { GroupCount } from './group-count.ts'
 import { type CommittedOffset, type GroupRecord, groupRecordCodec } from './group-records.ts'
 import { requireValidConsumerHeartbeat } from './heartbeat-checks.ts'
@@ -37,13 +37,13 @@ import type { MemberProtocol } from './member.ts'
 import type { CommittedTopic, TopicPartitionId } from './offsets/group-offsets.ts'
 import { type CommitRequest, type OffsetToCommit, piecesOf } from './offsets/offset-protocol.ts'
 import { ShareGroups } from './share/share-groups.ts'
-import type { ShareStateKeeper } from './share/share-requests.ts'
+import type { SharePersister } from './share/share-requests.ts'
 import { StreamsGroups } from './streams/streams-groups.ts'
 
-export interface GroupsOptions extends CoordinatorOptions {
+export interface GroupCoordinatorOptions extends CoordinatorOptions {
   readonly random: Random
   /** Stores the positions of share groups. */
-  readonly shareStates: ShareStateKeeper
+  readonly shareCoordinator: SharePersister
 }
 
 /** Maximum time that the removal of a deleted topic's offsets waits for a loading partition. */
@@ -56,16 +56,16 @@ const FORGET_WAIT_MS = 60_000
  *
  * Must be created after `replica` has subscribed to the metadata.
  */
-export class Groups {
+export class GroupCoordinator {
   /** Share groups (KIP-932). */
   readonly shares: ShareGroups
   /** Streams groups (KIP-1071). */
   readonly streams: StreamsGroups
-  readonly #options: GroupsOptions
+  readonly #options: GroupCoordinatorOptions
   readonly #subscriptions: PatternSubscriptions
-  readonly #topic: CoordinatorTopic<GroupMachine, GroupRecord>
+  readonly #topic: CoordinatorTopic<GroupCoordinatorShard, GroupRecord>
 
-  constructor(options: GroupsOptions) {
+  constructor(options: GroupCoordinatorOptions) {
     this.#options = options
     const { clock, random, config, logger, metadata } = options
     const groupCount = new GroupCount(clock, logger, config)
@@ -75,11 +75,11 @@ export class Groups {
       OFFSETS_TOPIC,
       options,
       groupRecordCodec,
-      (shell) => new GroupMachine({ ...parts, shell }),
+      (host) => new GroupCoordinatorShard({ ...parts, host }),
     )
     this.#topic = groups
     this.#subscriptions = new PatternSubscriptions(groups.runtime, clock, metadata, logger)
-    this.shares = new ShareGroups({ groups, clock, metadata, keeper: options.shareStates })
+    this.shares = new ShareGroups({ groups, clock, metadata, persister: options.shareCoordinator })
     this.streams = new StreamsGroups(groups, clock)
     metadata.subscribe((_image, delta) => this.#forgetDeletedTopics(delta))
   }
@@ -97,12 +97,12 @@ export class Groups {
 
   // Members
 
-  async join(request: JoinRequest): Promise<JoinAnswer> {
+  async join(request: JoinRequest): Promise<JoinResponse> {
     requireGroupId(request.groupId)
     const refusal = this.#refuseJoin(request)
     if (refusal !== undefined) return refusedJoin(request.memberId, refusal)
     const distinct = { ...request, protocols: distinctProtocols(request.protocols) }
-    return this.#topic.run(request.groupId, (machine) => machine.join(distinct))
+    return this.#topic.run(request.groupId, (shard) => shard.join(distinct))
   }
 
   #refuseJoin(request: JoinRequest): ErrorCode | undefined {
@@ -134,12 +134,10 @@ export class Groups {
     return metadataBytes > this.#topic.maxBatchBytes ? ErrorCode.INVALID_REQUEST : undefined
   }
 
-  async sync(request: SyncRequest): Promise<SyncAnswer> {
+  async sync(request: SyncRequest): Promise<SyncResponse> {
     requireGroupId(request.groupId)
     // Not awaited here, which would keep the request in memory while it waits for other members.
-    return this.#topic
-      .run(request.groupId, (machine) => machine.sync(request))
-      .catch(syncWhileLoading)
+    return this.#topic.run(request.groupId, (shard) => shard.sync(request)).catch(syncWhileLoading)
   }
 
   /** Returns synchronously, unless records of the group's partition are waiting to be committed. */
@@ -151,8 +149,8 @@ export class Groups {
   ): ErrorCode | Promise<ErrorCode> {
     requireGroupId(groupId)
     try {
-      return this.#topic.read(groupId, (machine) =>
-        machine.heartbeat(groupId, memberId, groupInstanceId, generation),
+      return this.#topic.read(groupId, (shard) =>
+        shard.heartbeat(groupId, memberId, groupInstanceId, generation),
       )
     } catch (error) {
       // Sessions start after the load, so the member risks nothing, and old clients do not know the loading error here.
@@ -164,13 +162,13 @@ export class Groups {
   /** Returns one error code per leaving member. */
   async leave(groupId: string, leaving: readonly LeavingMember[]): Promise<readonly ErrorCode[]> {
     requireGroupId(groupId)
-    return this.#topic.run(groupId, (machine) => machine.leave(groupId, leaving))
+    return this.#topic.run(groupId, (shard) => shard.leave(groupId, leaving))
   }
 
   // Members of consumer groups (KIP-848)
 
   /** Handles a heartbeat. Throws `KafkaError` with a message for the client if it is refused. */
-  async consumerHeartbeat(request: ConsumerHeartbeatRequest): Promise<ConsumerHeartbeatAnswer> {
+  async consumerHeartbeat(request: ConsumerHeartbeatRequest): Promise<ConsumerHeartbeatResponse> {
     const { groupId, subscribedTopicRegex: regex } = request
     requireValidConsumerHeartbeat(request, this.#options.config)
     const partition = this.partitionOf(groupId)
@@ -179,9 +177,7 @@ export class Groups {
       leaves || regex === null || regex === ''
         ? undefined
         : await this.#subscriptions.resolve(regex, request.maySee)
-    return this.#topic.runtime.run(partition, (machine) =>
-      machine.consumerHeartbeat(request, resolved),
-    )
+    return this.#topic.runtime.run(partition, (shard) => shard.consumerHeartbeat(request, resolved))
   }
 
   /** Creates a member id, for clients that do not create their own. */
@@ -192,7 +188,7 @@ export class Groups {
   /** Returns undefined if the group does not exist or has another type. */
   async describeConsumer(groupId: string): Promise<ConsumerGroupDescription | undefined> {
     requireStorableGroupId(groupId)
-    return this.#topic.read(groupId, (machine) => machine.describeConsumer(groupId))
+    return this.#topic.read(groupId, (shard) => shard.describeConsumer(groupId))
   }
 
   /** Throws unless the client may read the group's offsets. Only requests that name a member can be refused. */
@@ -202,8 +198,8 @@ export class Groups {
     memberEpoch: number,
   ): Promise<void> {
     requireStorableGroupId(groupId)
-    await this.#topic.read(groupId, (machine) =>
-      machine.requireReadAllowed(groupId, memberId, memberEpoch),
+    await this.#topic.read(groupId, (shard) =>
+      shard.requireReadAllowed(groupId, memberId, memberEpoch),
     )
   }
 
@@ -234,9 +230,7 @@ export class Groups {
     request: CommitRequest,
     [offsets = [], ...others]: readonly (readonly OffsetToCommit[])[],
   ): Promise<readonly ErrorCode[]> {
-    const codes = this.#topic.run(request.groupId, (machine) =>
-      machine.commit({ ...request, offsets }),
-    )
+    const codes = this.#topic.run(request.groupId, (shard) => shard.commit({ ...request, offsets }))
     if (others.length === 0) return codes
     const rest = endOfTurn(this.#options.clock).then(() => this.#commitEach(request, others))
     // An earlier answer, even a refusal, would let the client commit newer offsets, which the rest would overwrite.
@@ -257,8 +251,8 @@ export class Groups {
       throw new KafkaError(ErrorCode.INVALID_REQUEST, 'too many offsets in one request')
     }
     const partition = this.partitionOf(request.groupId)
-    return this.#topic.runtime.runTransactional(partition, producer, (machine) =>
-      machine.commit(request, producer),
+    return this.#topic.runtime.runTransactional(partition, producer, (shard) =>
+      shard.commit(request, producer),
     )
   }
 
@@ -277,8 +271,8 @@ export class Groups {
     requireStable = false,
   ): Promise<readonly (CommittedOffset | undefined)[]> {
     requireStorableGroupId(groupId)
-    return this.#topic.read(groupId, (machine) =>
-      partitions.map((partition) => machine.offsets.committed(groupId, partition, requireStable)),
+    return this.#topic.read(groupId, (shard) =>
+      partitions.map((partition) => shard.offsets.committed(groupId, partition, requireStable)),
     )
   }
 
@@ -288,9 +282,7 @@ export class Groups {
     requireStable = false,
   ): Promise<readonly CommittedTopic[]> {
     requireStorableGroupId(groupId)
-    return this.#topic.read(groupId, (machine) =>
-      machine.offsets.allCommitted(groupId, requireStable),
-    )
+    return this.#topic.read(groupId, (shard) => shard.offsets.allCommitted(groupId, requireStable))
   }
 
   /** Returns one error code per partition. */
@@ -299,32 +291,32 @@ export class Groups {
     partitions: readonly TopicPartitionId[],
   ): Promise<readonly ErrorCode[]> {
     requireGroupId(groupId)
-    return this.#topic.run(groupId, (machine) => machine.deleteOffsets(groupId, partitions))
+    return this.#topic.run(groupId, (shard) => shard.deleteOffsets(groupId, partitions))
   }
 
   // Groups
 
   /** Returns all groups that this broker coordinates. */
   async list(): Promise<readonly GroupListing[]> {
-    const listed = await this.#topic.runtime.readEach((machine) => machine.list())
+    const listed = await this.#topic.runtime.readEach((shard) => shard.list())
     return listed.flat()
   }
 
   /** Returns undefined if there is no classic group with this id. */
   async describe(groupId: string): Promise<GroupDescription | undefined> {
     requireStorableGroupId(groupId)
-    return this.#topic.read(groupId, (machine) => machine.describe(groupId))
+    return this.#topic.read(groupId, (shard) => shard.describe(groupId))
   }
 
   /** Reports whether a group of any type exists. */
   async exists(groupId: string): Promise<boolean> {
-    return this.#topic.read(groupId, (machine) => machine.has(groupId))
+    return this.#topic.read(groupId, (shard) => shard.has(groupId))
   }
 
   async delete(groupId: string): Promise<ErrorCode> {
     requireStorableGroupId(groupId)
     if ((await this.shares.describe(groupId)) !== undefined) await this.shares.forgetAll(groupId)
-    return this.#topic.run(groupId, (machine) => machine.delete(groupId))
+    return this.#topic.run(groupId, (shard) => shard.delete(groupId))
   }
 
   /**
@@ -354,8 +346,8 @@ export class Groups {
     const deletedMs = this.#options.clock.now()
     for (let more = true; more; ) {
       await this.#topic.runtime.whenActive(partition, FORGET_WAIT_MS)
-      more = await this.#topic.runtime.run(partition, (machine) =>
-        machine.offsets.forgetTopics(topics, deletedMs),
+      more = await this.#topic.runtime.run(partition, (shard) =>
+        shard.offsets.forgetTopics(topics, deletedMs),
       )
     }
   }
@@ -365,7 +357,7 @@ export class Groups {
  * A generation that is not complete is lost when the coordinator changes. The
  * Java client fails on the loading error, while this one makes it rejoin.
  */
-function syncWhileLoading(error: unknown): SyncAnswer {
+function syncWhileLoading(error: unknown): SyncResponse {
   if (isLoading(error)) return refusedSync(ErrorCode.REBALANCE_IN_PROGRESS)
   throw error
 }

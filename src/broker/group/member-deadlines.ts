@@ -10,13 +10,13 @@ interface RevokingMember {
 
 /** The deadlines of a member of a consumer, share or streams group. A member that misses one is removed. */
 export class MemberDeadlines {
-  readonly #options: Pick<ProtocolOptions, 'shell' | 'clock'>
+  readonly #options: Pick<ProtocolOptions, 'host' | 'clock'>
   readonly #session: Deadline<GroupRecord>
   readonly #step: Deadline<GroupRecord>
 
   /** `names` identify the member in messages. `remove` returns the records that remove it. */
   constructor(
-    options: Pick<ProtocolOptions, 'shell' | 'clock' | 'logger'>,
+    options: Pick<ProtocolOptions, 'host' | 'clock' | 'logger'>,
     names: { readonly groupId: string; readonly memberId: string },
     remove: () => readonly GroupRecord[],
   ) {
@@ -51,16 +51,16 @@ export class MemberDeadlines {
   }
 
   stepTaken(): void {
-    this.#options.shell.deadlines.clear(this.#step)
+    this.#options.host.deadlines.clear(this.#step)
   }
 
   clear(): void {
-    this.#options.shell.deadlines.clear(this.#session)
+    this.#options.host.deadlines.clear(this.#session)
     this.stepTaken()
   }
 
   #set(deadline: Deadline<GroupRecord>, timeoutMs: number): void {
-    const { shell, clock } = this.#options
-    shell.deadlines.set(deadline, clock.monotonicMs() + timeoutMs)
+    const { host, clock } = this.#options
+    host.deadlines.set(deadline, clock.monotonicMs() + timeoutMs)
   }
 }

@@ -1,5 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import type { Shell } from '../coordinator/coordinator-shard.ts'
+import type { ShardHost } from '../coordinator/coordinator-shard.ts'
 import { type Assignment, difference, isEmpty } from './assignment.ts'
 import type { CurrentAssignment } from './consumer/reconciliation.ts'
 import type { GroupRecord } from './group-records.ts'
@@ -82,10 +82,10 @@ export function requirePlace(
 
 /** Throws if a record does not fit into a batch. `what` names the part of the request that makes records large. */
 export function requireStorable(
-  shell: Shell<GroupRecord>,
+  host: ShardHost<GroupRecord>,
   records: readonly GroupRecord[],
   what: string,
 ): void {
-  if (records.every((record) => shell.fits([record]))) return
+  if (records.every((record) => host.fits([record]))) return
   throw new KafkaError(ErrorCode.INVALID_REQUEST, `${what} is too large to be stored`)
 }

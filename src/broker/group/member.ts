@@ -1,6 +1,6 @@
 import type { Deadline } from '../coordinator/deadlines.ts'
 import type { Parked } from '../coordinator/parked.ts'
-import type { JoinAnswer, SyncAnswer } from './classic/classic-responses.ts'
+import type { JoinResponse, SyncResponse } from './classic/classic-responses.ts'
 import type { GroupRecord } from './group-records.ts'
 
 export interface MemberProtocol {
@@ -83,8 +83,8 @@ export class Member implements MemberProfile {
   /** True if the member has joined the current generation but not yet sent SyncGroup. */
   owesSync = false
   /** The pending JoinGroup and SyncGroup. Only set by the group, which counts them. */
-  joining: Parked<JoinAnswer> | undefined
-  syncing: Parked<SyncAnswer> | undefined
+  joining: Parked<JoinResponse> | undefined
+  syncing: Parked<SyncResponse> | undefined
 
   constructor(profile: MemberProfile, session: Deadline<GroupRecord>) {
     this.memberId = profile.memberId

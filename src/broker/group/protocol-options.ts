@@ -1,14 +1,14 @@
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { GroupConfig } from '../../config/group-config.ts'
 import type { Clock, Logger } from '../../env/env.ts'
-import type { Shell } from '../coordinator/coordinator-shard.ts'
+import type { ShardHost } from '../coordinator/coordinator-shard.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import type { GroupCount } from './group-count.ts'
 import type { GroupRecord } from './group-records.ts'
 
 /** Dependencies shared by the protocols of all group types. */
 export interface ProtocolOptions {
-  readonly shell: Shell<GroupRecord>
+  readonly host: ShardHost<GroupRecord>
   readonly clock: Clock
   readonly config: BrokerConfig
   readonly logger: Logger

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
-import { LONGEST_RECORD_BYTES, NO_LIMIT } from '../../config/keys/row.ts'
+import { MAX_RECORD_BYTES, NO_LIMIT } from '../../config/keys/row.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import {
   baseTimestampOf,
@@ -19,14 +19,14 @@ import {
   type DecompressionLimits,
 } from '../../records/codecs/codec.ts'
 import { codecByName } from '../../records/codecs/codecs.ts'
-import { packedAs, recordsOf, unpackWithin } from '../../records/decompress.ts'
+import { compressedAs, decompressWithin, recordsOf } from '../../records/decompress.ts'
 import { RecordCursor } from '../../records/record-cursor.ts'
 import { walkUsualRecords } from '../../records/usual-records.ts'
 import {
   type BatchDefect,
   clientDefectOf,
   damageOf,
-  MOST_RECORDS_TOLD,
+  MAX_RECORDS_TOLD,
   type Walk,
   walkRecords,
 } from '../../records/validate.ts'
@@ -80,16 +80,21 @@ function admitRecords(batch: Buffer, rules: AppendRules): Buffer | BatchDefect {
   if (!validatesCompressed && codec === codecWanted && !needsRecords(config)) {
     return admitTimestamps(batch, baseTimestampOf(batch, 0), maxTimestampOf(batch, 0), rules)
   }
-  const unpacked = unpackWithin(limits, batch.subarray(HEADER_BYTES), codec, validatesCompressed)
-  const admitted = admitPlain(batch, unpacked, codecWanted, rules)
-  bigBuffers.release(unpacked)
+  const decompressed = decompressWithin(
+    limits,
+    batch.subarray(HEADER_BYTES),
+    codec,
+    validatesCompressed,
+  )
+  const admitted = admitPlain(batch, decompressed, codecWanted, rules)
+  bigBuffers.release(decompressed)
   return admitted
 }
 
-/** `unpacked` has the records if the batch is compressed. The result does not refer to it. */
+/** `decompressed` has the records if the batch is compressed. The result does not refer to it. */
 function admitPlain(
   batch: Buffer,
-  unpacked: Buffer | undefined,
+  decompressed: Buffer | undefined,
   codecWanted: number,
   rules: AppendRules,
 ): Buffer | BatchDefect {
@@ -98,17 +103,17 @@ function admitPlain(
   const count = recordCountOf(batch, 0)
   const keysRequired = config['cleanup.policy'].includes('compact')
   const walk =
-    unpacked === undefined
+    decompressed === undefined
       ? walkPlain(batch, HEADER_BYTES, count, keysRequired, batch.length)
-      : walkPlain(unpacked, 0, count, keysRequired, config['max.decompressed.message.bytes'])
+      : walkPlain(decompressed, 0, count, keysRequired, config['max.decompressed.message.bytes'])
   if (walk.defect !== undefined) return walk.defect
   const earliestMs = base + walk.minTimestampDelta
   const latestMs = base + walk.maxTimestampDelta
   const admitted = admitTimestamps(batch, earliestMs, latestMs, rules)
   if (codecOf(batch, 0) === codecWanted || !Buffer.isBuffer(admitted)) return admitted
-  const plain = unpacked ?? admitted.subarray(HEADER_BYTES)
+  const plain = decompressed ?? admitted.subarray(HEADER_BYTES)
   const level = levelOf(config['compression.type'], config)
-  const stored = packedAs(codecWanted, plain, admitted, level)
+  const stored = compressedAs(codecWanted, plain, admitted, level)
   // The new codec may compress less well than the producer's.
   return oversizeOf(stored, config) ?? stored
 }
@@ -119,7 +124,7 @@ function needsRecords(config: TopicConfig): boolean {
     config['cleanup.policy'].includes('compact') ||
     // The header has the largest timestamp of the records, not the smallest.
     config['message.timestamp.before.max.ms'] < NO_LIMIT ||
-    config['max.decompressed.message.bytes'] < LONGEST_RECORD_BYTES
+    config['max.decompressed.message.bytes'] < MAX_RECORD_BYTES
   )
 }
 
@@ -192,7 +197,7 @@ function recordsOutside(
   const base = baseTimestampOf(batch, 0)
   const records = recordsOf(batch, 0, rules.limits)
   const batchIndexes: number[] = []
-  while (batchIndexes.length < MOST_RECORDS_TOLD && records.next()) {
+  while (batchIndexes.length < MAX_RECORDS_TOLD && records.next()) {
     const timestampMs = base + records.timestampDelta
     const isAllowed = timestampMs >= earliestAllowedMs && timestampMs <= latestAllowedMs
     if (!isAllowed && timestampMs !== NO_TIMESTAMP) batchIndexes.push(records.index)

@@ -1,7 +1,7 @@
 import { BrokenInvariant } from '../../base/assert.ts'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { type Clock, DiskError, type DiskFile } from '../../env/env.ts'
-import { LARGEST_BLOCK_BYTES } from './block-pool.ts'
+import { MAX_BLOCK_BYTES } from './block-pool.ts'
 import type { LogContext } from './log-context.ts'
 import type { Segment } from './segment.ts'
 
@@ -9,7 +9,7 @@ import type { Segment } from './segment.ts'
  * Size from which batches are written from the caller's memory, which must not change until `writtenOffset` has passed
  * them. Smaller batches are copied before `append` returns.
  */
-export const ADOPTED_FROM_BYTES = LARGEST_BLOCK_BYTES
+export const ADOPTED_FROM_BYTES = MAX_BLOCK_BYTES
 
 /** What the appender needs from its log. */
 export interface AppenderHost {
@@ -109,7 +109,7 @@ export class Appender {
     const needed = used + batch.length
     let { block } = group
     if (block === undefined || needed > block.length) {
-      if (block !== undefined && needed <= LARGEST_BLOCK_BYTES) {
+      if (block !== undefined && needed <= MAX_BLOCK_BYTES) {
         const larger = blocks.take(needed)
         block.copy(larger, 0, 0, used)
         blocks.giveBack(block)
@@ -168,7 +168,7 @@ export class Appender {
     const { writes } = this.#context.pace
     try {
       const file = this.#host.fileOf(group.segment)
-      if (group.sizeBytes > LARGEST_BLOCK_BYTES || !writes.allowsSync) {
+      if (group.sizeBytes > MAX_BLOCK_BYTES || !writes.allowsSync) {
         this.#writeLater(file, group)
         return false
       }

@@ -53,7 +53,7 @@ const HOT_BYTES = 64 * 1024 * 1024
 
 /** Fewer bytes cost less if they are read. */
 const LOCATED_FROM_BYTES = 128 * 1024
-/** The same for answers that already have much in memory, which a slow client would make the broker keep. */
+/** The same for responses that already have much in memory, which a slow client would make the broker keep. */
 const LOCATED_FROM_BYTES_OF_MANY = 16 * 1024
 
 /** Shared buffer for synchronous reads; its content is copied before the call returns. */
@@ -147,7 +147,7 @@ export class BatchReader {
     const first = walk(segment, window.subarray(0, filled), from, request, hinted === undefined)
     const position = first.start
     const isFound = first.end > position || first.neededBytes > 0
-    // Clients take an answer without records for the end of the log (see `LogReader`).
+    // Clients take a response without records for the end of the log (see `LogReader`).
     if (!isFound || recordCountOf(window, position - from) === 0) return undefined
     const target = Math.min(limit, position + maxBytes)
     const last = Math.max(position, segment.offsetIndex?.floorOf(target - 1) ?? 0)
@@ -167,7 +167,7 @@ export class BatchReader {
       if (hints !== this.#hints) {
         throw new DiskError('ESTALE', file.path, 'reading a truncated or closed log')
       }
-      // It may have been closed, because the rest of the answer needed other files.
+      // It may have been closed, because the rest of the response needed other files.
       return this.#context.openFiles.use(segment)
     }
     return {

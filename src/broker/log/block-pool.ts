@@ -1,7 +1,7 @@
 /** Up to this size, data is written with one synchronous call; larger amounts are written asynchronously. */
-export const LARGEST_BLOCK_BYTES = 64 * 1024
+export const MAX_BLOCK_BYTES = 64 * 1024
 
-const SIZES = [4 * 1024, 16 * 1024, LARGEST_BLOCK_BYTES]
+const SIZES = [4 * 1024, 16 * 1024, MAX_BLOCK_BYTES]
 /** Limit on free blocks of each size; further ones are left to the garbage collector. */
 const KEPT_BYTES = 4 * 1024 * 1024
 

@@ -7,7 +7,7 @@ const SLOW_READ_MS = 5
 const SLOW_CALLS = 3
 const SLOW_CALLS_WITHIN_MS = 5_000
 const FIRST_BACK_OFF_MS = 1_000
-const LONGEST_BACK_OFF_MS = 32_000
+const MAX_BACK_OFF_MS = 32_000
 
 /**
  * Decides between synchronous and asynchronous calls. Synchronous ones are faster while the page cache serves them. After
@@ -56,7 +56,7 @@ class Pace {
     this.#onTrial = true
     this.#slowCallsMs.length = 0
     this.#asyncUntilMs = nowMs + this.#backOffMs
-    this.#backOffMs = Math.min(2 * this.#backOffMs, LONGEST_BACK_OFF_MS)
+    this.#backOffMs = Math.min(2 * this.#backOffMs, MAX_BACK_OFF_MS)
   }
 }
 

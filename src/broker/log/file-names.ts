@@ -54,13 +54,13 @@ export function partitionOfFolder(name: string): PartitionName | undefined {
 }
 
 /** File names have at most 255 bytes. A temporary folder adds 40 to the name of the partition's folder. */
-const LONGEST_BEFORE_UNIQUE = 215
+const MAX_BEFORE_UNIQUE = 215
 
 /** Returns the folder name as it begins the names of temporary folders: a long topic name is cut off, as in Kafka. */
 export function shortened(folder: string): string {
   const dash = folder.lastIndexOf('-')
   const partition = folder.slice(dash)
-  return folder.slice(0, Math.min(dash, LONGEST_BEFORE_UNIQUE - partition.length)) + partition
+  return folder.slice(0, Math.min(dash, MAX_BEFORE_UNIQUE - partition.length)) + partition
 }
 
 /** Folder of a deleted partition: `<topic>-<partition>.<unique>-delete`. `unique` has 32 digits. */

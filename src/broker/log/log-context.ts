@@ -1,5 +1,5 @@
 import type { Env } from '../../env/env.ts'
-import { Steps } from '../../env/tick-queue.ts'
+import { TickQueue } from '../../env/tick-queue.ts'
 import {
   DEFAULT_DECOMPRESSION_LIMITS,
   type DecompressionLimits,
@@ -8,7 +8,7 @@ import { BlockPool } from './block-pool.ts'
 import { DiskPace } from './disk-pace.ts'
 import { OpenFiles } from './open-files.ts'
 import { ProducerIds } from './producer-ids.ts'
-import { Turns } from './serial-queue.ts'
+import { SerialQueue } from './serial-queue.ts'
 
 export type LogEnv = Pick<Env, 'clock' | 'random' | 'disk' | 'logger'>
 
@@ -18,9 +18,9 @@ export interface LogContext {
   readonly openFiles: OpenFiles
   readonly blocks: BlockPool
   readonly pace: DiskPace
-  readonly writes: Steps
+  readonly writes: TickQueue
   /** Syncs of sealed segments, one after another, whichever log they belong to. */
-  readonly sealedSyncs: Turns
+  readonly sealedSyncs: SerialQueue
   /** Bytes accepted by all logs and not yet given to the operating system. */
   unwrittenBytes: number
   readonly decompressionLimits: DecompressionLimits
@@ -55,8 +55,8 @@ export function makeContext(env: LogEnv, limits: ContextLimits = {}): LogContext
     }),
     blocks: new BlockPool(),
     pace: new DiskPace(env.clock),
-    writes: new Steps(env.clock),
-    sealedSyncs: new Turns(),
+    writes: new TickQueue(env.clock),
+    sealedSyncs: new SerialQueue(),
     unwrittenBytes: 0,
     decompressionLimits: limits.decompression ?? DEFAULT_DECOMPRESSION_LIMITS,
     validatesCompressed: limits.validatesCompressed ?? true,

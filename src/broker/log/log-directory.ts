@@ -1,7 +1,7 @@
 import { basename, dirname } from 'node:path'
 import { type DirectoryLock, type Disk, DiskError } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
-import { Slice } from '../../env/time-budget.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
 import { formatCheckpoint, type OffsetsByFolder, parseOffsets } from './checkpoint-files.ts'
 import { isPassing, storageError } from './disk-errors.ts'
 import { deletedFolderName, folderName, isDeletedFolder, strayFolderName } from './file-names.ts'
@@ -11,8 +11,13 @@ import type { LogHome } from './log-home.ts'
 import { claimDirectory } from './meta-properties.ts'
 import { OWN_CHECKPOINT, OwnCheckpoints } from './own-checkpoints.ts'
 import type { LogHints } from './recovery.ts'
-import { Turns } from './serial-queue.ts'
-import { endDoubt, isDoubtful, noteDoubt, placeMarker } from './sync-failure-marker.ts'
+import { SerialQueue } from './serial-queue.ts'
+import {
+  clearSyncFailure,
+  hasSyncFailure,
+  markSyncFailure,
+  placeMarker,
+} from './sync-failure-marker.ts'
 
 export const RECOVERY_POINTS = 'recovery-point-offset-checkpoint'
 export const LOG_STARTS = 'log-start-offset-checkpoint'
@@ -27,7 +32,7 @@ const UNSYNCED = '.ottla-unsynced'
 /** Turns of the event loop in which removed logs gather for one write of the checkpoints. */
 const TURNS_PER_REMOVAL = 4
 /** Folders removed at the same time. If thousands were, all other work on the disk would wait for them. */
-const MOST_REMOVERS = 2
+const MAX_REMOVERS = 2
 
 export interface SpaceReserve {
   readonly bytes: number
@@ -68,9 +73,9 @@ export class LogDirectory implements LogHome {
   /** True if records acknowledged before this start may be lost, because they were never synced. */
   mayHaveLost = false
   /** True if the device failed under the previous process; see `doubt.ts`. */
-  #isDoubtful = false
+  #hasSyncFailure = false
   /** Runs writes of checkpoints one at a time. */
-  readonly #turns = new Turns()
+  readonly #turns = new SerialQueue()
   /** The write of all checkpoints that has yet to begin. */
   #nextWrite: Promise<void> | undefined
   /** The write of checkpoints that the latest removals share. */
@@ -132,8 +137,8 @@ export class LogDirectory implements LogHome {
     this.#cleaned = read(CLEANED) ?? new Map()
     const marker = `${this.path}/${CLEAN_SHUTDOWN}`
     this.wasClean = this.#disk.readWhole(marker) !== undefined && recoveryPoints !== undefined
-    this.#isDoubtful = isDoubtful(this.#disk, this.path)
-    if (this.#isDoubtful) {
+    this.#hasSyncFailure = hasSyncFailure(this.#disk, this.path)
+    if (this.#hasSyncFailure) {
       this.wasClean = false
       this.#stored.clear()
     }
@@ -174,7 +179,7 @@ export class LogDirectory implements LogHome {
       // Never noted: whether any of it is committed will be told by the leader, or by the followers.
       highWatermark: this.#highWatermarks.get(folder) ?? 0,
       cleanedOffset: this.#cleaned.get(folder),
-      doubtful: this.#isDoubtful,
+      doubtful: this.#hasSyncFailure,
     }
     if (recoveryPoint !== undefined) {
       return { recoveryPoint, logStartOffset, clean: this.wasClean, ...noted }
@@ -247,7 +252,7 @@ export class LogDirectory implements LogHome {
   fail(error: DiskError): void {
     if (this.offline !== undefined) return
     this.offline = error
-    noteDoubt(this.#disk, this.path)
+    markSyncFailure(this.#disk, this.path)
     const fields = { directory: this.path, logs: this.logs.size, reason: error.message }
     this.#env.logger.error(fields, 'log directory failed and is offline until the next start')
     for (const log of this.logs.values()) log.fail(error)
@@ -257,11 +262,11 @@ export class LogDirectory implements LogHome {
   /** Called when all logs are open and what recovery found is durable. */
   async opened(): Promise<void> {
     // Without a log there is nothing to note, unless the checkpoints on disk may differ from those that were read.
-    if (this.logs.size > 0 || this.#isDoubtful) await this.checkpoint()
-    if (!this.#isDoubtful || this.offline !== undefined) return
+    if (this.logs.size > 0 || this.#hasSyncFailure) await this.checkpoint()
+    if (!this.#hasSyncFailure || this.offline !== undefined) return
     try {
-      await endDoubt(this.#disk, this.path)
-      this.#isDoubtful = false
+      await clearSyncFailure(this.#disk, this.path)
+      this.#hasSyncFailure = false
     } catch (error) {
       this.#tolerate(error, 'the marker of a failed sync could not be removed')
     }
@@ -275,9 +280,9 @@ export class LogDirectory implements LogHome {
    */
   async checkpoint(): Promise<void> {
     if (this.offline !== undefined) return
-    const slice = new Slice(this.#env.clock)
+    const budget = new TimeBudget(this.#env.clock)
     for (const [folder, log] of [...this.logs]) {
-      if (slice.isOver()) await slice.pause()
+      if (budget.isOver()) await budget.pause()
       const isNoted = this.#recoveryPoints.get(folder) === log.recoveryPoint
       if (isNoted && !log.hasUnstoredIndexes) continue
       const offset = await log.prepareCheckpoint()
@@ -307,14 +312,14 @@ export class LogDirectory implements LogHome {
 
   /** Returns whether any has changed. */
   async #noteHighWatermarks(): Promise<boolean> {
-    const slice = new Slice(this.#env.clock)
+    const budget = new TimeBudget(this.#env.clock)
     let isAnyNew = false
     for (const [folder, { highWatermark }] of this.logs) {
       if (this.#highWatermarks.get(folder) !== highWatermark) {
         this.#highWatermarks.set(folder, highWatermark)
         isAnyNew = true
       }
-      if (slice.isOver()) await slice.pause()
+      if (budget.isOver()) await budget.pause()
     }
     return isAnyNew
   }
@@ -350,13 +355,13 @@ export class LogDirectory implements LogHome {
       // Offsets of a removed folder must not apply to a later one of the same name.
       for (const folder of offsets.keys()) if (!this.logs.has(folder)) offsets.delete(folder)
     }
-    const slice = new Slice(this.#env.clock)
+    const budget = new TimeBudget(this.#env.clock)
     for (const [folder, { topic, partition }] of this.logs) {
       for (const { offsets, lines } of files) {
         const offset = offsets.get(folder)
         if (offset !== undefined) lines.push(`${topic} ${partition} ${offset}`)
       }
-      if (slice.isOver()) await slice.pause()
+      if (budget.isOver()) await budget.pause()
     }
     for (const { name, lines } of files) {
       const content = formatCheckpoint(lines)
@@ -492,7 +497,7 @@ export class LogDirectory implements LogHome {
   /** Removes the folder of a deleted log. If a power cut brings it back, the next start removes it again. */
   #removeDeleted(name: string): void {
     this.#removable.add(name)
-    if (this.#removers < MOST_REMOVERS) void this.#removeInTurn()
+    if (this.#removers < MAX_REMOVERS) void this.#removeInTurn()
   }
 
   async #removeInTurn(): Promise<void> {

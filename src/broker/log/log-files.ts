@@ -18,7 +18,7 @@ import {
 } from './partition-metadata.ts'
 import { LEADER_EPOCH_CHECKPOINT, type RecoveredLog } from './recovery.ts'
 import type { Segment } from './segment.ts'
-import { Turns } from './serial-queue.ts'
+import { SerialQueue } from './serial-queue.ts'
 import type { SnapshotFiles } from './snapshot-files.ts'
 import { storeIfRoom } from './store-later.ts'
 
@@ -42,7 +42,7 @@ export class LogFiles {
   readonly #removals = new Map<Timer, readonly Segment[]>()
   /** Number of segments that have been retired. */
   #retired = 0
-  readonly #turns = new Turns()
+  readonly #turns = new SerialQueue()
   #isClosed = false
   readonly #hadSegments: boolean
   /** The topic id, until `partition.metadata` contains it durably. */

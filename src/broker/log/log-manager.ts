@@ -4,7 +4,7 @@ import { keepNewest } from '../../base/keep-newest.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { DiskError, type StartThread, type Timer } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
-import { Slice } from '../../env/time-budget.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
 import { LogCleaner } from './cleaner/log-cleaner.ts'
 import { cordonedProblem } from './cordoned-directories.ts'
 import { isPassing, storageError } from './disk-errors.ts'
@@ -18,7 +18,7 @@ import { MissingLogs } from './missing-logs.ts'
 import { PARTITION_METADATA, parsePartitionMetadata } from './partition-metadata.ts'
 import { NO_HINTS } from './recovery.ts'
 
-export interface LogsOptions {
+export interface LogManagerOptions {
   readonly env: LogEnv
   readonly config: BrokerConfig
   readonly directories: readonly string[]
@@ -52,21 +52,21 @@ export interface LogsOptions {
 /** Number of logs opened concurrently at startup: enough to keep the disk busy. */
 const OPEN_AT_ONCE = 16
 /** Limit on preferred directories for partitions that do not exist yet; the oldest entry is dropped. */
-const MOST_WISHES = 10_000
+const MAX_WISHES = 10_000
 const SPACE_CHECK_MS = 2_000
-const SHORTEST_INTERVAL_MS = 100
+const MIN_INTERVAL_MS = 100
 /** After this time, retention continues with the next log. Each log that takes longer halves it: a disk that hangs may have thousands. */
-const LONGEST_RETENTION_MS = 10_000
+const MAX_RETENTION_MS = 10_000
 /** Maximum share of a volume that is kept free, unless the reserve is configured explicitly. */
 const DEFAULT_RESERVE_MAX_SHARE = 0.1
 const DIFFERS_IN_CASE = 'the name differs only in case from a topic with the same folder'
 
 /** All partitions in the log directories of this broker. */
-export class Logs {
+export class LogManager {
   readonly clusterId: string
   readonly directories: readonly LogDirectory[]
   readonly moves: LogMoves
-  readonly #options: LogsOptions
+  readonly #options: LogManagerOptions
   readonly #context: LogContext
   readonly #timers = new Set<Timer>()
   readonly #owned = new WeakSet<Log>()
@@ -83,7 +83,7 @@ export class Logs {
   readonly #unsubscribe: () => void
   #closed = false
 
-  private constructor(options: LogsOptions, clusterId: string, directories: LogDirectory[]) {
+  private constructor(options: LogManagerOptions, clusterId: string, directories: LogDirectory[]) {
     this.#options = options
     this.clusterId = clusterId
     this.directories = directories
@@ -126,7 +126,7 @@ export class Logs {
    * the first, which has the metadata log: then this rejects with `DiskError`. Rejects with `DirectoryInUse` or
    * `ForeignDirectory` if any directory belongs to another broker.
    */
-  static async open(options: LogsOptions): Promise<Logs> {
+  static async open(options: LogManagerOptions): Promise<LogManager> {
     const { env, nodeId } = options
     const failed = (directory: LogDirectory) => options.onDirectoryFailed?.(directory)
     const directories = mainFirst(options).map((path) => new LogDirectory(env, path, failed))
@@ -147,7 +147,7 @@ export class Logs {
       const clusterId =
         options.clusterId ?? commonId ?? options.newClusterId ?? randomUuid(env.random)
       await forEachUsable(directories, (directory) => directory.claim(clusterId, nodeId))
-      const logs = new Logs(options, clusterId, directories)
+      const logs = new LogManager(options, clusterId, directories)
       await logs.#openAll()
       logs.#startTimers()
       return logs
@@ -171,7 +171,7 @@ export class Logs {
     })
     this.#start.total = found.length
     const next = found.values()
-    const slice = new Slice(this.#options.env.clock)
+    const budget = new TimeBudget(this.#options.env.clock)
     // Everyone awaits the same pause: timers and signals have their turn only if none of them continues.
     let pause: Promise<void> | undefined
     const work = async () => {
@@ -179,7 +179,7 @@ export class Logs {
         await this.#openFound(directory, folder)
         this.#start.opened++
         this.#reportStart()
-        if (slice.isOver()) pause = slice.pause()
+        if (budget.isOver()) pause = budget.pause()
         await pause
       }
     }
@@ -353,7 +353,7 @@ export class Logs {
   /** Sets the directory in which the log of this partition is to be created. */
   prefer(topic: string, partition: number, directory: LogDirectory): void {
     this.#wishes.set(folderName(topic, partition), directory)
-    keepNewest(this.#wishes, MOST_WISHES)
+    keepNewest(this.#wishes, MAX_WISHES)
   }
 
   /** True if all directories refuse records from producers. */
@@ -455,7 +455,7 @@ export class Logs {
 
   #every(intervalMs: () => number, run: () => unknown, firstMs = intervalMs()): void {
     if (this.#closed) return
-    const delayMs = Math.max(SHORTEST_INTERVAL_MS, firstMs)
+    const delayMs = Math.max(MIN_INTERVAL_MS, firstMs)
     const timer = this.#options.env.clock.after(delayMs, async () => {
       this.#timers.delete(timer)
       await run()
@@ -491,10 +491,10 @@ export class Logs {
   async applyRetention(): Promise<number> {
     const { clock } = this.#options.env
     let bytes = 0
-    let longestMs = LONGEST_RETENTION_MS
-    const slice = new Slice(clock)
+    let longestMs = MAX_RETENTION_MS
+    const budget = new TimeBudget(clock)
     for (const log of [...this.all()]) {
-      if (slice.isOver()) await slice.pause()
+      if (budget.isOver()) await budget.pause()
       // Without an owner the topic's own retention is unknown, and the defaults might delete too much.
       if (!this.#owned.has(log) || this.#inRetention.has(log)) continue
       this.#inRetention.add(log)
@@ -516,10 +516,10 @@ export class Logs {
   async #expireProducers(): Promise<void> {
     const { config, env } = this.#options
     const expirationMs = config.get('producer.id.expiration.ms')
-    const slice = new Slice(env.clock)
+    const budget = new TimeBudget(env.clock)
     for (const log of [...this.all()]) {
       log.expireProducers(env.clock.now(), expirationMs)
-      if (slice.isOver()) await slice.pause()
+      if (budget.isOver()) await budget.pause()
     }
   }
 
@@ -559,7 +559,11 @@ function countOf({ logs, expectedLogs }: LogDirectory): number {
  * been reordered, or have a new first directory. With an empty metadata log, the topics would be
  * unknown and all partitions set aside.
  */
-function mainFirst({ env, directories, foreignFolders = [] }: LogsOptions): readonly string[] {
+function mainFirst({
+  env,
+  directories,
+  foreignFolders = [],
+}: LogManagerOptions): readonly string[] {
   try {
     const main = directories.filter((path) =>
       foreignFolders.some((folder) => env.disk.list(`${path}/${folder}`).length > 0),

@@ -5,7 +5,7 @@ import type { Log } from './log.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogDirectory } from './log-directory.ts'
 import { LogMove } from './log-move.ts'
-import { Turns } from './serial-queue.ts'
+import { SerialQueue } from './serial-queue.ts'
 
 export interface LogMovesOptions {
   readonly context: LogContext
@@ -25,7 +25,7 @@ export interface BegunCopy {
 export class LogMoves {
   readonly #options: LogMovesOptions
   readonly #moves = new Map<Log, { readonly move: LogMove; readonly ended: Promise<void> }>()
-  readonly #turns = new Turns()
+  readonly #turns = new SerialQueue()
 
   constructor(options: LogMovesOptions) {
     this.#options = options

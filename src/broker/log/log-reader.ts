@@ -26,7 +26,7 @@ import {
 import type { AbortedTransaction, TransactionIndex } from './transaction-index.ts'
 
 /** Number of segment files examined per turn of the event loop. */
-const ASKED_AT_ONCE = 128
+const REQUESTS_AT_ONCE = 128
 const HEADERS_AT_ONCE_BYTES = 64 * 1024
 
 /** What the reader needs from its log. */
@@ -93,7 +93,7 @@ export class LogReader {
 
   /**
    * Extends a slice that has only empty batches, as compaction may leave them, with the batches that follow: kafkajs
-   * (2.2) takes an answer without records for the end of the log and would skip the rest.
+   * (2.2) takes a response without records for the end of the log and would skip the rest.
    */
   #withRecords(headers: LogSlice, request: ReadRequest): LogSlice | Promise<LogSlice> {
     if (hasRecords(headers) || headers.nextOffset >= request.upperOffset) return headers
@@ -289,13 +289,13 @@ export class LogReader {
     const first = this.#segments.floorIndex(visible.from)
     const segments = this.#segments.toArray().slice(first)
     const chosen = segments.filter(({ baseOffset }) => baseOffset < visible.to)
-    let asked = 0
+    let requested = 0
     for (const segment of chosen) {
       if (segment.removed || segment.knowsMaxTimestamp) continue
       if (!this.#knowsTimes(segment)) await this.#rebuildIndexes(segment, true)
       // A log may have tens of thousands of segments and must not block the event loop.
-      asked++
-      if (asked % ASKED_AT_ONCE === 0) await endOfTurn(this.#context.env.clock)
+      requested++
+      if (requested % REQUESTS_AT_ONCE === 0) await endOfTurn(this.#context.env.clock)
     }
     return chosen
   }

@@ -17,7 +17,7 @@ import { segmentsToDelete } from './retention.ts'
 import type { Segment } from './segment.ts'
 import type { SegmentList } from './segment-list.ts'
 import { swapSegments } from './segment-swap.ts'
-import { Turns } from './serial-queue.ts'
+import { SerialQueue } from './serial-queue.ts'
 import { cutSegments, endAfterCut } from './truncation.ts'
 
 /** Kafka Streams deletes the records that it has read every 30 seconds. A new segment takes files and syncs. */
@@ -60,7 +60,7 @@ export class LogTrimmer {
   readonly #log: Log
   readonly #parts: LogParts
   /** Runs operations that remove or replace segments one at a time. */
-  readonly #turns = new Turns()
+  readonly #turns = new SerialQueue()
   /** True while a truncation or a swap of segments waits for disk space or file descriptors. */
   #isDelayed = false
 

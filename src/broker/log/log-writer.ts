@@ -9,7 +9,7 @@ import { Flusher } from './flusher.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogFiles } from './log-files.ts'
 import { isDueToRoll } from './retention.ts'
-import { MOST_OFFSETS, Segment } from './segment.ts'
+import { MAX_OFFSETS, Segment } from './segment.ts'
 import type { SegmentList } from './segment-list.ts'
 
 /** What the writer needs from its log. */
@@ -110,7 +110,7 @@ export class LogWriter {
     const lastOffset = lastOffsetOf(batch, 0)
     // A gap before the batch is inside the segment: recovery takes one between segments for a lost end, and one before the first
     // segment for deleted records.
-    const baseOffset = Math.max(this.endOffset, lastOffset + 1 - MOST_OFFSETS)
+    const baseOffset = Math.max(this.endOffset, lastOffset + 1 - MAX_OFFSETS)
     let segment = this.#segments.active
     if (segment === undefined) segment = this.#begin(baseOffset, config)
     else if (isDueToRoll(segment, batch, nowMs, config)) segment = this.roll(baseOffset)

@@ -137,7 +137,7 @@ export class Log {
   #gapCount = 0
   /** Reused for every append, so that the hot path allocates only its result. */
   readonly #rules: AppendRules
-  /** While set, the answer to every append. */
+  /** While set, the response to every append. */
   #refusal: AppendResult | undefined
 
   private constructor(options: LogOptions, found: RecoveredLog) {

@@ -4,8 +4,8 @@ import type { Log } from './log.ts'
 import type { LogEnv } from './log-context.ts'
 import type { LogHome } from './log-home.ts'
 import type { LogHints } from './recovery.ts'
-import { Turns } from './serial-queue.ts'
-import { endDoubt, isDoubtful, noteDoubt } from './sync-failure-marker.ts'
+import { SerialQueue } from './serial-queue.ts'
+import { clearSyncFailure, hasSyncFailure, markSyncFailure } from './sync-failure-marker.ts'
 
 /** File in the log's folder with the recovery point and the log start offset. */
 export const OWN_CHECKPOINT = 'own-offsets-checkpoint'
@@ -24,7 +24,7 @@ export class OwnCheckpoints implements LogHome {
   #recoveryPoint = 0
   #logStartOffset = 0
   #notedBytes = 0
-  readonly #turns = new Turns()
+  readonly #turns = new SerialQueue()
   readonly #onFailure: (error: DiskError) => void
 
   constructor(
@@ -44,7 +44,7 @@ export class OwnCheckpoints implements LogHome {
     const [logStartOffset, recoveryPoint] = pairs?.[0] ?? [0, 0]
     this.#recoveryPoint = recoveryPoint
     this.#logStartOffset = logStartOffset
-    const doubtful = isDoubtful(this.#env.disk, this.#directory)
+    const doubtful = hasSyncFailure(this.#env.disk, this.#directory)
     return { recoveryPoint, logStartOffset, clean: wasClean && !doubtful, doubtful }
   }
 
@@ -83,7 +83,7 @@ export class OwnCheckpoints implements LogHome {
   }
 
   settled(): Promise<void> {
-    return endDoubt(this.#env.disk, this.#directory)
+    return clearSyncFailure(this.#env.disk, this.#directory)
   }
 
   closed(log: Log): Promise<void> {
@@ -91,7 +91,7 @@ export class OwnCheckpoints implements LogHome {
   }
 
   fail(error: DiskError): void {
-    noteDoubt(this.#env.disk, this.#directory)
+    markSyncFailure(this.#env.disk, this.#directory)
     const fields = { reason: error.message, directory: this.#directory }
     this.#env.logger.error(fields, 'the log failed')
     this.#onFailure(error)

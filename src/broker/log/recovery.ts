@@ -16,7 +16,7 @@ import type { LogContext } from './log-context.ts'
 import { canReplayFrom, type ProducersAt, replayProducers } from './producer-replay.ts'
 import { encodeProducers } from './producer-snapshot.ts'
 import type { ProducerState } from './producer-state.ts'
-import { MOST_OFFSETS, Segment } from './segment.ts'
+import { MAX_OFFSETS, Segment } from './segment.ts'
 import { forEachBatchOf } from './segment-batches.ts'
 import { finishSwaps } from './segment-swap.ts'
 import { SnapshotFiles } from './snapshot-files.ts'
@@ -309,7 +309,7 @@ class Recovery {
   /** Returns the offset that all batches of the segment must stay below. */
   #offsetLimitOf(segment: Segment): number {
     const next = this.#segments[this.#segments.indexOf(segment) + 1]
-    return Math.min(next?.baseOffset ?? Number.POSITIVE_INFINITY, segment.baseOffset + MOST_OFFSETS)
+    return Math.min(next?.baseOffset ?? Number.POSITIVE_INFINITY, segment.baseOffset + MAX_OFFSETS)
   }
 
   /** After an unclean shutdown: checks everything from the recovery point on. */

@@ -1,7 +1,7 @@
 import type { TopicConfig } from '../../config/topic-config.ts'
 import { lastOffsetOf, maxTimestampOf } from '../../records/batch.ts'
 import { OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES } from './index-tables.ts'
-import { MOST_OFFSETS, type Segment } from './segment.ts'
+import { MAX_OFFSETS, type Segment } from './segment.ts'
 
 export interface RetentionQuestion {
   readonly segments: readonly Segment[]
@@ -62,7 +62,7 @@ export function isDueToRoll(
   nowMs: number,
   config: TopicConfig,
 ): boolean {
-  if (lastOffsetOf(batch, 0) - segment.baseOffset >= MOST_OFFSETS) return true
+  if (lastOffsetOf(batch, 0) - segment.baseOffset >= MAX_OFFSETS) return true
   if (segment.sizeBytes === 0) return false
   if (segment.sizeBytes + batch.length > config['segment.bytes']) return true
   const indexBytes = config['segment.index.bytes']

@@ -18,7 +18,7 @@ import { OffsetIndex, TIME_ENTRY_BYTES, TimeIndex } from './index-tables.ts'
 import { TransactionIndex } from './transaction-index.ts'
 
 /** Index entries store offsets relative to the base offset in 31 bits. */
-export const MOST_OFFSETS = 2 ** 31
+export const MAX_OFFSETS = 2 ** 31
 
 /**
  * A file of batches with its indexes. The last segment of a log is active and takes appends; all others are sealed.
@@ -191,7 +191,7 @@ export class Segment {
     await scanBatches(file, 0, endBytes, false, (bytes, at, position) => {
       const next = lastOffsetOf(bytes, at)
       // Offsets are not checksummed. A batch with a wrong one is skipped, the batches after it are not.
-      if (next <= lastOffset || next - this.baseOffset >= MOST_OFFSETS) return true
+      if (next <= lastOffset || next - this.baseOffset >= MAX_OFFSETS) return true
       lastOffset = next
       rebuilt.sizeBytes = position
       rebuilt.enter(bytes, at, intervalBytes)

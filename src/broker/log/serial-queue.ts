@@ -1,5 +1,5 @@
 /** Runs asynchronous operations one at a time, in the order of the calls. */
-export class Turns {
+export class SerialQueue {
   #last: Promise<void> = Promise.resolve()
 
   run(work: () => Promise<void>): Promise<void> {

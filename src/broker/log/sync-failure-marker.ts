@@ -1,6 +1,6 @@
 import { type Disk, DiskError } from '../../env/env.ts'
 
-const DOUBT = '.ottla-doubtful'
+const MARKER = '.ottla-doubtful'
 
 /**
  * Records that a sync has failed. The kernel may then keep pages in its cache that it will never write. This process
@@ -8,8 +8,8 @@ const DOUBT = '.ottla-doubtful'
  * them. The marker file needs no sync, since it matters only as long as the page cache exists: after a reboot, what is
  * read is what is stored.
  */
-export function noteDoubt(disk: Disk, directory: string): void {
-  placeMarker(disk, `${directory}/${DOUBT}`)
+export function markSyncFailure(disk: Disk, directory: string): void {
+  placeMarker(disk, `${directory}/${MARKER}`)
 }
 
 /** Creates an empty file, if the device can take one. */
@@ -23,11 +23,11 @@ export function placeMarker(disk: Disk, path: string): void {
 }
 
 /** Reports whether data above the recovery point may not be on disk. If so, it must be written again before it is used. */
-export function isDoubtful(disk: Disk, directory: string): boolean {
-  return disk.readWhole(`${directory}/${DOUBT}`) !== undefined
+export function hasSyncFailure(disk: Disk, directory: string): boolean {
+  return disk.readWhole(`${directory}/${MARKER}`) !== undefined
 }
 
 /** Called when everything above the recovery points has been written and synced again. */
-export function endDoubt(disk: Disk, directory: string): Promise<void> {
-  return disk.remove(`${directory}/${DOUBT}`)
+export function clearSyncFailure(disk: Disk, directory: string): Promise<void> {
+  return disk.remove(`${directory}/${MARKER}`)
 }

@@ -6,7 +6,7 @@ import { MetadataDelta } from './metadata-delta.ts'
 import { emptyImage, type MetadataImage } from './metadata-image.ts'
 
 /**
- * Holds the latest committed image of the cluster and tells listeners what has changed. Only the metadata journal changes it.
+ * Holds the latest committed image of the cluster and tells listeners what has changed. Only the metadata log changes it.
  *
  * Listeners are not called before `announce`, because a start replays the whole log, and they must not create what a later
  * record deletes. `announce` reports everything that exists as created; from then on every batch is reported.

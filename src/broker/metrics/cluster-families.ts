@@ -1,4 +1,4 @@
-import type { Rooms } from '../api/request-context.ts'
+import type { BrokerContext } from '../api/request-context.ts'
 import type { PartitionImage, TopicImage } from '../metadata/image.ts'
 import type { Partition } from '../replica/partition.ts'
 import { type Family, gauge, type Sample } from './exposition.ts'
@@ -6,7 +6,7 @@ import { type Family, gauge, type Sample } from './exposition.ts'
 const one = (value: number): readonly Sample[] => [{ value }]
 
 /** Metrics of the whole cluster. Only the active controller reports them, so that sums over all brokers are right. */
-export function clusterFamilies({ metadata, controller }: Rooms): readonly Family[] {
+export function clusterFamilies({ metadata, controller }: BrokerContext): readonly Family[] {
   const { brokers, topicsByName } = metadata.current
   const partitions = [...topicsByName.values()].flatMap((topic) => topic.partitions)
   const offline = partitions.filter(({ leaderId }) => leaderId === -1).length
@@ -49,7 +49,7 @@ export function clusterFamilies({ metadata, controller }: Rooms): readonly Famil
 }
 
 /** Metrics of the metadata log, as this node sees it. */
-export function quorumFamilies({ quorum }: Rooms): readonly Family[] {
+export function quorumFamilies({ quorum }: BrokerContext): readonly Family[] {
   const { state, leaderId, epoch, highWatermark, logEndOffset } = quorum.progress
   const ofRaft = (name: string, help: string, value: number) =>
     gauge(`kafka_server_raftmetrics_${name}`, help, one(value))
@@ -76,7 +76,11 @@ interface LedPartition {
 }
 
 /** Metrics of the partitions that this broker leads. */
-export function partitionFamilies({ brokerId, metadata, replicas }: Rooms): readonly Family[] {
+export function partitionFamilies({
+  brokerId,
+  metadata,
+  replicas,
+}: BrokerContext): readonly Family[] {
   const led: LedPartition[] = []
   for (const topic of metadata.current.topicsByName.values()) {
     topic.partitions.forEach((image, index) => {

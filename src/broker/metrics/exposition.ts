@@ -1,5 +1,5 @@
 import type { Clock } from '../../env/env.ts'
-import { Slice } from '../../env/time-budget.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
 
 /** One metric with all its series. */
 export interface Family {
@@ -28,7 +28,7 @@ export const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
  * between, since thousands of partitions have a hundred thousand samples.
  */
 export async function exposition(clock: Clock, families: readonly Family[]): Promise<string> {
-  const slice = new Slice(clock)
+  const budget = new TimeBudget(clock)
   let text = ''
   let lines: string[] = []
   for (const { name, type, help, samples } of families) {
@@ -37,11 +37,11 @@ export async function exposition(clock: Clock, families: readonly Family[]): Pro
       if (isFirst) lines.push(`# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`)
       isFirst = false
       lines.push(line(name, sample))
-      if (!slice.isOver()) continue
+      if (!budget.isOver()) continue
       // A hundred thousand small strings would be copied by every garbage collection until the end.
       text += lines.join('')
       lines = []
-      await slice.pause()
+      await budget.pause()
     }
   }
   return text + lines.join('')

@@ -1,26 +1,26 @@
-import { Slice } from '../../env/time-budget.ts'
-import type { Rooms } from '../api/request-context.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
+import type { BrokerContext } from '../api/request-context.ts'
 import type { GroupListing } from '../group/group-coordinator-shard.ts'
 import { unlessRefused } from '../group/unless-refused.ts'
 import { type Family, gauge, type Sample } from './exposition.ts'
 
 /** Metrics of the groups that this broker coordinates; none while a coordinator is loading, as in ListGroups. */
-export async function groupFamilies(rooms: Rooms): Promise<readonly Family[]> {
+export async function groupFamilies(broker: BrokerContext): Promise<readonly Family[]> {
   const offsets: Sample[] = []
   const lags: Sample[] = []
   const offsetSums: Sample[] = []
   const lagSums: Sample[] = []
   const members: Sample[] = []
-  const listed = await unlessRefused(rooms.groups.list())
+  const listed = await unlessRefused(broker.groups.list())
   if (listed === undefined) return []
-  const slice = new Slice(rooms.clock)
+  const budget = new TimeBudget(broker.clock)
   for (const group of listed) {
-    if (slice.isOver()) await slice.pause()
+    if (budget.isOver()) await budget.pause()
     const { groupId } = group
     const labels = { consumergroup: groupId }
-    const described = await unlessRefused(describe(rooms, group))
+    const described = await unlessRefused(describe(broker, group))
     if (described !== undefined) members.push({ value: described.members.length, labels })
-    const committed = await unlessRefused(rooms.groups.allCommittedOffsets(groupId))
+    const committed = await unlessRefused(broker.groups.allCommittedOffsets(groupId))
     for (const { topic, partitions } of committed ?? []) {
       let offsetSum = 0
       let lagSum = 0
@@ -28,8 +28,8 @@ export async function groupFamilies(rooms: Rooms): Promise<readonly Family[]> {
         const place = { ...labels, topic, partition }
         offsets.push({ value: position.offset, labels: place })
         offsetSum += position.offset
-        if (slice.isOver()) await slice.pause()
-        const replica = rooms.replicas.find(topic, false, partition)
+        if (budget.isOver()) await budget.pause()
+        const replica = broker.replicas.find(topic, false, partition)
         const lag = replica && Math.max(0, replica.highWatermark - position.offset)
         if (lag !== undefined) lags.push({ value: lag, labels: place })
         lagSum += lag ?? Number.NaN
@@ -55,7 +55,7 @@ export async function groupFamilies(rooms: Rooms): Promise<readonly Family[]> {
 }
 
 function describe(
-  { groups }: Rooms,
+  { groups }: BrokerContext,
   { groupId, type }: GroupListing,
 ): Promise<{ readonly members: readonly object[] } | undefined> {
   switch (type) {

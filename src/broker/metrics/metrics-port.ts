@@ -2,7 +2,7 @@ import { reachableHostPort } from '../../base/host-port.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import { type HttpServer, serveHttp } from '../../env/node/http-server.ts'
 import type { ApiTable } from '../api/api-row.ts'
-import type { Rooms } from '../api/request-context.ts'
+import type { BrokerContext } from '../api/request-context.ts'
 import { apis } from '../api/table.ts'
 import { type ProcessFigures, respond } from './monitoring.ts'
 import type { WhyNotReady } from './probes.ts'
@@ -10,7 +10,7 @@ import { RequestTimes } from './request-times.ts'
 
 /** The part of a broker that metrics need. */
 export interface MeasuredBroker {
-  readonly rooms: Rooms
+  readonly context: BrokerContext
   readonly connectionCount: number
 }
 

@@ -35,20 +35,24 @@ export async function respond(
   if (probed !== undefined) return probed
   if (path !== '/metrics') return textResponse(404, 'not found; use /metrics, /livez or /readyz\n')
   if (broker === undefined) return notReadyResponse(whyNotReady())
-  const { rooms, connectionCount } = broker
+  const { context: brokerContext, connectionCount } = broker
   const families = [
-    ...clusterFamilies(rooms),
-    ...quorumFamilies(rooms),
-    ...partitionFamilies(rooms),
-    ...(await groupFamilies(rooms)),
-    ...clientFamilies(rooms),
+    ...clusterFamilies(brokerContext),
+    ...quorumFamilies(brokerContext),
+    ...partitionFamilies(brokerContext),
+    ...(await groupFamilies(brokerContext)),
+    ...clientFamilies(brokerContext),
     gauge('kafka_server_socket_server_metrics_connection_count', 'Connections of clients.', [
       { value: connectionCount },
     ]),
     ...times.families(),
     ...processFamilies(figures()),
   ]
-  return { status: 200, contentType: CONTENT_TYPE, body: await exposition(rooms.clock, families) }
+  return {
+    status: 200,
+    contentType: CONTENT_TYPE,
+    body: await exposition(brokerContext.clock, families),
+  }
 }
 
 function processFamilies(figures: ProcessFigures): readonly Family[] {

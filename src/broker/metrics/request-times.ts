@@ -1,6 +1,6 @@
 import type { Clock } from '../../env/env.ts'
 import { type ApiTable, withRows } from '../api/api-row.ts'
-import { whenAnswered } from '../api/responses.ts'
+import { onResponse } from '../api/responses.ts'
 import type { Family, Sample } from './exposition.ts'
 
 /** Upper bounds of the histogram in seconds, from an immediate answer to a long poll. */
@@ -20,7 +20,7 @@ class ApiTimes {
   }
 }
 
-/** Counts and times the requests of each API. Requests whose connection closes before the answer are not counted. */
+/** Counts and times the requests of each API. Requests whose connection closes before the response are not counted. */
 export class RequestTimes {
   readonly #clock: Clock
   readonly #byApi = new Map<string, ApiTimes>()
@@ -36,11 +36,11 @@ export class RequestTimes {
       this.#byApi.set(name, times)
       return {
         ...row,
-        handle: (call, request) => {
+        handle: (context, request) => {
           const startMs = this.#clock.monotonicMs()
-          return whenAnswered(row.handle(call, request), (answer) => {
+          return onResponse(row.handle(context, request), (response) => {
             times.add(this.#clock.monotonicMs() - startMs)
-            return answer
+            return response
           })
         },
       }

@@ -1,5 +1,6 @@
+import type { Endpoint } from '../../base/host-port.ts'
 import { NetworkError } from '../../env/env.ts'
-import type { Endpoint, Peer } from './peer.ts'
+import type { Peer } from './peer.ts'
 
 /** A peer that follows its node: it looks up the address before each request, and reconnects when the address has changed. */
 export class MovingPeer {

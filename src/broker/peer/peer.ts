@@ -10,6 +10,7 @@ import {
   type RequestDrafts,
   type Responses,
 } from '#protocol'
+import type { Endpoint } from '../../base/host-port.ts'
 import {
   type Clock,
   type Logger,
@@ -18,14 +19,9 @@ import {
   type Timer,
   type TlsClientSettings,
 } from '../../env/env.ts'
-import { PeerConnection } from '../../wire/framed-connection.ts'
+import { FramedConnection } from '../../wire/framed-connection.ts'
 import { framedRequest } from '../../wire/request-frame.ts'
 import { isFlexible, type PeerApiName, peerCodecs } from './peer-apis.ts'
-
-export interface Endpoint {
-  readonly host: string
-  readonly port: number
-}
 
 /**
  * Sends requests to another node over a single connection, which opens with the first request and reopens after a failure.
@@ -36,7 +32,7 @@ export interface Endpoint {
 export interface Peer extends ControlPeer {
   readonly endpoint: Endpoint
   /**
-   * The deadline counts from the call. When it passes, the connection closes and all requests in flight fail, since answers come
+   * The deadline counts from the call. When it passes, the connection closes and all requests in flight fail, since responses come
    * in order. `records` and `bytes` of the response are views of the received frame.
    */
   request<Name extends PeerApiName>(
@@ -54,7 +50,7 @@ export interface PeerLogin {
   /** Resolves to undefined for a connection without TLS. */
   tlsFor(host: string): Promise<TlsClientSettings | undefined>
   /** Authenticates, and resolves to the lifetime of the session in ms, or 0 if it is unlimited. Undefined without SASL. */
-  readonly authenticate: ((ask: PeerSaslRequests) => Promise<number>) | undefined
+  readonly authenticate: ((send: PeerSaslRequests) => Promise<number>) | undefined
 }
 
 export interface PeerSaslRequests {
@@ -94,13 +90,13 @@ interface Waiting {
 export class ReconnectingPeer implements Peer {
   readonly endpoint: Endpoint
   readonly #options: PeerOptions
-  /** In the order sent, which is also the order of the answers. */
+  /** In the order sent, which is also the order of the responses. */
   #waiting: Waiting[] = []
-  #connection: PeerConnection | undefined
+  #connection: FramedConnection | undefined
   /** When the authenticated session should be replaced. */
   #freshUntilMs = Number.POSITIVE_INFINITY
-  /** Receives the answer to the login request in flight. */
-  #loginAnswer: ((frame: Buffer) => void) | undefined
+  /** Receives the response to the login request in flight. */
+  #loginResponse: ((frame: Buffer) => void) | undefined
   #connecting = false
   #closed = false
   /** True while the other node does not accept this one as a node of its cluster. */
@@ -130,14 +126,14 @@ export class ReconnectingPeer implements Peer {
     const { clusterId, nodeId } = this.#options
     const message = encodeControlRequest(request, clusterId, nodeId)
     const response = await this.request('OttlaControl', 0, { message }, timeoutMs)
-    const answer = this.#decoded(() => decodeControlResponse(response.message))
-    const isRefused = answer.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+    const reply = this.#decoded(() => decodeControlResponse(response.message))
+    const isRefused = reply.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
     if (isRefused && !this.#isRefused) {
-      const fields = { ...this.endpoint, reason: answer.errorMessage }
+      const fields = { ...this.endpoint, reason: reply.errorMessage }
       this.#options.logger.warn(fields, 'another node rejects the connections of this one')
     }
     this.#isRefused = isRefused
-    return answer
+    return reply
   }
 
   close(): void {
@@ -196,7 +192,7 @@ export class ReconnectingPeer implements Peer {
       socket.destroy()
       return
     }
-    const connection = new PeerConnection(socket, maxFrameBytes, {
+    const connection = new FramedConnection(socket, maxFrameBytes, {
       arrived: (frame) => this.#arrived(frame),
       ended: (reason) => {
         if (attempt === this.#attempt) this.#drop(this.#error('ECONNRESET', reason))
@@ -206,8 +202,8 @@ export class ReconnectingPeer implements Peer {
     this.#freshUntilMs = Number.POSITIVE_INFINITY
     if (login?.authenticate !== undefined) {
       const sessionMs = await login.authenticate({
-        handshake: (mechanism) => this.#askForLogin('SaslHandshake', 1, { mechanism }),
-        authenticate: (authBytes) => this.#askForLogin('SaslAuthenticate', 2, { authBytes }),
+        handshake: (mechanism) => this.#sendLogin('SaslHandshake', 1, { mechanism }),
+        authenticate: (authBytes) => this.#sendLogin('SaslAuthenticate', 2, { authBytes }),
       })
       if (attempt !== this.#attempt) return
       if (sessionMs > 0) {
@@ -219,32 +215,32 @@ export class ReconnectingPeer implements Peer {
   }
 
   /** Has no deadline of its own: those of the requests that wait for the login apply. */
-  async #askForLogin<Name extends PeerApiName>(
+  async #sendLogin<Name extends PeerApiName>(
     name: Name,
     apiVersion: number,
     request: RequestDrafts[Name],
   ): Promise<Responses[Name]> {
-    const answer = new Promise<Buffer>((resolve) => {
-      this.#loginAnswer = resolve
+    const response = new Promise<Buffer>((resolve) => {
+      this.#loginResponse = resolve
     })
     this.#connection?.send(this.#frame(name, apiVersion, request, this.#nextCorrelationId()))
-    return decode(name, apiVersion, await answer)
+    return decode(name, apiVersion, await response)
   }
 
   #forgetConnection(): void {
     this.#attempt++
     this.#connecting = false
-    this.#loginAnswer = undefined
+    this.#loginResponse = undefined
     this.#connection?.destroy()
     this.#connection = undefined
     this.#freshUntilMs = Number.POSITIVE_INFINITY
   }
 
   #arrived(frame: Buffer): void {
-    const loginAnswer = this.#loginAnswer
-    if (loginAnswer !== undefined) {
-      this.#loginAnswer = undefined
-      loginAnswer(frame)
+    const loginResponse = this.#loginResponse
+    if (loginResponse !== undefined) {
+      this.#loginResponse = undefined
+      loginResponse(frame)
       return
     }
     const next = this.#waiting[0]

@@ -1,6 +1,7 @@
+import type { Endpoint } from '../../base/host-port.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock, Logger, Network } from '../../env/env.ts'
-import { type Endpoint, type Peer, type PeerLogin, ReconnectingPeer } from './peer.ts'
+import { type Peer, type PeerLogin, ReconnectingPeer } from './peer.ts'
 
 export interface PeersOptions {
   readonly clock: Clock
@@ -13,7 +14,7 @@ export interface PeersOptions {
 }
 
 /** Answers with metadata of the quorum have up to 8 MiB. */
-const LARGEST_CONTROL_BYTES = 16 * 1024 * 1024
+const MAX_CONTROL_BYTES = 16 * 1024 * 1024
 
 /** Creates peers, and closes all of them when the broker stops. */
 export class Peers {
@@ -37,7 +38,7 @@ export class Peers {
       endpoint,
       login,
       maxInFlight: config.get('ottla.peer.max.in.flight.requests'),
-      maxFrameBytes: largestAnswerBytes(config),
+      maxFrameBytes: largestResponseBytes(config),
       closed: (closed) => this.#open.delete(closed),
     })
     this.#open.add(peer)
@@ -51,8 +52,8 @@ export class Peers {
   }
 }
 
-/** The limit of requests does not apply to answers: they contain as much as this node has asked for, or one batch. */
-function largestAnswerBytes(config: BrokerConfig): number {
+/** The limit of requests does not apply to responses: they contain as much as this node has asked for, or one batch. */
+function largestResponseBytes(config: BrokerConfig): number {
   const fetchedBytes = config.get('replica.fetch.response.max.bytes')
-  return config.get('socket.request.max.bytes') + Math.max(fetchedBytes, LARGEST_CONTROL_BYTES)
+  return config.get('socket.request.max.bytes') + Math.max(fetchedBytes, MAX_CONTROL_BYTES)
 }

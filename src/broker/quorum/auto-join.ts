@@ -1,6 +1,6 @@
 import { KafkaError } from '#protocol'
 import { type Clock, type Logger, NetworkError, type Timer } from '../../env/env.ts'
-import type { RaftJournal } from './raft-driver.ts'
+import type { RaftDriver } from './raft-driver.ts'
 
 /** Short, because a failure of another node may leave the quorum without a leader until this node votes. */
 const PAUSE_MS = 200
@@ -9,21 +9,21 @@ const PAUSE_MS = 200
  * Requests a vote for a controller that has none, until it has one (KIP-1186). After that it never asks again until the next
  * start, since a vote is only removed deliberately.
  */
-export class VoteSeeker {
+export class AutoJoin {
   readonly #clock: Clock
   readonly #logger: Logger
-  readonly #journal: Pick<RaftJournal, 'askForVote'>
+  readonly #metadataLog: Pick<RaftDriver, 'requestVote'>
   #timer: Timer | undefined
   #stopped = false
 
-  constructor(clock: Clock, logger: Logger, journal: Pick<RaftJournal, 'askForVote'>) {
+  constructor(clock: Clock, logger: Logger, metadataLog: Pick<RaftDriver, 'requestVote'>) {
     this.#clock = clock
     this.#logger = logger
-    this.#journal = journal
+    this.#metadataLog = metadataLog
   }
 
   start(): void {
-    void this.#ask()
+    void this.#send()
   }
 
   stop(): void {
@@ -31,15 +31,15 @@ export class VoteSeeker {
     this.#timer?.cancel()
   }
 
-  async #ask(): Promise<void> {
+  async #send(): Promise<void> {
     try {
-      const outcome = await this.#journal.askForVote()
+      const outcome = await this.#metadataLog.requestVote()
       if (outcome === 'given') this.#logger.info({}, 'this controller is now a voter')
       if (outcome !== 'nobody to ask') return
     } catch (error) {
       if (!(error instanceof KafkaError) && !(error instanceof NetworkError)) throw error
       this.#logger.debug({ reason: error.message }, 'not a voter yet')
     }
-    if (!this.#stopped) this.#timer = this.#clock.after(PAUSE_MS, () => void this.#ask())
+    if (!this.#stopped) this.#timer = this.#clock.after(PAUSE_MS, () => void this.#send())
   }
 }

@@ -1,7 +1,7 @@
 import { ErrorCode, KafkaError, type MetadataRecord } from '#protocol'
 
 /** The cluster's metadata log as seen by its readers and its only writer: batches of records in an agreed order. */
-export interface MetadataJournal {
+export interface MetadataLog {
   /** -1 while there is no leader. This node counts as leader once a record of its own epoch is committed. */
   readonly leaderId: number
   /** Address of the leader for other nodes; undefined while there is no leader. */
@@ -17,13 +17,13 @@ export interface MetadataJournal {
    * Passes the snapshot and the log to the listener, and after that every batch as it is committed. Resolves when the
    * listener has received everything committed before the call and this node knows the leader.
    */
-  start(listener: JournalListener): Promise<void>
+  start(listener: MetadataListener): Promise<void>
   /**
    * Appends the records as one atomic batch, synchronously and in the order of the calls. Throws NOT_CONTROLLER if another
    * node leads. If an append fails, all later ones fail, too. `encoded` are the same records as bytes, if the caller has encoded
    * them before: thousands take tenths of a second.
    */
-  append(records: readonly MetadataRecord[], encoded?: readonly Buffer[]): JournalAppend
+  append(records: readonly MetadataRecord[], encoded?: readonly Buffer[]): MetadataAppend
   /**
    * Resolves when the other nodes have applied everything committed so far. It does not wait for nodes out of contact, waits
    * at most half a second for slow ones, and resolves at once if another node leads.
@@ -38,7 +38,7 @@ export interface MetadataJournal {
   stop(): Promise<boolean>
 }
 
-export interface JournalAppend {
+export interface MetadataAppend {
   readonly baseOffset: number
   /**
    * Resolves once the batch is committed and the listener has received it. Rejects if this node can no longer tell
@@ -52,7 +52,7 @@ export function notController(): KafkaError {
 }
 
 /** The owner of the state that the records describe: `MetadataStore`. Called synchronously, in the order of the log. */
-export interface JournalListener {
+export interface MetadataListener {
   /** Replaces the whole state with a snapshot of the log up to `endOffset` (exclusive). */
   load(records: Iterable<MetadataRecord>, endOffset: number): void
   committed(records: readonly MetadataRecord[], baseOffset: number): void

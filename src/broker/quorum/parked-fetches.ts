@@ -6,12 +6,12 @@ export interface ParkedFetch {
   /** High watermark known to the replica. */
   readonly highWatermark: number
   readonly maxWaitMs: number
-  readonly answer: () => void
+  readonly respond: () => void
   /** Called when this node stops leading. */
   readonly refuse: () => void
 }
 
-/** Each replica waits for one answer at a time. Beyond this limit the oldest fetch is answered. */
+/** Each replica waits for one response at a time. Beyond this limit the oldest fetch is answered. */
 const MAX_PARKED = 1_000
 
 export class ParkedFetches {
@@ -23,19 +23,19 @@ export class ParkedFetches {
   }
 
   add(fetch: ParkedFetch): void {
-    const timer = this.#clock.after(fetch.maxWaitMs, () => this.#end(fetch, fetch.answer))
+    const timer = this.#clock.after(fetch.maxWaitMs, () => this.#end(fetch, fetch.respond))
     this.#parked.set(fetch, timer)
     if (this.#parked.size <= MAX_PARKED) return
     for (const oldest of this.#parked.keys()) {
-      this.#end(oldest, oldest.answer)
+      this.#end(oldest, oldest.respond)
       break
     }
   }
 
-  answerNews(endOffset: number, highWatermark: number): void {
+  responseNews(endOffset: number, highWatermark: number): void {
     for (const fetch of [...this.#parked.keys()]) {
       if (endOffset > fetch.offset || highWatermark > fetch.highWatermark) {
-        this.#end(fetch, fetch.answer)
+        this.#end(fetch, fetch.respond)
       }
     }
   }

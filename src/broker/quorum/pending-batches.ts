@@ -1,5 +1,5 @@
 import type { KafkaError, MetadataRecord } from '#protocol'
-import type { JournalListener } from './metadata-log.ts'
+import type { MetadataListener } from './metadata-log.ts'
 
 /** A batch of the log that is not known to be committed. */
 export interface PendingBatch {
@@ -34,7 +34,7 @@ export class PendingBatches {
   }
 
   /** Applies the batches that are committed, and returns their size in bytes. */
-  apply(highWatermark: number, listener: JournalListener): number {
+  apply(highWatermark: number, listener: MetadataListener): number {
     let sizeBytes = 0
     for (const next of this.#batches) {
       if (next.endOffset > highWatermark) break

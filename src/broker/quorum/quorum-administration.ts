@@ -2,7 +2,7 @@ import { type ControlRequest, type ControlResponseBody, ErrorCode, KafkaError } 
 import type { Clock } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import type { LeaderState, ReplicaProgress } from './leader-state.ts'
-import type { RaftJournal } from './raft-driver.ts'
+import type { RaftDriver } from './raft-driver.ts'
 import { voterFromWire } from './raft-wire.ts'
 import { fits, type NodeEndpoint, type ReplicaKey, type Voter } from './voter-set.ts'
 
@@ -32,16 +32,16 @@ const JOIN_TIMEOUT_MS = 10_000
  * throw, or reject with, NOT_LEADER_OR_FOLLOWER.
  */
 export class QuorumAdministration {
-  readonly #journal: RaftJournal
+  readonly #metadataLog: RaftDriver
   readonly #clock: Clock
 
-  constructor(journal: RaftJournal, clock: Clock) {
-    this.#journal = journal
+  constructor(metadataLog: RaftDriver, clock: Clock) {
+    this.#metadataLog = metadataLog
     this.#clock = clock
   }
 
   describe(): QuorumDescription {
-    const { raft } = this.#journal
+    const { raft } = this.#metadataLog
     const leader = raft.leaderState
     if (leader === undefined) throw notLeader()
     const nowMs = this.#clock.monotonicMs()
@@ -64,16 +64,16 @@ export class QuorumAdministration {
 
   /** The controllers as far as this node knows. Available on every replica of the metadata log. */
   get controllers(): { leaderId: number; endpoints: QuorumDescription['endpoints'] } {
-    const { raft } = this.#journal
+    const { raft } = this.#metadataLog
     return {
-      leaderId: this.#journal.leaderId,
+      leaderId: this.#metadataLog.leaderId,
       endpoints: raft.voters.voters.map(({ id, endpoint }) => ({ nodeId: id, endpoint })),
     }
   }
 
   /** How far this node has followed the quorum, in Kafka's words. Available on every replica of the metadata log. */
   get progress() {
-    const { raft, endOffset } = this.#journal
+    const { raft, endOffset } = this.#metadataLog
     const isObserver = raft.role === 'follower' && !raft.isVoter
     return {
       state: isObserver ? 'observer' : raft.role,
@@ -89,24 +89,24 @@ export class QuorumAdministration {
    * with an empty log could keep the others from committing.
    */
   async addVoter(voter: Voter, timeoutMs: number): Promise<void> {
-    const { raft } = this.#journal
+    const { raft } = this.#metadataLog
     const leader = raft.leaderState
     if (leader === undefined) throw notLeader()
     if (raft.voters.byId(voter.id) !== undefined) {
       throw new KafkaError(ErrorCode.DUPLICATE_VOTER, `node ${voter.id} has a vote already`)
     }
     this.#requireFollower(leader, voter)
-    const found = await this.#journal.nodeAt(voter.endpoint)
+    const found = await this.#metadataLog.nodeAt(voter.endpoint)
     if (found?.id !== voter.id || found.directoryId !== voter.directoryId) {
       const { host, port } = voter.endpoint
       throw new KafkaError(ErrorCode.INVALID_REQUEST, `node ${voter.id} is not at ${host}:${port}`)
     }
-    await this.#within(timeoutMs, this.#journal.changeVoters(raft.voters.with(voter)))
+    await this.#within(timeoutMs, this.#metadataLog.changeVoters(raft.voters.with(voter)))
   }
 
   #requireFollower(leader: LeaderState, voter: Voter): void {
     const { heardAtMs = -1, caughtUpAtMs = -1 } = leader.progressOf(voter) ?? {}
-    const isSilent = this.#clock.monotonicMs() - heardAtMs >= this.#journal.raft.patienceMs
+    const isSilent = this.#clock.monotonicMs() - heardAtMs >= this.#metadataLog.raft.timeoutMs
     if (!isSilent && caughtUpAtMs !== -1) return
     const reason = `node ${voter.id} with directory ${voter.directoryId} does not follow, or lags`
     throw new KafkaError(ErrorCode.REQUEST_TIMED_OUT, reason)
@@ -124,12 +124,12 @@ export class QuorumAdministration {
    * disk counts as lost if its address does not answer with it any more.
    */
   async #join(voter: Voter): Promise<void> {
-    const { raft } = this.#journal
+    const { raft } = this.#metadataLog
     const leader = raft.leaderState
     const before = raft.voters.byId(voter.id)
     if (leader !== undefined && before !== undefined && !fits(before, voter)) {
       this.#requireFollower(leader, voter)
-      const found = await this.#journal.nodeAt(before.endpoint)
+      const found = await this.#metadataLog.nodeAt(before.endpoint)
       const isThere = found !== undefined && fits(found, before)
       if (!isThere) await this.removeVoter(before, JOIN_TIMEOUT_MS)
     }
@@ -138,7 +138,7 @@ export class QuorumAdministration {
 
   /** Resolves when the change is committed. The leader can be removed, too, and steps down after that. */
   async removeVoter(key: ReplicaKey, timeoutMs: number): Promise<void> {
-    const { raft } = this.#journal
+    const { raft } = this.#metadataLog
     if (raft.leaderState === undefined) throw notLeader()
     if (!raft.voters.has(key)) {
       const reason = `node ${key.id} with directory ${key.directoryId} has no vote`
@@ -147,11 +147,11 @@ export class QuorumAdministration {
     if (raft.voters.size === 1) {
       throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the last voter cannot be removed')
     }
-    await this.#within(timeoutMs, this.#journal.changeVoters(raft.voters.without(key)))
+    await this.#within(timeoutMs, this.#metadataLog.changeVoters(raft.voters.without(key)))
   }
 
   #self(): QuorumReplica {
-    const { raft } = this.#journal
+    const { raft } = this.#metadataLog
     const nowMs = this.#clock.now()
     const times = { lastFetchMs: nowMs, lastCaughtUpMs: nowMs }
     return { ...raft.self, logEndOffset: raft.log.endOffset, ...times }

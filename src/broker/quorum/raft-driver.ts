@@ -20,9 +20,9 @@ import type { Peers } from '../peer/peers.ts'
 import { AppliedWaits } from './applied-waits.ts'
 import { controlBatch, votersOf } from './control-records.ts'
 import {
-  type JournalAppend,
-  type JournalListener,
-  type MetadataJournal,
+  type MetadataAppend,
+  type MetadataListener,
+  type MetadataLog,
   notController,
 } from './metadata-log.ts'
 import { MetadataLogError } from './metadata-log-error.ts'
@@ -48,10 +48,10 @@ import { metadataBatch, metadataBatches } from './record-batches.ts'
 import type { SnapshotContent, SnapshotId } from './snapshot-files.ts'
 import { SnapshotSchedule } from './snapshot-schedule.ts'
 import { fetchSnapshot, serveSnapshot } from './snapshot-transfer.ts'
-import { isNoAnswer, type OnWaiting, type QuorumAnswer, StartWatch } from './start-watch.ts'
+import { isNoResponse, type OnWaiting, type QuorumResponse, StartWatch } from './start-watch.ts'
 import { type NodeEndpoint, type ReplicaKey, VoterHistory, type VoterSet } from './voter-set.ts'
 
-export interface RaftJournalOptions {
+export interface RaftDriverOptions {
   readonly env: Env
   readonly config: BrokerConfig
   /** The log directory that contains the metadata log, `__cluster_metadata-0`. */
@@ -71,8 +71,8 @@ export interface RaftJournalOptions {
   readonly onWaiting?: OnWaiting | undefined
 }
 
-interface Asked {
-  readonly answer: (response: ControlResponseBody) => void
+interface Requested {
+  readonly respond: (response: ControlResponseBody) => void
   readonly limits: FetchLimits
 }
 
@@ -91,8 +91,8 @@ const BEGUN_ANEW =
  * The metadata log as one replica of a quorum, which may have a single voter. It drives `Raft` and carries out its actions
  * one after another, so that nothing leaves this node before the state it depends on is on disk.
  */
-export class RaftJournal implements MetadataJournal {
-  readonly #options: RaftJournalOptions
+export class RaftDriver implements MetadataLog {
+  readonly #options: RaftDriverOptions
   readonly #storage: MetadataStorage
   readonly #snapshots: SnapshotSchedule
   readonly #transport: RaftTransport
@@ -100,11 +100,11 @@ export class RaftJournal implements MetadataJournal {
   readonly #parked: ParkedFetches
   readonly #appliedWaits: AppliedWaits
   /** Requests of other nodes that are not answered yet, by token. */
-  readonly #asked = new Map<number, Asked>()
+  readonly #requested = new Map<number, Requested>()
   readonly #underWay = new Set<Promise<void>>()
   #lastToken = 0
   #raft: Raft | undefined
-  #listener: JournalListener | undefined
+  #listener: MetadataListener | undefined
   #announcedLeaderId = -1
   /** Origin of the last foreign log that was reported. */
   #reportedOrigin: string | undefined
@@ -116,7 +116,7 @@ export class RaftJournal implements MetadataJournal {
   #stopped = false
   #stopping: Promise<boolean> | undefined
 
-  constructor(options: RaftJournalOptions) {
+  constructor(options: RaftDriverOptions) {
     const { env, config, directory, clusterId, wasClean } = options
     this.#options = options
     this.#storage = new MetadataStorage({
@@ -168,12 +168,12 @@ export class RaftJournal implements MetadataJournal {
     return this.#raft
   }
 
-  get #reader(): JournalListener {
+  get #reader(): MetadataListener {
     assert(this.#listener !== undefined, 'the journal is started before it is used')
     return this.#listener
   }
 
-  async start(listener: JournalListener): Promise<void> {
+  async start(listener: MetadataListener): Promise<void> {
     assert(this.#listener === undefined, 'a journal is started once')
     this.#listener = listener
     const { env, nodeId, directoryId, config } = this.#options
@@ -214,7 +214,7 @@ export class RaftJournal implements MetadataJournal {
       logger: env.logger,
       raft: this.raft,
       bootstrap,
-      ask: (place) => this.#quorumStateAt(place),
+      send: (place) => this.#quorumStateAt(place),
       onWaiting: this.#options.onWaiting,
     })
     try {
@@ -233,7 +233,7 @@ export class RaftJournal implements MetadataJournal {
     if (!this.raft.isActive) throw notController()
   }
 
-  append(records: readonly MetadataRecord[], encoded?: readonly Buffer[]): JournalAppend {
+  append(records: readonly MetadataRecord[], encoded?: readonly Buffer[]): MetadataAppend {
     assert(records.length > 0, 'a batch of metadata has records')
     const { raft } = this
     if (this.#failure !== undefined) throw this.#failure
@@ -286,7 +286,7 @@ export class RaftJournal implements MetadataJournal {
     const raft = this.#started()
     const token = ++this.#lastToken
     return new Promise((resolve) => {
-      this.#asked.set(token, { answer: resolve, limits: known.limits })
+      this.#requested.set(token, { respond: resolve, limits: known.limits })
       this.#run(raft.request(known.request, token, this.#nowMs))
     })
   }
@@ -295,12 +295,12 @@ export class RaftJournal implements MetadataJournal {
    * Asks the leader for a vote for this node (KIP-1186). Rejects with `NetworkError`, or with `KafkaError` if
    * the leader refuses.
    */
-  async askForVote(): Promise<'given' | 'voted already' | 'nobody to ask'> {
+  async requestVote(): Promise<'given' | 'voted already' | 'nobody to ask'> {
     const { self, endpoint, isVoter, leader } = this.#started()
     if (isVoter) return 'voted already'
     if (endpoint === undefined || leader.endpoint === undefined) return 'nobody to ask'
     const joinQuorum = { voter: { key: keyToWire(self), endpoint } }
-    await this.#ask(leader.endpoint, { joinQuorum })
+    await this.#request(leader.endpoint, { joinQuorum })
     return 'given'
   }
 
@@ -309,19 +309,19 @@ export class RaftJournal implements MetadataJournal {
     try {
       return keyFromWire((await this.#quorumStateAt(endpoint)).replica)
     } catch (error) {
-      if (isNoAnswer(error)) return undefined
+      if (isNoResponse(error)) return undefined
       throw error
     }
   }
 
-  async #quorumStateAt(endpoint: NodeEndpoint): Promise<QuorumAnswer> {
-    return (await this.#ask(endpoint, { quorumState: {} })).quorumState ?? {}
+  async #quorumStateAt(endpoint: NodeEndpoint): Promise<QuorumResponse> {
+    return (await this.#request(endpoint, { quorumState: {} })).quorumState ?? {}
   }
 
-  async #ask(endpoint: NodeEndpoint, request: ControlRequestBody): Promise<ControlResponse> {
-    const answer = await this.#transport.send(endpoint, 'urgent', request, this.#requestTimeoutMs)
-    requireAccepted(answer)
-    return answer
+  async #request(endpoint: NodeEndpoint, request: ControlRequestBody): Promise<ControlResponse> {
+    const response = await this.#transport.send(endpoint, 'urgent', request, this.#requestTimeoutMs)
+    requireAccepted(response)
+    return response
   }
 
   get #requestTimeoutMs(): number {
@@ -369,7 +369,7 @@ export class RaftJournal implements MetadataJournal {
     this.#pending.rejectAll(notController())
     this.#ready?.reject(notController())
     await this.#urgentRequestsEnded()
-    for (const token of this.#asked.keys()) this.#refuse(token)
+    for (const token of this.#requested.keys()) this.#refuse(token)
     this.#parked.close()
     this.#appliedWaits.close()
     this.#transport.close()
@@ -426,7 +426,7 @@ export class RaftJournal implements MetadataJournal {
         this.#send(action.to, action.request)
         return undefined
       case 'respond':
-        this.#answer(action.token, responseToWire(action.response))
+        this.#respond(action.token, responseToWire(action.response))
         return undefined
       case 'serve':
         this.#park(action)
@@ -510,27 +510,27 @@ export class RaftJournal implements MetadataJournal {
     })
   }
 
-  #answer(token: number, response: ControlResponseBody): void {
+  #respond(token: number, response: ControlResponseBody): void {
     // Followers tell it, too: their epoch may be one that the controllers of the true log have not reached.
     if (response.quorumFetch) response.quorumFetch.logOrigin = this.#storage.origin.id ?? null
-    this.#asked.get(token)?.answer(response)
-    this.#asked.delete(token)
+    this.#requested.get(token)?.respond(response)
+    this.#requested.delete(token)
   }
 
   #refuse(token: number): void {
     const refusal = this.raft.emptyFetch(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-    this.#answer(token, responseToWire(refusal))
+    this.#respond(token, responseToWire(refusal))
   }
 
   #park({ token, request }: Extract<RaftAction, { type: 'serve' }>): void {
-    const asked = this.#asked.get(token)
-    if (asked === undefined) return
-    const { maxBytes, maxWaitMs } = asked.limits
+    const requested = this.#requested.get(token)
+    if (requested === undefined) return
+    const { maxBytes, maxWaitMs } = requested.limits
     this.#parked.add({
       offset: request.offset,
       highWatermark: request.highWatermark,
       maxWaitMs: Math.min(maxWaitMs, FETCH_WAIT_MS),
-      answer: () => void this.#serve(token, request.offset, Math.min(maxBytes, MAX_FETCH_BYTES)),
+      respond: () => void this.#serve(token, request.offset, Math.min(maxBytes, MAX_FETCH_BYTES)),
       refuse: () => this.#refuse(token),
     })
   }
@@ -543,10 +543,10 @@ export class RaftJournal implements MetadataJournal {
       const isThere = offset >= log.logStartOffset && offset < log.writtenOffset
       const slice = isThere ? await log.read(offset, maxBytes, log.writtenOffset, true) : undefined
       if (raft.epoch !== head.leader.epoch) this.#refuse(token)
-      else this.#answer(token, responseToWire(head, Buffer.concat(slice?.chunks ?? [])))
+      else this.#respond(token, responseToWire(head, Buffer.concat(slice?.chunks ?? [])))
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
-      this.#answer(token, responseToWire(raft.emptyFetch(ErrorCode.KAFKA_STORAGE_ERROR)))
+      this.#respond(token, responseToWire(raft.emptyFetch(ErrorCode.KAFKA_STORAGE_ERROR)))
     }
   }
 
@@ -629,7 +629,7 @@ export class RaftJournal implements MetadataJournal {
         id,
         replica: raft.self,
         epoch: raft.epoch,
-        ask: (request) =>
+        send: (request) =>
           this.#transport.send(from.endpoint, 'fetch', request, this.#requestTimeoutMs),
         progressed: () => raft.snapshotProgressed(id, this.#nowMs),
       })
@@ -706,7 +706,7 @@ export class RaftJournal implements MetadataJournal {
       this.#ready = undefined
     }
     const { highWatermark } = raft.emptyFetch(ErrorCode.NONE)
-    this.#parked.answerNews(log.writtenOffset, highWatermark)
+    this.#parked.responseNews(log.writtenOffset, highWatermark)
     this.#appliedWaits.progressed()
     this.#snapshots.writeWhenDue(raft, this.#reader, (error) => this.#fail(error))
     this.#setTimer()

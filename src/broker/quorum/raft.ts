@@ -30,7 +30,7 @@ import {
 export interface RaftTimes {
   /** A candidate waits this long for votes, plus a random time of up to the same length. */
   readonly electionTimeoutMs: number
-  /** After this long without an answer from the leader, a voter asks for pre-votes. */
+  /** After this long without a response from the leader, a voter asks for pre-votes. */
   readonly fetchTimeoutMs: number
   readonly electionBackoffMaxMs: number
   /** Delay after a failed fetch. */
@@ -61,13 +61,13 @@ export type RaftRole =
 
 const NOBODY = -1
 /** Limit of the random delay before an election, which keeps the voters that miss a leader from standing all at once. */
-const LONGEST_PAUSE_BEFORE_STANDING_MS = 100
+const MAX_PAUSE_BEFORE_STANDING_MS = 100
 /**
  * Limit on how far the epoch of a message may be ahead. A real candidate is at most a few elections ahead, and a
- * single forged message must not use up the epochs. A node that was away for longer learns the epoch from the answers
+ * single forged message must not use up the epochs. A node that was away for longer learns the epoch from the responses
  * to its own requests.
  */
-const MOST_EPOCHS_AHEAD = 1_000
+const MAX_EPOCHS_AHEAD = 1_000
 
 /**
  * One replica of the metadata log, as a pure state machine (KIP-595, KIP-853, KIP-996): events in, actions out, with the
@@ -79,7 +79,7 @@ const MOST_EPOCHS_AHEAD = 1_000
  * | prospective | asks for pre-votes, epoch unchanged | with a majority -> candidate; otherwise -> follower or unattached |
  * | candidate | asks for votes in a new epoch | with a majority -> leader; after a timeout -> prospective |
  * | leader | appends, and commits what a majority has stored | after 1.5 fetch timeouts without a majority -> resigned |
- * | follower | fetches from the leader | after a fetch timeout without an answer -> prospective (observers: unattached) |
+ * | follower | fetches from the leader | after a fetch timeout without a response -> prospective (observers: unattached) |
  * | resigned | has led this epoch and must not do so again | after an election timeout -> prospective, in the next epoch |
  *
  * A node that learns of a higher epoch becomes unattached in it, whatever its role; only fetch requests are not trusted in
@@ -169,7 +169,7 @@ export class Raft {
   }
 
   /** A replica that is silent for longer counts as gone. */
-  get patienceMs(): number {
+  get timeoutMs(): number {
     return this.#times().fetchTimeoutMs
   }
 
@@ -236,7 +236,7 @@ export class Raft {
     }
     if (this.#role === 'unattached') {
       // No leader is known, and there is no need to wait for one: if there is one, the others refuse the pre-votes.
-      const pauseMs = this.#random.below(LONGEST_PAUSE_BEFORE_STANDING_MS)
+      const pauseMs = this.#random.below(MAX_PAUSE_BEFORE_STANDING_MS)
       this.#deadlineMs = this.isVoter ? nowMs + pauseMs : Number.POSITIVE_INFINITY
     }
     return this.#take()
@@ -266,24 +266,24 @@ export class Raft {
   }
 
   request(request: RaftRequest, token: number, nowMs: number): RaftAction[] {
-    const response = this.#stopped ? undefined : this.#answer(request, token, nowMs)
+    const response = this.#stopped ? undefined : this.#respond(request, token, nowMs)
     if (response !== undefined) this.#actions.push({ type: 'respond', token, response })
     return this.#take()
   }
 
   /** Returns undefined if the driver has to answer, with records from the log. */
-  #answer(request: RaftRequest, token: number, nowMs: number): RaftResponse | undefined {
+  #respond(request: RaftRequest, token: number, nowMs: number): RaftResponse | undefined {
     // If this process was suspended, the request may have waited for it since the sender still followed this leader.
     if (this.#role === 'leader' && nowMs >= this.#resignAtMs(nowMs)) this.#resign(nowMs)
     switch (request.type) {
       case 'vote':
-        return this.#answerVote(request, nowMs)
+        return this.#handleVote(request, nowMs)
       case 'beginEpoch':
-        return this.#answerBegin(request, nowMs)
+        return this.#handleBeginEpoch(request, nowMs)
       case 'endEpoch':
-        return this.#answerEnd(request, nowMs)
+        return this.#handleEndEpoch(request, nowMs)
       case 'fetch':
-        return this.#answerFetch(request, token, nowMs)
+        return this.#handleFetch(request, token, nowMs)
     }
   }
 
@@ -320,7 +320,7 @@ export class Raft {
       // Observers lose touch, too: brokers must not register with the next process there before they know its log.
       if (isGone) this.#leaderHeardAtMs = undefined
       if (isGone && this.#role === 'follower' && this.isVoter) {
-        const pauseMs = this.#random.below(LONGEST_PAUSE_BEFORE_STANDING_MS)
+        const pauseMs = this.#random.below(MAX_PAUSE_BEFORE_STANDING_MS)
         this.#deadlineMs = Math.min(this.#deadlineMs, nowMs + pauseMs)
       }
     }
@@ -459,7 +459,7 @@ export class Raft {
     this.#deadlineMs = nowMs + this.#electionTimeoutMs()
     this.#nextSendMs = Number.POSITIVE_INFINITY
     if (this.#isWon(tally)) this.#win(tally, nowMs)
-    else this.#askForVotes(tally.isPreVote)
+    else this.#requestVotes(tally.isPreVote)
   }
 
   /**
@@ -498,7 +498,7 @@ export class Raft {
     this.#stand(new Tally(this.self.id, false), nowMs)
   }
 
-  #askForVotes(preVote: boolean): void {
+  #requestVotes(preVote: boolean): void {
     for (const voter of this.voters.others(this.self)) {
       this.#send(voter, {
         type: 'vote',
@@ -528,38 +528,38 @@ export class Raft {
   }
 
   /** Answers a request for a vote, even from a candidate that is not in this node's voter set. */
-  #answerVote(request: VoteRequest, nowMs: number): VoteResponse {
-    const answer = (error: ErrorCode, granted = false): VoteResponse => ({
+  #handleVote(request: VoteRequest, nowMs: number): VoteResponse {
+    const respond = (error: ErrorCode, granted = false): VoteResponse => ({
       type: 'vote',
       error,
       leader: this.leader,
       granted,
     })
-    if (!fits(request.voter, this.self)) return answer(ErrorCode.INVALID_VOTER_KEY)
-    if (request.epoch < this.#epoch) return answer(ErrorCode.FENCED_LEADER_EPOCH)
-    if (request.epoch > this.#epoch + MOST_EPOCHS_AHEAD) return answer(ErrorCode.INVALID_REQUEST)
+    if (!fits(request.voter, this.self)) return respond(ErrorCode.INVALID_VOTER_KEY)
+    if (request.epoch < this.#epoch) return respond(ErrorCode.FENCED_LEADER_EPOCH)
+    if (request.epoch > this.#epoch + MAX_EPOCHS_AHEAD) return respond(ErrorCode.INVALID_REQUEST)
     // The candidate may have become a voter in the meantime, but it must not replace a leader that is alive.
     const isStranger = !this.#mayVote(request.candidate)
-    if (isStranger && this.#hasLeader(nowMs)) return answer(ErrorCode.INCONSISTENT_VOTER_SET)
+    if (isStranger && this.#hasLeader(nowMs)) return respond(ErrorCode.INCONSISTENT_VOTER_SET)
     if (request.epoch > this.#epoch) this.#becomeUnattached(request.epoch, nowMs)
     const { lastEpoch, endOffset } = this.log
     const isUpToDate =
       request.lastEpoch > lastEpoch ||
       (request.lastEpoch === lastEpoch && request.endOffset >= endOffset)
-    if (request.preVote) return answer(ErrorCode.NONE, isUpToDate && !this.#hasLeader(nowMs))
+    if (request.preVote) return respond(ErrorCode.NONE, isUpToDate && !this.#hasLeader(nowMs))
     const { candidate } = request
     const voted = this.#voted
     if (voted !== undefined) {
       const same = voted.id === candidate.id && voted.directoryId === candidate.directoryId
-      return answer(ErrorCode.NONE, same)
+      return respond(ErrorCode.NONE, same)
     }
-    if (!isUpToDate || this.#leaderId !== NOBODY) return answer(ErrorCode.NONE)
+    if (!isUpToDate || this.#leaderId !== NOBODY) return respond(ErrorCode.NONE)
     this.#voted = candidate
     this.#persist()
     this.#enter('unattached')
     this.#deadlineMs = nowMs + this.#electionTimeoutMs()
     this.#nextSendMs = nowMs + this.#times().retryBackoffMs
-    return answer(ErrorCode.NONE, true)
+    return respond(ErrorCode.NONE, true)
   }
 
   #hasLeader(nowMs: number): boolean {
@@ -647,7 +647,7 @@ export class Raft {
   }
 
   /** Answers a fetch. A valid one acknowledges that everything below its offset is durable on the replica. */
-  #answerFetch(request: FetchRequest, token: number, nowMs: number): FetchResponse | undefined {
+  #handleFetch(request: FetchRequest, token: number, nowMs: number): FetchResponse | undefined {
     const { replica, epoch, offset, highWatermark } = request
     const leader = this.#leader
     // No reason to step down, since the sender may have made up the epoch. A real leader would announce itself.
@@ -740,7 +740,7 @@ export class Raft {
     if (place !== undefined) this.#follow(leaderId, place, nowMs)
   }
 
-  #answerBegin(request: BeginEpochRequest, nowMs: number): RaftResponse {
+  #handleBeginEpoch(request: BeginEpochRequest, nowMs: number): RaftResponse {
     const error = this.#epochError(request)
     if (error === ErrorCode.NONE) {
       const { epoch, leaderId, endpoint } = request
@@ -751,7 +751,7 @@ export class Raft {
     return { type: 'beginEpoch', error, leader: this.leader }
   }
 
-  #answerEnd(request: EndEpochRequest, nowMs: number): RaftResponse {
+  #handleEndEpoch(request: EndEpochRequest, nowMs: number): RaftResponse {
     const error = this.#epochError(request)
     if (error === ErrorCode.NONE) {
       const { epoch, leaderId, preferred } = request
@@ -772,7 +772,7 @@ export class Raft {
   #epochError(request: BeginEpochRequest | EndEpochRequest): ErrorCode {
     if (request.epoch < this.#epoch) return ErrorCode.FENCED_LEADER_EPOCH
     if (request.leaderId === this.self.id) return ErrorCode.INVALID_REQUEST
-    if (request.epoch > this.#epoch + MOST_EPOCHS_AHEAD) return ErrorCode.INVALID_REQUEST
+    if (request.epoch > this.#epoch + MAX_EPOCHS_AHEAD) return ErrorCode.INVALID_REQUEST
     const isStranger = !this.#mayVote({ id: request.leaderId, directoryId: '' })
     if (isStranger && this.#leaderId !== request.leaderId) return ErrorCode.INCONSISTENT_VOTER_SET
     if (request.type === 'beginEpoch' && !fits(request.voter, this.self)) {

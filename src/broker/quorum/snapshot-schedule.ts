@@ -2,7 +2,7 @@ import { KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Logger } from '../../env/env.ts'
 import { isPassing } from '../log/disk-errors.ts'
-import type { JournalListener } from './metadata-log.ts'
+import type { MetadataListener } from './metadata-log.ts'
 import type { MetadataStorage } from './metadata-storage.ts'
 import type { Raft } from './raft.ts'
 
@@ -22,7 +22,7 @@ export class SnapshotSchedule {
   }
 
   /** Starts a snapshot if one is due. `failed` is called if the metadata log cannot be used any more. */
-  writeWhenDue(raft: Raft, listener: JournalListener, failed: (error: unknown) => void): void {
+  writeWhenDue(raft: Raft, listener: MetadataListener, failed: (error: unknown) => void): void {
     const dueBytes = this.#config.get('metadata.log.max.record.bytes.between.snapshots')
     if (this.newBytes < dueBytes || this.#writing !== undefined) return
     this.newBytes = 0
@@ -38,7 +38,7 @@ export class SnapshotSchedule {
     await this.#writing
   }
 
-  async #write(raft: Raft, listener: JournalListener): Promise<void> {
+  async #write(raft: Raft, listener: MetadataListener): Promise<void> {
     const { records, endOffset } = listener.snapshot()
     // There are only control records since the last snapshot.
     if (endOffset <= (raft.log.snapshot?.endOffset ?? 0)) return

@@ -23,18 +23,18 @@ export interface SnapshotTransfer {
   readonly id: SnapshotId
   readonly replica: ReplicaKey
   readonly epoch: number
-  readonly ask: (request: ControlRequestBody) => Promise<ControlResponse>
+  readonly send: (request: ControlRequestBody) => Promise<ControlResponse>
   /** Called when a part has arrived, which shows that the leader is alive. */
   readonly progressed: () => void
 }
 
 /** Loads a snapshot from the leader, part by part. Rejects if that fails. */
 export async function fetchSnapshot(transfer: SnapshotTransfer): Promise<Buffer> {
-  const { id, replica, epoch, ask, progressed } = transfer
+  const { id, replica, epoch, send, progressed } = transfer
   const parts: Buffer[] = []
   let position = 0
   for (;;) {
-    const answer = await ask({
+    const response = await send({
       fetchSnapshot: {
         replica: keyToWire(replica),
         currentLeaderEpoch: epoch,
@@ -43,8 +43,8 @@ export async function fetchSnapshot(transfer: SnapshotTransfer): Promise<Buffer>
         maxBytes: PART_BYTES,
       },
     })
-    requireAccepted(answer)
-    const part = answer.fetchSnapshot
+    requireAccepted(response)
+    const part = response.fetchSnapshot
     if (part === null || part === undefined) throw new ProtocolError('no part of a snapshot')
     if (part.errorCode) throw new KafkaError(errorCodeOf(part.errorCode))
     const sizeBytes = natural(part.sizeBytes)

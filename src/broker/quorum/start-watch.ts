@@ -5,7 +5,7 @@ import type { Raft } from './raft.ts'
 import { keyFromWire, voterFromWire } from './raft-wire.ts'
 import { fits, type NodeEndpoint } from './voter-set.ts'
 
-export type QuorumAnswer = controlWire.control.QuorumStateResponse.$Properties
+export type QuorumResponse = controlWire.control.QuorumStateResponse.$Properties
 
 export interface StartWatchOptions {
   readonly clock: Clock
@@ -14,7 +14,7 @@ export interface StartWatchOptions {
   /** Further addresses at which this node looks for the quorum. */
   readonly bootstrap: readonly NodeEndpoint[]
   /** Rejects if no node of this cluster answers. */
-  readonly ask: (endpoint: NodeEndpoint) => Promise<QuorumAnswer>
+  readonly send: (endpoint: NodeEndpoint) => Promise<QuorumResponse>
   /** Called with every report. */
   readonly onWaiting?: OnWaiting | undefined
 }
@@ -81,12 +81,12 @@ export class StartWatch {
 
   /** Returns undefined if the controller could vote for this node, or be its leader. */
   async #obstacleAt(controller: string, place: Place): Promise<Obstacle | undefined> {
-    const { ask } = this.#options
+    const { send } = this.#options
     try {
-      const reason = this.#conflictWith(place, await ask(place.endpoint))
+      const reason = this.#conflictWith(place, await send(place.endpoint))
       return reason === undefined ? undefined : { controller, hasAnswered: true, reason }
     } catch (error) {
-      if (!isNoAnswer(error)) throw error
+      if (!isNoResponse(error)) throw error
       return { controller, hasAnswered: false, reason: `${error.message}${this.#hintFor(error)}` }
     }
   }
@@ -100,7 +100,7 @@ export class StartWatch {
     return isNew ? '; a new cluster begins once all its controllers have been reached' : ''
   }
 
-  #conflictWith({ id }: Place, { replica, voters = [] }: QuorumAnswer): string | undefined {
+  #conflictWith({ id }: Place, { replica, voters = [] }: QuorumResponse): string | undefined {
     const { raft } = this.#options
     const other = keyFromWire(replica)
     if (id !== undefined && id !== other.id) {
@@ -122,7 +122,7 @@ export class StartWatch {
 }
 
 /** Reports whether no node of this cluster has answered, or not in a way that this one understands. */
-export function isNoAnswer(error: unknown): error is Error {
+export function isNoResponse(error: unknown): error is Error {
   return (
     error instanceof NetworkError || error instanceof KafkaError || error instanceof ProtocolError
   )

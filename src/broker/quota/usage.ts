@@ -32,7 +32,7 @@ export class Usage {
     this.#clock = clock
   }
 
-  /** Sent in the answer, and applied to the connection after it. */
+  /** Sent in the response, and applied to the connection after it. */
   get throttleMs(): number {
     return this.#throttleMs
   }
@@ -56,7 +56,7 @@ export class Usage {
   }
 
   /**
-   * Returns false if the answer exceeds the quota: it must not be sent now, and is not counted. An answer larger than the whole window,
+   * Returns false if the response exceeds the quota: it must not be sent now, and is not counted. A response larger than the whole window,
    * such as a single large batch, passes if nothing else was sent; in Kafka its consumer waits forever.
    */
   fetched(bytes: number): boolean {
@@ -115,9 +115,9 @@ export class Usage {
   }
 
   #pause(ms: number): void {
-    this.#throttleMs = Math.max(this.#throttleMs, Math.min(ms, LONGEST_PAUSE_MS))
+    this.#throttleMs = Math.max(this.#throttleMs, Math.min(ms, MAX_PAUSE_MS))
   }
 }
 
-/** Maximum of the int32 field in the answer. */
-const LONGEST_PAUSE_MS = 2 ** 31 - 1
+/** Maximum of the int32 field in the response. */
+const MAX_PAUSE_MS = 2 ** 31 - 1

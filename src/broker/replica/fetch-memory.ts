@@ -7,7 +7,7 @@ const MUCH_BYTES = 64 * 1024 * 1024
 export class FetchMemory {
   readonly #limitBytes: number
   #usedBytes = 0
-  /** Memory of answers that clients have not received yet, as counted by the server. */
+  /** Memory of responses that clients have not received yet, as counted by the server. */
   unsentBytes = 0
 
   constructor(config: BrokerConfig) {
@@ -18,12 +18,12 @@ export class FetchMemory {
     return this.#usedBytes
   }
 
-  /** Clients that do not read their answers leave less for further ones. */
+  /** Clients that do not read their responses leave less for further ones. */
   get isFull(): boolean {
     return this.#usedBytes + this.unsentBytes >= this.#limitBytes
   }
 
-  /** Reports whether fetches and clients that do not read their answers hold much memory together. */
+  /** Reports whether fetches and clients that do not read their responses hold much memory together. */
   get isMuch(): boolean {
     return this.#usedBytes + this.unsentBytes >= MUCH_BYTES
   }

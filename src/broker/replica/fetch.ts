@@ -86,7 +86,7 @@ const MESSAGES_TURN_BYTES = 128 * 1024
 /** What each partition with records counts in addition: finding and reading a few takes as long as copying this much. */
 const BYTES_PER_READ = 4 * 1024
 
-/** From here on, an answer takes also small parts from files, so that a client that does not read it costs little memory. */
+/** From here on, a response takes also small parts from files, so that a client that does not read it costs little memory. */
 const MUCH_BYTES = 1024 * 1024
 
 /** Limit for one fetch while all of them together hold too much memory. */
@@ -239,10 +239,10 @@ export class Fetch {
 
   /** Releases what was read and will not be sent. */
   #discard(): void {
-    for (const answer of this.#fetched) {
-      bigBuffers.releaseAll(answer.records)
+    for (const response of this.#fetched) {
+      bigBuffers.releaseAll(response.records)
       // If its list of aborted transactions is still being read and fails, they must not be released again.
-      answer.records = NO_RECORDS
+      response.records = NO_RECORDS
     }
     this.#fetched = []
     this.#giveBackMemory()
@@ -406,7 +406,7 @@ export class Fetch {
     if (elsewhere !== HERE) {
       this.#urgent = true
       const preferredReadReplica = elsewhere
-      this.#fetched.push({ ...this.#answer(target, partition, undefined), preferredReadReplica })
+      this.#fetched.push({ ...this.#respond(target, partition, undefined), preferredReadReplica })
       return undefined
     }
     return this.#readRecords(target, partition)
@@ -434,7 +434,7 @@ export class Fetch {
     }
     if (epoch === target.lastFetchedEpoch && endOffset >= target.fetchOffset) return false
     this.#urgent = true
-    this.#fetched.push(this.#answer(target, partition, { epoch, endOffset }))
+    this.#fetched.push(this.#respond(target, partition, { epoch, endOffset }))
     return true
   }
 
@@ -595,13 +595,13 @@ export class Fetch {
     }
     this.#bytes += slice.sizeBytes
     target.readyBytes = slice.sizeBytes
-    const answer = this.#answer(target, partition, undefined)
-    answer.records = slice.chunks
-    this.#fetched.push(answer)
+    const response = this.#respond(target, partition, undefined)
+    response.records = slice.chunks
+    this.#fetched.push(response)
     if (!this.#options.readCommitted) return undefined
     const aborted = partition.log.abortedTransactions(target.fetchOffset, slice.nextOffset)
-    if (aborted instanceof Promise) return this.#completeAborted(answer, aborted)
-    if (aborted.length > 0) answer.abortedTransactions = aborted
+    if (aborted instanceof Promise) return this.#completeAborted(response, aborted)
+    if (aborted.length > 0) response.abortedTransactions = aborted
     return undefined
   }
 
@@ -610,15 +610,15 @@ export class Fetch {
    * aborted ones for committed.
    */
   async #completeAborted(
-    answer: PartitionFetched,
+    response: PartitionFetched,
     pending: Promise<readonly AbortedTransaction[]>,
   ): Promise<void> {
     try {
-      answer.abortedTransactions = await pending
+      response.abortedTransactions = await pending
     } catch (error) {
-      bigBuffers.releaseAll(answer.records)
-      answer.records = NO_RECORDS
-      answer.errorCode = readFailure(error)
+      bigBuffers.releaseAll(response.records)
+      response.records = NO_RECORDS
+      response.errorCode = readFailure(error)
       this.#urgent = true
     }
   }
@@ -630,7 +630,8 @@ export class Fetch {
     if (follower !== undefined && hasNewBound) this.#urgent = true
     // By the end, this broker may no longer be the leader from which a follower must learn the high watermark.
     const isForFollower = follower !== undefined && !onlyNews
-    if (hasNewBound || isForFollower) this.#fetched.push(this.#answer(target, partition, undefined))
+    if (hasNewBound || isForFollower)
+      this.#fetched.push(this.#respond(target, partition, undefined))
   }
 
   /**
@@ -644,11 +645,11 @@ export class Fetch {
     return this.#targets.map((target) =>
       fetched[next]?.target === target
         ? fetched[next++]!
-        : this.#answer(target, target.partition!, undefined),
+        : this.#respond(target, target.partition!, undefined),
     )
   }
 
-  #answer(
+  #respond(
     target: PartitionFetch,
     partition: Partition | undefined,
     divergingEpoch: EpochEndOffset | undefined,
@@ -680,8 +681,8 @@ export class Fetch {
 
   #report(target: PartitionFetch, errorCode: ErrorCode, logStartOffset = -1): void {
     this.#urgent = true
-    const answer = this.#answer(target, undefined, undefined)
-    this.#fetched.push({ ...answer, errorCode, logStartOffset })
+    const response = this.#respond(target, undefined, undefined)
+    this.#fetched.push({ ...response, errorCode, logStartOffset })
   }
 }
 

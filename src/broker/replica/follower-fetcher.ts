@@ -33,7 +33,7 @@ const INITIAL_EPOCH = 0
 const MAX_EPOCH = 2_147_483_647
 const FIRST_RETRY_MS = 20
 /** A log that takes longer to store its records, or to be truncated, does not delay the others. */
-const LONGEST_WAIT_MS = 500
+const MAX_WAIT_MS = 500
 /** After a partition has been added, others may follow. During this time fetches wait only briefly. */
 const GATHERING_MS = 500
 const BRIEF_WAIT_MS = 50
@@ -45,7 +45,7 @@ const BRIEF_WAIT_MS_PER_PARTITION = 0.05
  */
 const MAX_NAMED = 1_000
 /** Limit on a single wait, since the rate may be raised in the meantime. */
-const LONGEST_THROTTLE_MS = 1_000
+const MAX_THROTTLE_MS = 1_000
 
 /**
  * Copies partitions from one leader: it fetches, appends the batches unchanged, waits until they are durable, and fetches
@@ -157,7 +157,7 @@ export class FollowerFetcher {
         followed.resumeMs = Math.max(followed.resumeMs, nowMs + FIRST_RETRY_MS)
       }
       if (followed.lags) {
-        const waitMs = Math.min(throttle.waitMs(partition), LONGEST_THROTTLE_MS)
+        const waitMs = Math.min(throttle.waitMs(partition), MAX_THROTTLE_MS)
         if (waitMs > 0) followed.resumeMs = Math.max(followed.resumeMs, nowMs + waitMs)
       }
       if (followed.resumeMs <= nowMs) due.push(followed)
@@ -302,7 +302,7 @@ export class FollowerFetcher {
     for (const followed of this.#followed.values()) followed.told = undefined
   }
 
-  // The answer.
+  // The response.
 
   async #accept(response: FetchResponse): Promise<void> {
     const later: Promise<void>[] = []
@@ -322,7 +322,7 @@ export class FollowerFetcher {
     }
     releaseFrame(response)
     if (later.length === 0) return
-    await within(this.#options.clock, LONGEST_WAIT_MS, Promise.all(later), () => undefined)
+    await within(this.#options.clock, MAX_WAIT_MS, Promise.all(later), () => undefined)
   }
 
   #acceptPartition(

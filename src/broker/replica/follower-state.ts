@@ -42,7 +42,7 @@ export class FollowerState {
 
   /**
    * Reports whether the follower has followed this leader since `ms`. The last fetch alone does not prove it, because a
-   * broken network may have delayed it. But it was sent after the answer to the fetch before.
+   * broken network may have delayed it. But it was sent after the response to the fetch before.
    */
   hasFollowedSince(ms: number): boolean {
     return this.#fetchedBeforeMs >= ms

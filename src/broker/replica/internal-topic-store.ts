@@ -1,6 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { Clock } from '../../env/env.ts'
-import { Slice } from '../../env/time-budget.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
 import {
   baseOffsetOf,
   baseTimestampOf,
@@ -129,12 +129,12 @@ export class InternalTopicStore implements PartitionStore {
 
 /** Passes on records batch by batch, and yields in between. */
 class SlicedReader {
-  readonly #slice: Slice
+  readonly #slice: TimeBudget
   readonly #visit: VisitRecord
   readonly #visitMarker: VisitMarker
 
   constructor(clock: Clock, visit: VisitRecord, visitMarker: VisitMarker) {
-    this.#slice = new Slice(clock)
+    this.#slice = new TimeBudget(clock)
     this.#visit = visit
     this.#visitMarker = visitMarker
   }

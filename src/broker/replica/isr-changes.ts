@@ -20,9 +20,9 @@ interface Change {
 }
 
 const FIRST_RETRY_MS = 50
-const LONGEST_RETRY_MS = 1_000
+const MAX_RETRY_MS = 1_000
 /** Limit on the partitions in one request: the failure of a broker may affect all of them. */
-const MOST_PER_REQUEST = 2_000
+const MAX_PER_REQUEST = 2_000
 
 /**
  * Sends ISR changes to the controller, batched, with one request in flight. Unanswered changes are sent again while they are
@@ -53,20 +53,20 @@ export class IsrChanges {
   async #run(): Promise<void> {
     let retryMs = FIRST_RETRY_MS
     while (this.#waiting.length > 0) {
-      const changes = this.#waiting.splice(0, MOST_PER_REQUEST).filter(({ isWanted }) => isWanted())
+      const changes = this.#waiting.splice(0, MAX_PER_REQUEST).filter(({ isWanted }) => isWanted())
       if (changes.length === 0) continue
       const altered = await this.#send(changes)
       if (this.#stopped) return
       if (altered === undefined) {
         this.#waiting.unshift(...changes)
         await pause(this.#options.clock, retryMs)
-        retryMs = Math.min(2 * retryMs, LONGEST_RETRY_MS)
+        retryMs = Math.min(2 * retryMs, MAX_RETRY_MS)
         continue
       }
       retryMs = FIRST_RETRY_MS
       for (const [index, { answered }] of changes.entries()) {
-        const answer = altered[index]
-        if (answer !== undefined) answered(answer)
+        const response = altered[index]
+        if (response !== undefined) answered(response)
       }
     }
     this.#running = false

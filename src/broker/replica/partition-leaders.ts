@@ -5,7 +5,7 @@ import { NODE_CLIENT_ID, type Peer } from '../peer/peer.ts'
 import { AppendRequest } from './append-request.ts'
 import { LATEST } from './offset-lookup.ts'
 import { ACKS_ALL } from './partition.ts'
-import type { Replicas } from './replica-manager.ts'
+import type { ReplicaManager } from './replica-manager.ts'
 
 /** A connection to another broker. */
 export type OtherBroker = Pick<Peer, 'request'>
@@ -14,7 +14,7 @@ export interface PartitionLeadersOptions {
   readonly clock: Clock
   readonly brokerId: number
   readonly metadata: MetadataView
-  readonly replicas: Replicas
+  readonly replicas: ReplicaManager
   /** Returns a connection to another broker, reserved for these requests. They reject with `NetworkError`. */
   readonly peer: (brokerId: number) => OtherBroker
 }
@@ -84,11 +84,11 @@ export class PartitionLeaders {
       },
       2 * TIMEOUT_MS,
     )
-    const answer = responses[0]?.partitionResponses[0]
-    if (answer === undefined) {
+    const response = responses[0]?.partitionResponses[0]
+    if (response === undefined) {
       throw new NetworkError('EPROTO', 'unexpected response from the broker')
     }
-    return answer
+    return response
   }
 
   /** Returns the offset up to which the partition can be read, or undefined while its leader cannot be asked. */
@@ -102,7 +102,7 @@ export class PartitionLeaders {
     if (leaderId === -1) return undefined
     try {
       const partitions = [{ partitionIndex: index, currentLeaderEpoch: -1, timestamp: LATEST }]
-      const answer = await peer(leaderId).request(
+      const response = await peer(leaderId).request(
         'ListOffsets',
         LIST_OFFSETS_VERSION,
         {
@@ -112,7 +112,7 @@ export class PartitionLeaders {
         },
         TIMEOUT_MS,
       )
-      const endOffset = answer.topics[0]?.partitions[0]?.offset ?? -1
+      const endOffset = response.topics[0]?.partitions[0]?.offset ?? -1
       return endOffset === -1 ? undefined : endOffset
     } catch (error) {
       if (error instanceof NetworkError) return undefined
@@ -128,13 +128,13 @@ export class PartitionLeaders {
   }
 }
 
-function throwErrorOf(answer: {
+function throwErrorOf(response: {
   readonly errorCode: number
   readonly errorMessage: string | null
 }): void {
   // Another broker has the same error codes.
-  const errorCode = answer.errorCode as ErrorCode
+  const errorCode = response.errorCode as ErrorCode
   if (errorCode !== ErrorCode.NONE) {
-    throw new KafkaError(errorCode, answer.errorMessage ?? undefined)
+    throw new KafkaError(errorCode, response.errorMessage ?? undefined)
   }
 }

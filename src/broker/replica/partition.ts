@@ -28,7 +28,7 @@ export const ACKS_LEADER = 1
 export const ACKS_ALL = -1
 
 /** Who sends a request. A near consumer has named its rack, so a follower may serve it (KIP-392). */
-export type Asker = 'client' | 'near consumer' | 'follower'
+export type Requester = 'client' | 'near consumer' | 'follower'
 
 export interface PartitionOptions {
   readonly topic: string
@@ -244,15 +244,15 @@ export class Partition {
   }
 
   /** Returns the reason to refuse a request, or NONE. Leader epoch -1 is not checked (KIP-320). */
-  refusal(currentLeaderEpoch: number, asker: Asker = 'client'): ErrorCode {
+  refusal(currentLeaderEpoch: number, requester: Requester = 'client'): ErrorCode {
     if (currentLeaderEpoch !== -1 && currentLeaderEpoch !== this.leaderEpoch) {
       return currentLeaderEpoch < this.leaderEpoch
         ? ErrorCode.FENCED_LEADER_EPOCH
         : ErrorCode.UNKNOWN_LEADER_EPOCH
     }
     const mayServe = this.isLeader
-      ? asker === 'follower' || this.#isSureToLead()
-      : asker === 'near consumer' && this.isFollower
+      ? requester === 'follower' || this.#isSureToLead()
+      : requester === 'near consumer' && this.isFollower
     if (!mayServe) return ErrorCode.NOT_LEADER_OR_FOLLOWER
     if (this.log.failed !== undefined) return ErrorCode.KAFKA_STORAGE_ERROR
     return ErrorCode.NONE

@@ -8,7 +8,7 @@ import {
 } from '../../records/batch.ts'
 
 /** Limit on the batches remembered. */
-const MOST_BATCHES = 1_000
+const MAX_BATCHES = 1_000
 /** How long a batch is remembered. By then, everything its producer had sent after it has arrived. */
 const REMEMBERED_MS = 10_000
 
@@ -20,7 +20,7 @@ interface FirstBatch {
 }
 
 /** Remembers batches that were refused for now and will be retried, so that batches sent after them are refused, too. */
-export class SentAway {
+export class RejectedBatches {
   readonly #clock: Clock
   /** The earliest refused batch of each partition and producer, oldest first. */
   readonly #batches = new Map<string, FirstBatch>()
@@ -44,7 +44,7 @@ export class SentAway {
       sequence: baseSequenceOf(batch, 0),
       atMs: this.#clock.monotonicMs(),
     })
-    if (this.#batches.size > MOST_BATCHES) this.#forgetOldest()
+    if (this.#batches.size > MAX_BATCHES) this.#forgetOldest()
   }
 
   /** Returns why an earlier batch of the producer was refused that has yet to be retried; NONE if there is none. */

@@ -12,10 +12,10 @@ const SILENCE_MS = 500
  *
  * | in-sync replicas | meaning                                                                                  |
  * | ---------------- | ---------------------------------------------------------------------------------------- |
- * | `committed`      | confirmed by the metadata or by an answer of the controller                              |
+ * | `committed`      | confirmed by the metadata or by a response of the controller                              |
  * | `proposed`       | sent to the controller, one proposal at a time. The high watermark waits for the members of both sets |
  *
- * The controller may have applied a proposal whose answer was lost. So a proposal is withdrawn only if the answer says that
+ * The controller may have applied a proposal whose response was lost. So a proposal is withdrawn only if the response says that
  * it was not applied; after any other error it stands until the metadata settles it.
  */
 export class RemoteReplicas {
@@ -23,7 +23,7 @@ export class RemoteReplicas {
   #committed: readonly number[]
   /** Eligible leader replicas: replicas outside the ISR that the controller may still elect (KIP-966). */
   #elr: readonly number[]
-  /** False between an answer of the controller, which does not contain the ELR, and the metadata that follows it. */
+  /** False between a response of the controller, which does not contain the ELR, and the metadata that follows it. */
   isElrKnown = true
   #partitionEpoch: number
   /** True after an unclean election: this leader may lack committed records. */
@@ -65,7 +65,7 @@ export class RemoteReplicas {
     return this.#followers
   }
 
-  /** Applies metadata of the same leader epoch, which may be older than the controller's last answer. */
+  /** Applies metadata of the same leader epoch, which may be older than the controller's last response. */
   update(image: PartitionImage): void {
     if (image.partitionEpoch < this.#partitionEpoch) return
     // The controller's answer may have arrived first, but does not contain the ELR.

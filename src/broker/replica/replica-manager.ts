@@ -5,7 +5,7 @@ import { type Clock, type Disk, DiskError, type Logger, type Timer } from '../..
 import { pause } from '../../env/pause.ts'
 import { folderName } from '../log/file-names.ts'
 import type { FlushPolicy, Log } from '../log/log.ts'
-import type { Logs } from '../log/log-manager.ts'
+import type { LogManager } from '../log/log-manager.ts'
 import type { BrokerImage, ImageDelta, MetadataView, TopicImage } from '../metadata/image.ts'
 import { FetchMemory } from './fetch-memory.ts'
 import { FetchWakeups } from './fetch-wakeups.ts'
@@ -15,28 +15,28 @@ import { IsrChanges } from './isr-changes.ts'
 import type { ConnectToLeader } from './leader-endpoint.ts'
 import { Partition } from './partition.ts'
 import { readReplicaFor } from './read-replica.ts'
-import { SentAway } from './rejected-batches.ts'
+import { RejectedBatches } from './rejected-batches.ts'
 import type { FollowerIdentity, PartitionAlterations, Replication } from './replication.ts'
 import { ReplicationThrottle } from './replication-throttle.ts'
 
 /** Interval at which waiting producers check the disks again. Unwritten bytes at the limit take a disk longer than this. */
 const DISK_LAG_CHECK_MS = 10
 /** How long producers wait for a log that pauses. After that they are refused, since other requests wait behind theirs. */
-const LONGEST_PAUSE_MS = 250
+const MAX_PAUSE_MS = 250
 /** Delay before a log that could not be opened is retried: the volume was full, or the process had too many open files. */
 const OPEN_AGAIN_MS = 10_000
 /** Interval of the check for lagging followers, unless half of `replica.lag.time.max.ms` is shorter. */
 const LAG_CHECK_MS = 1_000
-const SHORTEST_LAG_CHECK_MS = 10
+const MIN_LAG_CHECK_MS = 10
 /** Multiple of `replica.fetch.wait.max.ms`. A follower that is silent for longer may have stopped following. */
 const FETCH_PAUSES = 3
 
-export interface ReplicasOptions {
+export interface ReplicaManagerOptions {
   readonly clock: Clock
   readonly disk: Disk
   readonly logger: Logger
   readonly config: BrokerConfig
-  readonly logs: Logs
+  readonly logs: LogManager
   readonly metadata: MetadataView
   readonly brokerId: number
   /** Sends ISR changes to the controller. */
@@ -93,8 +93,8 @@ class HostedTopic {
  * All partitions of which this broker has a replica. Follows the metadata: changes of leaders take effect at once, while logs
  * are opened, created and deleted in the background.
  */
-export class Replicas {
-  readonly #options: ReplicasOptions
+export class ReplicaManager {
+  readonly #options: ReplicaManagerOptions
   readonly #byName = new Map<string, HostedTopic>()
   readonly #byId = new Map<string, HostedTopic>()
   readonly #wakeups: FetchWakeups
@@ -104,8 +104,8 @@ export class Replicas {
   /** Limits what followers copy from this broker. */
   readonly throttle: ReplicationThrottle
   /** Batches of producers that were new to the partition. */
-  readonly sentAway: SentAway
-  readonly sentAwayOfKnown: SentAway
+  readonly rejected: RejectedBatches
+  readonly rejectedOfKnown: RejectedBatches
   /** Memory held by the fetches of clients. */
   readonly fetchMemory: FetchMemory
   /** Undefined while no partition led by this broker has followers. */
@@ -114,12 +114,12 @@ export class Replicas {
   #openAgain: Timer | undefined
   #stopped = false
 
-  constructor(options: ReplicasOptions) {
+  constructor(options: ReplicaManagerOptions) {
     const { clock, logger, config, brokerId, alterations, connect } = options
     this.#options = options
     this.#wakeups = new FetchWakeups(clock)
-    this.sentAway = new SentAway(clock)
-    this.sentAwayOfKnown = new SentAway(clock)
+    this.rejected = new RejectedBatches(clock)
+    this.rejectedOfKnown = new RejectedBatches(clock)
     this.#folders = new FolderQueue(clock)
     const brokerEpoch = () => this.#registered(brokerId)?.brokerEpoch ?? -1
     this.#replication = {
@@ -179,7 +179,7 @@ export class Replicas {
   }
 
   /** Answers all parked fetches, because the broker is stopping. Appends in progress still finish. */
-  answerParkedFetches(): void {
+  completeParkedFetches(): void {
     for (const { waiting } of this.partitions()) {
       while (waiting.first !== undefined) waiting.first.waiter?.expire()
     }
@@ -255,7 +255,7 @@ export class Replicas {
     const { clock, config, logs } = this.#options
     const keepUp = logs.unwrittenBytes <= config.get('ottla.log.unwritten.max.bytes')
     // A log that is moving to another directory pauses briefly. Waiting is better than refusing its producers.
-    if (keepUp && !logs.moves.isPausing(LONGEST_PAUSE_MS)) return undefined
+    if (keepUp && !logs.moves.isPausing(MAX_PAUSE_MS)) return undefined
     return pause(clock, DISK_LAG_CHECK_MS)
   }
 
@@ -399,7 +399,7 @@ export class Replicas {
     if (this.#lagCheck !== undefined || this.#stopped) return
     const { clock } = this.#options
     const halfMs = this.#replication.lagTimeMaxMs() / 2
-    const delayMs = Math.max(SHORTEST_LAG_CHECK_MS, Math.min(halfMs, LAG_CHECK_MS))
+    const delayMs = Math.max(MIN_LAG_CHECK_MS, Math.min(halfMs, LAG_CHECK_MS))
     this.#lagCheck = clock.after(delayMs, () => {
       this.#lagCheck = undefined
       let hasFollowers = false

@@ -8,7 +8,7 @@ import {
 } from '#protocol'
 import { assert } from '../../base/assert.ts'
 import { type ApiTable, type Forwarding, servedFrom } from '../api/api-row.ts'
-import type { Answer, Call, Rooms } from '../api/request-context.ts'
+import type { BrokerContext, HandlerResult, RequestContext } from '../api/request-context.ts'
 
 /** One API as connections use it: its table row and codec, with defaults filled in. */
 export interface ApiEntry {
@@ -24,13 +24,16 @@ export interface ApiEntry {
   readonly borrowsUpToBytes: number
   readonly outlivesFrame: boolean
   readonly heldPerByte: number
-  readonly comesInCrowds: boolean
-  readonly repeatsAnswers: boolean
-  readonly admit: ((rooms: Rooms) => Promise<void> | undefined) | undefined
+  readonly bursty: boolean
+  readonly repeatsResponses: boolean
+  readonly admit: ((broker: BrokerContext) => Promise<void> | undefined) | undefined
   // Methods rather than properties, so that an entry of one API is assignable to this type. An entry only ever handles
   // requests that its own codec has read.
   readRequest(bytes: Buffer, start: number, end: number, version: number): Requests[ApiName]
-  handle(call: Call, request: Requests[ApiName]): Answer<ApiName> | Promise<Answer<ApiName>>
+  handle(
+    context: RequestContext,
+    request: Requests[ApiName],
+  ): HandlerResult<ApiName> | Promise<HandlerResult<ApiName>>
   writeResponse(writer: Writer, response: ResponseDrafts[ApiName], version: number): void
 }
 
@@ -72,8 +75,8 @@ function entryOf(codec: ServerCodec, apis: ApiTable, oldClients: boolean): ApiEn
     borrowsUpToBytes: row.borrowsUpToBytes ?? 0,
     outlivesFrame: row.outlivesFrame ?? false,
     heldPerByte: row.heldPerByte ?? 1,
-    comesInCrowds: row.comesInCrowds ?? false,
-    repeatsAnswers: row.repeatsAnswers ?? false,
+    bursty: row.bursty ?? false,
+    repeatsResponses: row.repeatsResponses ?? false,
     admit: row.admit,
     readRequest: (bytes, start, end, version) => codec.readRequest(bytes, start, end, version),
     handle: row.handle,

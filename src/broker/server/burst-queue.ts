@@ -1,5 +1,5 @@
 import type { Clock } from '../../env/env.ts'
-import { STEP_MS, Steps } from '../../env/tick-queue.ts'
+import { STEP_MS, TickQueue } from '../../env/tick-queue.ts'
 import type { Usage } from '../quota/usage.ts'
 
 /**
@@ -7,16 +7,16 @@ import type { Usage } from '../quota/usage.ts'
  * join costs more the more members there are. The event loop reads all sockets before it does anything else, so other clients would wait
  * for the last of them. A few are handled at once, and the rest take turns with other requests.
  */
-export class Crowd {
+export class BurstQueue {
   readonly #clock: Clock
-  readonly #steps: Steps
+  readonly #steps: TickQueue
   #waiting = 0
   /** Time spent on such requests in this turn of the event loop. */
   #workedMs = 0
 
   constructor(clock: Clock) {
     this.#clock = clock
-    this.#steps = new Steps(clock)
+    this.#steps = new TickQueue(clock)
   }
 
   /** Runs a handler, now or later. `usage` is charged for work that is done later; undefined if the client has no quota. */

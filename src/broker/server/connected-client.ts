@@ -30,8 +30,8 @@ export class ConnectedClient implements Caller {
   metadataVersion?: number
   endsBetweenRequests?: boolean
   isEnding?: boolean
-  /** Set when the connection must close after the next answer: the reason. */
-  lastAnswerBecause: string | undefined
+  /** Set when the connection must close after the next response: the reason. */
+  lastResponseBecause: string | undefined
   readonly #findPrincipal: (() => Principal | undefined) | undefined
   #principal: Principal | undefined
   readonly #findAddress: (client: ConnectedClient) => Address
@@ -69,8 +69,8 @@ export class ConnectedClient implements Caller {
     return this.#principal !== undefined
   }
 
-  closeBehindAnswer(why: string): void {
-    this.lastAnswerBecause = why
+  closeBehindResponse(why: string): void {
+    this.lastResponseBecause = why
   }
 
   get advertised(): Address {

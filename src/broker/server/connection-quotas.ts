@@ -9,7 +9,7 @@ import {
 } from './server-limits.ts'
 import type { ListenerOptions } from './server-options.ts'
 
-export interface DoorOptions {
+export interface ConnectionQuotasOptions {
   readonly clock: Clock
   readonly config: BrokerConfig
   readonly rates: ConnectionRates | undefined
@@ -24,14 +24,14 @@ export interface DoorOptions {
  * Applies the limits on connections and connection rates. A connection that has to wait costs only a descriptor:
  * nothing is read from it.
  */
-export class Door {
-  readonly #options: DoorOptions
+export class ConnectionQuotas {
+  readonly #options: ConnectionQuotasOptions
   #connections = 0
   readonly #byAddress = new Map<string, number>()
   readonly #byListener = new Map<string, number>()
   readonly #waiting = new Map<Socket, Timer>()
 
-  constructor(options: DoorOptions) {
+  constructor(options: ConnectionQuotasOptions) {
     this.#options = options
   }
 

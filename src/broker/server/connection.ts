@@ -18,43 +18,48 @@ import {
   TlsError,
 } from '../../env/env.ts'
 import type { SaslSession } from '../../security/sasl/session.ts'
-import { FrameCutter, type ReadScratch } from '../../wire/frame-decoder.ts'
+import { FrameDecoder, type ReadScratch } from '../../wire/frame-decoder.ts'
 import type { FrameMemory } from '../../wire/frame-memory.ts'
 import type { HeaderReader } from '../../wire/header-reader.ts'
 import {
-  type Answer,
-  type Call,
+  type BrokerContext,
   CLOSE_CONNECTION,
+  type HandlerResult,
   NO_RESPONSE,
-  type Rooms,
+  type RequestContext,
 } from '../api/request-context.ts'
 import type { ClientQuotas } from '../quota/client-quotas.ts'
 import type { Usage } from '../quota/usage.ts'
 import type { ApiEntry } from './api-entries.ts'
-import type { Crowd } from './burst-queue.ts'
+import type { BurstQueue } from './burst-queue.ts'
 import type { CloseReason } from './closing-log.ts'
 import type { ConnectedClient } from './connected-client.ts'
 import type { Forwarder } from './forwarder.ts'
 import { handleLong, isLong } from './long-request.ts'
-import { FramePace } from './receive-deadline.ts'
-import { EncodedAnswer, encodeAnswer, type GivenAnswer, type Outcome } from './response-encoding.ts'
+import { ReceiveDeadline } from './receive-deadline.ts'
+import {
+  EncodedResponse,
+  encodeResponse,
+  type GivenResponse,
+  type Outcome,
+} from './response-encoding.ts'
 import {
   MAX_MS_PER_TURN,
   MAX_PIPELINED_REQUESTS,
   MAX_REQUESTS_PER_TURN,
   type ServerLimits,
 } from './server-limits.ts'
-import { UnsentAnswers } from './unsent-responses.ts'
+import { UnsentResponses } from './unsent-responses.ts'
 
 /** The server as its connections see it. */
 export interface ConnectionHost {
   readonly entries: readonly (ApiEntry | undefined)[]
-  readonly rooms: Rooms
+  readonly context: BrokerContext
   /** Undefined if this node is the only possible controller. */
   readonly forwarder: Forwarder | undefined
   readonly quotas: ClientQuotas | undefined
   readonly clock: Clock
-  readonly crowd: Crowd
+  readonly burstQueue: BurstQueue
   readonly scratch: ReadScratch
   readonly header: HeaderReader
   readonly memory: FrameMemory
@@ -70,7 +75,7 @@ export interface ConnectionHost {
   workLater(connection: Connection): void
   /** Called when a connection has received a complete frame. */
   frameCompleted(connection: Connection): void
-  /** Called when the memory of answers not yet accepted by the kernel changes; `bytes` is the difference. */
+  /** Called when the memory of responses not yet accepted by the kernel changes; `bytes` is the difference. */
   unsentChanged(bytes: number): void
   /** Called when the broker decides to close a connection. Answers may still have to be sent. */
   closing(connection: Connection, reason: CloseReason, fields: object): void
@@ -88,8 +93,8 @@ const REMEMBERED_CLIENT_ID_LENGTH = 128
 const MAX_WAITING_BYTES = 64 * 1024
 /** Share of the frame timeout that applies once request memory stays exhausted: a stalled client then stops all others. */
 const SHARE_WITHOUT_MEMORY = 0.1
-/** Minimum for the answer limit: below this size the network does not reliably report when everything has been sent. */
-const LEAST_ANSWER_BYTES = 64 * 1024
+/** Minimum for the response limit: below this size the network does not reliably report when everything has been sent. */
+const MIN_RESPONSE_BYTES = 64 * 1024
 
 /** A request whose handler returned a promise. */
 interface PendingRequest {
@@ -120,9 +125,9 @@ interface PendingRequest {
 export class Connection implements SocketReceiver {
   readonly client: ConnectedClient
   readonly socket: Socket
-  readonly unsent: UnsentAnswers
+  readonly unsent: UnsentResponses
   readonly #host: ConnectionHost
-  readonly #cutter: FrameCutter
+  readonly #decoder: FrameDecoder
   readonly #sasl: SaslSession | undefined
   readonly #openedAtMs: number
   #state: 'ready' | 'finishing' | 'closed' = 'ready'
@@ -149,30 +154,30 @@ export class Connection implements SocketReceiver {
   #reading = true
   #memoryPaused = false
   /** Pace of the incomplete frame at the end of the stream. */
-  readonly #pace = new FramePace()
+  readonly #pace = new ReceiveDeadline()
   #lastActiveAtMs: number
 
   constructor(host: ConnectionHost, socket: Socket, client: ConnectedClient) {
     this.#host = host
     this.socket = socket
     this.client = client
-    this.unsent = new UnsentAnswers(host, socket)
+    this.unsent = new UnsentResponses(host, socket)
     this.#sasl = client.sasl
     const maxFrameBytes =
       this.#sasl === undefined ? host.maxFrameBytes : host.limits.beforeAuthenticationBytes
-    this.#cutter = new FrameCutter(host.scratch, maxFrameBytes, host.memory)
+    this.#decoder = new FrameDecoder(host.scratch, maxFrameBytes, host.memory)
     this.#openedAtMs = host.nowMs
     this.#lastActiveAtMs = host.nowMs
   }
 
   readTarget(): Buffer {
-    return this.#cutter.readTarget()
+    return this.#decoder.readTarget()
   }
 
   received(length: number): void {
     if (this.#state !== 'ready') return
     this.#lastActiveAtMs = this.#host.nowMs
-    this.#cutter.received(length)
+    this.#decoder.received(length)
     this.work()
   }
 
@@ -198,20 +203,20 @@ export class Connection implements SocketReceiver {
     let started = 0
     try {
       while (this.#startNext()) started++
-      this.#cutter.keepRest()
+      this.#decoder.keepRest()
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error
-      const problem = this.#sawRequest ? undefined : otherProtocol(this.#cutter.lengthBytes)
-      this.#closeBehindAnswers('malformed request', { problem: problem ?? error.message })
+      const problem = this.#sawRequest ? undefined : otherProtocol(this.#decoder.lengthBytes)
+      this.#closeBehindResponses('malformed request', { problem: problem ?? error.message })
       return
     }
-    if (this.#cutter.partialBytes === 0) this.#pace.end()
+    if (this.#decoder.partialBytes === 0) this.#pace.end()
     else if (started > 0 || this.#pace.sinceMs === undefined) this.#pace.begin(this.#host.nowMs)
     this.#readOrNot()
     if (started > 0 || this.#frameWaiting) this.#host.frameCompleted(this)
   }
 
-  /** Sends the answers of this turn in one write. */
+  /** Sends the responses of this turn in one write. */
   flush(): void {
     this.#flushDue = false
     if (this.#state === 'closed') return
@@ -219,7 +224,7 @@ export class Connection implements SocketReceiver {
     this.#goOn()
   }
 
-  /** Does what had to wait for an answer. */
+  /** Does what had to wait for a response. */
   #goOn(): void {
     if (this.#state === 'finishing') this.#endIfDone()
     else if (this.#frameWaiting || !this.#reading) this.work()
@@ -230,10 +235,10 @@ export class Connection implements SocketReceiver {
     if (this.#state !== 'ready') return
     this.#state = 'finishing'
     this.client.isEnding = true
-    this.#cutter.close()
+    this.#decoder.close()
     this.#frameWaiting = false
     // Reading continues, and the data is dropped: otherwise a disconnecting client would go unnoticed, and a process
-    // that only waits for its last answers would have nothing to keep it alive.
+    // that only waits for its last responses would have nothing to keep it alive.
     this.#readAgain()
     this.#endIfDone()
   }
@@ -244,7 +249,7 @@ export class Connection implements SocketReceiver {
 
   /** True if nothing has arrived that is not answered yet. */
   get isQuiet(): boolean {
-    return !this.#isBusy && !this.#flushDue && this.#cutter.partialBytes === 0
+    return !this.#isBusy && !this.#flushDue && this.#decoder.partialBytes === 0
   }
 
   get #isBusy(): boolean {
@@ -275,7 +280,7 @@ export class Connection implements SocketReceiver {
 
   /** True if the stream ends in an incomplete frame. */
   get isReceivingFrame(): boolean {
-    return this.#cutter.partialBytes > 0
+    return this.#decoder.partialBytes > 0
   }
 
   get isReading(): boolean {
@@ -307,7 +312,7 @@ export class Connection implements SocketReceiver {
         return
       }
     }
-    const { partialBytes } = this.#cutter
+    const { partialBytes } = this.#decoder
     // Frames that wait for memory count, too: together they may hold all of it, and nobody knows whose clients are gone.
     const behindMs =
       this.#reading || this.#memoryPaused
@@ -330,13 +335,13 @@ export class Connection implements SocketReceiver {
 
   #startNext(): boolean {
     if (this.#state !== 'ready') return false
-    const cutter = this.#cutter
-    this.#frameWaiting = cutter.next()
+    const decoder = this.#decoder
+    this.#frameWaiting = decoder.next()
     if (!this.#frameWaiting || !this.#mayStart()) return false
     if (this.#sasl?.expectsRawToken) return this.#takeRawToken(this.#sasl)
     const host = this.#host
     const header = host.header
-    header.readFixed(cutter.bytes, cutter.start, cutter.end)
+    header.readFixed(decoder.bytes, decoder.start, decoder.end)
     const entry = this.#entryOf(header.apiKey)
     if (!this.#mayOverlap(entry)) return false
     if (this.#turnAway(header.apiKey)) return true
@@ -344,7 +349,7 @@ export class Connection implements SocketReceiver {
       this.#refuse(entry)
       return true
     }
-    const admission = entry.admit?.(host.rooms)
+    const admission = entry.admit?.(host.context)
     if (admission !== undefined) {
       this.#waitFor(admission, entry, header.apiVersion)
       return false
@@ -370,34 +375,34 @@ export class Connection implements SocketReceiver {
     const sasl = this.#sasl
     if (sasl?.isOpen === false && !authenticates(apiKey)) {
       const reason = sasl.isExpired ? 'session expired' : 'request before authentication'
-      this.#closeBehindAnswers(reason, { apiKey })
+      this.#closeBehindResponses(reason, { apiKey })
       return true
     }
     if (this.#sawRequest || this.client.identify()) return false
-    this.#closeBehindAnswers('no principal for the certificate', {})
+    this.#closeBehindResponses('no principal for the certificate', {})
     return true
   }
 
-  /** Handles a frame that is a bare SASL token without a request header. Its answer has no header either. */
+  /** Handles a frame that is a bare SASL token without a request header. Its response has no header either. */
   #takeRawToken(sasl: SaslSession): boolean {
-    const cutter = this.#cutter
+    const decoder = this.#decoder
     if (this.#pending.length > 0) return false
-    const token = Buffer.from(cutter.bytes.subarray(cutter.start, cutter.end))
-    cutter.take()
+    const token = Buffer.from(decoder.bytes.subarray(decoder.start, decoder.end))
+    decoder.take()
     this.#held = true
     sasl.authenticate(token).then(
-      (answer) => {
+      (response) => {
         this.#held = false
         if (this.#state === 'closed') return
-        const frame = Buffer.alloc(4 + answer.token.length)
-        frame.writeInt32BE(answer.token.length)
-        answer.token.copy(frame, 4)
+        const frame = Buffer.alloc(4 + response.token.length)
+        frame.writeInt32BE(response.token.length)
+        response.token.copy(frame, 4)
         this.#deliver([frame])
         this.work()
       },
       (error: unknown) => {
         const problem = error instanceof Error ? error.message : String(error)
-        this.#closeBehindAnswers('authentication failed', { problem })
+        this.#closeBehindResponses('authentication failed', { problem })
       },
     )
     return false
@@ -407,7 +412,7 @@ export class Connection implements SocketReceiver {
     const host = this.#host
     if (this.#held || this.#throttled !== undefined) return false
     if (this.#pending.length >= MAX_PIPELINED_REQUESTS) return false
-    if (this.#answersPileUp()) return false
+    if (this.#responsesPileUp()) return false
     if (this.#turn !== host.turn) {
       this.#turn = host.turn
       this.#startedInTurn = 0
@@ -426,10 +431,10 @@ export class Connection implements SocketReceiver {
     )
   }
 
-  #answersPileUp(): boolean {
+  #responsesPileUp(): boolean {
     const { sizeBytes } = this.unsent
-    if (sizeBytes < LEAST_ANSWER_BYTES) return false
-    return sizeBytes >= this.#host.limits.connectionAnswerBytes
+    if (sizeBytes < MIN_RESPONSE_BYTES) return false
+    return sizeBytes >= this.#host.limits.connectionResponseBytes
   }
 
   #mayOverlap(entry: ApiEntry | undefined): boolean {
@@ -438,7 +443,7 @@ export class Connection implements SocketReceiver {
     if (this.#isAlone || entry?.pipelined === undefined) return false
     // All pending requests are of the same API, so checking the last one is enough.
     if (pending[pending.length - 1]!.entry !== entry) return false
-    return !isLong(entry, this.#cutter.end - this.#cutter.start)
+    return !isLong(entry, this.#decoder.end - this.#decoder.start)
   }
 
   readonly #notAlone = (): void => {
@@ -448,11 +453,11 @@ export class Connection implements SocketReceiver {
 
   #waitFor(admission: Promise<void>, entry: ApiEntry, apiVersion: number): void {
     this.#held = true
-    const askAgain = () => {
+    const sendAgain = () => {
       this.#held = false
       this.work()
     }
-    admission.then(askAgain, (error) => this.#requestFailed(entry, apiVersion, error))
+    admission.then(sendAgain, (error) => this.#requestFailed(entry, apiVersion, error))
   }
 
   /**
@@ -463,101 +468,101 @@ export class Connection implements SocketReceiver {
   #refuse(entry: ApiEntry | undefined): void {
     const { apiKey, apiVersion, correlationId } = this.#host.header
     if (entry?.apiKey !== ApiKey.ApiVersions) {
-      this.#closeBehindAnswers('unsupported api or version', { apiKey, apiVersion })
+      this.#closeBehindResponses('unsupported api or version', { apiKey, apiVersion })
       return
     }
     const { lowestVersion, highestVersion } = entry
-    const answer: ResponseDrafts['ApiVersions'] = {
+    const response: ResponseDrafts['ApiVersions'] = {
       errorCode: ErrorCode.UNSUPPORTED_VERSION,
       apiKeys: [{ apiKey, minVersion: lowestVersion, maxVersion: highestVersion }],
     }
     this.#sawRequest = true
     this.#startedInTurn++
-    this.#cutter.take()
-    this.#deliver(encodeAnswer(entry, 0, correlationId, answer))
+    this.#decoder.take()
+    this.#deliver(encodeResponse(entry, 0, correlationId, response))
   }
 
   #start(entry: ApiEntry): void {
-    const cutter = this.#cutter
+    const decoder = this.#decoder
     const host = this.#host
     const { header } = host
     const { apiVersion, correlationId } = header
-    let { bytes, start, end } = cutter
+    let { bytes, start, end } = decoder
     const frameBytes = end - start
     let chargedBytes = frameBytes
-    const frame = cutter.owned && entry.borrowsUpToBytes > 0 ? bytes : undefined
-    if (cutter.borrowed) {
+    const frame = decoder.owned && entry.borrowsUpToBytes > 0 ? bytes : undefined
+    if (decoder.borrowed) {
       if (chargedBytes > entry.borrowsUpToBytes) {
         bytes = Buffer.allocUnsafe(chargedBytes)
-        cutter.bytes.copy(bytes, 0, start, end)
+        decoder.bytes.copy(bytes, 0, start, end)
         start = 0
         end = chargedBytes
       } else {
         chargedBytes = 0
       }
     }
-    cutter.take()
+    decoder.take()
     header.expectedClientId = this.#clientId
     header.readRest(bytes, start, end, apiVersion >= entry.flexibleSince)
     const clientId = header.clientId
     if (clientId !== null && clientId.length <= REMEMBERED_CLIENT_ID_LENGTH) {
       this.#clientId = clientId
     }
-    const { rooms, forwarder, quotas } = host
+    const { context: broker, forwarder, quotas } = host
     const usage = entry.nodesOnly
       ? undefined
       : quotas?.usageOf(this.client.principal.name, clientId)
     const startedAtMs = usage === undefined ? 0 : host.clock.monotonicMs()
     const request = entry.readRequest(bytes, header.bodyStart, end, apiVersion)
-    const call: Call = { apiVersion, clientId, caller: this.client, rooms, usage }
+    const context: RequestContext = { apiVersion, clientId, caller: this.client, broker, usage }
     const inTurns = isLong(entry, frameBytes)
     const isForwarded = forwarder !== undefined && entry.forwarding !== undefined
-    const answer = isForwarded
-      ? forwarder.forward(entry, call, request, bytes.subarray(header.bodyStart, end))
+    const response = isForwarded
+      ? forwarder.forward(entry, context, request, bytes.subarray(header.bodyStart, end))
       : inTurns
-        ? this.#handleLong(entry, call, request, frameBytes)
-        : entry.comesInCrowds
-          ? host.crowd.run(() => entry.handle(call, request), usage)
-          : entry.handle(call, request)
+        ? this.#handleLong(entry, context, request, frameBytes)
+        : entry.bursty
+          ? host.burstQueue.run(() => entry.handle(context, request), usage)
+          : entry.handle(context, request)
     chargedBytes = entry.outlivesFrame ? 0 : chargedBytes * entry.heldPerByte
     if (usage !== undefined) {
       if (entry.apiKey === ApiKey.Produce) usage.produced(frameBytes)
       usage.worked(host.clock.monotonicMs() - startedAtMs)
       this.#pauseFor(usage.throttleMs)
     }
-    const { nextWaits } = call
+    const { nextWaits } = context
     this.#isAlone = inTurns || nextWaits !== undefined
     if (nextWaits instanceof Promise) nextWaits.then(this.#notAlone, () => undefined)
-    if (answer instanceof Promise) {
+    if (response instanceof Promise) {
       const version = apiVersion
       const outcome = undefined
-      this.#await({ entry, version, correlationId, chargedBytes, frame, usage, outcome }, answer)
+      this.#await({ entry, version, correlationId, chargedBytes, frame, usage, outcome }, response)
     } else {
       if (frame !== undefined) bigBuffers.release(frame)
-      this.#answered(entry, apiVersion, correlationId, answer, usage)
+      this.#answered(entry, apiVersion, correlationId, response, usage)
     }
   }
 
   #handleLong(
     entry: ApiEntry,
-    call: Call,
+    context: RequestContext,
     request: Requests[ApiName],
     frameBytes: number,
-  ): Promise<Answer<ApiName>> {
+  ): Promise<HandlerResult<ApiName>> {
     const { clock, memory } = this.#host
-    if (!entry.outlivesFrame) return handleLong(entry, call, request, clock)
+    if (!entry.outlivesFrame) return handleLong(entry, context, request, clock)
     memory.charge(frameBytes)
-    return handleLong(entry, call, request, clock, () => memory.release(frameBytes))
+    return handleLong(entry, context, request, clock, () => memory.release(frameBytes))
   }
 
   #answered(
     entry: ApiEntry,
     version: number,
     correlationId: number,
-    answer: GivenAnswer,
+    response: GivenResponse,
     usage: Usage | undefined,
   ): void {
-    const outcome = this.#encode(entry, version, correlationId, answer, usage)
+    const outcome = this.#encode(entry, version, correlationId, response, usage)
     if (this.#pending.length === 0) this.#deliver(outcome)
     else {
       const frame = undefined
@@ -567,22 +572,22 @@ export class Connection implements SocketReceiver {
   }
 
   /**
-   * Encodes the answer. A throttled answer says how long its client has to wait and is sent at once; then the
+   * Encodes the response. A throttled answer says how long its client has to wait and is sent at once; then the
    * connection pauses for that time (KIP-219).
    */
   #encode(
     entry: ApiEntry,
     version: number,
     correlationId: number,
-    answer: GivenAnswer,
+    response: GivenResponse,
     usage: Usage | undefined,
   ): Outcome {
-    if (usage === undefined) return encodeAnswer(entry, version, correlationId, answer)
+    if (usage === undefined) return encodeResponse(entry, version, correlationId, response)
     const { clock } = this.#host
     const startedAtMs = clock.monotonicMs()
-    const throttleMs = answer instanceof EncodedAnswer ? answer.throttleMs : usage.throttleMs
+    const throttleMs = response instanceof EncodedResponse ? response.throttleMs : usage.throttleMs
     this.#pauseFor(throttleMs)
-    const outcome = encodeAnswer(entry, version, correlationId, answer, throttleMs)
+    const outcome = encodeResponse(entry, version, correlationId, response, throttleMs)
     usage.worked(clock.monotonicMs() - startedAtMs)
     return outcome
   }
@@ -600,10 +605,10 @@ export class Connection implements SocketReceiver {
     })
   }
 
-  #await(pending: PendingRequest, answer: Promise<GivenAnswer>): void {
+  #await(pending: PendingRequest, response: Promise<GivenResponse>): void {
     this.#host.memory.charge(pending.chargedBytes)
     this.#pending.push(pending)
-    answer.then(
+    response.then(
       (value) => this.#settled(pending, value),
       (error) => {
         this.#host.memory.release(pending.chargedBytes)
@@ -612,13 +617,13 @@ export class Connection implements SocketReceiver {
     )
   }
 
-  #settled(settled: PendingRequest, answer: GivenAnswer): void {
+  #settled(settled: PendingRequest, response: GivenResponse): void {
     this.#host.memory.release(settled.chargedBytes)
     if (settled.frame !== undefined) bigBuffers.release(settled.frame)
     if (this.#state === 'closed') return
     try {
       const { entry, version, correlationId, usage } = settled
-      settled.outcome = this.#encode(entry, version, correlationId, answer, usage)
+      settled.outcome = this.#encode(entry, version, correlationId, response, usage)
     } catch (error) {
       this.#requestFailed(settled.entry, settled.version, error)
       return
@@ -627,7 +632,7 @@ export class Connection implements SocketReceiver {
     while (pending.length > 0 && pending[0]!.outcome !== undefined) {
       this.#deliver(pending.shift()!.outcome!)
     }
-    // There may be no answer to send: acks=0 has none.
+    // There may be no response to send: acks=0 has none.
     this.#goOn()
   }
 
@@ -635,7 +640,7 @@ export class Connection implements SocketReceiver {
   #deliver(outcome: Outcome): void {
     if (outcome === NO_RESPONSE) return
     if (outcome === CLOSE_CONNECTION) {
-      this.#closeBehindAnswers('failure that acks=0 cannot report', {})
+      this.#closeBehindResponses('failure that acks=0 cannot report', {})
       return
     }
     this.unsent.add(outcome)
@@ -643,21 +648,21 @@ export class Connection implements SocketReceiver {
       this.#flushDue = true
       this.#host.flushLater(this)
     }
-    if (this.#sasl !== undefined) this.#afterAnswer(this.#sasl)
+    if (this.#sasl !== undefined) this.#afterResponse(this.#sasl)
   }
 
-  #afterAnswer(sasl: SaslSession): void {
+  #afterResponse(sasl: SaslSession): void {
     const { maxFrameBytes, limits } = this.#host
-    this.#cutter.maxFrameBytes = sasl.isOpen ? maxFrameBytes : limits.beforeAuthenticationBytes
-    const problem = this.client.lastAnswerBecause
-    if (problem !== undefined) this.#closeBehindAnswers('authentication failed', { problem })
+    this.#decoder.maxFrameBytes = sasl.isOpen ? maxFrameBytes : limits.beforeAuthenticationBytes
+    const problem = this.client.lastResponseBecause
+    if (problem !== undefined) this.#closeBehindResponses('authentication failed', { problem })
   }
 
   /**
-   * Closes the connection after the answers already given have been sent. Requests in progress get none, and later ones
+   * Closes the connection after the responses already given have been sent. Requests in progress get none, and later ones
    * are dropped.
    */
-  #closeBehindAnswers(reason: CloseReason, fields: object): void {
+  #closeBehindResponses(reason: CloseReason, fields: object): void {
     if (this.#state !== 'ready') return
     this.#host.closing(this, reason, { clientId: loggable(this.#clientId), ...fields })
     this.#pending.length = 0
@@ -672,7 +677,7 @@ export class Connection implements SocketReceiver {
   #requestFailed(entry: ApiEntry, apiVersion: number, error: unknown): void {
     if (error instanceof ProtocolError) {
       const problem = error.message
-      this.#closeBehindAnswers('malformed request', { problem, api: entry.name, apiVersion })
+      this.#closeBehindResponses('malformed request', { problem, api: entry.name, apiVersion })
       return
     }
     this.close('handler failed', { err: error, api: entry.name, apiVersion })
@@ -681,9 +686,9 @@ export class Connection implements SocketReceiver {
 
   #readOrNot(): void {
     if (this.#state !== 'ready') return
-    const full = this.#frameWaiting && this.#cutter.waitingBytes >= MAX_WAITING_BYTES
-    const lacksMemory = this.#memoryPaused && !this.#cutter.hasRoom && !this.#mayBeginRequest
-    if (full || lacksMemory || this.#answersPileUp()) this.#stopReading()
+    const full = this.#frameWaiting && this.#decoder.waitingBytes >= MAX_WAITING_BYTES
+    const lacksMemory = this.#memoryPaused && !this.#decoder.hasRoom && !this.#mayBeginRequest
+    if (full || lacksMemory || this.#responsesPileUp()) this.#stopReading()
     else this.#readAgain()
   }
 
@@ -692,7 +697,7 @@ export class Connection implements SocketReceiver {
    * none. Otherwise a single client with a few incomplete frames, which reconnects whenever it is disconnected, could stop all others.
    */
   get #mayBeginRequest(): boolean {
-    const isIdle = this.#pending.length === 0 && this.#cutter.partialBytes === 0
+    const isIdle = this.#pending.length === 0 && this.#decoder.partialBytes === 0
     return isIdle && !this.#frameWaiting && !this.#host.memory.isOverdrawn
   }
 
@@ -714,7 +719,7 @@ export class Connection implements SocketReceiver {
     if (this.#state === 'closed') return
     this.#state = 'closed'
     this.#throttled?.cancel()
-    this.#cutter.close()
+    this.#decoder.close()
     this.unsent.drop()
     this.#host.gone(this)
     this.client.close()

@@ -11,7 +11,7 @@ import {
 import { assert, BrokenInvariant } from '../../base/assert.ts'
 import type { Principal } from '../../security/principal.ts'
 import type { ApiTable } from '../api/api-row.ts'
-import type { Caller, ControlReceiver, Rooms } from '../api/request-context.ts'
+import type { BrokerContext, Caller, ControlReceiver } from '../api/request-context.ts'
 import { type ForwardedRequest, forwardFromWire } from '../controller/forwarded-request.ts'
 import type { ClientQuotas } from '../quota/client-quotas.ts'
 import { type ApiEntry, apiEntries } from './api-entries.ts'
@@ -26,16 +26,16 @@ import { throttled } from './response-encoding.ts'
 export class ForwardedRequests implements ControlReceiver {
   readonly #entries: readonly (ApiEntry | undefined)[]
   readonly #quotas: ClientQuotas
-  readonly #rooms: () => Rooms
+  readonly #broker: () => BrokerContext
 
-  constructor(apis: ApiTable, quotas: ClientQuotas, rooms: () => Rooms) {
+  constructor(apis: ApiTable, quotas: ClientQuotas, broker: () => BrokerContext) {
     // The forwarding node has already decided which versions its clients may use.
     this.#entries = apiEntries(apis, true)
     this.#quotas = quotas
-    this.#rooms = rooms
+    this.#broker = broker
   }
 
-  /** Returns undefined if the message belongs to another room. */
+  /** Returns undefined if the message belongs to another module. */
   receive(request: ControlRequest): Promise<ControlResponseBody> | undefined {
     if (request.request !== 'forward') return undefined
     return this.#carryOut(forwardFromWire(request.forward))
@@ -44,30 +44,30 @@ export class ForwardedRequests implements ControlReceiver {
   /** Rejects with `KafkaError` for errors that the response cannot express. */
   async #carryOut(forwarded: ForwardedRequest): Promise<ControlResponseBody> {
     const { apiVersion, clientId, configRefusal } = forwarded
-    const rooms = this.#rooms()
-    const { controller, metadata } = rooms
+    const broker = this.#broker()
+    const { controller, metadata } = broker
     controller.requireActive()
     const entry = this.#entryOf(forwarded)
     const request = read(entry, forwarded)
     const caller = new ForwardedCaller(forwarded)
     const usage = this.#quotas.usageOf(forwarded.principal.name, clientId)
-    const call = { apiVersion, clientId, caller, rooms, usage, isForwarded: true, configRefusal }
+    const call = { apiVersion, clientId, caller, broker, usage, isForwarded: true, configRefusal }
     let body: Buffer
     let isFinal = false
     try {
-      const answer = await (isLong(entry, forwarded.body.length)
-        ? handleLong(entry, call, request, rooms.clock)
+      const response = await (isLong(entry, forwarded.body.length)
+        ? handleLong(entry, call, request, broker.clock)
         : entry.handle(call, request))
-      assert(typeof answer !== 'symbol', 'whatever is forwarded has an answer')
+      assert(typeof response !== 'symbol', 'whatever is forwarded has an answer')
       const writer = new Writer()
-      entry.writeResponse(writer, throttled(answer, usage?.throttleMs ?? 0), apiVersion)
+      entry.writeResponse(writer, throttled(response, usage?.throttleMs ?? 0), apiVersion)
       body = Buffer.concat(writer.finish())
-      isFinal = entry.forwarding?.isFinal?.(answer) ?? false
+      isFinal = entry.forwarding?.isFinal?.(response) ?? false
       await controller.appliedEverywhere()
     } catch (error) {
       if (error instanceof BrokenInvariant) throw error
       // The connection carries the requests of many clients, so it stays open when one fails.
-      rooms.logger.error({ err: error, api: entry.name, apiVersion }, 'a forwarded request failed')
+      broker.logger.error({ err: error, api: entry.name, apiVersion }, 'a forwarded request failed')
       throw new KafkaError(ErrorCode.UNKNOWN_SERVER_ERROR, 'the controller failed to carry it out')
     }
     // After losing leadership, the outcome is unknown; the forwarding node asks the next controller.
@@ -118,7 +118,7 @@ class ForwardedCaller implements Caller {
     throw new Error('only the node that a client has reached knows by which address')
   }
 
-  closeBehindAnswer(): void {
+  closeBehindResponse(): void {
     throw new Error('only the node that a client has reached can send it away')
   }
 

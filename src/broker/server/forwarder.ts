@@ -2,14 +2,14 @@ import { type ApiName, ErrorCode, KafkaError, type Requests } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
-import type { Answer, Call } from '../api/request-context.ts'
+import type { HandlerResult, RequestContext } from '../api/request-context.ts'
 import type { Controller } from '../controller/controller.ts'
 import { type ControllerChannel, isLeaderless } from '../controller/controller-channel.ts'
-import type { ForwardedAnswer } from '../controller/forwarded-request.ts'
+import type { ForwardedResponse } from '../controller/forwarded-request.ts'
 import type { PartitionsReady } from '../controller/partitions-ready.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import type { ApiEntry } from './api-entries.ts'
-import { EncodedAnswer } from './response-encoding.ts'
+import { EncodedResponse } from './response-encoding.ts'
 
 export interface ForwarderOptions {
   readonly clock: Clock
@@ -21,8 +21,8 @@ export interface ForwarderOptions {
 }
 
 /** Limits on the time to wait for a controller. Some clients send a timeout of 0, others one that never ends. */
-const LEAST_PATIENCE_MS = 1_000
-const MOST_PATIENCE_MS = 60_000
+const MIN_TIMEOUT_MS = 1_000
+const MAX_TIMEOUT_MS = 60_000
 /** Upper limit for the size of a forwarded request without its body: a few names. */
 const ENVELOPE_BYTES = 128 * 1024
 
@@ -41,49 +41,49 @@ export class Forwarder {
    */
   async forward(
     entry: ApiEntry,
-    call: Call,
+    context: RequestContext,
     request: Requests[ApiName],
     body: Buffer,
-  ): Promise<Answer<ApiName> | EncodedAnswer> {
+  ): Promise<HandlerResult<ApiName> | EncodedResponse> {
     const { controller } = this.#options
-    if (entry.forwarding?.isLocal?.(request)) return entry.handle(call, request)
+    if (entry.forwarding?.isLocal?.(request)) return entry.handle(context, request)
     if (controller.isActive) {
-      const answer = await entry.handle(call, request)
+      const response = await entry.handle(context, request)
       await controller.appliedEverywhere()
       // Few clients retry NOT_CONTROLLER by themselves, so the request goes to the next controller like any other.
-      if (controller.isActive || !saysNotController(answer)) return answer
+      if (controller.isActive || !saysNotController(response)) return response
     }
-    const configRefusal = await entry.forwarding?.refusedConfigs?.(call, request)
-    const { apiVersion, clientId, caller } = call
+    const configRefusal = await entry.forwarding?.refusedConfigs?.(context, request)
+    const { apiVersion, clientId, caller } = context
     const { principal, remoteAddress: clientHost, listenerName } = caller
     const { clock, config, channel } = this.#options
     if (body.length > config.get('socket.request.max.bytes') - ENVELOPE_BYTES) {
       throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the request is too big to be forwarded')
     }
-    const patienceMs = this.#patienceMs(entry, request)
-    const untilMs = clock.monotonicMs() + patienceMs
+    const timeoutMs = this.#timeoutMs(entry, request)
+    const untilMs = clock.monotonicMs() + timeoutMs
     const forwarded = { apiKey: entry.apiKey, apiVersion, clientId, body, configRefusal }
-    let answer: ForwardedAnswer | undefined
+    let response: ForwardedResponse | undefined
     try {
-      answer = await channel.forward(
+      response = await channel.forward(
         { ...forwarded, principal, clientHost, listenerName },
-        { ms: patienceMs, isOver: () => caller.closed },
+        { ms: timeoutMs, isOver: () => caller.closed },
       )
     } catch (error) {
       if (!isLeaderless(error)) throw error
     }
-    if (answer === undefined) return entry.handle(call, request)
+    if (response === undefined) return entry.handle(context, request)
     const topics = entry.forwarding?.topicsToOpen?.(request) ?? []
     await this.#opened(topics, untilMs - clock.monotonicMs())
-    return new EncodedAnswer(answer.body, answer.throttleMs)
+    return new EncodedResponse(response.body, response.throttleMs)
   }
 
-  #patienceMs({ forwarding }: ApiEntry, request: Requests[ApiName]): number {
+  #timeoutMs({ forwarding }: ApiEntry, request: Requests[ApiName]): number {
     const ms = forwarding?.timeoutMs?.(request) ?? this.#options.config.get('request.timeout.ms')
-    return Math.min(Math.max(ms, LEAST_PATIENCE_MS), MOST_PATIENCE_MS)
+    return Math.min(Math.max(ms, MIN_TIMEOUT_MS), MAX_TIMEOUT_MS)
   }
 
-  /** Waits until the topics are open on this node. Topics that were not created are skipped: the answer has their errors. */
+  /** Waits until the topics are open on this node. Topics that were not created are skipped: the response has their errors. */
   async #opened(names: readonly string[], ms: number): Promise<void> {
     const { clock, metadata, partitions } = this.#options
     const { topicsByName } = metadata.current
@@ -102,12 +102,12 @@ function unlessExpected(error: unknown): void {
 }
 
 /**
- * Reports whether the answer contains NOT_CONTROLLER at any level: a controller that loses leadership sets it for each
+ * Reports whether the response contains NOT_CONTROLLER at any level: a controller that loses leadership sets it for each
  * item.
  */
-function saysNotController(answer: unknown): boolean {
-  if (typeof answer !== 'object' || answer === null) return false
-  return Object.entries(answer).some(([name, value]) =>
+function saysNotController(response: unknown): boolean {
+  if (typeof response !== 'object' || response === null) return false
+  return Object.entries(response).some(([name, value]) =>
     name === 'errorCode' ? value === ErrorCode.NOT_CONTROLLER : saysNotController(value),
   )
 }

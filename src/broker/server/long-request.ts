@@ -1,7 +1,7 @@
 import type { ApiName, Requests } from '#protocol'
 import type { Clock } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
-import type { Answer, Call } from '../api/request-context.ts'
+import type { HandlerResult, RequestContext } from '../api/request-context.ts'
 import type { ApiEntry } from './api-entries.ts'
 
 /** Requests larger than the shared read buffer; they may name thousands of things. */
@@ -19,23 +19,23 @@ export function isLong({ pipelined }: ApiEntry, frameBytes: number): boolean {
 }
 
 /**
- * Yields to other requests before the handler and before the answer is written. With tens of thousands of items,
- * reading the request, handling it and writing the answer take about the same time, together tenths of a second.
+ * Yields to other requests before the handler and before the response is written. With tens of thousands of items,
+ * reading the request, handling it and writing the response take about the same time, together tenths of a second.
  * `handled` is called after the synchronous part of the handler; from then on nothing here references the request.
  */
 export function handleLong(
   entry: ApiEntry,
-  call: Call,
+  context: RequestContext,
   request: Requests[ApiName],
   clock: Clock,
   handled?: () => void,
-): Promise<Answer<ApiName>> {
+): Promise<HandlerResult<ApiName>> {
   const handling = othersFirst(clock).then(() => {
     const startedAtMs = clock.monotonicMs()
     try {
-      return entry.handle(call, request)
+      return entry.handle(context, request)
     } finally {
-      call.usage?.worked(clock.monotonicMs() - startedAtMs)
+      context.usage?.worked(clock.monotonicMs() - startedAtMs)
       handled?.()
     }
   })
@@ -43,12 +43,12 @@ export function handleLong(
 }
 
 async function othersBefore(
-  handling: Promise<Answer<ApiName>>,
+  handling: Promise<HandlerResult<ApiName>>,
   clock: Clock,
-): Promise<Answer<ApiName>> {
-  const answer = await handling
+): Promise<HandlerResult<ApiName>> {
+  const response = await handling
   await othersFirst(clock)
-  return answer
+  return response
 }
 
 /** Uses no timer, because the clock may stand still. */

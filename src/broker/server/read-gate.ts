@@ -110,7 +110,7 @@ export class ReadGate {
         this.#favourite = connection
         return
       }
-      // Its client does not read its answers, or the connection is about to close.
+      // Its client does not read its responses, or the connection is about to close.
       connection.pauseForMemory()
     }
   }

@@ -2,7 +2,7 @@
  * Checks that a client sends the frame it has begun at the minimum rate, because an incomplete frame holds memory that
  * others need. Time in which the broker did not read is forgiven when it reads again.
  */
-export class FramePace {
+export class ReceiveDeadline {
   /** When the frame began, or -1 without one. */
   #sinceMs = -1
   /** When the client was last on pace, and how many bytes of the frame had arrived. */

@@ -4,14 +4,14 @@ import {
   endResponse,
   type ResponseHeaderVersion,
 } from '../../wire/response-frame.ts'
-import { type Answer, CLOSE_CONNECTION, NO_RESPONSE } from '../api/request-context.ts'
+import { CLOSE_CONNECTION, type HandlerResult, NO_RESPONSE } from '../api/request-context.ts'
 import type { ApiEntry } from './api-entries.ts'
 import { encodedOnce } from './repeated-responses.ts'
 
-/** An answer encoded by the active controller, without the response header. */
-export class EncodedAnswer {
+/** A response encoded by the active controller, without the response header. */
+export class EncodedResponse {
   readonly body: Buffer
-  /** Throttle time in the answer, in ms. */
+  /** Throttle time in the response, in ms. */
   readonly throttleMs: number
 
   constructor(body: Buffer, throttleMs: number) {
@@ -21,27 +21,27 @@ export class EncodedAnswer {
 }
 
 /** What a handler, or the controller that the request was forwarded to, has answered. */
-export type GivenAnswer = Answer<ApiName> | EncodedAnswer
-/** What the answer means for the connection: bytes to send, nothing to send, or the end. */
+export type GivenResponse = HandlerResult<ApiName> | EncodedResponse
+/** What the response means for the connection: bytes to send, nothing to send, or the end. */
 export type Outcome = Chunk[] | typeof NO_RESPONSE | typeof CLOSE_CONNECTION
 
-export function encodeAnswer(
+export function encodeResponse(
   entry: ApiEntry,
   version: number,
   correlationId: number,
-  answer: GivenAnswer,
+  response: GivenResponse,
   throttleMs = 0,
 ): Outcome {
-  if (answer === NO_RESPONSE || answer === CLOSE_CONNECTION) return answer
-  if (entry.repeatsAnswers && throttleMs === 0 && !(answer instanceof EncodedAnswer)) {
+  if (response === NO_RESPONSE || response === CLOSE_CONNECTION) return response
+  if (entry.repeatsResponses && throttleMs === 0 && !(response instanceof EncodedResponse)) {
     // Before the frame begins, because writers share one scratch buffer.
-    const body = encodedOnce(entry, answer, version)
-    return encodeAnswer(entry, version, correlationId, new EncodedAnswer(body, throttleMs))
+    const body = encodedOnce(entry, response, version)
+    return encodeResponse(entry, version, correlationId, new EncodedResponse(body, throttleMs))
   }
   const headerVersion = responseHeaderVersion(entry, version)
   const writer = beginResponse(headerVersion)
-  if (answer instanceof EncodedAnswer) writer.chunk(answer.body)
-  else entry.writeResponse(writer, throttled(answer, throttleMs), version)
+  if (response instanceof EncodedResponse) writer.chunk(response.body)
+  else entry.writeResponse(writer, throttled(response, throttleMs), version)
   return endResponse(writer, headerVersion, correlationId)
 }
 
@@ -53,7 +53,7 @@ function responseHeaderVersion(entry: ApiEntry, version: number): ResponseHeader
   return version >= entry.flexibleSince && entry.apiKey !== ApiKey.ApiVersions ? 1 : 0
 }
 
-/** Returns the answer with the throttle time set. Nearly every API has the field; for the others the writer ignores it. */
+/** Returns the response with the throttle time set. Nearly every API has the field; for the others the writer ignores it. */
 export function throttled(
   response: ResponseDrafts[ApiName],
   throttleTimeMs: number,

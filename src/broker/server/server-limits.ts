@@ -15,7 +15,7 @@ export interface ServerLimits {
   readonly frameMinBytesPerSecond: number
   readonly writeStallMs: number
   /** Unread answer bytes of a connection above which its next request does not start. */
-  readonly connectionAnswerBytes: number
+  readonly connectionResponseBytes: number
   /** Maximum frame size before authentication. */
   readonly beforeAuthenticationBytes: number
 }
@@ -44,7 +44,7 @@ export const MAX_MS_PER_TURN = 3
  * Limit on the memory for unread answers of all clients together. Above it, the connections that have not read for longest
  * are closed; holding back requests instead would let a few slow readers stop everyone.
  */
-export const MAX_ANSWER_BYTES = 512 * 1024 * 1024
+export const MAX_RESPONSE_BYTES = 512 * 1024 * 1024
 
 export function serverLimits(config: BrokerConfig, openFiles: number | undefined): ServerLimits {
   const affordable =
@@ -65,7 +65,7 @@ export function serverLimits(config: BrokerConfig, openFiles: number | undefined
       config.get('sasl.server.max.receive.size'),
       config.get('socket.request.max.bytes'),
     ),
-    connectionAnswerBytes: config.get('ottla.connection.queued.response.max.bytes'),
+    connectionResponseBytes: config.get('ottla.connection.queued.response.max.bytes'),
   }
 }
 

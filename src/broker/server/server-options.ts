@@ -4,7 +4,7 @@ import type { Clock, Logger, Network, Whereabouts } from '../../env/env.ts'
 import type { ReadFile } from '../../security/listener-tls.ts'
 import type { SaslMechanisms } from '../../security/sasl/session.ts'
 import type { ApiTable } from '../api/api-row.ts'
-import type { Rooms } from '../api/request-context.ts'
+import type { BrokerContext } from '../api/request-context.ts'
 import type { ClientQuotas } from '../quota/client-quotas.ts'
 import type { ConnectionRates } from '../quota/connection-rates.ts'
 import type { Forwarder } from './forwarder.ts'
@@ -34,7 +34,7 @@ export interface ServerOptions {
   readonly logger: Logger
   readonly config: BrokerConfig
   readonly apis: ApiTable
-  readonly rooms: Rooms
+  readonly context: BrokerContext
   /** Forwards requests that only the active controller handles. Omitted if this node is the only possible controller. */
   readonly forwarder?: Forwarder | undefined
   /** Without it, clients are not throttled. */
@@ -50,7 +50,7 @@ export interface ServerOptions {
   readonly saslOf?: (listenerName: string, config: BrokerConfig) => SaslMechanisms
   /** Reads key and trust stores. Without it, only stores written into the configuration work. */
   readonly readFile?: ReadFile | undefined
-  /** Called when the memory of all answers that clients have not received yet has changed. */
+  /** Called when the memory of all responses that clients have not received yet has changed. */
   readonly onUnsentChanged?: (bytes: number) => void
   /** Called when a handler fails with `BrokenInvariant`: a bug after which the state cannot be trusted. */
   readonly onBrokenInvariant: (error: Error) => void

@@ -15,20 +15,20 @@ import { type SaslMechanisms, SaslSession } from '../../security/sasl/session.ts
 import { ReadScratch } from '../../wire/frame-decoder.ts'
 import type { FrameMemory } from '../../wire/frame-memory.ts'
 import { HeaderReader } from '../../wire/header-reader.ts'
-import type { Rooms } from '../api/request-context.ts'
+import type { BrokerContext } from '../api/request-context.ts'
 import type { ClientQuotas } from '../quota/client-quotas.ts'
 import { type Address, advertisedAddress } from './advertised-address.ts'
 import { type ApiEntry, apiEntries } from './api-entries.ts'
-import { Crowd } from './burst-queue.ts'
+import { BurstQueue } from './burst-queue.ts'
 import { type CloseReason, ClosingLog } from './closing-log.ts'
 import { ConnectedClient, type Origin } from './connected-client.ts'
 import { Connection, type ConnectionHost } from './connection.ts'
-import { Door } from './connection-quotas.ts'
+import { ConnectionQuotas } from './connection-quotas.ts'
 import type { Forwarder } from './forwarder.ts'
 import { ReadGate } from './read-gate.ts'
 import { SaslListeners } from './sasl-listeners.ts'
 import {
-  MAX_ANSWER_BYTES,
+  MAX_RESPONSE_BYTES,
   type ServerLimits,
   serverLimits,
   sweepIntervalMs,
@@ -46,14 +46,14 @@ export interface OpenListener {
   readonly port: number
 }
 
-/** The listeners and connections of this broker: reads requests, calls their handlers, sends the answers. */
+/** The listeners and connections of this broker: reads requests, calls their handlers, sends the responses. */
 export class Server implements ConnectionHost {
   readonly entries: readonly (ApiEntry | undefined)[]
-  readonly rooms: Rooms
+  readonly context: BrokerContext
   readonly forwarder: Forwarder | undefined
   readonly quotas: ClientQuotas | undefined
   readonly clock: Clock
-  readonly crowd: Crowd
+  readonly burstQueue: BurstQueue
   readonly scratch = new ReadScratch()
   readonly header = new HeaderReader()
   readonly memory: FrameMemory
@@ -69,7 +69,7 @@ export class Server implements ConnectionHost {
   readonly #sasl: SaslListeners | undefined
   readonly #certificatePrincipals = new Map<string, CertificatePrincipals>()
   readonly #connections = new Set<Connection>()
-  readonly #door: Door
+  readonly #connectionQuotas: ConnectionQuotas
   readonly #running = new Map<ListenerOptions, Listener>()
   /** Settles when `listen` has opened its listeners. */
   #opening: Promise<void> = Promise.resolve()
@@ -85,9 +85,9 @@ export class Server implements ConnectionHost {
   constructor(options: ServerOptions) {
     this.#options = options
     this.clock = options.clock
-    this.crowd = new Crowd(options.clock)
+    this.burstQueue = new BurstQueue(options.clock)
     this.entries = apiEntries(options.apis, options.config.get('ottla.old.clients.enable'))
-    this.rooms = options.rooms
+    this.context = options.context
     this.forwarder = options.forwarder
     this.quotas = options.quotas
     this.limits = serverLimits(options.config, options.openFiles)
@@ -109,7 +109,7 @@ export class Server implements ConnectionHost {
       (run) => this.clock.endOfTick(run),
     )
     this.memory = this.#gate.memory
-    this.#door = new Door({
+    this.#connectionQuotas = new ConnectionQuotas({
       clock: this.clock,
       config: options.config,
       rates: options.connectionRates,
@@ -193,14 +193,14 @@ export class Server implements ConnectionHost {
   }
 
   /**
-   * Stops accepting and reading, lets requests in progress finish and sends their answers. Closes the remaining
+   * Stops accepting and reading, lets requests in progress finish and sends their responses. Closes the remaining
    * connections after the deadline. `releaseParked` is called once no further request can start, to end requests that
    * would wait for data in vain.
    */
   async stop(deadlineMs: number, releaseParked?: () => void): Promise<void> {
     if (this.#state === 'stopped') return
     this.#state = 'stopped'
-    this.#door.close()
+    this.#connectionQuotas.close()
     await Promise.allSettled([this.#opening])
     await this.#closeListeners()
     await this.#endBetweenRequests()
@@ -268,7 +268,7 @@ export class Server implements ConnectionHost {
     this.#connections.delete(connection)
     this.#gate.gone(connection)
     const { listenerName, remoteAddress } = connection.client
-    this.#door.left(listenerName, remoteAddress)
+    this.#connectionQuotas.left(listenerName, remoteAddress)
     if (this.#connections.size === 0) this.#allGone?.()
   }
 
@@ -341,7 +341,7 @@ export class Server implements ConnectionHost {
 
   #accept(socket: Socket, listener: ListenerOptions): void {
     if (this.#state === 'accepting') {
-      this.#door.knock(socket, listener, () => this.#serve(socket, listener))
+      this.#connectionQuotas.knock(socket, listener, () => this.#serve(socket, listener))
       return
     }
     const reason = this.#state === 'stopped' ? 'shutdown' : 'not serving yet'
@@ -396,7 +396,7 @@ export class Server implements ConnectionHost {
     const toFlush = this.#toFlush
     this.#toFlush = []
     for (const connection of toFlush) connection.flush()
-    if (this.#unsentBytes > MAX_ANSWER_BYTES) this.#closeSlowestReaders()
+    if (this.#unsentBytes > MAX_RESPONSE_BYTES) this.#closeSlowestReaders()
   }
 
   #closeSlowestReaders(): void {
@@ -404,7 +404,7 @@ export class Server implements ConnectionHost {
       .filter((connection) => connection.unsent.queuedMemoryBytes > 0)
       .sort((one, other) => other.unsent.stalledForMs - one.unsent.stalledForMs)
     for (const connection of slowestFirst) {
-      if (this.#unsentBytes <= MAX_ANSWER_BYTES) return
+      if (this.#unsentBytes <= MAX_RESPONSE_BYTES) return
       connection.close('answers are not read', { unsentBytes: connection.unsent.queuedMemoryBytes })
     }
   }

@@ -10,7 +10,7 @@ export interface Taken {
 }
 
 /** Collects these from one piece of the log after the other. Adjacent batches share one buffer. */
-export class Taking implements Taken {
+export class AcquiredRecordsBuilder implements Taken {
   readonly acquisition: Acquisition
   readonly records: Buffer[] = []
   readonly acquired: AcquiredRange[] = []

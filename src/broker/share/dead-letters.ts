@@ -37,7 +37,7 @@ export interface DeadRecords {
 }
 
 const FIRST_RETRY_PAUSE_MS = 50
-const LONGEST_RETRY_PAUSE_MS = 5_000
+const MAX_RETRY_PAUSE_MS = 5_000
 /** Maximum number of records per write, and of bytes read from the log for it. */
 const RECORDS_PER_BATCH = 100
 const READ_BYTES = 1024 * 1024
@@ -114,7 +114,7 @@ export class DeadLetters {
           isCopied = false
           continue
         }
-        if (!mayPass(error)) {
+        if (!isTransient(error)) {
           const { topic: from, index: partition } = source
           const firstOffset = ranges[0]?.firstOffset
           const lastOffset = ranges.at(-1)?.lastOffset
@@ -131,7 +131,7 @@ export class DeadLetters {
           break
         }
       }
-      await pause(clock, Math.min(pauseMs, LONGEST_RETRY_PAUSE_MS))
+      await pause(clock, Math.min(pauseMs, MAX_RETRY_PAUSE_MS))
     }
     return []
   }
@@ -174,7 +174,7 @@ export class DeadLetters {
   }
 }
 
-function mayPass(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   if (error instanceof NetworkError) return true
   return error instanceof KafkaError && isRetriable(error.code)
 }
@@ -245,7 +245,7 @@ function lettersIn(chunk: Buffer, dead: DeadRecords, isCopied: boolean): RecordT
   for (let at = 0; at < chunk.length && ranges[0] !== undefined; at += sizeOf(chunk, at)) {
     const lastOffset = lastOffsetOf(chunk, at)
     if (lastOffset < ranges[0].firstOffset || isControl(chunk, at)) continue
-    const cursor = unpacked(chunk, at)
+    const cursor = decompressed(chunk, at)
     let nextOffset = baseOffsetOf(chunk, at)
     while (cursor?.next()) {
       const offset = baseOffsetOf(chunk, at) + cursor.offsetDelta
@@ -269,7 +269,7 @@ function lettersIn(chunk: Buffer, dead: DeadRecords, isCopied: boolean): RecordT
 }
 
 /** Returns undefined if the batch cannot be decompressed. */
-function unpacked(chunk: Buffer, at: number): RecordCursor | undefined {
+function decompressed(chunk: Buffer, at: number): RecordCursor | undefined {
   try {
     return recordsOf(chunk, at, DEFAULT_DECOMPRESSION_LIMITS)
   } catch (error) {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ErrorCode, KafkaError } from '#protocol'
 import type { Clock } from '../../env/env.ts'
-import type { Decision, Machine, Shell } from '../coordinator/coordinator-shard.ts'
+import type { CoordinatorShard, Decision, ShardHost } from '../coordinator/coordinator-shard.ts'
 import { Deadline } from '../coordinator/deadlines.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import {
@@ -23,11 +23,11 @@ export type StateAction =
   | { readonly do: 'write'; readonly state: ShareState }
   | { readonly do: 'delete' }
 
-export interface StateMachineOptions {
-  readonly shell: Shell<ShareStateRecord>
+export interface ShareCoordinatorShardOptions {
+  readonly host: ShardHost<ShareStateRecord>
   readonly clock: Clock
   readonly metadata: MetadataView
-  /** Number of states in all partitions of this broker, shared by their machines. */
+  /** Number of states in all partitions of this broker, shared by their shards. */
   readonly states: { count: number }
 }
 
@@ -47,12 +47,12 @@ const UNKNOWN: ShareState = {
 }
 
 /** The states in one partition of `__share_group_state` (the share coordinator of KIP-932). */
-export class ShareStateMachine implements Machine<ShareStateRecord> {
-  readonly #options: StateMachineOptions
+export class ShareCoordinatorShard implements CoordinatorShard<ShareStateRecord> {
+  readonly #options: ShareCoordinatorShardOptions
   readonly #states = new Map<string, ShareStateRecord>()
   readonly #sweep = new Deadline<ShareStateRecord>(() => this.#tidy(), { waitsForReplicas: true })
 
-  constructor(options: StateMachineOptions) {
+  constructor(options: ShareCoordinatorShardOptions) {
     this.#options = options
   }
 
@@ -170,8 +170,8 @@ export class ShareStateMachine implements Machine<ShareStateRecord> {
   }
 
   #scheduleSweep(delayMs: number): void {
-    const { clock, shell } = this.#options
-    shell.deadlines.set(this.#sweep, clock.monotonicMs() + delayMs)
+    const { clock, host } = this.#options
+    host.deadlines.set(this.#sweep, clock.monotonicMs() + delayMs)
   }
 
   /**

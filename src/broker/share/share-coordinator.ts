@@ -10,7 +10,7 @@ import { SHARE_STATE_TOPIC } from '../../config/internal-topics.ts'
 import { NetworkError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { type CoordinatorOptions, CoordinatorTopic } from '../coordinator/coordinator-topic.ts'
-import { keyText, ShareStateMachine, type StateAction } from './share-coordinator-shard.ts'
+import { keyText, ShareCoordinatorShard, type StateAction } from './share-coordinator-shard.ts'
 import { requestFromWire, requestToWire, stateFromWire, stateToWire } from './state-messages.ts'
 import {
   type ShareKey,
@@ -19,14 +19,14 @@ import {
   shareStateCodec,
 } from './state-records.ts'
 
-export interface ShareStatesOptions extends CoordinatorOptions {
-  readonly keeper: (brokerId: number) => ControlPeer
+export interface ShareCoordinatorOptions extends CoordinatorOptions {
+  readonly persister: (brokerId: number) => ControlPeer
 }
 
 /** Maximum time for retries while the state's partition has no leader, or has moved to another broker. */
 const RETRY_FOR_MS = 10_000
 const FIRST_RETRY_PAUSE_MS = 10
-const LONGEST_RETRY_PAUSE_MS = 500
+const MAX_RETRY_PAUSE_MS = 500
 const REQUEST_TIMEOUT_MS = 5_000
 
 /**
@@ -35,12 +35,12 @@ const REQUEST_TIMEOUT_MS = 5_000
  *
  * Must be created after `replica` has subscribed to the metadata.
  */
-export class ShareStates {
-  readonly #options: ShareStatesOptions
-  readonly #topic: CoordinatorTopic<ShareStateMachine, ShareStateRecord>
+export class ShareCoordinator {
+  readonly #options: ShareCoordinatorOptions
+  readonly #topic: CoordinatorTopic<ShareCoordinatorShard, ShareStateRecord>
   #stopped = false
 
-  constructor(options: ShareStatesOptions) {
+  constructor(options: ShareCoordinatorOptions) {
     this.#options = options
     const { clock, metadata } = options
     const states = { count: 0 }
@@ -48,7 +48,7 @@ export class ShareStates {
       SHARE_STATE_TOPIC,
       options,
       shareStateCodec,
-      (shell) => new ShareStateMachine({ shell, clock, metadata, states }),
+      (host) => new ShareCoordinatorShard({ host, clock, metadata, states }),
     )
   }
 
@@ -80,12 +80,12 @@ export class ShareStates {
     await this.#carryOut(key, { do: 'delete' })
   }
 
-  /** Handles requests of other brokers. Returns undefined if the message is for another room. */
+  /** Handles requests of other brokers. Returns undefined if the message is for another module. */
   receive(request: ControlRequest): Promise<ControlResponseBody> | undefined {
-    return request.request === 'shareState' ? this.#answer(request.shareState) : undefined
+    return request.request === 'shareState' ? this.#respond(request.shareState) : undefined
   }
 
-  async #answer(request: Parameters<typeof requestFromWire>[0]): Promise<ControlResponseBody> {
+  async #respond(request: Parameters<typeof requestFromWire>[0]): Promise<ControlResponseBody> {
     const [key, action] = requestFromWire(request)
     return { shareState: stateToWire(await this.#carryOutHere(key, action)) }
   }
@@ -103,7 +103,7 @@ export class ShareStates {
         }
         if (isOver || !isTemporary(error)) throw error
       }
-      await pause(clock, Math.min(pauseMs, LONGEST_RETRY_PAUSE_MS))
+      await pause(clock, Math.min(pauseMs, MAX_RETRY_PAUSE_MS))
     }
   }
 
@@ -112,7 +112,7 @@ export class ShareStates {
     if (leaderId === this.#options.brokerId) return this.#carryOutHere(key, action)
     if (leaderId === -1) throw new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
     const response = await this.#options
-      .keeper(leaderId)
+      .persister(leaderId)
       .control({ shareState: requestToWire(key, action) }, REQUEST_TIMEOUT_MS)
     requireAccepted(response)
     const { shareState } = response
@@ -121,8 +121,8 @@ export class ShareStates {
   }
 
   async #carryOutHere(key: ShareKey, action: StateAction): Promise<ShareState> {
-    return this.#topic.run(keyText(key), (machine) => ({
-      ...machine.carryOut(key, action),
+    return this.#topic.run(keyText(key), (shard) => ({
+      ...shard.carryOut(key, action),
       canBeRefused: true,
     }))
   }

@@ -9,14 +9,14 @@ import type { SharePartition } from './share-partition.ts'
 import type { ShareKey } from './state-records.ts'
 
 /** Counts the bytes that fetches of all clients have read and not sent yet. */
-export interface AnswerMemory {
+export interface ResponseMemory {
   readonly isFull: boolean
   take(bytes: number): void
   release(bytes: number): void
 }
 
 export interface ShareFetchOptions {
-  readonly memory: AnswerMemory
+  readonly memory: ResponseMemory
   readonly memberId: string
   /** Returns the time at which the locks of records acquired now expire. */
   readonly lockedUntilMs: () => number

@@ -5,8 +5,8 @@ import type { Clock } from '../../env/env.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import { Acknowledge, type AcknowledgedBatch } from './delivery.ts'
 import {
-  type AnswerMemory,
   type PartitionTaken,
+  type ResponseMemory,
   ShareFetch,
   type ShareFetchCaller,
 } from './share-fetch.ts'
@@ -14,7 +14,7 @@ import type { SharePartitions } from './share-partitions.ts'
 import { CLOSING, OPENING, type ShareSession, ShareSessions } from './share-sessions.ts'
 import type { ShareKey } from './state-records.ts'
 
-export interface ShareReadsOptions {
+export interface SharePartitionManagerOptions {
   /** Clock of the broker, for acquisition locks. */
   readonly clock: Clock
   /** Clock of the connections, for the waiting time of requests. */
@@ -22,7 +22,7 @@ export interface ShareReadsOptions {
   readonly config: BrokerConfig
   readonly metadata: MetadataView
   readonly partitions: SharePartitions
-  readonly memory: AnswerMemory
+  readonly memory: ResponseMemory
 }
 
 export interface PartitionId {
@@ -58,25 +58,25 @@ export interface PartitionAcknowledged extends PartitionId {
   readonly errorMessage: string | null
 }
 
-export interface FetchAnswer {
+export interface FetchResponse {
   readonly acknowledged: readonly PartitionAcknowledged[]
   readonly taken: readonly PartitionTaken[]
 }
 
 /** Handles the requests that members of share groups send to partition leaders: ShareFetch and ShareAcknowledge (KIP-932). */
-export class ShareReads {
-  readonly #options: ShareReadsOptions
+export class SharePartitionManager {
+  readonly #options: SharePartitionManagerOptions
   readonly #sessions: ShareSessions
   /** Requests that are waiting for records. */
   readonly #waiting = new Set<ShareFetch>()
 
-  constructor(options: ShareReadsOptions) {
+  constructor(options: SharePartitionManagerOptions) {
     this.#options = options
     this.#sessions = new ShareSessions(options.config, options.partitions)
   }
 
   /** Answers all waiting requests, because the broker is stopping. */
-  answerParked(): void {
+  completeParked(): void {
     for (const fetch of this.#waiting) fetch.expire()
   }
 
@@ -88,7 +88,7 @@ export class ShareReads {
   /**
    * Handles a ShareFetch. Throws `KafkaError` if the session does not exist. Resolves to undefined if the connection has closed.
    */
-  async fetch(request: FetchRequest, caller: ShareFetchCaller): Promise<FetchAnswer | undefined> {
+  async fetch(request: FetchRequest, caller: ShareFetchCaller): Promise<FetchResponse | undefined> {
     const acknowledgements = request.partitions.filter(({ batches }) => batches.length > 0)
     if (request.epoch === OPENING && acknowledgements.length > 0) {
       throw new KafkaError(

@@ -5,7 +5,7 @@ import { parseOffsetReset } from '../../config/offset-reset.ts'
 import type { Clock, Logger, Timer } from '../../env/env.ts'
 import { AbortedRanges } from '../../records/aborted-ranges.ts'
 import { baseOffsetOf, lastOffsetOf, sizeOf } from '../../records/batch.ts'
-import { type Taken, Taking } from './acquired-records-builder.ts'
+import { AcquiredRecordsBuilder, type Taken } from './acquired-records-builder.ts'
 import type { DeadLetters } from './dead-letters.ts'
 import type { AcknowledgedBatch } from './delivery.ts'
 import { type Acquisition, type DeadRange, InFlight } from './in-flight.ts'
@@ -93,38 +93,38 @@ export class SharePartition {
     await this.#confirm()
     const { source } = this.#options
     records.beginAt(source.log.logStartOffset)
-    const taking = new Taking(acquisition)
+    const builder = new AcquiredRecordsBuilder(acquisition)
     let position = records.startOffset
-    while (!acquisition.isOver && taking.sizeBytes < maxBytes) {
+    while (!acquisition.isOver && builder.sizeBytes < maxBytes) {
       position = records.nextAvailable(position)
       const upTo = source.readableUpTo(this.#readsCommitted)
       if (position >= upTo || (position >= records.endOffset && this.#room(records) <= 0)) break
-      const readBytes = Math.min(READ_BYTES, maxBytes - taking.sizeBytes)
+      const readBytes = Math.min(READ_BYTES, maxBytes - builder.sizeBytes)
       const slice = await this.#read(position, readBytes, upTo).catch((error: unknown) => {
         // What the member has acquired so far is good. It gets the error with its next request.
-        if (error instanceof KafkaError && taking.acquired.length > 0) return undefined
+        if (error instanceof KafkaError && builder.acquired.length > 0) return undefined
         throw error
       })
       this.#requireOpen()
       if (slice === undefined) break
-      if (acquisition.count > 0 && slice.sizeBytes > maxBytes - taking.sizeBytes) {
+      if (acquisition.count > 0 && slice.sizeBytes > maxBytes - builder.sizeBytes) {
         bigBuffers.releaseAll(slice.chunks)
         break
       }
-      const bytesBefore = taking.sizeBytes
+      const bytesBefore = builder.sizeBytes
       for (const chunk of slice.chunks) {
-        position = this.#takeFrom(chunk, slice.aborted, records, taking, position)
+        position = this.#takeFrom(chunk, slice.aborted, records, builder, position)
       }
-      const mayReadOn = hold(taking.sizeBytes - bytesBefore)
+      const mayReadOn = hold(builder.sizeBytes - bytesBefore)
       if (slice.sizeBytes === 0 || acquisition.isOver) break
       if (position < slice.nextOffset) records.skip(position, slice.nextOffset - 1)
       position = slice.nextOffset
-      if (!mayReadOn && taking.sizeBytes > 0) break
+      if (!mayReadOn && builder.sizeBytes > 0) break
     }
-    if (taking.acquired.length > 0) this.#watchLocks(acquisition.lockedUntilMs)
-    source.consumedBytes += taking.sizeBytes
+    if (builder.acquired.length > 0) this.#watchLocks(acquisition.lockedUntilMs)
+    source.consumedBytes += builder.sizeBytes
     this.wakeNext()
-    return taking
+    return builder
   }
 
   /**
@@ -171,12 +171,12 @@ export class SharePartition {
     chunk: Buffer,
     aborted: AbortedRanges,
     records: InFlight,
-    taking: Taking,
+    builder: AcquiredRecordsBuilder,
     position: number,
   ): number {
     let nextOffset = position
-    taking.begin(chunk)
-    for (let start = 0; start < chunk.length && !taking.acquisition.isOver; ) {
+    builder.begin(chunk)
+    for (let start = 0; start < chunk.length && !builder.acquisition.isOver; ) {
       const end = start + sizeOf(chunk, start)
       const firstOffset = baseOffsetOf(chunk, start)
       const lastOffset = lastOffsetOf(chunk, start)
@@ -186,12 +186,12 @@ export class SharePartition {
       if (aborted.leavesOut(chunk, start)) records.skip(firstOffset, lastOffset)
       else {
         const batch = { firstOffset, lastOffset }
-        taking.add(records.acquire(batch, taking.acquisition, this.#room(records)), start, end)
+        builder.add(records.acquire(batch, builder.acquisition, this.#room(records)), start, end)
       }
       nextOffset = lastOffset + 1
       start = end
     }
-    taking.end()
+    builder.end()
     return nextOffset
   }
 
@@ -278,7 +278,7 @@ export class SharePartition {
     if (this.#failure !== undefined) return
     const { logger } = this.#options
     logger.info({ ...this.key, err: error }, 'the state of a share group is read again')
-    this.close(answerTo(error))
+    this.close(responseTo(error))
   }
 
   close(error: KafkaError): void {
@@ -405,7 +405,7 @@ function goOn(): void {}
  * Converts an error to one that the Java client knows for a partition;
  * on others, it fails. NOT_LEADER_OR_FOLLOWER makes it retry.
  */
-function answerTo(error: unknown): KafkaError {
+function responseTo(error: unknown): KafkaError {
   if (!(error instanceof KafkaError)) return new KafkaError(ErrorCode.UNKNOWN_SERVER_ERROR)
   const isKnown = KNOWN_TO_CLIENTS.has(error.code)
   return isKnown ? error : new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER, error.message)

@@ -1,6 +1,6 @@
 import type { ShareKey, ShareState } from './state-records.ts'
 
-/** Reads and writes states; implemented by `ShareStates`. */
+/** Reads and writes states; implemented by `ShareCoordinator`. */
 export interface StateStore {
   read(key: ShareKey, leaderEpoch: number): Promise<ShareState>
   write(key: ShareKey, state: ShareState): Promise<void>

@@ -8,7 +8,11 @@ import {
 } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock, Random } from '../../env/env.ts'
-import { CodecError, type DecompressionLimits, unpackedLimit } from '../../records/codecs/codec.ts'
+import {
+  CodecError,
+  type DecompressionLimits,
+  decompressedLimit,
+} from '../../records/codecs/codec.ts'
 import { codecById } from '../../records/codecs/codecs.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import { type PushedSeries, pushedSeries } from './pushed-series.ts'
@@ -18,7 +22,7 @@ import { type Subscription, Subscriptions, type TelemetryClient } from './subscr
 const MAX_SERIES_TEXT = 500
 /** A client is forgotten after this many silent intervals, but not before the minimum below, as in Kafka. */
 const INTERVALS_UNTIL_GONE = 3
-const LEAST_MS_UNTIL_GONE = 60_000
+const MIN_MS_UNTIL_GONE = 60_000
 
 export interface Push {
   readonly subscriptionId: number
@@ -111,7 +115,7 @@ export class ClientTelemetry {
   ): ReadonlyMap<string, PushedSeries> {
     const most = this.#config.get('ottla.client.telemetry.max.series')
     const series = new Map<string, PushedSeries>()
-    for (const one of pushedSeries(decoded(this.#unpacked(push, limits)))) {
+    for (const one of pushedSeries(decoded(this.#decompressed(push, limits)))) {
       if (series.size >= most) break
       const key = JSON.stringify([one.name, Object.entries(one.labels).sort()])
       if (key.length > MAX_SERIES_TEXT) continue
@@ -122,14 +126,14 @@ export class ClientTelemetry {
   }
 
   /** The size limit applies to the decompressed push as well, because decoding creates an object for every few bytes. */
-  #unpacked({ compressionType, metrics }: Push, limits: DecompressionLimits): Buffer {
+  #decompressed({ compressionType, metrics }: Push, limits: DecompressionLimits): Buffer {
     const most = this.#config.get('telemetry.max.bytes')
     if (metrics.length > most) throw new KafkaError(ErrorCode.TELEMETRY_TOO_LARGE)
     if (compressionType === 0) return metrics
     const codec = codecById(compressionType)
     if (codec === undefined) throw new KafkaError(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE)
     try {
-      return codec.decompress(metrics, Math.min(most, unpackedLimit(metrics.length, limits)))
+      return codec.decompress(metrics, Math.min(most, decompressedLimit(metrics.length, limits)))
     } catch (error) {
       if (error instanceof CodecError) throw new KafkaError(ErrorCode.INVALID_RECORD, error.message)
       throw error
@@ -147,11 +151,8 @@ export class ClientTelemetry {
   #forgetGone(): void {
     const nowMs = this.#clock.monotonicMs()
     for (const [instanceId, { pushedAtMs, subscription }] of this.#clients) {
-      const patienceMs = Math.max(
-        LEAST_MS_UNTIL_GONE,
-        INTERVALS_UNTIL_GONE * subscription.intervalMs,
-      )
-      if (nowMs - pushedAtMs > patienceMs) this.#clients.delete(instanceId)
+      const timeoutMs = Math.max(MIN_MS_UNTIL_GONE, INTERVALS_UNTIL_GONE * subscription.intervalMs)
+      if (nowMs - pushedAtMs > timeoutMs) this.#clients.delete(instanceId)
     }
   }
 }

@@ -4,12 +4,12 @@ import { pause } from '../../env/pause.ts'
 import type { Coordinators, JoinRequest } from './add-partitions.ts'
 import { COMPLETION_WAIT_MS } from './limits.ts'
 import type { OtherBrokers } from './other-brokers.ts'
-import type { Transactions } from './transaction-coordinator.ts'
+import type { TransactionCoordinator } from './transaction-coordinator.ts'
 
 export interface ClusterCoordinatorsOptions {
   readonly clock: Clock
   readonly brokerId: number
-  readonly transactions: Pick<Transactions, 'join' | 'leaderOf'>
+  readonly transactions: Pick<TransactionCoordinator, 'join' | 'leaderOf'>
   readonly others: OtherBrokers
 }
 

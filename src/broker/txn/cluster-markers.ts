@@ -24,8 +24,8 @@ export class ClusterMarkers implements MarkerDestination {
     const byLeader = groupBy(markers.partitions, (partition) => this.#leaderOf(partition))
     const codes = new Map<MarkedPartition, ErrorCode>()
     const parts = [...byLeader].map(async ([leaderId, partitions]) => {
-      const answers = await this.#writeTo(leaderId, { ...markers, partitions })
-      for (const [index, partition] of partitions.entries()) codes.set(partition, answers[index]!)
+      const responses = await this.#writeTo(leaderId, { ...markers, partitions })
+      for (const [index, partition] of partitions.entries()) codes.set(partition, responses[index]!)
     })
     await Promise.all(parts)
     return markers.partitions.map((partition) => codes.get(partition)!)

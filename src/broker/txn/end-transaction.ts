@@ -61,7 +61,7 @@ function judgeRetry(state: TransactionState, committed: boolean): EndVerdict {
 
 /**
  * If each end bumps the epoch, a request with the current epoch is about the next transaction. One with the epoch below is
- * the retry of an end whose answer was lost.
+ * the retry of an end whose response was lost.
  */
 function judgeBumping(current: Transaction, request: EndRequest): EndVerdict {
   const { producerId, producerEpoch, state } = current

@@ -26,8 +26,8 @@ export function isNext({ nextProducerId }: Transaction, { producerId }: Producer
 }
 
 /** Throws PRODUCER_FENCED if another producer has taken over the transactional id (KIP-360). */
-export function requireNotReplaced(current: Transaction, asked: ProducerIdentity): void {
-  const { producerId, producerEpoch } = asked
+export function requireNotReplaced(current: Transaction, requested: ProducerIdentity): void {
+  const { producerId, producerEpoch } = requested
   if (producerId === NO_PRODUCER_ID || producerId === current.producerId) return
   // The producer has used up its epochs, and may not know its new id yet.
   if (producerId === current.previousProducerId && isEpochUsedUp(producerEpoch)) return
@@ -35,32 +35,33 @@ export function requireNotReplaced(current: Transaction, asked: ProducerIdentity
 }
 
 /** Reports whether the producer needs a new id, because the epochs of the current one are used up. */
-export function needsNewProducerId(current: Transaction, asked: ProducerIdentity): boolean {
+export function needsNewProducerId(current: Transaction, requested: ProducerIdentity): boolean {
   const { producerEpoch, lastProducerEpoch } = current
   if (!isEpochUsedUp(producerEpoch)) return false
-  if (asked.producerId === NO_PRODUCER_ID || asked.producerEpoch === producerEpoch) return true
+  if (requested.producerId === NO_PRODUCER_ID || requested.producerEpoch === producerEpoch)
+    return true
   // The producer timed out in its last epoch, and no producer has the epoch that fenced it.
-  return producerEpoch === LAST_EPOCH && asked.producerEpoch === lastProducerEpoch
+  return producerEpoch === LAST_EPOCH && requested.producerEpoch === lastProducerEpoch
 }
 
-/** Returns the next id and epochs. Undefined for the retry of a request whose answer was lost, which gets the current ones. */
+/** Returns the next id and epochs. Undefined for the retry of a request whose response was lost, which gets the current ones. */
 export function nextEpochs(
   current: Transaction,
-  asked: ProducerIdentity,
+  requested: ProducerIdentity,
   newProducerId: number | undefined,
 ): Epochs | undefined {
-  const isKnown = asked.producerId !== NO_PRODUCER_ID
+  const isKnown = requested.producerId !== NO_PRODUCER_ID
   const { producerEpoch, lastProducerEpoch } = current
   if (newProducerId !== undefined) {
     return {
       producerId: newProducerId,
       producerEpoch: 0,
-      lastProducerEpoch: isKnown ? asked.producerEpoch : NO_PRODUCER_EPOCH,
+      lastProducerEpoch: isKnown ? requested.producerEpoch : NO_PRODUCER_EPOCH,
     }
   }
   if (!isKnown) return bumped(current, NO_PRODUCER_EPOCH)
-  if (asked.producerEpoch === producerEpoch) return bumped(current, producerEpoch)
-  if (asked.producerEpoch === lastProducerEpoch) return undefined
+  if (requested.producerEpoch === producerEpoch) return bumped(current, producerEpoch)
+  if (requested.producerEpoch === lastProducerEpoch) return undefined
   throw new KafkaError(ErrorCode.PRODUCER_FENCED)
 }
 

@@ -8,9 +8,9 @@ export const MAX_NEW_ID_LENGTH = 1_024
 export const COMPLETION_WAIT_MS = 500
 
 /** After this time a broker answers another one, even if something is not committed yet. */
-export const ANSWER_WAIT_MS = 1_000
+export const RESPONSE_WAIT_MS = 1_000
 
-/** After this time without an answer from another broker the connection is closed, and all requests in flight on it fail. */
+/** After this time without a response from another broker the connection is closed, and all requests in flight on it fail. */
 export const MESSAGE_TIMEOUT_MS = 5_000
 
 /** Limit on the messages in flight to one broker for one purpose. Further requests are collected for the next message. */

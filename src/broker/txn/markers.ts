@@ -38,7 +38,7 @@ export interface MarkerSenderOptions {
  * up to the longest.
  */
 const FIRST_RETRY_DELAY_MS = 10
-const LONGEST_RETRY_DELAY_MS = 1_000
+const MAX_RETRY_DELAY_MS = 1_000
 
 /** Sends the markers of a decided transaction to all its partitions, for as long as that takes. */
 export class MarkerSender {
@@ -66,7 +66,7 @@ export class MarkerSender {
       }
       partitions = partitions.filter((_, index) => !this.#isDone(transaction, codes[index]!))
       if (partitions.length === 0) return true
-      await pause(this.#options.clock, Math.min(delayMs, LONGEST_RETRY_DELAY_MS))
+      await pause(this.#options.clock, Math.min(delayMs, MAX_RETRY_DELAY_MS))
       if (isAbandoned()) return false
     }
   }

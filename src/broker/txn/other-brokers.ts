@@ -31,11 +31,11 @@ export class OtherBrokers {
   }
 
   writeMarkers(leaderId: number, markers: MarkersToWrite): Promise<readonly ErrorCode[]> {
-    return this.#outboxesTo(leaderId).markers.ask(markers)
+    return this.#outboxesTo(leaderId).markers.send(markers)
   }
 
   join(coordinatorId: number, request: JoinRequest): Promise<readonly ErrorCode[]> {
-    return this.#outboxesTo(coordinatorId).joins.ask(request)
+    return this.#outboxesTo(coordinatorId).joins.send(request)
   }
 
   #outboxesTo(brokerId: number): Outboxes {
@@ -64,8 +64,8 @@ export class OtherBrokers {
 
 function codesOf(
   response: ControlResponse,
-  answer: { readonly errorCodes?: readonly number[] | null | undefined } | null | undefined,
+  reply: { readonly errorCodes?: readonly number[] | null | undefined } | null | undefined,
 ): readonly ErrorCode[] {
   requireAccepted(response)
-  return (answer?.errorCodes ?? []).map(errorCodeOf)
+  return (reply?.errorCodes ?? []).map(errorCodeOf)
 }

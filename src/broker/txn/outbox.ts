@@ -23,7 +23,7 @@ export class Outbox<Item extends { readonly partitions: readonly MarkedPartition
   }
 
   /** Resolves to one code per partition of the item. NETWORK_EXCEPTION means that the outcome is unknown. Never rejects. */
-  ask(item: Item): Promise<readonly ErrorCode[]> {
+  send(item: Item): Promise<readonly ErrorCode[]> {
     return new Promise((resolve) => {
       this.#waiting.push({ item, resolve })
       if (this.#underWay < MESSAGES_UNDER_WAY) void this.#deliver()

@@ -2,7 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock, Logger } from '../../env/env.ts'
-import type { Decision, Machine, Shell } from '../coordinator/coordinator-shard.ts'
+import type { CoordinatorShard, Decision, ShardHost } from '../coordinator/coordinator-shard.ts'
 import { Deadline } from '../coordinator/deadlines.ts'
 import {
   afterEnd,
@@ -44,12 +44,12 @@ export interface PreparedTransaction {
   readonly isAbandoned: () => boolean
 }
 
-export interface TransactionMachineOptions {
-  readonly shell: Shell<TransactionRecord>
+export interface TransactionCoordinatorShardOptions {
+  readonly host: ShardHost<TransactionRecord>
   readonly clock: Clock
   readonly config: BrokerConfig
   readonly logger: Logger
-  /** Number of transactional ids in all machines of this broker, to which each machine adds its own. */
+  /** Number of transactional ids in all shards of this broker, to which each shard adds its own. */
   readonly ids: { count: number }
   /** Called once the decision is committed. */
   readonly finish: (prepared: PreparedTransaction) => void
@@ -66,9 +66,9 @@ export interface AddRequest extends ProducerIdentity {
   readonly clientVersion: ClientVersion
 }
 
-/** An answer, or the reason why the request must be tried again. */
-export type Attempt<Answer> =
-  | { readonly answer: Answer }
+/** A response, or the reason why the request must be tried again. */
+export type Attempt<Response> =
+  | { readonly response: Response }
   /** Try again with a new producer id. */
   | 'needs a producer id'
   /** Try again when the transaction that is being completed is complete. */
@@ -87,8 +87,8 @@ const NEEDS_ID = { records: [], response: 'needs a producer id' } as const
 const BEING_COMPLETED = { records: [], response: 'being completed' } as const
 
 /** All transactional ids of one partition of `__transaction_state`. */
-export class TransactionMachine implements Machine<TransactionRecord> {
-  readonly #shell: Shell<TransactionRecord>
+export class TransactionCoordinatorShard implements CoordinatorShard<TransactionRecord> {
+  readonly #host: ShardHost<TransactionRecord>
   readonly #clock: Clock
   readonly #config: BrokerConfig
   readonly #logger: Logger
@@ -110,8 +110,8 @@ export class TransactionMachine implements Machine<TransactionRecord> {
   #isLoading = true
   #isDropped = false
 
-  constructor(options: TransactionMachineOptions) {
-    this.#shell = options.shell
+  constructor(options: TransactionCoordinatorShardOptions) {
+    this.#host = options.host
     this.#clock = options.clock
     this.#config = options.config
     this.#logger = options.logger
@@ -157,10 +157,10 @@ export class TransactionMachine implements Machine<TransactionRecord> {
       this.#ongoing.set(transactionalId, this.#clock.monotonicMs() - elapsedMs)
     }
     if (!isPrepared(transaction)) return
-    this.#shell.whenCommitted(() =>
+    this.#host.whenCommitted(() =>
       this.#finish({
         transaction,
-        coordinatorEpoch: this.#shell.leaderEpoch,
+        coordinatorEpoch: this.#host.leaderEpoch,
         isAbandoned: () =>
           this.#isDropped || this.#transactions.get(transactionalId) !== transaction,
       }),
@@ -215,9 +215,9 @@ export class TransactionMachine implements Machine<TransactionRecord> {
     const needsId = needsNewProducerId(current, request)
     if (needsId && newProducerId === undefined) return NEEDS_ID
     const epochs = nextEpochs(current, request, needsId ? newProducerId : undefined)
-    if (epochs === undefined) return { records: [], response: { answer: identityOf(current) } }
+    if (epochs === undefined) return { records: [], response: { response: identityOf(current) } }
     const next = ready(current, epochs, request.timeoutMs, nowMs)
-    return { records: [recordOf(next)], response: { answer: identityOf(next) } }
+    return { records: [recordOf(next)], response: { response: identityOf(next) } }
   }
 
   #create(
@@ -245,8 +245,8 @@ export class TransactionMachine implements Machine<TransactionRecord> {
       startMs: -1,
       lastUpdateMs: this.#clock.now(),
     })
-    const answer = { producerId: newProducerId, producerEpoch: 0 }
-    return { records: [created], response: { answer } }
+    const response = { producerId: newProducerId, producerEpoch: 0 }
+    return { records: [created], response: { response } }
   }
 
   /** Adds partitions to the transaction, which begins with the first of them. */
@@ -257,7 +257,7 @@ export class TransactionMachine implements Machine<TransactionRecord> {
     const known = isOngoing ? current.partitions : NO_PARTITIONS
     const partitions = withPartitions(known, request.partitions)
     if (partitions === undefined && isOngoing)
-      return { records: [], response: { answer: undefined } }
+      return { records: [], response: { response: undefined } }
     const nowMs = this.#clock.now()
     const record = this.#growing({
       ...current,
@@ -270,7 +270,7 @@ export class TransactionMachine implements Machine<TransactionRecord> {
       startMs: isOngoing ? current.startMs : nowMs,
       lastUpdateMs: nowMs,
     })
-    return { records: [record], response: { answer: undefined } }
+    return { records: [record], response: { response: undefined } }
   }
 
   /** Checks whether partitions belong to the transaction (KIP-890). Returns one code for each of `partitions`, in order. */
@@ -296,13 +296,13 @@ export class TransactionMachine implements Machine<TransactionRecord> {
     if (isNext(current, request)) return BEING_COMPLETED
     const verdict = judgeEnd(current, request)
     if (verdict === 'being done') return BEING_COMPLETED
-    if (verdict === 'done') return { records: [], response: { answer: afterEnd(current) } }
+    if (verdict === 'done') return { records: [], response: { response: afterEnd(current) } }
     const needsId = endNeedsProducerId(current, request)
     if (needsId && newProducerId === undefined) return NEEDS_ID
     const nextId = needsId ? (newProducerId ?? NO_PRODUCER_ID) : NO_PRODUCER_ID
     const isEmpty = verdict === 'prepare empty'
     const next = prepared(current, request, isEmpty, nextId, this.#clock.now())
-    return { records: [recordOf(next)], response: { answer: afterEnd(next) } }
+    return { records: [recordOf(next)], response: { response: afterEnd(next) } }
   }
 
   /** Called when every partition has its marker. Repeated calls have no effect. */
@@ -327,7 +327,7 @@ export class TransactionMachine implements Machine<TransactionRecord> {
   /** Throws if the transaction has too many partitions to be stored. One that has been stored can always be ended. */
   #growing(transaction: Transaction): TransactionRecord {
     const record = recordOf(transaction)
-    if (!this.#shell.fits([record])) {
+    if (!this.#host.fits([record])) {
       throw new KafkaError(ErrorCode.POLICY_VIOLATION, 'the transaction has too many partitions')
     }
     return record
@@ -355,7 +355,7 @@ export class TransactionMachine implements Machine<TransactionRecord> {
 
   #scheduleTimeouts(): void {
     const key = 'transaction.abort.timed.out.transaction.cleanup.interval.ms'
-    this.#shell.deadlines.set(
+    this.#host.deadlines.set(
       this.#timeoutDeadline,
       this.#clock.monotonicMs() + this.#config.get(key),
     )
@@ -379,7 +379,7 @@ export class TransactionMachine implements Machine<TransactionRecord> {
 
   #scheduleExpiry(): void {
     const key = 'transaction.remove.expired.transaction.cleanup.interval.ms'
-    this.#shell.deadlines.set(
+    this.#host.deadlines.set(
       this.#expiryDeadline,
       this.#clock.monotonicMs() + this.#config.get(key),
     )
@@ -403,7 +403,7 @@ export class TransactionMachine implements Machine<TransactionRecord> {
       if (!isIdle || nowMs - lastUpdateMs < expirationMs) continue
       records.push({ transactionalId, transaction: null })
     }
-    this.#shell.deadlines.set(this.#expiryDeadline, this.#clock.monotonicMs())
+    this.#host.deadlines.set(this.#expiryDeadline, this.#clock.monotonicMs())
     return records
   }
 }

@@ -16,8 +16,8 @@ import {
   type Attempt,
   type InitRequest,
   type PreparedTransaction,
+  TransactionCoordinatorShard,
   type TransactionListing,
-  TransactionMachine,
 } from './transaction-coordinator-shard.ts'
 import { type TransactionRecord, transactionRecordCodec } from './transaction-records.ts'
 
@@ -29,7 +29,7 @@ export interface ProducerIdSource {
   allocateProducerId(): Promise<number>
 }
 
-export interface TransactionsOptions extends CoordinatorOptions {
+export interface TransactionCoordinatorOptions extends CoordinatorOptions {
   readonly producerIds: ProducerIdSource
   readonly destination: MarkerDestination
   /** Returns the finalized level of the feature `transaction.version`. */
@@ -42,12 +42,12 @@ export interface TransactionsOptions extends CoordinatorOptions {
  *
  * Must be constructed after `replica` has subscribed to the metadata.
  */
-export class Transactions {
-  readonly #options: TransactionsOptions
+export class TransactionCoordinator {
+  readonly #options: TransactionCoordinatorOptions
   readonly #markers: MarkerSender
-  readonly #topic: CoordinatorTopic<TransactionMachine, TransactionRecord>
+  readonly #topic: CoordinatorTopic<TransactionCoordinatorShard, TransactionRecord>
 
-  constructor(options: TransactionsOptions) {
+  constructor(options: TransactionCoordinatorOptions) {
     this.#options = options
     const { clock, config, logger, metadata, destination } = options
     this.#markers = new MarkerSender({ clock, logger, metadata, destination })
@@ -57,7 +57,7 @@ export class Transactions {
       TRANSACTIONS_TOPIC,
       options,
       transactionRecordCodec(options.transactionVersion),
-      (shell) => new TransactionMachine({ shell, clock, config, logger, ids, finish }),
+      (host) => new TransactionCoordinatorShard({ host, clock, config, logger, ids, finish }),
     )
   }
 
@@ -85,11 +85,11 @@ export class Transactions {
     if (timeoutMs <= 0 || timeoutMs > this.#options.config.get('transaction.max.timeout.ms')) {
       throw new KafkaError(ErrorCode.INVALID_TRANSACTION_TIMEOUT)
     }
-    return this.#attempt(transactionalId, (machine, id) => machine.init(request, id))
+    return this.#attempt(transactionalId, (shard, id) => shard.init(request, id))
   }
 
   async add(request: AddRequest, waitMs = COMPLETION_WAIT_MS): Promise<void> {
-    await this.#attempt(request.transactionalId, (machine) => machine.add(request), waitMs)
+    await this.#attempt(request.transactionalId, (shard) => shard.add(request), waitMs)
   }
 
   /**
@@ -122,9 +122,7 @@ export class Transactions {
     partitions: readonly MarkedPartition[],
   ): Promise<readonly ErrorCode[]> {
     requireTransactionalId(request.transactionalId)
-    return this.#topic.read(request.transactionalId, (machine) =>
-      machine.verify(request, partitions),
-    )
+    return this.#topic.read(request.transactionalId, (shard) => shard.verify(request, partitions))
   }
 
   /**
@@ -132,31 +130,31 @@ export class Transactions {
    * markers are written after that.
    */
   async end(request: EndRequest): Promise<ProducerIdentity> {
-    return this.#attempt(request.transactionalId, (machine, id) => machine.end(request, id))
+    return this.#attempt(request.transactionalId, (shard, id) => shard.end(request, id))
   }
 
   /**
    * Runs a decision, and repeats it with whatever the previous attempt lacked. While a transaction is being completed this
    * waits for up to `waitMs`, and then throws CONCURRENT_TRANSACTIONS.
    */
-  async #attempt<Answer>(
+  async #attempt<Response>(
     transactionalId: string,
     decide: (
-      machine: TransactionMachine,
+      shard: TransactionCoordinatorShard,
       newProducerId: number | undefined,
-    ) => Decision<TransactionRecord, Attempt<Answer>>,
+    ) => Decision<TransactionRecord, Attempt<Response>>,
     waitMs = COMPLETION_WAIT_MS,
-  ): Promise<Answer> {
+  ): Promise<Response> {
     requireTransactionalId(transactionalId)
     const { clock, producerIds } = this.#options
     const startMs = clock.monotonicMs()
     let newProducerId: number | undefined
     for (;;) {
-      const attempt = await this.#topic.run(transactionalId, (machine) => ({
-        ...decide(machine, newProducerId),
+      const attempt = await this.#topic.run(transactionalId, (shard) => ({
+        ...decide(shard, newProducerId),
         canBeRefused: true,
       }))
-      if (typeof attempt === 'object') return attempt.answer
+      if (typeof attempt === 'object') return attempt.response
       if (attempt === 'needs a producer id') {
         newProducerId = await producerIds.allocateProducerId()
         continue
@@ -174,8 +172,8 @@ export class Transactions {
     })
     const timer = this.#options.clock.after(waitMs, resolve)
     try {
-      const takeBack = await this.#topic.read(transactionalId, (machine) =>
-        machine.whenCompleted(transactionalId, resolve),
+      const takeBack = await this.#topic.read(transactionalId, (shard) =>
+        shard.whenCompleted(transactionalId, resolve),
       )
       await waited
       takeBack()
@@ -194,8 +192,8 @@ export class Transactions {
     const { transactionalId } = transaction
     for (;;) {
       try {
-        await this.#topic.run(transactionalId, (machine) => ({
-          ...machine.complete(transaction),
+        await this.#topic.run(transactionalId, (shard) => ({
+          ...shard.complete(transaction),
           canBeRefused: true,
         }))
         return
@@ -218,8 +216,8 @@ export class Transactions {
 
   async describe(transactionalId: string): Promise<Transaction> {
     requireTransactionalId(transactionalId)
-    const found = await this.#topic.read(transactionalId, (machine) =>
-      machine.describe(transactionalId),
+    const found = await this.#topic.read(transactionalId, (shard) =>
+      shard.describe(transactionalId),
     )
     if (found === undefined) throw new KafkaError(ErrorCode.TRANSACTIONAL_ID_NOT_FOUND)
     return found
@@ -227,7 +225,7 @@ export class Transactions {
 
   /** Returns all transactional ids that this broker coordinates. */
   async list(): Promise<readonly TransactionListing[]> {
-    const listed = await this.#topic.runtime.readEach((machine) => machine.list())
+    const listed = await this.#topic.runtime.readEach((shard) => shard.list())
     return listed.flat()
   }
 }

@@ -9,22 +9,22 @@ import {
 import type { Clock } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import { endFromWire, joinFromWire } from './control-messages.ts'
-import { ANSWER_WAIT_MS } from './limits.ts'
+import { RESPONSE_WAIT_MS } from './limits.ts'
 import type { MarkerDestination } from './markers.ts'
-import type { Transactions } from './transaction-coordinator.ts'
+import type { TransactionCoordinator } from './transaction-coordinator.ts'
 
 type WriteMarkers = controlWire.control.WriteMarkersRequest.$Properties
 type JoinTransactions = controlWire.control.JoinTransactionsRequest.$Properties
 
 export interface TransactionServiceOptions {
   readonly clock: Clock
-  readonly transactions: Transactions
+  readonly transactions: TransactionCoordinator
   /** Writes to the partitions that this broker leads. */
   readonly local: MarkerDestination
 }
 
 /** Codes to be returned, and their number. */
-interface Answer {
+interface Response {
   readonly count: number
   readonly codes: Promise<readonly ErrorCode[]>
 }
@@ -39,7 +39,7 @@ export class TransactionService {
     this.#options = options
   }
 
-  /** Returns undefined if the message belongs to another room. */
+  /** Returns undefined if the message belongs to another module. */
   receive(request: ControlRequest): Promise<ControlResponseBody> | undefined {
     switch (request.request) {
       case 'writeMarkers':
@@ -57,14 +57,14 @@ export class TransactionService {
   ): Promise<ControlResponseBody> {
     this.#requireNewest(senderId, toNumber(senderEpoch ?? 0), toNumber(number ?? 0))
     const { local } = this.#options
-    const answers = (ends ?? []).flatMap((wire) => {
+    const responses = (ends ?? []).flatMap((wire) => {
       const markers = endFromWire(wire)
       return markers.partitions.map((partition) => ({
         count: 1,
         codes: local.write({ ...markers, partitions: [partition] }),
       }))
     })
-    return { writeMarkers: { errorCodes: await this.#inTime(answers) } }
+    return { writeMarkers: { errorCodes: await this.#inTime(responses) } }
   }
 
   #requireNewest(senderId: number, epoch: number, number: number): void {
@@ -78,25 +78,25 @@ export class TransactionService {
 
   async #join({ joining }: JoinTransactions): Promise<ControlResponseBody> {
     const { transactions } = this.#options
-    const answers = (joining ?? []).map((wire) => {
+    const responses = (joining ?? []).map((wire) => {
       const request = joinFromWire(wire)
       return { count: request.partitions.length, codes: transactions.join(request, 0) }
     })
-    return { joinTransactions: { errorCodes: await this.#inTime(answers) } }
+    return { joinTransactions: { errorCodes: await this.#inTime(responses) } }
   }
 
   /**
    * Waits for the codes for a limited time. What takes longer continues, but is answered with REQUEST_TIMED_OUT, so that it
    * does not delay later answers.
    */
-  async #inTime(answers: readonly Answer[]): Promise<ErrorCode[]> {
-    const codes: (readonly ErrorCode[])[] = answers.map(({ count }) =>
+  async #inTime(responses: readonly Response[]): Promise<ErrorCode[]> {
+    const codes: (readonly ErrorCode[])[] = responses.map(({ count }) =>
       Array.from({ length: count }, () => ErrorCode.REQUEST_TIMED_OUT),
     )
-    const all = answers.map(async (answer, index) => {
-      codes[index] = await answer.codes
+    const all = responses.map(async (response, index) => {
+      codes[index] = await response.codes
     })
-    await within(this.#options.clock, ANSWER_WAIT_MS, Promise.all(all), () => undefined)
+    await within(this.#options.clock, RESPONSE_WAIT_MS, Promise.all(all), () => undefined)
     return codes.flat()
   }
 }

@@ -1,7 +1,7 @@
 import { closeSync, openSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import type { Broker } from '../../broker/broker.ts'
-import { SteeredNetwork } from '../../env/controllable/network.ts'
+import { ControllableNetwork } from '../../env/controllable/network.ts'
 import type { Network } from '../../env/env.ts'
 import { type ChildOptions, startChild } from '../../env/node/child-process.ts'
 import { NodeClock } from '../../env/node/clock.ts'
@@ -39,7 +39,7 @@ export async function cluster(command: ClusterCommand): Promise<void> {
     variables: process.env,
     startChild,
     startHere: (options: ChildOptions) => {
-      const network = new SteeredNetwork(new NodeNetwork({ logger: log.logger }))
+      const network = new ControllableNetwork(new NodeNetwork({ logger: log.logger }))
       return new NodeInProcess({
         pid: process.pid,
         clock: new NodeClock(),

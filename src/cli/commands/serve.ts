@@ -45,8 +45,8 @@ interface Supervision {
 async function supervisionOf(): Promise<Supervision | undefined> {
   if (process.send === undefined || process.env['OTTLA_SUPERVISED'] === undefined) return undefined
   const { Supervised } = await import('../local-cluster/supervised.ts')
-  const { SteeredNetwork } = await import('../../env/controllable/network.ts')
-  let steered: InstanceType<typeof SteeredNetwork> | undefined
+  const { ControllableNetwork } = await import('../../env/controllable/network.ts')
+  let controllable: InstanceType<typeof ControllableNetwork> | undefined
   const tell = (message: FromNode) => process.send?.(message, () => undefined)
   const stop = () => process.emit('SIGTERM', 'SIGTERM')
   process.once('disconnect', stop)
@@ -54,16 +54,16 @@ async function supervisionOf(): Promise<Supervision | undefined> {
   return {
     options: {
       wrapNetwork: (network) => {
-        steered = new SteeredNetwork(network)
-        return steered
+        controllable = new ControllableNetwork(network)
+        return controllable
       },
       onWaiting: (obstacles) => tell({ type: 'waiting', obstacles }),
     },
     begin: (broker) => {
-      if (steered === undefined) return
+      if (controllable === undefined) return
       const supervised = new Supervised({
         clock: new NodeClock(),
-        network: steered,
+        network: controllable,
         broker,
         tell,
       })

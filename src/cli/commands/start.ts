@@ -119,7 +119,7 @@ export async function start(
     const broker = await keptAlive(starting)
     running = broker
     ports.starting('creating its topics and starting its services')
-    await createMissingTopics(broker.rooms, topics, (name, { message }) => {
+    await createMissingTopics(broker.context, topics, (name, { message }) => {
       return new UsageError(`cannot create the topic ${name}: ${message}`)
     })
     registry = await registryFor(config, broker, log.logger)

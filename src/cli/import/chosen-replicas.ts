@@ -10,7 +10,7 @@ export interface ChosenReplica {
 }
 
 /** Partitions that an error message names; there may be thousands. */
-const NAMED_AT_MOST = 5
+const MAX_NAMED = 5
 
 /**
  * Chooses the replica of each partition that Kafka would elect: the leader, or else another one that has all acknowledged records.
@@ -36,8 +36,8 @@ export function chooseReplicas(
     }
   }
   if (missing.length === 0) return chosen
-  const more = missing.length - NAMED_AT_MOST
-  const named = missing.slice(0, NAMED_AT_MOST).join(', ') + (more > 0 ? ` and ${more} more` : '')
+  const more = missing.length - MAX_NAMED
+  const named = missing.slice(0, MAX_NAMED).join(', ') + (more > 0 ? ` and ${more} more` : '')
   throw new ImportError(
     `the directories lack an up-to-date copy of ${named}. Name the log directories of all brokers`,
   )

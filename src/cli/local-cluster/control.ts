@@ -20,20 +20,20 @@ export async function respondToControl(
   token: string,
   { method, path, query }: HttpRequest,
 ): Promise<HttpResponse> {
-  if (query.get('token') !== token) return answer(403, 'wrong token')
-  if (method === 'GET' && path === '/status') return answer(200, supervisor.status)
+  if (query.get('token') !== token) return respond(403, 'wrong token')
+  if (method === 'GET' && path === '/status') return respond(200, supervisor.status)
   const [, id, name] = /^\/nodes\/(\d{1,9})\/([a-z]+)$/.exec(path) ?? []
   const action = CLUSTER_ACTIONS.find((each) => each === name)
-  if (method !== 'POST' || action === undefined) return answer(404, `there is nothing at ${path}`)
+  if (method !== 'POST' || action === undefined) return respond(404, `there is nothing at ${path}`)
   try {
     await supervisor.act(action, Number(id))
   } catch (error) {
-    if (error instanceof ActionRefused) return answer(409, error.message)
+    if (error instanceof ActionRefused) return respond(409, error.message)
     throw error
   }
-  return answer(200, 'done')
+  return respond(200, 'done')
 }
 
-function answer(status: number, body: unknown): HttpResponse {
+function respond(status: number, body: unknown): HttpResponse {
   return { status, contentType: 'application/json', body: JSON.stringify(body) }
 }

@@ -1,7 +1,7 @@
 import { type ControlResponse, ErrorCode, errorName, ProtocolError } from '#protocol'
+import type { Endpoint } from '../../base/host-port.ts'
 import { hostPort } from '../../base/host-port.ts'
 import { type MetaProperties, readMetaProperties } from '../../broker/log/meta-properties.ts'
-import type { Endpoint } from '../../broker/peer/peer.ts'
 import { Peers } from '../../broker/peer/peers.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'
@@ -41,10 +41,10 @@ export async function settingsToJoin(options: JoinOptions): Promise<Setting[]> {
   const { config, env, dataDirs, addresses } = options
   let known: MetaProperties | undefined
   for (const path of dataDirs) known ??= readMetaProperties(env.disk, path)
-  const patienceMs = known === undefined ? config.get('initial.broker.registration.timeout.ms') : 0
-  const found = await patiently(options, patienceMs, () => findCluster(options)).catch(
+  const timeoutMs = known === undefined ? config.get('initial.broker.registration.timeout.ms') : 0
+  const found = await withRetries(options, timeoutMs, () => findCluster(options)).catch(
     (error: unknown) => {
-      if (known === undefined || !(error instanceof NobodyAnswers)) throw error
+      if (known === undefined || !(error instanceof NoResponse)) throw error
       return undefined
     },
   )
@@ -60,26 +60,26 @@ export async function settingsToJoin(options: JoinOptions): Promise<Setting[]> {
       found?.controllers.map(addressOf).join(',') ?? addresses.join(','),
   }
   if (!config.isSet('node.id')) {
-    const free = () => found && patiently(options, patienceMs, () => freeNodeId(options, found))
+    const free = () => found && withRetries(options, timeoutMs, () => freeNodeId(options, found))
     settings['node.id'] = String(known?.nodeId ?? (await free()))
   }
   return Object.entries(settings).map(([key, value]) => ({ key, value, source: '--join' }))
 }
 
 /** Worth a retry, since the cluster may still be starting. */
-class NobodyAnswers extends UsageError {}
+class NoResponse extends UsageError {}
 
-async function patiently<Value>(
+async function withRetries<Value>(
   { env: { clock, logger } }: JoinOptions,
-  patienceMs: number,
-  ask: () => Promise<Value>,
+  timeoutMs: number,
+  send: () => Promise<Value>,
 ): Promise<Value> {
-  const deadlineMs = clock.monotonicMs() + patienceMs
+  const deadlineMs = clock.monotonicMs() + timeoutMs
   for (let attempt = 0; ; attempt++) {
     try {
-      return await ask()
+      return await send()
     } catch (error) {
-      if (!(error instanceof NobodyAnswers) || clock.monotonicMs() >= deadlineMs) throw error
+      if (!(error instanceof NoResponse) || clock.monotonicMs() >= deadlineMs) throw error
       if (attempt === 0) logger.warn({ reason: error.message }, 'waiting for the cluster')
     }
     await pause(clock, RETRY_MS)
@@ -88,13 +88,13 @@ async function patiently<Value>(
 
 async function findCluster(options: JoinOptions): Promise<FoundCluster> {
   const { ofBrokers } = nodeListeners(options.config)
-  const answer = await firstAnswer(options, {
+  const response = await firstResponse(options, {
     endpoints: options.addresses.map(endpointOf),
     listener: ofBrokers,
     clusterId: '',
     request: { quorumState: {} },
   })
-  const { clusterId, voters } = answer.quorumState ?? {}
+  const { clusterId, voters } = response.quorumState ?? {}
   const controllers = (voters ?? []).flatMap(({ endpoint }): Endpoint[] =>
     endpoint?.port ? [{ host: endpoint.host ?? '', port: endpoint.port }] : [],
   )
@@ -112,13 +112,13 @@ async function freeNodeId(
   { clusterId, controllers }: FoundCluster,
 ): Promise<number> {
   const { ofControllers } = nodeListeners(options.config)
-  const answer = await firstAnswer(options, {
+  const response = await firstResponse(options, {
     endpoints: controllers,
     listener: ofControllers,
     clusterId,
     request: { freeNodeId: {} },
   })
-  return answer.freeNodeId?.nodeId ?? 0
+  return response.freeNodeId?.nodeId ?? 0
 }
 
 interface Question {
@@ -128,8 +128,8 @@ interface Question {
   readonly request: { readonly quorumState: object } | { readonly freeNodeId: object }
 }
 
-/** Returns the first successful answer of the given nodes. Rejects with `NobodyAnswers`. */
-async function firstAnswer(
+/** Returns the first successful answer of the given nodes. Rejects with `NoResponse`. */
+async function firstResponse(
   { config, env, readFile }: JoinOptions,
   { endpoints, listener, clusterId, request }: Question,
 ): Promise<ControlResponse> {
@@ -142,7 +142,7 @@ async function firstAnswer(
   const reasons: string[] = []
   try {
     for (const endpoint of endpoints) {
-      const answer = await peers
+      const response = await peers
         .to(endpoint)
         .control(request, config.get('controller.quorum.request.timeout.ms'))
         .catch((error: unknown) => {
@@ -150,17 +150,17 @@ async function firstAnswer(
           if (error instanceof ProtocolError) return `${addressOf(endpoint)}: ${error.message}`
           throw error
         })
-      if (typeof answer === 'string') reasons.push(answer)
-      else if (!answer.errorCode) return answer
-      else if (answer.errorCode !== ErrorCode.NOT_CONTROLLER) {
-        reasons.push(answer.errorMessage || errorName(answer.errorCode))
+      if (typeof response === 'string') reasons.push(response)
+      else if (!response.errorCode) return response
+      else if (response.errorCode !== ErrorCode.NOT_CONTROLLER) {
+        reasons.push(response.errorMessage || errorName(response.errorCode))
       }
     }
   } finally {
     peers.close()
   }
   const why = reasons.length === 0 ? 'it has no active controller' : reasons.join('; ')
-  throw new NobodyAnswers(`cannot join the cluster: ${why}`)
+  throw new NoResponse(`cannot join the cluster: ${why}`)
 }
 
 function endpointOf(address: string): Endpoint {

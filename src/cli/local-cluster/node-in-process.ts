@@ -1,5 +1,5 @@
 import type { Broker } from '../../broker/broker.ts'
-import type { SteeredNetwork } from '../../env/controllable/network.ts'
+import type { ControllableNetwork } from '../../env/controllable/network.ts'
 import type { Clock } from '../../env/env.ts'
 import { START_AFTER_SIGNAL_MS } from '../stop-signals.ts'
 import type { FromNode, NodeExit, NodeProcess, ToNode } from './node-process.ts'
@@ -8,7 +8,7 @@ import { Supervised } from './supervised.ts'
 export interface NodeInProcessOptions {
   readonly pid: number
   readonly clock: Clock
-  readonly network: SteeredNetwork
+  readonly network: ControllableNetwork
   readonly start: () => Promise<{ readonly broker: Broker; close(): Promise<void> }>
   readonly heard: (message: FromNode) => void
   /** Called if the node fails to start or fails later. */
@@ -20,15 +20,15 @@ export class NodeInProcess implements NodeProcess {
   readonly pid: number
   readonly exited: Promise<NodeExit>
   readonly #options: NodeInProcessOptions
-  readonly #asked: Promise<'SIGTERM' | 'SIGKILL'>
-  #ask: (signal: 'SIGTERM' | 'SIGKILL') => void = () => undefined
+  readonly #requested: Promise<'SIGTERM' | 'SIGKILL'>
+  #send: (signal: 'SIGTERM' | 'SIGKILL') => void = () => undefined
   #supervised: Supervised | undefined
 
   constructor(options: NodeInProcessOptions) {
     this.pid = options.pid
     this.#options = options
-    this.#asked = new Promise((resolve) => {
-      this.#ask = resolve
+    this.#requested = new Promise((resolve) => {
+      this.#send = resolve
     })
     const life = this.#live().catch((error: unknown): NodeExit => {
       options.failed(error)
@@ -45,7 +45,7 @@ export class NodeInProcess implements NodeProcess {
   signal(name: 'SIGTERM' | 'SIGKILL' | 'SIGSTOP' | 'SIGCONT'): boolean {
     if (name === 'SIGSTOP' || name === 'SIGCONT') return false
     if (name === 'SIGKILL') this.#options.network.cut()
-    this.#ask(name)
+    this.#send(name)
     return true
   }
 
@@ -59,7 +59,7 @@ export class NodeInProcess implements NodeProcess {
       tell: heard,
     })
     this.#supervised = supervised
-    const end = await Promise.race([this.#asked, broker.failed])
+    const end = await Promise.race([this.#requested, broker.failed])
     supervised.stop()
     if (end instanceof Error) failed(end)
     await broker.stop(end === 'SIGKILL' ? 'alone' : 'in order')
@@ -69,7 +69,7 @@ export class NodeInProcess implements NodeProcess {
   }
 
   async #givenUp(): Promise<NodeExit> {
-    const signal = await this.#asked
+    const signal = await this.#requested
     // A node that has started may take as long as it needs to stop.
     await new Promise<void>((resolve) => {
       this.#options.clock.after(START_AFTER_SIGNAL_MS, () => {

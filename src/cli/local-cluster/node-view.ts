@@ -4,7 +4,7 @@ import type { NodeView } from './node-process.ts'
 
 /** Summarizes what a node knows of the cluster, and of itself. */
 export function viewOf(broker: Broker): NodeView {
-  const image = broker.rooms.metadata.current
+  const image = broker.context.metadata.current
   const leading: Record<string, number> = {}
   const inSync: Record<string, number> = {}
   let partitions = 0

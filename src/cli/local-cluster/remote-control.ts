@@ -18,15 +18,15 @@ export class RemoteControl {
   }
 
   async act(action: ClusterAction, nodeId: number): Promise<void> {
-    await this.#ask('POST', `/nodes/${nodeId}/${action}`)
+    await this.#send('POST', `/nodes/${nodeId}/${action}`)
   }
 
   async status(): Promise<ClusterStatus> {
     // The response comes from the same program.
-    return (await this.#ask('GET', '/status')) as ClusterStatus
+    return (await this.#send('GET', '/status')) as ClusterStatus
   }
 
-  async #ask(method: string, path: string): Promise<unknown> {
+  async #send(method: string, path: string): Promise<unknown> {
     let response: Response
     try {
       response = await fetch(`${this.#url}${path}?token=${this.#token}`, { method })

@@ -1,5 +1,5 @@
 import type { Broker } from '../../broker/broker.ts'
-import type { SteeredNetwork } from '../../env/controllable/network.ts'
+import type { ControllableNetwork } from '../../env/controllable/network.ts'
 import type { Clock, Timer } from '../../env/env.ts'
 import type { FromNode } from './node-process.ts'
 import { viewOf } from './node-view.ts'
@@ -8,7 +8,7 @@ const VIEW_INTERVAL_MS = 500
 
 export interface SupervisedOptions {
   readonly clock: Clock
-  readonly network: SteeredNetwork
+  readonly network: ControllableNetwork
   readonly broker: Broker
   readonly tell: (message: FromNode) => void
 }

@@ -30,7 +30,7 @@ export interface KafkaDumpOptions {
 }
 
 const DEFAULT_DIRECTORY = './data'
-const MOST_BYTES = 2 ** 31 - 1
+const MAX_BYTES = 2 ** 31 - 1
 
 /** Parses `ottla logs dump|verify|repair [OPTIONS] [PATH…]`. */
 export function parseLogs(argv: readonly string[]): LogsCommand {
@@ -107,7 +107,7 @@ export function parseKafkaDumpLog(argv: readonly string[]): LogsCommand {
   }
 }
 
-function bytesOf(name: string, text = String(MOST_BYTES)): number {
-  if (/^\d+$/.test(text) && Number(text) <= MOST_BYTES) return Number(text)
+function bytesOf(name: string, text = String(MAX_BYTES)): number {
+  if (/^\d+$/.test(text) && Number(text) <= MAX_BYTES) return Number(text)
   throw new UsageError(`--${name} must be a number of bytes, not "${text}"`)
 }

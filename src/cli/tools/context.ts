@@ -1,7 +1,7 @@
 import { errorText } from '../../base/error-text.ts'
 import type { ClientWorld } from '../../client/broker-connection.ts'
 import { clientSettings } from '../../client/client-settings.ts'
-import { Cluster } from '../../client/kafka-client.ts'
+import { KafkaClient } from '../../client/kafka-client.ts'
 import { jaasFileOf } from '../../config/jaas-file.ts'
 import { PropertiesError, parseProperties } from '../../config/properties.ts'
 import type { Terminal } from '../../env/terminal.ts'
@@ -23,13 +23,13 @@ const SILENCE_MS = 1_500
 export class ToolContext {
   readonly world: ToolWorld
   readonly #clientId: string
-  readonly #patienceMs: number
-  #cluster: Cluster | undefined
+  readonly #timeoutMs: number
+  #cluster: KafkaClient | undefined
 
-  constructor(world: ToolWorld, clientId: string, patienceMs: number) {
+  constructor(world: ToolWorld, clientId: string, timeoutMs: number) {
     this.world = world
     this.#clientId = clientId
-    this.#patienceMs = patienceMs
+    this.#timeoutMs = timeoutMs
   }
 
   get terminal(): Terminal {
@@ -69,7 +69,7 @@ export class ToolContext {
   async connect(
     servers: string | undefined,
     properties: ReadonlyMap<string, string> = new Map(),
-  ): Promise<Cluster> {
+  ): Promise<KafkaClient> {
     const { variables } = this.terminal
     const named =
       servers ??
@@ -84,14 +84,14 @@ export class ToolContext {
       {
         clientId: this.#clientId,
         softwareVersion: this.world.version,
-        patienceMs: this.#patienceMs,
+        timeoutMs: this.#timeoutMs,
         jaasFile: jaasFileOf(variables),
       },
     )
     const { clock } = this.world
     const startMs = clock.monotonicMs()
     let isTold = false
-    this.#cluster = new Cluster({
+    this.#cluster = new KafkaClient({
       world: this.world,
       settings,
       waiting: ({ message }) => {

@@ -19,7 +19,7 @@ export interface ToolOption {
 export type ToolOptions = Readonly<Record<string, ToolOption>>
 
 /** The parsed command line. */
-export class Given {
+export class ParsedOptions {
   /** Words that do not belong to an option. */
   readonly words: readonly string[]
   /** Names of the options in the order in which they were given, including repetitions. */
@@ -88,7 +88,7 @@ export function parseOptions(
   table: ToolOptions,
   args: readonly string[],
   refusesSeveral = false,
-): Given {
+): ParsedOptions {
   const values = new Map<string, string[]>()
   const words: string[] = []
   const order: string[] = []
@@ -120,7 +120,7 @@ export function parseOptions(
       given.push(args[++at] ?? '')
     }
   }
-  return new Given(values, words, order, refusesSeveral)
+  return new ParsedOptions(values, words, order, refusesSeveral)
 }
 
 /** -1 is a number, and - stands for standard input. */

@@ -25,14 +25,14 @@ const OF_THE_MOMENT = new Set([
   'timestamp',
 ])
 
-const LONGEST_VALUE = 60
+const MAX_VALUE = 60
 
 /** Returns the response as the client received it: older versions omit some fields. */
-export function asTold(name: ApiName, version: number, answer: unknown): unknown {
+export function asTold(name: ApiName, version: number, response: unknown): unknown {
   const codec = serverCodecs.get(ApiKey[name])
   const writer = new Writer()
   // The recorder stored what it passed to the codec of this API.
-  codec?.writeResponse(writer, answer as ResponseDrafts[ApiName], version)
+  codec?.writeResponse(writer, response as ResponseDrafts[ApiName], version)
   const bytes = Buffer.concat(writer.finish())
   return clientCodecs[name].readResponse(bytes, 0, bytes.length, version)
 }
@@ -81,5 +81,5 @@ function shown(value: unknown): string {
   if (Buffer.isBuffer(value)) return `${value.length} bytes`
   if (Array.isArray(value)) return `${value.length} of them`
   const text = typeof value === 'string' ? value : String(JSON.stringify(value))
-  return text.length > LONGEST_VALUE ? `${text.slice(0, LONGEST_VALUE - 1)}…` : text
+  return text.length > MAX_VALUE ? `${text.slice(0, MAX_VALUE - 1)}…` : text
 }

@@ -1,13 +1,13 @@
 import type { ApiName, RequestDrafts } from '#protocol'
 import { NetworkError } from '../../env/env.ts'
 import { BrokerConnection } from '../broker-connection.ts'
-import { Refusal } from '../broker-error.ts'
-import type { Cluster } from '../kafka-client.ts'
+import { BrokerError } from '../broker-error.ts'
+import type { KafkaClient } from '../kafka-client.ts'
 import { CarriedIds } from './carried-ids.ts'
 import { asTold, type ChangedField, differences } from './differences.ts'
 import type { RecordedRequest } from './recorded-request.ts'
 
-export interface ChangedAnswer extends ChangedField {
+export interface ChangedResponse extends ChangedField {
   /** Number of the request, counted from 1. */
   readonly number: number
   readonly clientId: string | null
@@ -29,13 +29,13 @@ interface UnderWay {
  * they knew then, and requests that depended on each other still do.
  */
 export async function replayed(
-  cluster: Cluster,
+  cluster: KafkaClient,
   requests: readonly RecordedRequest[],
-): Promise<ChangedAnswer[]> {
-  const { endpoint } = await cluster.patiently(() => cluster.anyBroker())
+): Promise<ChangedResponse[]> {
+  const { endpoint } = await cluster.withRetries(() => cluster.anyBroker())
   const connections = new Map<number, BrokerConnection>()
   const ids = new CarriedIds()
-  const found: ChangedAnswer[] = []
+  const found: ChangedResponse[] = []
   let underWay: UnderWay[] = []
   try {
     for (const [index, recorded] of requests.entries()) {
@@ -73,14 +73,14 @@ async function repeated(
     connection.tell(api, draft, apiVersion)
     return []
   }
-  const is = await connection.requestIn(apiVersion, api, draft).catch(withoutAnswer)
+  const is = await connection.requestIn(apiVersion, api, draft).catch(withoutResponse)
   if (response === undefined) return []
   const was = response === 'closed' ? response : asTold(api, apiVersion, response)
   return differences(ids, was, is)
 }
 
-function withoutAnswer(error: unknown): string {
+function withoutResponse(error: unknown): string {
   if (error instanceof NetworkError) return error.code === 'ETIMEDOUT' ? error.message : 'closed'
-  if (error instanceof Refusal) return error.message
+  if (error instanceof BrokerError) return error.message
   throw error
 }

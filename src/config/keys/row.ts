@@ -83,7 +83,7 @@ type ValidText<R extends KeyRow> = R extends {
 export const NO_LIMIT = Number.MAX_SAFE_INTEGER
 export const INT_MAX = 2_147_483_647
 /** Longest array of the JVM. Kafka uses it as the maximum record size when there is no limit. */
-export const LONGEST_RECORD_BYTES = 2_147_483_639
+export const MAX_RECORD_BYTES = 2_147_483_639
 export const MINUTE_MS = 60_000
 export const HOUR_MS = 3_600_000
 export const DAY_MS = 86_400_000

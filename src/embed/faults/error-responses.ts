@@ -2,7 +2,7 @@ import type { ApiName, ErrorCode, Requests, ResponseDrafts } from '#protocol'
 import { withoutOffset } from '../../broker/api/handlers/list-offsets.ts'
 import { withoutGroup } from '../../broker/api/handlers/offset-fetch.ts'
 
-type ErrorAnswers = {
+type ErrorResponses = {
   readonly [Name in ApiName]?: (
     request: Requests[Name],
     errorCode: ErrorCode,
@@ -13,7 +13,7 @@ type ErrorAnswers = {
 const NO_BYTES = Buffer.alloc(0)
 
 /** For each API, a response in which everything has failed. */
-const errorAnswers: ErrorAnswers = {
+const errorResponses: ErrorResponses = {
   Produce: ({ acks, topicData }, errorCode) => {
     // With acks=0 there is no response. Kafka reports errors by closing the connection.
     if (acks === 0) return undefined
@@ -103,15 +103,15 @@ const errorAnswers: ErrorAnswers = {
 }
 
 /** Returns undefined if the API is not supported or the request has no response. */
-export function errorAnswer<Name extends ApiName>(
+export function errorResponse<Name extends ApiName>(
   name: Name,
   request: Requests[Name],
   errorCode: ErrorCode,
   apiVersion: number,
 ): ResponseDrafts[Name] | undefined {
-  return errorAnswers[name]?.(request, errorCode, apiVersion)
+  return errorResponses[name]?.(request, errorCode, apiVersion)
 }
 
-export function canAnswerErrors(name: ApiName): boolean {
-  return name in errorAnswers
+export function canRespondWithErrors(name: ApiName): boolean {
+  return name in errorResponses
 }

@@ -1,7 +1,7 @@
 import { type ApiName, ErrorCode } from '#protocol'
 import type { MetadataView } from '../../broker/metadata/image.ts'
 import type { ActiveFault, FaultAction, FaultRule, Faults, FiredFault } from '../contract.ts'
-import { canAnswerErrors } from './error-responses.ts'
+import { canRespondWithErrors } from './error-responses.ts'
 import { type NamedPartition, namedPartitions } from './named-partitions.ts'
 import { SeededDraws } from './seeded-draws.ts'
 
@@ -52,7 +52,7 @@ export class FaultRules implements Faults {
 
   /**
    * Delays a request until `begin`'s argument is called. Resolves to false if the broker stops first: it would wait
-   * for the request, and the client for the answer.
+   * for the request, and the client for the response.
    */
   async hold(begin: (release: () => void) => void): Promise<boolean> {
     if (this.#isStopping) return false
@@ -87,7 +87,7 @@ export class FaultRules implements Faults {
     }
     if ('error' in rule.action) {
       errorCodeOf(rule.action.error)
-      const mute = apis?.find((api) => !canAnswerErrors(api as ApiName))
+      const mute = apis?.find((api) => !canRespondWithErrors(api as ApiName))
       if (mute !== undefined) throw new RangeError(`errors are not supported for ${mute}`)
     }
     const added: Rule = { number: this.#added++, rule, apis, seen: 0, fired: 0 }
@@ -189,7 +189,7 @@ function matchesCaller(
   { api, apiVersion, clientId }: RequestInHand,
 ): boolean {
   if (apis !== undefined && !apis.includes(api)) return false
-  if (apis === undefined && 'error' in rule.action && !canAnswerErrors(api)) return false
+  if (apis === undefined && 'error' in rule.action && !canRespondWithErrors(api)) return false
   if (rule.apiVersion !== undefined && rule.apiVersion !== apiVersion) return false
   if (rule.clientId === undefined) return true
   if (clientId === null) return false

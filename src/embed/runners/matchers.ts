@@ -120,9 +120,9 @@ function isLike(
 }
 
 /** Returns the value of a record in the form of the expected value. */
-function valueLike(record: StoredRecord, asked: unknown): unknown {
-  if (typeof asked === 'string' || asked === null) return record.text()
-  if (Buffer.isBuffer(asked)) return record.value
+function valueLike(record: StoredRecord, requested: unknown): unknown {
+  if (typeof requested === 'string' || requested === null) return record.text()
+  if (Buffer.isBuffer(requested)) return record.value
   try {
     return record.json()
   } catch {

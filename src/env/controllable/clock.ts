@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../env.ts'
 import { endOfTurn } from '../pause.ts'
 
 /** Limit on the number of steps in which `advance` moves the time. */
-const MOST_LEAPS = 100
+const MAX_LEAPS = 100
 /** Turns of the event loop after each step, in which I/O started by due timers can complete. */
 const TURNS_PER_LEAP = 2
 const LAST_TURNS = 8
@@ -19,7 +19,7 @@ interface SetTimer {
  * A clock that can be stopped and moved forward, based on one that runs by itself. Wall-clock and monotonic time move
  * together. Timers that become due in the same step run in the order of their due times.
  */
-export class SteeredClock implements Clock {
+export class ControllableClock implements Clock {
   readonly #inner: Clock
   /** Sorted by due time, then by creation. */
   readonly #timers: SetTimer[] = []
@@ -85,7 +85,7 @@ export class SteeredClock implements Clock {
 
   async #move(durationMs: number): Promise<void> {
     let leftMs = durationMs
-    const leapMs = durationMs / MOST_LEAPS
+    const leapMs = durationMs / MAX_LEAPS
     while (leftMs > 0) {
       // Moves directly to the next timer if it is more than a step away: nothing happens in between.
       const nextMs = (this.#timers[0]?.dueMs ?? Number.POSITIVE_INFINITY) - this.monotonicMs()

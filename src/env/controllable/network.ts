@@ -14,7 +14,7 @@ import {
  * A network from which this node can be cut off and reconnected. While it is cut off, its listeners stay open, but all
  * existing and new connections are dropped.
  */
-export class SteeredNetwork implements Network {
+export class ControllableNetwork implements Network {
   readonly #inner: Network
   readonly #sockets = new Set<Socket>()
   #isCut = false

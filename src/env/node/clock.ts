@@ -9,7 +9,7 @@ import type { Clock, Timer } from '../env.ts'
 const { clearTimeout, setImmediate, setTimeout } = timers
 const monotonicMs = performance.now.bind(performance)
 /** Maximum delay of setTimeout. Longer delays are split. */
-const LONGEST_TIMEOUT_MS = 2 ** 31 - 1
+const MAX_TIMEOUT_MS = 2 ** 31 - 1
 
 /**
  * The system clock. All `endOfTick` callbacks of a turn share two setImmediate calls. In the first one, logs write and
@@ -75,13 +75,13 @@ class NodeTimer implements Timer {
 
   #start(delayMs: number, run: () => void): NodeJS.Timeout {
     const next =
-      delayMs <= LONGEST_TIMEOUT_MS
+      delayMs <= MAX_TIMEOUT_MS
         ? run
         : () => {
-            this.#timeout = this.#start(delayMs - LONGEST_TIMEOUT_MS, run)
+            this.#timeout = this.#start(delayMs - MAX_TIMEOUT_MS, run)
           }
     // Listeners keep the process alive while the broker runs. Timers must not.
-    return setTimeout(next, Math.min(delayMs, LONGEST_TIMEOUT_MS)).unref()
+    return setTimeout(next, Math.min(delayMs, MAX_TIMEOUT_MS)).unref()
   }
 
   cancel(): void {

@@ -26,10 +26,10 @@ const PREFIX = '.lock.'
  * Number of checks after which a later entry counts as the holder, and not as another process that is starting. This is
  * not a duration, because time also passes while a busy machine keeps all of them from running.
  */
-const MOST_LOOKS = 50
+const MAX_LOOKS = 50
 const LOOK_AGAIN_MS = 20
 /** In bytes, on macOS. Node 20 cuts off the rest. */
-const LONGEST_SOCKET_PATH = 103
+const MAX_SOCKET_PATH = 103
 const hasPipes = () => process.platform === 'win32'
 
 interface Identity {
@@ -46,7 +46,7 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
       const living = await entry.livingOthers()
       const [first] = living
       if (first === undefined) return entry
-      if (first < entry.name || looks === MOST_LOOKS) {
+      if (first < entry.name || looks === MAX_LOOKS) {
         throw new DirectoryInUse(directory, `process ${identityOf(first)?.pid ?? 'unknown'}`)
       }
       await sleep(LOOK_AGAIN_MS)
@@ -92,7 +92,7 @@ class LockEntry implements DirectoryLock {
     const server = net.createServer((visitor) => visitor.destroy())
     const socketPath = this.#socketPath(this.name)
     const listening = await new Promise<boolean>((resolve) => {
-      if (Buffer.byteLength(socketPath) > LONGEST_SOCKET_PATH) return resolve(false)
+      if (Buffer.byteLength(socketPath) > MAX_SOCKET_PATH) return resolve(false)
       server.once('error', () => resolve(false))
       server.listen(socketPath, () => resolve(true))
     })

@@ -3,7 +3,7 @@ import { DiskError, type DiskFile } from '../env.ts'
 import { fileSending } from './sendfile.ts'
 
 /** Maximum number of buffers in one writev call (IOV_MAX). */
-const MOST_PIECES = 1024
+const MAX_PIECES = 1024
 
 /** Part of a file that a socket is sending. */
 export interface SentPart {
@@ -127,7 +127,7 @@ export class NodeDiskFile implements DiskFile {
         const [first] = rest
         if (first === undefined) return resolve()
         if (rest.length === 1) fs.write(this.#descriptor, first, 0, first.length, at, done)
-        else fs.writev(this.#descriptor, rest.slice(0, MOST_PIECES), at, done)
+        else fs.writev(this.#descriptor, rest.slice(0, MAX_PIECES), at, done)
       }
       next()
     })

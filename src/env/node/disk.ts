@@ -4,7 +4,7 @@ import { type DirectoryEntry, type DirectoryLock, type Disk, DiskError } from '.
 import { lockDirectory } from './directory-lock.ts'
 import { diskError, isSystemError, NodeDiskFile } from './disk-file.ts'
 
-const MOST_RENAMES = 100
+const MAX_RENAMES = 100
 const RENAME_AGAIN_MS = 20
 
 /** The file systems of the machine, accessed with node:fs. */
@@ -60,7 +60,7 @@ export class NodeDisk implements Disk {
     const temporary = `${file}.tmp`
     try {
       await writeDurably(temporary, content)
-      if (process.platform === 'win32') renamePatiently(temporary, file)
+      if (process.platform === 'win32') renameWithRetries(temporary, file)
       else await fs.promises.rename(temporary, file)
     } catch (error) {
       throw diskError(error, file, 'replace')
@@ -70,7 +70,7 @@ export class NodeDisk implements Disk {
 
   rename(from: string, to: string): void {
     try {
-      renamePatiently(from, to)
+      renameWithRetries(from, to)
     } catch (error) {
       throw diskError(error, from, 'rename')
     }
@@ -157,7 +157,7 @@ async function writeDurably(file: string, content: Buffer): Promise<void> {
  * On Windows, no file can be replaced and no folder renamed while another program has something open there, as virus scanners
  * have for a moment. The event loop waits, too, since the next step relies on the new name.
  */
-function renamePatiently(from: string, to: string): void {
+function renameWithRetries(from: string, to: string): void {
   for (let attempt = 1; ; attempt++) {
     try {
       fs.renameSync(from, to)
@@ -166,7 +166,7 @@ function renamePatiently(from: string, to: string): void {
       const mayBeHeld =
         process.platform === 'win32' &&
         ['EPERM', 'EACCES', 'EBUSY'].some((code) => isSystemError(error, code))
-      if (!mayBeHeld || attempt === MOST_RENAMES) throw error
+      if (!mayBeHeld || attempt === MAX_RENAMES) throw error
     }
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RENAME_AGAIN_MS)
   }

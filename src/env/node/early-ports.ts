@@ -3,7 +3,7 @@ import timers from 'node:timers'
 import { TcpPort } from './tcp-port.ts'
 
 /** A broker that repairs its logs takes longer to start, and must not look ready. */
-const LONGEST_MS = 1_000
+const MAX_MS = 1_000
 
 /**
  * Ports that are open while the broker is still being loaded. Clients that connect meanwhile are served once it has started. If
@@ -32,7 +32,7 @@ export class EarlyPorts {
       if (this.#ports.has(key(host, port))) opened.value.refuse()
     }
     // Loading blocks the event loop. Clients that connected meanwhile are accepted before the next immediate.
-    const limit = timers.setTimeout(() => timers.setImmediate(refuse), LONGEST_MS).unref()
+    const limit = timers.setTimeout(() => timers.setImmediate(refuse), MAX_MS).unref()
     this.#ports.set(key(host, port), { opened: opened.value, limit })
   }
 

@@ -15,13 +15,13 @@ const MAX_KNOWN_HOSTS = 1_000
  */
 export class HostNames {
   readonly #resolve: Resolve
-  readonly #patienceMs: number
+  readonly #timeoutMs: number
   readonly #underWay = new Map<string, Promise<readonly LookupAddress[]>>()
   readonly #known = new Map<string, readonly LookupAddress[]>()
 
-  constructor(resolve: Resolve = systemResolver, patienceMs = PATIENCE_MS) {
+  constructor(resolve: Resolve = systemResolver, timeoutMs = PATIENCE_MS) {
     this.#resolve = resolve
-    this.#patienceMs = patienceMs
+    this.#timeoutMs = timeoutMs
   }
 
   /** The `lookup` option of `net.connect`. */
@@ -38,24 +38,24 @@ export class HostNames {
 
   /** Rejects with the error of the resolver. */
   addressesOf(host: string): Promise<readonly LookupAddress[]> {
-    const answer = this.#underWay.get(host) ?? this.#ask(host)
+    const response = this.#underWay.get(host) ?? this.#send(host)
     const known = this.#known.get(host)
-    if (known === undefined) return answer
+    if (known === undefined) return response
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(resolve, this.#patienceMs, known)
-      answer.then(resolve, reject).finally(() => clearTimeout(timer))
+      const timer = setTimeout(resolve, this.#timeoutMs, known)
+      response.then(resolve, reject).finally(() => clearTimeout(timer))
     })
   }
 
-  #ask(host: string): Promise<readonly LookupAddress[]> {
-    const answer = this.#resolve(host)
+  #send(host: string): Promise<readonly LookupAddress[]> {
+    const response = this.#resolve(host)
       .then((addresses) => {
         this.#remember(host, addresses)
         return addresses
       })
       .finally(() => this.#underWay.delete(host))
-    this.#underWay.set(host, answer)
-    return answer
+    this.#underWay.set(host, response)
+    return response
   }
 
   /** Remembers the addresses. If there are too many hosts, forgets the one that was resolved longest ago. */

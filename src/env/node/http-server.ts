@@ -52,20 +52,20 @@ export interface HttpServer {
   close(): Promise<void>
 }
 
-const LONGEST_BODY_BYTES = 1024 * 1024
+const MAX_BODY_BYTES = 1024 * 1024
 const TOO_LARGE: HttpResponse = {
   status: 413,
   contentType: 'text/plain',
-  body: `a body has at most ${LONGEST_BODY_BYTES} bytes\n`,
+  body: `a body has at most ${MAX_BODY_BYTES} bytes\n`,
 }
-const MOST_CONNECTIONS = 256
+const MAX_CONNECTIONS = 256
 /** Of one address, so that a single client cannot lock out all others. */
-const MOST_OF_ADDRESS = 192
+const MAX_OF_ADDRESS = 192
 /** Together with the interval between two checks, clients hold a connection for less than 10 s without a whole request. */
 const REQUEST_TIMEOUT_MS = 8_000
 const CHECK_INTERVAL_MS = 1_000
 /** The address of a page of records names an offset for each partition, and there may be thousands. */
-const MOST_HEADER_BYTES = 256 * 1024
+const MAX_HEADER_BYTES = 256 * 1024
 
 const REASONS: ReadonlyMap<string | undefined, string> = new Map([
   ['EADDRINUSE', 'the port is in use'],
@@ -88,7 +88,7 @@ export async function serveHttp(
       failed(error)
       return { status: 500, contentType: 'text/plain', body: 'unexpected failure\n' }
     })
-  const answer = async (
+  const reply = async (
     incoming: IncomingMessage,
     outgoing: ServerResponse,
     certificate?: Buffer,
@@ -102,9 +102,9 @@ export async function serveHttp(
   }
   const { server, renewTls } = await serverFor(tls, (incoming, outgoing, certificate) => {
     // The client has left in the middle of its request, or its address is none.
-    answer(incoming, outgoing, certificate).catch(() => outgoing.destroy())
+    reply(incoming, outgoing, certificate).catch(() => outgoing.destroy())
   })
-  server.maxConnections = MOST_CONNECTIONS
+  server.maxConnections = MAX_CONNECTIONS
   limitAddresses(server)
   return new Promise((resolve, reject) => {
     const refused = (error: NodeJS.ErrnoException) => {
@@ -123,13 +123,13 @@ export async function serveHttp(
   })
 }
 
-/** Refuses further connections of an address that has `MOST_OF_ADDRESS`. */
+/** Refuses further connections of an address that has `MAX_OF_ADDRESS`. */
 function limitAddresses(server: Server): void {
   const counts = new Map<string | undefined, number>()
   server.on('connection', (socket) => {
     const { remoteAddress } = socket
     const count = counts.get(remoteAddress) ?? 0
-    if (count >= MOST_OF_ADDRESS) {
+    if (count >= MAX_OF_ADDRESS) {
       socket.destroy()
       return
     }
@@ -151,19 +151,19 @@ function close(server: Server): Promise<void> {
 
 async function serverFor(
   tls: TlsServerSettings | undefined,
-  answer: (incoming: IncomingMessage, outgoing: ServerResponse, certificate?: Buffer) => void,
+  respond: (incoming: IncomingMessage, outgoing: ServerResponse, certificate?: Buffer) => void,
 ) {
   const limits: ServerOptions = {
     requestTimeout: REQUEST_TIMEOUT_MS,
     headersTimeout: REQUEST_TIMEOUT_MS,
     connectionsCheckingInterval: CHECK_INTERVAL_MS,
-    maxHeaderSize: MOST_HEADER_BYTES,
+    maxHeaderSize: MAX_HEADER_BYTES,
   }
   if (tls === undefined) {
     const renewTls = () => {
       throw new TlsError('NO_TLS', 'the port has no TLS')
     }
-    return { server: createServer(limits, (...both) => answer(...both)), renewTls }
+    return { server: createServer(limits, (...both) => respond(...both)), renewTls }
   }
   // Loaded on demand, like everything for TLS.
   const [https, { certificateOf, renewServer, serverOptions }] = await Promise.all([
@@ -171,7 +171,7 @@ async function serverFor(
     import('./network-tls.ts'),
   ])
   const server = https.createServer({ ...limits, ...serverOptions(tls) }, (incoming, outgoing) =>
-    answer(incoming, outgoing, certificateOf(incoming.socket)),
+    respond(incoming, outgoing, certificateOf(incoming.socket)),
   )
   return { server, renewTls: (settings: TlsServerSettings) => renewServer(server, settings) }
 }
@@ -196,7 +196,7 @@ async function bodyOf(incoming: IncomingMessage): Promise<string | undefined> {
   let bytes = 0
   for await (const chunk of incoming) {
     bytes += chunk.length
-    if (bytes > LONGEST_BODY_BYTES) return undefined
+    if (bytes > MAX_BODY_BYTES) return undefined
     chunks.push(chunk)
   }
   return Buffer.concat(chunks).toString('utf8')

@@ -1,4 +1,4 @@
-const LARGEST_ADJUSTABLE_BYTES = 31 * 1024 * 1024
+const MAX_ADJUSTABLE_BYTES = 31 * 1024 * 1024
 
 let done = false
 
@@ -14,5 +14,5 @@ let done = false
 export function keepFreedMemory(): void {
   if (done) return
   done = true
-  Buffer.allocUnsafeSlow(LARGEST_ADJUSTABLE_BYTES)
+  Buffer.allocUnsafeSlow(MAX_ADJUSTABLE_BYTES)
 }

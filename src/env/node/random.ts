@@ -3,7 +3,7 @@ import type { Random } from '../env.ts'
 
 /** Random bytes generated at once, enough for 256 ids. Each call of the generator takes several microseconds, whatever its size. */
 const SPARE_BYTES = 4096
-const LONGEST_ID_BYTES = 32
+const MAX_ID_BYTES = 32
 
 export class NodeRandom implements Random {
   readonly #spare = Buffer.alloc(SPARE_BYTES)
@@ -15,7 +15,7 @@ export class NodeRandom implements Random {
   }
 
   bytes(length: number): Buffer {
-    if (length > LONGEST_ID_BYTES) return randomBytes(length)
+    if (length > MAX_ID_BYTES) return randomBytes(length)
     if (this.#used + length > SPARE_BYTES) {
       randomFillSync(this.#spare)
       this.#used = 0

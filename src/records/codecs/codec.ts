@@ -49,6 +49,6 @@ export const DEFAULT_DECOMPRESSION_LIMITS: DecompressionLimits = {
 }
 
 /** Returns the limit for a block. The ratio spares 32 MiB: tests send megabytes of one letter, which zstd packs 30,000 to 1. */
-export function unpackedLimit(compressedBytes: number, limits: DecompressionLimits): number {
+export function decompressedLimit(compressedBytes: number, limits: DecompressionLimits): number {
   return Math.min(limits.maxBytes, limits.maxRatio * compressedBytes + 32 * MIB)
 }

@@ -4,7 +4,7 @@ import type { Output } from './output.ts'
  * An LZ4 block consists of sequences: a token (literal length, match length - 4; 15 means that more bytes follow),
  * literals, and a 16-bit little-endian distance back to the match. The last sequence has only literals.
  */
-const SHORTEST_MATCH = 4
+const MIN_MATCH = 4
 /** The format requires the last five bytes to be literals, and no match to start within the last twelve. */
 const LAST_LITERALS = 5
 const MATCH_START_LIMIT = 12
@@ -43,13 +43,13 @@ export function compressBlock(
       continue
     }
     misses = 0
-    let length = SHORTEST_MATCH
+    let length = MIN_MATCH
     while (at + length < matchEnd && source[candidate + length] === source[at + length]) length++
-    out = putLiterals(source, literalsStart, at, target, out, length - SHORTEST_MATCH, targetEnd)
+    out = putLiterals(source, literalsStart, at, target, out, length - MIN_MATCH, targetEnd)
     if (out < 0) return -1
     target[out++] = at - candidate
     target[out++] = (at - candidate) >> 8
-    if (length - SHORTEST_MATCH >= 15) out = putLength(target, out, length - SHORTEST_MATCH - 15)
+    if (length - MIN_MATCH >= 15) out = putLength(target, out, length - MIN_MATCH - 15)
     at += length
     literalsStart = at
   }
@@ -120,8 +120,8 @@ export function decompressBlock(
     if (at + 2 > end) return -1
     const distance = source[at]! | (source[at + 1]! << 8)
     at += 2
-    let length = (token & 15) + SHORTEST_MATCH
-    if (length === 15 + SHORTEST_MATCH) {
+    let length = (token & 15) + MIN_MATCH
+    if (length === 15 + MIN_MATCH) {
       let byte = 255
       while (byte === 255 && at < end) {
         byte = source[at++]!

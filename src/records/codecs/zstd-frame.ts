@@ -15,14 +15,14 @@ export interface ZstdFrame {
   /** Undefined if the frame does not contain it. */
   readonly contentBytes: number | undefined
   /** Upper bound on the size of the content. */
-  readonly unpackedBound: number
+  readonly decompressedBound: number
   /** Position of the window byte; undefined for frames without one. */
   readonly windowAt: number | undefined
 }
 
 const MAGIC = 0xfd2fb528
 const SKIPPABLE_MAGIC = 0x184d2a50
-const MOST_BLOCK_BYTES = 128 * 1024
+const MAX_BLOCK_BYTES = 128 * 1024
 
 const BLOCK_STORED = 0
 const BLOCK_REPEATED = 1
@@ -57,7 +57,7 @@ function skippableFrame(bytes: Buffer, start: number): ZstdFrame {
     end,
     skippable: true,
     contentBytes: 0,
-    unpackedBound: 0,
+    decompressedBound: 0,
     windowAt: undefined,
   }
 }
@@ -73,20 +73,20 @@ function dataFrame(bytes: Buffer, start: number): ZstdFrame {
   const sizeAt = start + (singleSegment ? 5 : 6)
   const contentBytes = sizeBytes === 0 ? undefined : contentSize(bytes, sizeAt, sizeBytes)
   let at = sizeAt + sizeBytes
-  let unpackedBound = 0
+  let decompressedBound = 0
   for (let last = false; !last; ) {
     const header = bytes.readUIntLE(at, 3)
     last = (header & 1) !== 0
     const type = (header >> 1) & 3
     const size = header >> 3
-    if (type > BLOCK_COMPRESSED || size > MOST_BLOCK_BYTES) throw new CodecError('zstd: bad block')
-    unpackedBound += type === BLOCK_COMPRESSED ? MOST_BLOCK_BYTES : size
+    if (type > BLOCK_COMPRESSED || size > MAX_BLOCK_BYTES) throw new CodecError('zstd: bad block')
+    decompressedBound += type === BLOCK_COMPRESSED ? MAX_BLOCK_BYTES : size
     at += 3 + (type === BLOCK_REPEATED ? 1 : size)
   }
   const end = at + (hasChecksum ? 4 : 0)
   if (end > bytes.length) throw new CodecError('zstd: truncated')
   const windowAt = singleSegment ? undefined : start + 5
-  return { start, end, skippable: false, contentBytes, unpackedBound, windowAt }
+  return { start, end, skippable: false, contentBytes, decompressedBound, windowAt }
 }
 
 function contentSize(bytes: Buffer, at: number, width: number): number {
@@ -107,14 +107,14 @@ export function windowBytesOf(bytes: Buffer, { windowAt, contentBytes = 0 }: Zst
  * Returns a copy of the frame with a window no larger than its content can be. The format allows windows of up to 3.75
  * TB, which the decompressor would try to allocate.
  */
-export function withWindow(bytes: Buffer, frame: ZstdFrame, unpackedBound: number): Buffer {
+export function withWindow(bytes: Buffer, frame: ZstdFrame, decompressedBound: number): Buffer {
   const copy = Buffer.from(bytes.subarray(frame.start, frame.end))
   if (frame.windowAt === undefined) return copy
   let exponent = 0
-  while (exponent < 31 && 1024 * 2 ** exponent < unpackedBound) exponent++
+  while (exponent < 31 && 1024 * 2 ** exponent < decompressedBound) exponent++
   const at = frame.windowAt - frame.start
-  const asked = copy.readUInt8(at)
-  copy.writeUInt8(Math.min(asked, exponent << 3), at)
+  const requested = copy.readUInt8(at)
+  copy.writeUInt8(Math.min(requested, exponent << 3), at)
   return copy
 }
 
@@ -128,7 +128,7 @@ export function storedZstdFrame(bytes: Buffer): Buffer {
   const parts: Buffer[] = [header]
   let at = 0
   do {
-    const block = bytes.subarray(at, at + MOST_BLOCK_BYTES)
+    const block = bytes.subarray(at, at + MAX_BLOCK_BYTES)
     at += block.length
     const blockHeader = Buffer.allocUnsafe(3)
     const last = at === bytes.length ? 1 : 0

@@ -46,14 +46,14 @@ export function zstdWith(loadWasm: () => WasmZstd | undefined): Codec {
       let declared = 0
       let bound = 0
       for (const frame of zstdFrames(bytes)) {
-        const { contentBytes, unpackedBound } = frame
-        if ((contentBytes ?? 0) > unpackedBound) throw new CodecError('zstd: broken frame')
+        const { contentBytes, decompressedBound } = frame
+        if ((contentBytes ?? 0) > decompressedBound) throw new CodecError('zstd: broken frame')
         declared += contentBytes ?? 0
         if (declared > maxBytes) throw new DecompressionLimitError('zstd', maxBytes)
         if (isStrict && windowBytesOf(bytes, frame) > MAX_WINDOW_BYTES) {
           throw new CodecError('zstd: the window is larger than 128 MiB')
         }
-        bound += contentBytes ?? unpackedBound
+        bound += contentBytes ?? decompressedBound
       }
       const capacity = Math.min(bound, maxBytes)
       const wasm = loadWasm()
@@ -83,7 +83,7 @@ function decompressInScript(bytes: Buffer, capacity: number): Buffer | undefined
   try {
     for (const frame of zstdFrames(bytes)) {
       const before = total
-      const windowBytes = Math.min(frame.unpackedBound, capacity)
+      const windowBytes = Math.min(frame.decompressedBound, capacity)
       new Decompress(receive).push(withWindow(bytes, frame, windowBytes), true)
       if (total - before !== (frame.contentBytes ?? total - before)) throw new RangeError()
     }

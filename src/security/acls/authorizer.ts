@@ -21,7 +21,7 @@ export interface AuthorizerRules {
 }
 
 /** The principal to authorize, and the address it connects from. */
-export interface Asker {
+export interface Requester {
   readonly principal: Principal
   readonly remoteAddress: string
 }
@@ -36,7 +36,7 @@ export class Authorizer {
   readonly #superUsers: ReadonlySet<string>
   readonly #allowWithoutAcls: boolean
   readonly #indexes = new WeakMap<object, AclIndex>()
-  readonly #accesses = new WeakMap<Asker, Access>()
+  readonly #accesses = new WeakMap<Requester, Access>()
 
   constructor({ superUsers, allowWithoutAcls }: AuthorizerRules) {
     this.#superUsers = superUsersOf(superUsers)
@@ -47,19 +47,19 @@ export class Authorizer {
    * Returns the permissions of the asker under these ACLs. The result is cached per asker, until the principal or the
    * map changes.
    */
-  accessOf(asker: Asker, acls: ReadonlyMap<string, Acl>): Access {
-    const known = this.#accesses.get(asker)
-    if (known !== undefined && known.acls === acls && known.asksFor === asker.principal) {
+  accessOf(requester: Requester, acls: ReadonlyMap<string, Acl>): Access {
+    const known = this.#accesses.get(requester)
+    if (known !== undefined && known.acls === acls && known.asksFor === requester.principal) {
       return known
     }
     const access = new Access(
-      asker,
+      requester,
       acls,
       this.#indexOf(acls),
-      this.#superUsers.has(printPrincipal(asker.principal)),
+      this.#superUsers.has(printPrincipal(requester.principal)),
       this.#allowWithoutAcls,
     )
-    this.#accesses.set(asker, access)
+    this.#accesses.set(requester, access)
     return access
   }
 
@@ -86,7 +86,7 @@ export class Access {
   #remembered = 0
 
   constructor(
-    { principal, remoteAddress }: Asker,
+    { principal, remoteAddress }: Requester,
     acls: ReadonlyMap<string, Acl>,
     index: AclIndex,
     isSuperUser: boolean,

@@ -10,7 +10,7 @@ export class JaasError extends Error {
 }
 
 const CONTROL_FLAGS = new Set(['required', 'requisite', 'sufficient', 'optional'])
-const LONGEST_TEXT = 1024 * 1024
+const MAX_TEXT = 1024 * 1024
 
 /** Parses the value of `sasl.jaas.config`: entries without a context. Throws `JaasError`. */
 export function parseJaas(text: string): JaasEntry[] {
@@ -92,7 +92,7 @@ class Tokens {
 
 /** Splits the text into words, quoted strings (with backslash escapes) and signs. Three kinds of comments are skipped. */
 function tokensOf(text: string): Token[] {
-  if (text.length > LONGEST_TEXT) throw new JaasError('is too long')
+  if (text.length > MAX_TEXT) throw new JaasError('is too long')
   const pattern =
     /\s+|\/\/[^\n]*|#[^\n]*|\/\*[\s\S]*?\*\/|"((?:\\[\s\S]|[^"\\])*)"|'((?:\\[\s\S]|[^'\\])*)'|([{};=])|([^\s{};="']+)/y
   const tokens: Token[] = []

@@ -31,7 +31,7 @@ export interface KeySetOptions {
   readonly retryBackoffMaxMs: number
 }
 
-const MOST_BYTES = 1024 * 1024
+const MAX_BYTES = 1024 * 1024
 const GET_TIMEOUT_MS = 5_000
 /** Minimum age before an unknown key id triggers a refresh, since tokens may name keys that do not exist. */
 const MIN_AGE_MS = 10_000
@@ -103,7 +103,7 @@ export class KeySet {
     const { readFile, httpGet } = this.#options
     if (this.#url.protocol === 'file:') return readFile(filePath(this.#url))
     assert(httpGet !== undefined, 'the constructor saw it')
-    return httpGet(this.#url, { timeoutMs: GET_TIMEOUT_MS, maxBytes: MOST_BYTES })
+    return httpGet(this.#url, { timeoutMs: GET_TIMEOUT_MS, maxBytes: MAX_BYTES })
   }
 
   /** Keeps the same object if the keys have not changed, so that values derived from it stay valid. */
@@ -134,7 +134,7 @@ function filePath({ pathname }: URL): string {
 }
 
 function parseKeySet(content: Buffer): PublishedKeys {
-  if (content.length > MOST_BYTES) throw new KeySetError(`has more than ${MOST_BYTES} bytes`)
+  if (content.length > MAX_BYTES) throw new KeySetError(`has more than ${MAX_BYTES} bytes`)
   let parsed: unknown
   try {
     parsed = JSON.parse(content.toString('utf8'))

@@ -70,14 +70,14 @@ export class ListenerSasl implements SaslMechanisms {
   constructor(options: ListenerSaslOptions) {
     this.#options = options
     this.#saltSecret = options.random.bytes(32)
-    const asked = this.#get('sasl.enabled.mechanisms').map((name) => name.toUpperCase())
-    this.names = OFFERABLE.filter((name) => asked.includes(name))
-    this.unsupported = asked.filter((name) => !OFFERABLE.some((offered) => offered === name))
+    const requested = this.#get('sasl.enabled.mechanisms').map((name) => name.toUpperCase())
+    this.names = OFFERABLE.filter((name) => requested.includes(name))
+    this.unsupported = requested.filter((name) => !OFFERABLE.some((offered) => offered === name))
     if (this.names.length === 0) {
-      const kerberos = asked.includes('GSSAPI') ? ': GSSAPI (Kerberos) is not supported' : ''
+      const kerberos = requested.includes('GSSAPI') ? ': GSSAPI (Kerberos) is not supported' : ''
       throw this.#refusal(
         'sasl.enabled.mechanisms',
-        asked.join(','),
+        requested.join(','),
         `names none of ${OFFERABLE.join(', ')}${kerberos}`,
       )
     }

@@ -12,7 +12,7 @@ export class TokenRefused extends Error {
 const MALFORMED = 'Authentication failed: malformed OAUTHBEARER token'
 const INVALID_TOKEN = '{"status":"invalid_token"}'
 const CONTROL_A = 0x01
-const LONGEST_RESPONSE_BYTES = 64 * 1024
+const MAX_RESPONSE_BYTES = 64 * 1024
 const SEPARATOR = '\x01'
 /** The GS2 header, without channel binding. A comma or equals sign in the user name is escaped. */
 const GS2_HEADER = /^n,(?:a=((?:[^=,]|=2C|=3D)+))?,$/
@@ -60,7 +60,7 @@ export class OauthBearerExchange implements SaslExchange {
 
 /** Parses a GS2 header, key-value pairs and an empty part, each terminated by ^A. */
 function parseResponse(response: Buffer): { authorizationId: string | undefined; token: string } {
-  if (response.length > LONGEST_RESPONSE_BYTES) throw new SaslFailure(MALFORMED)
+  if (response.length > MAX_RESPONSE_BYTES) throw new SaslFailure(MALFORMED)
   const [gs2, ...pairs] = response.toString('utf8').split(SEPARATOR)
   const ends = [pairs.pop(), pairs.pop()]
   const header = GS2_HEADER.exec(gs2 ?? '')

@@ -33,18 +33,18 @@ export type SaltPassword = (...given: Parameters<typeof saltedPassword>) => Buff
  */
 export async function authenticate(
   sasl: SaslCredentials,
-  ask: SaslRequests,
+  send: SaslRequests,
   random: Random,
   salt: SaltPassword = saltedPassword,
 ): Promise<number> {
-  const { errorCode, mechanisms } = await ask.handshake(sasl.mechanism)
+  const { errorCode, mechanisms } = await send.handshake(sasl.mechanism)
   if (errorCode !== ErrorCode.NONE) {
     const reason = `the broker does not offer ${sasl.mechanism}, only ${mechanisms.join(', ')}`
     throw new KafkaError(ErrorCode.UNSUPPORTED_SASL_MECHANISM, reason)
   }
   let sessionMs = 0
   const step = async (text: string): Promise<string> => {
-    const response = await ask.authenticate(Buffer.from(text))
+    const response = await send.authenticate(Buffer.from(text))
     if (response.errorCode !== ErrorCode.NONE) {
       const reason = response.errorMessage || 'the broker rejected the username, password or token'
       throw new KafkaError(ErrorCode.SASL_AUTHENTICATION_FAILED, reason)

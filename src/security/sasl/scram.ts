@@ -167,10 +167,10 @@ export class ScramExchange implements SaslExchange {
     const isRight = timingSafeEqual(createHash(hash).update(clientKey).digest(), storedKey)
     if (!isRight || !first.known) throw this.#refusal()
     const verifier = createHmac(hash, serverKey).update(signed).digest('base64')
-    const answer = Buffer.from(`v=${verifier}`)
-    if (first.token === undefined) return { token: answer, authenticated: { name: first.user } }
+    const response = Buffer.from(`v=${verifier}`)
+    if (first.token === undefined) return { token: response, authenticated: { name: first.user } }
     const { owner, expiresAtMs } = first.token
-    return { token: answer, authenticated: { name: owner, expiresAtMs, byToken: true } }
+    return { token: response, authenticated: { name: owner, expiresAtMs, byToken: true } }
   }
 
   /** Returns a credential for an unknown user that looks like a real one, but that no proof matches. */

@@ -101,9 +101,9 @@ export class SaslSession {
       throw this.#outOfOrder()
     }
     try {
-      const { token: answer, authenticated } = await exchange.step(token)
-      if (authenticated === undefined) return { token: answer, lifetimeMs: 0 }
-      return { token: answer, lifetimeMs: this.#succeed(authenticated) }
+      const { token: response, authenticated } = await exchange.step(token)
+      if (authenticated === undefined) return { token: response, lifetimeMs: 0 }
+      return { token: response, lifetimeMs: this.#succeed(authenticated) }
     } catch (error) {
       this.#state = 'failed'
       this.#exchange = undefined

@@ -31,7 +31,7 @@ const ALGORITHMS = [
   ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],
 ]
 /** Maximum number of keys tried for a token that does not name its key. */
-const MOST_KEYS_TRIED = 8
+const MAX_KEYS_TRIED = 8
 
 type KeyOf = ReturnType<typeof createLocalJWKSet>
 
@@ -82,7 +82,7 @@ export class TokenCheck {
       if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error
       let tried = 0
       for await (const key of error) {
-        if (++tried > MOST_KEYS_TRIED) break
+        if (++tried > MAX_KEYS_TRIED) break
         try {
           return (await jwtVerify(token, key, options)).payload
         } catch (failure) {

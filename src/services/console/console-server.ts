@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { reachableHostPort } from '../../base/host-port.ts'
-import { Refusal } from '../../client/broker-error.ts'
-import type { Cluster } from '../../client/kafka-client.ts'
+import { BrokerError } from '../../client/broker-error.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
 import { NetworkError } from '../../env/env.ts'
 import {
   type HttpRequest,
@@ -17,7 +17,7 @@ import { RequestProblem } from './request-problem.ts'
 import { clusterData, topicDetails, topicsData } from './topics.ts'
 
 export interface ConsoleOptions {
-  readonly cluster: Cluster
+  readonly cluster: KafkaClient
   /** Decodes records that have a schema. */
   readonly toJson: ToJson
   readonly host: string
@@ -30,14 +30,14 @@ export interface ConsoleOptions {
 }
 
 interface Question {
-  readonly cluster: Cluster
+  readonly cluster: KafkaClient
   /** The name in the path; empty if there is none. */
   readonly name: string
   readonly query: URLSearchParams
   readonly toJson: ToJson
 }
 
-type Route = readonly [path: RegExp, answer: (question: Question) => Promise<unknown>]
+type Route = readonly [path: RegExp, response: (question: Question) => Promise<unknown>]
 
 const routes: readonly Route[] = [
   [/^\/api\/cluster$/, ({ cluster }) => clusterData(cluster)],
@@ -82,15 +82,15 @@ async function respond(options: ConsoleOptions, request: HttpRequest): Promise<H
   if (request.path === '/') {
     return { status: 200, contentType: 'text/html; charset=utf-8', body: page }
   }
-  const [path, answer] = routes.find(([pattern]) => pattern.test(request.path)) ?? []
-  if (path === undefined || answer === undefined) return problem(404, 'there is nothing here')
+  const [path, response] = routes.find(([pattern]) => pattern.test(request.path)) ?? []
+  if (path === undefined || response === undefined) return problem(404, 'there is nothing here')
   try {
     const [, part = ''] = path.exec(request.path) ?? []
     const name = decoded(part)
-    return json(200, await answer({ cluster, name, query: request.query, toJson }))
+    return json(200, await response({ cluster, name, query: request.query, toJson }))
   } catch (error) {
     if (error instanceof RequestProblem) return problem(error.status, error.message)
-    if (error instanceof Refusal) return problem(statusOf(error), error.message)
+    if (error instanceof BrokerError) return problem(statusOf(error), error.message)
     if (error instanceof NetworkError) return problem(503, error.message)
     failed(error)
     return problem(500, 'The console has failed. Its output says why.')
@@ -123,7 +123,7 @@ const NOT_FOUND: ReadonlySet<number> = new Set([
   ErrorCode.GROUP_ID_NOT_FOUND,
 ])
 
-function statusOf({ code }: Refusal): number {
+function statusOf({ code }: BrokerError): number {
   return NOT_FOUND.has(code) ? 404 : 503
 }
 

@@ -2,7 +2,7 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
 import type { FieldData, RecordData } from './data.ts'
 
 /** Longer fields are cut, so that a page of large records stays small. */
-const LONGEST_TEXT_BYTES = 64 * 1024
+const MAX_TEXT_BYTES = 64 * 1024
 /** Confluent's wire format: a zero byte, the id of the schema, the data. */
 const MAGIC = 0
 const SCHEMA_ID_END = 5
@@ -51,9 +51,9 @@ function numberIn(bytes: Buffer): string | undefined {
 }
 
 function textOf(content: Buffer): { readonly text: string; readonly isBinary: false } | undefined {
-  const shown = content.subarray(0, LONGEST_TEXT_BYTES).toString('utf8')
+  const shown = content.subarray(0, MAX_TEXT_BYTES).toString('utf8')
   // The cut may have split the last character.
-  const text = content.length > LONGEST_TEXT_BYTES ? shown.replace(/\ufffd$/, '') : shown
+  const text = content.length > MAX_TEXT_BYTES ? shown.replace(/\ufffd$/, '') : shown
   return text.includes(REPLACEMENT) || CONTROL.test(text) ? undefined : { text, isBinary: false }
 }
 
@@ -62,7 +62,7 @@ const CONTROL = /(?![\t\n\r])\p{Cc}/u
 
 function dotted(content: Buffer): string {
   return content
-    .subarray(0, LONGEST_TEXT_BYTES)
+    .subarray(0, MAX_TEXT_BYTES)
     .toString('latin1')
     .replace(/[^ -~]/g, '·')
 }

@@ -1,16 +1,16 @@
-import { Refusal } from '../../client/broker-error.ts'
+import { BrokerError } from '../../client/broker-error.ts'
 import { describeAnyGroups } from '../../client/group-descriptions.ts'
 import { type GroupProgress, groupProgress } from '../../client/group-offsets.ts'
 import { listGroups } from '../../client/groups.ts'
-import type { Cluster } from '../../client/kafka-client.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { GroupData, GroupDetails } from './data.ts'
 
 /** Above this number, asking for the progress of every group would be a burden on the cluster. */
-const MOST_MEASURED_GROUPS = 200
+const MAX_MEASURED_GROUPS = 200
 
-export async function groupsData(cluster: Cluster): Promise<GroupData[]> {
+export async function groupsData(cluster: KafkaClient): Promise<GroupData[]> {
   const groups = await listGroups(cluster)
-  const isMeasured = groups.length <= MOST_MEASURED_GROUPS
+  const isMeasured = groups.length <= MAX_MEASURED_GROUPS
   return Promise.all(
     groups.map(async ({ groupId, type, state }) => {
       const progress = isMeasured ? await progressIfAny(cluster, groupId) : undefined
@@ -19,7 +19,7 @@ export async function groupsData(cluster: Cluster): Promise<GroupData[]> {
   )
 }
 
-export async function groupDetails(cluster: Cluster, groupId: string): Promise<GroupDetails> {
+export async function groupDetails(cluster: KafkaClient, groupId: string): Promise<GroupDetails> {
   const { group, partitions = [] } = (await progressOf(cluster, groupId)) ?? {}
   return {
     groupId,
@@ -43,20 +43,23 @@ export async function groupDetails(cluster: Cluster, groupId: string): Promise<G
   }
 }
 
-async function progressOf(cluster: Cluster, groupId: string): Promise<GroupProgress | undefined> {
+async function progressOf(
+  cluster: KafkaClient,
+  groupId: string,
+): Promise<GroupProgress | undefined> {
   const [progress] = await groupProgress(cluster, await describeAnyGroups(cluster, [groupId]))
   return progress
 }
 
 /** Undefined for a group that is gone by now, or that the user may not describe. */
 async function progressIfAny(
-  cluster: Cluster,
+  cluster: KafkaClient,
   groupId: string,
 ): Promise<GroupProgress | undefined> {
   try {
     return await progressOf(cluster, groupId)
   } catch (error) {
-    if (error instanceof Refusal) return undefined
+    if (error instanceof BrokerError) return undefined
     throw error
   }
 }

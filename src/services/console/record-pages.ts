@@ -1,4 +1,4 @@
-import type { Cluster } from '../../client/kafka-client.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
 import { Reader } from '../../client/reader.ts'
 import type { ReceivedRecord, UnreadableBatch } from '../../client/received-records.ts'
 
@@ -29,12 +29,12 @@ export interface RecordPage {
 
 /** After this time, a search returns what it has found. */
 const SEARCH_MS = 3_000
-const LONGEST_WINDOW = 20_000
+const MAX_WINDOW = 20_000
 /** When a window has more bytes in its values, the next one is not larger. */
 const WINDOW_BYTES = 256 * 1024
 /** Enough for most records. A small window of each of a hundred partitions must not fetch a megabyte from each. */
 const FETCHED_BYTES_PER_RECORD = 1024
-const MOST_FETCHED_BYTES = 1024 * 1024
+const MAX_FETCHED_BYTES = 1024 * 1024
 const WAIT_MS = 20
 
 /** One partition while a page is read. */
@@ -50,7 +50,7 @@ interface Strip {
  * Returns the next records of a topic in the order of their timestamps; those of one partition stay in the order of their
  * offsets. Reads small windows of the partitions, since records may be large, and larger ones while few match.
  */
-export async function readPage(cluster: Cluster, request: PageRequest): Promise<RecordPage> {
+export async function readPage(cluster: KafkaClient, request: PageRequest): Promise<RecordPage> {
   const { topic, ranges, direction, limit, matches } = request
   const { clock } = cluster.world
   const isBackwards = direction === 'newest first'
@@ -77,7 +77,7 @@ export async function readPage(cluster: Cluster, request: PageRequest): Promise<
       }
       const isSparse = read.matching.length < windows.length
       const isSmall = read.bytes < WINDOW_BYTES * windows.length
-      if (isSparse && isSmall) size = Math.min(size * 4, LONGEST_WINDOW)
+      if (isSparse && isSmall) size = Math.min(size * 4, MAX_WINDOW)
     } else {
       const next = nextOf(strips, isBackwards)?.found.shift()
       if (next === undefined) break
@@ -139,7 +139,7 @@ function restOf({ range, found }: Strip, isBackwards: boolean): OffsetRange {
 
 /** Returns the matching records of these ranges, those of each partition in order. */
 async function readRanges(
-  cluster: Cluster,
+  cluster: KafkaClient,
   topic: string,
   ranges: readonly OffsetRange[],
   matches: PageRequest['matches'],
@@ -148,7 +148,7 @@ async function readRanges(
   const ends = new Map(ranges.map(({ partition, end }) => [partition, end]))
   const endOf = (partition: number) => ends.get(partition) ?? 0
   const longest = Math.max(...ranges.map(({ start, end }) => end - start))
-  const partitionMaxBytes = Math.min(longest * FETCHED_BYTES_PER_RECORD, MOST_FETCHED_BYTES)
+  const partitionMaxBytes = Math.min(longest * FETCHED_BYTES_PER_RECORD, MAX_FETCHED_BYTES)
   const reader = new Reader(cluster, {
     reset: 'earliest',
     maxWaitMs: 0,

@@ -1,4 +1,4 @@
-import type { Cluster } from '../../client/kafka-client.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
 import { listOffsets } from '../../client/offsets.ts'
 import { describeUnreadable, type ReceivedRecord } from '../../client/received-records.ts'
 import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
@@ -24,7 +24,7 @@ const CURSORS: ReadonlySet<string> = new Set(['before', 'after', 'since'])
  * - `search`: a text in the key, the value or a header, in any case.
  */
 export async function recordsData(
-  cluster: Cluster,
+  cluster: KafkaClient,
   topic: string,
   query: URLSearchParams,
   toJson: ToJson,
@@ -59,7 +59,7 @@ export async function recordsData(
 }
 
 async function chosenPartitions(
-  cluster: Cluster,
+  cluster: KafkaClient,
   topic: string,
   only: string | null,
 ): Promise<TopicPartition[]> {
@@ -75,7 +75,7 @@ async function chosenPartitions(
 }
 
 async function rangesFrom(
-  cluster: Cluster,
+  cluster: KafkaClient,
   topic: string,
   whole: readonly OffsetRange[],
   from: string,

@@ -1,9 +1,9 @@
 import type { MetadataResponse } from '#protocol'
 import { hostPort } from '../../base/host-port.ts'
-import { Refusal } from '../../client/broker-error.ts'
+import { BrokerError } from '../../client/broker-error.ts'
 import { describeCluster } from '../../client/cluster-info.ts'
 import { ConfigSource, describeConfigs, ResourceType } from '../../client/configs.ts'
-import type { Cluster } from '../../client/kafka-client.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
 import { type BrokerDirectories, describeLogDirs } from '../../client/log-dirs.ts'
 import { listOffsets, OffsetTime } from '../../client/offsets.ts'
 import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
@@ -14,9 +14,9 @@ type TopicMetadata = MetadataResponse['topics'][number]
 type PartitionMetadata = TopicMetadata['partitions'][number]
 
 /** Above this number, asking for the offsets of every partition would be a burden on the cluster. */
-const MOST_COUNTED_PARTITIONS = 5_000
+const MAX_COUNTED_PARTITIONS = 5_000
 
-export async function clusterData(cluster: Cluster): Promise<ClusterData> {
+export async function clusterData(cluster: KafkaClient): Promise<ClusterData> {
   const [{ clusterId, controllerId, brokers }, { topics }, directories] = await Promise.all([
     describeCluster(cluster),
     cluster.metadata(undefined),
@@ -42,8 +42,8 @@ export async function clusterData(cluster: Cluster): Promise<ClusterData> {
   }
 }
 
-export async function topicsData(cluster: Cluster): Promise<TopicData[]> {
-  const { topics } = await cluster.patiently(() => cluster.metadata(undefined))
+export async function topicsData(cluster: KafkaClient): Promise<TopicData[]> {
+  const { topics } = await cluster.withRetries(() => cluster.metadata(undefined))
   const counts = await recordCounts(cluster, topics)
   return topics
     .map((topic) => {
@@ -61,7 +61,7 @@ export async function topicsData(cluster: Cluster): Promise<TopicData[]> {
     .sort((left, right) => (left.name < right.name ? -1 : 1))
 }
 
-export async function topicDetails(cluster: Cluster, name: string): Promise<TopicDetails> {
+export async function topicDetails(cluster: KafkaClient, name: string): Promise<TopicDetails> {
   const [topic] = await describeTopics(cluster, [name])
   const [[settings = []], directories] = await Promise.all([
     ifAllowed(describeConfigs(cluster, [{ type: ResourceType.topic, name }])),
@@ -107,7 +107,7 @@ function troublesOf(partitions: readonly PartitionMetadata[]) {
 
 /** By topic. Undefined if there are too many partitions. */
 async function recordCounts(
-  cluster: Cluster,
+  cluster: KafkaClient,
   topics: readonly TopicMetadata[],
 ): Promise<ReadonlyMap<string, number> | undefined> {
   const led = topics.flatMap(({ name, partitions }) =>
@@ -115,7 +115,7 @@ async function recordCounts(
       .filter(({ leaderId }) => leaderId >= 0)
       .map(({ partitionIndex: partition }) => ({ topic: name ?? '', partition })),
   )
-  if (led.length > MOST_COUNTED_PARTITIONS) return undefined
+  if (led.length > MAX_COUNTED_PARTITIONS) return undefined
   const borders = await bordersOf(cluster, led)
   const counts = new Map<string, number>()
   for (const each of led) {
@@ -127,7 +127,7 @@ async function recordCounts(
 
 /** The first and the next offset of each partition. */
 export async function bordersOf(
-  cluster: Cluster,
+  cluster: KafkaClient,
   partitions: readonly TopicPartition[],
 ): Promise<ReadonlyMap<string, { readonly startOffset: number; readonly endOffset: number }>> {
   const at = (time: number) =>
@@ -145,11 +145,11 @@ export async function bordersOf(
 }
 
 /** Resolves to nothing if the cluster refuses, as it does to users without the permission. */
-async function ifAllowed<Each>(asked: Promise<readonly Each[]>): Promise<readonly Each[]> {
+async function ifAllowed<Each>(requested: Promise<readonly Each[]>): Promise<readonly Each[]> {
   try {
-    return await asked
+    return await requested
   } catch (error) {
-    if (error instanceof Refusal) return []
+    if (error instanceof BrokerError) return []
     throw error
   }
 }

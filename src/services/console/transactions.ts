@@ -1,4 +1,4 @@
-import type { Cluster } from '../../client/kafka-client.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../client/offsets.ts'
 import { Reader } from '../../client/reader.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
@@ -13,7 +13,7 @@ const WAIT_MS = 20
 
 /** Returns which records belong to transactions that were aborted or are still open: no others are missing for read_committed. */
 export async function unfinished(
-  cluster: Cluster,
+  cluster: KafkaClient,
   records: readonly ReceivedRecord[],
 ): Promise<ReadonlyMap<ReceivedRecord, Transaction>> {
   const found = new Map<ReceivedRecord, Transaction>()
@@ -49,7 +49,7 @@ function firstOfEach(records: readonly ReceivedRecord[]): readonly ReceivedRecor
 }
 
 /** Reads at least these records. Returns the committed ones, and for each partition the offset up to which it was read. */
-async function readFrom(cluster: Cluster, records: readonly ReceivedRecord[]) {
+async function readFrom(cluster: KafkaClient, records: readonly ReceivedRecord[]) {
   const reader = new Reader(cluster, {
     isolation: 'read_committed',
     reset: 'earliest',

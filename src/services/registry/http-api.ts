@@ -1,4 +1,4 @@
-import { Refusal } from '../../client/broker-error.ts'
+import { BrokerError } from '../../client/broker-error.ts'
 import { NetworkError } from '../../env/env.ts'
 import type { HttpHead, HttpRequest, HttpResponse } from '../../env/node/http-server.ts'
 import { SCHEMA_TYPES } from './formats/format.ts'
@@ -22,7 +22,7 @@ export interface RegistryFacts {
   readonly version: string
 }
 
-interface Ask {
+interface Send {
   readonly registry: Registry
   readonly facts: RegistryFacts
   /** The decoded parts of the path that the route's groups match. */
@@ -31,7 +31,7 @@ interface Ask {
   readonly body: JsonObject
 }
 
-type Route = readonly [method: string, path: RegExp, run: (ask: Ask) => unknown]
+type Route = readonly [method: string, path: RegExp, run: (send: Send) => unknown]
 
 const CONTENT_TYPE = 'application/vnd.schemaregistry.v1+json'
 
@@ -52,10 +52,10 @@ export async function respond(
     if (route === undefined) throw new RegistryError(405, 'HTTP 405 Method Not Allowed')
     const parts = route[1].exec(trimmed)?.slice(1).map(decoded) ?? []
     const result = await route[2]({ registry, facts, parts, query, body: parsed(body) })
-    return answer(200, Array.isArray(result) ? pageOf(result, query) : result)
+    return reply(200, Array.isArray(result) ? pageOf(result, query) : result)
   } catch (error) {
     if (error instanceof RegistryError) return failure(error.code, error.message, error.status)
-    if (!(error instanceof Refusal || error instanceof NetworkError)) throw error
+    if (!(error instanceof BrokerError || error instanceof NetworkError)) throw error
     return failure(RegistryErrorCode.STORE_FAILED, `The cluster: ${error.message}`, 500)
   }
 }
@@ -100,33 +100,33 @@ const routes: readonly Route[] = [
   [
     'GET',
     /^\/schemas\/ids\/([^/]+)$/,
-    async (ask) => textFields(formatted(ask, (await withId(ask))[0])),
+    async (send) => textFields(formatted(send, (await withId(send))[0])),
   ],
   [
     'GET',
     /^\/schemas\/ids\/([^/]+)\/schema$/,
-    async (ask) => rawSchema(formatted(ask, (await withId(ask))[0])),
+    async (send) => rawSchema(formatted(send, (await withId(send))[0])),
   ],
   [
     'GET',
     /^\/schemas\/ids\/([^/]+)\/subjects$/,
-    async (ask) => [...new Set((await placesOf(ask)).map(({ subject }) => subject))],
+    async (send) => [...new Set((await placesOf(send)).map(({ subject }) => subject))],
   ],
   [
     'GET',
     /^\/schemas\/ids\/([^/]+)\/versions$/,
-    async (ask) => (await placesOf(ask)).map(({ subject, version }) => ({ subject, version })),
+    async (send) => (await placesOf(send)).map(({ subject, version }) => ({ subject, version })),
   ],
   [
     'GET',
     /^\/schemas\/guids\/([^/]+)$/,
-    async (ask) => textFields(formatted(ask, (await withGuid(ask))[0])),
+    async (send) => textFields(formatted(send, (await withGuid(send))[0])),
   ],
   [
     'GET',
     /^\/schemas\/guids\/([^/]+)\/ids$/,
-    async (ask) => {
-      const ids = new Set((await withGuid(ask)).map(({ id }) => id))
+    async (send) => {
+      const ids = new Set((await withGuid(send)).map(({ id }) => id))
       return [...ids].map((id) => ({ context: '.', id }))
     },
   ],
@@ -152,17 +152,17 @@ const routes: readonly Route[] = [
   [
     'GET',
     /^\/subjects\/([^/]+)\/metadata$/,
-    async (ask) => {
+    async (send) => {
       const {
         registry,
         parts: [subject = ''],
         query,
-      } = ask
+      } = send
       const values = query.getAll('value')
       const properties = query.getAll('key').map((key, at) => [key, values[at] ?? ''] as const)
       const isForDeleted = isSet(query, 'deleted')
       const found = await registry.latestWith(subject, new Map(properties), isForDeleted)
-      return versionFields(formatted(ask, found))
+      return versionFields(formatted(send, found))
     },
   ],
   [
@@ -183,16 +183,16 @@ const routes: readonly Route[] = [
   [
     'POST',
     /^\/subjects\/([^/]+)\/versions$/,
-    async (ask) => {
+    async (send) => {
       const {
         registry,
         parts: [subject = ''],
         query,
         body,
-      } = ask
+      } = send
       const stored = await registry.register(subject, newSchemaIn(body), writingIn(query))
       // Clients keep it in place of what they have sent, so a descriptor must remain one.
-      const answered = query.has('format') ? formatted(ask, stored) : stored
+      const answered = query.has('format') ? formatted(send, stored) : stored
       const { subject: _, id, ...fields } = versionFields(answered)
       // The id comes first, as from Confluent's, for scripts that cut it out.
       return { id, ...fields }
@@ -201,12 +201,12 @@ const routes: readonly Route[] = [
   [
     'GET',
     /^\/subjects\/([^/]+)\/versions\/([^/]+)$/,
-    async (ask) => versionFields(formatted(ask, await version(ask))),
+    async (send) => versionFields(formatted(send, await version(send))),
   ],
   [
     'GET',
     /^\/subjects\/([^/]+)\/versions\/([^/]+)\/schema$/,
-    async (ask) => rawSchema(formatted(ask, await version(ask))),
+    async (send) => rawSchema(formatted(send, await version(send))),
   ],
   [
     'GET',
@@ -255,7 +255,7 @@ function onlyDeleted(schemas: readonly StoredSchema[]): readonly StoredSchema[] 
   return schemas.filter(({ deleted }) => deleted)
 }
 
-async function listSchemas({ registry, query }: Ask): Promise<unknown> {
+async function listSchemas({ registry, query }: Send): Promise<unknown> {
   const schemas = await registry.schemas(isSet(query, 'deleted'))
   const chosen = schemas.filter(({ subject }) => subject.startsWith(prefixIn(query)))
   const latestOnly = isSet(query, 'latestOnly')
@@ -264,34 +264,34 @@ async function listSchemas({ registry, query }: Ask): Promise<unknown> {
     .map(versionFields)
 }
 
-function formatted({ registry, query }: Ask, stored: StoredSchema): StoredSchema {
+function formatted({ registry, query }: Send, stored: StoredSchema): StoredSchema {
   return registry.formatted(stored, query.get('format') === 'serialized')
 }
 
-async function withId({ registry, parts: [id = ''] }: Ask) {
+async function withId({ registry, parts: [id = ''] }: Send) {
   if (!/^\d{1,10}$/.test(id)) throw notFound()
   return registry.withId(Number(id))
 }
 
-function withGuid({ registry, parts: [guid = ''] }: Ask) {
+function withGuid({ registry, parts: [guid = ''] }: Send) {
   return registry.withGuid(guid.toLowerCase())
 }
 
-async function placesOf(ask: Ask): Promise<readonly StoredSchema[]> {
-  const places = await withId(ask)
-  return places.filter(({ deleted }) => !deleted || isSet(ask.query, 'deleted'))
+async function placesOf(send: Send): Promise<readonly StoredSchema[]> {
+  const places = await withId(send)
+  return places.filter(({ deleted }) => !deleted || isSet(send.query, 'deleted'))
 }
 
 function version({
   registry,
   parts: [subject = '', name = ''],
   query,
-}: Ask): Promise<StoredSchema> {
+}: Send): Promise<StoredSchema> {
   return registry.version(subject, versionNamed(name), isSet(query, 'deleted'))
 }
 
-async function checkCompatibility(ask: Ask): Promise<unknown> {
-  const { registry, parts, query, body } = ask
+async function checkCompatibility(send: Send): Promise<unknown> {
+  const { registry, parts, query, body } = send
   const [subject = '', name] = parts
   const against = name === undefined ? undefined : versionNamed(name)
   const messages = await registry.problemsAfter(subject, schemaIn(body), against)
@@ -299,7 +299,7 @@ async function checkCompatibility(ask: Ask): Promise<unknown> {
   return isSet(query, 'verbose') ? { ...verdict, messages } : verdict
 }
 
-async function getSettings({ registry, parts: [subject = ALL], query }: Ask): Promise<unknown> {
+async function getSettings({ registry, parts: [subject = ALL], query }: Send): Promise<unknown> {
   const own = await registry.settings(subject)
   const settings =
     own ?? (isSet(query, 'defaultToGlobal') ? await registry.settings(ALL) : undefined)
@@ -308,7 +308,7 @@ async function getSettings({ registry, parts: [subject = ALL], query }: Ask): Pr
   throw new RegistryError(RegistryErrorCode.SUBJECT_HAS_NO_CONFIG, reason)
 }
 
-async function getMode({ registry, parts: [subject = ALL], query }: Ask): Promise<unknown> {
+async function getMode({ registry, parts: [subject = ALL], query }: Send): Promise<unknown> {
   const own = await registry.mode(subject)
   const mode = own ?? (isSet(query, 'defaultToGlobal') ? await registry.mode(ALL) : undefined)
   if (mode !== undefined) return { mode }
@@ -316,7 +316,7 @@ async function getMode({ registry, parts: [subject = ALL], query }: Ask): Promis
   throw new RegistryError(RegistryErrorCode.SUBJECT_HAS_NO_MODE, reason)
 }
 
-async function putMode({ registry, parts: [subject = ALL], query, body }: Ask): Promise<unknown> {
+async function putMode({ registry, parts: [subject = ALL], query, body }: Send): Promise<unknown> {
   const mode = oneOf(MODES, body['mode'])
   if (mode === undefined) {
     const reason = `Invalid mode. Valid values are ${MODES.join(', ')}`
@@ -354,18 +354,18 @@ function decoded(part: string | undefined): string {
   }
 }
 
-function parsed(body: string): Ask['body'] {
+function parsed(body: string): Send['body'] {
   if (body === '') return {}
   const json = parsedJson(body)
   if (isObject(json)) return json
   throw new RegistryError(400, 'The body of the request is not a JSON object')
 }
 
-function answer(status: number, value: unknown): HttpResponse {
+function reply(status: number, value: unknown): HttpResponse {
   const body = value instanceof RawText ? value.text : JSON.stringify(value)
   return { status, contentType: CONTENT_TYPE, body }
 }
 
 function failure(code: number, message: string, status = code): HttpResponse {
-  return answer(status, { error_code: code, message })
+  return reply(status, { error_code: code, message })
 }

@@ -5,12 +5,12 @@ import type { NewSchema, VersionName, Writing } from './registry.ts'
 import { RegistryError, RegistryErrorCode } from './registry-error.ts'
 import { oneOf, referencesIn, type Schema, type StoredSchema } from './stored-schemas.ts'
 
-const MOST_VERSIONS = 2 ** 31 - 1
+const MAX_VERSIONS = 2 ** 31 - 1
 
 export function versionNamed(name: string): VersionName {
   if (name === 'latest' || name === '-1') return 'latest'
   const number = Number(name)
-  if (/^\d+$/.test(name) && number >= 1 && number <= MOST_VERSIONS) return number
+  if (/^\d+$/.test(name) && number >= 1 && number <= MAX_VERSIONS) return number
   const reason = `The specified version '${name}' is not a valid version id. Allowed values are between [1, 2^31-1] and the string "latest"`
   throw new RegistryError(RegistryErrorCode.INVALID_VERSION, reason)
 }
@@ -52,7 +52,7 @@ export function newSchemaIn(body: JsonObject): NewSchema {
 function positiveIn(body: JsonObject, field: string): number | undefined {
   const value = body[field]
   const isGiven = typeof value === 'number' && Number.isInteger(value) && value > 0
-  return isGiven && value <= MOST_VERSIONS ? value : undefined
+  return isGiven && value <= MAX_VERSIONS ? value : undefined
 }
 
 /** The prefix of subjects in all contexts begins with `:*:`. There is only one context. */

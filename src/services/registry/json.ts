@@ -3,13 +3,13 @@ export type Json = null | boolean | number | string | readonly Json[] | JsonObje
 export type JsonObject = { readonly [key: string]: Json }
 
 /** Deeper values are refused, long before they could exhaust the stack of those who walk through them. */
-export const MOST_NESTED = 300
+export const MAX_NESTED = 300
 
 /** Undefined if the text is not valid JSON, or is nested too deeply. */
 export function parsedJson(text: string): Json | undefined {
   try {
     const json: Json = JSON.parse(text)
-    return isDeeper(json, MOST_NESTED) ? undefined : json
+    return isDeeper(json, MAX_NESTED) ? undefined : json
   } catch {
     return undefined
   }

@@ -8,8 +8,8 @@ import {
 import { formatOf } from './formats/formats.ts'
 import type { Schema, StoredSchemas } from './stored-schemas.ts'
 
-const MOST_REFERENCES = 200
-const MOST_KEPT = 8
+const MAX_REFERENCES = 200
+const MAX_KEPT = 8
 
 /** Parses a schema together with those that it refers to, also deleted ones. Throws `InvalidSchema`. */
 export function parseSchema(stored: StoredSchemas, schema: Schema): ParsedSchema {
@@ -35,7 +35,7 @@ export class SchemaParser {
     const parsed = this.#parsed.get(key) ?? formatOf(schemaType).parse(schema, others)
     this.#parsed.delete(key)
     this.#parsed.set(key, parsed)
-    keepNewest(this.#parsed, MOST_KEPT)
+    keepNewest(this.#parsed, MAX_KEPT)
     return parsed
   }
 }
@@ -50,8 +50,8 @@ function resolved(
   const visit = ({ name, subject, version }: Reference) => {
     if (visited.has(name)) return
     visited.add(name)
-    if (visited.size > MOST_REFERENCES) {
-      throw new InvalidSchema(`it refers to more than ${MOST_REFERENCES} schemas`)
+    if (visited.size > MAX_REFERENCES) {
+      throw new InvalidSchema(`it refers to more than ${MAX_REFERENCES} schemas`)
     }
     const other = stored.versionsOf(subject).find((each) => each.version === version)
     if (other === undefined) {

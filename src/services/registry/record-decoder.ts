@@ -1,5 +1,5 @@
-import { Refusal } from '../../client/broker-error.ts'
-import type { Cluster } from '../../client/kafka-client.ts'
+import { BrokerError } from '../../client/broker-error.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
 import { type Clock, NetworkError } from '../../env/env.ts'
 import type { ParsedSchema } from './formats/format.ts'
 import { parseSchema } from './parse-schema.ts'
@@ -27,7 +27,7 @@ export class RecordDecoder {
   #staleAtMs = 0
   #retryAtMs = 0
 
-  constructor(cluster: Cluster, topic = '_schemas') {
+  constructor(cluster: KafkaClient, topic = '_schemas') {
     this.#clock = cluster.world.clock
     this.#log = new SchemaLog({ cluster, topic, state: this.#stored })
   }
@@ -61,7 +61,7 @@ export class RecordDecoder {
       await this.#log.catchUp()
       this.#staleAtMs = this.#clock.monotonicMs() + STALE_MS
     } catch (error) {
-      if (!(error instanceof NetworkError || error instanceof Refusal)) throw error
+      if (!(error instanceof NetworkError || error instanceof BrokerError)) throw error
       this.#retryAtMs = this.#clock.monotonicMs() + RETRY_MS
       this.#staleAtMs = this.#retryAtMs
     }

@@ -1,8 +1,8 @@
+import type { Endpoint } from '../../base/host-port.ts'
 import { reachableHostPort } from '../../base/host-port.ts'
 import { version } from '../../base/version.ts'
-import type { Endpoint } from '../../broker/peer/peer.ts'
 import { type ClientProperties, clientSettings } from '../../client/client-settings.ts'
-import { Cluster } from '../../client/kafka-client.ts'
+import { KafkaClient } from '../../client/kafka-client.ts'
 import type { Listener, Logger, TlsServerSettings } from '../../env/env.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 import { readConfigFile } from '../../env/node/config-file.ts'
@@ -46,7 +46,7 @@ const PATIENCE_MS = 10_000
 export class RegistryPort implements Listener {
   readonly url: string
   readonly host: string
-  readonly #cluster: Cluster
+  readonly #cluster: KafkaClient
   readonly #log: SchemaLog
   readonly #http: HttpServer
 
@@ -57,10 +57,10 @@ export class RegistryPort implements Listener {
     const settings = await clientSettings(
       new Map([...client, ['bootstrap.servers', address]]),
       readConfigFile,
-      { clientId: 'schema-registry', softwareVersion: version, patienceMs: PATIENCE_MS },
+      { clientId: 'schema-registry', softwareVersion: version, timeoutMs: PATIENCE_MS },
     )
     const [local] = settings.bootstrap
-    const cluster = new Cluster({
+    const cluster = new KafkaClient({
       world: {
         clock: new NodeClock(),
         network: new NodeNetwork({ logger: quietLogger }),
@@ -87,7 +87,7 @@ export class RegistryPort implements Listener {
   private constructor(
     url: string,
     host: string,
-    cluster: Cluster,
+    cluster: KafkaClient,
     log: SchemaLog,
     http: HttpServer,
   ) {

@@ -49,7 +49,7 @@ export interface Writing {
   readonly normalize?: boolean
 }
 
-const LONGEST_SUBJECT = 1_024
+const MAX_SUBJECT = 1_024
 
 /**
  * The rules of the registry. Reads see everything that was stored before they began. All methods reject with
@@ -158,7 +158,7 @@ export class Registry {
     schema: NewSchema,
     { normalize = false }: Writing = {},
   ): Promise<StoredSchema> {
-    if (subject.length > LONGEST_SUBJECT || /\p{Cc}/u.test(subject)) {
+    if (subject.length > MAX_SUBJECT || /\p{Cc}/u.test(subject)) {
       const reason = 'The specified subject is too long, or contains control characters'
       throw new RegistryError(RegistryErrorCode.INVALID_SUBJECT, reason)
     }

@@ -1,14 +1,14 @@
 import { ErrorCode } from '#protocol'
-import { accepted, Refusal, refusalOfLeader } from '../../client/broker-error.ts'
+import { accepted, BrokerError, errorOfLeader } from '../../client/broker-error.ts'
 import { alterConfigs, describeConfigs, ResourceType } from '../../client/configs.ts'
-import type { Cluster } from '../../client/kafka-client.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
 import { recordsFrom } from '../../client/received-records.ts'
 import { createTopic } from '../../client/topics.ts'
 import { pause } from '../../env/pause.ts'
 import { buildBatch } from '../../records/build.ts'
 
 export interface SchemaLogOptions {
-  readonly cluster: Cluster
+  readonly cluster: KafkaClient
   /** The topic with the schemas, `_schemas` by default. */
   readonly topic: string
   readonly state: SchemaState
@@ -44,7 +44,7 @@ interface Writer {
 
 const TRANSACTION_TIMEOUT_MS = 10_000
 /** How often and at which intervals to look whether another registry is in the middle of a change. */
-const MOST_LOOKS = 20
+const MAX_LOOKS = 20
 const LOOK_PAUSE_MS = 25
 const PARTITION_MAX_BYTES = 1024 * 1024
 /** The newest versions for clients; later ones are for brokers, or end a transaction in another way (KIP-890). */
@@ -93,7 +93,7 @@ export class SchemaLog {
    * stored so far, and is called again if another registry was faster. What it throws is passed on.
    */
   change<Result>(decide: Decide<Result>): Promise<Result> {
-    const run = () => this.#options.cluster.patiently(() => this.#tryToChange(decide))
+    const run = () => this.#options.cluster.withRetries(() => this.#tryToChange(decide))
     const changing = this.#changing.then(run, run)
     this.#changing = changing
     return changing
@@ -119,7 +119,7 @@ export class SchemaLog {
     }
     const writer = this.#writer
     // The topic was deleted meanwhile.
-    if (writer === undefined) throw new Refusal(ErrorCode.CONCURRENT_TRANSACTIONS)
+    if (writer === undefined) throw new BrokerError(ErrorCode.CONCURRENT_TRANSACTIONS)
     const { records, result } = decision
     if (records.length === 0) return result
     try {
@@ -128,16 +128,16 @@ export class SchemaLog {
     } catch (error) {
       // The next attempt ends this transaction first, and finds out whether it was committed.
       this.#writer = undefined
-      const isOther = error instanceof Refusal && TAKEN_OVER.has(error.code)
-      throw isOther ? new Refusal(ErrorCode.CONCURRENT_TRANSACTIONS, error.message) : error
+      const isOther = error instanceof BrokerError && TAKEN_OVER.has(error.code)
+      throw isOther ? new BrokerError(ErrorCode.CONCURRENT_TRANSACTIONS, error.message) : error
     }
   }
 
   /** EndTxn is answered before readers can see the records, and the next decision depends on them. */
   #readUntil(offset: number): Promise<void> {
-    return this.#options.cluster.patiently(async () => {
+    return this.#options.cluster.withRetries(async () => {
       await this.catchUp()
-      if (this.#nextOffset <= offset) throw new Refusal(ErrorCode.CONCURRENT_TRANSACTIONS)
+      if (this.#nextOffset <= offset) throw new BrokerError(ErrorCode.CONCURRENT_TRANSACTIONS)
     })
   }
 
@@ -147,7 +147,7 @@ export class SchemaLog {
     try {
       await createTopic(cluster, { name: topic, partitionCount: 1, configs })
     } catch (error) {
-      const isThere = error instanceof Refusal && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
+      const isThere = error instanceof BrokerError && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
       if (!isThere) throw error
       await this.#keepForever()
     }
@@ -171,19 +171,19 @@ export class SchemaLog {
     const { cluster } = this.#options
     const coordinator = await cluster.transactionCoordinator(transactionalId)
     // An interrupted registry would only begin again. One that has crashed leaves its transaction behind.
-    for (let looks = 0; looks < MOST_LOOKS; looks++) {
+    for (let looks = 0; looks < MAX_LOOKS; looks++) {
       const { transactionStates } = await coordinator.request('DescribeTransactions', {
         transactionalIds: [transactionalId],
       })
       if (transactionStates[0]?.transactionState !== 'Ongoing') break
       await pause(cluster.world.clock, LOOK_PAUSE_MS)
     }
-    const answer = await coordinator.request('InitProducerId', {
+    const response = await coordinator.request('InitProducerId', {
       transactionalId,
       transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
     })
-    accepted(answer)
-    const { producerId, producerEpoch } = answer
+    accepted(response)
+    const { producerId, producerEpoch } = response
     return { producerId, producerEpoch, sequence: 0 }
   }
 
@@ -216,17 +216,17 @@ export class SchemaLog {
       baseSequence: writer.sequence,
     })
     const leader = await this.#leader()
-    if (leader === undefined) throw new Refusal(ErrorCode.LEADER_NOT_AVAILABLE)
-    const { responses } = await cluster.askBroker(leader, 'Produce', {
+    if (leader === undefined) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE)
+    const { responses } = await cluster.sendToBroker(leader, 'Produce', {
       transactionalId,
       acks: -1,
       timeoutMs: cluster.settings.requestTimeoutMs,
       topicData: [{ name: topic, partitionData: [{ index: 0, records: bytes }] }],
     })
     const produced = responses[0]?.partitionResponses[0]
-    if (produced === undefined) throw new Refusal(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    if (produced === undefined) throw new BrokerError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     const { errorCode, errorMessage, baseOffset } = produced
-    if (errorCode !== ErrorCode.NONE) throw refusalOfLeader(errorCode, errorMessage)
+    if (errorCode !== ErrorCode.NONE) throw errorOfLeader(errorCode, errorMessage)
     writer.sequence += records.length
     const ended = await coordinator.requestIn(END_TRANSACTION_VERSION, 'EndTxn', {
       transactionalId,
@@ -242,7 +242,7 @@ export class SchemaLog {
   async #read(): Promise<void> {
     let endOffset: number
     do {
-      endOffset = await this.#options.cluster.patiently(() => this.#fetch())
+      endOffset = await this.#options.cluster.withRetries(() => this.#fetch())
     } while (this.#nextOffset < endOffset)
   }
 
@@ -256,7 +256,7 @@ export class SchemaLog {
       fetchOffset: this.#nextOffset,
       partitionMaxBytes: PARTITION_MAX_BYTES,
     }
-    const { errorCode, responses } = await cluster.askBroker(leader, 'Fetch', {
+    const { errorCode, responses } = await cluster.sendToBroker(leader, 'Fetch', {
       maxWaitMs: 0,
       minBytes: 0,
       maxBytes: PARTITION_MAX_BYTES,
@@ -264,10 +264,10 @@ export class SchemaLog {
       topics: [{ topic, partitions: [partition] }],
       forgottenTopicsData: [],
     })
-    if (errorCode !== ErrorCode.NONE) throw refusalOfLeader(errorCode)
+    if (errorCode !== ErrorCode.NONE) throw errorOfLeader(errorCode)
     const fetched = responses[0]?.partitions[0]
-    if (fetched === undefined) throw new Refusal(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-    if (fetched.errorCode !== ErrorCode.NONE) throw refusalOfLeader(fetched.errorCode)
+    if (fetched === undefined) throw new BrokerError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    if (fetched.errorCode !== ErrorCode.NONE) throw errorOfLeader(fetched.errorCode)
     const { records, nextOffset } = recordsFrom(topic, fetched, this.#nextOffset)
     for (const { key, value } of records) {
       state.apply({ key: key?.toString() ?? '', value: value?.toString() ?? null })
@@ -290,7 +290,7 @@ export class SchemaLog {
     }
     if (!exists) return undefined
     const leader = found.partitions[0]?.leaderId ?? -1
-    if (leader < 0) throw new Refusal(ErrorCode.LEADER_NOT_AVAILABLE, `${topic} has no leader`)
+    if (leader < 0) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, `${topic} has no leader`)
     return leader
   }
 

@@ -14,7 +14,7 @@ export const topicsAreRegisters: Check = {
       const writes = (changes.get(topic) ?? []).flatMap((change): RegisterWrite[] => {
         if (change.action === 'deleteTopic') return [{ ...change, value: NONE }]
         if (change.topicId !== undefined) return [{ ...change, value: change.topicId }]
-        // The answer with the id was lost: it may be any id that was seen.
+        // The response with the id was lost: it may be any id that was seen.
         const ids = new Set(looks.flatMap(({ topicId }) => topicId ?? []))
         return [...ids].map((value) => ({ ...change, value }))
       })

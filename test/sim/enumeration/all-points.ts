@@ -3,7 +3,7 @@ import type { SimulatedDisk } from '../disk.ts'
 import type { LostWrite } from '../disk-nodes.ts'
 import { World } from '../world.ts'
 import { brokenCompactionBy, compactionPoints } from './compaction.ts'
-import { brokenJournalBy, journalPoints } from './journal.ts'
+import { brokenMetadataLogBy, metadataLogPoints } from './journal.ts'
 import { LogLife } from './log-model.ts'
 import { type CrashPoint, LogWorkload } from './log-workload.ts'
 import { brokenBy, pointsOfRecovery, VARIANTS } from './recovered-log.ts'
@@ -51,6 +51,6 @@ export async function tryAllPoints(report: (line: string) => void): Promise<bool
   }
   await tryOut('log, during the recovery', again, brokenBy)
   await tryOut('compaction', await compactionPoints(), brokenCompactionBy)
-  await tryOut('metadata log', await journalPoints(), brokenJournalBy)
+  await tryOut('metadata log', await metadataLogPoints(), brokenMetadataLogBy)
   return isWhole
 }

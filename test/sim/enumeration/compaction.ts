@@ -1,5 +1,5 @@
 import type { Log } from '../../../src/broker/log/log.ts'
-import { Logs } from '../../../src/broker/log/log-manager.ts'
+import { LogManager } from '../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import { baseOffsetOf, lastOffsetOf, sizeOf } from '../../../src/records/batch.ts'
 import { buildBatch } from '../../../src/records/build.ts'
@@ -47,16 +47,16 @@ export interface CompactionPoint {
 
 /** The log directory between two starts. */
 class Life {
-  readonly logs: Logs
+  readonly logs: LogManager
   readonly log: Log
 
-  private constructor(logs: Logs, log: Log) {
+  private constructor(logs: LogManager, log: Log) {
     this.logs = logs
     this.log = log
   }
 
   static async start(world: World, disk: SimulatedDisk): Promise<Life> {
-    const logs = await Logs.open({
+    const logs = await LogManager.open({
       env: simEnv(world, disk),
       config,
       directories: ['/data'],

@@ -1,7 +1,7 @@
 import type { MetadataRecord } from '#protocol'
-import { Logs } from '../../../src/broker/log/log-manager.ts'
+import { LogManager } from '../../../src/broker/log/log-manager.ts'
 import { MetadataStore } from '../../../src/broker/metadata/metadata-store.ts'
-import type { RaftJournal } from '../../../src/broker/quorum/raft-driver.ts'
+import type { RaftDriver } from '../../../src/broker/quorum/raft-driver.ts'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import { soleVoter } from '../../unit/broker/quorum/sole-voter.ts'
 import type { SimulatedDisk } from '../disk.ts'
@@ -17,7 +17,7 @@ const config = BrokerConfig.of({ 'metadata.log.max.record.bytes.between.snapshot
 const LIMIT_MS = 60_000
 
 /** The promises about the metadata log at the time of a disk operation. */
-export interface JournalPoint {
+export interface MetadataLogPoint {
   readonly operation: number
   readonly disk: SimulatedDisk
   /** Committed topics, and the one being added. */
@@ -26,15 +26,21 @@ export interface JournalPoint {
   readonly epoch: number
 }
 
-/** Starts and stops a journal in the same order as a broker does: the log directory tells whether the last stop was clean. */
+/** Starts and stops a metadata log in the same order as a broker does: the log directory tells whether the last stop was clean. */
 async function start(world: World, disk: SimulatedDisk) {
   const store = new MetadataStore(CLUSTER_ID)
   const env = simEnv(world, disk)
   disk.makeDirectory('/data')
   await disk.syncDirectory('/')
   const foreignFolders = ['__cluster_metadata-0']
-  const logs = await Logs.open({ env, config, directories: ['/data'], nodeId: 1, foreignFolders })
-  const journal = soleVoter({
+  const logs = await LogManager.open({
+    env,
+    config,
+    directories: ['/data'],
+    nodeId: 1,
+    foreignFolders,
+  })
+  const metadataLog = soleVoter({
     env,
     config,
     directory: '/data',
@@ -44,9 +50,9 @@ async function start(world: World, disk: SimulatedDisk) {
     wasClean: logs.wasClean,
     failed: (error) => world.fail(error),
   })
-  await journal.start(store)
-  const stop = async () => logs.close(1, true, await journal.stop())
-  return { journal, store, stop }
+  await metadataLog.start(store)
+  const stop = async () => logs.close(1, true, await metadataLog.stop())
+  return { metadataLog, store, stop }
 }
 
 function topicRecord(index: number): MetadataRecord {
@@ -56,10 +62,10 @@ function topicRecord(index: number): MetadataRecord {
 }
 
 /** Appends, takes snapshots and restarts twice, and copies the disk at each operation. */
-export async function journalPoints(): Promise<JournalPoint[]> {
+export async function metadataLogPoints(): Promise<MetadataLogPoint[]> {
   const world = new World(1)
   const disk = worldlyDisk(world)
-  const points: JournalPoint[] = []
+  const points: MetadataLogPoint[] = []
   const committed: string[] = []
   let pending: string | undefined
   let epoch = 0
@@ -69,12 +75,12 @@ export async function journalPoints(): Promise<JournalPoint[]> {
   }
   const run = async () => {
     for (let life = 0; life < 3; life++) {
-      const { journal, stop } = await start(world, disk)
-      epoch = journal.leaderEpoch
+      const { metadataLog, stop } = await start(world, disk)
+      epoch = metadataLog.leaderEpoch
       for (let count = 0; count < 12; count++) {
         const index = life * 12 + count
         pending = `topic-${index}`
-        await journal.append([topicRecord(index)]).committed
+        await metadataLog.append([topicRecord(index)]).committed
         committed.push(pending)
         pending = undefined
       }
@@ -89,13 +95,16 @@ export async function journalPoints(): Promise<JournalPoint[]> {
  * Returns the promises that a crash at this point breaks, followed by a power cut in the next life. After a killed process,
  * that life finds files that are not on disk yet.
  */
-export async function brokenJournalBy(point: JournalPoint, variant: LostWrite): Promise<string[]> {
+export async function brokenMetadataLogBy(
+  point: MetadataLogPoint,
+  variant: LostWrite,
+): Promise<string[]> {
   const afterCut = await brokenBy(point, variant, 'power cut')
   return [...afterCut, ...(await brokenBy(point, variant, 'kill'))]
 }
 
 function brokenBy(
-  point: JournalPoint,
+  point: MetadataLogPoint,
   variant: LostWrite,
   crash: 'power cut' | 'kill',
 ): Promise<string[]> {
@@ -110,31 +119,31 @@ function brokenBy(
 async function examine(
   world: World,
   disk: SimulatedDisk,
-  point: JournalPoint,
+  point: MetadataLogPoint,
   variant: LostWrite,
 ): Promise<string[]> {
   const first = await start(world, disk)
   const broken = brokenIn(first, point)
-  await first.journal.append([topicRecord(1_000)]).committed
+  await first.metadataLog.append([topicRecord(1_000)]).committed
   disk.cutPower(variant)
   // The cut ends only the operations in flight. A snapshot between two of them goes on, and must not reach the next life.
   const afterCut = worldlyDisk(world)
   afterCut.takeOver(disk)
-  const { journal, store, stop } = await start(world, afterCut)
+  const { metadataLog, store, stop } = await start(world, afterCut)
   const committed = [...point.committed, 'topic-1000']
-  const epoch = first.journal.leaderEpoch
-  broken.push(...brokenIn({ journal, store }, { ...point, committed, epoch }))
+  const epoch = first.metadataLog.leaderEpoch
+  broken.push(...brokenIn({ metadataLog, store }, { ...point, committed, epoch }))
   await stop()
   return broken
 }
 
 function brokenIn(
-  { journal, store }: { readonly journal: RaftJournal; readonly store: MetadataStore },
-  { committed, pending, epoch }: JournalPoint,
+  { metadataLog, store }: { readonly metadataLog: RaftDriver; readonly store: MetadataStore },
+  { committed, pending, epoch }: MetadataLogPoint,
 ): string[] {
   const broken: string[] = []
-  if (journal.leaderEpoch <= epoch) {
-    broken.push(`leads in epoch ${journal.leaderEpoch} after ${epoch}`)
+  if (metadataLog.leaderEpoch <= epoch) {
+    broken.push(`leads in epoch ${metadataLog.leaderEpoch} after ${epoch}`)
   }
   const names = new Set(store.current.topicsByName.keys())
   for (const name of committed) if (!names.delete(name)) broken.push(`${name} is lost`)

@@ -1,5 +1,5 @@
 import type { Log } from '../../../src/broker/log/log.ts'
-import { Logs } from '../../../src/broker/log/log-manager.ts'
+import { LogManager } from '../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import type { Disk, Env } from '../../../src/env/env.ts'
 import {
@@ -34,11 +34,11 @@ const config = BrokerConfig.of({
 export class LogLife {
   readonly world: World
   readonly disk: SimulatedDisk
-  readonly logs: Logs
+  readonly logs: LogManager
   /** Called when a log has moved to another directory. */
   onMoved: (log: Log) => void = () => undefined
 
-  private constructor(world: World, disk: SimulatedDisk, logs: Logs) {
+  private constructor(world: World, disk: SimulatedDisk, logs: LogManager) {
     this.world = world
     this.disk = disk
     this.logs = logs
@@ -47,7 +47,7 @@ export class LogLife {
   /** `seen` is the disk that the logs use, if it is wrapped. */
   static async start(world: World, disk: SimulatedDisk, seen: Disk = disk): Promise<LogLife> {
     const env = simEnv(world, seen)
-    const logs = await Logs.open({ env, config, directories: ['/data', '/more'], nodeId: 1 })
+    const logs = await LogManager.open({ env, config, directories: ['/data', '/more'], nodeId: 1 })
     return new LogLife(world, disk, logs)
   }
 

@@ -40,9 +40,9 @@ export class Admin {
   async #create(topic: string): Promise<void> {
     const invokedAtMs = this.#scene.world.nowMs
     const count = this.#random.between(1, 3)
-    const answer = await this.#scene.attempt(() => this.#client.createTopic(topic, count))
-    const outcome = outcomeOf(answer?.errorCode, ErrorCode.TOPIC_ALREADY_EXISTS)
-    const topicId = outcome === 'ok' ? answer?.topicId : undefined
+    const response = await this.#scene.attempt(() => this.#client.createTopic(topic, count))
+    const outcome = outcomeOf(response?.errorCode, ErrorCode.TOPIC_ALREADY_EXISTS)
+    const topicId = outcome === 'ok' ? response?.topicId : undefined
     this.#scene.recorder.add(this.#name, invokedAtMs, outcome, {
       action: 'createTopic',
       topic,
@@ -60,8 +60,8 @@ export class Admin {
 
   async #see(topic: string): Promise<void> {
     const invokedAtMs = this.#scene.world.nowMs
-    const answer = await this.#scene.attempt(() => this.#client.metadata([topic]))
-    const [seen] = answer?.topics ?? []
+    const response = await this.#scene.attempt(() => this.#client.metadata([topic]))
+    const [seen] = response?.topics ?? []
     const isKnown = seen?.errorCode === ErrorCode.NONE
     if (!isKnown && seen?.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return
     const topicId = isKnown ? seen.topicId : undefined
@@ -74,9 +74,9 @@ export class Admin {
     if (end === undefined || end.errorCode !== ErrorCode.NONE || end.offset < 1) return
     const offset = this.#random.below(end.offset + 1)
     const invokedAtMs = this.#scene.world.nowMs
-    const answer = await this.#scene.attempt(() => this.#client.deleteRecords(partition, offset))
-    const outcome = outcomeOf(answer?.errorCode, ErrorCode.OFFSET_OUT_OF_RANGE)
-    const beforeOffset = outcome === 'ok' ? (answer?.lowWatermark ?? offset) : offset
+    const response = await this.#scene.attempt(() => this.#client.deleteRecords(partition, offset))
+    const outcome = outcomeOf(response?.errorCode, ErrorCode.OFFSET_OUT_OF_RANGE)
+    const beforeOffset = outcome === 'ok' ? (response?.lowWatermark ?? offset) : offset
     const key = keyOf(partition)
     this.#scene.recorder.add(this.#name, invokedAtMs, outcome, {
       action: 'deleteRecords',

@@ -83,12 +83,12 @@ export class ConsumerMember {
     const invokedAtMs = world.nowMs
     const owned = this.#hasNews ? this.#owned : undefined
     const membership = this.#membership
-    const answer = await this.#scene.attempt(() =>
+    const response = await this.#scene.attempt(() =>
       this.#client.consumerHeartbeat(membership, owned),
     )
-    this.#hasNews = answer?.errorCode !== ErrorCode.NONE
-    if (answer === undefined) return
-    const { errorCode, epoch, assigned } = answer
+    this.#hasNews = response?.errorCode !== ErrorCode.NONE
+    if (response === undefined) return
+    const { errorCode, epoch, assigned } = response
     if (REMOVED.has(errorCode)) this.#forget()
     if (errorCode === ErrorCode.NOT_COORDINATOR) {
       await this.#scene.attempt(() => this.#client.findCoordinator(this.#options.group))

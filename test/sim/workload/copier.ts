@@ -87,9 +87,9 @@ export class Copier {
     const { client } = this.#producer
     await this.#scene.attempt(() => client.findCoordinator(COPIERS))
     const invokedAtMs = this.#scene.world.nowMs
-    const answer = await this.#scene.attempt(() => client.committed(COPIERS, this.#source))
-    if (answer?.errorCode !== ErrorCode.NONE) return undefined
-    const { offset } = answer
+    const response = await this.#scene.attempt(() => client.committed(COPIERS, this.#source))
+    if (response?.errorCode !== ErrorCode.NONE) return undefined
+    const { offset } = response
     const action = {
       action: 'committed',
       group: COPIERS,

@@ -145,11 +145,11 @@ export class Member {
 
   async committed(partition: Partition): Promise<number | undefined> {
     const invokedAtMs = this.#scene.world.nowMs
-    const answer = await this.#scene.attempt(() => this.#client.committed(this.#group, partition))
-    if (answer === undefined || answer.errorCode !== ErrorCode.NONE) return undefined
+    const response = await this.#scene.attempt(() => this.#client.committed(this.#group, partition))
+    if (response === undefined || response.errorCode !== ErrorCode.NONE) return undefined
     const action = { action: 'committed', group: this.#group, key: keyOf(partition) } as const
-    this.#scene.recorder.add(this.#name, invokedAtMs, 'ok', { ...action, offset: answer.offset })
-    return answer.offset
+    this.#scene.recorder.add(this.#name, invokedAtMs, 'ok', { ...action, offset: response.offset })
+    return response.offset
   }
 
   async commit(committer: Committer, partition: Partition, offset: number): Promise<void> {
@@ -165,10 +165,12 @@ export class Member {
 
   async #poll(partition: Partition, position: number): Promise<number | undefined> {
     const invokedAtMs = this.#scene.world.nowMs
-    const ask = { ...partition, offset: position }
-    const answer = await this.#scene.attempt(() => this.#client.fetch(ask, this.#random.below(50)))
-    if (answer?.errorCode !== ErrorCode.NONE) return undefined
-    const { records, batches, nextPosition } = readBatches(answer.records, position)
+    const send = { ...partition, offset: position }
+    const response = await this.#scene.attempt(() =>
+      this.#client.fetch(send, this.#random.below(50)),
+    )
+    if (response?.errorCode !== ErrorCode.NONE) return undefined
+    const { records, batches, nextPosition } = readBatches(response.records, position)
     this.#scene.recorder.add(this.#name, invokedAtMs, 'ok', {
       action: 'poll',
       key: keyOf(partition),
@@ -178,9 +180,9 @@ export class Member {
       position,
       records,
       batches,
-      highWatermark: answer.highWatermark,
-      lastStableOffset: answer.lastStableOffset,
-      logStartOffset: answer.logStartOffset,
+      highWatermark: response.highWatermark,
+      lastStableOffset: response.lastStableOffset,
+      logStartOffset: response.logStartOffset,
     })
     return nextPosition
   }

@@ -12,11 +12,11 @@ export async function pollCommitted(
   position: number,
 ): Promise<ReadBatches | undefined> {
   const invokedAtMs = scene.world.nowMs
-  const ask = { ...partition, offset: position }
-  const answer = await scene.attempt(() => client.fetch(ask, 0, 'committed'))
-  if (answer?.errorCode !== ErrorCode.NONE) return undefined
-  const { abortedTransactions, highWatermark, lastStableOffset, logStartOffset } = answer
-  const seen = readBatches(answer.records, position, abortedTransactions)
+  const send = { ...partition, offset: position }
+  const response = await scene.attempt(() => client.fetch(send, 0, 'committed'))
+  if (response?.errorCode !== ErrorCode.NONE) return undefined
+  const { abortedTransactions, highWatermark, lastStableOffset, logStartOffset } = response
+  const seen = readBatches(response.records, position, abortedTransactions)
   scene.recorder.add(name, invokedAtMs, 'ok', {
     action: 'poll',
     key: keyOf(partition),

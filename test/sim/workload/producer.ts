@@ -1,7 +1,7 @@
 import { ErrorCode, errorName } from '#protocol'
 import { buildBatch } from '../../../src/records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../src/records/codecs/codec.ts'
-import { repacked } from '../../../src/records/decompress.ts'
+import { recompressed } from '../../../src/records/decompress.ts'
 import { type Client, keyOf, type Partition } from '../client.ts'
 import type { Outcome } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
@@ -76,9 +76,9 @@ export class Producer {
   }
 
   async #introduce(): Promise<Identity | undefined> {
-    const answer = await this.#scene.attempt(() => this.#client.initProducerId())
-    if (answer === undefined || answer.errorCode !== 0) return undefined
-    const { producerId, producerEpoch } = answer
+    const response = await this.#scene.attempt(() => this.#client.initProducerId())
+    if (response === undefined || response.errorCode !== 0) return undefined
+    const { producerId, producerEpoch } = response
     return { producerId, producerEpoch, nextSequences: new Map() }
   }
 
@@ -114,30 +114,30 @@ export class Producer {
 
   /** Returns the batches to retry, in order. */
   async #deliver(partition: Partition, batches: Outgoing[]): Promise<Outgoing[]> {
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       batches.map(async (outgoing) => {
-        const answer = await this.#scene.attempt(() =>
+        const response = await this.#scene.attempt(() =>
           this.#client.produce(partition, this.#options.acks, Buffer.from(outgoing.bytes)),
         )
-        if (answer?.errorCode === ErrorCode.NONE) {
-          this.#record(partition, outgoing, 'ok', answer.baseOffset)
+        if (response?.errorCode === ErrorCode.NONE) {
+          this.#record(partition, outgoing, 'ok', response.baseOffset)
         }
-        return answer
+        return response
       }),
     )
     const rest: Outgoing[] = []
-    for (const [at, answer] of answers.entries()) {
+    for (const [at, response] of responses.entries()) {
       const outgoing = batches[at]!
-      if (answer?.errorCode === ErrorCode.NONE) continue
-      if (answer !== undefined && REFUSED.has(answer.errorCode) && !outgoing.mayBeThere) {
+      if (response?.errorCode === ErrorCode.NONE) continue
+      if (response !== undefined && REFUSED.has(response.errorCode) && !outgoing.mayBeThere) {
         this.#record(partition, outgoing, 'fail', -1)
         this.#identity = undefined
         continue
       }
       // After a missing batch, the sequences of all later ones are out of order.
       const isFirst = rest.length === 0
-      if (isFirst && answer !== undefined && FORGOTTEN.has(answer.errorCode)) {
-        this.#forgotten(partition, answer.errorCode)
+      if (isFirst && response !== undefined && FORGOTTEN.has(response.errorCode)) {
+        this.#forgotten(partition, response.errorCode)
       }
       rest.push({ ...outgoing, mayBeThere: true })
     }
@@ -191,6 +191,8 @@ export class Producer {
             baseSequence,
           }),
     })
-    return this.#random.oneIn(4) ? repacked(batch, GZIP, 1, DEFAULT_DECOMPRESSION_LIMITS) : batch
+    return this.#random.oneIn(4)
+      ? recompressed(batch, GZIP, 1, DEFAULT_DECOMPRESSION_LIMITS)
+      : batch
   }
 }

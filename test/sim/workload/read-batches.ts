@@ -15,7 +15,7 @@ import { recordsOf } from '../../../src/records/decompress.ts'
 import { readMarker } from '../../../src/records/transaction-marker.ts'
 import type { SeenBatch, SeenRecord } from '../history.ts'
 
-/** An aborted transaction, as listed in the answer to a read_committed Fetch. */
+/** An aborted transaction, as listed in the response to a read_committed Fetch. */
 export interface Aborted {
   readonly producerId: number
   readonly firstOffset: number

@@ -62,12 +62,12 @@ export class Reader {
   }
 
   async #untilKnown(
-    ask: () => Promise<number | undefined>,
+    send: () => Promise<number | undefined>,
     startMs: number,
   ): Promise<number | undefined> {
     while (this.#scene.world.nowMs < startMs + PATIENCE_MS) {
-      const answer = await ask()
-      if (answer !== undefined) return answer
+      const response = await send()
+      if (response !== undefined) return response
       await this.#scene.pause(this.#random, 200)
     }
     return undefined
@@ -77,36 +77,36 @@ export class Reader {
     const invokedAtMs = this.#scene.world.nowMs
     const asks = partitions.map((partition) => ({ offset: this.#at(partition), ...partition }))
     const maxWaitMs = this.#random.below(500)
-    const answers = await this.#scene.attempt(() => this.#client.fetchInSession(asks, maxWaitMs))
+    const responses = await this.#scene.attempt(() => this.#client.fetchInSession(asks, maxWaitMs))
     for (const partition of partitions) {
-      const answer = answers?.get(keyOf(partition))
-      if (answer !== undefined) await this.#took(partition, answer, 'run', invokedAtMs)
+      const response = responses?.get(keyOf(partition))
+      if (response !== undefined) await this.#took(partition, response, 'run', invokedAtMs)
     }
   }
 
   async #poll(partition: Partition, phase: 'run' | 'final'): Promise<void> {
     const invokedAtMs = this.#scene.world.nowMs
-    const ask = { offset: this.#at(partition), ...partition }
+    const send = { offset: this.#at(partition), ...partition }
     const maxWaitMs = this.#random.below(phase === 'final' ? 5 : 500)
-    const answer = await this.#scene.attempt(() =>
-      this.#client.fetch(ask, maxWaitMs, this.#isolation),
+    const response = await this.#scene.attempt(() =>
+      this.#client.fetch(send, maxWaitMs, this.#isolation),
     )
-    if (answer !== undefined) await this.#took(partition, answer, phase, invokedAtMs)
+    if (response !== undefined) await this.#took(partition, response, phase, invokedAtMs)
   }
 
   async #took(
     partition: Partition,
-    answer: FetchResponsePartitionData,
+    response: FetchResponsePartitionData,
     phase: 'run' | 'final',
     invokedAtMs: number,
   ): Promise<void> {
     const key = keyOf(partition)
-    if (answer.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) await this.#reset(partition)
-    if (answer.errorCode !== ErrorCode.NONE) return
+    if (response.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) await this.#reset(partition)
+    if (response.errorCode !== ErrorCode.NONE) return
     const position = this.#at(partition)
-    const { abortedTransactions } = answer
+    const { abortedTransactions } = response
     const { records, batches, nextPosition } = readBatches(
-      answer.records,
+      response.records,
       position,
       abortedTransactions,
     )
@@ -120,9 +120,9 @@ export class Reader {
       position,
       records,
       batches,
-      highWatermark: answer.highWatermark,
-      lastStableOffset: answer.lastStableOffset,
-      logStartOffset: answer.logStartOffset,
+      highWatermark: response.highWatermark,
+      lastStableOffset: response.lastStableOffset,
+      logStartOffset: response.logStartOffset,
     })
   }
 
@@ -136,9 +136,9 @@ export class Reader {
   async #bound(partition: Partition, action: 'earliest' | 'latest'): Promise<number | undefined> {
     const invokedAtMs = this.#scene.world.nowMs
     const timestamp = action === 'earliest' ? EARLIEST : LATEST
-    const answer = await this.#scene.attempt(() => this.#client.listOffset(partition, timestamp))
-    if (answer === undefined || answer.errorCode !== 0) return undefined
-    const { offset } = answer
+    const response = await this.#scene.attempt(() => this.#client.listOffset(partition, timestamp))
+    if (response === undefined || response.errorCode !== 0) return undefined
+    const { offset } = response
     const key = keyOf(partition)
     this.#scene.recorder.add(this.#name, invokedAtMs, 'ok', { action, key, offset })
     return offset

@@ -46,8 +46,8 @@ export class Recreator {
       const value = `${partition.topicId}:${number}`
       const records = [{ key: null, value: Buffer.from(value) }]
       const batch = buildBatch({ records, timestampMs: this.#scene.wallMs })
-      const answer = await this.#scene.attempt(() => this.#client.produce(partition, -1, batch))
-      if (answer?.errorCode === ErrorCode.NONE) acked.set(answer.baseOffset, value)
+      const response = await this.#scene.attempt(() => this.#client.produce(partition, -1, batch))
+      if (response?.errorCode === ErrorCode.NONE) acked.set(response.baseOffset, value)
       await this.#scene.pause(this.#random, 100)
     }
     return acked
@@ -57,9 +57,9 @@ export class Recreator {
     const end = Math.max(-1, ...acked.keys()) + 1
     for (let offset = 0; offset < end; ) {
       const { records, nextPosition } = await this.#untilKnown(async () => {
-        const answer = await this.#client.fetch({ ...partition, offset }, 100)
-        if (answer.errorCode !== ErrorCode.NONE) return undefined
-        const read = readBatches(answer.records, offset)
+        const response = await this.#client.fetch({ ...partition, offset }, 100)
+        if (response.errorCode !== ErrorCode.NONE) return undefined
+        const read = readBatches(response.records, offset)
         return read.nextPosition > offset ? read : undefined
       })
       for (const { offset: at, value } of records) {
@@ -72,10 +72,10 @@ export class Recreator {
     }
   }
 
-  async #untilKnown<T>(ask: () => Promise<T | undefined>): Promise<T> {
+  async #untilKnown<T>(send: () => Promise<T | undefined>): Promise<T> {
     for (;;) {
-      const answer = await this.#scene.attempt(ask)
-      if (answer !== undefined) return answer
+      const response = await this.#scene.attempt(send)
+      if (response !== undefined) return response
       await this.#scene.pause(this.#random, 200)
     }
   }

@@ -1,9 +1,9 @@
 import {
-  AnswerLost,
   Client,
   type ClientOptions,
   type Generation,
   type Partition,
+  ResponseLost,
 } from '../client.ts'
 import { EPOCH_MS, SimClock } from '../clock.ts'
 import { GroupClient } from '../group-client.ts'
@@ -97,7 +97,7 @@ export class Scene {
     try {
       return await work()
     } catch (error) {
-      if (error instanceof AnswerLost) return undefined
+      if (error instanceof ResponseLost) return undefined
       throw error
     }
   }

@@ -79,9 +79,9 @@ export class ShareMember {
   }
 
   async #beat(): Promise<void> {
-    const answer = await this.#scene.attempt(() => this.#client.shareHeartbeat(this.#membership))
-    if (answer === undefined) return
-    const { errorCode, epoch, assigned } = answer
+    const response = await this.#scene.attempt(() => this.#client.shareHeartbeat(this.#membership))
+    if (response === undefined) return
+    const { errorCode, epoch, assigned } = response
     if (REMOVED.has(errorCode)) this.#forget()
     if (errorCode === ErrorCode.NOT_COORDINATOR) {
       await this.#scene.attempt(() => this.#client.findCoordinator(this.#options.group))
@@ -97,11 +97,11 @@ export class ShareMember {
     const invokedAtMs = world.nowMs
     const maxWaitMs = this.#random.below(300)
     const acquired = new Map<Partition, readonly number[]>()
-    const answer = await this.#scene.attempt(() =>
+    const response = await this.#scene.attempt(() =>
       this.#client.shareFetch(this.#membership, partition, maxWaitMs),
     )
-    if (answer?.errorCode !== ErrorCode.NONE) this.#lastNewsMs = world.nowMs
-    for (const { partitionIndex, errorCode, records, acquiredRecords } of answer?.partitions ??
+    if (response?.errorCode !== ErrorCode.NONE) this.#lastNewsMs = world.nowMs
+    for (const { partitionIndex, errorCode, records, acquiredRecords } of response?.partitions ??
       []) {
       if (errorCode !== ErrorCode.NONE) this.#lastNewsMs = world.nowMs
       const offsets = readBatches(records, 0)

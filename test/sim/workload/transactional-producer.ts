@@ -94,16 +94,16 @@ export class TransactionalProducer {
     await this.#scene.attempt(() => this.client.findTransactionCoordinator(transactionalId))
     const invokedAtMs = this.#scene.world.nowMs
     const known = this.#known
-    const answer = await this.#scene.attempt(() =>
+    const response = await this.#scene.attempt(() =>
       this.client.takeOver(transactionalId, timeoutMs, known),
     )
-    const isOk = answer?.errorCode === ErrorCode.NONE
-    const identity = isOk ? answer : { producerId: -1, producerEpoch: -1 }
+    const isOk = response?.errorCode === ErrorCode.NONE
+    const identity = isOk ? response : { producerId: -1, producerEpoch: -1 }
     const { producerId, producerEpoch } = identity
     const action = { action: 'init', transactionalId, producerId, producerEpoch } as const
     this.#scene.recorder.add(name, invokedAtMs, isOk ? 'ok' : 'info', action)
     // A fenced producer may take the id back later, without a known identity.
-    if (answer !== undefined && !PASSING.has(answer.errorCode)) this.#known = undefined
+    if (response !== undefined && !PASSING.has(response.errorCode)) this.#known = undefined
     if (isOk) this.#become({ producerId, producerEpoch })
     return isOk
   }
@@ -163,13 +163,13 @@ export class TransactionalProducer {
     let mayBeDone = false
     for (let tries = 0; tries < MAX_TRIES && outcome === undefined; tries++) {
       if (tries > 0) await this.#scene.pause(this.#random, PAUSE_MS)
-      const answer = await this.#scene.attempt(() =>
+      const response = await this.#scene.attempt(() =>
         this.client.end(transactionalId, this.#version, identity, wasAsked === 'commit'),
       )
-      if (answer?.errorCode === ErrorCode.NONE) {
+      if (response?.errorCode === ErrorCode.NONE) {
         outcome = 'ok'
-        if (this.#version === 2) this.#become(answer)
-      } else if (answer !== undefined && NOT_ENDED.has(answer.errorCode)) {
+        if (this.#version === 2) this.#become(response)
+      } else if (response !== undefined && NOT_ENDED.has(response.errorCode)) {
         outcome = mayBeDone ? 'info' : 'fail'
       } else mayBeDone = true
     }
@@ -231,21 +231,21 @@ export class TransactionalProducer {
     const { transactionalId } = this.#options
     return this.#insist(async () => {
       const copy = Buffer.from(batch)
-      const answer = await this.client.produceInTransaction(
+      const response = await this.client.produceInTransaction(
         transactionalId,
         this.#version,
         partition,
         copy,
       )
-      return answer.errorCode
+      return response.errorCode
     })
   }
 
   /** Retries a request until its outcome is known. */
-  async #insist(ask: () => Promise<number>): Promise<boolean> {
+  async #insist(send: () => Promise<number>): Promise<boolean> {
     for (let tries = 0; tries < MAX_TRIES; tries++) {
       if (tries > 0) await this.#scene.pause(this.#random, PAUSE_MS)
-      const code = await this.#scene.attempt(ask)
+      const code = await this.#scene.attempt(send)
       if (code === ErrorCode.NONE) return true
       if (code !== undefined && !PASSING.has(code)) return false
     }

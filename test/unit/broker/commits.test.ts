@@ -23,13 +23,13 @@ it('commits that a client sends without waiting share a sync, and keep their ord
     },
     { disk },
   )
-  const { controller, replicas } = broker.rooms
+  const { controller, replicas } = broker.context
   const topic = { name: 't', partitionCount: 1, replicationFactor: 1, assignments: [], configs: [] }
   await controller.topics.createTopics([topic], { validateOnly: false, timeoutMs: 10_000 })
   await controller.topics.ensureInternalTopic('__consumer_offsets')
   const client = await RawClient.connect(broker.listeners[0]!.port, HOST)
   client.send(commit(0))
-  await client.answers(1)
+  await client.responses(1)
   const { log } = replicas.find('__consumer_offsets', false, 0)!
   const before = log.logEndOffset
   disk.holdSyncs = true
@@ -38,7 +38,7 @@ it('commits that a client sends without waiting share a sync, and keep their ord
   await expect.poll(() => log.logEndOffset).toBe(before + offsets.length)
   expect(client.frames, 'nothing is acknowledged before it is stored').toHaveLength(1)
   disk.release()
-  await client.answers(1 + offsets.length)
+  await client.responses(1 + offsets.length)
   expect(client.correlationIds).toEqual([0, ...offsets])
   for (const frame of client.frames) {
     const [committed] = responseIn('OffsetCommit', 8, frame).topics
@@ -46,7 +46,7 @@ it('commits that a client sends without waiting share a sync, and keep their ord
   }
   const topics = [{ name: 't', partitionIndexes: [0] }]
   client.send(requestFrame('OffsetFetch', 7, 99, { groupId, topics }))
-  await client.answers(2 + offsets.length)
+  await client.responses(2 + offsets.length)
   const last = client.frames.at(-1)!
   const [fetched] = responseIn('OffsetFetch', 7, last).topics
   expect(fetched?.partitions[0]?.committedOffset).toBe(20)

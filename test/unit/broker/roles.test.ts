@@ -103,7 +103,7 @@ it('new nodes that name the same controllers form a cluster without a given id',
     ),
   )
   for (const broker of brokers) onTestFinished(() => broker.close())
-  await expect.poll(() => brokers[0]?.rooms.metadata.current.brokers.size).toBe(2)
+  await expect.poll(() => brokers[0]?.context.metadata.current.brokers.size).toBe(2)
 }, 60_000)
 
 /** Returns the settings of a node that is the only controller, and no broker. */
@@ -145,7 +145,7 @@ it('a broker keeps its records while the only controller lacks its disk', async 
   const first = await startNode(ofController, { disk: controllerDisk, logger })
   await (await startNode({ ...ofBroker, 'node.id': '3' })).stop()
   await expect
-    .poll(() => first.rooms.metadata.current.brokers.get(3)?.fenced, { timeout: 30_000 })
+    .poll(() => first.context.metadata.current.brokers.get(3)?.fenced, { timeout: 30_000 })
     .toBe(true)
   await logged('snapshot written')
   await first.stop()
@@ -190,11 +190,11 @@ it('a running broker does not register with a controller that lacks its disk', a
 
   const unmounted = await startNode(ofController)
   await logged(withoutController)
-  expect(unmounted.rooms.metadata.current.brokers.size).toBe(0)
+  expect(unmounted.context.metadata.current.brokers.size).toBe(0)
   await unmounted.stop()
 
   await startNode(ofController, { disk })
-  await expect.poll(() => broker.rooms.quorum.controllers.leaderId, { timeout: 20_000 }).toBe(1)
+  await expect.poll(() => broker.context.quorum.controllers.leaderId, { timeout: 20_000 }).toBe(1)
 }, 60_000)
 
 it('a broker does not take over the epoch of controllers that lack their disks', async () => {
@@ -215,11 +215,11 @@ it('a broker does not take over the epoch of controllers that lack their disks',
   const disk = new MemoryDisk()
   const former = await startControllers(disks)
   await stop([await startNode({ ...shared, ...own }, { disk }), ...former])
-  const { epoch } = former[0]?.rooms.quorum.progress ?? { epoch: 0 }
+  const { epoch } = former[0]?.context.quorum.progress ?? { epoch: 0 }
 
   const empty = [new MemoryDisk(), new MemoryDisk()]
   let unmounted = await startControllers(empty)
-  while (unmounted.some(({ rooms }) => rooms.quorum.progress.epoch <= epoch)) {
+  while (unmounted.some(({ context: broker }) => broker.quorum.progress.epoch <= epoch)) {
     await stop(unmounted)
     unmounted = await startControllers(empty)
   }
@@ -228,7 +228,7 @@ it('a broker does not take over the epoch of controllers that lack their disks',
   // It has asked the follower, too.
   await expect
     .poll(() => new Set(lines.map(({ fields }) => fields['port'])), { timeout: 30_000 })
-    .toSatisfy((asked: Set<unknown>) => ports.every((port) => asked.has(port)))
+    .toSatisfy((requested: Set<unknown>) => ports.every((port) => requested.has(port)))
   await stop(unmounted)
 
   await startControllers(disks)
@@ -248,8 +248,8 @@ it('voters that have moved are found at their new addresses', async () => {
       },
       { disk: disks[index] },
     )
-  const seenBy = ({ rooms }: Broker) =>
-    expect.poll(() => rooms.quorum.controllers.endpoints.map(({ endpoint }) => endpoint.port), {
+  const seenBy = ({ context: broker }: Broker) =>
+    expect.poll(() => broker.quorum.controllers.endpoints.map(({ endpoint }) => endpoint.port), {
       timeout: 30_000,
     })
   const [one, two] = [await freePort(), await freePort()]

@@ -40,8 +40,8 @@ async function start(
   return broker
 }
 
-function leaderEpoch({ rooms }: Broker): number | undefined {
-  return rooms.metadata.current.topicsByName.get('orders')?.partitions[0]?.leaderEpoch
+function leaderEpoch({ context: broker }: Broker): number | undefined {
+  return broker.metadata.current.topicsByName.get('orders')?.partitions[0]?.leaderEpoch
 }
 
 it('clients notice an unclean shutdown even if the first restart after it has failed', async () => {
@@ -54,7 +54,7 @@ it('clients notice an unclean shutdown even if the first restart after it has fa
     assignments: [],
     configs: [],
   }
-  await broker.rooms.controller.topics.createTopics([topic], {
+  await broker.context.controller.topics.createTopics([topic], {
     validateOnly: false,
     timeoutMs: 10_000,
   })
@@ -75,7 +75,7 @@ it('a broker finds its partitions after log.dirs was reordered or got a new firs
     ['/new', '/b', '/a'],
   ]) {
     const broker = await start(disk, {}, dataDirs)
-    const { controller, replicas } = broker.rooms
+    const { controller, replicas } = broker.context
     const options = { validateOnly: false, timeoutMs: 10_000 }
     if (dataDirs[0] === '/a')
       await controller.topics.createTopics([{ ...orders, configs: [] }], options)
@@ -88,7 +88,7 @@ it('a broker finds its partitions after log.dirs was reordered or got a new firs
 it('a single broker gets no new partitions while all its log directories are cordoned', async () => {
   const disk = new MemoryDisk()
   const broker = await start(disk, { 'cordoned.log.dirs': '*' })
-  const { controller } = broker.rooms
+  const { controller } = broker.context
   const create = async (name: string) => {
     const topic = { name, partitionCount: 1, replicationFactor: -1, assignments: [], configs: [] }
     const options = { validateOnly: false, timeoutMs: 10_000 }
@@ -111,7 +111,7 @@ it('a single broker gets no new partitions while all its log directories are cor
   await cordon('*')
   expect(await create('b')).toBe(ErrorCode.INVALID_REPLICATION_FACTOR)
   await broker.stop()
-  expect((await start(disk)).rooms.metadata.current.topicsByName.has('a')).toBe(true)
+  expect((await start(disk)).context.metadata.current.topicsByName.has('a')).toBe(true)
 })
 
 it('a node of a cluster reports cordoned log directories without waiting for its next heartbeat', async () => {
@@ -124,7 +124,7 @@ it('a node of a cluster reports cordoned log directories without waiting for its
     'broker.heartbeat.interval.ms': '600000',
     'broker.session.timeout.ms': '6000000',
   })
-  const { controller } = broker.rooms
+  const { controller } = broker.context
   const topic = { name: 'a', partitionCount: 1, replicationFactor: 1, assignments: [], configs: [] }
   const creating = async () => {
     const options = { validateOnly: true, timeoutMs: 10_000 }
@@ -166,7 +166,7 @@ it('clients cannot cordon a log directory that the broker does not have, as in K
     const configs = [{ name, configOperation: AlterOperation.set, value }]
     const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: '1', configs }]
     const request = { resources, validateOnly: false }
-    return (await client.ask('IncrementalAlterConfigs', 1, request)).responses[0]?.errorCode
+    return (await client.send('IncrementalAlterConfigs', 1, request)).responses[0]?.errorCode
   }
   expect(await set('listener.name.plaintext.ssl.keystore.type', 'PEM')).toBe(ErrorCode.NONE)
   expect(await set('cordoned.log.dirs', '/data,/dtaa')).toBe(ErrorCode.INVALID_REQUEST)
@@ -193,8 +193,8 @@ it('a single broker refuses to start without its metadata if other directories h
 it('a log directory that fails during startup does not affect the others', async () => {
   const disk = new SimulatedDisk({ seed: 1 })
   disk.inject({ operation: 'rename', path: /^\/b\/.*checkpoint/, code: 'EIO' })
-  const { rooms } = await start(disk, {}, ['/a', '/b'])
-  await rooms.controller.topics.ensureInternalTopic('__consumer_offsets')
+  const { context: broker } = await start(disk, {}, ['/a', '/b'])
+  await broker.controller.topics.ensureInternalTopic('__consumer_offsets')
   expect(disk.list('/a').some(({ name }) => name === '__consumer_offsets-0')).toBe(true)
 })
 
@@ -212,7 +212,7 @@ it('a broker that cannot follow the metadata fails to start instead of waiting f
 it('a start on the data of an Apache Kafka, which may be running, changes nothing in it', async () => {
   const disk = new MemoryDisk()
   const broker = await start(disk)
-  await broker.rooms.controller.topics.ensureInternalTopic('__consumer_offsets')
+  await broker.context.controller.topics.ensureInternalTopic('__consumer_offsets')
   await broker.stop()
   await disk.remove('/data/.kafka_cleanshutdown')
   // A batch that is being written.

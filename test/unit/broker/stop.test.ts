@@ -53,13 +53,13 @@ it.each([true, false])(
         listeners: 'PLAINTEXT://127.0.0.1:0',
       })
     const [broker] = await Promise.all([startBroker(4), startBroker(5)])
-    const { metadata } = broker.rooms
+    const { metadata } = broker.context
     // Otherwise nobody could take over.
     await expect
       .poll(() => metadata.current.brokers.get(5)?.fenced, { timeout: 30_000 })
       .toBe(false)
     await broker.stop()
-    const { inControlledShutdown } = controller.rooms.metadata.current.brokers.get(4) ?? {}
+    const { inControlledShutdown } = controller.context.metadata.current.brokers.get(4) ?? {}
     expect(inControlledShutdown).toBe(isEnabled)
   },
   60_000,
@@ -86,7 +86,7 @@ it('a controller whose disk has failed stops without waiting for others to take 
     listeners: `PLAINTEXT://${HOST}:0`,
   })
   disk.inject({ operation: 'write', code: 'EIO' })
-  const changed = broker.rooms.controller.topics.ensureInternalTopic('__consumer_offsets')
+  const changed = broker.context.controller.topics.ensureInternalTopic('__consumer_offsets')
   await Promise.all([controller.failed, changed.catch(() => undefined)])
   await controller.stop()
 }, 30_000)

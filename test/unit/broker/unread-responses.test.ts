@@ -5,7 +5,7 @@ import { startTestBroker } from '../../start-broker.ts'
 it('fetches know how much memory unread answers take', async () => {
   const broker = await startTestBroker()
   onTestFinished(() => broker.close())
-  const { fetchMemory } = broker.rooms.replicas
+  const { fetchMemory } = broker.context.replicas
   const client = await HostileClient.connect(broker.port)
   client.raw.socket.pause()
   const topics = Array.from({ length: 1000 }, (_, index) => ({ name: `unknown-${index}` }))

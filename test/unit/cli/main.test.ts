@@ -355,15 +355,15 @@ describe('serve', () => {
   it('keeps snapshots of itself, from which other brokers can start', async () => {
     const broker = serve('--memory', '--admin-port', '0', '--topic', 'orders')
     const [line] = await broker.prints(/^\{.*"msg":"ready"\}$/m)
-    const ask = async (path: string, body?: object) => {
+    const send = async (path: string, body?: object) => {
       const how = body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) }
       return JSON.parse(
         await (await fetch(`${JSON.parse(line).admin}/v1/test/${path}`, how)).text(),
       )
     }
-    await ask('snapshots', { name: 'seeded' })
-    const { id } = await ask('brokers', { snapshot: 'seeded' })
-    expect(await ask(`brokers/${id}/topics/orders/records`)).toEqual([])
+    await send('snapshots', { name: 'seeded' })
+    const { id } = await send('brokers', { snapshot: 'seeded' })
+    expect(await send(`brokers/${id}/topics/orders/records`)).toEqual([])
   })
 
   it('prints nothing with --log-level silent', async () => {

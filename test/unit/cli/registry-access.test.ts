@@ -10,7 +10,7 @@ import { OttlaProcess } from './process.ts'
 const KEY_STORE = 'key.pem'
 const { privateKey, certificate } = selfSigned([HOST], Date.now())
 
-interface Answer {
+interface Response {
   readonly status: number | undefined
   readonly challenge: string | undefined
   readonly body: unknown
@@ -51,15 +51,15 @@ function withSuperUser(name: string): Readonly<Record<string, string>> {
 }
 
 /** `client` has the user and the password as `auth`, or other credentials. */
-function ask(url: string, client: RequestOptions, body?: string): Promise<Answer> {
+function send(url: string, client: RequestOptions, body?: string): Promise<Response> {
   const options = { ca: certificate, ...client, method: body === undefined ? 'GET' : 'POST' }
   return new Promise((resolve, reject) => {
-    const asking = request(url, options, async (answer) => {
+    const asking = request(url, options, async (response) => {
       const chunks: Buffer[] = []
-      for await (const chunk of answer) chunks.push(chunk)
+      for await (const chunk of response) chunks.push(chunk)
       resolve({
-        status: answer.statusCode,
-        challenge: answer.headers['www-authenticate'],
+        status: response.statusCode,
+        challenge: response.headers['www-authenticate'],
         body: JSON.parse(Buffer.concat(chunks).toString()),
       })
     })
@@ -75,9 +75,9 @@ it('a schema registry has the certificate and the users of a listener', async ()
   })
   const refused = { status: 401, challenge: expect.stringMatching(/^Basic /) }
   const body = { error_code: 401, message: expect.any(String) }
-  expect(await ask(`${url}/subjects`, {})).toEqual({ ...refused, body })
-  expect(await ask(`${url}/subjects`, { auth: 'ann:other' })).toEqual({ ...refused, body })
-  expect(await ask(`${url}/subjects`, { auth: 'ann:se:cret' })).toMatchObject({
+  expect(await send(`${url}/subjects`, {})).toEqual({ ...refused, body })
+  expect(await send(`${url}/subjects`, { auth: 'ann:other' })).toEqual({ ...refused, body })
+  expect(await send(`${url}/subjects`, { auth: 'ann:se:cret' })).toMatchObject({
     status: 200,
     body: [],
   })
@@ -91,10 +91,10 @@ it('whoever may not write to the topic of the schemas may not change them', asyn
     ...withSuperUser('ann'),
   })
   const schema = '{"schema":"\\"int\\""}'
-  expect(await ask(`${url}/subjects`, { auth: 'bob:secret' })).toMatchObject({ status: 403 })
+  expect(await send(`${url}/subjects`, { auth: 'bob:secret' })).toMatchObject({ status: 403 })
   const path = `${url}/subjects/a/versions`
-  expect(await ask(path, { auth: 'bob:secret' }, schema)).toMatchObject({ status: 403 })
-  expect(await ask(path, { auth: 'ann:secret' }, schema)).toMatchObject({
+  expect(await send(path, { auth: 'bob:secret' }, schema)).toMatchObject({ status: 403 })
+  expect(await send(path, { auth: 'ann:secret' }, schema)).toMatchObject({
     status: 200,
     body: { id: 1 },
   })
@@ -115,7 +115,7 @@ it('a schema registry accepts the tokens of a listener', async () => {
     return `${parts.map((part) => Buffer.from(part).toString('base64url')).join('.')}.`
   }
   const withToken = (token: string) =>
-    ask(`${url}/subjects`, { headers: { authorization: `Bearer ${token}` } })
+    send(`${url}/subjects`, { headers: { authorization: `Bearer ${token}` } })
   expect(await withToken(tokenOf('ann', 600))).toMatchObject({ status: 200, body: [] })
   expect(await withToken(tokenOf('bob', 600))).toMatchObject({ status: 403 })
   expect(await withToken(tokenOf('ann', -600))).toMatchObject({ status: 401 })
@@ -135,9 +135,9 @@ it('a schema registry knows clients by their certificates, as the listener does'
   const subjects = `${url}/subjects`
   const known = { key: privateKey, cert: certificate }
   const forbidden = { key: stranger.privateKey, cert: stranger.certificate }
-  expect(await ask(subjects, known)).toMatchObject({ status: 200, body: [] })
-  expect(await ask(subjects, forbidden)).toMatchObject({ status: 403 })
-  await expect(ask(subjects, {})).rejects.toThrow()
+  expect(await send(subjects, known)).toMatchObject({ status: 200, body: [] })
+  expect(await send(subjects, forbidden)).toMatchObject({ status: 403 })
+  await expect(send(subjects, {})).rejects.toThrow()
 })
 
 it('a schema registry that nobody uses has the renewed certificate of its listener', async () => {
@@ -151,8 +151,8 @@ it('a schema registry that nobody uses has the renewed certificate of its listen
   writeFileSync(join(directory, KEY_STORE), renewed.privateKey + renewed.certificate)
   // Whoever does not trust the old certificate sends no request.
   const status = () =>
-    ask(`${url}/subjects`, { ca: renewed.certificate }).then(
-      (answer) => answer.status,
+    send(`${url}/subjects`, { ca: renewed.certificate }).then(
+      (response) => response.status,
       (error: NodeJS.ErrnoException) => error.code,
     )
   await expect.poll(status).toBe(200)

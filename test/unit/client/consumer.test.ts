@@ -3,14 +3,14 @@ import { Consumer } from '../../../src/client/consumer.ts'
 import { Producer } from '../../../src/client/producer.ts'
 import { createPartitions } from '../../../src/client/topics.ts'
 import { startBroker } from '../../../src/embed/index.ts'
-import { SteeredClock } from '../../../src/env/controllable/clock.ts'
+import { ControllableClock } from '../../../src/env/controllable/clock.ts'
 import { NodeClock } from '../../../src/env/node/clock.ts'
 import { clusterClient } from '../../cluster-client.ts'
 
 it('received records are returned although a new partition is found in the meantime', async () => {
   const broker = await startBroker({ topics: [{ name: 'orders', partitions: 2 }] })
   onTestFinished(() => broker.close())
-  const clock = new SteeredClock(new NodeClock())
+  const clock = new ControllableClock(new NodeClock())
   const cluster = await clusterClient(broker.bootstrapServers, { clock })
   onTestFinished(() => cluster.close())
   const producer = new Producer(cluster)

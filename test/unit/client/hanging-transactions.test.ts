@@ -55,10 +55,12 @@ it('a group can read its offsets again when the transaction that committed them 
   const cluster = await clusterClient(broker.bootstrapServers)
   onTestFinished(() => cluster.close())
   const transactionalId = 'shop'
-  const coordinator = await cluster.patiently(() => cluster.transactionCoordinator(transactionalId))
+  const coordinator = await cluster.withRetries(() =>
+    cluster.transactionCoordinator(transactionalId),
+  )
   const init = { transactionalId, transactionTimeoutMs: 60_000 }
   const { producerId, producerEpoch } = await coordinator.request('InitProducerId', init)
-  const group = await cluster.patiently(() => cluster.coordinator('billing'))
+  const group = await cluster.withRetries(() => cluster.coordinator('billing'))
   const partitions = [{ partitionIndex: 0, committedOffset: 5, committedMetadata: '' }]
   // Up to version 4, the producer has to announce the group to the coordinator. This one does not.
   const committed = await group.requestIn(4, 'TxnOffsetCommit', {

@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { clientSettings } from '../../../src/client/client-settings.ts'
-import { Cluster } from '../../../src/client/kafka-client.ts'
+import { KafkaClient } from '../../../src/client/kafka-client.ts'
 import { startBroker } from '../../../src/embed/index.ts'
-import { SteeredClock } from '../../../src/env/controllable/clock.ts'
+import { ControllableClock } from '../../../src/env/controllable/clock.ts'
 import type { Socket } from '../../../src/env/env.ts'
 import { NodeClock } from '../../../src/env/node/clock.ts'
 import { NodeNetwork } from '../../../src/env/node/network.ts'
@@ -29,24 +29,24 @@ it.each([
     reached()
     return new Promise(() => {})
   }
-  const clock = new SteeredClock(new NodeClock())
+  const clock = new ControllableClock(new NodeClock())
   const servers = `127.0.0.1:${silent.port},${broker.bootstrapServers}`
   const told: string[] = []
-  const cluster = new Cluster({
+  const cluster = new KafkaClient({
     waiting: ({ message }) => told.push(message),
     world: { clock, network: { listen: network.listen, connect }, random: new NodeRandom() },
     settings: await clientSettings(
       new Map([['bootstrap.servers', servers]]),
       () => Buffer.alloc(0),
-      { clientId: 'test', softwareVersion: '1', patienceMs: PATIENCE_MS },
+      { clientId: 'test', softwareVersion: '1', timeoutMs: PATIENCE_MS },
     ),
   })
   onTestFinished(() => cluster.close())
 
-  const answer = cluster.metadata(['orders'])
+  const response = cluster.metadata(['orders'])
   await isReached
   await clock.advance(PATIENCE_MS)
-  expect((await answer).topics).toMatchObject([{ name: 'orders', errorCode: 0 }])
+  expect((await response).topics).toMatchObject([{ name: 'orders', errorCode: 0 }])
   expect(told).toContain(`127.0.0.1:${silent.port} has not answered yet`)
   // The silent broker is not asked again: no time passes here.
   clock.freeze()
@@ -62,7 +62,7 @@ it('opens one new connection for all requests that find the old one closed', asy
     opened++
     return network.connect(host, port)
   }
-  const cluster = new Cluster({
+  const cluster = new KafkaClient({
     world: {
       clock: new NodeClock(),
       network: { listen: network.listen, connect },
@@ -71,7 +71,7 @@ it('opens one new connection for all requests that find the old one closed', asy
     settings: await clientSettings(
       new Map([['bootstrap.servers', broker.bootstrapServers]]),
       () => Buffer.alloc(0),
-      { clientId: 'test', softwareVersion: '1', patienceMs: PATIENCE_MS },
+      { clientId: 'test', softwareVersion: '1', timeoutMs: PATIENCE_MS },
     ),
   })
   onTestFinished(() => cluster.close())

@@ -27,7 +27,7 @@ beforeEach(async () => {
   })
 })
 
-async function ask(method: string, path: string, body?: unknown) {
+async function exchange(method: string, path: string, body?: unknown) {
   const response = await fetch(`${url}${path}`, {
     method,
     ...(body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) }),
@@ -47,7 +47,7 @@ async function send(bootstrapServers: string, topic: string, value: string): Pro
 
 describe('the admin API', () => {
   it('returns records, waits for them, and reports what is missing', async () => {
-    const waiting = ask('POST', '/v1/test/topics/orders/records/wait', { timeoutMs: 30_000 })
+    const waiting = exchange('POST', '/v1/test/topics/orders/records/wait', { timeoutMs: 30_000 })
     await send(broker.bootstrapServers, 'orders', '{"n":1}')
     expect((await waiting).body).toEqual([
       {
@@ -62,86 +62,89 @@ describe('the admin API', () => {
         headers: [{ key: 'h', value: 'x' }],
       },
     ])
-    expect((await ask('GET', '/v1/test/topics/orders/records?limit=0')).body).toEqual([])
+    expect((await exchange('GET', '/v1/test/topics/orders/records?limit=0')).body).toEqual([])
     const tooMany = { count: 2, timeoutMs: 1 }
-    const late = await ask('POST', '/v1/test/topics/orders/records/wait', tooMany)
+    const late = await exchange('POST', '/v1/test/topics/orders/records/wait', tooMany)
     expect([late.status, late.body.error]).toEqual([409, expect.stringMatching(/1 of 2 records/)])
-    expect((await ask('GET', '/v1/test/topics/nowhere/records')).status).toBe(404)
+    expect((await exchange('GET', '/v1/test/topics/nowhere/records')).status).toBe(404)
   })
 
   it('keeps snapshots, from which other brokers can start', async () => {
     await send(broker.bootstrapServers, 'orders', 'seed')
-    expect((await ask('POST', '/v1/test/snapshots', { name: 'seeded' })).status).toBe(200)
-    const { body: kept } = await ask('GET', '/v1/test/snapshots')
+    expect((await exchange('POST', '/v1/test/snapshots', { name: 'seeded' })).status).toBe(200)
+    const { body: kept } = await exchange('GET', '/v1/test/snapshots')
     expect(kept).toEqual([{ name: 'seeded', bytes: expect.any(Number) }])
-    const { body: fork } = await ask('POST', '/v1/test/brokers', { snapshot: 'seeded' })
-    const records = () => ask('GET', `/v1/test/brokers/${fork.id}/topics/orders/records`)
+    const { body: fork } = await exchange('POST', '/v1/test/brokers', { snapshot: 'seeded' })
+    const records = () => exchange('GET', `/v1/test/brokers/${fork.id}/topics/orders/records`)
     await send(fork.bootstrapServers, 'orders', 'more')
     expect((await records()).body).toHaveLength(2)
     const restore = `/v1/test/brokers/${fork.id}/snapshots/seeded/restore`
-    expect((await ask('POST', restore)).status).toBe(200)
+    expect((await exchange('POST', restore)).status).toBe(200)
     expect((await records()).body).toHaveLength(1)
-    expect((await ask('DELETE', '/v1/test/snapshots/seeded')).status).toBe(200)
-    expect((await ask('POST', restore)).status).toBe(400)
+    expect((await exchange('DELETE', '/v1/test/snapshots/seeded')).status).toBe(200)
+    expect((await exchange('POST', restore)).status).toBe(400)
   })
 
   it('moves the clock: a retention of seven days passes', async () => {
     const topics = [{ name: 'short', configs: { 'retention.ms': 604_800_000 } }]
-    expect((await ask('POST', '/v1/test/topics', { topics })).status).toBe(200)
+    expect((await exchange('POST', '/v1/test/topics', { topics })).status).toBe(200)
     await send(broker.bootstrapServers, 'short', 'old')
-    const before = (await ask('GET', '/v1/test/clock')).body.nowMs
-    const { body } = await ask('POST', '/v1/test/clock/advance', { duration: '8d' })
+    const before = (await exchange('GET', '/v1/test/clock')).body.nowMs
+    const { body } = await exchange('POST', '/v1/test/clock/advance', { duration: '8d' })
     expect(body.nowMs - before).toBeGreaterThanOrEqual(8 * 86_400_000)
-    expect((await ask('GET', '/v1/test/topics/short/records')).body).toEqual([])
+    expect((await exchange('GET', '/v1/test/topics/short/records')).body).toEqual([])
   })
 
   it('resets the broker', async () => {
     await send(broker.bootstrapServers, 'orders', 'a')
-    expect((await ask('POST', '/v1/test/reset')).status).toBe(200)
-    expect((await ask('GET', '/v1/test/topics/orders/records')).status).toBe(404)
+    expect((await exchange('POST', '/v1/test/reset')).status).toBe(200)
+    expect((await exchange('GET', '/v1/test/topics/orders/records')).status).toBe(404)
   })
 
   it('injects faults, and returns what fired and what was requested', async () => {
     const rule = { api: 'Produce', clientId: '/^kafka/', nth: 1, action: { drop: 'after' } }
-    expect((await ask('POST', '/v1/test/faults', rule)).status).toBe(200)
+    expect((await exchange('POST', '/v1/test/faults', rule)).status).toBe(200)
     await send(broker.bootstrapServers, 'orders', 'a')
-    expect((await ask('GET', '/v1/test/topics/orders/records')).body).toHaveLength(2)
-    expect((await ask('GET', '/v1/test/faults')).body).toMatchObject([
+    expect((await exchange('GET', '/v1/test/topics/orders/records')).body).toHaveLength(2)
+    expect((await exchange('GET', '/v1/test/faults')).body).toMatchObject([
       { rule: 0, api: 'Produce', partitions: ['orders-0'], action: { drop: 'after' } },
     ])
-    expect((await ask('GET', '/v1/test/recorder')).body).toMatch(/"api":"Produce"/)
-    await ask('DELETE', '/v1/test/faults')
-    await ask('DELETE', '/v1/test/recorder')
-    expect((await ask('GET', '/v1/test/faults')).body).toEqual([])
-    expect((await ask('GET', '/v1/test/recorder')).body).toBe('')
+    expect((await exchange('GET', '/v1/test/recorder')).body).toMatch(/"api":"Produce"/)
+    await exchange('DELETE', '/v1/test/faults')
+    await exchange('DELETE', '/v1/test/recorder')
+    expect((await exchange('GET', '/v1/test/faults')).body).toEqual([])
+    expect((await exchange('GET', '/v1/test/recorder')).body).toBe('')
   })
 
   it('waits for groups', async () => {
-    const late = await ask('POST', '/v1/test/groups/app/wait', { state: 'Stable', timeoutMs: 1 })
+    const late = await exchange('POST', '/v1/test/groups/app/wait', {
+      state: 'Stable',
+      timeoutMs: 1,
+    })
     expect([late.status, late.body.error]).toEqual([409, expect.stringMatching(/no such group/)])
     const behind = { topic: 'orders', timeoutMs: 1 }
-    expect((await ask('POST', '/v1/test/groups/app/caught-up', behind)).status).toBe(200)
+    expect((await exchange('POST', '/v1/test/groups/app/caught-up', behind)).status).toBe(200)
     await send(broker.bootstrapServers, 'orders', 'a')
-    expect((await ask('POST', '/v1/test/groups/app/caught-up', behind)).status).toBe(409)
+    expect((await exchange('POST', '/v1/test/groups/app/caught-up', behind)).status).toBe(409)
   })
 
   it('starts additional, independent brokers', async () => {
     const ids: string[] = []
     for (const value of ['one', 'two']) {
-      const made = await ask('POST', '/v1/test/brokers', { topics: ['orders'] })
+      const made = await exchange('POST', '/v1/test/brokers', { topics: ['orders'] })
       expect(made.status).toBe(201)
       ids.push(made.body.id)
       await send(made.body.bootstrapServers, 'orders', value)
     }
     for (const [index, value] of ['one', 'two'].entries()) {
       const path = `/v1/test/brokers/${ids[index]}/topics/orders/records`
-      const { body } = await ask('GET', path)
+      const { body } = await exchange('GET', path)
       expect(body.map((record: { value: string }) => record.value)).toEqual([value])
     }
-    expect((await ask('GET', '/v1/test/brokers')).body).toHaveLength(2)
-    expect((await ask('DELETE', `/v1/test/brokers/${ids[0]}`)).status).toBe(200)
-    expect((await ask('GET', `/v1/test/brokers/${ids[0]}/clock`)).status).toBe(404)
-    expect((await ask('GET', '/v1/test/brokers')).body).toMatchObject([{ id: ids[1] }])
+    expect((await exchange('GET', '/v1/test/brokers')).body).toHaveLength(2)
+    expect((await exchange('DELETE', `/v1/test/brokers/${ids[0]}`)).status).toBe(200)
+    expect((await exchange('GET', `/v1/test/brokers/${ids[0]}/clock`)).status).toBe(404)
+    expect((await exchange('GET', '/v1/test/brokers')).body).toMatchObject([{ id: ids[1] }])
   })
 
   it.each([
@@ -161,7 +164,7 @@ describe('the admin API', () => {
     ['POST', '/v1/test/brokers', { properties: { 'no.such.key': 1 } }, 409],
     ['POST', '/v1/test/reset', 'x'.repeat(1024 * 1024 + 1), 413],
   ])('%s %s %j: %i', async (method, path, body, status) => {
-    const refused = await ask(method, path, body)
+    const refused = await exchange(method, path, body)
     expect(refused.status).toBe(status)
     if (status < 410) expect(refused.body.error).toMatch(/./)
   })

@@ -146,7 +146,7 @@ describe('faults', () => {
     // Before version 2, there is no error for the whole request.
     const topics = [{ name: 'orders', partitionIndexes: [0] }]
     client.send(requestFrame('OffsetFetch', 1, 1, { groupId: 'billing', topics }))
-    await client.answers(1)
+    await client.responses(1)
     const { topics: answered = [] } = responseIn('OffsetFetch', 1, client.frames[0]!)
     const errorCode = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
     expect(answered[0]?.partitions).toMatchObject([{ partitionIndex: 0, errorCode }])
@@ -270,7 +270,7 @@ describe('the flight recorder', () => {
     const client = await RawClient.connect(broker.port, HOST)
     onTestFinished(() => client.destroy())
     client.send(fetchFrame(0))
-    await client.answers(1)
+    await client.responses(1)
     expect(client.correlationIds).toEqual([1])
     const [partition] = Object(fetches()[1]?.response).responses[0].partitions
     expect(partition).toMatchObject({ partitionIndex: 0, errorCode: 0, records: '0 bytes' })

@@ -306,22 +306,22 @@ describe('a member that disconnects without leaving', () => {
       protocolType: 'consumer',
       protocols: [{ name: 'range', metadata: Buffer.alloc(0) }],
     }
-    const joined = await other.ask('JoinGroup', 3, request)
+    const joined = await other.send('JoinGroup', 3, request)
     const { memberId, generationId } = joined
     const assignments = [{ memberId, assignment: Buffer.alloc(0) }]
-    await other.ask('SyncGroup', 1, { groupId: 'app', memberId, generationId, assignments })
-    const given = await gone.ask('JoinGroup', 5, request)
+    await other.send('SyncGroup', 1, { groupId: 'app', memberId, generationId, assignments })
+    const given = await gone.send('JoinGroup', 5, request)
     expect(given.errorCode).toBe(ErrorCode.MEMBER_ID_REQUIRED)
     gone.raw.destroy()
-    const again = await other.ask('JoinGroup', 3, { ...request, memberId })
+    const again = await other.send('JoinGroup', 3, { ...request, memberId })
     expect(again.generationId).toBe(generationId + 1)
   })
 
   it('is removed from its group at once with the consumer protocol too', async () => {
     const broker = await started({ topics: ['orders'] })
     const [gone, other] = [await connectedTo(broker), await connectedTo(broker)]
-    await other.ask('FindCoordinator', 2, { key: 'app', keyType: 0 })
-    const joined = await gone.ask('ConsumerGroupHeartbeat', 1, {
+    await other.send('FindCoordinator', 2, { key: 'app', keyType: 0 })
+    const joined = await gone.send('ConsumerGroupHeartbeat', 1, {
       groupId: 'app',
       memberId: 'gone',
       memberEpoch: 0,
@@ -333,7 +333,7 @@ describe('a member that disconnects without leaving', () => {
     gone.raw.destroy()
     const members = async () => {
       const request = { groupIds: ['app'], includeAuthorizedOperations: false }
-      const { groups } = await other.ask('ConsumerGroupDescribe', 1, request)
+      const { groups } = await other.send('ConsumerGroupDescribe', 1, request)
       return groups[0]?.members.length
     }
     await expect.poll(members).toBe(0)

@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest'
-import { SteeredClock } from '../../../src/env/controllable/clock.ts'
+import { ControllableClock } from '../../../src/env/controllable/clock.ts'
 import { NodeClock } from '../../../src/env/node/clock.ts'
 
 const HOUR_MS = 3_600_000
 
-function frozenClock(): SteeredClock {
-  const clock = new SteeredClock(new NodeClock())
+function frozenClock(): ControllableClock {
+  const clock = new ControllableClock(new NodeClock())
   clock.freeze()
   return clock
 }
 
 describe('SteeredClock', () => {
   it('follows the inner clock until it is steered', async () => {
-    const clock = new SteeredClock(new NodeClock())
+    const clock = new ControllableClock(new NodeClock())
     const startMs = clock.monotonicMs()
     const order: string[] = []
     await new Promise<void>((resolve) => {

@@ -6,14 +6,14 @@ const LOCAL = [{ address: '127.0.0.1', family: 4 }]
 
 describe('host names', () => {
   test('a name blocks the resolver only once, however often it is requested', async () => {
-    const asked: string[] = []
+    const requested: string[] = []
     const names = new HostNames((host) => {
-      asked.push(host)
+      requested.push(host)
       return host === 'gone' ? new Promise(() => {}) : Promise.resolve(LOCAL)
     })
     for (let retry = 0; retry < 10; retry++) names.addressesOf('gone')
     expect(await names.addressesOf('here')).toEqual(LOCAL)
-    expect(asked).toEqual(['gone', 'here'])
+    expect(requested).toEqual(['gone', 'here'])
   })
 
   test('a known host can be resolved while the resolver does not respond', async () => {
@@ -35,8 +35,8 @@ describe('host names', () => {
   })
 
   test('a name that no longer exists fails, although it was known', async () => {
-    const answers = [Promise.resolve(LOCAL), Promise.reject(new Error('ENOTFOUND'))]
-    const names = new HostNames(() => answers.shift() ?? Promise.resolve([]))
+    const responses = [Promise.resolve(LOCAL), Promise.reject(new Error('ENOTFOUND'))]
+    const names = new HostNames(() => responses.shift() ?? Promise.resolve([]))
     await names.addressesOf('here')
     await expect(names.addressesOf('here')).rejects.toThrow('ENOTFOUND')
   })

@@ -12,7 +12,7 @@ async function echo(host = '127.0.0.1') {
     0,
     async ({ path, remoteAddress }): Promise<HttpResponse> => {
       if (path === '/bug') throw new Error('a bug')
-      if (path === '/late') await new Promise<void>((answer) => late.push(answer))
+      if (path === '/late') await new Promise<void>((respond) => late.push(respond))
       return { status: 200, contentType: 'text/plain', body: `${path}\n${remoteAddress}` }
     },
     (error) => failures.push(error),
@@ -68,7 +68,7 @@ describe('the HTTP server', () => {
       socket.resume().write('GET /late HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n')
     }
     await expect.poll(() => [late.length, closed]).toEqual([192, 108])
-    for (const answer of late) answer()
+    for (const respond of late) respond()
     await expect.poll(() => closed).toBe(300)
     expect(await get('/')).toMatch(/^HTTP\/1\.1 200 /)
   })

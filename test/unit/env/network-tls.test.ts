@@ -110,7 +110,7 @@ function clientHello(): Promise<Buffer> {
   })
 }
 
-/** Sends `bytes` and returns the answer of the same length. */
+/** Sends `bytes` and returns the response of the same length. */
 function exchange(socket: net.Socket, bytes: Buffer): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = []

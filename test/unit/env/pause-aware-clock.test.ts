@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { LivedClock } from '../../../src/env/pause-aware-clock.ts'
+import { PauseAwareClock } from '../../../src/env/pause-aware-clock.ts'
 import { SettlingClock } from '../manual-clock.ts'
 
 describe('LivedClock', () => {
   it('stops while its process is suspended', async () => {
     const inner = new SettlingClock()
-    const clock = new LivedClock(inner)
+    const clock = new PauseAwareClock(inner)
     const fired: number[] = []
     for (const delayMs of [900, 500, 700]) clock.after(delayMs, () => fired.push(delayMs))
     await inner.advance(200)
@@ -20,7 +20,7 @@ describe('LivedClock', () => {
 
   it('removes a cancelled timer, also after it has checked the time', async () => {
     const inner = new SettlingClock()
-    const timer = new LivedClock(inner).after(300, () => {
+    const timer = new PauseAwareClock(inner).after(300, () => {
       throw new Error('it was cancelled')
     })
     await inner.advance(200)

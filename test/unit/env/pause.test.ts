@@ -14,10 +14,10 @@ describe('within', () => {
 
   it('resolves or rejects as `late` says when the time is up', async () => {
     const never = new Promise<string>(() => undefined)
-    const answer = within(clock, 10, never, () => 'late')
+    const response = within(clock, 10, never, () => 'late')
     const refusal = within(clock, 10, never, () => Promise.reject(new Error('too late')))
     clock.advance(10)
-    expect(await answer).toBe('late')
+    expect(await response).toBe('late')
     await expect(refusal).rejects.toThrow('too late')
   })
 })

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { NodeClock } from '../../../src/env/node/clock.ts'
-import { Slice } from '../../../src/env/time-budget.ts'
+import { TimeBudget } from '../../../src/env/time-budget.ts'
 
 it('sockets are read after each slice of a long list, not after every second one', async () => {
   let turns = 0
@@ -10,8 +10,8 @@ it('sockets are read after each slice of a long list, not after every second one
     if (!isDone) setImmediate(countTurns)
   }
   setImmediate(countTurns)
-  const slice = new Slice(new NodeClock())
-  for (let pauses = 0; pauses < 20; pauses++) await slice.pause()
+  const budget = new TimeBudget(new NodeClock())
+  for (let pauses = 0; pauses < 20; pauses++) await budget.pause()
   isDone = true
   expect(turns).toBeGreaterThanOrEqual(20)
 })

@@ -38,7 +38,7 @@ describe('a writer', () => {
       isSensitive: false,
       documentation: 'A sentence.',
     }))
-    const answer = (configsOf: (topic: number) => typeof configs) => ({
+    const respond = (configsOf: (topic: number) => typeof configs) => ({
       throttleTimeMs: 0,
       results: Array.from({ length: 200 }, (_, topic) => ({
         errorCode: 0,
@@ -50,7 +50,7 @@ describe('a writer', () => {
     })
     for (const version of [0, 4]) {
       const bytesOf = (configsOf: (topic: number) => typeof configs) =>
-        written((writer) => writeDescribeConfigsResponse(writer, answer(configsOf), version))
+        written((writer) => writeDescribeConfigsResponse(writer, respond(configsOf), version))
       const once = bytesOf(() => configs)
       const each = bytesOf(() => configs.map((config) => ({ ...config })))
       const mostOnce = bytesOf((topic) =>
@@ -194,8 +194,8 @@ describe('fields that a version does not have', () => {
 
   it('are omitted from a response', () => {
     const partition = { partitionIndex: 0, errorCode: 0, timestamp: 1, offset: 2, leaderEpoch: 3 }
-    const answer = { topics: [{ name: 't', partitions: [partition] }] }
-    const bytes = written((writer) => writeListOffsetsResponse(writer, answer, 2))
+    const response = { topics: [{ name: 't', partitions: [partition] }] }
+    const bytes = written((writer) => writeListOffsetsResponse(writer, response, 2))
     const read = readListOffsetsResponse(bytes, 0, bytes.length, 2)
     expect(read.topics[0]?.partitions[0]).toMatchObject({ offset: 2, leaderEpoch: -1 })
   })

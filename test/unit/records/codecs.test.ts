@@ -7,8 +7,8 @@ import {
   type Codec,
   CodecError,
   DecompressionLimitError,
+  decompressedLimit,
   NATIVE_FROM_BYTES,
-  unpackedLimit,
 } from '../../../src/records/codecs/codec.ts'
 import { codecById, codecByName } from '../../../src/records/codecs/codecs.ts'
 import { gzip } from '../../../src/records/codecs/gzip.ts'
@@ -105,9 +105,9 @@ describe.each(Object.keys(CODECS))('codec %s', (name) => {
   })
 })
 
-function expectBytesOrCodecError(unpack: () => Buffer): void {
+function expectBytesOrCodecError(decompress: () => Buffer): void {
   try {
-    expect(unpack().length).toBeLessThanOrEqual(1 << 20)
+    expect(decompress().length).toBeLessThanOrEqual(1 << 20)
   } catch (error) {
     expect(error).toBeInstanceOf(CodecError)
   }
@@ -281,7 +281,7 @@ describe.each([
 describe('unpackedLimit', () => {
   it('is a thousand times the compressed size plus 32 MiB, and at most 128 MiB', () => {
     const limits = { maxBytes: 128 << 20, maxRatio: 1000 }
-    expect(unpackedLimit(100, limits)).toBe(100_000 + (32 << 20))
-    expect(unpackedLimit(1 << 20, limits)).toBe(128 << 20)
+    expect(decompressedLimit(100, limits)).toBe(100_000 + (32 << 20))
+    expect(decompressedLimit(1 << 20, limits)).toBe(128 << 20)
   })
 })

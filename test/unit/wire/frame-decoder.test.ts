@@ -1,34 +1,34 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ProtocolError } from '#protocol'
-import { FrameCutter, ReadScratch } from '../../../src/wire/frame-decoder.ts'
+import { FrameDecoder, ReadScratch } from '../../../src/wire/frame-decoder.ts'
 import { FrameMemory } from '../../../src/wire/frame-memory.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB
 
-function cutterOf(
+function decoderOf(
   maxFrameBytes = 100 * MIB,
   memoryBytes = Number.MAX_VALUE,
-): { cutter: FrameCutter; memory: FrameMemory } {
+): { decoder: FrameDecoder; memory: FrameMemory } {
   const memory = new FrameMemory(
     memoryBytes,
     () => {},
     () => {},
   )
-  return { cutter: new FrameCutter(new ReadScratch(), maxFrameBytes, memory), memory }
+  return { decoder: new FrameDecoder(new ReadScratch(), maxFrameBytes, memory), memory }
 }
 
-/** Hands `bytes` to the cutter as a socket would: into its targets, at most `most` at a time. */
-function arrive(cutter: FrameCutter, bytes: Buffer, most: number, each: () => void): void {
+/** Hands `bytes` to the decoder as a socket would: into its targets, at most `most` at a time. */
+function arrive(decoder: FrameDecoder, bytes: Buffer, most: number, each: () => void): void {
   let position = 0
   while (position < bytes.length) {
-    const target = cutter.readTarget()
+    const target = decoder.readTarget()
     const copied = bytes.copy(target, 0, position, Math.min(bytes.length, position + most))
     position += copied
-    cutter.received(copied)
+    decoder.received(copied)
     each()
-    cutter.keepRest()
+    decoder.keepRest()
   }
 }
 
@@ -44,10 +44,10 @@ function numbered(length: number, seed: number): Buffer {
   return content
 }
 
-function takeAll(cutter: FrameCutter, into: Buffer[]): void {
-  while (cutter.next()) {
-    into.push(Buffer.from(cutter.bytes.subarray(cutter.start, cutter.end)))
-    cutter.take()
+function takeAll(decoder: FrameDecoder, into: Buffer[]): void {
+  while (decoder.next()) {
+    into.push(Buffer.from(decoder.bytes.subarray(decoder.start, decoder.end)))
+    decoder.take()
   }
 }
 
@@ -70,50 +70,50 @@ test('frames are returned unchanged, however the bytes are split and whenever th
   })
   fc.assert(
     fc.property(scenario, ({ sizes, pieces, appetites, memoryBytes }) => {
-      const { cutter, memory } = cutterOf(undefined, memoryBytes)
+      const { decoder, memory } = decoderOf(undefined, memoryBytes)
       const sent = sizes.map((size, index) => numbered(size, index))
       const stream = Buffer.concat(sent.map(frame))
       const taken: Buffer[] = []
       let position = 0
       for (let step = 0; position < stream.length; step++) {
         const most = pieces[step % pieces.length]!
-        const target = cutter.readTarget()
+        const target = decoder.readTarget()
         const copied = stream.copy(target, 0, position, Math.min(stream.length, position + most))
         position += copied
-        cutter.received(copied)
+        decoder.received(copied)
         let appetite = appetites[step % appetites.length]!
-        while (cutter.next() && appetite-- > 0) takeOne(cutter, taken)
-        cutter.keepRest()
+        while (decoder.next() && appetite-- > 0) takeOne(decoder, taken)
+        decoder.keepRest()
         if (step % 3 > 0) continue
         // The owner comes back to the frames left over; the socket has asked for its next target before.
-        cutter.readTarget()
-        while (cutter.next()) takeOne(cutter, taken)
-        cutter.keepRest()
+        decoder.readTarget()
+        while (decoder.next()) takeOne(decoder, taken)
+        decoder.keepRest()
       }
-      while (cutter.next()) takeOne(cutter, taken)
-      cutter.keepRest()
+      while (decoder.next()) takeOne(decoder, taken)
+      decoder.keepRest()
       expect(Buffer.concat(taken).equals(Buffer.concat(sent))).toBe(true)
       expect(taken.map((bytes) => bytes.length)).toEqual(sizes)
-      expect(cutter.partialBytes).toBe(0)
+      expect(decoder.partialBytes).toBe(0)
       expect(memory.usedBytes).toBe(0)
     }),
     { numRuns: 300 },
   )
 })
 
-function takeOne(cutter: FrameCutter, taken: Buffer[]): void {
-  taken.push(Buffer.from(cutter.bytes.subarray(cutter.start, cutter.end)))
-  cutter.take()
+function takeOne(decoder: FrameDecoder, taken: Buffer[]): void {
+  taken.push(Buffer.from(decoder.bytes.subarray(decoder.start, decoder.end)))
+  decoder.take()
 }
 
 test('complete frames in the shared buffer are returned without a copy', () => {
-  const { cutter, memory } = cutterOf()
+  const { decoder, memory } = decoderOf()
   const stream = Buffer.concat([frame(numbered(100, 1)), frame(numbered(200, 2))])
   let borrowed = 0
-  arrive(cutter, stream, stream.length, () => {
-    while (cutter.next()) {
-      if (cutter.borrowed) borrowed++
-      cutter.take()
+  arrive(decoder, stream, stream.length, () => {
+    while (decoder.next()) {
+      if (decoder.borrowed) borrowed++
+      decoder.take()
     }
   })
   expect(borrowed).toBe(2)
@@ -121,24 +121,24 @@ test('complete frames in the shared buffer are returned without a copy', () => {
 })
 
 test('a frame larger than the shared buffer is read into its own', () => {
-  const { cutter, memory } = cutterOf()
+  const { decoder, memory } = decoderOf()
   const content = numbered(10 * MIB, 3)
   const taken: Buffer[] = []
   let directBytes = 0
   const stream = frame(content)
   let position = 0
   while (position < stream.length) {
-    const target = cutter.readTarget()
+    const target = decoder.readTarget()
     if (target.length !== 64 * KIB) directBytes += Math.min(target.length, 256 * KIB)
     const copied = stream.copy(target, 0, position, position + 256 * KIB)
     position += copied
-    cutter.received(copied)
-    while (cutter.next()) {
-      expect(cutter.borrowed).toBe(false)
-      taken.push(cutter.bytes.subarray(cutter.start, cutter.end))
-      cutter.take()
+    decoder.received(copied)
+    while (decoder.next()) {
+      expect(decoder.borrowed).toBe(false)
+      taken.push(decoder.bytes.subarray(decoder.start, decoder.end))
+      decoder.take()
     }
-    cutter.keepRest()
+    decoder.keepRest()
   }
   expect(taken.length).toBe(1)
   expect(taken[0]!.equals(content)).toBe(true)
@@ -147,109 +147,109 @@ test('a frame larger than the shared buffer is read into its own', () => {
 })
 
 test('a small frame that arrives in many pieces is not copied for each of them', () => {
-  const { cutter, memory } = cutterOf()
+  const { decoder, memory } = decoderOf()
   const content = numbered(16 * KIB, 5)
   const taken: Buffer[] = []
-  const rooms: number[] = []
-  arrive(cutter, frame(content), KIB, () => {
-    takeAll(cutter, taken)
-    rooms.push(cutter.readTarget().length)
+  const broker: number[] = []
+  arrive(decoder, frame(content), KIB, () => {
+    takeAll(decoder, taken)
+    broker.push(decoder.readTarget().length)
   })
   expect(taken.map((one) => one.equals(content))).toEqual([true])
   // From the third piece on each goes to its place, and the frame moves once, to make room for its rest.
-  const moves = rooms.slice(3, 15).filter((room, index) => room > rooms[index + 2]!)
+  const moves = broker.slice(3, 15).filter((room, index) => room > broker[index + 2]!)
   expect(moves).toEqual([8 * KIB])
   expect(memory.usedBytes).toBe(0)
 })
 
 test('H2: a length of 100 MiB and then silence holds at most 8 KiB', () => {
-  const { cutter, memory } = cutterOf()
+  const { decoder, memory } = decoderOf()
   const length = Buffer.alloc(4)
   length.writeInt32BE(100 * MIB)
-  arrive(cutter, length, 4, () => expect(cutter.next()).toBe(false))
+  arrive(decoder, length, 4, () => expect(decoder.next()).toBe(false))
   expect(memory.usedBytes).toBeGreaterThan(0)
   expect(memory.usedBytes).toBeLessThanOrEqual(8 * KIB)
-  arrive(cutter, numbered(20 * KIB, 0), KIB, () => expect(cutter.next()).toBe(false))
+  arrive(decoder, numbered(20 * KIB, 0), KIB, () => expect(decoder.next()).toBe(false))
   expect(memory.usedBytes).toBeLessThanOrEqual(80 * KIB)
 })
 
 test('memory held for a growing frame stays in proportion to what has arrived', () => {
-  const { cutter, memory } = cutterOf()
+  const { decoder, memory } = decoderOf()
   const length = Buffer.alloc(4)
   length.writeInt32BE(100 * MIB)
-  arrive(cutter, length, 4, () => {})
+  arrive(decoder, length, 4, () => {})
   let arrived = 0
   for (let step = 0; step < 100; step++) {
-    arrive(cutter, numbered(100 * KIB, step), 64 * KIB, () => {})
+    arrive(decoder, numbered(100 * KIB, step), 64 * KIB, () => {})
     arrived += 100 * KIB
     expect(memory.usedBytes).toBeLessThanOrEqual(4 * arrived)
   }
-  cutter.close()
+  decoder.close()
   expect(memory.usedBytes).toBe(0)
 })
 
 test.each([0, -1, -2147483648, 1001, 2147483647])(
   'H1: a frame length of %i is refused',
   (length) => {
-    const { cutter } = cutterOf(1000)
+    const { decoder } = decoderOf(1000)
     const bytes = Buffer.alloc(4)
     bytes.writeInt32BE(length)
-    bytes.copy(cutter.readTarget())
-    cutter.received(4)
-    expect(() => cutter.next()).toThrow(ProtocolError)
+    bytes.copy(decoder.readTarget())
+    decoder.received(4)
+    expect(() => decoder.next()).toThrow(ProtocolError)
   },
 )
 
 test('frames that may not start yet are kept, together with the bytes after them', () => {
-  const { cutter, memory } = cutterOf()
+  const { decoder, memory } = decoderOf()
   const contents = [numbered(10, 1), numbered(20, 2), numbered(3000, 3)]
   const stream = Buffer.concat(contents.map(frame)).subarray(0, 1500)
   const taken: Buffer[] = []
-  stream.copy(cutter.readTarget())
-  cutter.received(stream.length)
-  expect(cutter.next()).toBe(true)
-  cutter.keepRest()
+  stream.copy(decoder.readTarget())
+  decoder.received(stream.length)
+  expect(decoder.next()).toBe(true)
+  decoder.keepRest()
   expect(memory.usedBytes).toBe(1500)
   // Another connection uses the scratch meanwhile.
-  cutter.readTarget().fill(0xee)
-  takeAll(cutter, taken)
-  cutter.keepRest()
+  decoder.readTarget().fill(0xee)
+  takeAll(decoder, taken)
+  decoder.keepRest()
   expect(taken).toEqual(contents.slice(0, 2))
-  expect(cutter.partialBytes).toBe(1500 - 14 - 24)
-  const rest = frame(contents[2]!).subarray(cutter.partialBytes)
-  arrive(cutter, rest, rest.length, () => takeAll(cutter, taken))
+  expect(decoder.partialBytes).toBe(1500 - 14 - 24)
+  const rest = frame(contents[2]!).subarray(decoder.partialBytes)
+  arrive(decoder, rest, rest.length, () => takeAll(decoder, taken))
   expect(taken[2]!.equals(contents[2]!)).toBe(true)
   expect(memory.usedBytes).toBe(0)
 })
 
 test('a large frame after another one is read into its own memory, except for its beginning', () => {
-  const { cutter, memory } = cutterOf()
+  const { decoder, memory } = decoderOf()
   const content = numbered(300 * KIB, 5)
   const stream = Buffer.concat([frame(content), frame(content)])
   const taken: Buffer[] = []
-  arrive(cutter, stream, stream.length, () => takeAll(cutter, taken))
+  arrive(decoder, stream, stream.length, () => takeAll(decoder, taken))
   expect(taken.every((one) => one.equals(content))).toBe(true)
   expect(taken.length).toBe(2)
-  expect(cutter.readTarget().length).toBe(4 * KIB)
-  arrive(cutter, frame(numbered(10, 1)), 14, () => takeAll(cutter, taken))
-  expect(cutter.readTarget().length).toBe(64 * KIB)
+  expect(decoder.readTarget().length).toBe(4 * KIB)
+  arrive(decoder, frame(numbered(10, 1)), 14, () => takeAll(decoder, taken))
+  expect(decoder.readTarget().length).toBe(64 * KIB)
   expect(memory.usedBytes).toBe(0)
 })
 
 test('a large frame after small ones has room at once if there was one as large before', () => {
-  const { cutter } = cutterOf()
+  const { decoder } = decoderOf()
   const large = frame(numbered(300 * KIB, 5))
   const stream = [large, frame(numbered(10, 1)), frame(numbered(10, 2)), large.subarray(0, KIB)]
-  arrive(cutter, Buffer.concat(stream), MIB, () => takeAll(cutter, []))
-  expect(cutter.readTarget().length).toBe(large.length - KIB)
+  arrive(decoder, Buffer.concat(stream), MIB, () => takeAll(decoder, []))
+  expect(decoder.readTarget().length).toBe(large.length - KIB)
 })
 
 test('a very large length gets no more memory at once than any other', () => {
-  const { cutter, memory } = cutterOf()
-  arrive(cutter, frame(numbered(100 * KIB, 5)), 100 * KIB, () => takeAll(cutter, []))
+  const { decoder, memory } = decoderOf()
+  arrive(decoder, frame(numbered(100 * KIB, 5)), 100 * KIB, () => takeAll(decoder, []))
   const promise = Buffer.alloc(4)
   promise.writeInt32BE(50 * MIB)
-  arrive(cutter, promise, 4, () => takeAll(cutter, []))
+  arrive(decoder, promise, 4, () => takeAll(decoder, []))
   expect(memory.usedBytes).toBe(8 * KIB)
 })
 

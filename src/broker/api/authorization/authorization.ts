@@ -2,68 +2,70 @@ import { type ApiName, ErrorCode, type Requests, type ResponseDrafts, ZERO_UUID 
 import { Operation, ResourceType } from '../../../security/acls/acl.ts'
 import type { Access } from '../../../security/acls/authorizer.ts'
 import { type ApiRow, type ApiTable, withRows } from '../api-row.ts'
-import type { Answer, Call, Handler, ResponseOrNone } from '../request-context.ts'
-import { whenAnswered } from '../responses.ts'
+import type { Handler, HandlerResult, RequestContext, ResponseOrNone } from '../request-context.ts'
+import { onResponse } from '../responses.ts'
 
 /**
- * Authorizes a request before its handler runs. A gate removes items that the caller may not access from the request or
- * the answer, and adds their errors, so the handler needs no authorization code.
+ * Authorizes a request before its handler runs. An authorization removes items that the caller may not access from the request or
+ * the response, and adds their errors, so the handler needs no authorization code.
  */
-export type Gate<Name extends ApiName> = (
+export type Authorization<Name extends ApiName> = (
   access: Access,
-  call: Call,
+  context: RequestContext,
   request: Requests[Name],
   handle: Handler<Name>,
-) => Answer<Name> | Promise<Answer<Name>>
+) => HandlerResult<Name> | Promise<HandlerResult<Name>>
 
-/** A gate for all APIs whose requests and responses have the given fields. */
-export type GateFor<RequestFields, ResponseFields> = <
+/** An authorization for all APIs whose requests and responses have the given fields. */
+export type AuthorizationFor<RequestFields, ResponseFields> = <
   Request extends RequestFields,
   Response extends ResponseFields & object,
 >(
   access: Access,
-  call: Call,
+  context: RequestContext,
   request: Request,
-  handle: (call: Call, request: Request) => Answered<Response>,
+  handle: (context: RequestContext, request: Request) => Answered<Response>,
 ) => Answered<Response>
 
 /** `open`: allowed for everyone. `inside`: the handler authorizes the request itself. */
-export type Gates = { readonly [Name in ApiName]: Gate<Name> | 'open' | 'inside' }
+export type Authorizations = { readonly [Name in ApiName]: Authorization<Name> | 'open' | 'inside' }
 
 /** Returns the current permissions of the caller; undefined if everything is allowed. */
-export function accessOf({ rooms, caller }: Call): Access | undefined {
-  return rooms.authorizer?.accessOf(caller, rooms.metadata.current.acls)
+export function accessOf({ broker, caller }: RequestContext): Access | undefined {
+  return broker.authorizer?.accessOf(caller, broker.metadata.current.acls)
 }
 
 /**
  * Returns a filter for topics that the caller may describe. It follows later ACL changes, and does not keep the
  * connection in memory.
  */
-export function topicFilter({ rooms, caller }: Call): (topic: string) => boolean {
-  const { authorizer, metadata } = rooms
+export function topicFilter({ broker, caller }: RequestContext): (topic: string) => boolean {
+  const { authorizer, metadata } = broker
   if (authorizer === undefined) return () => true
   const { principal, remoteAddress } = caller
-  const asker = { principal, remoteAddress }
+  const requester = { principal, remoteAddress }
   return (topic) =>
-    authorizer.accessOf(asker, metadata.current.acls).may(Operation.DESCRIBE, TOPIC, topic)
+    authorizer.accessOf(requester, metadata.current.acls).may(Operation.DESCRIBE, TOPIC, topic)
 }
 
-/** Returns the APIs with each handler behind its gate. */
-export function gatedApis(apis: ApiTable, gates: Gates): ApiTable {
-  return withRows(apis, (name, row) => gatedRow(row, gates[name]))
+/** Returns the APIs with each handler behind its authorization. */
+export function authorizedApis(apis: ApiTable, authorizations: Authorizations): ApiTable {
+  return withRows(apis, (name, row) => authorizedRow(row, authorizations[name]))
 }
 
-function gatedRow<Name extends ApiName>(
+function authorizedRow<Name extends ApiName>(
   row: ApiRow<Name>,
-  gate: Gate<Name> | 'open' | 'inside',
+  authorization: Authorization<Name> | 'open' | 'inside',
 ): ApiRow<Name> {
-  if (typeof gate === 'string') return row
+  if (typeof authorization === 'string') return row
   const { handle } = row
   return {
     ...row,
-    handle: (call, request) => {
-      const access = accessOf(call)
-      return access === undefined ? handle(call, request) : gate(access, call, request, handle)
+    handle: (context, request) => {
+      const access = accessOf(context)
+      return access === undefined
+        ? handle(context, request)
+        : authorization(access, context, request, handle)
     },
   }
 }
@@ -71,21 +73,21 @@ function gatedRow<Name extends ApiName>(
 /** What a handler returns. */
 type Answered<Response> = ResponseOrNone<Response> | Promise<ResponseOrNone<Response>>
 
-/** Applies `change` to an answer once it is available. Answers without a response are returned as they are. */
+/** Applies `change` to a response once it is available. Answers without a response are returned as they are. */
 export function answered<Response extends object>(
-  answer: Answered<Response>,
+  reply: Answered<Response>,
   change: (response: Response) => ResponseOrNone<Response>,
 ): Answered<Response> {
-  return whenAnswered(answer, (given) => (typeof given === 'symbol' ? given : change(given)))
+  return onResponse(reply, (given) => (typeof given === 'symbol' ? given : change(given)))
 }
 
-/** Returns a gate that requires an operation on the cluster, and answers with `refuse` if it is not allowed. */
-export function clusterGate<Name extends ApiName>(
+/** Returns an authorization that requires an operation on the cluster, and answers with `refuse` if it is not allowed. */
+export function clusterAuthorization<Name extends ApiName>(
   operation: Operation,
-  refuse: (request: Requests[Name], call: Call) => ResponseDrafts[Name],
-): Gate<Name> {
-  return (access, call, request, handle) =>
-    access.mayOnCluster(operation) ? handle(call, request) : refuse(request, call)
+  refuse: (request: Requests[Name], context: RequestContext) => ResponseDrafts[Name],
+): Authorization<Name> {
+  return (access, context, request, handle) =>
+    access.mayOnCluster(operation) ? handle(context, request) : refuse(request, context)
 }
 
 /** Divides the items of a request by what the caller may access. */
@@ -103,8 +105,8 @@ export function divided<Item>(
  * Returns the name of a topic, which its ACLs refer to. Undefined if no topic has this id, in which case there is
  * nothing to protect.
  */
-export function topicName(call: Call, topicId: string): string | undefined {
-  return call.rooms.metadata.current.topicsById.get(topicId)?.name
+export function topicName(context: RequestContext, topicId: string): string | undefined {
+  return context.broker.metadata.current.topicsById.get(topicId)?.name
 }
 
 interface NamedOrId {
@@ -115,13 +117,13 @@ interface NamedOrId {
 /** Returns a filter for topics on which the caller has a permission. Requests contain topic ids from version `firstById` on. */
 export function allowedTopics(
   access: Access,
-  call: Call,
+  context: RequestContext,
   operation: Operation,
   firstById: number,
 ): (topic: NamedOrId) => boolean {
-  const byId = call.apiVersion >= firstById
+  const byId = context.apiVersion >= firstById
   return ({ name = '', topicId = ZERO_UUID }) => {
-    const topic = byId ? topicName(call, topicId) : name
+    const topic = byId ? topicName(context, topicId) : name
     return topic === undefined || access.may(operation, TOPIC, topic)
   }
 }

@@ -3,11 +3,11 @@ import { Operation } from '../../../security/acls/acl.ts'
 import type { Access } from '../../../security/acls/authorizer.ts'
 import { ConfigResourceType } from '../../metadata/metadata-image.ts'
 import {
+  type Authorization,
+  type AuthorizationFor,
   answered,
   clusterRefused,
   divided,
-  type Gate,
-  type GateFor,
   GROUP,
   groupRefused,
   TOPIC,
@@ -42,12 +42,17 @@ function refusalOf(resourceType: number) {
   return resourceType === ConfigResourceType.GROUP ? groupRefused : clusterRefused
 }
 
-export const describeConfigsGate: Gate<'DescribeConfigs'> = (access, call, request, handle) => {
+export const describeConfigsAuthorization: Authorization<'DescribeConfigs'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
   const { allowed, refused } = divided(request.resources, (resource) =>
     mayTouch(access, Operation.DESCRIBE_CONFIGS, resource),
   )
-  const answer = handle(call, { ...request, resources: allowed })
-  return answered(answer, (response) => ({
+  const reply = handle(context, { ...request, resources: allowed })
+  return answered(reply, (response) => ({
     ...response,
     results: [
       ...response.results,
@@ -56,15 +61,15 @@ export const describeConfigsGate: Gate<'DescribeConfigs'> = (access, call, reque
   }))
 }
 
-/** The gate of AlterConfigs and IncrementalAlterConfigs. */
-export const alterConfigsGate: GateFor<
+/** The authorization of AlterConfigs and IncrementalAlterConfigs. */
+export const alterConfigsAuthorization: AuthorizationFor<
   { readonly resources: readonly Resource[] },
   ResponseDrafts['AlterConfigs']
-> = (access, call, request, handle) => {
+> = (access, context, request, handle) => {
   const { allowed, refused } = divided(request.resources, (resource) =>
     mayTouch(access, Operation.ALTER_CONFIGS, resource),
   )
-  return answered(handle(call, { ...request, resources: allowed }), (response) => ({
+  return answered(handle(context, { ...request, resources: allowed }), (response) => ({
     ...response,
     responses: [...response.responses, ...refused.map(refusal)],
   }))

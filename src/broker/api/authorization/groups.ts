@@ -5,15 +5,15 @@ import { GROUP_OPERATIONS, OPERATIONS_NOT_REQUESTED } from '../authorized-operat
 import { undescribed } from '../describe-each-group.ts'
 import { absent } from '../handlers/describe-groups.ts'
 import { withoutGroup, withoutOffsets } from '../handlers/offset-fetch.ts'
-import type { Call } from '../request-context.ts'
+import type { RequestContext } from '../request-context.ts'
 import {
+  type Authorization,
+  type AuthorizationFor,
   allowedOperations,
   allowedTopics,
   answered,
   clusterRefused,
   divided,
-  type Gate,
-  type GateFor,
   GROUP,
   groupRefused,
   TOPIC,
@@ -30,40 +30,45 @@ const SHARE_KEY = 2
 const FIRST_FETCH_OF_GROUPS = 8
 
 /** Requires Read on the group. */
-function memberGate<Name extends 'JoinGroup' | 'SyncGroup' | 'Heartbeat' | 'LeaveGroup'>(
-  refusal: (call: Call) => ResponseDrafts[Name],
-): Gate<Name> {
-  return (access, call, request, handle) =>
-    access.may(Operation.READ, GROUP, request.groupId) ? handle(call, request) : refusal(call)
+function memberAuthorization<Name extends 'JoinGroup' | 'SyncGroup' | 'Heartbeat' | 'LeaveGroup'>(
+  refusal: (context: RequestContext) => ResponseDrafts[Name],
+): Authorization<Name> {
+  return (access, context, request, handle) =>
+    access.may(Operation.READ, GROUP, request.groupId) ? handle(context, request) : refusal(context)
 }
 
 const refused = { throttleTimeMs: 0, errorCode: groupRefused.errorCode }
 
-export const joinGroupGate = memberGate<'JoinGroup'>(({ apiVersion }) => ({
+export const joinGroupAuthorization = memberAuthorization<'JoinGroup'>(({ apiVersion }) => ({
   ...refused,
   protocolName: apiVersion < 7 ? '' : null,
   leader: '',
   memberId: '',
   members: [],
 }))
-export const syncGroupGate = memberGate<'SyncGroup'>(() => ({
+export const syncGroupAuthorization = memberAuthorization<'SyncGroup'>(() => ({
   ...refused,
   assignment: Buffer.alloc(0),
 }))
-export const heartbeatGate = memberGate<'Heartbeat'>(() => refused)
-export const leaveGroupGate = memberGate<'LeaveGroup'>(() => refused)
+export const heartbeatAuthorization = memberAuthorization<'Heartbeat'>(() => refused)
+export const leaveGroupAuthorization = memberAuthorization<'LeaveGroup'>(() => refused)
 
 /** Requires Describe on the group or on the transactional id. Coordinators of share group state are only shown to brokers. */
-export const findCoordinatorGate: Gate<'FindCoordinator'> = (access, call, request, handle) => {
+export const findCoordinatorAuthorization: Authorization<'FindCoordinator'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
   const { isAllowed, refusal } = coordinatorRules(access, request.keyType)
   const nowhere = { nodeId: -1, host: '', port: -1, ...refusal }
-  if (call.apiVersion < FIRST_FIND_OF_MANY) {
-    return isAllowed(request.key) ? handle(call, request) : { throttleTimeMs: 0, ...nowhere }
+  if (context.apiVersion < FIRST_FIND_OF_MANY) {
+    return isAllowed(request.key) ? handle(context, request) : { throttleTimeMs: 0, ...nowhere }
   }
   const keys = divided(request.coordinatorKeys, isAllowed)
-  if (keys.refused.length === 0) return handle(call, request)
-  const answer = handle(call, { ...request, coordinatorKeys: keys.allowed })
-  return answered(answer, (response) => ({
+  if (keys.refused.length === 0) return handle(context, request)
+  const reply = handle(context, { ...request, coordinatorKeys: keys.allowed })
+  return answered(reply, (response) => ({
     ...response,
     coordinators: [
       ...(response.coordinators ?? []),
@@ -92,10 +97,15 @@ function coordinatorRules(access: Access, keyType: number) {
   }
 }
 
-export const describeGroupsGate: Gate<'DescribeGroups'> = (access, call, request, handle) => {
+export const describeGroupsAuthorization: Authorization<'DescribeGroups'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
   const groups = divided(request.groups, (id) => access.may(Operation.DESCRIBE, GROUP, id))
-  const answer = handle(call, { ...request, groups: groups.allowed })
-  return answered(answer, (response) => ({
+  const reply = handle(context, { ...request, groups: groups.allowed })
+  return answered(reply, (response) => ({
     ...response,
     groups: [
       ...response.groups.map((group) => {
@@ -122,19 +132,21 @@ const refusedHeartbeat = (refusal: Refusal) => ({
  * Requires Read on the group, and Describe on each topic subscribed by name. A regular expression matches only topics
  * that the caller may describe.
  */
-function subscriberGate<Name extends 'ConsumerGroupHeartbeat' | 'ShareGroupHeartbeat'>(
+function subscriberAuthorization<Name extends 'ConsumerGroupHeartbeat' | 'ShareGroupHeartbeat'>(
   refused: (refusal: Refusal) => ResponseDrafts[Name],
-): Gate<Name> {
-  return (access, call, request, handle) => {
+): Authorization<Name> {
+  return (access, context, request, handle) => {
     if (!access.may(Operation.READ, GROUP, request.groupId)) return refused(groupRefused)
     const mayDescribe = (name: string) => access.may(Operation.DESCRIBE, TOPIC, name)
     const isAllowed = request.subscribedTopicNames?.every(mayDescribe) ?? true
-    return isAllowed ? handle(call, request) : refused(topicRefused)
+    return isAllowed ? handle(context, request) : refused(topicRefused)
   }
 }
 
-export const consumerGroupHeartbeatGate = subscriberGate<'ConsumerGroupHeartbeat'>(refusedHeartbeat)
-export const shareGroupHeartbeatGate = subscriberGate<'ShareGroupHeartbeat'>(refusedHeartbeat)
+export const consumerGroupHeartbeatAuthorization =
+  subscriberAuthorization<'ConsumerGroupHeartbeat'>(refusedHeartbeat)
+export const shareGroupHeartbeatAuthorization =
+  subscriberAuthorization<'ShareGroupHeartbeat'>(refusedHeartbeat)
 
 interface DescribedGroup {
   readonly groupId: string
@@ -144,15 +156,18 @@ interface DescribedGroup {
 type DescribeApi = 'ConsumerGroupDescribe' | 'ShareGroupDescribe' | 'StreamsGroupDescribe'
 
 /** Requires Describe on the group, and on each topic that `topicsOf` returns; otherwise nothing of the group is shown. */
-function describeGate<
+function describeAuthorization<
   Name extends DescribeApi,
   Group extends DescribedGroup = ResponseDrafts[Name]['groups'][number],
 >(
   topicsOf: (group: Group) => readonly string[],
-): GateFor<{ readonly groupIds: readonly string[] }, { readonly groups: readonly Group[] }> {
-  return (access, call, request, handle) => {
+): AuthorizationFor<
+  { readonly groupIds: readonly string[] },
+  { readonly groups: readonly Group[] }
+> {
+  return (access, context, request, handle) => {
     const ids = divided(request.groupIds, (id) => access.may(Operation.DESCRIBE, GROUP, id))
-    return answered(handle(call, { ...request, groupIds: ids.allowed }), (response) => ({
+    return answered(handle(context, { ...request, groupIds: ids.allowed }), (response) => ({
       ...response,
       groups: [
         ...response.groups.map((group) => shown(access, group, topicsOf(group))),
@@ -176,18 +191,20 @@ function unseen(groupId: string, { errorCode, errorMessage }: Refusal) {
   return undescribed(groupId, errorCode, errorMessage)
 }
 
-export const consumerGroupDescribeGate = describeGate<'ConsumerGroupDescribe'>(({ members }) =>
-  members.flatMap(({ subscribedTopicNames, assignment, targetAssignment }) => [
-    ...subscribedTopicNames,
-    ...[assignment, targetAssignment].flatMap(topicsIn),
-  ]),
+export const consumerGroupDescribeAuthorization = describeAuthorization<'ConsumerGroupDescribe'>(
+  ({ members }) =>
+    members.flatMap(({ subscribedTopicNames, assignment, targetAssignment }) => [
+      ...subscribedTopicNames,
+      ...[assignment, targetAssignment].flatMap(topicsIn),
+    ]),
 )
 
-export const shareGroupDescribeGate = describeGate<'ShareGroupDescribe'>(({ members }) =>
-  members.flatMap(({ subscribedTopicNames, assignment }) => [
-    ...subscribedTopicNames,
-    ...topicsIn(assignment),
-  ]),
+export const shareGroupDescribeAuthorization = describeAuthorization<'ShareGroupDescribe'>(
+  ({ members }) =>
+    members.flatMap(({ subscribedTopicNames, assignment }) => [
+      ...subscribedTopicNames,
+      ...topicsIn(assignment),
+    ]),
 )
 
 function topicsIn(assignment: {
@@ -196,17 +213,17 @@ function topicsIn(assignment: {
   return assignment.topicPartitions.map(({ topicName: name }) => name)
 }
 
-export const streamsGroupDescribeGate = describeGate<'StreamsGroupDescribe'>(({ topology }) =>
-  topologyTopics(topology),
+export const streamsGroupDescribeAuthorization = describeAuthorization<'StreamsGroupDescribe'>(
+  ({ topology }) => topologyTopics(topology),
 )
 
 /**
  * Requires Read on the group, and Describe on each topic of the application. The handler authorizes the creation of
  * internal topics.
  */
-export const streamsGroupHeartbeatGate: Gate<'StreamsGroupHeartbeat'> = (
+export const streamsGroupHeartbeatAuthorization: Authorization<'StreamsGroupHeartbeat'> = (
   access,
-  call,
+  context,
   request,
   handle,
 ) => {
@@ -217,7 +234,7 @@ export const streamsGroupHeartbeatGate: Gate<'StreamsGroupHeartbeat'> = (
   if (!access.may(Operation.READ, GROUP, request.groupId)) return { ...refused, ...groupRefused }
   const topics = topologyTopics(request.topology)
   const isAllowed = topics.every((name) => access.may(Operation.DESCRIBE, TOPIC, name))
-  return isAllowed ? handle(call, request) : { ...refused, ...topicRefused }
+  return isAllowed ? handle(context, request) : { ...refused, ...topicRefused }
 }
 
 interface TopologyTopics {
@@ -242,20 +259,30 @@ function topologyTopics(
 }
 
 /** Shows all groups with Describe on the cluster, otherwise those that the caller may describe. */
-export const listGroupsGate: Gate<'ListGroups'> = (access, call, request, handle) => {
-  if (access.mayOnCluster(Operation.DESCRIBE)) return handle(call, request)
-  return answered(handle(call, request), (response) => ({
+export const listGroupsAuthorization: Authorization<'ListGroups'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
+  if (access.mayOnCluster(Operation.DESCRIBE)) return handle(context, request)
+  return answered(handle(context, request), (response) => ({
     ...response,
     groups: response.groups.filter(({ groupId }) => access.may(Operation.DESCRIBE, GROUP, groupId)),
   }))
 }
 
-export const deleteGroupsGate: Gate<'DeleteGroups'> = (access, call, request, handle) => {
+export const deleteGroupsAuthorization: Authorization<'DeleteGroups'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
   const groups = divided([...new Set(request.groupsNames)], (id) =>
     access.may(Operation.DELETE, GROUP, id),
   )
-  const answer = handle(call, { ...request, groupsNames: groups.allowed })
-  return answered(answer, (response) => ({
+  const reply = handle(context, { ...request, groupsNames: groups.allowed })
+  return answered(reply, (response) => ({
     ...response,
     results: [
       ...response.results,
@@ -265,7 +292,12 @@ export const deleteGroupsGate: Gate<'DeleteGroups'> = (access, call, request, ha
 }
 
 /** Requires Read on the group and on each topic. */
-export const offsetCommitGate: Gate<'OffsetCommit'> = (access, call, request, handle) => {
+export const offsetCommitAuthorization: Authorization<'OffsetCommit'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
   const refuse = (topics: typeof request.topics, errorCode: ErrorCode) =>
     topics.map(({ name, topicId, partitions }) => ({
       name,
@@ -275,24 +307,29 @@ export const offsetCommitGate: Gate<'OffsetCommit'> = (access, call, request, ha
   if (!access.may(Operation.READ, GROUP, request.groupId)) {
     return { throttleTimeMs: 0, topics: refuse(request.topics, groupRefused.errorCode) }
   }
-  const mayRead = allowedTopics(access, call, Operation.READ, FIRST_COMMIT_BY_ID)
+  const mayRead = allowedTopics(access, context, Operation.READ, FIRST_COMMIT_BY_ID)
   const topics = divided(request.topics, mayRead)
-  if (topics.refused.length === 0) return handle(call, request)
-  const answer = handle(call, { ...request, topics: topics.allowed })
-  return answered(answer, (response) => ({
+  if (topics.refused.length === 0) return handle(context, request)
+  const reply = handle(context, { ...request, topics: topics.allowed })
+  return answered(reply, (response) => ({
     ...response,
     topics: [...response.topics, ...refuse(topics.refused, topicRefused.errorCode)],
   }))
 }
 
 /** Requires Delete on the group and Read on each topic. */
-export const offsetDeleteGate: Gate<'OffsetDelete'> = (access, call, request, handle) => {
+export const offsetDeleteAuthorization: Authorization<'OffsetDelete'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
   if (!access.may(Operation.DELETE, GROUP, request.groupId)) {
     return { throttleTimeMs: 0, errorCode: groupRefused.errorCode, topics: [] }
   }
   const topics = divided(request.topics, ({ name }) => access.may(Operation.READ, TOPIC, name))
-  const answer = handle(call, { ...request, topics: topics.allowed })
-  return answered(answer, (response) => {
+  const reply = handle(context, { ...request, topics: topics.allowed })
+  return answered(reply, (response) => {
     if (response.errorCode !== ErrorCode.NONE) return response
     return {
       ...response,
@@ -311,18 +348,23 @@ export const offsetDeleteGate: Gate<'OffsetDelete'> = (access, call, request, ha
 }
 
 /** Requires Describe on each group and topic. If all topics are requested, returns those that the caller may describe. */
-export const offsetFetchGate: Gate<'OffsetFetch'> = (access, call, request, handle) => {
-  const { apiVersion } = call
+export const offsetFetchAuthorization: Authorization<'OffsetFetch'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
+  const { apiVersion } = context
   const maySeeGroup = (id: string) => access.may(Operation.DESCRIBE, GROUP, id)
-  const maySee = allowedTopics(access, call, Operation.DESCRIBE, FIRST_VERSION_WITH_TOPIC_IDS)
+  const maySee = allowedTopics(access, context, Operation.DESCRIBE, FIRST_VERSION_WITH_TOPIC_IDS)
   if (apiVersion < FIRST_FETCH_OF_GROUPS) {
     const { topics } = request
     if (!maySeeGroup(request.groupId)) {
       return withoutGroup(request, groupRefused.errorCode, apiVersion)
     }
     const named = topics === null ? undefined : divided(topics, maySee)
-    const answer = handle(call, { ...request, topics: named?.allowed ?? null })
-    return answered(answer, (response) => ({
+    const reply = handle(context, { ...request, topics: named?.allowed ?? null })
+    return answered(reply, (response) => ({
       ...response,
       topics: [
         ...(response.topics ?? []).filter(maySee),
@@ -338,8 +380,8 @@ export const offsetFetchGate: Gate<'OffsetFetch'> = (access, call, request, hand
     refusedTopics.set(group.groupId, topics.refused)
     return { ...group, topics: topics.allowed }
   })
-  const answer = handle(call, { ...request, groups: allowed })
-  return answered(answer, (response) => ({
+  const reply = handle(context, { ...request, groups: allowed })
+  return answered(reply, (response) => ({
     ...response,
     groups: [
       ...(response.groups ?? []).map((group) => ({

@@ -7,14 +7,14 @@ import { notDeleted } from '../handlers/delete-records.ts'
 import { withoutOffset } from '../handlers/list-offsets.ts'
 import { withoutEndOffset } from '../handlers/offset-for-leader-epoch.ts'
 import { CLOSE_CONNECTION } from '../request-context.ts'
-import { whenAnswered } from '../responses.ts'
+import { onResponse } from '../responses.ts'
 import {
+  type Authorization,
+  type AuthorizationFor,
   allowedTopics,
   answered,
   clusterRefused,
   divided,
-  type Gate,
-  type GateFor,
   TOPIC,
   TRANSACTIONAL_ID,
   topicRefused,
@@ -26,23 +26,28 @@ const FIRST_PRODUCE_BY_ID = 13
 const FIRST_PRODUCE_OF_BATCHES = 3
 
 /** Requires Write on each topic, and for transactional batches also on the transactional id. */
-export const produceGate: Gate<'Produce'> = (access, call, request, handle) => {
+export const produceAuthorization: Authorization<'Produce'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
   const { transactionalId, acks } = request
   const isTransactionAllowed =
-    call.apiVersion < FIRST_PRODUCE_OF_BATCHES ||
+    context.apiVersion < FIRST_PRODUCE_OF_BATCHES ||
     !hasTransactionalBatch(request) ||
     (transactionalId !== null && access.may(Operation.WRITE, TRANSACTIONAL_ID, transactionalId))
   if (!isTransactionAllowed) {
     if (acks === ACKS_NONE) return CLOSE_CONNECTION
     return { responses: refusals(request.topicData, transactionRefused), throttleTimeMs: 0 }
   }
-  const mayWrite = allowedTopics(access, call, Operation.WRITE, FIRST_PRODUCE_BY_ID)
+  const mayWrite = allowedTopics(access, context, Operation.WRITE, FIRST_PRODUCE_BY_ID)
   const { allowed, refused } = divided(request.topicData, mayWrite)
-  if (refused.length === 0) return handle(call, request)
-  const answer = handle(call, { ...request, topicData: allowed })
-  // With acks=0 there is no answer, so an error closes the connection. Batches for allowed topics have been appended.
-  if (acks === ACKS_NONE) return whenAnswered(answer, () => CLOSE_CONNECTION)
-  return answered(answer, (response) => ({
+  if (refused.length === 0) return handle(context, request)
+  const reply = handle(context, { ...request, topicData: allowed })
+  // With acks=0 there is no response, so an error closes the connection. Batches for allowed topics have been appended.
+  if (acks === ACKS_NONE) return onResponse(reply, () => CLOSE_CONNECTION)
+  return answered(reply, (response) => ({
     ...response,
     responses: [...response.responses, ...refusals(refused, topicRefused)],
   }))
@@ -70,26 +75,29 @@ function refusals(
 
 type TopicsApi = 'ListOffsets' | 'OffsetForLeaderEpoch' | 'DeleteRecords' | 'DescribeProducers'
 
-/** Returns a gate that requires a permission on each topic. `refuse` returns the answer for a topic without it. */
-function topicsGate<
+/** Returns an authorization that requires a permission on each topic. `refuse` returns the response for a topic without it. */
+function topicsAuthorization<
   Name extends TopicsApi,
-  Asked = Requests[Name]['topics'][number],
+  Requested = Requests[Name]['topics'][number],
   Result = ResponseDrafts[Name]['topics'][number],
 >(
-  isAllowed: (access: Access, topic: Asked) => boolean,
-  refuse: (topic: Asked) => Result,
-): GateFor<{ readonly topics: readonly Asked[] }, { readonly topics: readonly Result[] }> {
-  return (access, call, request, handle) => {
+  isAllowed: (access: Access, topic: Requested) => boolean,
+  refuse: (topic: Requested) => Result,
+): AuthorizationFor<
+  { readonly topics: readonly Requested[] },
+  { readonly topics: readonly Result[] }
+> {
+  return (access, context, request, handle) => {
     const { allowed, refused } = divided(request.topics, (topic) => isAllowed(access, topic))
-    if (refused.length === 0) return handle(call, request)
-    return answered(handle(call, { ...request, topics: allowed }), (response) => ({
+    if (refused.length === 0) return handle(context, request)
+    return answered(handle(context, { ...request, topics: allowed }), (response) => ({
       ...response,
       topics: [...response.topics, ...refused.map(refuse)],
     }))
   }
 }
 
-export const listOffsetsGate = topicsGate<'ListOffsets'>(
+export const listOffsetsAuthorization = topicsAuthorization<'ListOffsets'>(
   (access, { name }) => access.may(Operation.DESCRIBE, TOPIC, name),
   ({ name, partitions }) => ({
     name,
@@ -98,7 +106,7 @@ export const listOffsetsGate = topicsGate<'ListOffsets'>(
 )
 
 /** Requires Describe on each topic, or ClusterAction, which other brokers have. */
-export const offsetForLeaderEpochGate = topicsGate<'OffsetForLeaderEpoch'>(
+export const offsetForLeaderEpochAuthorization = topicsAuthorization<'OffsetForLeaderEpoch'>(
   (access, { topic }) =>
     access.mayOnCluster(Operation.CLUSTER_ACTION) || access.may(Operation.DESCRIBE, TOPIC, topic),
   ({ topic, partitions }) => ({
@@ -107,7 +115,7 @@ export const offsetForLeaderEpochGate = topicsGate<'OffsetForLeaderEpoch'>(
   }),
 )
 
-export const deleteRecordsGate = topicsGate<'DeleteRecords'>(
+export const deleteRecordsAuthorization = topicsAuthorization<'DeleteRecords'>(
   (access, { name }) => access.may(Operation.DELETE, TOPIC, name),
   ({ name, partitions }) => ({
     name,
@@ -115,7 +123,7 @@ export const deleteRecordsGate = topicsGate<'DeleteRecords'>(
   }),
 )
 
-export const describeProducersGate = topicsGate<'DescribeProducers'>(
+export const describeProducersAuthorization = topicsAuthorization<'DescribeProducers'>(
   (access, { name }) => access.may(Operation.READ, TOPIC, name),
   ({ name, partitionIndexes }) => ({
     name,
@@ -128,15 +136,20 @@ export const describeProducersGate = topicsGate<'DescribeProducers'>(
 )
 
 /** Requires Write on the transactional id. Without one, Write on any topic is enough (KIP-679). */
-export const initProducerIdGate: Gate<'InitProducerId'> = (access, call, request, handle) => {
+export const initProducerIdAuthorization: Authorization<'InitProducerId'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
   const { transactionalId } = request
   const nothing = { throttleTimeMs: 0, producerId: -1, producerEpoch: -1 }
   if (transactionalId !== null) {
     return access.may(Operation.WRITE, TRANSACTIONAL_ID, transactionalId)
-      ? handle(call, request)
+      ? handle(context, request)
       : { ...nothing, errorCode: transactionRefused.errorCode }
   }
   return access.mayOnCluster(Operation.IDEMPOTENT_WRITE) || access.mayOnAnyTopic(Operation.WRITE)
-    ? handle(call, request)
+    ? handle(context, request)
     : { ...nothing, errorCode: clusterRefused.errorCode }
 }

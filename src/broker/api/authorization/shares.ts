@@ -2,9 +2,9 @@ import { ErrorCode, ZERO_UUID } from '#protocol'
 import { Operation } from '../../../security/acls/acl.ts'
 import { NO_HINT } from '../leader-hints.ts'
 import {
+  type Authorization,
   answered,
   divided,
-  type Gate,
   GROUP,
   groupRefused,
   TOPIC,
@@ -15,16 +15,21 @@ import {
 const UNKNOWN = -1
 
 /** Requires Read on the group and on each topic. */
-export const shareAcknowledgeGate: Gate<'ShareAcknowledge'> = (access, call, request, handle) => {
+export const shareAcknowledgeAuthorization: Authorization<'ShareAcknowledge'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
   if (!access.may(Operation.READ, GROUP, request.groupId ?? '')) {
     return { throttleTimeMs: 0, ...groupRefused, responses: [], nodeEndpoints: [] }
   }
   const topics = divided(request.topics, ({ topicId }) => {
-    const name = topicName(call, topicId)
+    const name = topicName(context, topicId)
     return name === undefined || access.may(Operation.READ, TOPIC, name)
   })
-  const answer = handle(call, { ...request, topics: topics.allowed })
-  return answered(answer, (response) => ({
+  const reply = handle(context, { ...request, topics: topics.allowed })
+  return answered(reply, (response) => ({
     ...response,
     responses: [
       ...response.responses,
@@ -41,9 +46,9 @@ export const shareAcknowledgeGate: Gate<'ShareAcknowledge'> = (access, call, req
 }
 
 /** Requires Describe on each group and topic. If all topics are requested, returns those that the caller may describe. */
-export const describeShareGroupOffsetsGate: Gate<'DescribeShareGroupOffsets'> = (
+export const describeShareGroupOffsetsAuthorization: Authorization<'DescribeShareGroupOffsets'> = (
   access,
-  call,
+  context,
   request,
   handle,
 ) => {
@@ -59,8 +64,8 @@ export const describeShareGroupOffsetsGate: Gate<'DescribeShareGroupOffsets'> = 
     ...group,
     topics: group.topics?.filter(maySee) ?? null,
   }))
-  const answer = handle(call, { ...request, groups: allowed })
-  return answered(answer, (response) => ({
+  const reply = handle(context, { ...request, groups: allowed })
+  return answered(reply, (response) => ({
     ...response,
     groups: [
       ...response.groups.map((group) => ({
@@ -85,9 +90,9 @@ export const describeShareGroupOffsetsGate: Gate<'DescribeShareGroupOffsets'> = 
 }
 
 /** Requires Read on the group and on each topic. */
-export const alterShareGroupOffsetsGate: Gate<'AlterShareGroupOffsets'> = (
+export const alterShareGroupOffsetsAuthorization: Authorization<'AlterShareGroupOffsets'> = (
   access,
-  call,
+  context,
   request,
   handle,
 ) => {
@@ -97,8 +102,8 @@ export const alterShareGroupOffsetsGate: Gate<'AlterShareGroupOffsets'> = (
   const topics = divided(request.topics, (topic) =>
     access.may(Operation.READ, TOPIC, topic.topicName),
   )
-  const answer = handle(call, { ...request, topics: topics.allowed })
-  return answered(answer, (response) => ({
+  const reply = handle(context, { ...request, topics: topics.allowed })
+  return answered(reply, (response) => ({
     ...response,
     responses: [
       ...response.responses,
@@ -112,9 +117,9 @@ export const alterShareGroupOffsetsGate: Gate<'AlterShareGroupOffsets'> = (
 }
 
 /** Requires Delete on the group and Read on each topic. */
-export const deleteShareGroupOffsetsGate: Gate<'DeleteShareGroupOffsets'> = (
+export const deleteShareGroupOffsetsAuthorization: Authorization<'DeleteShareGroupOffsets'> = (
   access,
-  call,
+  context,
   request,
   handle,
 ) => {
@@ -124,8 +129,8 @@ export const deleteShareGroupOffsetsGate: Gate<'DeleteShareGroupOffsets'> = (
   const topics = divided(request.topics, (topic) =>
     access.may(Operation.READ, TOPIC, topic.topicName),
   )
-  const answer = handle(call, { ...request, topics: topics.allowed })
-  return answered(answer, (response) =>
+  const reply = handle(context, { ...request, topics: topics.allowed })
+  return answered(reply, (response) =>
     response.errorCode === ErrorCode.NONE
       ? {
           ...response,

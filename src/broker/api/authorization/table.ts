@@ -1,105 +1,105 @@
 import { Operation } from '../../../security/acls/acl.ts'
-import { clusterGate, clusterRefused, type Gates } from './authorization.ts'
-import { alterConfigsGate, describeConfigsGate } from './configs.ts'
+import { type Authorizations, clusterAuthorization, clusterRefused } from './authorization.ts'
+import { alterConfigsAuthorization, describeConfigsAuthorization } from './configs.ts'
 import {
-  consumerGroupDescribeGate,
-  consumerGroupHeartbeatGate,
-  deleteGroupsGate,
-  describeGroupsGate,
-  findCoordinatorGate,
-  heartbeatGate,
-  joinGroupGate,
-  leaveGroupGate,
-  listGroupsGate,
-  offsetCommitGate,
-  offsetDeleteGate,
-  offsetFetchGate,
-  shareGroupDescribeGate,
-  shareGroupHeartbeatGate,
-  streamsGroupDescribeGate,
-  streamsGroupHeartbeatGate,
-  syncGroupGate,
+  consumerGroupDescribeAuthorization,
+  consumerGroupHeartbeatAuthorization,
+  deleteGroupsAuthorization,
+  describeGroupsAuthorization,
+  findCoordinatorAuthorization,
+  heartbeatAuthorization,
+  joinGroupAuthorization,
+  leaveGroupAuthorization,
+  listGroupsAuthorization,
+  offsetCommitAuthorization,
+  offsetDeleteAuthorization,
+  offsetFetchAuthorization,
+  shareGroupDescribeAuthorization,
+  shareGroupHeartbeatAuthorization,
+  streamsGroupDescribeAuthorization,
+  streamsGroupHeartbeatAuthorization,
+  syncGroupAuthorization,
 } from './groups.ts'
-import { ottlaControlGate } from './nodes.ts'
+import { ottlaControlAuthorization } from './nodes.ts'
 import {
-  deleteRecordsGate,
-  describeProducersGate,
-  initProducerIdGate,
-  listOffsetsGate,
-  offsetForLeaderEpochGate,
-  produceGate,
+  deleteRecordsAuthorization,
+  describeProducersAuthorization,
+  initProducerIdAuthorization,
+  listOffsetsAuthorization,
+  offsetForLeaderEpochAuthorization,
+  produceAuthorization,
 } from './records.ts'
 import {
-  alterShareGroupOffsetsGate,
-  deleteShareGroupOffsetsGate,
-  describeShareGroupOffsetsGate,
-  shareAcknowledgeGate,
+  alterShareGroupOffsetsAuthorization,
+  deleteShareGroupOffsetsAuthorization,
+  describeShareGroupOffsetsAuthorization,
+  shareAcknowledgeAuthorization,
 } from './shares.ts'
 import {
-  createPartitionsGate,
-  createTopicsGate,
-  deleteTopicsGate,
-  describeClusterGate,
-  describeTopicPartitionsGate,
-  metadataGate,
+  createPartitionsAuthorization,
+  createTopicsAuthorization,
+  deleteTopicsAuthorization,
+  describeClusterAuthorization,
+  describeTopicPartitionsAuthorization,
+  metadataAuthorization,
 } from './topics.ts'
 import {
-  addOffsetsToTxnGate,
-  addPartitionsToTxnGate,
-  describeTransactionsGate,
-  endTxnGate,
-  listTransactionsGate,
-  txnOffsetCommitGate,
-  writeTxnMarkersGate,
+  addOffsetsToTxnAuthorization,
+  addPartitionsToTxnAuthorization,
+  describeTransactionsAuthorization,
+  endTxnAuthorization,
+  listTransactionsAuthorization,
+  txnOffsetCommitAuthorization,
+  writeTxnMarkersAuthorization,
 } from './transactions.ts'
 
 const { errorCode } = clusterRefused
 const refusal = { throttleTimeMs: 0, ...clusterRefused }
 
 /**
- * The gate of each API, with the same resources and operations as in Kafka. A new API does not compile until it has an
+ * The authorization of each API, with the same resources and operations as in Kafka. A new API does not compile until it has an
  * entry here.
  */
-export const gates: Gates = {
-  Produce: produceGate,
+export const authorizations: Authorizations = {
+  Produce: produceAuthorization,
   Fetch: 'inside',
-  ListOffsets: listOffsetsGate,
-  Metadata: metadataGate,
-  OffsetCommit: offsetCommitGate,
-  OffsetFetch: offsetFetchGate,
-  FindCoordinator: findCoordinatorGate,
-  JoinGroup: joinGroupGate,
-  Heartbeat: heartbeatGate,
-  LeaveGroup: leaveGroupGate,
-  SyncGroup: syncGroupGate,
-  DescribeGroups: describeGroupsGate,
-  ListGroups: listGroupsGate,
+  ListOffsets: listOffsetsAuthorization,
+  Metadata: metadataAuthorization,
+  OffsetCommit: offsetCommitAuthorization,
+  OffsetFetch: offsetFetchAuthorization,
+  FindCoordinator: findCoordinatorAuthorization,
+  JoinGroup: joinGroupAuthorization,
+  Heartbeat: heartbeatAuthorization,
+  LeaveGroup: leaveGroupAuthorization,
+  SyncGroup: syncGroupAuthorization,
+  DescribeGroups: describeGroupsAuthorization,
+  ListGroups: listGroupsAuthorization,
   // These requests come before authentication.
   SaslHandshake: 'open',
   ApiVersions: 'open',
   SaslAuthenticate: 'open',
-  CreateTopics: createTopicsGate,
-  DeleteTopics: deleteTopicsGate,
-  DeleteRecords: deleteRecordsGate,
-  InitProducerId: initProducerIdGate,
-  AddPartitionsToTxn: addPartitionsToTxnGate,
-  AddOffsetsToTxn: addOffsetsToTxnGate,
-  EndTxn: endTxnGate,
-  WriteTxnMarkers: writeTxnMarkersGate,
-  TxnOffsetCommit: txnOffsetCommitGate,
-  OffsetForLeaderEpoch: offsetForLeaderEpochGate,
-  DescribeAcls: clusterGate(Operation.DESCRIBE, () => ({ ...refusal, resources: [] })),
-  CreateAcls: clusterGate(Operation.ALTER, ({ creations }) => ({
+  CreateTopics: createTopicsAuthorization,
+  DeleteTopics: deleteTopicsAuthorization,
+  DeleteRecords: deleteRecordsAuthorization,
+  InitProducerId: initProducerIdAuthorization,
+  AddPartitionsToTxn: addPartitionsToTxnAuthorization,
+  AddOffsetsToTxn: addOffsetsToTxnAuthorization,
+  EndTxn: endTxnAuthorization,
+  WriteTxnMarkers: writeTxnMarkersAuthorization,
+  TxnOffsetCommit: txnOffsetCommitAuthorization,
+  OffsetForLeaderEpoch: offsetForLeaderEpochAuthorization,
+  DescribeAcls: clusterAuthorization(Operation.DESCRIBE, () => ({ ...refusal, resources: [] })),
+  CreateAcls: clusterAuthorization(Operation.ALTER, ({ creations }) => ({
     throttleTimeMs: 0,
     results: creations.map(() => clusterRefused),
   })),
-  DeleteAcls: clusterGate(Operation.ALTER, ({ filters }) => ({
+  DeleteAcls: clusterAuthorization(Operation.ALTER, ({ filters }) => ({
     throttleTimeMs: 0,
     filterResults: filters.map(() => ({ ...clusterRefused, matchingAcls: [] })),
   })),
-  DescribeConfigs: describeConfigsGate,
-  AlterConfigs: alterConfigsGate,
-  AlterReplicaLogDirs: clusterGate(Operation.ALTER, ({ dirs }) => ({
+  DescribeConfigs: describeConfigsAuthorization,
+  AlterConfigs: alterConfigsAuthorization,
+  AlterReplicaLogDirs: clusterAuthorization(Operation.ALTER, ({ dirs }) => ({
     throttleTimeMs: 0,
     results: dirs.flatMap(({ topics }) =>
       topics.map(({ name, partitions }) => ({
@@ -108,22 +108,28 @@ export const gates: Gates = {
       })),
     ),
   })),
-  DescribeLogDirs: clusterGate(Operation.DESCRIBE, () => ({ ...refusal, results: [] })),
-  CreatePartitions: createPartitionsGate,
+  DescribeLogDirs: clusterAuthorization(Operation.DESCRIBE, () => ({ ...refusal, results: [] })),
+  CreatePartitions: createPartitionsAuthorization,
   // Authorization of delegation tokens also depends on how the caller authenticated, and on the owner of the token.
   CreateDelegationToken: 'inside',
   RenewDelegationToken: 'inside',
   ExpireDelegationToken: 'inside',
   DescribeDelegationToken: 'inside',
-  DeleteGroups: deleteGroupsGate,
-  IncrementalAlterConfigs: alterConfigsGate,
-  AlterPartitionReassignments: clusterGate(Operation.ALTER, ({ allowReplicationFactorChange }) => ({
+  DeleteGroups: deleteGroupsAuthorization,
+  IncrementalAlterConfigs: alterConfigsAuthorization,
+  AlterPartitionReassignments: clusterAuthorization(
+    Operation.ALTER,
+    ({ allowReplicationFactorChange }) => ({
+      ...refusal,
+      allowReplicationFactorChange,
+      responses: [],
+    }),
+  ),
+  ListPartitionReassignments: clusterAuthorization(Operation.DESCRIBE, () => ({
     ...refusal,
-    allowReplicationFactorChange,
-    responses: [],
+    topics: [],
   })),
-  ListPartitionReassignments: clusterGate(Operation.DESCRIBE, () => ({ ...refusal, topics: [] })),
-  ElectLeaders: clusterGate(Operation.ALTER, ({ topicPartitions }, { apiVersion }) => ({
+  ElectLeaders: clusterAuthorization(Operation.ALTER, ({ topicPartitions }, { apiVersion }) => ({
     throttleTimeMs: 0,
     errorCode,
     // v0 has no top-level error.
@@ -134,54 +140,58 @@ export const gates: Gates = {
       }),
     ),
   })),
-  UpdateFeatures: clusterGate(Operation.ALTER, () => ({ ...refusal, results: [] })),
-  UnregisterBroker: clusterGate(Operation.ALTER, () => refusal),
-  OffsetDelete: offsetDeleteGate,
-  DescribeClientQuotas: clusterGate(Operation.DESCRIBE_CONFIGS, () => ({
+  UpdateFeatures: clusterAuthorization(Operation.ALTER, () => ({ ...refusal, results: [] })),
+  UnregisterBroker: clusterAuthorization(Operation.ALTER, () => refusal),
+  OffsetDelete: offsetDeleteAuthorization,
+  DescribeClientQuotas: clusterAuthorization(Operation.DESCRIBE_CONFIGS, () => ({
     ...refusal,
     entries: null,
   })),
-  AlterClientQuotas: clusterGate(Operation.ALTER_CONFIGS, ({ entries }) => ({
+  AlterClientQuotas: clusterAuthorization(Operation.ALTER_CONFIGS, ({ entries }) => ({
     throttleTimeMs: 0,
     entries: entries.map(({ entity }) => ({ ...clusterRefused, entity })),
   })),
-  DescribeUserScramCredentials: clusterGate(Operation.DESCRIBE, () => ({
+  DescribeUserScramCredentials: clusterAuthorization(Operation.DESCRIBE, () => ({
     ...refusal,
     results: [],
   })),
-  AlterUserScramCredentials: clusterGate(Operation.ALTER, ({ deletions, upsertions }) => ({
+  AlterUserScramCredentials: clusterAuthorization(Operation.ALTER, ({ deletions, upsertions }) => ({
     throttleTimeMs: 0,
     results: [...new Set([...deletions, ...upsertions].map(({ name }) => name))].map((user) => ({
       user,
       ...clusterRefused,
     })),
   })),
-  DescribeCluster: describeClusterGate,
-  DescribeQuorum: clusterGate(Operation.DESCRIBE, () => ({ errorCode, topics: [], nodes: [] })),
-  AddRaftVoter: clusterGate(Operation.ALTER, () => refusal),
-  RemoveRaftVoter: clusterGate(Operation.ALTER, () => refusal),
-  ConsumerGroupHeartbeat: consumerGroupHeartbeatGate,
-  ConsumerGroupDescribe: consumerGroupDescribeGate,
-  DescribeProducers: describeProducersGate,
-  DescribeTransactions: describeTransactionsGate,
-  ListTransactions: listTransactionsGate,
+  DescribeCluster: describeClusterAuthorization,
+  DescribeQuorum: clusterAuthorization(Operation.DESCRIBE, () => ({
+    errorCode,
+    topics: [],
+    nodes: [],
+  })),
+  AddRaftVoter: clusterAuthorization(Operation.ALTER, () => refusal),
+  RemoveRaftVoter: clusterAuthorization(Operation.ALTER, () => refusal),
+  ConsumerGroupHeartbeat: consumerGroupHeartbeatAuthorization,
+  ConsumerGroupDescribe: consumerGroupDescribeAuthorization,
+  DescribeProducers: describeProducersAuthorization,
+  DescribeTransactions: describeTransactionsAuthorization,
+  ListTransactions: listTransactionsAuthorization,
   // Open as in Kafka: they reveal nothing about the cluster, and the metrics are the client's own.
   GetTelemetrySubscriptions: 'open',
   PushTelemetry: 'open',
-  ListConfigResources: clusterGate(Operation.DESCRIBE_CONFIGS, () => ({
+  ListConfigResources: clusterAuthorization(Operation.DESCRIBE_CONFIGS, () => ({
     throttleTimeMs: 0,
     errorCode,
     configResources: [],
   })),
-  DescribeTopicPartitions: describeTopicPartitionsGate,
-  ShareGroupHeartbeat: shareGroupHeartbeatGate,
-  ShareGroupDescribe: shareGroupDescribeGate,
+  DescribeTopicPartitions: describeTopicPartitionsAuthorization,
+  ShareGroupHeartbeat: shareGroupHeartbeatAuthorization,
+  ShareGroupDescribe: shareGroupDescribeAuthorization,
   ShareFetch: 'inside',
-  ShareAcknowledge: shareAcknowledgeGate,
-  StreamsGroupHeartbeat: streamsGroupHeartbeatGate,
-  StreamsGroupDescribe: streamsGroupDescribeGate,
-  DescribeShareGroupOffsets: describeShareGroupOffsetsGate,
-  AlterShareGroupOffsets: alterShareGroupOffsetsGate,
-  DeleteShareGroupOffsets: deleteShareGroupOffsetsGate,
-  OttlaControl: ottlaControlGate,
+  ShareAcknowledge: shareAcknowledgeAuthorization,
+  StreamsGroupHeartbeat: streamsGroupHeartbeatAuthorization,
+  StreamsGroupDescribe: streamsGroupDescribeAuthorization,
+  DescribeShareGroupOffsets: describeShareGroupOffsetsAuthorization,
+  AlterShareGroupOffsets: alterShareGroupOffsetsAuthorization,
+  DeleteShareGroupOffsets: deleteShareGroupOffsetsAuthorization,
+  OttlaControl: ottlaControlAuthorization,
 }

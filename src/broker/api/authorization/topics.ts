@@ -14,12 +14,12 @@ import {
   OPERATIONS_NOT_REQUESTED,
   TOPIC_OPERATIONS,
 } from '../authorized-operations.ts'
-import type { Call } from '../request-context.ts'
+import type { RequestContext } from '../request-context.ts'
 import {
+  type Authorization,
   allowedOperations,
   answered,
   divided,
-  type Gate,
   TOPIC,
   topicName,
   topicRefused,
@@ -33,26 +33,31 @@ const FIRST_DELETE_BY_ID = 6
 
 /**
  * Requires Describe on each topic; if all topics are requested, returns those that the caller may describe. Creating a
- * topic on demand also requires Create on the topic or on the cluster. The answer does not reveal whether a topic
+ * topic on demand also requires Create on the topic or on the cluster. The response does not reveal whether a topic
  * exists that the caller may not describe.
  */
-export const metadataGate: Gate<'Metadata'> = (access, call, request, handle) => {
+export const metadataAuthorization: Authorization<'Metadata'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
   const { topics } = request
-  const isAll = topics === null || (call.apiVersion === 0 && topics.length === 0)
-  const asked = divided(topics ?? [], (topic) => mayAskFor(access, call, request, topic))
-  const onlyAllowed = isAll ? request : { ...request, topics: asked.allowed }
-  return answered(handle(call, onlyAllowed), (response) => {
+  const isAll = topics === null || (context.apiVersion === 0 && topics.length === 0)
+  const requested = divided(topics ?? [], (topic) => mayAskFor(access, context, request, topic))
+  const onlyAllowed = isAll ? request : { ...request, topics: requested.allowed }
+  return answered(handle(context, onlyAllowed), (response) => {
     // In v0 an empty list requests all topics, so the handler's answer is dropped if every requested topic was refused.
     const visible = isAll
       ? response.topics.filter(({ name }) => access.may(Operation.DESCRIBE, TOPIC, name ?? ''))
-      : asked.allowed.length === 0
+      : requested.allowed.length === 0
         ? []
         : response.topics
     return {
       ...response,
       topics: [
         ...visible.map((topic) => withOperations(access, topic)),
-        ...refusedTopics(asked.refused),
+        ...refusedTopics(requested.refused),
       ],
       clusterAuthorizedOperations: clusterOperations(access, response.clusterAuthorizedOperations),
     }
@@ -61,15 +66,15 @@ export const metadataGate: Gate<'Metadata'> = (access, call, request, handle) =>
 
 function mayAskFor(
   access: Access,
-  call: Call,
+  context: RequestContext,
   request: MetadataRequest,
   { name, topicId }: MetadataRequestTopic,
 ): boolean {
   // As in the handler, the id takes precedence over a name next to it.
-  const topic = topicId === ZERO_UUID ? (name ?? undefined) : topicName(call, topicId)
+  const topic = topicId === ZERO_UUID ? (name ?? undefined) : topicName(context, topicId)
   if (topic === undefined) return true
   if (!access.may(Operation.DESCRIBE, TOPIC, topic)) return false
-  const { config, metadata } = call.rooms
+  const { config, metadata } = context.broker
   const wouldCreate =
     request.allowAutoTopicCreation &&
     config.get('auto.create.topics.enable') &&
@@ -102,9 +107,9 @@ function refusedTopics(topics: readonly MetadataRequestTopic[]): MetadataTopic[]
 }
 
 /** Requires the same as `metadataGate`. A page contains only topics that the caller may describe. */
-export const describeTopicPartitionsGate: Gate<'DescribeTopicPartitions'> = (
+export const describeTopicPartitionsAuthorization: Authorization<'DescribeTopicPartitions'> = (
   access,
-  call,
+  context,
   request,
   handle,
 ) => {
@@ -116,7 +121,7 @@ export const describeTopicPartitionsGate: Gate<'DescribeTopicPartitions'> = (
       return { ...topic, topicAuthorizedOperations: operations }
     })
   if (request.topics.length === 0) {
-    const names = [...call.rooms.metadata.current.topicsByName.keys()].filter(mayDescribe)
+    const names = [...context.broker.metadata.current.topicsByName.keys()].filter(mayDescribe)
     if (names.length === 0) return { throttleTimeMs: 0, topics: [], nextCursor: null }
     // The cursor may name a deleted topic, which the handler accepts only if all topics are requested.
     const start = request.cursor?.topicName ?? ''
@@ -124,7 +129,7 @@ export const describeTopicPartitionsGate: Gate<'DescribeTopicPartitions'> = (
     if (from.length === 0) return { throttleTimeMs: 0, topics: [], nextCursor: null }
     const cursor = from.includes(start) ? request.cursor : null
     const topics = from.map((name) => ({ name }))
-    return answered(handle(call, { ...request, topics, cursor }), (response) => ({
+    return answered(handle(context, { ...request, topics, cursor }), (response) => ({
       ...response,
       topics: withAllowedOperations(response),
     }))
@@ -138,7 +143,7 @@ export const describeTopicPartitionsGate: Gate<'DescribeTopicPartitions'> = (
   }))
   // An empty list would request all topics.
   if (allowed.length === 0) return { throttleTimeMs: 0, topics: refusals, nextCursor: null }
-  return answered(handle(call, { ...request, topics: allowed }), (response) => ({
+  return answered(handle(context, { ...request, topics: allowed }), (response) => ({
     ...response,
     topics: [...withAllowedOperations(response), ...refusals],
   }))
@@ -148,7 +153,12 @@ export const describeTopicPartitionsGate: Gate<'DescribeTopicPartitions'> = (
  * Requires Create on the topic or on the cluster. The configs of a new topic are only returned with DescribeConfigs on
  * it.
  */
-export const createTopicsGate: Gate<'CreateTopics'> = (access, call, request, handle) => {
+export const createTopicsAuthorization: Authorization<'CreateTopics'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
   const mayCreateAll = access.mayOnCluster(Operation.CREATE)
   const { allowed, refused } = divided(
     request.topics,
@@ -156,7 +166,7 @@ export const createTopicsGate: Gate<'CreateTopics'> = (access, call, request, ha
   )
   const hideConfigs = (topic: CreateTopicsResponseDraft['topics'][number]) => {
     const isHidden =
-      call.apiVersion >= FIRST_CREATE_WITH_CONFIGS &&
+      context.apiVersion >= FIRST_CREATE_WITH_CONFIGS &&
       topic.errorCode === ErrorCode.NONE &&
       !access.may(Operation.DESCRIBE_CONFIGS, TOPIC, topic.name)
     if (!isHidden) return topic
@@ -164,7 +174,7 @@ export const createTopicsGate: Gate<'CreateTopics'> = (access, call, request, ha
     const shown = { name, topicId, errorCode, errorMessage }
     return { ...shown, configs: [], topicConfigErrorCode: TOPIC_REFUSED }
   }
-  return answered(handle(call, { ...request, topics: allowed }), (response) => ({
+  return answered(handle(context, { ...request, topics: allowed }), (response) => ({
     ...response,
     topics: [
       ...response.topics.map(hideConfigs),
@@ -175,18 +185,23 @@ export const createTopicsGate: Gate<'CreateTopics'> = (access, call, request, ha
 
 /**
  * Requires Delete on the topic or on the cluster. With Describe, the caller learns that a topic does not exist;
- * otherwise the answer reveals nothing about the name.
+ * otherwise the response reveals nothing about the name.
  */
-export const deleteTopicsGate: Gate<'DeleteTopics'> = (access, call, request, handle) => {
-  if (access.mayOnCluster(Operation.DELETE)) return handle(call, request)
+export const deleteTopicsAuthorization: Authorization<'DeleteTopics'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
+  if (access.mayOnCluster(Operation.DELETE)) return handle(context, request)
   const mayDescribe = (name: string) => access.may(Operation.DESCRIBE, TOPIC, name)
-  const { topicsByName } = call.rooms.metadata.current
+  const { topicsByName } = context.broker.metadata.current
   const mayDelete = (name: string) =>
     access.may(Operation.DELETE, TOPIC, name) || (!topicsByName.has(name) && mayDescribe(name))
-  if (call.apiVersion < FIRST_DELETE_BY_ID) {
+  if (context.apiVersion < FIRST_DELETE_BY_ID) {
     const names = divided(request.topicNames, mayDelete)
-    const answer = handle(call, { ...request, topicNames: names.allowed })
-    return answered(answer, (response) => ({
+    const reply = handle(context, { ...request, topicNames: names.allowed })
+    return answered(reply, (response) => ({
       ...response,
       responses: [
         ...response.responses,
@@ -195,13 +210,13 @@ export const deleteTopicsGate: Gate<'DeleteTopics'> = (access, call, request, ha
     }))
   }
   const nameOf = ({ name, topicId }: { readonly name: string | null; readonly topicId: string }) =>
-    name ?? topicName(call, topicId)
+    name ?? topicName(context, topicId)
   const topics = divided(request.topics, (topic) => {
-    const named = [topic.name, topicName(call, topic.topicId)]
+    const named = [topic.name, topicName(context, topic.topicId)]
     return named.every((name) => name === null || name === undefined || mayDelete(name))
   })
-  const answer = handle(call, { ...request, topics: topics.allowed })
-  return answered(answer, (response) => ({
+  const reply = handle(context, { ...request, topics: topics.allowed })
+  return answered(reply, (response) => ({
     ...response,
     responses: [
       ...response.responses,
@@ -214,12 +229,17 @@ export const deleteTopicsGate: Gate<'DeleteTopics'> = (access, call, request, ha
   }))
 }
 
-export const createPartitionsGate: Gate<'CreatePartitions'> = (access, call, request, handle) => {
+export const createPartitionsAuthorization: Authorization<'CreatePartitions'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
   const { allowed, refused } = divided(request.topics, ({ name }) =>
     access.may(Operation.ALTER, TOPIC, name),
   )
-  const answer = handle(call, { ...request, topics: allowed })
-  return answered(answer, (response) => ({
+  const reply = handle(context, { ...request, topics: allowed })
+  return answered(reply, (response) => ({
     ...response,
     results: [
       ...response.results,
@@ -228,15 +248,20 @@ export const createPartitionsGate: Gate<'CreatePartitions'> = (access, call, req
   }))
 }
 
-export const describeClusterGate: Gate<'DescribeCluster'> = (access, call, request, handle) =>
-  answered(handle(call, request), (response) => ({
+export const describeClusterAuthorization: Authorization<'DescribeCluster'> = (
+  access,
+  context,
+  request,
+  handle,
+) =>
+  answered(handle(context, request), (response) => ({
     ...response,
     clusterAuthorizedOperations: clusterOperations(access, response.clusterAuthorizedOperations),
   }))
 
 /** Returns the allowed operations on the cluster; none without Describe on it. */
-function clusterOperations(access: Access, asked = OPERATIONS_NOT_REQUESTED): number {
-  if (asked === OPERATIONS_NOT_REQUESTED) return asked
+function clusterOperations(access: Access, requested = OPERATIONS_NOT_REQUESTED): number {
+  if (requested === OPERATIONS_NOT_REQUESTED) return requested
   if (!access.mayOnCluster(Operation.DESCRIBE)) return 0
   return allowedOperations(access, ResourceType.CLUSTER, CLUSTER_NAME, CLUSTER_OPERATIONS)
 }

@@ -3,10 +3,10 @@ import { Operation } from '../../../security/acls/acl.ts'
 import type { Access } from '../../../security/acls/authorizer.ts'
 import { undescribed } from '../handlers/describe-transactions.ts'
 import {
+  type Authorization,
   allowedTopics,
   answered,
   divided,
-  type Gate,
   GROUP,
   groupRefused,
   TOPIC,
@@ -24,25 +24,25 @@ type Topics = AddPartitionsToTxnRequest['v3AndBelowTopics']
  * Requires Write on the transactional id and on each topic. For v4+ Kafka requires ClusterAction; here clients
  * (@platformatic/kafka) may use it too, with the same permissions as for older versions.
  */
-export const addPartitionsToTxnGate: Gate<'AddPartitionsToTxn'> = (
+export const addPartitionsToTxnAuthorization: Authorization<'AddPartitionsToTxn'> = (
   access,
-  call,
+  context,
   request,
   handle,
 ) => {
-  if (call.apiVersion < FIRST_BATCHED_VERSION) {
+  if (context.apiVersion < FIRST_BATCHED_VERSION) {
     const { v3AndBelowTransactionalId: id, v3AndBelowTopics: topics } = request
     const codeOf = refusalOf(access, id, topics)
-    if (codeOf === undefined) return handle(call, request)
+    if (codeOf === undefined) return handle(context, request)
     return { throttleTimeMs: 0, resultsByTopicV3AndBelow: results(topics, codeOf) }
   }
-  if (access.mayOnCluster(Operation.CLUSTER_ACTION)) return handle(call, request)
+  if (access.mayOnCluster(Operation.CLUSTER_ACTION)) return handle(context, request)
   const { allowed, refused } = divided(
     request.transactions,
     ({ transactionalId, topics }) => refusalOf(access, transactionalId, topics) === undefined,
   )
-  const answer = handle(call, { ...request, transactions: allowed })
-  return answered(answer, (response) => ({
+  const reply = handle(context, { ...request, transactions: allowed })
+  return answered(reply, (response) => ({
     ...response,
     resultsByTransaction: [
       ...(response.resultsByTransaction ?? []),
@@ -81,7 +81,12 @@ function results(topics: Topics, codeOf: (topic: string) => ErrorCode) {
   }))
 }
 
-export const addOffsetsToTxnGate: Gate<'AddOffsetsToTxn'> = (access, call, request, handle) => {
+export const addOffsetsToTxnAuthorization: Authorization<'AddOffsetsToTxn'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
   const { transactionalId, groupId } = request
   if (!access.may(Operation.WRITE, TRANSACTIONAL_ID, transactionalId)) {
     return { throttleTimeMs: 0, errorCode: transactionRefused.errorCode }
@@ -89,26 +94,31 @@ export const addOffsetsToTxnGate: Gate<'AddOffsetsToTxn'> = (access, call, reque
   if (!access.may(Operation.READ, GROUP, groupId)) {
     return { throttleTimeMs: 0, errorCode: groupRefused.errorCode }
   }
-  return handle(call, request)
+  return handle(context, request)
 }
 
-export const endTxnGate: Gate<'EndTxn'> = (access, call, request, handle) =>
+export const endTxnAuthorization: Authorization<'EndTxn'> = (access, context, request, handle) =>
   access.may(Operation.WRITE, TRANSACTIONAL_ID, request.transactionalId)
-    ? handle(call, request)
+    ? handle(context, request)
     : { throttleTimeMs: 0, errorCode: transactionRefused.errorCode }
 
-export const txnOffsetCommitGate: Gate<'TxnOffsetCommit'> = (access, call, request, handle) => {
+export const txnOffsetCommitAuthorization: Authorization<'TxnOffsetCommit'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
   if (!access.may(Operation.WRITE, TRANSACTIONAL_ID, request.transactionalId)) {
     return { throttleTimeMs: 0, topics: refusedOffsets(request, transactionRefused.errorCode) }
   }
   if (!access.may(Operation.READ, GROUP, request.groupId)) {
     return { throttleTimeMs: 0, topics: refusedOffsets(request, groupRefused.errorCode) }
   }
-  const mayRead = allowedTopics(access, call, Operation.READ, FIRST_COMMIT_BY_ID)
+  const mayRead = allowedTopics(access, context, Operation.READ, FIRST_COMMIT_BY_ID)
   const { allowed, refused } = divided(request.topics, mayRead)
-  if (refused.length === 0) return handle(call, request)
-  const answer = handle(call, { ...request, topics: allowed })
-  return answered(answer, (response) => ({
+  if (refused.length === 0) return handle(context, request)
+  const reply = handle(context, { ...request, topics: allowed })
+  return answered(reply, (response) => ({
     ...response,
     topics: [...response.topics, ...refusedOffsets({ topics: refused }, topicRefused.errorCode)],
   }))
@@ -126,10 +136,15 @@ function refusedOffsets(
 }
 
 /** Requires Alter or ClusterAction on the cluster. */
-export const writeTxnMarkersGate: Gate<'WriteTxnMarkers'> = (access, call, request, handle) => {
+export const writeTxnMarkersAuthorization: Authorization<'WriteTxnMarkers'> = (
+  access,
+  context,
+  request,
+  handle,
+) => {
   const isAllowed =
     access.mayOnCluster(Operation.ALTER) || access.mayOnCluster(Operation.CLUSTER_ACTION)
-  if (isAllowed) return handle(call, request)
+  if (isAllowed) return handle(context, request)
   return {
     markers: request.markers.map(({ producerId, topics }) => ({
       producerId,
@@ -145,17 +160,17 @@ export const writeTxnMarkersGate: Gate<'WriteTxnMarkers'> = (access, call, reque
 }
 
 /** Requires Describe on the transactional id. Topics that the caller may not describe are left out. */
-export const describeTransactionsGate: Gate<'DescribeTransactions'> = (
+export const describeTransactionsAuthorization: Authorization<'DescribeTransactions'> = (
   access,
-  call,
+  context,
   request,
   handle,
 ) => {
   const { allowed, refused } = divided(request.transactionalIds, (id) =>
     access.may(Operation.DESCRIBE, TRANSACTIONAL_ID, id),
   )
-  const answer = handle(call, { ...request, transactionalIds: allowed })
-  return answered(answer, (response) => ({
+  const reply = handle(context, { ...request, transactionalIds: allowed })
+  return answered(reply, (response) => ({
     ...response,
     transactionStates: [
       ...response.transactionStates.map((state) => ({
@@ -167,8 +182,13 @@ export const describeTransactionsGate: Gate<'DescribeTransactions'> = (
   }))
 }
 
-export const listTransactionsGate: Gate<'ListTransactions'> = (access, call, request, handle) =>
-  answered(handle(call, request), (response) => ({
+export const listTransactionsAuthorization: Authorization<'ListTransactions'> = (
+  access,
+  context,
+  request,
+  handle,
+) =>
+  answered(handle(context, request), (response) => ({
     ...response,
     transactionStates: response.transactionStates.filter(({ transactionalId }) =>
       access.may(Operation.DESCRIBE, TRANSACTIONAL_ID, transactionalId),

@@ -8,8 +8,8 @@ const FIRST_VERSION_WITH_PRODUCER_FENCED = 2
 // AddOffsetsToTxn v0–4
 // Adds the group's partition of __consumer_offsets to a transaction.
 // v2: PRODUCER_FENCED. v3: flexible (KIP-482). v4: TRANSACTION_ABORTABLE (KIP-890).
-export const addOffsetsToTxn: Handler<'AddOffsetsToTxn'> = async (call, request) => {
-  const { groups, transactions } = call.rooms
+export const addOffsetsToTxn: Handler<'AddOffsetsToTxn'> = async (context, request) => {
+  const { groups, transactions } = context.broker
   const { transactionalId, producerId, producerEpoch, groupId } = request
   try {
     // Creates __consumer_offsets if necessary: the client may not have looked up the group's coordinator yet.
@@ -26,7 +26,7 @@ export const addOffsetsToTxn: Handler<'AddOffsetsToTxn'> = async (call, request)
   } catch (error) {
     const errorCode = transactionErrorCode(
       error,
-      call.apiVersion,
+      context.apiVersion,
       FIRST_VERSION_WITH_PRODUCER_FENCED,
     )
     return { throttleTimeMs: 0, errorCode }

@@ -3,7 +3,7 @@ import { gathered } from '../../../base/gathered.ts'
 import { isInternalTopic } from '../../../config/internal-topics.ts'
 import type { ClusterImage } from '../../metadata/image.ts'
 import { eachElement } from '../each-partition.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 import { transactionErrorCode } from '../responses.ts'
 
 const FIRST_BATCHED_VERSION = 4
@@ -29,10 +29,10 @@ type CodeOf = (topic: string, partition: number) => ErrorCode
 // because @platformatic/kafka (2.9) sends it.
 // v2: PRODUCER_FENCED. v3: flexible (KIP-482). v4: several transactions; verifyOnly only checks that the partitions
 // belong to the transaction (KIP-890). v5: TRANSACTION_ABORTABLE.
-export const addPartitionsToTxn: Handler<'AddPartitionsToTxn'> = async (call, request) => {
-  if (call.apiVersion < FIRST_BATCHED_VERSION) {
+export const addPartitionsToTxn: Handler<'AddPartitionsToTxn'> = async (context, request) => {
+  if (context.apiVersion < FIRST_BATCHED_VERSION) {
     const topics = request.v3AndBelowTopics
-    const codeOf = await add(call, {
+    const codeOf = await add(context, {
       transactionalId: request.v3AndBelowTransactionalId,
       producerId: request.v3AndBelowProducerId,
       producerEpoch: request.v3AndBelowProducerEpoch,
@@ -42,11 +42,11 @@ export const addPartitionsToTxn: Handler<'AddPartitionsToTxn'> = async (call, re
     return { throttleTimeMs: 0, resultsByTopicV3AndBelow: results(topics, codeOf) }
   }
   const resultsByTransaction = await eachElement(
-    call,
+    context,
     request.transactions,
     async (transaction) => ({
       transactionalId: transaction.transactionalId,
-      topicResults: results(transaction.topics, await add(call, transaction)),
+      topicResults: results(transaction.topics, await add(context, transaction)),
     }),
     ({ transactionalId, topics }, errorCode) => ({
       transactionalId,
@@ -56,8 +56,8 @@ export const addPartitionsToTxn: Handler<'AddPartitionsToTxn'> = async (call, re
   return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, resultsByTransaction }
 }
 
-async function add(call: Call, transaction: Transaction): Promise<CodeOf> {
-  const { topicsByName } = call.rooms.metadata.current
+async function add(context: RequestContext, transaction: Transaction): Promise<CodeOf> {
+  const { topicsByName } = context.broker.metadata.current
   const isRefused = transaction.topics.some(({ name, partitions }) =>
     partitions.some((partition) => refusal(topicsByName, name, partition) !== undefined),
   )
@@ -66,26 +66,26 @@ async function add(call: Call, transaction: Transaction): Promise<CodeOf> {
       refusal(topicsByName, topic, partition) ?? ErrorCode.OPERATION_NOT_ATTEMPTED
   }
   try {
-    if (transaction.verifyOnly) return await verify(call, transaction)
-    await call.rooms.transactions.add({
+    if (transaction.verifyOnly) return await verify(context, transaction)
+    await context.broker.transactions.add({
       transactionalId: transaction.transactionalId,
       producerId: transaction.producerId,
       producerEpoch: transaction.producerEpoch,
       partitions: gathered(transaction.topics.map(({ name, partitions }) => [name, partitions])),
-      clientVersion: call.apiVersion >= FIRST_BATCHED_VERSION ? 2 : 0,
+      clientVersion: context.apiVersion >= FIRST_BATCHED_VERSION ? 2 : 0,
     })
     return () => ErrorCode.NONE
   } catch (error) {
-    const code = transactionErrorCode(error, call.apiVersion, FIRST_VERSION_WITH_PRODUCER_FENCED)
+    const code = transactionErrorCode(error, context.apiVersion, FIRST_VERSION_WITH_PRODUCER_FENCED)
     return () => code
   }
 }
 
-async function verify(call: Call, transaction: Transaction): Promise<CodeOf> {
+async function verify(context: RequestContext, transaction: Transaction): Promise<CodeOf> {
   const partitions = transaction.topics.flatMap(({ name, partitions: indexes }) =>
     indexes.map((partition) => ({ topic: name, partition })),
   )
-  const codes = await call.rooms.transactions.verify(transaction, partitions)
+  const codes = await context.broker.transactions.verify(transaction, partitions)
   const byPartition = new Map(
     partitions.map(({ topic, partition }, index) => [`${topic}/${partition}`, codes[index]!]),
   )

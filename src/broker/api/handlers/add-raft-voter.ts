@@ -1,32 +1,32 @@
 import { type AddRaftVoterRequest, ErrorCode, KafkaError } from '#protocol'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 import { outcomeOf } from '../responses.ts'
 
 // AddRaftVoter v0–1
 // Makes a controller that already follows the metadata log a voter (KIP-853), one at a time.
-// v1: lets the client skip waiting for the commit. The answer waits for it anyway.
-export const addRaftVoter: Handler<'AddRaftVoter'> = async (call, request) => ({
+// v1: lets the client skip waiting for the commit. The response waits for it anyway.
+export const addRaftVoter: Handler<'AddRaftVoter'> = async (context, request) => ({
   throttleTimeMs: 0,
-  ...(await outcomeOf(add(call, request))),
+  ...(await outcomeOf(add(context, request))),
 })
 
 async function add(
-  call: Call,
+  context: RequestContext,
   { clusterId, timeoutMs, voterId, voterDirectoryId, listeners }: AddRaftVoterRequest,
 ): Promise<void> {
-  requireCluster(call, clusterId)
-  const names = call.rooms.config.get('controller.listener.names')
+  requireCluster(context, clusterId)
+  const names = context.broker.config.get('controller.listener.names')
   const endpoint = listeners.find(({ name }) => names.includes(name)) ?? listeners[0]
   if (endpoint === undefined) {
     throw new KafkaError(ErrorCode.INVALID_REQUEST, 'a voter needs a listener')
   }
   const voter = { id: voterId, directoryId: voterDirectoryId, endpoint }
-  await call.rooms.quorum.addVoter(voter, timeoutMs)
+  await context.broker.quorum.addVoter(voter, timeoutMs)
 }
 
 /** Throws INCONSISTENT_CLUSTER_ID unless the id is null or that of this cluster. */
-export function requireCluster({ rooms }: Call, clusterId: string | null): void {
-  const own = rooms.metadata.current.clusterId
+export function requireCluster({ broker }: RequestContext, clusterId: string | null): void {
+  const own = broker.metadata.current.clusterId
   if (clusterId === null || clusterId === own) return
   throw new KafkaError(ErrorCode.INCONSISTENT_CLUSTER_ID, `this is the cluster ${own}`)
 }

@@ -1,6 +1,6 @@
 import type { Outcome } from '../../controller/decision.ts'
 import { quotaKey } from '../../metadata/image.ts'
-import { areTooMany, inPieces } from '../in-chunks.ts'
+import { areTooMany, inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
 
@@ -8,8 +8,8 @@ import { errorFields } from '../responses.ts'
 // Sets and removes quotas of users, client ids and IP addresses (KIP-546). Each entry is applied completely or not at
 // all.
 // v1: flexible.
-export const alterClientQuotas: Handler<'AlterClientQuotas'> = async (call, request) => {
-  const { clock, controller } = call.rooms
+export const alterClientQuotas: Handler<'AlterClientQuotas'> = async (context, request) => {
+  const { clock, controller } = context.broker
   const { entries, validateOnly } = request
   const alterations = entries.map(({ entity: parts, ops }) => {
     const entity = parts.map(({ entityType, entityName }) => ({
@@ -19,7 +19,7 @@ export const alterClientQuotas: Handler<'AlterClientQuotas'> = async (call, requ
     const changes = ops.map(({ key, value, remove }) => ({ key, value: remove ? null : value }))
     return { key: quotaKey(entity), size: ops.length, entity, changes }
   })
-  const outcomes = await inPieces(
+  const outcomes = await inChunks(
     { clock, controller, whole: validateOnly || areTooMany(alterations) },
     alterations,
     (piece) => controller.alterClientQuotas(piece, validateOnly),

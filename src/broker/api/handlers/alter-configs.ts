@@ -14,7 +14,7 @@ export const replacement: AlterRules<AlterConfigsRequest['resources'][number]['c
 // Replaces all overrides of a resource; configs that are not listed return to their defaults. AKHQ and kafkajs still
 // use it.
 // v2: flexible.
-export const alterConfigs: Handler<'AlterConfigs'> = async (call, request) => ({
+export const alterConfigs: Handler<'AlterConfigs'> = async (context, request) => ({
   throttleTimeMs: 0,
-  responses: await alterEach(call, request, replacement),
+  responses: await alterEach(context, request, replacement),
 })

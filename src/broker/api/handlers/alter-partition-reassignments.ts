@@ -1,17 +1,17 @@
 import { ErrorCode, type KafkaError } from '#protocol'
-import { inPieces } from '../in-chunks.ts'
+import { inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
 
 // AlterPartitionReassignments v0–1
-// Moves partitions to other brokers, or cancels a move (KIP-455). The answer means that the move has been committed,
+// Moves partitions to other brokers, or cancels a move (KIP-455). The response means that the move has been committed,
 // not that it is complete.
 // v1: allowReplicationFactorChange (KIP-860); v0 always allows it.
 export const alterPartitionReassignments: Handler<'AlterPartitionReassignments'> = async (
-  call,
+  context,
   request,
 ) => {
-  const { clock, controller } = call.rooms
+  const { clock, controller } = context.broker
   const { allowReplicationFactorChange } = request
   const reassignments = request.topics.flatMap(({ name, partitions }) =>
     partitions.map(({ partitionIndex, replicas }) => {
@@ -20,7 +20,7 @@ export const alterPartitionReassignments: Handler<'AlterPartitionReassignments'>
     }),
   )
   let refusal: KafkaError | undefined
-  const outcomes = await inPieces(
+  const outcomes = await inChunks(
     { clock, controller },
     reassignments,
     (piece) => controller.alterReassignments(piece, { allowReplicationFactorChange }),

@@ -5,11 +5,11 @@ import type { Handler } from '../request-context.ts'
 type MovedTopic = AlterReplicaLogDirsResponseDraft['results'][number]
 
 // AlterReplicaLogDirs v1–2
-// Moves replicas of this broker to other log directories while they are in use (KIP-113). The answer means that the
+// Moves replicas of this broker to other log directories while they are in use (KIP-113). The response means that the
 // move has begun; DescribeLogDirs shows its progress. REPLICA_NOT_AVAILABLE means that the replica does not exist yet;
 // it will be created in that directory when it is assigned to this broker.
 // v2: flexible (KIP-482).
-export const alterReplicaLogDirs: Handler<'AlterReplicaLogDirs'> = async (call, { dirs }) => {
+export const alterReplicaLogDirs: Handler<'AlterReplicaLogDirs'> = async (context, { dirs }) => {
   const results: MovedTopic[] = []
   for (const { path, topics } of dirs) {
     for (const { name, partitions } of topics) {
@@ -18,7 +18,7 @@ export const alterReplicaLogDirs: Handler<'AlterReplicaLogDirs'> = async (call, 
         const errorCode =
           name === CLUSTER_METADATA_TOPIC
             ? ErrorCode.INVALID_TOPIC_EXCEPTION
-            : await call.rooms.replicas.moveReplica(name, partitionIndex, path)
+            : await context.broker.replicas.moveReplica(name, partitionIndex, path)
         moved.push({ partitionIndex, errorCode })
       }
       results.push({ topicName: name, partitions: moved })

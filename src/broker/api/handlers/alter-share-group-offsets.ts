@@ -13,10 +13,10 @@ import { errorFields } from '../responses.ts'
 // Sets the offsets at which a share group starts reading (KIP-932). Only for groups without members; creates a group that
 // does not exist.
 export const alterShareGroupOffsets: Handler<'AlterShareGroupOffsets'> = async (
-  call,
+  context,
   { groupId, topics },
 ): Promise<AlterShareGroupOffsetsResponseDraft> => {
-  const { groups, metadata } = call.rooms
+  const { groups, metadata } = context.broker
   const { topicsByName } = metadata.current
   const starts = topics.flatMap(({ topicName, partitions }) =>
     partitions.flatMap(({ partitionIndex: partition, startOffset }): ShareStart[] => {
@@ -30,7 +30,7 @@ export const alterShareGroupOffsets: Handler<'AlterShareGroupOffsets'> = async (
     if (starts.some(({ startOffset }) => !Number.isSafeInteger(startOffset) || startOffset < 0)) {
       throw new KafkaError(ErrorCode.INVALID_REQUEST, 'An offset cannot be negative.')
     }
-    const failures = await groups.shares.move(groupId, starts, clientHostOf(call.caller))
+    const failures = await groups.shares.move(groupId, starts, clientHostOf(context.caller))
     const indexes = new Map(starts.map((start, index) => [keyOf(start), index]))
     const failureOf = (topicName: string, partition: number) => {
       const index = indexes.get(keyOf({ topicName, partition }))

@@ -1,6 +1,6 @@
 import type { ScramDeletion, ScramUpsertion } from '../../controller/alter-scram-credentials.ts'
 import type { Outcome } from '../../controller/decision.ts'
-import { inPieces } from '../in-chunks.ts'
+import { inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
 
@@ -16,17 +16,17 @@ interface UserChange {
 // Creates, replaces and deletes SCRAM credentials (KIP-554). The changes to one user are applied together or not at
 // all.
 export const alterUserScramCredentials: Handler<'AlterUserScramCredentials'> = async (
-  { rooms },
+  { broker },
   { deletions, upsertions },
 ) => {
-  const { clock, controller } = rooms
+  const { clock, controller } = broker
   const users = new Map<string, UserChange>()
   for (const { name } of [...deletions, ...upsertions]) {
     users.set(name, { key: name, size: 1, deletions: [], upsertions: [] })
   }
   for (const deletion of deletions) users.get(deletion.name)?.deletions.push(deletion)
   for (const upsertion of upsertions) users.get(upsertion.name)?.upsertions.push(upsertion)
-  const outcomes = await inPieces(
+  const outcomes = await inChunks(
     { clock, controller },
     [...users.values()],
     (piece) =>

@@ -8,48 +8,48 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { supportedFeatures } from '../../controller/features.ts'
 import { type ApiTable, enabledApis, servedFrom } from '../api-row.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 
 // ApiVersions v0–5
-// Lists the supported APIs and features (KIP-35). The answer is the same for all clients, before and after
+// Lists the supported APIs and features (KIP-35). The response is the same for all clients, before and after
 // authentication, but not in place of a SASL token: kafka_ex 1.1 overlooks that its OAUTHBEARER token is refused, and learns it
-// from this answer.
+// from this response.
 // v3: flexible body, but never a flexible response header; name and version of the client (KIP-511); features
 // (KIP-584). Java clients 3.x fail on a supported feature with minimum 0, so those features are left out below v4.
 // v5: the cluster and node that the client expects. Any other node returns REBOOTSTRAP_REQUIRED (KIP-1242).
 export function apiVersionsHandler(table: () => ApiTable): Handler<'ApiVersions'> {
   /** Cached per config, since several brokers may run in one process. */
   const kept = new WeakMap<BrokerConfig, ApiVersionsResponseDraft['apiKeys']>()
-  return (call, request) => {
-    if (call.caller.sasl?.expectsToken === true) {
-      call.caller.closeBehindAnswer('ApiVersions in place of a SASL token')
+  return (context, request) => {
+    if (context.caller.sasl?.expectsToken === true) {
+      context.caller.closeBehindResponse('ApiVersions in place of a SASL token')
       return { errorCode: ErrorCode.ILLEGAL_SASL_STATE, apiKeys: [] }
     }
     if (
-      call.apiVersion >= 3 &&
+      context.apiVersion >= 3 &&
       !isSane(request.clientSoftwareName, request.clientSoftwareVersion)
     ) {
       return { errorCode: ErrorCode.INVALID_REQUEST, apiKeys: [] }
     }
-    if (call.apiVersion >= 5) {
-      const errorCode = refusalOfTarget(call, request)
+    if (context.apiVersion >= 5) {
+      const errorCode = refusalOfTarget(context, request)
       if (errorCode !== ErrorCode.NONE) return { errorCode, apiKeys: [] }
     }
-    call.caller.apiVersionsVersion = call.apiVersion
-    const { config } = call.rooms
+    context.caller.apiVersionsVersion = context.apiVersion
+    const { config } = context.broker
     if (config.get('ottla.client.telemetry.enable')) {
       const { clientSoftwareName: name, clientSoftwareVersion: version } = request
-      call.caller.software = { name, version }
+      context.caller.software = { name, version }
     }
     const apiKeys = getOrMake(kept, config, () =>
       advertised(enabledApis(table(), config), config.get('ottla.old.clients.enable')),
     )
-    const { levels, epoch } = call.rooms.controller.finalizedFeatures()
+    const { levels, epoch } = context.broker.controller.finalizedFeatures()
     return {
       errorCode: ErrorCode.NONE,
       apiKeys,
       throttleTimeMs: 0,
-      supportedFeatures: features(call.apiVersion),
+      supportedFeatures: features(context.apiVersion),
       finalizedFeaturesEpoch: epoch,
       finalizedFeatures: [...levels].map(([name, level]) => ({
         name,
@@ -61,11 +61,14 @@ export function apiVersionsHandler(table: () => ApiTable): Handler<'ApiVersions'
 }
 
 /** Checks that the client has reached the node it expects: the address may have passed to another node or cluster since. */
-function refusalOfTarget({ rooms }: Call, { clusterId, nodeId }: ApiVersionsRequest): ErrorCode {
+function refusalOfTarget(
+  { broker }: RequestContext,
+  { clusterId, nodeId }: ApiVersionsRequest,
+): ErrorCode {
   // With a bootstrap server, the client does not know the cluster and node yet, and names neither.
   if (clusterId === null && nodeId === -1) return ErrorCode.NONE
   if (clusterId === null || nodeId < 0) return ErrorCode.INVALID_REQUEST
-  const isWanted = clusterId === rooms.metadata.current.clusterId && nodeId === rooms.brokerId
+  const isWanted = clusterId === broker.metadata.current.clusterId && nodeId === broker.brokerId
   return isWanted ? ErrorCode.NONE : ErrorCode.REBOOTSTRAP_REQUIRED
 }
 

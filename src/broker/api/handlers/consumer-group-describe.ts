@@ -9,15 +9,15 @@ const CONSUMER_MEMBER = 1
 // Returns epochs, members and assignments of consumer groups (KIP-848). A classic group yields GROUP_ID_NOT_FOUND, and
 // tools fall back to DescribeGroups.
 // v1: type of each member.
-export const consumerGroupDescribe: Handler<'ConsumerGroupDescribe'> = (call, request) =>
-  describeEachGroup(call, request, 'consumer', async (groupId) => {
-    const group = await call.rooms.groups.describeConsumer(groupId)
+export const consumerGroupDescribe: Handler<'ConsumerGroupDescribe'> = (context, request) =>
+  describeEachGroup(context, request, 'consumer', async (groupId) => {
+    const group = await context.broker.groups.describeConsumer(groupId)
     if (group === undefined) return undefined
     return {
       assignorName: group.assignorName,
       members: group.members.map(({ assigned, target, isClassic, ...member }) => ({
-        assignment: namedPartitions(call, assigned),
-        targetAssignment: namedPartitions(call, target),
+        assignment: namedPartitions(context, assigned),
+        targetAssignment: namedPartitions(context, target),
         memberType: isClassic ? CLASSIC_MEMBER : CONSUMER_MEMBER,
         ...member,
       })),

@@ -10,20 +10,20 @@ import { errorFields } from '../responses.ts'
 
 // ConsumerGroupHeartbeat v0–1
 // Joins or leaves a consumer group, keeps the member's session alive, and reports its subscription and the partitions
-// it owns. The answer has the member epoch and, if it has changed, the assignment (KIP-848).
+// it owns. The response has the member epoch and, if it has changed, the assignment (KIP-848).
 // v1: subscription by regular expression; the client generates the member id (KIP-1082).
 export const consumerGroupHeartbeat: Handler<'ConsumerGroupHeartbeat'> = async (
-  call,
+  context,
   request,
 ): Promise<ConsumerGroupHeartbeatResponseDraft> => {
-  const { apiVersion, clientId, caller, rooms } = call
+  const { apiVersion, clientId, caller, broker } = context
   const { topicPartitions } = request
   const needsId = apiVersion === 0 && request.memberEpoch === 0 && request.memberId === ''
   try {
-    requireFeature(rooms, 'group.version')
-    const answer = await rooms.groups.consumerHeartbeat({
+    requireFeature(broker, 'group.version')
+    const response = await broker.groups.consumerHeartbeat({
       groupId: request.groupId,
-      memberId: needsId ? rooms.groups.newMemberId() : request.memberId,
+      memberId: needsId ? broker.groups.newMemberId() : request.memberId,
       memberEpoch: request.memberEpoch,
       instanceId: request.instanceId,
       rackId: request.rackId,
@@ -34,12 +34,12 @@ export const consumerGroupHeartbeat: Handler<'ConsumerGroupHeartbeat'> = async (
       subscribedTopicRegex: request.subscribedTopicRegex,
       serverAssignor: request.serverAssignor,
       owned: topicPartitions === null ? undefined : assignmentOf(topicPartitions),
-      maySee: topicFilter(call),
+      maySee: topicFilter(context),
     })
-    const { memberId, memberEpoch, heartbeatIntervalMs, assignment } = answer
+    const { memberId, memberEpoch, heartbeatIntervalMs, assignment } = response
     if (request.memberEpoch === 0 && request.instanceId === null) {
-      leaveOnDisconnect(call, request.groupId, memberId)
-    } else if (request.memberEpoch === LEAVES) hasLeft(call, memberId)
+      leaveOnDisconnect(context, request.groupId, memberId)
+    } else if (request.memberEpoch === LEAVES) hasLeft(context, memberId)
     return {
       throttleTimeMs: 0,
       errorCode: ErrorCode.NONE,

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
 import type { Outcome } from '../../controller/decision.ts'
-import { inPieces } from '../in-chunks.ts'
+import { inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields, NO_AUTHORIZER } from '../responses.ts'
 
@@ -8,8 +8,8 @@ import { errorFields, NO_AUTHORIZER } from '../responses.ts'
 // Adds ACLs, independently of each other. Adding an existing one succeeds. Without an authorizer, each entry fails with
 // SECURITY_DISABLED.
 // v1: pattern types (KIP-290). v2: flexible. v3: resource type user.
-export const createAcls: Handler<'CreateAcls'> = async ({ rooms }, { creations }) => {
-  const { authorizer, clock, controller } = rooms
+export const createAcls: Handler<'CreateAcls'> = async ({ broker }, { creations }) => {
+  const { authorizer, clock, controller } = broker
   if (authorizer === undefined) {
     const refusal = { errorCode: ErrorCode.SECURITY_DISABLED, errorMessage: NO_AUTHORIZER }
     return { throttleTimeMs: 0, results: creations.map(() => refusal) }
@@ -20,7 +20,7 @@ export const createAcls: Handler<'CreateAcls'> = async ({ rooms }, { creations }
     size: 1,
     acl: { ...acl, patternType },
   }))
-  const outcomes = await inPieces(
+  const outcomes = await inChunks(
     { clock, controller },
     changes,
     (piece) => controller.createAcls(piece.map(({ acl }) => acl)),

@@ -4,14 +4,14 @@ import { tokenHmac } from '../../../security/delegation-tokens.ts'
 import { printPrincipal } from '../../../security/principal.ts'
 import { accessOf } from '../authorization/authorization.ts'
 import { principalFields, refuseTokenRequest } from '../delegation-tokens.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 import { orKafkaError } from '../responses.ts'
 
 // CreateDelegationToken v1–3
 // Creates a token with which a client can authenticate as the token's owner until it expires (KIP-48), using SCRAM.
 // v2: flexible. v3: for another owner (KIP-373).
-export const createDelegationToken: Handler<'CreateDelegationToken'> = async (call, request) => {
-  const requester = printPrincipal(call.caller.principal)
+export const createDelegationToken: Handler<'CreateDelegationToken'> = async (context, request) => {
+  const requester = printPrincipal(context.caller.principal)
   const { ownerPrincipalType, ownerPrincipalName } = request
   const owner = ownerPrincipalName ? `${ownerPrincipalType}:${ownerPrincipalName}` : requester
   const refuse = (errorCode: number): CreateDelegationTokenResponseDraft => {
@@ -19,7 +19,7 @@ export const createDelegationToken: Handler<'CreateDelegationToken'> = async (ca
     const nothing = { tokenId: '', hmac: Buffer.alloc(0), throttleTimeMs: 0, ...noTimes }
     return { errorCode, ...nothing, ...whose(owner, requester) }
   }
-  const refusal = refuseTokenRequest(call)
+  const refusal = refuseTokenRequest(context)
   if (refusal !== ErrorCode.NONE) return refuse(refusal)
   const renewers = request.renewers.map(
     ({ principalType, principalName }) => `${principalType}:${principalName}`,
@@ -27,11 +27,11 @@ export const createDelegationToken: Handler<'CreateDelegationToken'> = async (ca
   if ([owner, ...renewers].some((principal) => !principal.startsWith('User:'))) {
     return refuse(ErrorCode.INVALID_PRINCIPAL_TYPE)
   }
-  if (owner !== requester && !mayActFor(call, owner)) {
+  if (owner !== requester && !mayActFor(context, owner)) {
     return refuse(ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED)
   }
   const token = await orKafkaError(
-    call.rooms.controller.createDelegationToken({
+    context.broker.controller.createDelegationToken({
       ...{ owner, requester, renewers },
       lifetimeMs: request.maxLifetimeMs,
     }),
@@ -44,7 +44,7 @@ export const createDelegationToken: Handler<'CreateDelegationToken'> = async (ca
     expiryTimestampMs: token.expirationTimestamp,
     maxTimestampMs: token.maxTimestamp,
     tokenId: token.tokenId,
-    hmac: tokenHmac(call.rooms.config.get('delegation.token.secret.key') ?? '', token.tokenId),
+    hmac: tokenHmac(context.broker.config.get('delegation.token.secret.key') ?? '', token.tokenId),
     throttleTimeMs: 0,
   }
 }
@@ -58,6 +58,6 @@ function whose(owner: string, requester: string) {
   }
 }
 
-function mayActFor(call: Call, owner: string): boolean {
-  return accessOf(call)?.may(Operation.CREATE_TOKENS, ResourceType.USER, owner) ?? true
+function mayActFor(context: RequestContext, owner: string): boolean {
+  return accessOf(context)?.may(Operation.CREATE_TOKENS, ResourceType.USER, owner) ?? true
 }

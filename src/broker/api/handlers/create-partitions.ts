@@ -1,17 +1,17 @@
 import type { Outcome } from '../../controller/decision.ts'
 import { chargePartitions } from '../charge-partitions.ts'
-import { areTooMany, inPieces } from '../in-chunks.ts'
+import { areTooMany, inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
 
 const FIRST_VERSION_REFUSED_BY_QUOTA = 3
 
 // CreatePartitions v0–3
-// Adds partitions to topics (KIP-195); `count` is the new total. The answer is sent once the new partitions are open on
+// Adds partitions to topics (KIP-195); `count` is the new total. The response is sent once the new partitions are open on
 // this node.
 // v2: flexible. v3: may return THROTTLING_QUOTA_EXCEEDED.
-export const createPartitions: Handler<'CreatePartitions'> = async (call, request) => {
-  const { clock, controller, metadata } = call.rooms
+export const createPartitions: Handler<'CreatePartitions'> = async (context, request) => {
+  const { clock, controller, metadata } = context.broker
   const { topicsByName } = metadata.current
   const topics = request.topics.map(({ name, count, assignments }) => ({
     key: name,
@@ -21,9 +21,9 @@ export const createPartitions: Handler<'CreatePartitions'> = async (call, reques
     size: count - (topicsByName.get(name)?.partitions.length ?? 0),
   }))
   const { validateOnly } = request
-  const timeoutMs = call.isForwarded ? undefined : request.timeoutMs
-  const charge = chargePartitions(call, FIRST_VERSION_REFUSED_BY_QUOTA)
-  const outcomes = await inPieces(
+  const timeoutMs = context.isForwarded ? undefined : request.timeoutMs
+  const charge = chargePartitions(context, FIRST_VERSION_REFUSED_BY_QUOTA)
+  const outcomes = await inChunks(
     { clock, controller, whole: validateOnly || areTooMany(topics) },
     topics,
     (piece) => controller.topics.createPartitions(piece, { validateOnly, timeoutMs, charge }),

@@ -5,7 +5,7 @@ import type { Outcome } from '../../controller/decision.ts'
 import { chargePartitions } from '../charge-partitions.ts'
 import { ConfigDrafts } from '../config-drafts.ts'
 import { eachElement } from '../each-partition.ts'
-import { areTooMany, inPieces } from '../in-chunks.ts'
+import { areTooMany, inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
 
@@ -15,13 +15,13 @@ type ResultDraft = CreateTopicsResponseDraft['topics'][number]
 type EntryDraft = NonNullable<ResultDraft['configs']>[number]
 
 // CreateTopics v0–7
-// Creates topics. The answer is sent once their partitions are open on this node, or with REQUEST_TIMED_OUT after
+// Creates topics. The response is sent once their partitions are open on this node, or with REQUEST_TIMED_OUT after
 // timeoutMs.
 // v1: validateOnly. v4: -1 for the broker's defaults (KIP-464), accepted in all versions because kafkajs sends it in
 // v3. v5: flexible, returns counts and effective configs (KIP-525). v6: may return THROTTLING_QUOTA_EXCEEDED (KIP-599).
 // v7: topic ids (KIP-516).
-export const createTopics: Handler<'CreateTopics'> = async (call, request) => {
-  const { clock, config, controller } = call.rooms
+export const createTopics: Handler<'CreateTopics'> = async (context, request) => {
+  const { clock, config, controller } = context.broker
   const topics = request.topics.map((topic) => {
     const { numPartitions, assignments } = topic
     const byDefault = numPartitions === -1 ? config.get('num.partitions') : numPartitions
@@ -36,11 +36,11 @@ export const createTopics: Handler<'CreateTopics'> = async (call, request) => {
     }
   })
   const { validateOnly } = request
-  const timeoutMs = call.isForwarded ? undefined : request.timeoutMs
-  const charge = chargePartitions(call, FIRST_VERSION_REFUSED_BY_QUOTA)
+  const timeoutMs = context.isForwarded ? undefined : request.timeoutMs
+  const charge = chargePartitions(context, FIRST_VERSION_REFUSED_BY_QUOTA)
   // Topics that are only validated do not exist for the next piece.
   const whole = validateOnly || areTooMany(topics)
-  const outcomes = await inPieces(
+  const outcomes = await inChunks(
     { clock, controller, whole },
     topics,
     (piece) => controller.topics.createTopics(piece, { validateOnly, timeoutMs, charge }),
@@ -49,7 +49,7 @@ export const createTopics: Handler<'CreateTopics'> = async (call, request) => {
   const drafts = new ConfigDrafts(entryDraft)
   return {
     topics: await eachElement(
-      call,
+      context,
       // A topic that is named twice gets one result.
       [...new Map(outcomes)],
       ([name, { value, error }]): ResultDraft => {
@@ -61,7 +61,9 @@ export const createTopics: Handler<'CreateTopics'> = async (call, request) => {
           numPartitions: value.partitionCount,
           replicationFactor: value.replicationFactor,
           configs:
-            call.apiVersion >= 5 ? drafts.of(describeTopic(call.rooms.config, value.configs)) : [],
+            context.apiVersion >= 5
+              ? drafts.of(describeTopic(context.broker.config, value.configs))
+              : [],
         }
       },
       ([name], errorCode, errorMessage) => ({ name, errorCode, errorMessage }),

@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol'
 import type { AclsDeleted } from '../../controller/acls.ts'
 import type { Outcome } from '../../controller/decision.ts'
 import { aclFilter } from '../acl-filter.ts'
-import { inPieces } from '../in-chunks.ts'
+import { inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields, NO_AUTHORIZER } from '../responses.ts'
 
@@ -10,8 +10,8 @@ import { errorFields, NO_AUTHORIZER } from '../responses.ts'
 // Deletes all ACLs that match a filter, and returns them. Without an authorizer, each filter fails with
 // SECURITY_DISABLED.
 // v1: pattern types (KIP-290). v2: flexible. v3: resource type user.
-export const deleteAcls: Handler<'DeleteAcls'> = async ({ rooms }, { filters }) => {
-  const { authorizer, clock, controller } = rooms
+export const deleteAcls: Handler<'DeleteAcls'> = async ({ broker }, { filters }) => {
+  const { authorizer, clock, controller } = broker
   if (authorizer === undefined) {
     const refusal = { errorCode: ErrorCode.SECURITY_DISABLED, errorMessage: NO_AUTHORIZER }
     return {
@@ -25,7 +25,7 @@ export const deleteAcls: Handler<'DeleteAcls'> = async ({ rooms }, { filters }) 
     size: 1,
     filter: aclFilter(filter),
   }))
-  const outcomes = await inPieces(
+  const outcomes = await inChunks(
     { clock, controller },
     changes,
     (piece) => controller.deleteAcls(piece.map(({ filter }) => filter)),

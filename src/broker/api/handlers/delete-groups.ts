@@ -7,14 +7,14 @@ type Deleted = DeleteGroupsResponseDeletableGroupResultDraft
 // DeleteGroups v0–3
 // Deletes groups without members, and their committed offsets (KIP-229). A group listed twice gets one result.
 // v2: flexible (KIP-482). v3: error messages.
-export const deleteGroups: Handler<'DeleteGroups'> = async (call, request) => ({
+export const deleteGroups: Handler<'DeleteGroups'> = async (context, request) => ({
   throttleTimeMs: 0,
   results: await eachAtOnce(
-    call,
+    context,
     [...new Set(request.groupsNames)],
     async (groupId): Promise<Deleted> => ({
       groupId,
-      errorCode: await call.rooms.groups.delete(groupId),
+      errorCode: await context.broker.groups.delete(groupId),
     }),
     (groupId, errorCode, errorMessage): Deleted => ({ groupId, errorCode, errorMessage }),
   ),

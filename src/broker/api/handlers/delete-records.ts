@@ -8,14 +8,14 @@ import type { Handler } from '../request-context.ts'
 
 // DeleteRecords v0–2
 // Advances the log start offset of partitions (KIP-107). Offset -1 means the high watermark; an offset below the log
-// start offset changes nothing. Retention frees the space later. The answer is sent once the in-sync replicas have
+// start offset changes nothing. Retention frees the space later. The response is sent once the in-sync replicas have
 // advanced too, or with REQUEST_TIMED_OUT after timeoutMs.
 // v2: flexible (KIP-482).
-export const deleteRecords: Handler<'DeleteRecords'> = async (call, request) => {
-  const { replicas, clock } = call.rooms
+export const deleteRecords: Handler<'DeleteRecords'> = async (context, request) => {
+  const { replicas, clock } = context.broker
   const untilMs = clock.monotonicMs() + request.timeoutMs
   const deleted = await eachPartition(
-    call,
+    context,
     request.topics,
     async (topic, { partitionIndex, offset }): Promise<Deleted> => {
       const partition = replicas.leaderOf(topic, partitionIndex)
@@ -27,7 +27,7 @@ export const deleteRecords: Handler<'DeleteRecords'> = async (call, request) => 
   )
   // A second pass, so that the followers learn of all partitions at the same time.
   const topics = await eachPartition(
-    call,
+    context,
     deleted,
     async (topic, result): Promise<Deleted> => {
       const { partitionIndex, lowWatermark, errorCode } = result

@@ -10,10 +10,10 @@ import { errorFields } from '../responses.ts'
 // DeleteShareGroupOffsets v0
 // Deletes the offsets of a share group in these topics (KIP-932). Only for groups without members.
 export const deleteShareGroupOffsets: Handler<'DeleteShareGroupOffsets'> = async (
-  call,
+  context,
   { groupId, topics },
 ): Promise<DeleteShareGroupOffsetsResponseDraft> => {
-  const { groups, metadata } = call.rooms
+  const { groups, metadata } = context.broker
   const { topicsByName } = metadata.current
   const ids = topics.flatMap(({ topicName }) => topicsByName.get(topicName)?.topicId ?? [])
   try {

@@ -1,26 +1,26 @@
 import { type DeleteTopicsRequest, ErrorCode, ZERO_UUID } from '#protocol'
 import type { DeletedTopic, TopicToDelete } from '../../controller/delete-topics.ts'
 import { chargePartitions } from '../charge-partitions.ts'
-import { inPieces } from '../in-chunks.ts'
+import { inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
 
 const FIRST_VERSION_REFUSED_BY_QUOTA = 5
 
 // DeleteTopics v0–6
-// Deletes topics. The answer is sent once the deletion is committed; the data is deleted afterwards.
+// Deletes topics. The response is sent once the deletion is committed; the data is deleted afterwards.
 // v3: TOPIC_DELETION_DISABLED, INVALID_REQUEST in older versions. v4: flexible. v5: error messages, may return
 // THROTTLING_QUOTA_EXCEEDED. v6: by name or id.
-export const deleteTopics: Handler<'DeleteTopics'> = async (call, request) => {
-  const { clock, controller, metadata } = call.rooms
+export const deleteTopics: Handler<'DeleteTopics'> = async (context, request) => {
+  const { clock, controller, metadata } = context.broker
   const { topicsById, topicsByName } = metadata.current
-  const targets = requested(request, call.apiVersion).map(({ name, topicId }) => {
+  const targets = requested(request, context.apiVersion).map(({ name, topicId }) => {
     const topic = name === null ? topicsById.get(topicId) : topicsByName.get(name)
     const key = topic?.topicId ?? name ?? topicId
     return { key, name, topicId, size: topic?.partitions.length ?? 0 }
   })
-  const charge = chargePartitions(call, FIRST_VERSION_REFUSED_BY_QUOTA)
-  const results = await inPieces(
+  const charge = chargePartitions(context, FIRST_VERSION_REFUSED_BY_QUOTA)
+  const results = await inChunks(
     { clock, controller },
     targets,
     (piece) => controller.topics.deleteTopics(piece, charge),
@@ -33,7 +33,7 @@ export const deleteTopics: Handler<'DeleteTopics'> = async (call, request) => {
       return {
         name,
         topicId,
-        errorCode: isDisabled && call.apiVersion < 3 ? ErrorCode.INVALID_REQUEST : errorCode,
+        errorCode: isDisabled && context.apiVersion < 3 ? ErrorCode.INVALID_REQUEST : errorCode,
         errorMessage,
       }
     }),

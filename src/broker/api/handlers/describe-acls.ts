@@ -13,8 +13,8 @@ type Resource = DescribeAclsResponseDraft['resources'][number]
 // Returns the ACLs that match the filter, by resource pattern. Without an authorizer it returns SECURITY_DISABLED, on
 // which user interfaces hide their ACL page.
 // v1: pattern types (KIP-290). v2: flexible. v3: resource type user.
-export const describeAcls: Handler<'DescribeAcls'> = ({ rooms }, request) => {
-  if (rooms.authorizer === undefined) {
+export const describeAcls: Handler<'DescribeAcls'> = ({ broker }, request) => {
+  if (broker.authorizer === undefined) {
     const errorCode = ErrorCode.SECURITY_DISABLED
     return { throttleTimeMs: 0, errorCode, errorMessage: NO_AUTHORIZER, resources: [] }
   }
@@ -25,7 +25,7 @@ export const describeAcls: Handler<'DescribeAcls'> = ({ rooms }, request) => {
     if (!(error instanceof KafkaError)) throw error
     return { throttleTimeMs: 0, ...errorFields(error), resources: [] }
   }
-  const resources = byResource(rooms.metadata.current.acls.values(), filter)
+  const resources = byResource(broker.metadata.current.acls.values(), filter)
   return { throttleTimeMs: 0, ...errorFields(undefined), resources }
 }
 

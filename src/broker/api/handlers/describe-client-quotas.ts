@@ -17,11 +17,11 @@ const SPECIFIED = 2
 // Returns the quotas of all entities that match the filter (KIP-546). With `strict`, an entity must have no other
 // components than the filter.
 // v1: flexible.
-export const describeClientQuotas: Handler<'DescribeClientQuotas'> = (call, request) => {
+export const describeClientQuotas: Handler<'DescribeClientQuotas'> = (context, request) => {
   const { components, strict } = request
   const refusal = refusalOf(components)
   if (refusal !== undefined) return { throttleTimeMs: 0, ...errorFields(refusal), entries: null }
-  const found = [...call.rooms.metadata.current.clientQuotas.values()].filter(
+  const found = [...context.broker.metadata.current.clientQuotas.values()].filter(
     ({ entity }) =>
       (!strict || entity.length === components.length) &&
       components.every((component) => entity.some((part) => matches(component, part))),

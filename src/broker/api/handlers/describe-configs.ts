@@ -19,14 +19,14 @@ import { ConfigResourceType } from '../../metadata/metadata-image.ts'
 import { describeLoggers, requireThisBroker } from '../broker-loggers.ts'
 import { ConfigDrafts } from '../config-drafts.ts'
 import { eachElement } from '../each-partition.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
 import { unknownTopicError } from '../topic-description.ts'
 
 type ResultDraft = DescribeConfigsResponseDraft['results'][number]
 type EntryDraft = ResultDraft['configs'][number]
 
-/** Limit on the configs in one answer, for all resources together: enough for 25,000 topics. */
+/** Limit on the configs in one response, for all resources together: enough for 25,000 topics. */
 const MAX_CONFIGS = 1_000_000
 
 // DescribeConfigs v0–4
@@ -34,12 +34,12 @@ const MAX_CONFIGS = 1_000_000
 // each value. Clients send requests for a broker's configs to that broker. The broker '' means the dynamic defaults of
 // the whole cluster.
 // v1: source and synonyms (KIP-226) instead of the default flag. v3: types and documentation (KIP-569). v4: flexible.
-export const describeConfigs: Handler<'DescribeConfigs'> = async (call, request) => {
+export const describeConfigs: Handler<'DescribeConfigs'> = async (context, request) => {
   let described = 0
-  const drafts = new ConfigDrafts((entry) => entryDraft(entry, call.apiVersion, request))
+  const drafts = new ConfigDrafts((entry) => entryDraft(entry, context.apiVersion, request))
   const known = new Map<string, ResultDraft>()
   const results = await eachElement(
-    call,
+    context,
     request.resources,
     (resource): ResultDraft => {
       if (described >= MAX_CONFIGS) {
@@ -47,7 +47,7 @@ export const describeConfigs: Handler<'DescribeConfigs'> = async (call, request)
         throw new KafkaError(ErrorCode.POLICY_VIOLATION, reason)
       }
       const key = JSON.stringify(resource)
-      const result = getOrMake(known, key, () => describe(call, resource, drafts))
+      const result = getOrMake(known, key, () => describe(context, resource, drafts))
       described += result.configs.length
       return result
     },
@@ -63,18 +63,22 @@ export const describeConfigs: Handler<'DescribeConfigs'> = async (call, request)
 }
 
 function describe(
-  call: Call,
+  context: RequestContext,
   { resourceType, resourceName, configurationKeys }: DescribeConfigsRequest['resources'][number],
   drafts: ConfigDrafts<EntryDraft>,
 ): ResultDraft {
-  const entries = entriesOf(call, resourceType, resourceName)
+  const entries = entriesOf(context, resourceType, resourceName)
   const keys = new Set(configurationKeys)
-  const asked = keys.size === 0 ? entries : entries.filter(({ name }) => keys.has(name))
-  return { resourceType, resourceName, configs: drafts.of(asked), ...errorFields(undefined) }
+  const requested = keys.size === 0 ? entries : entries.filter(({ name }) => keys.has(name))
+  return { resourceType, resourceName, configs: drafts.of(requested), ...errorFields(undefined) }
 }
 
-function entriesOf(call: Call, resourceType: number, resourceName: string): readonly ConfigEntry[] {
-  const { config, metadata } = call.rooms
+function entriesOf(
+  context: RequestContext,
+  resourceType: number,
+  resourceName: string,
+): readonly ConfigEntry[] {
+  const { config, metadata } = context.broker
   switch (resourceType) {
     case ConfigResourceType.TOPIC: {
       const topic = metadata.current.topicsByName.get(resourceName)
@@ -92,7 +96,7 @@ function entriesOf(call: Call, resourceType: number, resourceName: string): read
       if (resourceName === '') {
         return [...describeClusterDefaults(config), ...describeOthers([cluster])]
       }
-      requireThisBroker(call.rooms, resourceName)
+      requireThisBroker(context.broker, resourceName)
       const own = {
         source: ConfigSource.dynamicBroker,
         values: brokerConfigs.get(resourceName) ?? new Map(),
@@ -115,8 +119,8 @@ function entriesOf(call: Call, resourceType: number, resourceName: string): read
         metadata.current.clientMetricsConfigs.get(resourceName) ?? new Map(),
       )
     case ConfigResourceType.BROKER_LOGGER:
-      requireThisBroker(call.rooms, resourceName)
-      return describeLoggers(call.rooms)
+      requireThisBroker(context.broker, resourceName)
+      return describeLoggers(context.broker)
     default:
       throw new KafkaError(
         ErrorCode.INVALID_REQUEST,

@@ -6,22 +6,25 @@ import { usersOf } from '../../controller/delegation-tokens.ts'
 import type { DelegationTokenImage } from '../../metadata/image.ts'
 import { accessOf } from '../authorization/authorization.ts'
 import { principalFields, refuseTokenRequest } from '../delegation-tokens.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 
 // DescribeDelegationToken v1–3
 // Returns the tokens that the given principals own or may renew, limited to those that the caller may see: its own, and
 // those permitted by ACLs. Null for `owners` means all, an empty list none.
 // v2: flexible. v3: requester of the token.
-export const describeDelegationToken: Handler<'DescribeDelegationToken'> = (call, { owners }) => {
-  const errorCode = refuseTokenRequest(call)
+export const describeDelegationToken: Handler<'DescribeDelegationToken'> = (
+  context,
+  { owners },
+) => {
+  const errorCode = refuseTokenRequest(context)
   if (errorCode !== ErrorCode.NONE) return { errorCode, tokens: [], throttleTimeMs: 0 }
   const named =
     owners &&
     new Set(owners.map(({ principalType, principalName }) => `${principalType}:${principalName}`))
-  const secret = call.rooms.config.get('delegation.token.secret.key') ?? ''
-  const tokens = [...call.rooms.metadata.current.delegationTokens.values()]
+  const secret = context.broker.config.get('delegation.token.secret.key') ?? ''
+  const tokens = [...context.broker.metadata.current.delegationTokens.values()]
     .filter((token) => named === null || usersOf(token).some((user) => named.has(user)))
-    .filter((token) => maySee(call, token))
+    .filter((token) => maySee(context, token))
   return {
     errorCode,
     throttleTimeMs: 0,
@@ -42,9 +45,9 @@ export const describeDelegationToken: Handler<'DescribeDelegationToken'> = (call
   }
 }
 
-function maySee(call: Call, token: DelegationTokenImage): boolean {
-  if (usersOf(token).includes(printPrincipal(call.caller.principal))) return true
-  const access = accessOf(call)
+function maySee(context: RequestContext, token: DelegationTokenImage): boolean {
+  if (usersOf(token).includes(printPrincipal(context.caller.principal))) return true
+  const access = accessOf(context)
   return (
     access === undefined ||
     access.may(Operation.DESCRIBE, ResourceType.DELEGATION_TOKEN, token.tokenId) ||

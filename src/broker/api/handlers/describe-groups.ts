@@ -1,7 +1,7 @@
 import { type DescribeGroupsResponseDescribedGroupDraft, ErrorCode } from '#protocol'
 import { GROUP_OPERATIONS, OPERATIONS_NOT_REQUESTED } from '../authorized-operations.ts'
 import { eachAtOnce } from '../each-partition.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 
 const FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND = 6
 
@@ -11,16 +11,16 @@ type Described = DescribeGroupsResponseDescribedGroupDraft
 // Returns state and members of classic groups; metadata and assignments only for stable ones.
 // v3: authorized operations (KIP-430). v4: instance ids (KIP-345). v5: flexible (KIP-482).
 // v6: GROUP_ID_NOT_FOUND (KIP-1043); in older versions a group that does not exist is "Dead".
-export const describeGroups: Handler<'DescribeGroups'> = async (call, request) => {
+export const describeGroups: Handler<'DescribeGroups'> = async (context, request) => {
   const operations = request.includeAuthorizedOperations
     ? GROUP_OPERATIONS
     : OPERATIONS_NOT_REQUESTED
-  const knowsMessage = call.apiVersion >= FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND
+  const knowsMessage = context.apiVersion >= FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND
   const groups = await eachAtOnce(
-    call,
+    context,
     [...new Set(request.groups)],
     async (groupId): Promise<Described> => {
-      const described = await describe(call, groupId)
+      const described = await describe(context, groupId)
       const isFound = described.errorCode === ErrorCode.NONE
       return {
         authorizedOperations: isFound ? operations : OPERATIONS_NOT_REQUESTED,
@@ -33,13 +33,13 @@ export const describeGroups: Handler<'DescribeGroups'> = async (call, request) =
   return { throttleTimeMs: 0, groups }
 }
 
-async function describe(call: Call, groupId: string): Promise<Described> {
-  const group = await call.rooms.groups.describe(groupId)
+async function describe(context: RequestContext, groupId: string): Promise<Described> {
+  const group = await context.broker.groups.describe(groupId)
   if (group === undefined) {
-    if (call.apiVersion < FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND) {
+    if (context.apiVersion < FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND) {
       return absent(groupId, 'Dead', ErrorCode.NONE, null)
     }
-    const isOther = await call.rooms.groups.exists(groupId)
+    const isOther = await context.broker.groups.exists(groupId)
     const reason = isOther ? 'is not a classic group.' : 'not found.'
     return absent(groupId, 'Dead', ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} ${reason}`)
   }

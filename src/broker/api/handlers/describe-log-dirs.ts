@@ -15,12 +15,12 @@ import type { Handler } from '../request-context.ts'
 // are left out.
 // v2: flexible (KIP-482). v3: top-level error. v4: total and usable bytes (KIP-827). v5: cordoned directories, which
 // get no new partitions (KIP-1066).
-export const describeLogDirs: Handler<'DescribeLogDirs'> = (call, request) => {
+export const describeLogDirs: Handler<'DescribeLogDirs'> = (context, request) => {
   const isWanted = filterOf(request)
   return {
     throttleTimeMs: 0,
     errorCode: ErrorCode.NONE,
-    results: call.rooms.replicas.directories().map((directory) => ({
+    results: context.broker.replicas.directories().map((directory) => ({
       errorCode: directory.isOffline ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.NONE,
       logDir: directory.path,
       topics: directory.isOffline ? [] : topicsIn(directory, isWanted),

@@ -5,19 +5,19 @@ import {
 } from '#protocol'
 import { gathered } from '../../../base/gathered.ts'
 import { eachPartition } from '../each-partition.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 
 // DescribeProducers v0
 // Returns the state of the idempotent and transactional producers in a partition (KIP-664). Any replica answers.
-export const describeProducers: Handler<'DescribeProducers'> = async (call, request) => {
+export const describeProducers: Handler<'DescribeProducers'> = async (context, request) => {
   // A partition may have thousands of producers, so it is described once, however often it is named.
-  const asked = gathered<string, number>(
+  const requested = gathered<string, number>(
     request.topics.map(({ name, partitionIndexes }) => [name, partitionIndexes]),
   )
   const topics = await eachPartition(
-    call,
-    [...asked].map(([name, partitions]) => ({ name, partitions: [...partitions] })),
-    (name, index) => describe(call, name, index),
+    context,
+    [...requested].map(([name, partitions]) => ({ name, partitions: [...partitions] })),
+    (name, index) => describe(context, name, index),
     (partitionIndex, errorCode, errorMessage) => {
       return { partitionIndex, errorCode, errorMessage, activeProducers: [] }
     },
@@ -25,8 +25,8 @@ export const describeProducers: Handler<'DescribeProducers'> = async (call, requ
   return { throttleTimeMs: 0, topics }
 }
 
-function describe(call: Call, topic: string, partitionIndex: number): Described {
-  const { replicas } = call.rooms
+function describe(context: RequestContext, topic: string, partitionIndex: number): Described {
+  const { replicas } = context.broker
   const partition = replicas.find(topic, false, partitionIndex)
   if (partition === undefined) throw new KafkaError(replicas.absence(topic, false, partitionIndex))
   return {

@@ -8,10 +8,10 @@ import { errorFields } from '../responses.ts'
 // Returns the leader, voters and observers of the metadata quorum, and their log end offsets (KIP-642).
 // v1: time of each replica's last fetch, and when it had last caught up (KIP-836). v2: directory ids, endpoints and
 // error messages (KIP-853).
-export const describeQuorum: Handler<'DescribeQuorum'> = ({ rooms }, { topics }) => {
+export const describeQuorum: Handler<'DescribeQuorum'> = ({ broker }, { topics }) => {
   let quorum: QuorumDescription
   try {
-    quorum = rooms.quorum.describe()
+    quorum = broker.quorum.describe()
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
     return { ...errorFields(error), topics: [], nodes: [] }

@@ -1,14 +1,14 @@
 import {
-  type DescribeShareGroupOffsetsRequestGroup as Asked,
   type DescribeShareGroupOffsetsResponseGroupDraft as Described,
   ErrorCode,
   KafkaError,
+  type DescribeShareGroupOffsetsRequestGroup as Requested,
   ZERO_UUID,
 } from '#protocol'
-import { eachInPieces } from '../../../env/time-budget.ts'
+import { eachInChunks } from '../../../env/time-budget.ts'
 import type { ShareProgress } from '../../group/share/share-requests.ts'
 import { eachElement } from '../each-partition.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
 import { withoutRepeats } from '../without-repeats.ts'
 
@@ -28,14 +28,14 @@ const UNKNOWN = -1
 // read yet (KIP-932). A group that does not exist has no topics, as in Kafka.
 // v1: lag (KIP-1226).
 export const describeShareGroupOffsets: Handler<'DescribeShareGroupOffsets'> = async (
-  call,
+  context,
   request,
 ) => ({
   throttleTimeMs: 0,
   groups: await eachElement(
-    call,
+    context,
     withoutRepeats(request.groups),
-    (group) => describe(call, group),
+    (group) => describe(context, group),
     ({ groupId }, errorCode, errorMessage): Described => ({
       groupId,
       topics: [],
@@ -45,13 +45,16 @@ export const describeShareGroupOffsets: Handler<'DescribeShareGroupOffsets'> = a
   ),
 })
 
-async function describe(call: Call, { groupId, topics }: Asked): Promise<Described> {
+async function describe(
+  context: RequestContext,
+  { groupId, topics }: Requested,
+): Promise<Described> {
   const wanted = topics && new Map(topics.map((topic) => [topic.topicName, topic.partitions]))
-  const found = await call.rooms.groups.shares.progress(groupId, wanted ?? undefined)
-  const described = await eachInPieces(
-    call.rooms.clock,
+  const found = await context.broker.groups.shares.progress(groupId, wanted ?? undefined)
+  const described = await eachInChunks(
+    context.broker.clock,
     found.flatMap(({ topicId, partitions }) => partitions.map((read) => ({ topicId, ...read }))),
-    (read) => describePartition(call, read),
+    (read) => describePartition(context, read),
   )
   let next = 0
   return {
@@ -66,7 +69,7 @@ async function describe(call: Call, { groupId, topics }: Asked): Promise<Describ
 }
 
 async function describePartition(
-  call: Call,
+  context: RequestContext,
   { topicId, partition: partitionIndex, progress }: PartitionRead,
 ): Promise<DescribedPartition> {
   if (progress instanceof KafkaError) {
@@ -76,18 +79,18 @@ async function describePartition(
   const { startOffset } = progress
   // Kafka returns 0 if no leader has read yet.
   const leaderEpoch = Math.max(0, progress.leaderEpoch)
-  const lag = await lagOf(call, topicId, partitionIndex, progress)
+  const lag = await lagOf(context, topicId, partitionIndex, progress)
   return { partitionIndex, startOffset, leaderEpoch, lag, ...errorFields(undefined) }
 }
 
 /** Returns the number of records not completed; -1 if nothing has been read yet or the partition leader is unreachable. */
 async function lagOf(
-  { rooms }: Call,
+  { broker }: RequestContext,
   topicId: string,
   partition: number,
   { startOffset, completeCount }: ShareProgress,
 ): Promise<number> {
   if (startOffset === UNKNOWN) return UNKNOWN
-  const endOffset = await rooms.partitionLeaders.endOffsetOf(topicId, partition)
+  const endOffset = await broker.partitionLeaders.endOffsetOf(topicId, partition)
   return endOffset === undefined ? UNKNOWN : Math.max(0, endOffset - startOffset - completeCount)
 }

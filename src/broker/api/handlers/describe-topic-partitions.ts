@@ -7,7 +7,7 @@ import {
 } from '#protocol'
 import type { ClusterImage, TopicImage } from '../../metadata/image.ts'
 import { TOPIC_OPERATIONS } from '../authorized-operations.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 import { partitionState, unknownTopicError } from '../topic-description.ts'
 
 type TopicDraft = DescribeTopicPartitionsResponseDraft['topics'][number]
@@ -19,22 +19,22 @@ const MAX_PARTITIONS = 2000
 // DescribeTopicPartitions v0
 // Returns topics sorted by name, in pages (KIP-966): at most as many partitions as the request and the broker allow,
 // then a cursor for the next page. An empty list of topics means all.
-export const describeTopicPartitions: Handler<'DescribeTopicPartitions'> = (call, request) => {
-  const image = call.rooms.metadata.current
-  const names = askedNames(image, request)
+export const describeTopicPartitions: Handler<'DescribeTopicPartitions'> = (context, request) => {
+  const image = context.broker.metadata.current
+  const names = requestedNames(image, request)
   const limit = Math.max(1, Math.min(request.responsePartitionLimit, MAX_PARTITIONS))
   const refusal = refuseCursor(request)
   if (refusal !== undefined) return { throttleTimeMs: 0, topics: failed(names, refusal) }
-  return page(call, names, request.cursor, limit)
+  return page(context, names, request.cursor, limit)
 }
 
-function askedNames(image: ClusterImage, request: DescribeTopicPartitionsRequest): string[] {
-  const asked =
+function requestedNames(image: ClusterImage, request: DescribeTopicPartitionsRequest): string[] {
+  const requested =
     request.topics.length === 0
       ? [...image.topicsByName.keys()]
       : new Set(request.topics.map(({ name }) => name))
   const start = request.cursor?.topicName ?? ''
-  return [...asked].filter((name) => name >= start).sort()
+  return [...requested].filter((name) => name >= start).sort()
 }
 
 function refuseCursor({ cursor, topics }: DescribeTopicPartitionsRequest): KafkaError | undefined {
@@ -56,12 +56,12 @@ function failed(names: readonly string[], { code }: KafkaError): TopicDraft[] {
 }
 
 function page(
-  call: Call,
+  context: RequestContext,
   names: readonly string[],
   cursor: Cursor,
   limit: number,
 ): DescribeTopicPartitionsResponseDraft {
-  const image = call.rooms.metadata.current
+  const image = context.broker.metadata.current
   const topics: TopicDraft[] = []
   let left = limit
   for (const name of names) {
@@ -72,26 +72,31 @@ function page(
       continue
     }
     const first = cursor?.topicName === name ? cursor.partitionIndex : 0
-    if (left === 0) return answer(topics, { topicName: name, partitionIndex: first })
+    if (left === 0) return respond(topics, { topicName: name, partitionIndex: first })
     const end = Math.min(topic.partitions.length, first + left)
-    topics.push(topicDraft(call, topic, first, end))
+    topics.push(topicDraft(context, topic, first, end))
     left -= Math.max(0, end - first)
     if (end < topic.partitions.length) {
-      return answer(topics, { topicName: name, partitionIndex: end })
+      return respond(topics, { topicName: name, partitionIndex: end })
     }
   }
-  return answer(topics, null)
+  return respond(topics, null)
 }
 
-function answer(
+function respond(
   topics: TopicDraft[],
   nextCursor: DescribeTopicPartitionsResponseDraft['nextCursor'],
 ): DescribeTopicPartitionsResponseDraft {
   return { throttleTimeMs: 0, topics, nextCursor }
 }
 
-function topicDraft(call: Call, topic: TopicImage, first: number, end: number): TopicDraft {
-  const image = call.rooms.metadata.current
+function topicDraft(
+  context: RequestContext,
+  topic: TopicImage,
+  first: number,
+  end: number,
+): TopicDraft {
+  const image = context.broker.metadata.current
   return {
     errorCode: ErrorCode.NONE,
     name: topic.name,
@@ -100,7 +105,7 @@ function topicDraft(call: Call, topic: TopicImage, first: number, end: number): 
     partitions: topic.partitions.slice(first, end).map((partition, index) => ({
       eligibleLeaderReplicas: partition.elr,
       lastKnownElr: partition.lastKnownElr,
-      ...partitionState(call, image, partition, first + index),
+      ...partitionState(context, image, partition, first + index),
     })),
     topicAuthorizedOperations: TOPIC_OPERATIONS,
   }

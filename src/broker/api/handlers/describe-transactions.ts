@@ -4,16 +4,16 @@ import {
   KafkaError,
 } from '#protocol'
 import { eachAtOnce } from '../each-partition.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 
 // DescribeTransactions v0
 // Returns the state of transactions by transactional id (KIP-664).
-export const describeTransactions: Handler<'DescribeTransactions'> = async (call, request) => ({
+export const describeTransactions: Handler<'DescribeTransactions'> = async (context, request) => ({
   throttleTimeMs: 0,
   transactionStates: await eachAtOnce(
-    call,
+    context,
     [...new Set(request.transactionalIds)],
-    (transactionalId) => describe(call, transactionalId),
+    (transactionalId) => describe(context, transactionalId),
     undescribed,
   ),
 })
@@ -31,9 +31,9 @@ export function undescribed(transactionalId: string, errorCode: ErrorCode): Desc
   }
 }
 
-async function describe({ rooms }: Call, transactionalId: string): Promise<Described> {
+async function describe({ broker }: RequestContext, transactionalId: string): Promise<Described> {
   if (transactionalId === '') throw new KafkaError(ErrorCode.INVALID_REQUEST)
-  const transaction = await rooms.transactions.describe(transactionalId)
+  const transaction = await broker.transactions.describe(transactionalId)
   return {
     errorCode: ErrorCode.NONE,
     transactionalId,

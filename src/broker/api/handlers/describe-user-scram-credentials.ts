@@ -9,17 +9,18 @@ type Result = DescribeUserScramCredentialsResponseDraft['results'][number]
 // Returns the users with SCRAM credentials, their mechanisms and iteration counts (KIP-554), but never keys. An empty
 // list of users means all.
 export const describeUserScramCredentials: Handler<'DescribeUserScramCredentials'> = (
-  call,
+  context,
   request,
 ) => {
-  const { scramCredentials } = call.rooms.metadata.current
+  const { scramCredentials } = context.broker.metadata.current
   const byUser = groupBy(scramCredentials.values(), ({ name }) => name)
-  const asked = new Set<string>()
-  const askedTwice = new Set<string>()
-  for (const { name } of request.users ?? []) (asked.has(name) ? askedTwice : asked).add(name)
-  const names = asked.size === 0 ? [...byUser.keys()].sort() : [...asked]
+  const requested = new Set<string>()
+  const requestedTwice = new Set<string>()
+  for (const { name } of request.users ?? [])
+    (requested.has(name) ? requestedTwice : requested).add(name)
+  const names = requested.size === 0 ? [...byUser.keys()].sort() : [...requested]
   const results = names.map((user): Result => {
-    if (askedTwice.has(user)) {
+    if (requestedTwice.has(user)) {
       return {
         user,
         errorCode: ErrorCode.DUPLICATE_RESOURCE,

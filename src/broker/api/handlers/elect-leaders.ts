@@ -8,14 +8,16 @@ type ResultDraft = ElectLeadersResponseDraft['replicaElectionResults'][number]
 
 // ElectLeaders v0–2
 // Elects preferred leaders (KIP-183), or any replica where only an unclean leader is left (v1, KIP-460). If all
-// partitions are requested, the answer has only those in which an election was needed. v2: flexible.
+// partitions are requested, the response has only those in which an election was needed. v2: flexible.
 // v0 has no top-level error: each requested partition carries it.
-export const electLeaders: Handler<'ElectLeaders'> = async (call, request) => {
-  const electionType = call.apiVersion === 0 ? ElectionType.preferred : request.electionType
+export const electLeaders: Handler<'ElectLeaders'> = async (context, request) => {
+  const electionType = context.apiVersion === 0 ? ElectionType.preferred : request.electionType
   const topics = request.topicPartitions
-  const elections = await orKafkaError(call.rooms.controller.electLeaders({ electionType, topics }))
+  const elections = await orKafkaError(
+    context.broker.controller.electLeaders({ electionType, topics }),
+  )
   if (elections instanceof KafkaError) {
-    const results = call.apiVersion === 0 && topics !== null ? allFailed(topics, elections) : []
+    const results = context.apiVersion === 0 && topics !== null ? allFailed(topics, elections) : []
     return { throttleTimeMs: 0, errorCode: elections.code, replicaElectionResults: results }
   }
   return {

@@ -5,9 +5,9 @@ import type { Handler } from '../request-context.ts'
 // Sets the remaining lifetime of a token; a negative one expires it at once.
 // v2: flexible.
 export const expireDelegationToken: Handler<'ExpireDelegationToken'> = (
-  call,
+  context,
   { hmac, expiryTimePeriodMs: periodMs },
 ) =>
-  changedToken(call, (principal) =>
-    call.rooms.controller.expireDelegationToken({ principal, hmac, periodMs }),
+  changedToken(context, (principal) =>
+    context.broker.controller.expireDelegationToken({ principal, hmac, periodMs }),
   )

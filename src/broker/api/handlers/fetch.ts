@@ -10,7 +10,12 @@ import type { FollowerIdentity } from '../../replica/replication.ts'
 import { accessOf, divided, topicName } from '../authorization/authorization.ts'
 import { decompressionLimits } from '../decompression-limits.ts'
 import { LeaderHints } from '../leader-hints.ts'
-import { type Answer, type Call, CLOSE_CONNECTION, type Handler } from '../request-context.ts'
+import {
+  CLOSE_CONNECTION,
+  type Handler,
+  type HandlerResult,
+  type RequestContext,
+} from '../request-context.ts'
 
 interface TopicFetched {
   readonly topic: string
@@ -28,37 +33,37 @@ const FIRST_VERSION_WITH_MAX_BYTES = 3
 
 // Fetch v0–18
 // Reads whole batches below the high watermark, or the last stable offset, from partitions in request order. Waits up
-// to maxWaitMs for minBytes. The first batch of an answer is complete even if it exceeds all limits.
+// to maxWaitMs for minBytes. The first batch of a response is complete even if it exceeds all limits.
 // v0, v1: messages of magic 0. v2: magic 1. v3: limit for the whole answer, no partial messages. v4: batches (KIP-98).
 // v5: log start offset. v7: sessions (KIP-227). v9: leader epoch fencing (KIP-320). v11: rack, and a follower in the
 // client's rack (KIP-392). v12: flexible, diverging epoch. v13: topic ids (KIP-516). v15: replica state, which brokers
 // need to fetch as followers (KIP-903). v16: leader hints (KIP-951). v17, v18: fields for followers only.
-export const fetch: Handler<'Fetch'> = (call, request) => {
-  const byId = call.apiVersion >= 13
+export const fetch: Handler<'Fetch'> = (requestContext, request) => {
+  const byId = requestContext.apiVersion >= 13
   const follower = followerOf(request)
   if (follower !== undefined) {
-    const refusal = call.rooms.replicas.refusalOf(follower)
+    const refusal = requestContext.broker.replicas.refusalOf(follower)
     if (refusal !== ErrorCode.NONE) return refuseReplica(request, refusal)
   }
-  const access = accessOf(call)
+  const access = accessOf(requestContext)
   if (follower !== undefined && access?.mayOnCluster(Operation.CLUSTER_ACTION) === false) {
     return refuseReplica(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
   }
-  const context = call.rooms.fetchSessions.open(request, byId, follower !== undefined)
+  const context = requestContext.broker.fetchSessions.open(request, byId, follower !== undefined)
   if (typeof context === 'number') {
     return { throttleTimeMs: 0, errorCode: context, sessionId: 0, responses: [] }
   }
-  if (follower !== undefined) call.usage?.exempt()
+  if (follower !== undefined) requestContext.usage?.exempt()
   const maxBytes = Math.min(
     Math.max(request.maxBytes, 0),
-    call.rooms.config.get('fetch.max.bytes'),
-    call.usage?.mostFetchedBytes ?? Infinity,
+    requestContext.broker.config.get('fetch.max.bytes'),
+    requestContext.usage?.mostFetchedBytes ?? Infinity,
   )
   const isClient = access !== undefined && follower === undefined
   const { allowed, refused } = isClient
-    ? divided(context.targets, (target) => mayRead(call, access, target))
+    ? divided(context.targets, (target) => mayRead(requestContext, access, target))
     : { allowed: context.targets, refused: NONE_REFUSED }
-  const reading = new Fetch(call.rooms.replicas, call.rooms.clock, allowed, {
+  const reading = new Fetch(requestContext.broker.replicas, requestContext.broker.clock, allowed, {
     maxWaitMs: request.maxWaitMs,
     minBytes: Math.min(request.minBytes, maxBytes),
     maxBytes,
@@ -66,23 +71,30 @@ export const fetch: Handler<'Fetch'> = (call, request) => {
     follower,
     rackId: follower === undefined ? request.rackId : '',
     onlyNews: context.incremental,
-    sendsFiles: call.caller.sendsFiles,
-    messages: call.apiVersion < FIRST_VERSION_WITH_BATCHES ? messagesFor(call) : undefined,
+    sendsFiles: requestContext.caller.sendsFiles,
+    messages:
+      requestContext.apiVersion < FIRST_VERSION_WITH_BATCHES
+        ? messagesFor(requestContext)
+        : undefined,
   })
-  const fetched = reading.run(call.caller)
+  const fetched = reading.run(requestContext.caller)
   const refusals = refused.map(refusal)
   if (fetched instanceof Promise) {
-    return fetched.then((late) => answer(call, context, withRefusals(late, refusals)))
+    return fetched.then((late) => respond(requestContext, context, withRefusals(late, refusals)))
   }
-  return answer(call, context, withRefusals(fetched, refusals))
+  return respond(requestContext, context, withRefusals(fetched, refusals))
 }
 
 /**
  * Checks every request for all partitions of the session, since ACLs may have changed and the session may have been
  * opened by another principal.
  */
-function mayRead(call: Call, access: Access, { byId, topic }: PartitionFetch): boolean {
-  const name = byId ? topicName(call, topic) : topic
+function mayRead(
+  context: RequestContext,
+  access: Access,
+  { byId, topic }: PartitionFetch,
+): boolean {
+  const name = byId ? topicName(context, topic) : topic
   return name === undefined || access.may(Operation.READ, ResourceType.TOPIC, name)
 }
 
@@ -109,13 +121,13 @@ function withRefusals(
   return fetched === undefined || refusals.length === 0 ? fetched : [...refusals, ...fetched]
 }
 
-function answer(
-  call: Call,
+function respond(
+  requestContext: RequestContext,
   context: FetchContext,
   fetched: PartitionFetched[] | undefined,
-): Answer<'Fetch'> {
+): HandlerResult<'Fetch'> {
   if (fetched === undefined) return CLOSE_CONNECTION
-  if (call.usage?.fetched(sizeOf(fetched)) === false) {
+  if (requestContext.usage?.fetched(sizeOf(fetched)) === false) {
     // Records beyond the quota are not sent; the client fetches them again after the throttle time (KIP-219).
     for (const { records } of fetched) bigBuffers.releaseAll(records)
     const { postponed: sessionId } = context
@@ -128,9 +140,9 @@ function answer(
     sessionId,
     responses: groupedByTopic(fetched),
   }
-  if (call.apiVersion >= 16) return withLeaderHints(call, response, fetched)
+  if (requestContext.apiVersion >= 16) return withLeaderHints(requestContext, response, fetched)
   // Clients before v6 do not know KAFKA_STORAGE_ERROR.
-  if (call.apiVersion < 6) {
+  if (requestContext.apiVersion < 6) {
     for (const partition of fetched) {
       if (partition.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) {
         partition.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
@@ -146,11 +158,11 @@ function sizeOf(fetched: readonly PartitionFetched[]): number {
   return bytes
 }
 
-function messagesFor({ apiVersion, rooms }: Call): MessageFormat {
+function messagesFor({ apiVersion, broker }: RequestContext): MessageFormat {
   return {
     magic: apiVersion < FIRST_VERSION_WITH_TIMESTAMPS ? 0 : 1,
     cuts: apiVersion < FIRST_VERSION_WITH_MAX_BYTES,
-    limits: decompressionLimits(rooms.config),
+    limits: decompressionLimits(broker.config),
   }
 }
 
@@ -172,11 +184,11 @@ function groupedByTopic(fetched: readonly PartitionFetched[]): TopicFetched[] {
 }
 
 function withLeaderHints(
-  call: Call,
+  context: RequestContext,
   response: FetchResponseDraft,
   fetched: readonly PartitionFetched[],
 ): FetchResponseDraft {
-  const hints = new LeaderHints(call)
+  const hints = new LeaderHints(context)
   for (const partition of fetched) {
     const { errorCode, target } = partition
     if (errorCode === ErrorCode.NONE) continue

@@ -1,7 +1,7 @@
 import { ErrorCode, type FindCoordinatorResponseCoordinatorDraft, KafkaError } from '#protocol'
 import { endpointOf } from '../broker-endpoints.ts'
 import { eachAtOnce } from '../each-partition.ts'
-import type { Call, Handler, Rooms } from '../request-context.ts'
+import type { BrokerContext, Handler, RequestContext } from '../request-context.ts'
 
 const GROUP = 0
 const TRANSACTION = 1
@@ -21,15 +21,15 @@ type Coordinator = Required<FindCoordinatorResponseCoordinatorDraft>
 // __share_group_state, which the first such request creates.
 // v1: key type, error message. v3: flexible (KIP-482). v4: several keys (KIP-699). v6: key type 2, share groups
 // (KIP-932).
-export const findCoordinator: Handler<'FindCoordinator'> = async (call, request) => {
-  const isSingle = call.apiVersion < 4
+export const findCoordinator: Handler<'FindCoordinator'> = async (context, request) => {
+  const isSingle = context.apiVersion < 4
   const keys = isSingle ? [request.key] : request.coordinatorKeys
   const coordinators = await eachAtOnce(
-    call,
+    context,
     keys,
     async (key) => {
       if (keys.length > MAX_KEYS) throw invalid('too many keys in one request')
-      return found(call, key, await coordinatorOf(call.rooms, request.keyType, key))
+      return found(context, key, await coordinatorOf(context.broker, request.keyType, key))
     },
     (key, errorCode, errorMessage): Coordinator => {
       return { key, nodeId: -1, host: '', port: -1, errorCode, errorMessage }
@@ -39,7 +39,7 @@ export const findCoordinator: Handler<'FindCoordinator'> = async (call, request)
 }
 
 async function coordinatorOf(
-  { groups, transactions, shareStates }: Rooms,
+  { groups, transactions, shareCoordinator }: BrokerContext,
   keyType: number,
   key: string,
 ): Promise<number> {
@@ -49,7 +49,7 @@ async function coordinatorOf(
     case TRANSACTION:
       return transactions.coordinatorOf(key)
     case SHARE:
-      if (SHARE_KEY.test(key)) return shareStates.coordinatorOf(key)
+      if (SHARE_KEY.test(key)) return shareCoordinator.coordinatorOf(key)
       throw invalid('the key is not group:topic id:partition')
     default:
       throw invalid(`there is no coordinator of type ${keyType}`)
@@ -60,11 +60,11 @@ function invalid(reason: string): KafkaError {
   return new KafkaError(ErrorCode.INVALID_REQUEST, reason)
 }
 
-function found(call: Call, key: string, nodeId: number): Coordinator {
-  const { brokerId, metadata, replicas } = call.rooms
+function found(context: RequestContext, key: string, nodeId: number): Coordinator {
+  const { brokerId, metadata, replicas } = context.broker
   const isGone =
     nodeId === brokerId ? replicas.isCutOff : metadata.current.brokers.get(nodeId)?.fenced !== false
-  const endpoint = isGone ? undefined : endpointOf(call, nodeId)
+  const endpoint = isGone ? undefined : endpointOf(context, nodeId)
   if (endpoint === undefined) {
     const reason = isGone
       ? 'the coordinator has no leader'

@@ -9,15 +9,15 @@ const ACCEPTED_COMPRESSION_TYPES = [4, 3, 1, 2]
 // Returns which metrics a client should push, and how often (KIP-714). The first request also assigns the client
 // instance id.
 export const getTelemetrySubscriptions: Handler<'GetTelemetrySubscriptions'> = async (
-  call,
+  context,
   request,
 ) => {
-  const { config, telemetry } = call.rooms
+  const { config, telemetry } = context.broker
   const clientInstanceId =
     request.clientInstanceId === ZERO_UUID
       ? telemetry.newClientInstanceId()
       : request.clientInstanceId
-  const subscription = await telemetry.subscriptionOf(telemetryClient(call, clientInstanceId))
+  const subscription = await telemetry.subscriptionOf(telemetryClient(context, clientInstanceId))
   return {
     throttleTimeMs: 0,
     errorCode: ErrorCode.NONE,

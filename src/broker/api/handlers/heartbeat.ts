@@ -5,10 +5,10 @@ import type { Handler } from '../request-context.ts'
 // Keeps a member's session alive, and returns whether its generation is still current. The most frequent request of
 // all, so it is answered synchronously unless a change to the group is being stored.
 // v3: static members (KIP-345). v4: flexible (KIP-482).
-export const heartbeat: Handler<'Heartbeat'> = (call, request) => {
+export const heartbeat: Handler<'Heartbeat'> = (context, request) => {
   const { groupId, memberId, groupInstanceId, generationId } = request
   try {
-    const code = call.rooms.groups.heartbeat(groupId, memberId, groupInstanceId, generationId)
+    const code = context.broker.groups.heartbeat(groupId, memberId, groupInstanceId, generationId)
     if (!(code instanceof Promise)) return { throttleTimeMs: 0, errorCode: code }
     return code.then((errorCode) => ({ throttleTimeMs: 0, errorCode }), refused)
   } catch (error) {

@@ -18,24 +18,24 @@ export const incremental: AlterRules<Resource['configs'][number]> = {
 // belong to the broker that receives the request, and are answered first.
 // v1: flexible.
 export const incrementalAlterConfigs: Handler<'IncrementalAlterConfigs'> = async (
-  call,
+  context,
   request,
 ) => {
   const ofLoggers = await eachElement(
-    call,
+    context,
     request.resources.filter(isLogger),
     (resource) => {
-      if (call.isForwarded) {
+      if (context.isForwarded) {
         const reason = 'loggers need a separate request, since the controller handles this one'
         throw new KafkaError(ErrorCode.INVALID_REQUEST, reason)
       }
-      alterLoggers(call.rooms, resource, request.validateOnly)
-      return answer(resource, ErrorCode.NONE, null)
+      alterLoggers(context.broker, resource, request.validateOnly)
+      return respond(resource, ErrorCode.NONE, null)
     },
-    answer,
+    respond,
   )
   const others = request.resources.filter((resource) => !isLogger(resource))
-  const ofOthers = await alterEach(call, { ...request, resources: others }, incremental)
+  const ofOthers = await alterEach(context, { ...request, resources: others }, incremental)
   return { throttleTimeMs: 0, responses: [...ofLoggers, ...ofOthers] }
 }
 
@@ -44,7 +44,7 @@ export function isLogger({ resourceType }: Pick<Resource, 'resourceType'>): bool
   return resourceType === ConfigResourceType.BROKER_LOGGER
 }
 
-function answer(
+function respond(
   { resourceType, resourceName }: Resource,
   errorCode: number,
   errorMessage: string | null,

@@ -1,6 +1,6 @@
 import { ErrorCode, type InitProducerIdRequest, KafkaError } from '#protocol'
 import type { ProducerIdentity } from '../../txn/epochs.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 import { transactionErrorCode } from '../responses.ts'
 
 const NO_PRODUCER_ID = -1
@@ -11,13 +11,13 @@ const FIRST_VERSION_WITH_PRODUCER_FENCED = 4
 // Returns a new producer id with epoch 0 to an idempotent producer, regardless of its previous id. A transactional
 // producer gets the id of its transactional id, with an epoch that fences all earlier producers.
 // v2: flexible (KIP-482). v3: previous id and epoch (KIP-360). v4: PRODUCER_FENCED. v5: TRANSACTION_ABORTABLE.
-export const initProducerId: Handler<'InitProducerId'> = async (call, request) => {
+export const initProducerId: Handler<'InitProducerId'> = async (context, request) => {
   try {
-    return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, ...(await identity(call, request)) }
+    return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, ...(await identity(context, request)) }
   } catch (error) {
     const errorCode = transactionErrorCode(
       error,
-      call.apiVersion,
+      context.apiVersion,
       FIRST_VERSION_WITH_PRODUCER_FENCED,
     )
     return { throttleTimeMs: 0, errorCode, producerId: NO_PRODUCER_ID, producerEpoch: -1 }
@@ -25,7 +25,7 @@ export const initProducerId: Handler<'InitProducerId'> = async (call, request) =
 }
 
 async function identity(
-  { rooms }: Call,
+  { broker }: RequestContext,
   request: InitProducerIdRequest,
 ): Promise<ProducerIdentity> {
   const { transactionalId, transactionTimeoutMs, producerId, producerEpoch } = request
@@ -33,9 +33,9 @@ async function identity(
     throw new KafkaError(ErrorCode.INVALID_REQUEST)
   }
   if (transactionalId === null) {
-    return { producerId: await rooms.controller.allocateProducerId(), producerEpoch: 0 }
+    return { producerId: await broker.controller.allocateProducerId(), producerEpoch: 0 }
   }
-  return rooms.transactions.init({
+  return broker.transactions.init({
     transactionalId,
     timeoutMs: transactionTimeoutMs,
     producerId,

@@ -1,19 +1,19 @@
 import { ErrorCode, type JoinGroupResponseDraft, KafkaError } from '#protocol'
-import type { JoinAnswer } from '../../group/classic/classic-responses.ts'
+import type { JoinResponse } from '../../group/classic/classic-responses.ts'
 import { clientHostOf } from '../client-host.ts'
 import { leaveOnDisconnect } from '../leave-on-disconnect.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 
 // JoinGroup v0–9
-// Joins or rejoins a group. The answer is sent when the join phase ends; the leader also gets the metadata of all
+// Joins or rejoins a group. The response is sent when the join phase ends; the leader also gets the metadata of all
 // members.
 // v1: rebalance timeout (v0: the session timeout). v4: a new member first gets its member id (KIP-394). v5: static
 // members (KIP-345). v6: flexible (KIP-482). v7: protocol type, protocol name nullable. v8: reason. v9: a returning
 // static leader may be told to skip the assignment (KIP-814).
-export const joinGroup: Handler<'JoinGroup'> = (call, request) => {
-  const { apiVersion, clientId, caller } = call
+export const joinGroup: Handler<'JoinGroup'> = (context, request) => {
+  const { apiVersion, clientId, caller } = context
   const { groupId, memberId, groupInstanceId, sessionTimeoutMs, rebalanceTimeoutMs } = request
-  const joining = call.rooms.groups.join({
+  const joining = context.broker.groups.join({
     groupId,
     memberId,
     groupInstanceId,
@@ -27,7 +27,7 @@ export const joinGroup: Handler<'JoinGroup'> = (call, request) => {
     requireKnownMemberId: apiVersion >= 4,
     canSkipAssignment: apiVersion >= 9,
   })
-  return answerTo(call, { groupId, memberId, isStatic: groupInstanceId !== null }, joining)
+  return responseTo(context, { groupId, memberId, isStatic: groupInstanceId !== null }, joining)
 }
 
 interface Joiner {
@@ -40,28 +40,28 @@ interface Joiner {
  * Separate from the handler, because a waiting async function keeps its parameters alive, and the request with its
  * frame is large.
  */
-async function answerTo(
-  call: Call,
+async function responseTo(
+  context: RequestContext,
   { groupId, memberId, isStatic }: Joiner,
-  joining: Promise<JoinAnswer>,
+  joining: Promise<JoinResponse>,
 ): Promise<JoinGroupResponseDraft> {
-  const withoutProtocol = call.apiVersion < 7 ? '' : null
+  const withoutProtocol = context.apiVersion < 7 ? '' : null
   try {
-    const answer = await joining
+    const response = await joining
     // The group also waits for a client that has only been given a member id so far.
     const isExpected =
-      answer.errorCode === ErrorCode.NONE || answer.errorCode === ErrorCode.MEMBER_ID_REQUIRED
-    if (isExpected && !isStatic) leaveOnDisconnect(call, groupId, answer.memberId)
+      response.errorCode === ErrorCode.NONE || response.errorCode === ErrorCode.MEMBER_ID_REQUIRED
+    if (isExpected && !isStatic) leaveOnDisconnect(context, groupId, response.memberId)
     return {
       throttleTimeMs: 0,
-      errorCode: answer.errorCode,
-      generationId: answer.generation,
-      protocolType: answer.protocolType,
-      protocolName: answer.protocolName ?? withoutProtocol,
-      leader: answer.leaderId,
-      skipAssignment: answer.skipAssignment,
-      memberId: answer.memberId,
-      members: answer.members,
+      errorCode: response.errorCode,
+      generationId: response.generation,
+      protocolType: response.protocolType,
+      protocolName: response.protocolName ?? withoutProtocol,
+      leader: response.leaderId,
+      skipAssignment: response.skipAssignment,
+      memberId: response.memberId,
+      members: response.members,
     }
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error

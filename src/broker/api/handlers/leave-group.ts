@@ -10,16 +10,16 @@ const FIRST_VERSION_WITH_MEMBERS = 3
 // v3: several members, each with an error code; in older versions the top-level code is that of the only member. v4:
 // flexible (KIP-482). v5: reason.
 export const leaveGroup: Handler<'LeaveGroup'> = async (
-  call,
+  context,
   request,
 ): Promise<LeaveGroupResponseDraft> => {
-  const isSingle = call.apiVersion < FIRST_VERSION_WITH_MEMBERS
+  const isSingle = context.apiVersion < FIRST_VERSION_WITH_MEMBERS
   const leaving = isSingle
     ? [{ memberId: request.memberId, groupInstanceId: null }]
     : request.members
   try {
-    const codes = await call.rooms.groups.leave(request.groupId, leaving)
-    for (const { memberId } of leaving) hasLeft(call, memberId)
+    const codes = await context.broker.groups.leave(request.groupId, leaving)
+    for (const { memberId } of leaving) hasLeft(context, memberId)
     if (isSingle) return { throttleTimeMs: 0, errorCode: codes[0]! }
     return {
       throttleTimeMs: 0,

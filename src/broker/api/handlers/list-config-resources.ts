@@ -5,18 +5,20 @@ import type { Handler } from '../request-context.ts'
 // ListConfigResources v0–1
 // Lists the resources that can have configs.
 // v0: client metrics subscriptions only (ListClientMetricsResources, KIP-714). v1: all types (KIP-1142).
-export const listConfigResources: Handler<'ListConfigResources'> = (call, request) => {
-  const { brokers, topicsByName, groupConfigs, clientMetricsConfigs } = call.rooms.metadata.current
+export const listConfigResources: Handler<'ListConfigResources'> = (context, request) => {
+  const { brokers, topicsByName, groupConfigs, clientMetricsConfigs } =
+    context.broker.metadata.current
   const brokerNames = [...brokers.keys()].map(String)
   const namesByType = new Map<number, readonly string[]>([
-    [ConfigResourceType.TOPIC, call.apiVersion >= 1 ? [...topicsByName.keys()] : []],
+    [ConfigResourceType.TOPIC, context.apiVersion >= 1 ? [...topicsByName.keys()] : []],
     [ConfigResourceType.BROKER, brokerNames],
     [ConfigResourceType.BROKER_LOGGER, brokerNames],
     [ConfigResourceType.CLIENT_METRICS, [...clientMetricsConfigs.keys()]],
     [ConfigResourceType.GROUP, [...groupConfigs.keys()]],
   ])
-  const asked = call.apiVersion === 0 ? [ConfigResourceType.CLIENT_METRICS] : request.resourceTypes
-  const types = asked.length === 0 ? [...namesByType.keys()] : [...new Set(asked)]
+  const requested =
+    context.apiVersion === 0 ? [ConfigResourceType.CLIENT_METRICS] : request.resourceTypes
+  const types = requested.length === 0 ? [...namesByType.keys()] : [...new Set(requested)]
   const configResources: ListConfigResourcesResponseDraft['configResources'][number][] = []
   for (const resourceType of types) {
     const names = namesByType.get(resourceType)

@@ -6,13 +6,13 @@ import type { Handler } from '../request-context.ts'
 // v3: flexible (KIP-482). v4: states, with a filter (KIP-518). v5: types, with a filter (KIP-848). Filters ignore case;
 // an empty one matches everything.
 export const listGroups: Handler<'ListGroups'> = async (
-  call,
+  context,
   request,
 ): Promise<ListGroupsResponseDraft> => {
   const states = new Set(request.statesFilter.map((state) => state.toLowerCase()))
   const types = new Set(request.typesFilter.map((type) => type.toLowerCase()))
   try {
-    const all = await call.rooms.groups.list()
+    const all = await context.broker.groups.list()
     const groups = all
       .filter(
         ({ state, type }) =>

@@ -18,8 +18,8 @@ import {
   startsBefore,
 } from '../../replica/offset-lookup.ts'
 import { eachPartition } from '../each-partition.ts'
-import type { Call, Handler } from '../request-context.ts'
-import { whenAnswered } from '../responses.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
+import { onResponse } from '../responses.ts'
 
 const CONSUMER = -1
 const READ_COMMITTED = 1
@@ -31,19 +31,19 @@ const READ_COMMITTED = 1
 // (KIP-79). v2: isolation level. v4: leader epochs (KIP-320). v5: OFFSET_NOT_AVAILABLE (KIP-207). v6: flexible
 // (KIP-482). v7: -3, largest timestamp (KIP-734). v8: -4, earliest local (KIP-405). v9: -5, latest tiered (KIP-1005).
 // v10: timeout for tiered storage, not used here. v11: -6, earliest pending upload (KIP-1023).
-export const listOffsets: Handler<'ListOffsets'> = async (call, request) => {
+export const listOffsets: Handler<'ListOffsets'> = async (context, request) => {
   const twice = partitionsNamedTwice(request)
   const reader = readerOf(request)
   return {
     throttleTimeMs: 0,
     topics: await eachPartition(
-      call,
+      context,
       request.topics,
       (topic, wanted) => {
         if (twice.has(wanted)) throw new KafkaError(ErrorCode.INVALID_REQUEST)
-        return find(call, topic, wanted, reader)
+        return find(context, topic, wanted, reader)
       },
-      (wanted, errorCode) => withoutOffset(wanted, inVersion(errorCode, call.apiVersion)),
+      (wanted, errorCode) => withoutOffset(wanted, inVersion(errorCode, context.apiVersion)),
     ),
   }
 }
@@ -57,25 +57,25 @@ export function withoutOffset(
 }
 
 function find(
-  call: Call,
+  context: RequestContext,
   topic: string,
   wanted: ListOffsetsRequestPartition,
   reader: Reader,
 ): ListOffsetsResponsePartitionResponseDraft | Promise<ListOffsetsResponsePartitionResponseDraft> {
   const { partitionIndex, currentLeaderEpoch, timestamp, maxNumOffsets } = wanted
-  const partition = call.rooms.replicas.leaderOf(topic, partitionIndex, currentLeaderEpoch)
-  if (timestamp < lowestTimestamp(call.apiVersion)) {
+  const partition = context.broker.replicas.leaderOf(topic, partitionIndex, currentLeaderEpoch)
+  if (timestamp < lowestTimestamp(context.apiVersion)) {
     throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION)
   }
-  if (call.apiVersion === 0) {
+  if (context.apiVersion === 0) {
     const oldStyleOffsets = startsBefore(partition, timestamp, maxNumOffsets, reader)
     return { partitionIndex, errorCode: ErrorCode.NONE, oldStyleOffsets }
   }
   const found = lookUpOffset(partition, timestamp, reader)
-  return whenAnswered(found, (offset) => answer(partitionIndex, offset))
+  return onResponse(found, (offset) => respond(partitionIndex, offset))
 }
 
-function answer(
+function respond(
   partitionIndex: number,
   { offset, timestampMs, leaderEpoch }: FoundOffset,
 ): ListOffsetsResponsePartitionResponseDraft {

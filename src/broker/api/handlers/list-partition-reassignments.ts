@@ -7,7 +7,7 @@ import { errorFields } from '../responses.ts'
 // Lists the partitions being reassigned (KIP-455), among those requested or among all. Only the active controller
 // answers, so that every committed reassignment is included.
 export const listPartitionReassignments: Handler<'ListPartitionReassignments'> = (
-  { rooms: { controller, metadata } },
+  { broker: { controller, metadata } },
   { topics },
 ) => {
   if (!controller.isActive) {

@@ -6,18 +6,18 @@ import {
 } from '../../../base/linear-pattern.ts'
 import { STATE_NAMES } from '../../txn/transaction.ts'
 import type { TransactionListing } from '../../txn/transaction-coordinator-shard.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 
 // ListTransactions v0–2
 // Lists the transactions that this broker coordinates (KIP-664). Unknown state filters are returned.
 // v1: filter by minimum duration in ms (KIP-994). v2: filter by a regular expression on the transactional id, in RE2
 // syntax (KIP-1152).
-export const listTransactions: Handler<'ListTransactions'> = async (call, request) => {
+export const listTransactions: Handler<'ListTransactions'> = async (context, request) => {
   const { stateFilters, producerIdFilters, durationFilter } = request
   const unknownStateFilters = stateFilters.filter((name) => !STATE_NAMES.has(name))
   const states = new Set(stateFilters)
   const producerIds = new Set(producerIdFilters)
-  const listed = await list(call, request.transactionalIdPattern)
+  const listed = await list(context, request.transactionalIdPattern)
   if (listed instanceof KafkaError) {
     return {
       throttleTimeMs: 0,
@@ -45,12 +45,12 @@ export const listTransactions: Handler<'ListTransactions'> = async (call, reques
 }
 
 async function list(
-  { rooms }: Call,
+  { broker }: RequestContext,
   pattern: string | null,
 ): Promise<readonly TransactionListing[] | KafkaError> {
   try {
     const ids = pattern === null || pattern === '' ? undefined : await compiled(pattern)
-    const listed = await rooms.transactions.list()
+    const listed = await broker.transactions.list()
     return listed.filter(({ transactionalId }) => ids?.matches(transactionalId) ?? true)
   } catch (error) {
     if (error instanceof KafkaError) return error

@@ -15,9 +15,9 @@ import {
   TOPIC_OPERATIONS,
 } from '../authorized-operations.ts'
 import { controllerForClients, reachableBrokers } from '../broker-endpoints.ts'
-import { areTooMany, inPieces } from '../in-chunks.ts'
-import { withSuccessors } from '../presumed-leaders.ts'
-import type { Call, Handler } from '../request-context.ts'
+import { areTooMany, inChunks } from '../in-chunks.ts'
+import { withPresumedLeaders } from '../presumed-leaders.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 import { partitionState, unknownTopicError } from '../topic-description.ts'
 
 type TopicDraft = MetadataResponseDraft['topics'][number]
@@ -27,51 +27,51 @@ const CREATION_WAIT_MS = 1_000
 
 /**
  * Cached answers about all topics, by image and by everything else they depend on. Clients ask repeatedly, and with
- * thousands of topics building an answer takes milliseconds.
+ * thousands of topics building a response takes milliseconds.
  */
-const answersOfImages = new WeakMap<ClusterImage, Map<string, MetadataResponseDraft>>()
+const responsesOfImages = new WeakMap<ClusterImage, Map<string, MetadataResponseDraft>>()
 /** Real clients vary little in listeners and flags, so more keys than this are not worth caching. */
-const MAX_ANSWERS_OF_IMAGE = 16
+const MAX_RESPONSES_OF_IMAGE = 16
 
 // Metadata v0–13
 // Returns brokers, controller and topics. An unknown topic is created if the request and the broker allow it; the
 // answer waits briefly for that, so that most clients need no second request. For a topic that was just deleted, the
-// first answer still reports it as unknown, as in Apache Kafka: the tests of kafka-go rely on it.
+// first response still reports it as unknown, as in Apache Kafka: the tests of kafka-go rely on it.
 // v0: an empty list means all topics. v1: null means all topics. v4: allowAutoTopicCreation. v5: offline replicas. v6:
 // LISTENER_NOT_FOUND if the leader has no listener of the client's name (KIP-302), LEADER_NOT_AVAILABLE before. v8:
-// authorized operations (KIP-430), for the cluster up to v10. v9: flexible. v10: topic ids in answers, v12: in requests
+// authorized operations (KIP-430), for the cluster up to v10. v9: flexible. v10: topic ids in responses, v12: in requests
 // (KIP-516).
 // librdkafka 2.1 to 2.15 writes the null array of v9+ as four zero bytes (its issue 5049), which decodes as null, three
 // false flags and extra bytes. A request for all topics must therefore not depend on its flags: it creates no topics,
 // and with false flags it gets no authorized operations.
-export const metadata: Handler<'Metadata'> = (call, request) => {
-  call.caller.metadataVersion = call.apiVersion
-  return respond(call.rooms.replicas.isCutOff ? withSuccessors(call) : call, request)
+export const metadata: Handler<'Metadata'> = (context, request) => {
+  context.caller.metadataVersion = context.apiVersion
+  return respond(context.broker.replicas.isCutOff ? withPresumedLeaders(context) : context, request)
 }
 
-const respond: Handler<'Metadata'> = (call, request) => {
+const respond: Handler<'Metadata'> = (context, request) => {
   const { topics } = request
-  if (topics === null || (call.apiVersion === 0 && topics.length === 0)) {
-    return allTopics(call, request)
+  if (topics === null || (context.apiVersion === 0 && topics.length === 0)) {
+    return allTopics(context, request)
   }
-  if (topics.some((topic) => isMalformed(topic, call.apiVersion))) {
-    return answer(call, request, topics.map(malformed))
+  if (topics.some((topic) => isMalformed(topic, context.apiVersion))) {
+    return reply(context, request, topics.map(malformed))
   }
-  const missing = namesToCreate(call, request, topics)
-  if (missing.length === 0) return answer(call, request, describe(call, request, topics))
-  return createThenAnswer(call, request, missing)
+  const missing = namesToCreate(context, request, topics)
+  if (missing.length === 0) return reply(context, request, describe(context, request, topics))
+  return createThenRespond(context, request, missing)
 }
 
-async function createThenAnswer(
-  call: Call,
+async function createThenRespond(
+  context: RequestContext,
   request: MetadataRequest,
   names: readonly string[],
 ): Promise<MetadataResponseDraft> {
-  const { controller, clock, config, logger } = call.rooms
+  const { controller, clock, config, logger } = context.broker
   const deleted = new Set(names.filter((name) => controller.topics.deletedNames.take(name)))
   const changes = names.map((name) => ({ key: name, size: config.get('num.partitions') }))
   const create = async (piece: readonly { readonly key: string }[]) => {
-    const mayCreate = (partitions: number) => call.usage?.mayCreate(partitions) ?? true
+    const mayCreate = (partitions: number) => context.usage?.mayCreate(partitions) ?? true
     await controller.topics.createTopicsOnDemand(
       piece.map(({ key }) => key),
       { mayCreate },
@@ -79,25 +79,25 @@ async function createThenAnswer(
     return []
   }
   const means = { clock, controller, whole: areTooMany(changes) }
-  const creation = inPieces(means, changes, create, () => undefined)
+  const creation = inChunks(means, changes, create, () => undefined)
   const settled = creation.catch((error: unknown) => {
     logger.error({ err: error, names: names.slice(0, 10) }, 'creating topics on demand failed')
   })
   await within(clock, CREATION_WAIT_MS, settled, () => undefined)
-  const topics = describe(call, request, request.topics ?? []).map((topic) => {
+  const topics = describe(context, request, request.topics ?? []).map((topic) => {
     const { name = null } = topic
     return name !== null && deleted.has(name) ? unknownTopic(name, ZERO_UUID) : topic
   })
-  return answer(call, request, topics)
+  return reply(context, request, topics)
 }
 
 /** Returns the topics to create on demand. Requests before v4 have no `allowAutoTopicCreation` and always allow it. */
 function namesToCreate(
-  call: Call,
+  context: RequestContext,
   request: MetadataRequest,
   topics: readonly MetadataRequestTopic[],
 ): readonly string[] {
-  const { config, metadata: view } = call.rooms
+  const { config, metadata: view } = context.broker
   if (!request.allowAutoTopicCreation || !config.get('auto.create.topics.enable')) return []
   const { topicsByName } = view.current
   const missing = topics.flatMap(({ name, topicId }) =>
@@ -125,28 +125,28 @@ function malformed({ name, topicId }: MetadataRequestTopic): TopicDraft {
   return { errorCode: ErrorCode.INVALID_REQUEST, name: name ?? '', topicId, partitions: [] }
 }
 
-function allTopics(call: Call, request: MetadataRequest): MetadataResponseDraft {
-  const image = call.rooms.metadata.current
-  const { advertised, listenerName } = call.caller
-  const operations = topicOperations(call, request)
+function allTopics(context: RequestContext, request: MetadataRequest): MetadataResponseDraft {
+  const image = context.broker.metadata.current
+  const { advertised, listenerName } = context.caller
+  const operations = topicOperations(context, request)
   // All versions share the same object; the writer skips fields that a version does not have.
-  const key = `${listenerName}/${advertised.host}:${advertised.port}/${operations}/${clusterOperations(call, request)}/${knowsListenerErrors(call)}`
-  const answers = getOrMake(answersOfImages, image, () => new Map())
-  if (answers.size > MAX_ANSWERS_OF_IMAGE) answers.clear()
-  return getOrMake(answers, key, () => {
+  const key = `${listenerName}/${advertised.host}:${advertised.port}/${operations}/${clusterOperations(context, request)}/${knowsListenerErrors(context)}`
+  const responses = getOrMake(responsesOfImages, image, () => new Map())
+  if (responses.size > MAX_RESPONSES_OF_IMAGE) responses.clear()
+  return getOrMake(responses, key, () => {
     const topics = [...image.topicsByName.values()]
-    const drafts = topics.map((topic) => topicDraft(call, topic, operations))
-    return answer(call, request, drafts)
+    const drafts = topics.map((topic) => topicDraft(context, topic, operations))
+    return reply(context, request, drafts)
   })
 }
 
 function describe(
-  call: Call,
+  context: RequestContext,
   request: MetadataRequest,
   topics: readonly MetadataRequestTopic[],
 ): TopicDraft[] {
-  const image = call.rooms.metadata.current
-  const operations = topicOperations(call, request)
+  const image = context.broker.metadata.current
+  const operations = topicOperations(context, request)
   const drafts = new Map<string, TopicDraft>()
   for (const topic of topics) {
     const { topicId } = topic
@@ -157,7 +157,7 @@ function describe(
     const found = name === null ? image.topicsById.get(topicId) : image.topicsByName.get(name)
     drafts.set(
       key,
-      found === undefined ? unknownTopic(name, topicId) : topicDraft(call, found, operations),
+      found === undefined ? unknownTopic(name, topicId) : topicDraft(context, found, operations),
     )
   }
   return [...drafts.values()]
@@ -168,46 +168,46 @@ function unknownTopic(name: string | null, topicId: string): TopicDraft {
   return { errorCode: ErrorCode.UNKNOWN_TOPIC_ID, name: null, topicId, partitions: [] }
 }
 
-function topicDraft(call: Call, topic: TopicImage, operations: number): TopicDraft {
-  const image = call.rooms.metadata.current
+function topicDraft(context: RequestContext, topic: TopicImage, operations: number): TopicDraft {
+  const image = context.broker.metadata.current
   return {
     errorCode: ErrorCode.NONE,
     name: topic.name,
     topicId: topic.topicId,
     isInternal: topic.internal,
     partitions: topic.partitions.map((partition, index) => {
-      const state = partitionState(call, image, partition, index)
-      const isUnknown = state.errorCode === LISTENER_NOT_FOUND && !knowsListenerErrors(call)
+      const state = partitionState(context, image, partition, index)
+      const isUnknown = state.errorCode === LISTENER_NOT_FOUND && !knowsListenerErrors(context)
       return isUnknown ? { ...state, errorCode: ErrorCode.LEADER_NOT_AVAILABLE } : state
     }),
     topicAuthorizedOperations: operations,
   }
 }
 
-function knowsListenerErrors({ apiVersion }: Call): boolean {
+function knowsListenerErrors({ apiVersion }: RequestContext): boolean {
   return apiVersion >= 6
 }
 
-function topicOperations(call: Call, request: MetadataRequest): number {
-  const asked = call.apiVersion >= 8 && request.includeTopicAuthorizedOperations
-  return asked ? TOPIC_OPERATIONS : OPERATIONS_NOT_REQUESTED
+function topicOperations(context: RequestContext, request: MetadataRequest): number {
+  const requested = context.apiVersion >= 8 && request.includeTopicAuthorizedOperations
+  return requested ? TOPIC_OPERATIONS : OPERATIONS_NOT_REQUESTED
 }
 
-function clusterOperations({ apiVersion }: Call, request: MetadataRequest): number {
+function clusterOperations({ apiVersion }: RequestContext, request: MetadataRequest): number {
   const exists = apiVersion >= 8 && apiVersion <= 10
   return exists && request.includeClusterAuthorizedOperations
     ? CLUSTER_OPERATIONS
     : OPERATIONS_NOT_REQUESTED
 }
 
-function answer(
-  call: Call,
+function reply(
+  context: RequestContext,
   request: MetadataRequest,
   topics: readonly TopicDraft[],
 ): MetadataResponseDraft {
-  const image = call.rooms.metadata.current
+  const image = context.broker.metadata.current
   return {
-    brokers: reachableBrokers(call).map(({ brokerId, host, port, rack }) => ({
+    brokers: reachableBrokers(context).map(({ brokerId, host, port, rack }) => ({
       nodeId: brokerId,
       host,
       port,
@@ -216,6 +216,6 @@ function answer(
     clusterId: image.clusterId,
     controllerId: controllerForClients(image),
     topics,
-    clusterAuthorizedOperations: clusterOperations(call, request),
+    clusterAuthorizedOperations: clusterOperations(context, request),
   }
 }

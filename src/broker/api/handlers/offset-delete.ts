@@ -5,31 +5,31 @@ import type { Handler } from '../request-context.ts'
 // OffsetDelete v0
 // Deletes committed offsets of topics to which no member of the group is subscribed (KIP-496).
 export const offsetDelete: Handler<'OffsetDelete'> = async (
-  call,
+  context,
   request,
 ): Promise<OffsetDeleteResponseDraft> => {
-  const { topicsByName } = call.rooms.metadata.current
+  const { topicsByName } = context.broker.metadata.current
   const wanted: TopicPartitionId[] = []
   const open: { errorCode: ErrorCode }[] = []
   const topics = request.topics.map(({ name, partitions }) => ({
     name,
     partitions: partitions.map(({ partitionIndex }) => {
       const isKnown = topicsByName.get(name)?.partitions[partitionIndex] !== undefined
-      const answer = {
+      const response = {
         partitionIndex,
         errorCode: isKnown ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
       }
       if (isKnown) {
         wanted.push({ topic: name, partition: partitionIndex })
-        open.push(answer)
+        open.push(response)
       }
-      return answer
+      return response
     }),
   }))
   try {
-    const codes = await call.rooms.groups.deleteOffsets(request.groupId, wanted)
-    open.forEach((answer, index) => {
-      answer.errorCode = codes[index]!
+    const codes = await context.broker.groups.deleteOffsets(request.groupId, wanted)
+    open.forEach((response, index) => {
+      response.errorCode = codes[index]!
     })
     return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, topics }
   } catch (error) {

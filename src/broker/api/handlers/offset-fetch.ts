@@ -10,7 +10,7 @@ import {
 import type { CommittedOffset } from '../../group/group-records.ts'
 import { UNSTABLE_OFFSET } from '../../group/offsets/pending-offsets.ts'
 import { eachAtOnce } from '../each-partition.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 import { withoutRepeats } from '../without-repeats.ts'
 
 const FIRST_VERSION_WITH_TOP_LEVEL_ERROR = 2
@@ -23,7 +23,7 @@ interface RequestedTopic {
   readonly partitionIndexes: readonly number[]
 }
 
-interface GroupAnswer {
+interface GroupResponse {
   readonly groupId: string
   readonly topics: readonly OffsetFetchResponseTopicsDraft[]
   readonly errorCode: ErrorCode
@@ -36,31 +36,31 @@ interface GroupAnswer {
 // (before: one per partition). v5: leader epoch (KIP-320). v6: flexible (KIP-482). v7: requireStable, which returns
 // UNSTABLE_OFFSET_COMMIT while a transaction has uncommitted offsets (KIP-447). v8: several groups (KIP-709), each with
 // its own error. v9: member epochs of consumer groups (KIP-848). v10: topic ids instead of names.
-export const offsetFetch: Handler<'OffsetFetch'> = async (call, request) => {
-  const { apiVersion } = call
+export const offsetFetch: Handler<'OffsetFetch'> = async (context, request) => {
+  const { apiVersion } = context
   if (apiVersion >= FIRST_VERSION_WITH_GROUPS) {
     const groups = await eachAtOnce(
-      call,
+      context,
       withoutRepeats(request.groups),
       async ({ groupId, topics, memberId, memberEpoch }) => {
-        await call.rooms.groups.requireReadAllowed(groupId, memberId, memberEpoch)
-        return fetchGroup(call, request, groupId, topics)
+        await context.broker.groups.requireReadAllowed(groupId, memberId, memberEpoch)
+        return fetchGroup(context, request, groupId, topics)
       },
-      ({ groupId }, errorCode): GroupAnswer => ({ groupId, topics: [], errorCode }),
+      ({ groupId }, errorCode): GroupResponse => ({ groupId, topics: [], errorCode }),
     )
     return { throttleTimeMs: 0, groups }
   }
-  return fetchSingle(call, request)
+  return fetchSingle(context, request)
 }
 
 async function fetchSingle(
-  call: Call,
+  context: RequestContext,
   request: OffsetFetchRequest,
 ): Promise<OffsetFetchResponseDraft> {
-  const { apiVersion } = call
-  const asked = request.topics?.map((topic) => ({ topicId: ZERO_UUID, ...topic })) ?? null
+  const { apiVersion } = context
+  const requested = request.topics?.map((topic) => ({ topicId: ZERO_UUID, ...topic })) ?? null
   try {
-    const { topics, errorCode } = await fetchGroup(call, request, request.groupId, asked)
+    const { topics, errorCode } = await fetchGroup(context, request, request.groupId, requested)
     const shown = apiVersion === 0 ? topics.map(absentUnknown) : topics
     return { throttleTimeMs: 0, topics: shown, errorCode }
   } catch (error) {
@@ -69,7 +69,7 @@ async function fetchSingle(
   }
 }
 
-/** Returns the answer to a request about a single group that has failed as a whole. */
+/** Returns the response to a request about a single group that has failed as a whole. */
 export function withoutGroup(
   { topics }: Pick<OffsetFetchRequest, 'topics'>,
   errorCode: ErrorCode,
@@ -84,27 +84,27 @@ export function withoutGroup(
 }
 
 async function fetchGroup(
-  call: Call,
+  context: RequestContext,
   { requireStable }: OffsetFetchRequest,
   groupId: string,
   topics: readonly RequestedTopic[] | null,
-): Promise<GroupAnswer> {
+): Promise<GroupResponse> {
   const fetched =
     topics === null
-      ? await fetchAll(call, groupId, requireStable)
-      : await fetchNamed(call, groupId, topics, requireStable)
+      ? await fetchAll(context, groupId, requireStable)
+      : await fetchNamed(context, groupId, topics, requireStable)
   return { groupId, topics: fetched, errorCode: ErrorCode.NONE }
 }
 
 async function fetchNamed(
-  call: Call,
+  context: RequestContext,
   groupId: string,
   topics: readonly RequestedTopic[],
   requireStable: boolean,
 ): Promise<OffsetFetchResponseTopicsDraft[]> {
-  const { groups, metadata } = call.rooms
+  const { groups, metadata } = context.broker
   const { topicsById } = metadata.current
-  const byId = call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
+  const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
   const known = topics.flatMap(({ name, topicId, partitionIndexes }) => {
     const topic = byId ? topicsById.get(topicId)?.name : name
     if (topic === undefined) return []
@@ -118,36 +118,36 @@ async function fetchNamed(
     partitions:
       byId && !topicsById.has(topicId)
         ? failedPartitions(partitionIndexes, ErrorCode.UNKNOWN_TOPIC_ID)
-        : partitionIndexes.map((index) => partitionAnswer(index, committed[next++])),
+        : partitionIndexes.map((index) => partitionResponse(index, committed[next++])),
   }))
 }
 
 /** Returns all committed offsets. With topic ids, deleted topics are left out, since they have none. */
 async function fetchAll(
-  call: Call,
+  context: RequestContext,
   groupId: string,
   requireStable: boolean,
 ): Promise<OffsetFetchResponseTopicsDraft[]> {
-  const { groups, metadata } = call.rooms
+  const { groups, metadata } = context.broker
   const all = await groups.allCommittedOffsets(groupId, requireStable)
-  const byId = call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
+  const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
   return all.flatMap(({ topic: name, partitions }) => {
     const topicId = metadata.current.topicsByName.get(name)?.topicId
     if (byId && topicId === undefined) return []
-    const answers = partitions.map(({ partition, committed }) =>
-      partitionAnswer(partition, committed),
+    const responses = partitions.map(({ partition, committed }) =>
+      partitionResponse(partition, committed),
     )
-    return [{ name, topicId: topicId ?? ZERO_UUID, partitions: answers }]
+    return [{ name, topicId: topicId ?? ZERO_UUID, partitions: responses }]
   })
 }
 
-function partitionAnswer(
+function partitionResponse(
   partitionIndex: number,
   committed: CommittedOffset | undefined,
 ): OffsetFetchResponsePartitionsDraft {
   if (committed === UNSTABLE_OFFSET) {
     return {
-      ...partitionAnswer(partitionIndex, undefined),
+      ...partitionResponse(partitionIndex, undefined),
       errorCode: ErrorCode.UNSTABLE_OFFSET_COMMIT,
     }
   }
@@ -170,7 +170,7 @@ function absentUnknown(topic: OffsetFetchResponseTopicsDraft): OffsetFetchRespon
   return { ...topic, partitions }
 }
 
-/** Returns the answer for topics of which nothing may be read. */
+/** Returns the response for topics of which nothing may be read. */
 export function withoutOffsets<
   Topic extends { readonly name: string; readonly partitionIndexes: readonly number[] },
 >(topics: readonly Topic[], errorCode: ErrorCode) {
@@ -185,7 +185,7 @@ function failedPartitions(
   errorCode: ErrorCode,
 ): OffsetFetchResponsePartitionsDraft[] {
   return partitionIndexes.map((partitionIndex) => ({
-    ...partitionAnswer(partitionIndex, undefined),
+    ...partitionResponse(partitionIndex, undefined),
     errorCode,
   }))
 }

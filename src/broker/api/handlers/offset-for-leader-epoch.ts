@@ -9,12 +9,12 @@ import type { Handler } from '../request-context.ts'
 // Returns the end offset of a leader epoch, with which clients detect a truncated log (KIP-320). An epoch newer than
 // any known returns -1, -1 and no error.
 // v2: current leader epoch. v3: replica id, not used here. v4: flexible (KIP-482).
-export const offsetForLeaderEpoch: Handler<'OffsetForLeaderEpoch'> = async (call, request) => {
+export const offsetForLeaderEpoch: Handler<'OffsetForLeaderEpoch'> = async (context, request) => {
   const topics = await eachPartition(
-    call,
+    context,
     request.topics.map(({ topic, partitions }) => ({ name: topic, partitions })),
     (topic, { partition, currentLeaderEpoch, leaderEpoch }): EpochEnd => {
-      const replica = call.rooms.replicas.leaderOf(topic, partition, currentLeaderEpoch)
+      const replica = context.broker.replicas.leaderOf(topic, partition, currentLeaderEpoch)
       const end = replica.endOffsetForEpoch(leaderEpoch)
       return {
         errorCode: ErrorCode.NONE,

@@ -6,25 +6,28 @@ import {
   encodeControlResponse,
   KafkaError,
 } from '#protocol'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 
 // OttlaControl v0
 // Passes a message of control.proto from another node to the room that handles it. Messages from other clusters are
 // rejected first. Only quorum_state may come without a cluster id, to ask which cluster this is.
-export const ottlaControl: Handler<'OttlaControl'> = async (call, { message }) => ({
-  message: encodeControlResponse(await answer(call, decodeControlRequest(message))),
+export const ottlaControl: Handler<'OttlaControl'> = async (context, { message }) => ({
+  message: encodeControlResponse(await respond(context, decodeControlRequest(message))),
 })
 
-async function answer(call: Call, request: ControlRequest): Promise<ControlResponseBody> {
-  const { metadata, control } = call.rooms
+async function respond(
+  context: RequestContext,
+  request: ControlRequest,
+): Promise<ControlResponseBody> {
+  const { metadata, control } = context.broker
   const { clusterId } = metadata.current
   const asksForCluster = request.request === 'quorumState' && !request.clusterId
   if (request.clusterId !== clusterId && !asksForCluster) {
     return failure(ErrorCode.INCONSISTENT_CLUSTER_ID, `this is the cluster ${clusterId}`)
   }
   try {
-    for (const room of control) {
-      const response = room.receive(request, call.caller)
+    for (const receiver of control) {
+      const response = receiver.receive(request, context.caller)
       if (response !== undefined) return await response
     }
   } catch (error) {

@@ -7,18 +7,18 @@ import {
   producerEpochOf,
   producerIdOf,
 } from '../../../records/batch.ts'
-import { bytesUnpacked } from '../../../records/decompress.ts'
+import { bytesDecompressed } from '../../../records/decompress.ts'
 import { batchOfMessages } from '../../../records/message-set.ts'
 import { AppendRequest, type PartitionAppend } from '../../replica/append-request.ts'
 import { ACKS_ALL, ACKS_LEADER, ACKS_NONE, type Partition } from '../../replica/partition.ts'
 import { decompressionLimits } from '../decompression-limits.ts'
 import { LeaderHints } from '../leader-hints.ts'
 import {
-  type Answer,
-  type Call,
   CLOSE_CONNECTION,
   type Handler,
+  type HandlerResult,
   NO_RESPONSE,
+  type RequestContext,
 } from '../request-context.ts'
 import {
   type Joining,
@@ -54,7 +54,7 @@ interface Work {
 interface Turn {
   batchesLeft: number
   /** `bytesUnpacked()` at which the turn is over. */
-  readonly unpackedEnd: number
+  readonly decompressedEnd: number
 }
 
 /** A batch that is appended in a later turn, and the list to which its result belongs. */
@@ -95,7 +95,7 @@ const FIRST_VERSION_WITH_ABORTABLE = 11
 const FIRST_ADDING_VERSION = 12
 
 // Produce v0–13
-// Appends one batch per partition. Partitions are independent of each other. With acks=0 there is no answer, and an
+// Appends one batch per partition. Partitions are independent of each other. With acks=0 there is no response, and an
 // error closes the connection, which tells the producer. UNKNOWN_SERVER_ERROR is never returned, because idempotent
 // clients would resend the batch as a new one (KAFKA-14034).
 // The first batch of a transaction in a partition waits until the coordinator has confirmed that the partition belongs
@@ -105,66 +105,72 @@ const FIRST_ADDING_VERSION = 12
 // v0, v1: messages of magic 0. v2: magic 1, log append time. v3: magic 2 only, transactional id. v7: zstd. v8: record
 // errors and error message. v9: flexible (KIP-482). v10: leader hints (KIP-951). v11: TRANSACTION_ABORTABLE. v12: adds
 // the partition to the transaction (KIP-890). v13: topic ids instead of names (KIP-516).
-export const produce: Handler<'Produce'> = (call, request) => {
-  const appends = new AppendRequest(request.acks, request.timeoutMs, call.rooms.clock)
+export const produce: Handler<'Produce'> = (context, request) => {
+  const appends = new AppendRequest(request.acks, request.timeoutMs, context.broker.clock)
   const work: Work = { appends, deferred: [], postponed: [], turn: newTurn() }
   const responses: TopicAppends[] = []
-  for (const topic of request.topicData) responses.push(appendTopic(call, request, topic, work))
+  for (const topic of request.topicData) responses.push(appendTopic(context, request, topic, work))
   if (work.postponed.length === 0) {
-    const appended = whenAppended(call, request, work, responses)
-    return bytesUnpacked() > work.turn.unpackedEnd ? afterOthersTurn(call, appended) : appended
+    const appended = whenAppended(context, request, work, responses)
+    return bytesDecompressed() > work.turn.decompressedEnd
+      ? afterOthersTurn(context, appended)
+      : appended
   }
-  const appending = appendPostponed(call, request, work)
-  const answering = appending.then(() => whenAppended(call, request, work, responses))
+  const appending = appendPostponed(context, request, work)
+  const answering = appending.then(() => whenAppended(context, request, work, responses))
   // Later batches of the same producer must not overtake those that are still to be appended. `whenAppended` queues those that
   // wait for their transaction, and is called first.
-  call.nextWaits = appending
+  context.nextWaits = appending
   return answering
 }
 
 /** For a request that has decompressed much. The connection may have many more of them at hand: each is a few kilobytes. */
 async function afterOthersTurn(
-  call: Call,
-  answering: Answer<'Produce'> | Promise<Answer<'Produce'>>,
-): Promise<Answer<'Produce'>> {
-  call.nextWaits = othersTurn(call.rooms.clock)
-  await Promise.all([answering, call.nextWaits])
+  context: RequestContext,
+  answering: HandlerResult<'Produce'> | Promise<HandlerResult<'Produce'>>,
+): Promise<HandlerResult<'Produce'>> {
+  context.nextWaits = othersTurn(context.broker.clock)
+  await Promise.all([answering, context.nextWaits])
   return answering
 }
 
 function newTurn(): Turn {
   return {
     batchesLeft: BATCHES_PER_TURN,
-    unpackedEnd: bytesUnpacked() + UNPACKED_BYTES_PER_TURN,
+    decompressedEnd: bytesDecompressed() + UNPACKED_BYTES_PER_TURN,
   }
 }
 
-function isOver({ batchesLeft, unpackedEnd }: Turn): boolean {
-  return batchesLeft === 0 || bytesUnpacked() > unpackedEnd
+function isOver({ batchesLeft, decompressedEnd }: Turn): boolean {
+  return batchesLeft === 0 || bytesDecompressed() > decompressedEnd
 }
 
-async function appendPostponed(call: Call, request: ProduceRequest, work: Work): Promise<void> {
+async function appendPostponed(
+  context: RequestContext,
+  request: ProduceRequest,
+  work: Work,
+): Promise<void> {
   for (const { topic, partitionResponses } of work.postponed) {
     if (isOver(work.turn)) {
-      await othersTurn(call.rooms.clock)
+      await othersTurn(context.broker.clock)
       // Not before the end of the turn: other requests that continue then decompress their batches, too.
       work.turn = newTurn()
     }
-    partitionResponses.push(...appendTopic(call, request, topic, work).partitionResponses)
+    partitionResponses.push(...appendTopic(context, request, topic, work).partitionResponses)
   }
 }
 
 /** Answers once all batches have been stored. */
 function whenAppended(
-  call: Call,
+  context: RequestContext,
   request: ProduceRequest,
   { appends, deferred }: Work,
   responses: readonly TopicAppends[],
-): Answer<'Produce'> | Promise<Answer<'Produce'>> {
+): HandlerResult<'Produce'> | Promise<HandlerResult<'Produce'>> {
   const settled = appends.whenSettled()
-  if (deferred.length > 0) appendDeferred(call, request, appends, deferred)
-  if (settled === undefined) return answer(call, request, appends, responses)
-  return settled.then(() => answer(call, request, appends, responses))
+  if (deferred.length > 0) appendDeferred(context, request, appends, deferred)
+  if (settled === undefined) return respond(context, request, appends, responses)
+  return settled.then(() => respond(context, request, appends, responses))
 }
 
 /**
@@ -172,7 +178,7 @@ function whenAppended(
  * rejection, as for any bug outside of a handler.
  */
 function appendDeferred(
-  call: Call,
+  context: RequestContext,
   request: ProduceRequest,
   appends: AppendRequest,
   deferred: readonly Deferred[],
@@ -182,21 +188,21 @@ function appendDeferred(
     for (const { append } of deferred) appends.refuseDeferred(append, writer)
     return
   }
-  const { apiVersion } = call
+  const { apiVersion } = context
   const joining: Joining = apiVersion >= FIRST_ADDING_VERSION ? 'add' : 'verify'
   // A request may contain a partition twice; it is queued once.
   const partitions = [...new Set(deferred.map(({ partition }) => partition))]
-  void whenInTransaction(call, writer, joining, partitions, (codes) => {
+  void whenInTransaction(context, writer, joining, partitions, (codes) => {
     const codeOf = new Map(partitions.map((partition, index) => [partition, codes[index]!]))
     for (const { append, topic, partition, batch } of deferred) {
       const code = codeOf.get(partition)!
       if (code !== ErrorCode.NONE) {
         const knowsAbortable = apiVersion >= FIRST_VERSION_WITH_ABORTABLE
         appends.refuseDeferred(append, refusalOfWrite(code, joining, knowsAbortable))
-      } else if (overtakes(call, topic, partition, batch)) {
+      } else if (overtakes(context, topic, partition, batch)) {
         appends.refuseDeferred(append, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
       } else appends.resume(append, partition, batch)
-      if (append.errorCode !== ErrorCode.NONE) noteRefusal(call, topic, partition, append, batch)
+      if (append.errorCode !== ErrorCode.NONE) noteRefusal(context, topic, partition, append, batch)
     }
   })
 }
@@ -220,14 +226,14 @@ function writerOf(
 }
 
 function appendTopic(
-  call: Call,
+  context: RequestContext,
   request: ProduceRequest,
   topic: ProduceRequestTopicProduceData,
   work: Work,
 ): TopicAppends {
   const { appends, deferred } = work
-  const { replicas } = call.rooms
-  const byId = call.apiVersion >= 13
+  const { replicas } = context.broker
+  const byId = context.apiVersion >= 13
   const nameOrId = byId ? topic.topicId : topic.name
   const partitionResponses: PartitionAppend[] = []
   for (const { index, records } of topic.partitionData) {
@@ -244,42 +250,43 @@ function appendTopic(
     } else if (partition === undefined) {
       const absence = replicas.absence(nameOrId, byId, index)
       partitionResponses.push(appends.refuse(index, absence))
-    } else if (partition.internal && call.clientId !== ADMIN_CLIENT_ID) {
+    } else if (partition.internal && context.clientId !== ADMIN_CLIENT_ID) {
       partitionResponses.push(appends.refuse(index, ErrorCode.INVALID_TOPIC_EXCEPTION))
     } else if (records === null) {
       const message = 'there is no batch'
       partitionResponses.push(appends.refuse(index, ErrorCode.INVALID_RECORD, message))
-    } else if (call.apiVersion < FIRST_VERSION_WITH_BATCHES) {
-      partitionResponses.push(appendMessages(call, partition, records, appends))
+    } else if (context.apiVersion < FIRST_VERSION_WITH_BATCHES) {
+      partitionResponses.push(appendMessages(context, partition, records, appends))
     } else {
-      const refusal = unsupported(call.apiVersion, records)
+      const refusal = unsupported(context.apiVersion, records)
       if (refusal !== ErrorCode.NONE) partitionResponses.push(appends.refuse(index, refusal))
       else if (mustWait(partition, records)) {
         const append = appends.defer(index)
         // The frame may be overwritten once this handler has returned.
         deferred.push({ append, topic: nameOrId, partition, batch: Buffer.from(records) })
         partitionResponses.push(append)
-      } else if (overtakes(call, nameOrId, partition, records)) {
+      } else if (overtakes(context, nameOrId, partition, records)) {
         const errorCode = ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
         partitionResponses.push(appends.refuse(index, errorCode))
       } else partitionResponses.push(appends.append(partition, records))
     }
     const append = partitionResponses.at(-1)!
-    if (append.errorCode !== ErrorCode.NONE) noteRefusal(call, nameOrId, partition, append, records)
+    if (append.errorCode !== ErrorCode.NONE)
+      noteRefusal(context, nameOrId, partition, append, records)
   }
   return { name: topic.name, topicId: topic.topicId, partitionResponses }
 }
 
 /** Converts messages of old producers to a batch, and appends it. */
 function appendMessages(
-  { rooms }: Call,
+  { broker }: RequestContext,
   partition: Partition,
   messages: Buffer,
   appends: AppendRequest,
 ): PartitionAppend {
   const batch = batchOfMessages(messages, {
     maxBatchBytes: partition.config['max.message.bytes'],
-    limits: decompressionLimits(rooms.config),
+    limits: decompressionLimits(broker.config),
     gzipLevel: partition.config['compression.gzip.level'],
   })
   return 'errorCode' in batch
@@ -306,14 +313,19 @@ function mustWait(partition: Partition, batch: Buffer): boolean {
  * Reports whether an earlier batch of the same producer was rejected and will be resent. The log itself accepts any sequence
  * from a producer new to the partition, and would then reject every retry of the earlier batch.
  */
-function overtakes({ rooms }: Call, topic: string, partition: Partition, batch: Buffer): boolean {
-  const { sentAway } = rooms.replicas
-  if (sentAway.isEmpty || batch.length < HEADER_BYTES || partition.knowsProducerOf(batch)) {
+function overtakes(
+  { broker }: RequestContext,
+  topic: string,
+  partition: Partition,
+  batch: Buffer,
+): boolean {
+  const { rejected } = broker.replicas
+  if (rejected.isEmpty || batch.length < HEADER_BYTES || partition.knowsProducerOf(batch)) {
     return false
   }
   // The new leader may have the earlier batch by now. The client has to be sent there, too.
   if (partition.refusal(-1) !== ErrorCode.NONE) return false
-  return sentAway.refusalAhead(topic, partition.index, batch) !== ErrorCode.NONE
+  return rejected.refusalAhead(topic, partition.index, batch) !== ErrorCode.NONE
 }
 
 /**
@@ -321,7 +333,7 @@ function overtakes({ rooms }: Call, topic: string, partition: Partition, batch: 
  * librdkafka raise the epoch of its producer and resend all that is not acknowledged yet, in every partition, as new records.
  */
 function noteRefusal(
-  { apiVersion, rooms }: Call,
+  { apiVersion, broker }: RequestContext,
   topic: string,
   partition: Partition | undefined,
   append: PartitionAppend,
@@ -330,16 +342,16 @@ function noteRefusal(
   if (apiVersion < FIRST_VERSION_WITH_BATCHES) return
   if (batch === null || batch.length < HEADER_BYTES) return
   const { errorCode, index } = append
-  const { sentAway, sentAwayOfKnown } = rooms.replicas
+  const { rejected, rejectedOfKnown } = broker.replicas
   if (COMES_AGAIN.has(errorCode)) {
     const isKnown = partition?.knowsProducerOf(batch) ?? false
-    const refused = isKnown ? sentAwayOfKnown : sentAway
+    const refused = isKnown ? rejectedOfKnown : rejected
     refused.add(topic, index, batch, errorCode)
   } else if (errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {
     // The producer may have become known since the earlier batch, if the log has been opened or replicated in the meantime.
     const refusal =
-      sentAwayOfKnown.refusalAhead(topic, index, batch) ||
-      sentAway.refusalAhead(topic, index, batch)
+      rejectedOfKnown.refusalAhead(topic, index, batch) ||
+      rejected.refusalAhead(topic, index, batch)
     if (refusal !== ErrorCode.NONE) append.fail(refusal, null)
   }
 }
@@ -351,16 +363,16 @@ function unsupported(apiVersion: number, batch: Buffer): ErrorCode {
   return ErrorCode.NONE
 }
 
-function answer(
-  call: Call,
+function respond(
+  context: RequestContext,
   { acks }: ProduceRequest,
   appends: AppendRequest,
   responses: readonly TopicAppends[],
-): Answer<'Produce'> {
+): HandlerResult<'Produce'> {
   if (acks === ACKS_NONE) return appends.failed ? CLOSE_CONNECTION : NO_RESPONSE
-  if (!appends.failed || call.apiVersion < 10) return { responses, throttleTimeMs: 0 }
-  const hints = new LeaderHints(call)
-  const byId = call.apiVersion >= 13
+  if (!appends.failed || context.apiVersion < 10) return { responses, throttleTimeMs: 0 }
+  const hints = new LeaderHints(context)
+  const byId = context.apiVersion >= 13
   for (const { name, topicId, partitionResponses } of responses) {
     for (const append of partitionResponses) {
       const { errorCode, index } = append

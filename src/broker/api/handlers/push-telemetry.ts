@@ -6,9 +6,9 @@ import { telemetryClient } from '../telemetry-client.ts'
 
 // PushTelemetry v0
 // Receives the metrics that a client was asked for with GetTelemetrySubscriptions (KIP-714).
-export const pushTelemetry: Handler<'PushTelemetry'> = async (call, request) => {
-  const { config, telemetry } = call.rooms
-  const client = telemetryClient(call, request.clientInstanceId)
+export const pushTelemetry: Handler<'PushTelemetry'> = async (context, request) => {
+  const { config, telemetry } = context.broker
+  const client = telemetryClient(context, request.clientInstanceId)
   const refused = await orKafkaError(telemetry.push(client, request, decompressionLimits(config)))
   return { throttleTimeMs: 0, errorCode: refused?.code ?? ErrorCode.NONE }
 }

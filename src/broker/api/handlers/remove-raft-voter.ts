@@ -1,20 +1,20 @@
 import type { RemoveRaftVoterRequest } from '#protocol'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 import { outcomeOf } from '../responses.ts'
 import { requireCluster } from './add-raft-voter.ts'
 
 // RemoveRaftVoter v0
 // Removes a controller from the voters (KIP-853). It continues to follow the metadata log while it runs.
-export const removeRaftVoter: Handler<'RemoveRaftVoter'> = async (call, request) => ({
+export const removeRaftVoter: Handler<'RemoveRaftVoter'> = async (context, request) => ({
   throttleTimeMs: 0,
-  ...(await outcomeOf(remove(call, request))),
+  ...(await outcomeOf(remove(context, request))),
 })
 
 async function remove(
-  call: Call,
+  context: RequestContext,
   { clusterId, voterId, voterDirectoryId }: RemoveRaftVoterRequest,
 ): Promise<void> {
-  requireCluster(call, clusterId)
+  requireCluster(context, clusterId)
   const voter = { id: voterId, directoryId: voterDirectoryId }
-  await call.rooms.quorum.removeVoter(voter, call.rooms.config.get('request.timeout.ms'))
+  await context.broker.quorum.removeVoter(voter, context.broker.config.get('request.timeout.ms'))
 }

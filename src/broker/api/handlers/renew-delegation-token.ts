@@ -5,9 +5,9 @@ import type { Handler } from '../request-context.ts'
 // Extends the lifetime of a token, up to its maximum. Allowed for its owner, requester and renewers.
 // v2: flexible.
 export const renewDelegationToken: Handler<'RenewDelegationToken'> = (
-  call,
+  context,
   { hmac, renewPeriodMs: periodMs },
 ) =>
-  changedToken(call, (principal) =>
-    call.rooms.controller.renewDelegationToken({ principal, hmac, periodMs }),
+  changedToken(context, (principal) =>
+    context.broker.controller.renewDelegationToken({ principal, hmac, periodMs }),
   )

@@ -4,8 +4,8 @@ import type { Handler } from '../request-context.ts'
 // SaslAuthenticate v0–2
 // Carries one token of the chosen SASL mechanism. After a failure the connection closes.
 // v1: session lifetime (KIP-368). v2: flexible.
-export const saslAuthenticate: Handler<'SaslAuthenticate'> = async (call, request) => {
-  const { sasl } = call.caller
+export const saslAuthenticate: Handler<'SaslAuthenticate'> = async (context, request) => {
+  const { sasl } = context.caller
   if (sasl === undefined) {
     const errorMessage = 'this listener has no SASL'
     return { errorCode: ErrorCode.ILLEGAL_SASL_STATE, errorMessage, authBytes: Buffer.alloc(0) }
@@ -21,7 +21,7 @@ export const saslAuthenticate: Handler<'SaslAuthenticate'> = async (call, reques
     }
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
-    call.caller.closeBehindAnswer(error.message)
+    context.caller.closeBehindResponse(error.message)
     return { errorCode: error.code, errorMessage: error.message, authBytes: Buffer.alloc(0) }
   }
 }

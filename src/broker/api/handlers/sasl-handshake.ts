@@ -5,15 +5,15 @@ import type { Handler } from '../request-context.ts'
 // Chooses a SASL mechanism. On an authenticated connection it starts a reauthentication (KIP-368). After an error the
 // connection closes.
 // v0: the tokens follow in frames without headers. v1: the tokens follow in SaslAuthenticate (KIP-152).
-export const saslHandshake: Handler<'SaslHandshake'> = (call, request) => {
-  const { sasl } = call.caller
+export const saslHandshake: Handler<'SaslHandshake'> = (context, request) => {
+  const { sasl } = context.caller
   if (sasl === undefined) return { errorCode: ErrorCode.ILLEGAL_SASL_STATE, mechanisms: [] }
   try {
-    const mechanisms = sasl.handshake(request.mechanism, call.apiVersion === 0)
+    const mechanisms = sasl.handshake(request.mechanism, context.apiVersion === 0)
     return { errorCode: ErrorCode.NONE, mechanisms }
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
-    call.caller.closeBehindAnswer(error.message)
+    context.caller.closeBehindResponse(error.message)
     return { errorCode: error.code, mechanisms: sasl.mechanismNames }
   }
 }

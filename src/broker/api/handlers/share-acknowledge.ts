@@ -7,26 +7,27 @@ import { errorFields } from '../responses.ts'
 import { acknowledgementsIn } from './share-fetch.ts'
 
 // ShareAcknowledge v1–2
-// Acknowledges records acquired by a member of a share group (KIP-932). The answer is sent once the acknowledgements
+// Acknowledges records acquired by a member of a share group (KIP-932). The response is sent once the acknowledgements
 // are stored.
 // v2: acknowledgements that renew the acquisition lock (KIP-1222).
 export const shareAcknowledge: Handler<'ShareAcknowledge'> = async (
-  call,
+  context,
   request,
 ): Promise<ShareAcknowledgeResponseDraft> => {
-  const { shareReads } = call.rooms
+  const { sharePartitionManager } = context.broker
   const groupId = request.groupId ?? ''
-  const acquisitionLockTimeoutMs = shareReads.configOf(groupId)['share.record.lock.duration.ms']
+  const acquisitionLockTimeoutMs =
+    sharePartitionManager.configOf(groupId)['share.record.lock.duration.ms']
   const common = { throttleTimeMs: 0, acquisitionLockTimeoutMs }
   try {
-    requireFeature(call.rooms, 'share.version')
-    const acknowledged = await shareReads.acknowledge({
+    requireFeature(context.broker, 'share.version')
+    const acknowledged = await sharePartitionManager.acknowledge({
       groupId,
       memberId: request.memberId ?? '',
       epoch: request.shareSessionEpoch,
       partitions: acknowledgementsIn(request.topics),
     })
-    const hints = new LeaderHints(call)
+    const hints = new LeaderHints(context)
     const byTopic = groupBy(acknowledged, ({ topicId }) => topicId)
     const responses = [...byTopic].map(([topicId, partitions]) => ({
       topicId,

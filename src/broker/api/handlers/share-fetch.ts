@@ -7,10 +7,10 @@ import {
 } from '#protocol'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { Operation } from '../../../security/acls/acl.ts'
-import type { FetchAnswer } from '../../share/share-partition-manager.ts'
+import type { FetchResponse } from '../../share/share-partition-manager.ts'
 import { accessOf, GROUP, groupRefused, TOPIC, topicName } from '../authorization/authorization.ts'
 import { LeaderHints, NO_HINT } from '../leader-hints.ts'
-import { type Call, CLOSE_CONNECTION, type Handler } from '../request-context.ts'
+import { CLOSE_CONNECTION, type Handler, type RequestContext } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
 import { errorFields } from '../responses.ts'
 
@@ -24,22 +24,23 @@ const RECORD_LIMIT = 1
 // (KIP-932). Waits up to maxWaitMs for the first record; a minBytes above 1 has no further effect. batchSize is only a
 // hint, and not used.
 // v2: exact record limit (KIP-1206), acknowledgements that renew the acquisition lock (KIP-1222).
-export const shareFetch: Handler<'ShareFetch'> = async (call, request) => {
-  const { shareReads } = call.rooms
+export const shareFetch: Handler<'ShareFetch'> = async (context, request) => {
+  const { sharePartitionManager } = context.broker
   const groupId = request.groupId ?? ''
-  const acquisitionLockTimeoutMs = shareReads.configOf(groupId)['share.record.lock.duration.ms']
+  const acquisitionLockTimeoutMs =
+    sharePartitionManager.configOf(groupId)['share.record.lock.duration.ms']
   const common = { throttleTimeMs: 0, acquisitionLockTimeoutMs }
-  const access = accessOf(call)
+  const access = accessOf(context)
   const mayRead = (topicId: string) => {
-    const name = topicName(call, topicId)
+    const name = topicName(context, topicId)
     return name === undefined || access?.may(Operation.READ, TOPIC, name) !== false
   }
   if (access?.may(Operation.READ, GROUP, groupId) === false) {
     return { ...common, ...groupRefused, responses: [], nodeEndpoints: [] }
   }
   try {
-    requireFeature(call.rooms, 'share.version')
-    const answer = await shareReads.fetch(
+    requireFeature(context.broker, 'share.version')
+    const response = await sharePartitionManager.fetch(
       {
         groupId,
         memberId: request.memberId ?? '',
@@ -54,24 +55,24 @@ export const shareFetch: Handler<'ShareFetch'> = async (call, request) => {
         isStrict: request.shareAcquireMode === RECORD_LIMIT,
         mayRead,
       },
-      call.caller,
+      context.caller,
     )
-    if (answer === undefined) return CLOSE_CONNECTION
-    return { errorCode: ErrorCode.NONE, ...common, ...answered(new LeaderHints(call), answer) }
+    if (response === undefined) return CLOSE_CONNECTION
+    return { errorCode: ErrorCode.NONE, ...common, ...answered(new LeaderHints(context), response) }
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
     if (error.code === ErrorCode.SHARE_SESSION_LIMIT_REACHED) {
       // Otherwise the client would retry at once.
-      await pause(call, request.maxWaitMs)
+      await pause(context, request.maxWaitMs)
     }
     return { ...common, ...errorFields(error), responses: [], nodeEndpoints: [] }
   }
 }
 
 /** Waits for a time set by the client, or until the connection closes. */
-function pause({ caller, rooms }: Call, ms: number): Promise<void> {
+function pause({ caller, broker }: RequestContext, ms: number): Promise<void> {
   return new Promise((resolve) => {
-    const timer = rooms.clock.after(ms, () => {
+    const timer = broker.clock.after(ms, () => {
       forgetCaller()
       resolve()
     })
@@ -103,7 +104,7 @@ export function acknowledgementsIn(topics: ShareFetchRequest['topics']) {
 
 function answered(
   hints: LeaderHints,
-  { acknowledged, taken }: FetchAnswer,
+  { acknowledged, taken }: FetchResponse,
 ): Pick<ShareFetchResponseDraft, 'responses' | 'nodeEndpoints'> {
   const topics = new Map<string, Map<number, PartitionDraft>>()
   const put = (topicId: string, partitionIndex: number, draft: Partial<PartitionDraft>) => {

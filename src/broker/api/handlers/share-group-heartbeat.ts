@@ -6,16 +6,16 @@ import { requireFeature } from '../required-feature.ts'
 import { errorFields } from '../responses.ts'
 
 // ShareGroupHeartbeat v1
-// Joins or leaves a share group, keeps the member's session alive, and reports its subscription. The answer has the
+// Joins or leaves a share group, keeps the member's session alive, and reports its subscription. The response has the
 // member epoch and, if it has changed, the assignment (KIP-932).
 export const shareGroupHeartbeat: Handler<'ShareGroupHeartbeat'> = async (
-  call,
+  context,
   { groupId, memberId, memberEpoch, rackId, subscribedTopicNames },
 ): Promise<ShareGroupHeartbeatResponseDraft> => {
-  const { clientId, caller, rooms } = call
+  const { clientId, caller, broker } = context
   try {
-    requireFeature(rooms, 'share.version')
-    const { assignment, ...answer } = await rooms.groups.shares.heartbeat({
+    requireFeature(broker, 'share.version')
+    const { assignment, ...response } = await broker.groups.shares.heartbeat({
       groupId,
       memberId,
       memberEpoch,
@@ -27,7 +27,7 @@ export const shareGroupHeartbeat: Handler<'ShareGroupHeartbeat'> = async (
     return {
       throttleTimeMs: 0,
       errorCode: ErrorCode.NONE,
-      ...answer,
+      ...response,
       assignment:
         assignment === undefined ? null : { topicPartitions: topicPartitionsOf(assignment) },
     }

@@ -1,6 +1,6 @@
 import { tasksByRole } from '../../group/streams/streams-tasks.ts'
 import { describeEachGroup, headOf } from '../describe-each-group.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 
 const NOT_REQUESTED = 0
 const NOT_STORED = 1
@@ -9,9 +9,9 @@ const NOT_STORED = 1
 // Returns topology, epochs, members and tasks of streams groups (KIP-1071). Groups of other kinds yield
 // GROUP_ID_NOT_FOUND.
 // v1: assignor (KIP-1357), and topology descriptions from plugins (KIP-1331), which are not supported here.
-export const streamsGroupDescribe: Handler<'StreamsGroupDescribe'> = (call, request) =>
-  describeEachGroup(call, request, 'streams', async (groupId) => {
-    const group = await call.rooms.groups.streams.describe(groupId)
+export const streamsGroupDescribe: Handler<'StreamsGroupDescribe'> = (context, request) =>
+  describeEachGroup(context, request, 'streams', async (groupId) => {
+    const group = await context.broker.groups.streams.describe(groupId)
     if (group === undefined) return undefined
     const { topology } = group
     return {
@@ -22,8 +22,8 @@ export const streamsGroupDescribe: Handler<'StreamsGroupDescribe'> = (call, requ
               epoch: topology.epoch,
               subtopologies: topology.subtopologies.map((subtopology) => ({
                 ...subtopology,
-                stateChangelogTopics: asTheyAre(call, subtopology.stateChangelogTopics),
-                repartitionSourceTopics: asTheyAre(call, subtopology.repartitionSourceTopics),
+                stateChangelogTopics: asTheyAre(context, subtopology.stateChangelogTopics),
+                repartitionSourceTopics: asTheyAre(context, subtopology.repartitionSourceTopics),
               })),
             },
       members: group.members.map(({ assigned, target, ...member }) => ({
@@ -43,10 +43,10 @@ export const streamsGroupDescribe: Handler<'StreamsGroupDescribe'> = (call, requ
 
 /** Returns the topics with their actual number of partitions, which the application may leave to the broker. */
 function asTheyAre<Topic extends { readonly name: string; readonly partitions: number }>(
-  { rooms }: Call,
+  { broker }: RequestContext,
   topics: readonly Topic[],
 ): Topic[] {
-  const { topicsByName } = rooms.metadata.current
+  const { topicsByName } = broker.metadata.current
   return topics.map((topic) => ({
     ...topic,
     partitions: topicsByName.get(topic.name)?.partitions.length ?? topic.partitions,

@@ -2,26 +2,26 @@ import { ErrorCode, KafkaError, type StreamsGroupHeartbeatResponseDraft } from '
 import { NetworkError } from '../../../env/env.ts'
 import { Operation } from '../../../security/acls/acl.ts'
 import type { OwnTopic } from '../../coordinator/internal-topics.ts'
-import type { StreamsHeartbeatAnswer } from '../../group/streams/streams-requests.ts'
+import type { StreamsHeartbeatResponse } from '../../group/streams/streams-requests.ts'
 import { assignedTasks, tasksByRole } from '../../group/streams/streams-tasks.ts'
 import { accessOf, TOPIC } from '../authorization/authorization.ts'
 import { clientHostOf } from '../client-host.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
 
 // StreamsGroupHeartbeat v0–1
-// Joins or leaves a streams group, keeps the member's session alive, and reports its running tasks. The answer has the
+// Joins or leaves a streams group, keeps the member's session alive, and reports its running tasks. The response has the
 // member epoch, the assigned tasks, and the reasons why the application cannot run (KIP-1071). Internal topics of the
 // application are created if they are missing.
 // v1: may request a topology description for plugins (KIP-1331), which are not supported here.
 export const streamsGroupHeartbeat: Handler<'StreamsGroupHeartbeat'> = async (
-  call,
+  context,
   request,
 ): Promise<StreamsGroupHeartbeatResponseDraft> => {
-  const { clientId, caller, rooms } = call
+  const { clientId, caller, broker } = context
   const { activeTasks, standbyTasks, warmupTasks, endpointInformationEpoch, ...said } = request
   try {
-    requireFeature(rooms, 'streams.version')
+    requireFeature(broker, 'streams.version')
     const heartbeat = {
       ...said,
       clientId: clientId ?? '',
@@ -36,10 +36,10 @@ export const streamsGroupHeartbeat: Handler<'StreamsGroupHeartbeat'> = async (
             }),
       endpointEpoch: endpointInformationEpoch,
     }
-    const answer = await rooms.groups.streams.heartbeat(heartbeat, (topics) =>
-      createTopics(call, topics),
+    const response = await broker.groups.streams.heartbeat(heartbeat, (topics) =>
+      createTopics(context, topics),
     )
-    return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, ...toldTo(answer) }
+    return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, ...toldTo(response) }
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
     const { code: errorCode, message: errorMessage } = error
@@ -57,9 +57,9 @@ export const streamsGroupHeartbeat: Handler<'StreamsGroupHeartbeat'> = async (
 /** The values of Kafka 4.4. They only concern warm-up tasks, which do not exist yet. */
 const UNUSED = { acceptableRecoveryLag: 10_000, taskOffsetIntervalMs: 60_000 }
 
-function toldTo({ tasks, endpoints, endpointEpoch, ...answer }: StreamsHeartbeatAnswer) {
+function toldTo({ tasks, endpoints, endpointEpoch, ...response }: StreamsHeartbeatResponse) {
   return {
-    ...answer,
+    ...response,
     ...UNUSED,
     ...(tasks === undefined ? {} : tasksByRole(tasks)),
     endpointInformationEpoch: endpointEpoch,
@@ -77,10 +77,10 @@ function toldTo({ tasks, endpoints, endpointEpoch, ...answer }: StreamsHeartbeat
  * topic.
  */
 async function createTopics(
-  call: Call,
+  context: RequestContext,
   topics: readonly OwnTopic[],
 ): Promise<ReadonlyMap<string, string>> {
-  const access = accessOf(call)
+  const access = accessOf(context)
   const mayCreate = ({ name }: OwnTopic) =>
     access === undefined ||
     access.mayOnCluster(Operation.CREATE) ||
@@ -90,11 +90,11 @@ async function createTopics(
     return new Map(refused.map(({ name }) => [name, 'Unauthorized to CREATE']))
   }
   const partitions = topics.reduce((sum, { partitionCount }) => sum + partitionCount, 0)
-  if (call.usage?.mayCreate(partitions) === false) {
+  if (context.usage?.mayCreate(partitions) === false) {
     return new Map(topics.map(({ name }) => [name, 'controller_mutation_rate is used up for now']))
   }
   try {
-    return await call.rooms.controller.topics.createOwnTopics(topics)
+    return await context.broker.controller.topics.createOwnTopics(topics)
   } catch (error) {
     if (!(error instanceof KafkaError || error instanceof NetworkError)) throw error
     return new Map(topics.map(({ name }) => [name, error.message]))

@@ -1,5 +1,5 @@
 import { ErrorCode, KafkaError, type SyncGroupResponseDraft } from '#protocol'
-import type { SyncAnswer } from '../../group/classic/classic-responses.ts'
+import type { SyncResponse } from '../../group/classic/classic-responses.ts'
 import type { Handler } from '../request-context.ts'
 
 const FIRST_VERSION_WITH_PROTOCOL = 5
@@ -9,16 +9,16 @@ const NO_BYTES = Buffer.alloc(0)
 // Receives the assignment from the group leader, and returns each member's part once it is stored.
 // v3: static members (KIP-345). v4: flexible (KIP-482). v5: protocol type and name, which must match the group's
 // (KIP-559).
-export const syncGroup: Handler<'SyncGroup'> = (call, request) => {
+export const syncGroup: Handler<'SyncGroup'> = (context, request) => {
   const { protocolType, protocolName } = request
   if (
-    call.apiVersion >= FIRST_VERSION_WITH_PROTOCOL &&
+    context.apiVersion >= FIRST_VERSION_WITH_PROTOCOL &&
     (protocolType === null || protocolName === null)
   ) {
     return refused(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
   }
-  return answerTo(
-    call.rooms.groups.sync({
+  return responseTo(
+    context.broker.groups.sync({
       groupId: request.groupId,
       memberId: request.memberId,
       groupInstanceId: request.groupInstanceId,
@@ -30,8 +30,8 @@ export const syncGroup: Handler<'SyncGroup'> = (call, request) => {
   )
 }
 
-/** Separate from the handler, as in JoinGroup, so that the request can be freed while the answer waits. */
-async function answerTo(syncing: Promise<SyncAnswer>): Promise<SyncGroupResponseDraft> {
+/** Separate from the handler, as in JoinGroup, so that the request can be freed while the response waits. */
+async function responseTo(syncing: Promise<SyncResponse>): Promise<SyncGroupResponseDraft> {
   try {
     return { throttleTimeMs: 0, ...(await syncing) }
   } catch (error) {

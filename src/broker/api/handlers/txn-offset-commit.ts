@@ -3,7 +3,7 @@ import { OFFSETS_TOPIC } from '../../../config/internal-topics.ts'
 import type { OffsetToCommit } from '../../group/offsets/offset-protocol.ts'
 import { clientHostOf } from '../client-host.ts'
 import { commitEach } from '../commit-each.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 import { refusalOfWrite, whenInTransaction } from '../transaction-admission.ts'
 
 const FIRST_VERSION_WITH_LOADING = 2
@@ -17,23 +17,23 @@ const FIRST_VERSION_WITH_TOPIC_IDS = 6
 // v2: leader epoch (KIP-320). v3: flexible, member and generation. v4: TRANSACTION_ABORTABLE. v5: adds the group's
 // partition of __consumer_offsets to the transaction (KIP-890). v6: topic ids instead of names, GROUP_ID_NOT_FOUND
 // (KIP-1319).
-export const txnOffsetCommit: Handler<'TxnOffsetCommit'> = async (call, request) => {
-  const byId = call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
-  const topics = await commitEach(call, request.topics, byId, (offsets) =>
-    commit(call, request, offsets),
+export const txnOffsetCommit: Handler<'TxnOffsetCommit'> = async (context, request) => {
+  const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
+  const topics = await commitEach(context, request.topics, byId, (offsets) =>
+    commit(context, request, offsets),
   )
   return { throttleTimeMs: 0, topics }
 }
 
 /** Returns one code per offset, or a single code for all of them. */
 async function commit(
-  call: Call,
+  context: RequestContext,
   request: TxnOffsetCommitRequest,
   offsets: readonly OffsetToCommit[],
 ): Promise<readonly ErrorCode[] | ErrorCode> {
-  const { groups, replicas } = call.rooms
+  const { groups, replicas } = context.broker
   const { groupId } = request
-  const joining = call.apiVersion >= FIRST_ADDING_VERSION ? 'add' : 'verify'
+  const joining = context.apiVersion >= FIRST_ADDING_VERSION ? 'add' : 'verify'
   try {
     const partition = replicas.leaderOf(OFFSETS_TOPIC, groups.partitionOf(groupId))
     const write = () =>
@@ -42,21 +42,21 @@ async function commit(
           groupId,
           memberId: request.memberId,
           groupInstanceId: request.groupInstanceId,
-          clientHost: clientHostOf(call.caller),
+          clientHost: clientHostOf(context.caller),
           generation: request.generationIdOrMemberEpoch,
-          knowsGroupIdNotFound: call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS,
+          knowsGroupIdNotFound: context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS,
           retentionTimeMs: -1,
           offsets,
         },
         request,
       )
-    return await whenInTransaction(call, request, joining, [partition], ([code]) => {
+    return await whenInTransaction(context, request, joining, [partition], ([code]) => {
       if (code === ErrorCode.NONE) return write()
-      const knowsAbortable = call.apiVersion >= FIRST_VERSION_WITH_ABORTABLE
+      const knowsAbortable = context.apiVersion >= FIRST_VERSION_WITH_ABORTABLE
       throw new KafkaError(refusalOfWrite(code!, joining, knowsAbortable))
     })
   } catch (error) {
-    if (error instanceof KafkaError) return inVersion(error.code, call.apiVersion)
+    if (error instanceof KafkaError) return inVersion(error.code, context.apiVersion)
     throw error
   }
 }

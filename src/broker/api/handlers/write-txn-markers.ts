@@ -4,32 +4,32 @@ import {
   ProtocolError,
 } from '#protocol'
 import { eachElement } from '../each-partition.ts'
-import type { Call, Handler } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 
 // WriteTxnMarkers v1–2
 // Writes transaction markers to partitions that this broker leads. Sent by transaction coordinators on other brokers,
 // and by admin clients to abort a hanging transaction (KIP-664).
 // v1: flexible (KIP-482). v2: transaction version (KIP-890).
-export const writeTxnMarkers: Handler<'WriteTxnMarkers'> = async (call, request) => {
+export const writeTxnMarkers: Handler<'WriteTxnMarkers'> = async (context, request) => {
   for (const { producerId } of request.markers) {
-    // No producer has such an id, and the answer could not represent it.
+    // No producer has such an id, and the response could not represent it.
     if (!Number.isSafeInteger(producerId)) throw new ProtocolError('a producer id is out of range')
   }
   return {
     markers: await eachElement(
-      call,
+      context,
       request.markers,
-      (marker) => write(call, marker),
+      (marker) => write(context, marker),
       (marker, errorCode) => result(marker, () => errorCode),
     ),
   }
 }
 
-async function write({ rooms }: Call, marker: Marker) {
+async function write({ broker }: RequestContext, marker: Marker) {
   const partitions = marker.topics.flatMap(({ name, partitionIndexes }) =>
     partitionIndexes.map((partition) => ({ topic: name, partition })),
   )
-  const codes = await rooms.localMarkers.write({
+  const codes = await broker.localMarkers.write({
     producerId: marker.producerId,
     producerEpoch: marker.producerEpoch,
     committed: marker.transactionResult,

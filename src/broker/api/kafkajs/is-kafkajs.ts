@@ -1,4 +1,4 @@
-import type { Call } from '../request-context.ts'
+import type { RequestContext } from '../request-context.ts'
 
 /** Highest version of Metadata that kafkajs 2 knows. */
 const METADATA_OF_KAFKAJS = 6
@@ -7,8 +7,8 @@ const METADATA_OF_KAFKAJS = 6
  * Reports whether a request comes from kafkajs 2, and another broker could carry it out. Clients that send the same versions of
  * other requests differ in this: kafkajs asks only the first broker for its versions, and then for metadata.
  */
-export function isKafkajsInCluster({ caller, rooms }: Call): boolean {
+export function isKafkajsInCluster({ caller, broker }: RequestContext): boolean {
   const { apiVersionsVersion, metadataVersion } = caller
   const isKafkajs = apiVersionsVersion === undefined || metadataVersion === METADATA_OF_KAFKAJS
-  return isKafkajs && rooms.metadata.current.brokers.size > 1
+  return isKafkajs && broker.metadata.current.brokers.size > 1
 }

@@ -11,7 +11,7 @@ import { Operation } from '../../../security/acls/acl.ts'
 import { ACKS_NONE } from '../../replica/partition.ts'
 import { type BatchToDeliver, isSentByNode } from '../../replica/partition-leaders.ts'
 import { accessOf } from '../authorization/authorization.ts'
-import type { Answer, Call, Caller, Handler } from '../request-context.ts'
+import type { Caller, Handler, HandlerResult, RequestContext } from '../request-context.ts'
 import { isKafkajsInCluster } from './is-kafkajs.ts'
 
 /**
@@ -38,7 +38,7 @@ const PASSING: ReadonlySet<number | undefined> = new Set([
   ErrorCode.NOT_ENOUGH_REPLICAS,
 ])
 
-type PartitionAnswer = ProduceResponsePartitionProduceResponseDraft
+type PartitionResponse = ProduceResponsePartitionProduceResponseDraft
 
 /** Settles when all Produce requests so far of a connection are answered. */
 const allAnswered = new WeakMap<Caller, Promise<void>>()
@@ -49,32 +49,32 @@ const allAnswered = new WeakMap<Caller, Promise<void>>()
  * `send` then resolves although records are missing, and an idempotent producer is out of order from then on.
  */
 export function followingMoves(append: Handler<'Produce'>): Handler<'Produce'> {
-  return (call, request) => {
+  return (context, request) => {
     // The other broker has charged the client.
-    if (call.usage !== undefined && isOfNode(call)) call.usage.exempt()
-    const isOfKafkajs = call.apiVersion === PRODUCE_OF_KAFKAJS && isKafkajsInCluster(call)
-    if (!isOfKafkajs || request.acks === ACKS_NONE) return append(call, request)
-    call.caller.endsBetweenRequests = true
-    const previous = allAnswered.get(call.caller)
+    if (context.usage !== undefined && isOfNode(context)) context.usage.exempt()
+    const isOfKafkajs = context.apiVersion === PRODUCE_OF_KAFKAJS && isKafkajsInCluster(context)
+    if (!isOfKafkajs || request.acks === ACKS_NONE) return append(context, request)
+    context.caller.endsBetweenRequests = true
+    const previous = allAnswered.get(context.caller)
     const kept = request.topicData.map(({ partitionData }) =>
       partitionData.map(({ records }) => (records === null ? undefined : keep(records))),
     )
-    const answer = delivered(call, request, kept, append(call, request), previous)
-    allAnswered.set(call.caller, whenSettled(previous, answer))
-    return answer
+    const response = delivered(context, request, kept, append(context, request), previous)
+    allAnswered.set(context.caller, whenSettled(previous, response))
+    return response
   }
 }
 
-/** Resolves to nothing, so that no answer is kept. */
+/** Resolves to nothing, so that no response is kept. */
 async function whenSettled(...promises: readonly (Promise<unknown> | undefined)[]): Promise<void> {
   await Promise.allSettled(promises)
 }
 
-function isOfNode(call: Call): boolean {
+function isOfNode(context: RequestContext): boolean {
   return (
-    call.caller.mayBeNode === true &&
-    isSentByNode(call.clientId) &&
-    accessOf(call)?.mayOnCluster(Operation.CLUSTER_ACTION) !== false
+    context.caller.mayBeNode === true &&
+    isSentByNode(context.clientId) &&
+    accessOf(context)?.mayOnCluster(Operation.CLUSTER_ACTION) !== false
   )
 }
 
@@ -93,52 +93,52 @@ function keep(batch: Buffer): Kept {
 }
 
 async function delivered(
-  call: Call,
+  context: RequestContext,
   { topicData, transactionalId, acks }: ProduceRequest,
   kept: readonly (readonly (Kept | undefined)[])[],
-  appended: Answer<'Produce'> | Promise<Answer<'Produce'>>,
+  appended: HandlerResult<'Produce'> | Promise<HandlerResult<'Produce'>>,
   previous: Promise<void> | undefined,
-): Promise<Answer<'Produce'>> {
-  const answer = await appended
-  if (typeof answer === 'symbol' || !answer.responses.some(canPass)) return answer
+): Promise<HandlerResult<'Produce'>> {
+  const reply = await appended
+  if (typeof reply === 'symbol' || !reply.responses.some(canPass)) return reply
   // Earlier batches of the same producer may be on their way, too.
   await previous
-  const responses = answer.responses.map(async (response, position) => {
+  const responses = reply.responses.map(async (response, position) => {
     const { name: topic } = topicData[position]!
     const partitionResponses = response.partitionResponses.map((refused, place) => {
       const batch = kept[position]![place]
       if (!PASSING.has(refused.errorCode) || batch === undefined) return refused
       const records = Buffer.concat([batch.header, batch.records])
       const { index } = refused
-      return deliver(call, { topic, index, records, transactionalId, acks }, refused)
+      return deliver(context, { topic, index, records, transactionalId, acks }, refused)
     })
     return { ...response, partitionResponses: await Promise.all(partitionResponses) }
   })
-  return { ...answer, responses: await Promise.all(responses) }
+  return { ...reply, responses: await Promise.all(responses) }
 }
 
-function canPass({ partitionResponses }: { partitionResponses: readonly PartitionAnswer[] }) {
+function canPass({ partitionResponses }: { partitionResponses: readonly PartitionResponse[] }) {
   return partitionResponses.some(({ errorCode }) => PASSING.has(errorCode))
 }
 
 /** Resolves to `refused` if there is no leader, if it cannot be reached, or if it does not accept the batch from this broker. */
 async function deliver(
-  { caller, rooms }: Call,
+  { caller, broker }: RequestContext,
   batch: BatchToDeliver,
-  refused: PartitionAnswer,
-): Promise<PartitionAnswer> {
-  const { brokerId, clock, metadata, partitionLeaders, replicas } = rooms
+  refused: PartitionResponse,
+): Promise<PartitionResponse> {
+  const { brokerId, clock, metadata, partitionLeaders, replicas } = broker
   const endMs = clock.monotonicMs() + PATIENCE_MS
   while (!caller.closed && !replicas.isCutOff && clock.monotonicMs() < endMs) {
     const { brokers, topicsByName } = metadata.current
     const leaderId = topicsByName.get(batch.topic)?.partitions[batch.index]?.leaderId ?? -1
     try {
-      const answer = await partitionLeaders.deliver(batch)
-      if (CONCERNS_NODES.has(answer.errorCode)) return refused
-      if (!PASSING.has(answer.errorCode)) return answer
+      const response = await partitionLeaders.deliver(batch)
+      if (CONCERNS_NODES.has(response.errorCode)) return refused
+      if (!PASSING.has(response.errorCode)) return response
       // A leader that has lost touch with the others, or stops together with them, will not take it later either.
       const isLeaving = leaderId === brokerId || brokers.get(leaderId)?.inControlledShutdown
-      if (isLeaving && answer.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) return refused
+      if (isLeaving && response.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) return refused
     } catch (error) {
       if (error instanceof KafkaError || error instanceof NetworkError) return refused
       throw error

@@ -6,14 +6,14 @@ import { addOffsetsToTxn } from '../handlers/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../handlers/add-partitions-to-txn.ts'
 import { endTxn } from '../handlers/end-txn.ts'
 import { txnOffsetCommit } from '../handlers/txn-offset-commit.ts'
-import type { Answer, Call, Handler, Rooms } from '../request-context.ts'
+import type { BrokerContext, Handler, HandlerResult, RequestContext } from '../request-context.ts'
 import { isKafkajsInCluster } from './is-kafkajs.ts'
 import { CONCERNS_NODES } from './moved-batches.ts'
 
 /** The version of all these requests that kafkajs 2 sends. */
 const VERSION = 1
 const RETRY_MS = 20
-/** Less than the 30 seconds for which kafkajs waits for an answer. */
+/** Less than the 30 seconds for which kafkajs waits for a response. */
 const PATIENCE_MS = 20_000
 
 /** Errors that pass once the transaction has a coordinator again, and the previous transaction is completed. */
@@ -26,9 +26,9 @@ const PASSING: ReadonlySet<number | undefined> = new Set([
 
 interface TransactionApi<Name extends ApiName> {
   readonly handle: Handler<Name>
-  readonly coordinatorOf: (rooms: Rooms, request: Requests[Name]) => Promise<number>
-  readonly errorOf: (answer: ResponseDrafts[Name]) => number | undefined
-  readonly ask: (
+  readonly coordinatorOf: (broker: BrokerContext, request: Requests[Name]) => Promise<number>
+  readonly errorOf: (response: ResponseDrafts[Name]) => number | undefined
+  readonly send: (
     coordinator: OtherBroker,
     request: Requests[Name],
     timeoutMs: number,
@@ -41,7 +41,7 @@ export const followingAddPartitionsToTxn = following<'AddPartitionsToTxn'>({
     transactions.coordinatorOf(id),
   errorOf: ({ resultsByTopicV3AndBelow: topics }) =>
     topics?.[0]?.resultsByPartition?.[0]?.partitionErrorCode,
-  ask: (peer, request, timeoutMs) =>
+  send: (peer, request, timeoutMs) =>
     peer.request('AddPartitionsToTxn', VERSION, request, timeoutMs),
 })
 
@@ -50,7 +50,7 @@ export const followingAddOffsetsToTxn = following<'AddOffsetsToTxn'>({
   coordinatorOf: ({ transactions }, { transactionalId }) =>
     transactions.coordinatorOf(transactionalId),
   errorOf: ({ errorCode }) => errorCode,
-  ask: (peer, request, timeoutMs) => peer.request('AddOffsetsToTxn', VERSION, request, timeoutMs),
+  send: (peer, request, timeoutMs) => peer.request('AddOffsetsToTxn', VERSION, request, timeoutMs),
 })
 
 export const followingEndTxn = following<'EndTxn'>({
@@ -58,14 +58,14 @@ export const followingEndTxn = following<'EndTxn'>({
   coordinatorOf: ({ transactions }, { transactionalId }) =>
     transactions.coordinatorOf(transactionalId),
   errorOf: ({ errorCode }) => errorCode,
-  ask: (peer, request, timeoutMs) => peer.request('EndTxn', VERSION, request, timeoutMs),
+  send: (peer, request, timeoutMs) => peer.request('EndTxn', VERSION, request, timeoutMs),
 })
 
 export const followingTxnOffsetCommit = following<'TxnOffsetCommit'>({
   handle: txnOffsetCommit,
   coordinatorOf: ({ groups }, { groupId }) => groups.coordinatorOf(groupId),
   errorOf: ({ topics }) => topics[0]?.partitions[0]?.errorCode,
-  ask: (peer, request, timeoutMs) => peer.request('TxnOffsetCommit', VERSION, request, timeoutMs),
+  send: (peer, request, timeoutMs) => peer.request('TxnOffsetCommit', VERSION, request, timeoutMs),
 })
 
 /**
@@ -74,49 +74,51 @@ export const followingTxnOffsetCommit = following<'TxnOffsetCommit'>({
  * repeats a part of the `send`, and loses or doubles the records of partitions that have got another leader since.
  */
 function following<Name extends ApiName>(api: TransactionApi<Name>): Handler<Name> {
-  return async (call, request) => {
-    if (!isOfKafkajs(call)) return api.handle(call, request)
-    const { caller, rooms } = call
+  return async (context, request) => {
+    if (!isOfKafkajs(context)) return api.handle(context, request)
+    const { caller, broker } = context
     caller.endsBetweenRequests = true
-    const endMs = rooms.clock.monotonicMs() + PATIENCE_MS
-    let answer = await api.handle(call, request)
-    while (PASSING.has(errorOf(api, answer))) {
-      await pause(rooms.clock, RETRY_MS)
-      const leftMs = endMs - rooms.clock.monotonicMs()
-      if (caller.closed || leftMs <= 0) return answer
+    const endMs = broker.clock.monotonicMs() + PATIENCE_MS
+    let response = await api.handle(context, request)
+    while (PASSING.has(errorOf(api, response))) {
+      await pause(broker.clock, RETRY_MS)
+      const leftMs = endMs - broker.clock.monotonicMs()
+      if (caller.closed || leftMs <= 0) return response
       try {
-        const next = await repeated(api, call, request, leftMs)
-        if (CONCERNS_NODES.has(errorOf(api, next))) return answer
-        answer = next
+        const next = await repeated(api, context, request, leftMs)
+        if (CONCERNS_NODES.has(errorOf(api, next))) return response
+        response = next
       } catch (error) {
         if (!(error instanceof KafkaError || error instanceof NetworkError)) throw error
         // The request may still be on its way. If it arrived after its repetition, it could end the next transaction.
-        if (error.code === 'ETIMEDOUT') return answer
+        if (error.code === 'ETIMEDOUT') return response
       }
-      if (caller.isEnding) return answer
+      if (caller.isEnding) return response
     }
-    return answer
+    return response
   }
 }
 
-function isOfKafkajs(call: Call): boolean {
-  return call.apiVersion === VERSION && isKafkajsInCluster(call) && !isSentByNode(call.clientId)
+function isOfKafkajs(context: RequestContext): boolean {
+  return (
+    context.apiVersion === VERSION && isKafkajsInCluster(context) && !isSentByNode(context.clientId)
+  )
 }
 
-function errorOf<Name extends ApiName>(api: TransactionApi<Name>, answer: Answer<Name>) {
-  return typeof answer === 'symbol' ? undefined : api.errorOf(answer)
+function errorOf<Name extends ApiName>(api: TransactionApi<Name>, response: HandlerResult<Name>) {
+  return typeof response === 'symbol' ? undefined : api.errorOf(response)
 }
 
 /** Sends the request to the coordinator, or lets this broker carry it out if it is the coordinator or knows none. */
 async function repeated<Name extends ApiName>(
-  { handle, coordinatorOf, ask }: TransactionApi<Name>,
-  call: Call,
+  { handle, coordinatorOf, send }: TransactionApi<Name>,
+  context: RequestContext,
   request: Requests[Name],
   timeoutMs: number,
-): Promise<Answer<Name>> {
-  const { brokerId, coordinatorAt } = call.rooms
-  const coordinatorId = await coordinatorOf(call.rooms, request)
+): Promise<HandlerResult<Name>> {
+  const { brokerId, coordinatorAt } = context.broker
+  const coordinatorId = await coordinatorOf(context.broker, request)
   return coordinatorId === brokerId || coordinatorId === -1
-    ? handle(call, request)
-    : ask(coordinatorAt(coordinatorId), request, timeoutMs)
+    ? handle(context, request)
+    : send(coordinatorAt(coordinatorId), request, timeoutMs)
 }

@@ -8,11 +8,11 @@ import { KeptMemory } from '../kept-memory.ts'
 import { bytesKept, type Member, type MemberProtocol, NO_BYTES } from '../member.ts'
 import { ANY_TOPIC, NO_TOPICS, subscribedTopics, type TopicSet } from '../subscribed-topics.ts'
 import {
-  type JoinAnswer,
   type JoinedMember,
+  type JoinResponse,
   refusedJoin,
   refusedSync,
-  type SyncAnswer,
+  type SyncResponse,
 } from './classic-responses.ts'
 
 /** State of a classic group. Dead groups are removed; DescribeGroups reports `Dead` for groups that do not exist. */
@@ -167,30 +167,30 @@ export class ClassicGroup {
     return this.#joiningCount === this.members.size && this.pendingCount === 0
   }
 
-  waitForJoin(member: Member, parked: Parked<JoinAnswer>): void {
+  waitForJoin(member: Member, parked: Parked<JoinResponse>): void {
     // The client has given up on its earlier JoinGroup. If it is still waiting after all, this error makes it retry.
-    this.answerJoin(member, refusedJoin(member.memberId, ErrorCode.REBALANCE_IN_PROGRESS))
+    this.respondToJoin(member, refusedJoin(member.memberId, ErrorCode.REBALANCE_IN_PROGRESS))
     member.joining = parked
     this.#joiningCount++
   }
 
-  answerJoin(member: Member, answer: JoinAnswer): void {
+  respondToJoin(member: Member, response: JoinResponse): void {
     if (member.joining === undefined) return
-    member.joining.answer(answer)
+    member.joining.respond(response)
     member.joining = undefined
     this.#joiningCount--
   }
 
   /** Parks a SyncGroup. An earlier one of the same member is answered first. */
-  waitForSync(member: Member, parked: Parked<SyncAnswer>): void {
-    this.answerSync(member, refusedSync(ErrorCode.REBALANCE_IN_PROGRESS))
+  waitForSync(member: Member, parked: Parked<SyncResponse>): void {
+    this.respondToSync(member, refusedSync(ErrorCode.REBALANCE_IN_PROGRESS))
     member.syncing = parked
   }
 
   /** Answers the parked SyncGroup. Returns false if there is none. */
-  answerSync(member: Member, answer: SyncAnswer): boolean {
+  respondToSync(member: Member, response: SyncResponse): boolean {
     if (member.syncing === undefined) return false
-    member.syncing.answer(answer)
+    member.syncing.respond(response)
     member.syncing = undefined
     return true
   }

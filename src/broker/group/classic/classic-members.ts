@@ -14,7 +14,12 @@ import { type MemberProtocol, NO_BYTES, ownProtocols } from '../member.ts'
 import { newMemberId } from '../member-id.ts'
 import { classicFacts, commonProtocols } from './classic-facts.ts'
 import type { JoinRequest, SyncRequest } from './classic-requests.ts'
-import { type JoinAnswer, refusedJoin, refusedSync, type SyncAnswer } from './classic-responses.ts'
+import {
+  type JoinResponse,
+  refusedJoin,
+  refusedSync,
+  type SyncResponse,
+} from './classic-responses.ts'
 
 export interface ClassicMembersOptions {
   readonly random: Random
@@ -45,7 +50,7 @@ export class ClassicMembers {
 
   // JoinGroup
 
-  join(group: ConsumerGroup, request: JoinRequest): Decision<GroupRecord, JoinAnswer> {
+  join(group: ConsumerGroup, request: JoinRequest): Decision<GroupRecord, JoinResponse> {
     const { memberId, groupInstanceId, requireKnownMemberId } = request
     const inconsistent = answered(refusedJoin(memberId, ErrorCode.INCONSISTENT_GROUP_PROTOCOL))
     if (!this.#isWelcome(group, request)) return inconsistent
@@ -95,7 +100,7 @@ export class ClassicMembers {
     sender: Sender,
     request: JoinRequest,
     subscription: ConsumerProtocolSubscription,
-  ): Decision<GroupRecord, JoinAnswer> {
+  ): Decision<GroupRecord, JoinResponse> {
     const { memberId, member, predecessor } = sender
     const { sessionTimeoutMs } = request
     const classic = { sessionTimeoutMs, protocols: ownProtocols(request.protocols) }
@@ -120,7 +125,7 @@ export class ClassicMembers {
 
   // SyncGroup
 
-  sync(group: ConsumerGroup, request: SyncRequest): SyncAnswer {
+  sync(group: ConsumerGroup, request: SyncRequest): SyncResponse {
     const { protocolType, protocolName } = request
     const member = find(group, request)
     if (!(member instanceof ConsumerMember)) return refusedSync(member)
@@ -193,7 +198,7 @@ function nameOf(protocols: readonly MemberProtocol[]): string | null {
   return protocols[0]?.name ?? null
 }
 
-function joined(memberId: string, generation: number, protocolName: string | null): JoinAnswer {
+function joined(memberId: string, generation: number, protocolName: string | null): JoinResponse {
   return {
     errorCode: ErrorCode.NONE,
     memberId,
@@ -206,6 +211,6 @@ function joined(memberId: string, generation: number, protocolName: string | nul
   }
 }
 
-function answered(response: JoinAnswer): Decision<GroupRecord, JoinAnswer> {
+function answered(response: JoinResponse): Decision<GroupRecord, JoinResponse> {
   return { records: [], response }
 }

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { Clock, Logger, Random } from '../../../env/env.ts'
-import type { Decision, Shell } from '../../coordinator/coordinator-shard.ts'
+import type { Decision, ShardHost } from '../../coordinator/coordinator-shard.ts'
 import { Deadline } from '../../coordinator/deadlines.ts'
 import type { GroupCount } from '../group-count.ts'
 import type { GroupRecord, StoredMember } from '../group-records.ts'
@@ -19,12 +19,12 @@ import type { ProtocolOptions } from '../protocol-options.ts'
 import { ClassicGroup, type GroupTimeouts } from './classic-group.ts'
 import type { JoinRequest, LeavingMember, SyncRequest } from './classic-requests.ts'
 import {
-  type JoinAnswer,
+  type JoinResponse,
   joined,
   refusedJoin,
   refusedSync,
   returned,
-  type SyncAnswer,
+  type SyncResponse,
   synced,
 } from './classic-responses.ts'
 
@@ -51,7 +51,7 @@ const NOTHING: Records = []
  * state.
  */
 export class ClassicProtocol {
-  readonly #shell: Shell<GroupRecord>
+  readonly #host: ShardHost<GroupRecord>
   readonly #clock: Clock
   readonly #random: Random
   readonly #config: BrokerConfig
@@ -60,7 +60,7 @@ export class ClassicProtocol {
   readonly #maybeUnused: (group: ClassicGroup) => void
 
   constructor(options: ClassicProtocolOptions) {
-    this.#shell = options.shell
+    this.#host = options.host
     this.#clock = options.clock
     this.#random = options.random
     this.#config = options.config
@@ -97,15 +97,15 @@ export class ClassicProtocol {
   /** Called when a consumer group replaces this one. Pending requests are answered so that their members rejoin. */
   handOver(group: ClassicGroup): void {
     for (const member of group.members.values()) {
-      group.answerJoin(member, refusedJoin(member.memberId, ErrorCode.REBALANCE_IN_PROGRESS))
-      group.answerSync(member, refusedSync(ErrorCode.REBALANCE_IN_PROGRESS))
+      group.respondToJoin(member, refusedJoin(member.memberId, ErrorCode.REBALANCE_IN_PROGRESS))
+      group.respondToSync(member, refusedSync(ErrorCode.REBALANCE_IN_PROGRESS))
     }
     this.discard(group)
   }
 
   /** Clears all deadlines of a group that is about to be removed. */
   discard(group: ClassicGroup): void {
-    const { deadlines } = this.#shell
+    const { deadlines } = this.#host
     deadlines.clear(group.joinDeadline)
     deadlines.clear(group.syncDeadline)
     for (const member of group.members.values()) deadlines.clear(member.session)
@@ -118,12 +118,12 @@ export class ClassicProtocol {
   }
 
   #expireIn(deadline: Deadline<GroupRecord>, delayMs: number): void {
-    this.#shell.deadlines.set(deadline, this.#clock.monotonicMs() + delayMs)
+    this.#host.deadlines.set(deadline, this.#clock.monotonicMs() + delayMs)
   }
 
   // JoinGroup
 
-  join(group: ClassicGroup, request: JoinRequest): Decision<GroupRecord, JoinAnswer> {
+  join(group: ClassicGroup, request: JoinRequest): Decision<GroupRecord, JoinResponse> {
     const { memberId } = request
     const member = memberOf(group, request)
     if (!this.#hasRoomFor(group, member)) {
@@ -185,7 +185,7 @@ export class ClassicProtocol {
     group: ClassicGroup,
     memberId: string,
     { clientHost, sessionTimeoutMs }: JoinRequest,
-  ): Decision<GroupRecord, JoinAnswer> {
+  ): Decision<GroupRecord, JoinResponse> {
     if (group.pendingCount >= MAX_PENDING_MEMBERS) {
       return answered(refusedJoin('', ErrorCode.GROUP_MAX_SIZE_REACHED))
     }
@@ -199,7 +199,7 @@ export class ClassicProtocol {
     return answered(refusedJoin(memberId, ErrorCode.MEMBER_ID_REQUIRED))
   }
 
-  #joinKnown(group: ClassicGroup, request: JoinRequest): Decision<GroupRecord, JoinAnswer> {
+  #joinKnown(group: ClassicGroup, request: JoinRequest): Decision<GroupRecord, JoinResponse> {
     const { memberId, groupInstanceId } = request
     if (groupInstanceId === null && group.isPending(memberId)) {
       this.#removePending(group, memberId)
@@ -209,7 +209,7 @@ export class ClassicProtocol {
     if (!(member instanceof Member)) return answered(refusedJoin(memberId, member))
     switch (group.state) {
       case 'CompletingRebalance':
-        // The first answer was probably lost, so it is repeated.
+        // The first response was probably lost, so it is repeated.
         if (member.offers(request.protocols)) return answered(joined(group, member))
         return this.#rejoin(group, member, request, 'member changed its protocols')
       case 'Stable':
@@ -224,7 +224,7 @@ export class ClassicProtocol {
     }
   }
 
-  #addMember(group: ClassicGroup, request: JoinRequest): Decision<GroupRecord, JoinAnswer> {
+  #addMember(group: ClassicGroup, request: JoinRequest): Decision<GroupRecord, JoinResponse> {
     const protocols = ownProtocols(request.protocols)
     const member = this.#newMember(group, { ...request, protocols })
     if (group.members.size === 0) group.protocolType = request.protocolType
@@ -241,7 +241,7 @@ export class ClassicProtocol {
     member: Member,
     request: JoinRequest,
     reason: string,
-  ): Decision<GroupRecord, JoinAnswer> {
+  ): Decision<GroupRecord, JoinResponse> {
     member.sessionTimeoutMs = request.sessionTimeoutMs
     member.rebalanceTimeoutMs = request.rebalanceTimeoutMs
     group.setProtocols(member, ownProtocols(request.protocols))
@@ -253,8 +253,8 @@ export class ClassicProtocol {
     group: ClassicGroup,
     member: Member,
     reason: string,
-  ): Decision<GroupRecord, JoinAnswer> {
-    const parked = this.#shell.park<JoinAnswer>()
+  ): Decision<GroupRecord, JoinResponse> {
+    const parked = this.#host.park<JoinResponse>()
     group.waitForJoin(member, parked)
     return { records: this.#rebalance(group, reason), response: parked }
   }
@@ -264,11 +264,11 @@ export class ClassicProtocol {
     group: ClassicGroup,
     old: Member,
     request: JoinRequest,
-  ): Decision<GroupRecord, JoinAnswer> {
+  ): Decision<GroupRecord, JoinResponse> {
     const leaderIdBefore = group.leaderId
-    group.answerJoin(old, refusedJoin(old.memberId, ErrorCode.FENCED_INSTANCE_ID))
-    group.answerSync(old, refusedSync(ErrorCode.FENCED_INSTANCE_ID))
-    this.#shell.deadlines.clear(old.session)
+    group.respondToJoin(old, refusedJoin(old.memberId, ErrorCode.FENCED_INSTANCE_ID))
+    group.respondToSync(old, refusedSync(ErrorCode.FENCED_INSTANCE_ID))
+    this.#host.deadlines.clear(old.session)
     const protocols = ownProtocols(request.protocols)
     const member = this.#newMember(group, { ...request, protocols })
     member.isNew = old.isNew
@@ -283,7 +283,7 @@ export class ClassicProtocol {
     if (group.state === 'Stable' && group.selectProtocol() === group.protocolName) {
       const stored = group.toStored((each) => each.assignment, this.#clock.now())
       const records: Records = [{ type: 'group', groupId: group.groupId, group: stored }]
-      if (this.#shell.fits(records)) {
+      if (this.#host.fits(records)) {
         const response = returned(group, member, leaderIdBefore, request.canSkipAssignment)
         return { records, response }
       }
@@ -303,7 +303,7 @@ export class ClassicProtocol {
     const { groupId, generation, state } = group
     this.#logger.debug({ groupId, generation, state, reason }, 'group is rebalancing')
     if (state === 'CompletingRebalance') this.#cancelSyncs(group, ErrorCode.REBALANCE_IN_PROGRESS)
-    this.#shell.deadlines.clear(group.syncDeadline)
+    this.#host.deadlines.clear(group.syncDeadline)
     group.state = 'PreparingRebalance'
     group.stateTimestampMs = this.#clock.now()
     if (state !== 'Empty') {
@@ -344,7 +344,7 @@ export class ClassicProtocol {
   }
 
   #completeJoin(group: ClassicGroup): Records {
-    this.#shell.deadlines.clear(group.joinDeadline)
+    this.#host.deadlines.clear(group.joinDeadline)
     group.initialDelay = undefined
     for (const member of group.members.values()) {
       if (member.joining === undefined && !member.isStatic) this.#remove(group, member)
@@ -363,7 +363,7 @@ export class ClassicProtocol {
     group.stateTimestampMs = nowMs
     for (const member of group.members.values()) {
       member.owesSync = true
-      group.answerJoin(member, joined(group, member))
+      group.respondToJoin(member, joined(group, member))
       member.isNew = false
       this.touch(member)
     }
@@ -373,7 +373,7 @@ export class ClassicProtocol {
 
   // SyncGroup
 
-  sync(group: ClassicGroup, request: SyncRequest): Decision<GroupRecord, SyncAnswer> {
+  sync(group: ClassicGroup, request: SyncRequest): Decision<GroupRecord, SyncResponse> {
     const member = group.find(request.memberId, request.groupInstanceId)
     if (!(member instanceof Member)) return answered(refusedSync(member))
     const refusal = refuseSync(group, request)
@@ -385,7 +385,7 @@ export class ClassicProtocol {
     }
     if (group.leaderId === member.memberId) return this.#assign(group, member, request)
     this.#paySync(group, member)
-    const parked = this.#shell.park<SyncAnswer>()
+    const parked = this.#host.park<SyncResponse>()
     group.waitForSync(member, parked)
     return { records: NOTHING, response: parked }
   }
@@ -395,7 +395,7 @@ export class ClassicProtocol {
     group: ClassicGroup,
     leader: Member,
     request: SyncRequest,
-  ): Decision<GroupRecord, SyncAnswer> {
+  ): Decision<GroupRecord, SyncResponse> {
     const { groupId } = group
     const assignments = new Map(
       request.assignments.map(({ memberId, assignment }) => [memberId, ownBytes(assignment)]),
@@ -408,7 +408,7 @@ export class ClassicProtocol {
       growthBytes += bytesKept(member, assignment) - group.kept.bytesOf(member.memberId)
     }
     if (
-      !this.#shell.fits(records) ||
+      !this.#host.fits(records) ||
       !this.#count.hasRoomFor(leader.clientHost, growthBytes, true)
     ) {
       this.#logger.warn(
@@ -423,8 +423,8 @@ export class ClassicProtocol {
     }
     this.#paySync(group, leader)
     for (const member of group.members.values()) {
-      const answer = synced(group, assignments.get(member.memberId) ?? NO_BYTES)
-      if (group.answerSync(member, answer)) this.touch(member)
+      const response = synced(group, assignments.get(member.memberId) ?? NO_BYTES)
+      if (group.respondToSync(member, response)) this.touch(member)
     }
     this.touch(leader)
     return { records, response: synced(group, assignments.get(leader.memberId) ?? NO_BYTES) }
@@ -432,12 +432,12 @@ export class ClassicProtocol {
 
   #paySync(group: ClassicGroup, member: Member): void {
     member.owesSync = false
-    if (!group.anySyncOwed) this.#shell.deadlines.clear(group.syncDeadline)
+    if (!group.anySyncOwed) this.#host.deadlines.clear(group.syncDeadline)
   }
 
   #cancelSyncs(group: ClassicGroup, errorCode: ErrorCode): void {
     for (const member of group.members.values()) {
-      if (group.answerSync(member, refusedSync(errorCode))) this.touch(member)
+      if (group.respondToSync(member, refusedSync(errorCode))) this.touch(member)
     }
   }
 
@@ -504,7 +504,7 @@ export class ClassicProtocol {
 
   #sessionOver(group: ClassicGroup, member: Member): Records {
     // A member with a pending request is alive, and its session restarts
-    // with the answer. New members are an exception, see `#addMember`.
+    // with the response. New members are an exception, see `#addMember`.
     if (!member.isNew && (member.joining !== undefined || member.syncing !== undefined)) {
       return NOTHING
     }
@@ -519,15 +519,15 @@ export class ClassicProtocol {
   }
 
   #remove(group: ClassicGroup, member: Member): void {
-    group.answerJoin(member, refusedJoin('', ErrorCode.UNKNOWN_MEMBER_ID))
-    group.answerSync(member, refusedSync(ErrorCode.UNKNOWN_MEMBER_ID))
-    this.#shell.deadlines.clear(member.session)
+    group.respondToJoin(member, refusedJoin('', ErrorCode.UNKNOWN_MEMBER_ID))
+    group.respondToSync(member, refusedSync(ErrorCode.UNKNOWN_MEMBER_ID))
+    this.#host.deadlines.clear(member.session)
     group.remove(member)
   }
 
   #removePending(group: ClassicGroup, memberId: string): void {
     const deadline = group.removePending(memberId)
-    if (deadline !== undefined) this.#shell.deadlines.clear(deadline)
+    if (deadline !== undefined) this.#host.deadlines.clear(deadline)
   }
 
   #newMember(group: ClassicGroup, profile: MemberProfile): Member {

@@ -3,7 +3,7 @@ import { type Member, NO_BYTES } from '../member.ts'
 import type { ClassicGroup } from './classic-group.ts'
 
 /** The result of a JoinGroup request. */
-export interface JoinAnswer {
+export interface JoinResponse {
   readonly errorCode: ErrorCode
   readonly memberId: string
   /** -1 on error. */
@@ -23,14 +23,14 @@ export interface JoinedMember {
 }
 
 /** The result of a SyncGroup request. */
-export interface SyncAnswer {
+export interface SyncResponse {
   readonly errorCode: ErrorCode
   readonly protocolType: string | null
   readonly protocolName: string | null
   readonly assignment: Buffer
 }
 
-export function joined(group: ClassicGroup, member: Member): JoinAnswer {
+export function joined(group: ClassicGroup, member: Member): JoinResponse {
   return {
     errorCode: ErrorCode.NONE,
     memberId: member.memberId,
@@ -44,27 +44,27 @@ export function joined(group: ClassicGroup, member: Member): JoinAnswer {
 }
 
 /**
- * Returns the answer for a static member that rejoins a stable group. If told that it is the
+ * Returns the response for a static member that rejoins a stable group. If told that it is the
  * leader, it would assign partitions for a generation that is already complete. Before JoinGroup
- * v9, which can tell it to skip that, the answer therefore contains the previous leader id.
+ * v9, which can tell it to skip that, the response therefore contains the previous leader id.
  */
 export function returned(
   group: ClassicGroup,
   member: Member,
   leaderIdBefore: string | null,
   canSkipAssignment: boolean,
-): JoinAnswer {
-  const answer = joined(group, member)
-  if (canSkipAssignment) return { ...answer, skipAssignment: group.leaderId === member.memberId }
-  return { ...answer, leaderId: leaderIdBefore ?? '', members: [] }
+): JoinResponse {
+  const response = joined(group, member)
+  if (canSkipAssignment) return { ...response, skipAssignment: group.leaderId === member.memberId }
+  return { ...response, leaderId: leaderIdBefore ?? '', members: [] }
 }
 
-export function synced(group: ClassicGroup, assignment: Buffer): SyncAnswer {
+export function synced(group: ClassicGroup, assignment: Buffer): SyncResponse {
   const { protocolType, protocolName } = group
   return { errorCode: ErrorCode.NONE, protocolType, protocolName, assignment }
 }
 
-export function refusedJoin(memberId: string, errorCode: ErrorCode): JoinAnswer {
+export function refusedJoin(memberId: string, errorCode: ErrorCode): JoinResponse {
   return {
     errorCode,
     memberId,
@@ -77,6 +77,6 @@ export function refusedJoin(memberId: string, errorCode: ErrorCode): JoinAnswer 
   }
 }
 
-export function refusedSync(errorCode: ErrorCode): SyncAnswer {
+export function refusedSync(errorCode: ErrorCode): SyncResponse {
   return { errorCode, protocolType: null, protocolName: null, assignment: NO_BYTES }
 }

@@ -27,8 +27,8 @@ import type {
 } from './consumer-records.ts'
 import {
   type ConsumerGroupDescription,
-  type ConsumerHeartbeatAnswer,
   type ConsumerHeartbeatRequest,
+  type ConsumerHeartbeatResponse,
   LEAVES,
   STATIC_MEMBER_AWAY,
 } from './consumer-requests.ts'
@@ -131,7 +131,7 @@ export class ConsumerProtocol {
     group: ConsumerGroup,
     request: ConsumerHeartbeatRequest,
     pattern: ResolvedPattern | undefined,
-  ): Decision<GroupRecord, ConsumerHeartbeatAnswer> {
+  ): Decision<GroupRecord, ConsumerHeartbeatResponse> {
     const sender = this.#admit(group, request)
     const { member, predecessor } = sender
     const { records, next } = this.advance(group, sender, {
@@ -190,11 +190,7 @@ export class ConsumerProtocol {
       isFree: (topicId, partition) => group.isFree(topicId, partition),
     })
     if (next !== member?.current) records.push({ type: 'current', groupId, memberId, value: next })
-    requireStorable(
-      this.#options.shell,
-      records,
-      'the subscription or the assignment of the member',
-    )
+    requireStorable(this.#options.host, records, 'the subscription or the assignment of the member')
     group.kept.requireRoom(facts.clientHost, records)
     if (member !== undefined) this.touch(group, member)
     return { records, next }
@@ -323,7 +319,7 @@ export class ConsumerProtocol {
   leave(
     group: ConsumerGroup,
     request: ConsumerHeartbeatRequest,
-  ): Decision<GroupRecord, ConsumerHeartbeatAnswer> {
+  ): Decision<GroupRecord, ConsumerHeartbeatResponse> {
     const { memberId, memberEpoch, instanceId } = request
     const { groupId } = group
     if (instanceId !== null) {
@@ -399,7 +395,7 @@ export class ConsumerProtocol {
       return { records: [], response: undefined }
     }
     const pattern: ConsumerRecord = { type: 'pattern', groupId, regex, value: resolved }
-    if (!this.#options.shell.fits([pattern])) {
+    if (!this.#options.host.fits([pattern])) {
       this.#options.logger.warn(
         { groupId, regex },
         'regular expression matches more topics than can be stored',

@@ -27,7 +27,7 @@ export const LEAVES = -1
 /** A static member leaves temporarily, and is expected back within its session timeout. */
 export const STATIC_MEMBER_AWAY = -2
 
-export interface ConsumerHeartbeatAnswer {
+export interface ConsumerHeartbeatResponse {
   readonly memberId: string
   readonly memberEpoch: number
   readonly heartbeatIntervalMs: number

@@ -108,7 +108,7 @@ export class GroupMigration {
       } as const
       records.push({ type: 'current', groupId, memberId, value })
     }
-    if (records.every((record) => this.#options.shell.fits([record]))) return records
+    if (records.every((record) => this.#options.host.fits([record]))) return records
     throw noUpgrade(groupId, 'a member is too large to be stored')
   }
 
@@ -191,7 +191,7 @@ export class GroupMigration {
     members: readonly ClassicMember[],
     leaderId: string | null,
   ): StoredGroup | undefined {
-    const { config, clock, shell, logger } = this.#options
+    const { config, clock, host, logger } = this.#options
     const [protocolName] = commonProtocols(members.map(({ classic }) => classic.protocols))
     const isAllowed =
       DOWNGRADES.includes(this.#policy) && members.length <= config.get('group.max.size')
@@ -204,7 +204,7 @@ export class GroupMigration {
         stateTimestampMs: clock.now(),
         members: members.map((member) => this.#storedMember(member, protocolName)),
       }
-      if (shell.fits([{ type: 'group', groupId, group }])) return group
+      if (host.fits([{ type: 'group', groupId, group }])) return group
     }
     logger.info(
       { groupId, members: members.length, policy: this.#policy },

@@ -2,7 +2,7 @@ import { KafkaError } from '#protocol'
 import type { Clock, Logger, Timer } from '../../../env/env.ts'
 import type { CoordinatorRuntime } from '../../coordinator/runtime.ts'
 import type { MetadataView } from '../../metadata/image.ts'
-import type { GroupMachine, SubscribedPattern } from '../group-coordinator-shard.ts'
+import type { GroupCoordinatorShard, SubscribedPattern } from '../group-coordinator-shard.ts'
 import type { GroupRecord } from '../group-records.ts'
 import { PATTERN_REFRESH_DELAY_MS } from '../limits.ts'
 import type { ResolvedPattern } from './consumer-records.ts'
@@ -11,7 +11,7 @@ import { TopicPatterns } from './topic-patterns.ts'
 
 /** Updates the topics that match the groups' patterns when the topics of the cluster change. */
 export class PatternSubscriptions {
-  readonly #runtime: CoordinatorRuntime<GroupMachine, GroupRecord>
+  readonly #runtime: CoordinatorRuntime<GroupCoordinatorShard, GroupRecord>
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #patterns: TopicPatterns
@@ -21,7 +21,7 @@ export class PatternSubscriptions {
   #isStopped = false
 
   constructor(
-    runtime: CoordinatorRuntime<GroupMachine, GroupRecord>,
+    runtime: CoordinatorRuntime<GroupCoordinatorShard, GroupRecord>,
     clock: Clock,
     metadata: MetadataView,
     logger: Logger,
@@ -65,7 +65,7 @@ export class PatternSubscriptions {
   async #refresh(): Promise<void> {
     for (const partition of this.#runtime.ledPartitions()) {
       await this.#unlessRefused(partition, async () => {
-        const patterns = await this.#runtime.read(partition, (machine) => machine.patterns())
+        const patterns = await this.#runtime.read(partition, (shard) => shard.patterns())
         for (const pattern of patterns) {
           if (this.#isStopped) return
           await this.#unlessRefused(partition, () => this.#refreshOne(partition, pattern))
@@ -79,9 +79,7 @@ export class PatternSubscriptions {
     { groupId, regex, maySee }: SubscribedPattern,
   ): Promise<void> {
     const resolved = await this.resolve(regex, maySee)
-    await this.#runtime.run(partition, (machine) =>
-      machine.patternResolved(groupId, regex, resolved),
-    )
+    await this.#runtime.run(partition, (shard) => shard.patternResolved(groupId, regex, resolved))
   }
 
   /**

@@ -1,7 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { keepNewest } from '../../../base/keep-newest.ts'
 import type { Clock } from '../../../env/env.ts'
-import { Slice } from '../../../env/time-budget.ts'
+import { TimeBudget } from '../../../env/time-budget.ts'
 import type { ClusterImage, MetadataView } from '../../metadata/image.ts'
 import {
   MAX_INSTRUCTIONS_KEPT,
@@ -45,12 +45,12 @@ export class TopicPatterns {
 
   async #matching(regex: string, pattern: Pattern, image: ClusterImage): Promise<string[]> {
     const topics: string[] = []
-    const slice = new Slice(this.#clock)
+    const budget = new TimeBudget(this.#clock)
     for (const name of image.topicsByName.keys()) {
       if (pattern.matches(name)) topics.push(name)
-      if (!slice.isOver(true)) continue
-      if (slice.totalMs > PATTERN_BUDGET_MS) throw invalid(regex, 'it takes too long to match')
-      await slice.pause()
+      if (!budget.isOver(true)) continue
+      if (budget.totalMs > PATTERN_BUDGET_MS) throw invalid(regex, 'it takes too long to match')
+      await budget.pause()
     }
     return topics
   }

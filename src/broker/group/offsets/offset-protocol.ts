@@ -161,7 +161,7 @@ export function checkOffset(offset: OffsetToCommit, maxMetadataLength: number): 
 }
 
 /** Least size of a stored offset in a batch, without its strings. */
-const LEAST_OFFSET_BYTES = 66
+const MIN_OFFSET_BYTES = 66
 
 /** Divides the offsets of a commit into pieces. Offsets that fit into one batch stay together. */
 export function piecesOf(
@@ -173,7 +173,7 @@ export function piecesOf(
   let bytes = BATCH_OVERHEAD_BYTES
   for (let index = 0; index < offsets.length; index++) {
     const { topic, metadata } = offsets[index]!
-    const size = LEAST_OFFSET_BYTES + groupId.length + topic.length + (metadata?.length ?? 0)
+    const size = MIN_OFFSET_BYTES + groupId.length + topic.length + (metadata?.length ?? 0)
     if (index > start && bytes + size > maxBatchBytes) {
       pieces.push(offsets.slice(start, index))
       start = index

@@ -1,10 +1,10 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Clock } from '../../../env/env.ts'
-import { eachInPieces } from '../../../env/time-budget.ts'
+import { eachInChunks } from '../../../env/time-budget.ts'
 import type { CoordinatorTopic } from '../../coordinator/coordinator-topic.ts'
 import type { MetadataView } from '../../metadata/image.ts'
-import type { GroupMachine } from '../group-coordinator-shard.ts'
+import type { GroupCoordinatorShard } from '../group-coordinator-shard.ts'
 import type { GroupRecord } from '../group-records.ts'
 import { requireValidShareHeartbeat } from '../heartbeat-checks.ts'
 import { withPrepared } from './share-protocol.ts'
@@ -12,20 +12,20 @@ import type { StatefulTopic } from './share-records.ts'
 import {
   partitionsIn,
   type ShareGroupDescription,
-  type ShareHeartbeatAnswer,
   type ShareHeartbeatRequest,
+  type ShareHeartbeatResponse,
   type SharePartitionKey,
+  type SharePersister,
   type ShareProgress,
   type ShareStart,
-  type ShareStateKeeper,
   type StartingTopic,
 } from './share-requests.ts'
 
 export interface ShareGroupsOptions {
-  readonly groups: CoordinatorTopic<GroupMachine, GroupRecord>
+  readonly groups: CoordinatorTopic<GroupCoordinatorShard, GroupRecord>
   readonly clock: Clock
   readonly metadata: MetadataView
-  readonly keeper: ShareStateKeeper
+  readonly persister: SharePersister
 }
 
 export interface ProgressInTopic {
@@ -60,13 +60,13 @@ export class ShareGroups {
    * Handles a heartbeat. The state of partitions is created before they are assigned, so
    * that the member gets them at once. In Kafka it has to wait for its second heartbeat.
    */
-  async heartbeat(request: ShareHeartbeatRequest): Promise<ShareHeartbeatAnswer> {
+  async heartbeat(request: ShareHeartbeatRequest): Promise<ShareHeartbeatResponse> {
     requireValidShareHeartbeat(request)
-    const { groups, keeper } = this.#options
+    const { groups, persister } = this.#options
     const { groupId, memberEpoch } = request
     const beat = (prepared: readonly StatefulTopic[]) =>
-      groups.run(groupId, (machine) => machine.shareHeartbeat(request, prepared))
-    const missing = () => groups.read(groupId, (machine) => machine.unpreparedShares(request))
+      groups.run(groupId, (shard) => shard.shareHeartbeat(request, prepared))
+    const missing = () => groups.read(groupId, (shard) => shard.unpreparedShares(request))
     if (memberEpoch < 0 || (await missing()).length === 0) return beat([])
     const isMember = memberEpoch > 0
     // A member must not lose its session over partitions that it does not read yet: its next heartbeat asks for them again.
@@ -80,8 +80,8 @@ export class ShareGroups {
         // State of partitions that no group reads would never be deleted.
         await this.#deleteEach(
           groupId,
-          await groups.read(groupId, (machine) => machine.unlistedShares(groupId, topics)),
-          (key) => failureOf(keeper.delete(key)),
+          await groups.read(groupId, (shard) => shard.unlistedShares(groupId, topics)),
+          (key) => failureOf(persister.delete(key)),
         )
         if (isMember && error instanceof KafkaError) return beat([])
         throw error
@@ -106,7 +106,7 @@ export class ShareGroups {
 
   /** Returns undefined if the group does not exist or has another type. */
   async describe(groupId: string): Promise<ShareGroupDescription | undefined> {
-    return this.#options.groups.read(groupId, (machine) => machine.describeShare(groupId))
+    return this.#options.groups.read(groupId, (shard) => shard.describeShare(groupId))
   }
 
   /** Returns the group's positions. `wanted` selects partitions by topic name; undefined selects all that the group reads. */
@@ -115,9 +115,9 @@ export class ShareGroups {
     wanted: ReadonlyMap<string, readonly number[]> | undefined,
   ): Promise<ProgressInTopic[]> {
     const { clock, groups, metadata } = this.#options
-    const read = await groups.read(groupId, (machine) => machine.shareTopics(groupId))
+    const read = await groups.read(groupId, (shard) => shard.shareTopics(groupId))
     const { topicsByName } = metadata.current
-    const asked =
+    const requested =
       wanted === undefined
         ? read
         : [...wanted].map(([topicName, partitions]) => {
@@ -125,12 +125,12 @@ export class ShareGroups {
             return { topicId, topicName, partitions }
           })
     const known = new Map(read.map(({ topicId, partitions }) => [topicId, new Set(partitions)]))
-    const keys = [...partitionsIn(asked)].map((partition) => ({ groupId, ...partition }))
-    const found = await eachInPieces(clock, keys, async (key) =>
+    const keys = [...partitionsIn(requested)].map((partition) => ({ groupId, ...partition }))
+    const found = await eachInChunks(clock, keys, async (key) =>
       known.get(key.topicId)?.has(key.partition) ? this.#read(key) : NOT_BEGUN,
     )
     let next = 0
-    return asked.map(({ partitions, ...topic }) => ({
+    return requested.map(({ partitions, ...topic }) => ({
       ...topic,
       partitions: partitions.map((partition) => ({ partition, progress: found[next++]! })),
     }))
@@ -138,7 +138,7 @@ export class ShareGroups {
 
   async #read(key: SharePartitionKey): Promise<ShareProgress | KafkaError> {
     try {
-      return await this.#options.keeper.read(key, -1)
+      return await this.#options.persister.read(key, -1)
     } catch (error) {
       if (error instanceof KafkaError) return error
       throw error
@@ -162,7 +162,7 @@ export class ShareGroups {
     starts: readonly ShareStart[],
     clientHost: string,
   ): Promise<readonly (KafkaError | undefined)[]> {
-    const { clock, groups, keeper, metadata } = this.#options
+    const { clock, groups, persister, metadata } = this.#options
     const set = new Map<string, StatefulTopic & { readonly partitions: number[] }>()
     for (const { topicId, topicName, partition } of starts) {
       const topic = getOrMake(set, topicId, () => ({ topicId, topicName, partitions: [] }))
@@ -173,11 +173,11 @@ export class ShareGroups {
       return [...withPrepared(listed, [...set.values()], metadata.current.topicsById).values()]
     }
     const creator = starts.length > 0 ? clientHost : undefined
-    const epoch = await groups.run(groupId, (machine) =>
-      machine.changeShareTopics(groupId, change, creator),
+    const epoch = await groups.run(groupId, (shard) =>
+      shard.changeShareTopics(groupId, change, creator),
     )
-    return eachInPieces(clock, starts, ({ topicId, partition: index, startOffset }) =>
-      failureOf(keeper.initialize({ groupId, topicId, partition: index }, epoch, startOffset)),
+    return eachInChunks(clock, starts, ({ topicId, partition: index, startOffset }) =>
+      failureOf(persister.initialize({ groupId, topicId, partition: index }, epoch, startOffset)),
     )
   }
 
@@ -187,23 +187,21 @@ export class ShareGroups {
   }
 
   async #forget(groupId: string, topicIds: ReadonlySet<string>): Promise<ReadonlySet<string>> {
-    const { groups, keeper } = this.#options
+    const { groups, persister } = this.#options
     const isGone = ({ topicId }: StatefulTopic) => topicIds.has(topicId)
-    const read = await groups.read(groupId, (machine) => machine.idleShareTopics(groupId))
+    const read = await groups.read(groupId, (shard) => shard.idleShareTopics(groupId))
     const topics = read.filter(isGone)
     // The group lists its topics until their state is deleted, so that an interrupted deletion can be repeated.
-    await this.#deleteEach(groupId, topics, (key) => keeper.delete(key))
-    await groups.run(groupId, (machine) =>
-      machine.changeShareTopics(groupId, (known) => known.filter((topic) => !isGone(topic))),
+    await this.#deleteEach(groupId, topics, (key) => persister.delete(key))
+    await groups.run(groupId, (shard) =>
+      shard.changeShareTopics(groupId, (known) => known.filter((topic) => !isGone(topic))),
     )
     return new Set(topics.map(({ topicId }) => topicId))
   }
 
   /** Deletes all state of the group, before the group itself is deleted. */
   async forgetAll(groupId: string): Promise<void> {
-    const topics = await this.#options.groups.read(groupId, (machine) =>
-      machine.shareTopics(groupId),
-    )
+    const topics = await this.#options.groups.read(groupId, (shard) => shard.shareTopics(groupId))
     await this.forget(groupId, new Set(topics.map(({ topicId }) => topicId)))
   }
 
@@ -212,9 +210,9 @@ export class ShareGroups {
     const states = topics.flatMap(({ startOffset, ...topic }) =>
       [...partitionsIn([topic])].map((partition) => ({ startOffset, ...partition })),
     )
-    await eachInPieces(this.#options.clock, states, async ({ startOffset, ...partition }) => {
+    await eachInChunks(this.#options.clock, states, async ({ startOffset, ...partition }) => {
       const key = { groupId, ...partition }
-      const begun = this.#options.keeper.initialize(key, FIRST_STATE_EPOCH, startOffset)
+      const begun = this.#options.persister.initialize(key, FIRST_STATE_EPOCH, startOffset)
       const failure = await failureOf(begun)
       // FENCED_STATE_EPOCH: the state exists, because an administrator has reset the offset.
       if (failure !== undefined && failure.code !== ErrorCode.FENCED_STATE_EPOCH) throw failure
@@ -231,7 +229,7 @@ export class ShareGroups {
     run: (key: SharePartitionKey) => Promise<unknown>,
   ): Promise<void> {
     const { clock, groups } = this.#options
-    await eachInPieces(clock, [...partitionsIn(topics)], async (partition) => {
+    await eachInChunks(clock, [...partitionsIn(topics)], async (partition) => {
       await groups.read(groupId, nothing)
       await run({ groupId, ...partition })
     })

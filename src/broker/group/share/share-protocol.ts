@@ -14,8 +14,8 @@ import { ShareGroup, ShareMember } from './share-group.ts'
 import type { ShareCurrent, ShareMemberFacts, ShareRecord, StatefulTopic } from './share-records.ts'
 import type {
   ShareGroupDescription,
-  ShareHeartbeatAnswer,
   ShareHeartbeatRequest,
+  ShareHeartbeatResponse,
   StartingTopic,
 } from './share-requests.ts'
 
@@ -105,7 +105,7 @@ export class ShareProtocol {
     group: ShareGroup,
     request: ShareHeartbeatRequest,
     prepared: readonly StatefulTopic[],
-  ): Decision<GroupRecord, ShareHeartbeatAnswer> {
+  ): Decision<GroupRecord, ShareHeartbeatResponse> {
     const { groupId, memberId, memberEpoch } = request
     const member = this.#admit(group, request)
     const facts = updatedFacts(member?.facts, request)
@@ -126,7 +126,7 @@ export class ShareProtocol {
     const next = nextCurrent(member?.current, epoch, target)
     if (next !== member?.current)
       records.push({ type: 'share current', groupId, memberId, value: next })
-    requireStorable(this.#options.shell, records, 'the subscription')
+    requireStorable(this.#options.host, records, 'the subscription')
     group.kept.requireRoom(facts.clientHost, records)
     if (member !== undefined) this.#touch(group, member)
     const knowsAll = memberEpoch === next.memberEpoch && request.subscribedTopicNames === null
@@ -193,7 +193,7 @@ export class ShareProtocol {
   leave(
     group: ShareGroup,
     { memberId, memberEpoch }: ShareHeartbeatRequest,
-  ): Decision<GroupRecord, ShareHeartbeatAnswer> {
+  ): Decision<GroupRecord, ShareHeartbeatResponse> {
     const member = group.members.get(memberId)
     if (member === undefined) throw unknownMember(group.groupId, memberId)
     const response = { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: undefined }

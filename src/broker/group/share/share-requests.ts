@@ -13,7 +13,7 @@ export interface ShareHeartbeatRequest {
   readonly subscribedTopicNames: readonly string[] | null
 }
 
-export interface ShareHeartbeatAnswer {
+export interface ShareHeartbeatResponse {
   readonly memberId: string
   readonly memberEpoch: number
   readonly heartbeatIntervalMs: number
@@ -51,7 +51,7 @@ export interface ShareProgress {
 }
 
 /** Stores the delivery state of share groups per partition. Rejects with `KafkaError`. Implemented by `share`. */
-export interface ShareStateKeeper {
+export interface SharePersister {
   /**
    * Creates the state, or resets it if the epoch is higher than the
    * current one. Start offset -1 stands for the group's configuration.

@@ -2,14 +2,14 @@ import type { Clock } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
 import type { CoordinatorTopic } from '../../coordinator/coordinator-topic.ts'
 import type { CreateOwnTopics, OwnTopic } from '../../coordinator/internal-topics.ts'
-import type { GroupMachine } from '../group-coordinator-shard.ts'
+import type { GroupCoordinatorShard } from '../group-coordinator-shard.ts'
 import type { GroupRecord } from '../group-records.ts'
 import { requireValidStreamsHeartbeat } from '../heartbeat-checks.ts'
 import { TOPIC_CREATION_WAIT_MS } from '../limits.ts'
 import type {
   StreamsGroupDescription,
-  StreamsHeartbeatAnswer,
   StreamsHeartbeatRequest,
+  StreamsHeartbeatResponse,
 } from './streams-requests.ts'
 import { StatusCode } from './streams-topics.ts'
 
@@ -18,39 +18,39 @@ const NO_FAILURES: Failures = new Map()
 
 /** The coordinator's interface for streams groups (KIP-1071). Methods throw `KafkaError`. */
 export class StreamsGroups {
-  readonly #groups: CoordinatorTopic<GroupMachine, GroupRecord>
+  readonly #groups: CoordinatorTopic<GroupCoordinatorShard, GroupRecord>
   readonly #clock: Clock
   /** Running attempts to create internal topics, by group. Members that join together share one attempt. */
   readonly #creations = new Map<string, Promise<Failures>>()
 
-  constructor(groups: CoordinatorTopic<GroupMachine, GroupRecord>, clock: Clock) {
+  constructor(groups: CoordinatorTopic<GroupCoordinatorShard, GroupRecord>, clock: Clock) {
     this.#groups = groups
     this.#clock = clock
   }
 
   /**
-   * Handles a heartbeat. Internal topics are created before the answer, so that the
+   * Handles a heartbeat. Internal topics are created before the response, so that the
    * member gets its tasks at once. In Kafka it has to wait for its next heartbeat.
    */
   async heartbeat(
     request: StreamsHeartbeatRequest,
     create: CreateOwnTopics,
-  ): Promise<StreamsHeartbeatAnswer> {
+  ): Promise<StreamsHeartbeatResponse> {
     requireValidStreamsHeartbeat(request)
     const { groupId, memberEpoch } = request
     const missing =
       memberEpoch < 0
         ? []
-        : await this.#groups.read(groupId, (machine) => machine.missingStreamsTopics(request))
+        : await this.#groups.read(groupId, (shard) => shard.missingStreamsTopics(request))
     const failures =
       missing.length === 0 ? NO_FAILURES : await this.#created(groupId, missing, create)
-    const answer = await this.#groups.run(groupId, (machine) => machine.streamsHeartbeat(request))
-    return failures.size === 0 ? answer : withFailures(answer, failures)
+    const response = await this.#groups.run(groupId, (shard) => shard.streamsHeartbeat(request))
+    return failures.size === 0 ? response : withFailures(response, failures)
   }
 
   /** Returns undefined if the group does not exist or has another type. */
   async describe(groupId: string): Promise<StreamsGroupDescription | undefined> {
-    return this.#groups.read(groupId, (machine) => machine.describeStreams(groupId))
+    return this.#groups.read(groupId, (shard) => shard.describeStreams(groupId))
   }
 
   /**
@@ -71,11 +71,14 @@ export class StreamsGroups {
 }
 
 /** Adds the reasons why topics could not be created to the status that members receive. */
-function withFailures(answer: StreamsHeartbeatAnswer, failures: Failures): StreamsHeartbeatAnswer {
+function withFailures(
+  response: StreamsHeartbeatResponse,
+  failures: Failures,
+): StreamsHeartbeatResponse {
   const reasons = [...failures].slice(0, 3).map(([topic, reason]) => `${topic} (${reason})`)
   return {
-    ...answer,
-    status: answer.status.map((status) =>
+    ...response,
+    status: response.status.map((status) =>
       status.statusCode === StatusCode.missingInternalTopics
         ? {
             ...status,

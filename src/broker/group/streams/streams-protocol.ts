@@ -33,8 +33,8 @@ import type {
 } from './streams-records.ts'
 import type {
   StreamsGroupDescription,
-  StreamsHeartbeatAnswer,
   StreamsHeartbeatRequest,
+  StreamsHeartbeatResponse,
 } from './streams-requests.ts'
 import { taskName, tasksByRole } from './streams-tasks.ts'
 import { planTopics, StatusCode, type StreamsStatus, type TopicPlan } from './streams-topics.ts'
@@ -121,7 +121,7 @@ export class StreamsProtocol {
     if (known?.offset === offset) return known.plan
     // Checked before any work that grows with the topology.
     const record: GroupRecord = { type: 'streams topology', groupId: '', value: topology }
-    requireStorable(this.#options.shell, [record], 'the topology')
+    requireStorable(this.#options.host, [record], 'the topology')
     const plan = planTopics(topology, topicsByName)
     this.#plans.set(topology, { offset, plan })
     return plan
@@ -133,7 +133,7 @@ export class StreamsProtocol {
   heartbeat(
     group: StreamsGroup,
     request: StreamsHeartbeatRequest,
-  ): Decision<GroupRecord, StreamsHeartbeatAnswer> {
+  ): Decision<GroupRecord, StreamsHeartbeatResponse> {
     const { groupId, memberId } = request
     const before = this.#admit(group, request)
     const member = before?.memberId === memberId ? before : undefined
@@ -167,7 +167,7 @@ export class StreamsProtocol {
     const next = withSince(current, step)
     const isMoved = next !== member?.current
     if (isMoved) records.push({ type: 'streams current', groupId, memberId, value: next })
-    requireStorable(this.#options.shell, records, 'the topology')
+    requireStorable(this.#options.host, records, 'the topology')
     group.kept.requireRoom(facts.clientHost, records)
     if (member !== undefined) this.#touch(group, member)
     if (delayMs > 0) this.#delay(group, delayMs)
@@ -222,8 +222,8 @@ export class StreamsProtocol {
   }
 
   #delay({ initialDelay }: StreamsGroup, delayMs: number): void {
-    const { shell, clock } = this.#options
-    if (!initialDelay.isSet) shell.deadlines.set(initialDelay, clock.monotonicMs() + delayMs)
+    const { host, clock } = this.#options
+    if (!initialDelay.isSet) host.deadlines.set(initialDelay, clock.monotonicMs() + delayMs)
   }
 
   /** Raises the group epoch if something has changed, and computes the targets of an epoch that has none. */
@@ -306,7 +306,7 @@ export class StreamsProtocol {
       ...own
     }: Host & Pick<MemberChange, 'before'> & { readonly isMoved: boolean },
     topology: Topology,
-  ): Pick<StreamsHeartbeatAnswer, 'endpointEpoch' | 'endpoints'> {
+  ): Pick<StreamsHeartbeatResponse, 'endpointEpoch' | 'endpoints'> {
     // Replaying the member's new assignment raises the endpoint epoch.
     const isNews = isMoved && own.facts.userEndpoint !== null
     const endpointEpoch = group.endpointEpoch + (isNews ? 1 : 0)
@@ -323,7 +323,7 @@ export class StreamsProtocol {
   leave(
     group: StreamsGroup,
     { memberId, memberEpoch, instanceId, shutdownApplication }: StreamsHeartbeatRequest,
-  ): Decision<GroupRecord, StreamsHeartbeatAnswer> {
+  ): Decision<GroupRecord, StreamsHeartbeatResponse> {
     const { groupId } = group
     if (instanceId !== null) {
       requireInstance(group.staticMember(instanceId), memberId, instanceId)

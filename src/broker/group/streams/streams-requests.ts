@@ -27,7 +27,7 @@ export interface StreamsHeartbeatRequest {
   readonly shutdownApplication: boolean
 }
 
-export interface StreamsHeartbeatAnswer {
+export interface StreamsHeartbeatResponse {
   readonly memberId: string
   readonly memberEpoch: number
   readonly heartbeatIntervalMs: number

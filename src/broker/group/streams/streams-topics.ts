@@ -253,11 +253,11 @@ function missingTopics(
   return [...missing.values()]
 }
 
-const MOST_LISTED = 3
+const MAX_LISTED = 3
 
 function listed(names: readonly string[]): string {
   const different = [...new Set(names)].sort()
-  const rest = different.length - MOST_LISTED
-  const shown = different.slice(0, MOST_LISTED).join(', ')
+  const rest = different.length - MAX_LISTED
+  const shown = different.slice(0, MAX_LISTED).join(', ')
   return rest > 0 ? `${shown} and ${rest} additional topics` : shown
 }

@@ -12,7 +12,7 @@ import {
 } from '../../../records/batch.ts'
 import type { DecompressionLimits } from '../../../records/codecs/codec.ts'
 import { codecById } from '../../../records/codecs/codecs.ts'
-import { emptied, KeptRecords, thinned } from '../../../records/filter-batch.ts'
+import { emptied, filteredBatch, KeptRecords } from '../../../records/filter-batch.ts'
 import type { RecordCursor } from '../../../records/record-cursor.ts'
 import { levelOf } from '../append-check.ts'
 import type { LastBatch } from '../producer-state.ts'
@@ -113,7 +113,7 @@ export class BatchFilter {
     if (this.#kept.count === recordCountOf(bytes, at) && !needsHorizon) return 'all'
     const horizonMs = needsHorizon ? nowMs + config['delete.retention.ms'] : undefined
     const codec = codecById(codecOf(bytes, at))?.name ?? 'uncompressed'
-    return thinned(bytes, at, records.bytes, this.#kept, horizonMs, levelOf(codec, config))
+    return filteredBatch(bytes, at, records.bytes, this.#kept, horizonMs, levelOf(codec, config))
   }
 
   /** Fills `#kept`. */

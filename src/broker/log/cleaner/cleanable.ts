@@ -1,5 +1,5 @@
 import type { TopicConfig } from '../../../config/topic-config.ts'
-import { MOST_OFFSETS, type Segment } from '../segment.ts'
+import { MAX_OFFSETS, type Segment } from '../segment.ts'
 
 export interface CleanableQuestion {
   /** All segments of the log, oldest first, with their largest timestamps loaded. The last one is active. */
@@ -98,7 +98,7 @@ export function groupsOf(
     const fits =
       together <= config['segment.bytes'] &&
       (together / bytesPerEntry) * ENTRY_BYTES <= config['segment.index.bytes'] &&
-      segmentEnd - (group[0] ?? segment).baseOffset < MOST_OFFSETS
+      segmentEnd - (group[0] ?? segment).baseOffset < MAX_OFFSETS
     if (!fits && group.length > 0) {
       groups.push(group)
       group = []

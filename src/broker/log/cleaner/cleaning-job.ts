@@ -91,7 +91,7 @@ export interface JobHost {
   readonly pause: (bytes: number) => Promise<void>
 }
 
-const FEWEST_SLOTS = 16
+const MIN_SLOTS = 16
 const WRITE_BUFFER_BYTES = 256 * 1024
 
 /** Collects the last offset of each dirty key, then rewrites the segments group by group. */
@@ -117,7 +117,7 @@ export class JobRun {
     // There are at most as many keys as offsets.
     const wanted = Math.ceil((endOffset - firstDirtyOffset) / loadFactor) + 1
     const slots = Math.min(Math.floor(mapBytes / SLOT_BYTES), wanted)
-    this.#map = new OffsetMap(Math.max(FEWEST_SLOTS, slots), loadFactor, host.random)
+    this.#map = new OffsetMap(Math.max(MIN_SLOTS, slots), loadFactor, host.random)
   }
 
   async run(): Promise<Cleaned> {

@@ -1,7 +1,7 @@
 import { KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { DiskError, type StartThread, type Timer } from '../../../env/env.ts'
-import { Slice } from '../../../env/time-budget.ts'
+import { TimeBudget } from '../../../env/time-budget.ts'
 import { HEADER_BYTES, maxTimestampOf } from '../../../records/batch.ts'
 import { isPlausibleHeader } from '../batch-scan.ts'
 import { isPassing } from '../disk-errors.ts'
@@ -25,7 +25,7 @@ export interface LogCleanerOptions {
   readonly startThread?: StartThread | undefined
 }
 
-const SMALLEST_WINDOW_BYTES = 16 * 1024
+const MIN_WINDOW_BYTES = 16 * 1024
 /** Long enough for hundreds of others to be tried, with a pause after each failure: they may free the space that one lacks. */
 const POSTPONED_MS = 3_600_000
 
@@ -102,10 +102,10 @@ export class LogCleaner {
   async #choose(): Promise<Choice | undefined> {
     let best: Choice | undefined
     let highest = Number.NEGATIVE_INFINITY
-    const slice = new Slice(this.#options.context.env.clock)
+    const budget = new TimeBudget(this.#options.context.env.clock)
     for (const directory of this.#options.directories) {
       for (const log of [...directory.logs.values()]) {
-        if (slice.isOver()) await slice.pause()
+        if (budget.isOver()) await budget.pause()
         const cleanable = await this.#cleanableOf(log, directory)
         if (cleanable === undefined) continue
         const { dirtyRatio, isOverdue } = cleanable
@@ -203,7 +203,7 @@ export class LogCleaner {
       resources: {
         mapBytes: config.get('log.cleaner.dedupe.buffer.size'),
         loadFactor: config.get('log.cleaner.io.buffer.load.factor'),
-        windowBytes: Math.max(SMALLEST_WINDOW_BYTES, Math.floor(ioBytes / 2)),
+        windowBytes: Math.max(MIN_WINDOW_BYTES, Math.floor(ioBytes / 2)),
         bytesPerSecond: config.get('log.cleaner.io.max.bytes.per.second'),
       },
       runJob: this.#thread?.run ?? runBesides(context.env, mayGoOn),

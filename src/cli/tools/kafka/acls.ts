@@ -1,6 +1,6 @@
 import { groupBy } from '../../../base/group-by.ts'
 import { ANY_ACL, createAcls, deleteAcls, listAcls } from '../../../client/acls.ts'
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import {
   type Acl,
   type AclFilter,
@@ -23,7 +23,7 @@ import {
   resourceName,
 } from '../acl-words.ts'
 import type { ToolContext } from '../context.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import {
   chosenAction,
   connect,
@@ -128,7 +128,7 @@ export const kafkaAcls: KafkaTool = {
 }
 
 /** Throws `UsageError` if --producer or --consumer lacks one of the resources that it is about. */
-function requireResources(given: Given): void {
+function requireResources(given: ParsedOptions): void {
   if (given.has('producer') && !given.has('topic')) {
     throw new UsageError('With --producer you must specify a --topic')
   }
@@ -153,7 +153,7 @@ function requireOperations(type: Resource['resourceType'], entries: readonly Ent
 }
 
 async function add(
-  cluster: Cluster,
+  cluster: KafkaClient,
   acls: readonly (readonly [Resource, readonly Entry[]])[],
   { print }: ToolContext,
 ): Promise<void> {
@@ -173,9 +173,9 @@ async function add(
 }
 
 async function remove(
-  cluster: Cluster,
+  cluster: KafkaClient,
   acls: readonly (readonly [Resource, readonly Entry[]])[],
-  given: Given,
+  given: ParsedOptions,
   context: ToolContext,
 ): Promise<void> {
   for (const [resource, entries] of acls) {
@@ -194,9 +194,9 @@ async function remove(
 }
 
 async function list(
-  cluster: Cluster,
+  cluster: KafkaClient,
   resources: readonly Resource[],
-  given: Given,
+  given: ParsedOptions,
   { print }: ToolContext,
 ): Promise<void> {
   const filters =
@@ -230,7 +230,7 @@ function entryText({ principal, host, operation, permissionType }: Entry): strin
   return `(principal=${principal}, host=${host}, ${what})`
 }
 
-function resourcesOf(given: Given): Resource[] {
+function resourcesOf(given: ParsedOptions): Resource[] {
   const patternType = patternOf(given.one('resource-pattern-type') ?? 'literal')
   const isSpecific = patternType === PatternType.LITERAL || patternType === PatternType.PREFIXED
   if (given.has('add') && !isSpecific) {
@@ -251,7 +251,7 @@ function resourcesOf(given: Given): Resource[] {
 /** Returns the ACLs that the options describe, by resource. Without an operation, they apply to all. */
 function aclsOf(
   resources: readonly Resource[],
-  given: Given,
+  given: ParsedOptions,
 ): (readonly [Resource, readonly Entry[]])[] {
   const isProducer = given.has('producer')
   const isConsumer = given.has('consumer')
@@ -279,7 +279,7 @@ const CONSUMER_NEEDS: ReadonlyMap<number, readonly number[]> = new Map([
   [ResourceType.GROUP, [Operation.READ]],
 ])
 
-function entriesFor(given: Given, operations: readonly number[]): Entry[] {
+function entriesFor(given: ParsedOptions, operations: readonly number[]): Entry[] {
   const entries = (side: 'allow' | 'deny', permissionType: number) => {
     const hosts = given.has(`${side}-host`) ? given.all(`${side}-host`) : [WILDCARD]
     return given

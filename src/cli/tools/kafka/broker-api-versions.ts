@@ -11,9 +11,9 @@ export const kafkaBrokerApiVersions: KafkaTool = {
   failure: { prefix: '', to: 'error' },
   async run(given, context) {
     const cluster = await connect(given, context)
-    const nodes = await cluster.patiently(() => cluster.nodes())
+    const nodes = await cluster.withRetries(() => cluster.nodes())
     for (const node of nodes) {
-      const connection = await cluster.patiently(() => cluster.broker(node.id))
+      const connection = await cluster.withRetries(() => cluster.broker(node.id))
       context.print(versionsOf(node, connection))
     }
   },

@@ -1,4 +1,4 @@
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { alterQuota, describeQuotas, type QuotaEntityType } from '../../../client/quotas.ts'
 import { alterScramUser, type ScramPassword, scramUsers } from '../../../client/users.ts'
 import type { ScramMechanism } from '../../../security/sasl/scram.ts'
@@ -40,7 +40,7 @@ export function clientsOf(
 
 /** Changes quotas of users, client ids and addresses, and passwords of users. */
 export async function alterClients(
-  cluster: Cluster,
+  cluster: KafkaClient,
   clients: Clients,
   { added, deleted }: Changes,
   { print }: ToolContext,
@@ -76,7 +76,7 @@ export async function alterClients(
 }
 
 export async function describeClients(
-  cluster: Cluster,
+  cluster: KafkaClient,
   clients: Clients,
   { print }: ToolContext,
 ): Promise<void> {

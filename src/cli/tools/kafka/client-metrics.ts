@@ -6,10 +6,10 @@ import {
   listConfigResources,
   ResourceType,
 } from '../../../client/configs.ts'
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { chosenAction, connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
 
 const ACTIONS = ['alter', 'delete', 'describe', 'list'] as const
@@ -51,7 +51,11 @@ export const kafkaClientMetrics: KafkaTool = {
   },
 }
 
-async function alter(cluster: Cluster, given: Given, { print, world }: ToolContext): Promise<void> {
+async function alter(
+  cluster: KafkaClient,
+  given: ParsedOptions,
+  { print, world }: ToolContext,
+): Promise<void> {
   if (given.has('name') === given.has('generate-name')) {
     throw new UsageError('One of --name or --generate-name must be specified with --alter.')
   }
@@ -68,14 +72,14 @@ async function alter(cluster: Cluster, given: Given, { print, world }: ToolConte
   print(`Altered client metrics config for ${name}.`)
 }
 
-async function remove(cluster: Cluster, name: string, { print }: ToolContext): Promise<void> {
+async function remove(cluster: KafkaClient, name: string, { print }: ToolContext): Promise<void> {
   const deletions = Object.values(KEYS).map((key) => ({ name: key, operation: 'delete' as const }))
   await alterConfigs(cluster, resourceOf(name), deletions)
   print(`Deleted client metrics config for ${name}.`)
 }
 
 async function describe(
-  cluster: Cluster,
+  cluster: KafkaClient,
   name: string | undefined,
   { print }: ToolContext,
 ): Promise<void> {

@@ -10,11 +10,11 @@ import {
   ResourceType,
 } from '../../../client/configs.ts'
 import { listGroups } from '../../../client/groups.ts'
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { listTopics } from '../../../client/topics.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { PlainFailure } from '../tool-failure.ts'
 import {
   alterClients,
@@ -132,7 +132,7 @@ function isResource(entity: Entity): entity is Resource {
   return entity.kind in RESOURCES
 }
 
-function entitiesOf(given: Given): Entity[] {
+function entitiesOf(given: ParsedOptions): Entity[] {
   const optionOf = (kind: Entity['kind']) => (kind === 'client-metrics' ? kind : kind.slice(0, -1))
   const short = [
     ...KINDS.filter((kind) => given.has(optionOf(kind))).map((kind) => ({
@@ -175,7 +175,7 @@ function entitiesOf(given: Given): Entity[] {
   return entities
 }
 
-function changesOf(given: Given, context: ToolContext): Changes {
+function changesOf(given: ParsedOptions, context: ToolContext): Changes {
   const text = given.one('add-config')
   const added =
     text === undefined
@@ -192,7 +192,7 @@ function changesOf(given: Given, context: ToolContext): Changes {
 }
 
 async function alter(
-  cluster: Cluster,
+  cluster: KafkaClient,
   { kind, name }: Resource,
   { added, deleted }: Changes,
   context: ToolContext,
@@ -223,9 +223,9 @@ function addedConfigs(text: string): [string, string][] {
 }
 
 async function describe(
-  cluster: Cluster,
+  cluster: KafkaClient,
   { kind, name }: Resource,
-  given: Given,
+  given: ParsedOptions,
   { print }: ToolContext,
 ): Promise<void> {
   const describesAll = given.has('all')
@@ -256,20 +256,20 @@ async function describe(
   }
 }
 
-async function namesOf(cluster: Cluster, kind: ResourceKind): Promise<string[]> {
+async function namesOf(cluster: KafkaClient, kind: ResourceKind): Promise<string[]> {
   if (kind === 'topics') return (await listTopics(cluster)).map(({ name }) => name)
   if (kind === 'client-metrics') return listConfigResources(cluster, ResourceType.clientMetrics)
   if (kind === 'groups') {
     const groupIds = (await listGroups(cluster)).map(({ groupId }) => groupId)
     return [...new Set([...groupIds, ...(await listConfigResources(cluster, ResourceType.group))])]
   }
-  const nodes = await cluster.patiently(() => cluster.nodes())
+  const nodes = await cluster.withRetries(() => cluster.nodes())
   const ids = nodes.map(({ id }) => String(id))
   return kind === 'brokers' ? [...ids, ''] : ids
 }
 
 /** Controllers list only themselves (KIP-919). */
-async function namesAtControllers(cluster: Cluster, kind: ResourceKind): Promise<string[]> {
+async function namesAtControllers(cluster: KafkaClient, kind: ResourceKind): Promise<string[]> {
   if (kind !== 'brokers' && kind !== 'broker-loggers') {
     throw new PlainFailure(
       `Controllers do not list ${kind}: use --entity-name or --bootstrap-server.`,

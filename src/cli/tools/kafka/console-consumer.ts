@@ -4,7 +4,7 @@ import { describeUnreadable, type ReceivedRecord } from '../../../client/receive
 import type { Start } from '../../../client/starting-points.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { connectionOptions, type KafkaTool } from './kafka-tool.ts'
 import { messageFormatter } from './message-formatter.ts'
 import { topicsOf } from './topic-filter.ts'
@@ -95,7 +95,7 @@ const TURN_MS = 250
 async function print(
   consumer: Consumer,
   format: (record: ReceivedRecord) => Buffer,
-  given: Given,
+  given: ParsedOptions,
   { terminal, world: { clock } }: ToolContext,
 ): Promise<number> {
   const maxCount = given.number('max-messages', -1) ?? -1
@@ -131,7 +131,7 @@ async function print(
   return count
 }
 
-function startOf(given: Given, properties: ReadonlyMap<string, string>): Start {
+function startOf(given: ParsedOptions, properties: ReadonlyMap<string, string>): Start {
   const offset = given.one('offset')
   const fromBeginning = given.has('from-beginning')
   if (offset === undefined) {
@@ -157,7 +157,10 @@ function startOf(given: Given, properties: ReadonlyMap<string, string>): Start {
   )
 }
 
-function groupOf(given: Given, properties: ReadonlyMap<string, string>): string | undefined {
+function groupOf(
+  given: ParsedOptions,
+  properties: ReadonlyMap<string, string>,
+): string | undefined {
   const group = given.one('group')
   const configured = properties.get('group.id')
   if (group !== undefined && configured !== undefined && group !== configured) {
@@ -176,7 +179,7 @@ function isolationOf(text = 'read_uncommitted'): IsolationLevel {
 }
 
 /** Returns the options for deserializers as properties of the formatter. */
-function deserializersOf(given: Given): string[] {
+function deserializersOf(given: ParsedOptions): string[] {
   return ['key', 'value'].flatMap((part) =>
     given.all(`${part}-deserializer`).map((className) => `${part}.deserializer=${className}`),
   )

@@ -1,7 +1,7 @@
 import { errorText } from '../../../base/error-text.ts'
 import { Producer, type ProducerOptions } from '../../../client/producer.ts'
 import { linesOf } from '../lines.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { acksOf, codecOf } from '../producer-words.ts'
 import { DEFAULT_LINE_FORMAT, type LineFormat, recordParser } from '../record-line.ts'
 import { connectionOptions, type KafkaTool } from './kafka-tool.ts'
@@ -122,7 +122,7 @@ function lineFormat(properties: ReadonlyMap<string, string>): LineFormat {
 }
 
 function optionsOf(
-  given: Given,
+  given: ParsedOptions,
   properties: ReadonlyMap<string, string>,
 ): Partial<ProducerOptions> {
   const codec = given.has('compression-codec')

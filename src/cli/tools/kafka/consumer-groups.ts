@@ -1,5 +1,5 @@
 import { ErrorCode, errorName } from '#protocol'
-import { Refusal } from '../../../client/broker-error.ts'
+import { BrokerError } from '../../../client/broker-error.ts'
 import { commitOffsets, committedOffsets } from '../../../client/committed-offsets.ts'
 import {
   describeConsumerGroups,
@@ -14,11 +14,11 @@ import {
   type GroupListing,
   listGroups,
 } from '../../../client/groups.ts'
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Position, TopicPartition } from '../../../client/topic-partition.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { type Column, capitalized, grid, widthOf } from './columns.ts'
 import { javaText } from './exceptions.ts'
 import { groupColumn, isOfGroup, printDeletion, statesOf, wordsOf } from './group-actions.ts'
@@ -103,12 +103,16 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
   'delete-offsets': forgetOffsets,
 }
 
-async function groupsOf(cluster: Cluster, given: Given): Promise<readonly string[]> {
+async function groupsOf(cluster: KafkaClient, given: ParsedOptions): Promise<readonly string[]> {
   if (!given.has('all-groups')) return given.all('group')
   return (await listGroups(cluster)).filter(consumes).map(({ groupId }) => groupId)
 }
 
-async function list(cluster: Cluster, given: Given, { print }: ToolContext): Promise<void> {
+async function list(
+  cluster: KafkaClient,
+  given: ParsedOptions,
+  { print }: ToolContext,
+): Promise<void> {
   const states = statesOf(given, STATES)
   const types = wordsOf(given.one('type')).map((type) => type.toLowerCase())
   const groups = (await listGroups(cluster, { states, types })).filter(consumes)
@@ -138,7 +142,11 @@ const STATES = [
   'NotReady',
 ]
 
-async function describe(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+async function describe(
+  cluster: KafkaClient,
+  given: ParsedOptions,
+  context: ToolContext,
+): Promise<void> {
   const groupIds = [...(await groupsOf(cluster, given))].sort()
   const isVerbose = given.has('verbose')
   if (given.has('state')) {
@@ -251,7 +259,11 @@ function stateTable(described: GroupDescription, isVerbose: boolean): string[] {
   return ['', ...grid(columns, [described])]
 }
 
-async function resetOffsets(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+async function resetOffsets(
+  cluster: KafkaClient,
+  given: ParsedOptions,
+  context: ToolContext,
+): Promise<void> {
   const hasScope = ['topic', 'all-topics', 'from-file'].some((option) => given.has(option))
   if (!hasScope) {
     throw new UsageError('One of the reset scopes should be defined: --all-topics, --topic.')
@@ -280,27 +292,35 @@ async function resetOffsets(cluster: Cluster, given: Given, context: ToolContext
   printResets(planned, given, context)
 }
 
-async function forgetOffsets(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+async function forgetOffsets(
+  cluster: KafkaClient,
+  given: ParsedOptions,
+  context: ToolContext,
+): Promise<void> {
   const groupId = given.required('group')
   const words = given.all('topic')
   if (words.length === 0) {
     throw new UsageError('Option [delete-offsets] takes the following options: [topic], [group]')
   }
-  const statuses: { topic: string; partition: number | string; refusal: Refusal | undefined }[] = []
+  const statuses: {
+    topic: string
+    partition: number | string
+    refusal: BrokerError | undefined
+  }[] = []
   const partitions: TopicPartition[] = []
   for (const word of words) {
     try {
       partitions.push(...(await partitionsOf(cluster, [word])))
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error
+      if (!(error instanceof BrokerError)) throw error
       statuses.push({ topic: word, partition: MISSING, refusal: error })
     }
   }
   const results = await deleteOffsets(cluster, groupId, partitions).catch((error: unknown) => {
-    if (!(error instanceof Refusal)) throw error
+    if (!(error instanceof BrokerError)) throw error
     return partitions.map((partition) => ({ ...partition, refusal: error }))
   })
-  const failure = results.find(({ refusal }) => refusal !== undefined)?.refusal
+  const failure = results.find(({ refusal: brokerError }) => brokerError !== undefined)?.refusal
   context.print(
     failure === undefined
       ? `Request succeeded for deleting offsets from group ${groupId}.`
@@ -313,13 +333,14 @@ async function forgetOffsets(cluster: Cluster, given: Given, context: ToolContex
     {
       title: 'STATUS',
       width: 15,
-      cell: ({ refusal }) => (refusal === undefined ? 'Successful' : `Error: ${javaText(refusal)}`),
+      cell: ({ refusal: brokerError }) =>
+        brokerError === undefined ? 'Successful' : `Error: ${javaText(brokerError)}`,
     },
   ]
   for (const line of ['', ...grid(columns, statuses)]) context.print(line)
 }
 
-function reasonOf({ code, message }: Refusal): string {
+function reasonOf({ code, message }: BrokerError): string {
   if (isOfGroup(code)) return message
   return OF_PARTITIONS.has(code)
     ? 'Encountered some partition-level error, see the follow-up details.'

@@ -27,9 +27,11 @@ export const kafkaDeleteRecords: KafkaTool = {
     context.print('Executing records delete operation')
     const results = await deleteRecords(cluster, positions)
     context.print('Records delete operation completed:')
-    for (const { topic, partition, lowWatermark, refusal } of results) {
+    for (const { topic, partition, lowWatermark, refusal: brokerError } of results) {
       const result =
-        refusal === undefined ? `low_watermark: ${lowWatermark}` : `error: ${javaText(refusal)}`
+        brokerError === undefined
+          ? `low_watermark: ${lowWatermark}`
+          : `error: ${javaText(brokerError)}`
       context.print(`partition: ${topic}-${partition}\t${result}`)
     }
   },

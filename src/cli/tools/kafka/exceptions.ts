@@ -1,5 +1,5 @@
 import { ErrorCode, errorName } from '#protocol'
-import { Refusal } from '../../../client/broker-error.ts'
+import { BrokerError } from '../../../client/broker-error.ts'
 import { NetworkError } from '../../../env/env.ts'
 import { capitalized } from './columns.ts'
 
@@ -28,7 +28,7 @@ const IRREGULAR: ReadonlyMap<number, string> = new Map([
 /** Returns the exception that Java's client would have thrown, because scripts search the output for its name. */
 export function exceptionOf(error: Error): string {
   if (error instanceof NetworkError) return `${PACKAGE}.TimeoutException`
-  if (!(error instanceof Refusal)) return error.name
+  if (!(error instanceof BrokerError)) return error.name
   const words = errorName(error.code).toLowerCase().split('_')
   const regular = words.map(capitalized).join('')
   return `${PACKAGE}.${IRREGULAR.get(error.code) ?? `${regular}Exception`}`

@@ -1,6 +1,6 @@
 import { describeFeatures, FeatureChange, updateFeatures } from '../../../client/cluster-info.ts'
 import { UsageError } from '../../usage-error.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { connect, controllerOptions, type KafkaTool } from './kafka-tool.ts'
 
 const METADATA = 'metadata.version'
@@ -89,7 +89,7 @@ function codeOf(change: Change, isUnsafe: boolean) {
   return isUnsafe ? FeatureChange.unsafeDowngrade : FeatureChange.safeDowngrade
 }
 
-function levelsOf(given: Given, change: Change): Map<string, number> {
+function levelsOf(given: ParsedOptions, change: Change): Map<string, number> {
   const metadata = given.one('metadata')
   const release = given.one('release-version')
   if (release !== undefined && change !== 'disable') {

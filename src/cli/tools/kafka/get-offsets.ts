@@ -2,7 +2,7 @@ import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import type { TopicPartition } from '../../../client/topic-partition.ts'
 import { listTopics } from '../../../client/topics.ts'
 import { UsageError } from '../../usage-error.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
 import { topicFilter } from './topic-filter.ts'
@@ -46,11 +46,11 @@ export const kafkaGetOffsets: KafkaTool = {
     if (partitions.length === 0) {
       throw new ToolFailure('Could not match any topic-partitions with the specified filters')
     }
-    const answers = await listOffsets(
+    const responses = await listOffsets(
       cluster,
       partitions.map((partition) => ({ ...partition, time })),
     )
-    const lines = answers
+    const lines = responses
       .filter(({ offset }) => offset >= 0)
       .map(({ topic, partition, offset }) => ({
         key: `${topic}-${partition}`,
@@ -74,7 +74,7 @@ function timeOf(text: string): number {
 
 type Filter = (partition: TopicPartition) => boolean
 
-function filterOf(given: Given): Filter {
+function filterOf(given: ParsedOptions): Filter {
   const rules = given.one('topic-partitions')
   if (rules === undefined) {
     const topic = given.one('topic')

@@ -1,15 +1,15 @@
 import { ErrorCode } from '#protocol'
-import type { Refusal } from '../../../client/broker-error.ts'
+import type { BrokerError } from '../../../client/broker-error.ts'
 import { type GroupListing, listGroups } from '../../../client/groups.ts'
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { type Column, grid } from './columns.ts'
 import { javaText } from './exceptions.ts'
 
 /** Parses `--state empty,stable`. Throws `UsageError` if a state is not one of `valid`. */
-export function statesOf(given: Given, valid: readonly string[]): string[] {
+export function statesOf(given: ParsedOptions, valid: readonly string[]): string[] {
   return wordsOf(given.one('state')).map((text) => {
     const state = valid.find((each) => each.toLowerCase() === text.toLowerCase())
     if (state !== undefined) return state
@@ -24,10 +24,10 @@ export function wordsOf(text = ''): string[] {
 
 /** Prints the groups of one type, with --state as a table. `states` are those that such a group can have. */
 export async function printGroups(
-  cluster: Cluster,
+  cluster: KafkaClient,
   type: 'share' | 'streams',
   states: readonly string[],
-  given: Given,
+  given: ParsedOptions,
   { print }: ToolContext,
 ): Promise<void> {
   const groups = await listGroups(cluster, { states: statesOf(given, states), types: [type] })
@@ -50,14 +50,16 @@ export function groupColumn(groupId: string): Column<unknown> {
 /** Prints the results of `deleteGroups`. */
 export function printDeletion(
   kind: 'consumer' | 'share',
-  results: ReadonlyMap<string, Refusal | undefined>,
+  results: ReadonlyMap<string, BrokerError | undefined>,
   print: (line: string) => void,
 ): void {
-  const deleted = [...results].flatMap(([id, refusal]) => (refusal ? [] : `'${id}'`)).join(', ')
-  const failures = [...results].flatMap(([groupId, refusal]) =>
-    refusal === undefined
+  const deleted = [...results]
+    .flatMap(([id, brokerError]) => (brokerError ? [] : `'${id}'`))
+    .join(', ')
+  const failures = [...results].flatMap(([groupId, brokerError]) =>
+    brokerError === undefined
       ? []
-      : [`* Group '${groupId}' could not be deleted due to: ${javaText(refusal)}`],
+      : [`* Group '${groupId}' could not be deleted due to: ${javaText(brokerError)}`],
   )
   if (failures.length === 0) {
     print(`Deletion of requested ${kind} groups (${deleted}) was successful.`)

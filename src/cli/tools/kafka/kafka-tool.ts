@@ -1,7 +1,7 @@
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { Given, ToolOptions } from '../options.ts'
+import type { ParsedOptions, ToolOptions } from '../options.ts'
 
 /** A program of Kafka's bin folder. */
 export interface KafkaTool {
@@ -12,7 +12,7 @@ export interface KafkaTool {
   /** Whether the last value of a repeated option counts. In most of Kafka's tools, an option with one value cannot be repeated. */
   readonly takesLastValue?: true
   /** Throws `UsageError` for an invalid command line. All other errors are reported as `failure` describes. */
-  readonly run: (given: Given, context: ToolContext) => Promise<void>
+  readonly run: (given: ParsedOptions, context: ToolContext) => Promise<void>
   /** The Java class that appears in the tool's log lines. */
   readonly className: string
   readonly failure: {
@@ -53,11 +53,15 @@ export const controllerOptions = {
 } as const satisfies ToolOptions
 
 /** What a tool does for an option such as --list. */
-export type Action = (cluster: Cluster, given: Given, context: ToolContext) => Promise<void>
+export type Action = (
+  cluster: KafkaClient,
+  given: ParsedOptions,
+  context: ToolContext,
+) => Promise<void>
 
 /** Returns the only action of the command line. Throws `UsageError`, with all of them as Kafka lists them. */
 export function chosenAction<Name extends string>(
-  given: Given,
+  given: ParsedOptions,
   actions: readonly Name[],
   list: string,
 ): Name {
@@ -71,7 +75,7 @@ export function chosenAction<Name extends string>(
  * was meant.
  */
 export function refuseTogether(
-  given: Given,
+  given: ParsedOptions,
   pairs: readonly (readonly [option: string, other: string])[],
 ): void {
   const pair = pairs.find(([option, other]) => given.has(option) && given.has(other))
@@ -80,7 +84,7 @@ export function refuseTogether(
 }
 
 /** Connects to the cluster of `connectionOptions` or `controllerOptions`. */
-export function connect(given: Given, context: ToolContext) {
+export function connect(given: ParsedOptions, context: ToolContext) {
   refuseTogether(given, [['bootstrap-controller', 'bootstrap-server']])
   const properties = context.properties(given.one('command-config'))
   const servers = given.one('bootstrap-controller') ?? given.one('bootstrap-server')

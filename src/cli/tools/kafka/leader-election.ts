@@ -1,11 +1,11 @@
 import { ErrorCode } from '#protocol'
-import { Refusal } from '../../../client/broker-error.ts'
+import { BrokerError } from '../../../client/broker-error.ts'
 import { type Election, electLeaders } from '../../../client/elections.ts'
 import { partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { partitionsInFile } from '../json-file.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { javaText } from './exceptions.ts'
 import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
@@ -42,15 +42,16 @@ export const kafkaLeaderElection: KafkaTool = {
     const cluster = await connect(given, context)
     const elections = await electLeaders(cluster, type, partitions).catch((error: unknown) => {
       const isRefused =
-        error instanceof Refusal && error.code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+        error instanceof BrokerError && error.code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
       if (!isRefused) throw error
       const reason = 'Not authorized to perform leader election'
       // Java's tool prints the reason on both outputs, too.
       context.print(reason)
       throw new ToolFailure(reason)
     })
-    const isNoop = ({ refusal }: Election) => refusal?.code === ErrorCode.ELECTION_NOT_NEEDED
-    const elected = elections.filter(({ refusal }) => refusal === undefined)
+    const isNoop = ({ refusal: brokerError }: Election) =>
+      brokerError?.code === ErrorCode.ELECTION_NOT_NEEDED
+    const elected = elections.filter(({ refusal: brokerError }) => brokerError === undefined)
     const idle = elections.filter(isNoop)
     const failed = elections.filter((each) => each.refusal !== undefined && !isNoop(each))
     const kind = type.toUpperCase()
@@ -73,7 +74,7 @@ export const kafkaLeaderElection: KafkaTool = {
   },
 }
 
-function partitionsOf(given: Given, context: ToolContext): TopicPartition[] | undefined {
+function partitionsOf(given: ParsedOptions, context: ToolContext): TopicPartition[] | undefined {
   const scopes = ['topic', 'path-to-json-file', 'all-topic-partitions'].filter((option) =>
     given.has(option),
   )

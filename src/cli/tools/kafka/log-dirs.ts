@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { Refusal } from '../../../client/broker-error.ts'
+import { BrokerError } from '../../../client/broker-error.ts'
 import { describeLogDirs, type LogDirectory } from '../../../client/log-dirs.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { exceptionOf } from './exceptions.ts'
@@ -19,7 +19,7 @@ export const kafkaLogDirs: KafkaTool = {
   async run(given, context) {
     const cluster = await connect(given, context)
     const topics = new Set(wordsOf(given.one('topic-list')))
-    const existing = (await cluster.patiently(() => cluster.nodes())).map(({ id }) => id)
+    const existing = (await cluster.withRetries(() => cluster.nodes())).map(({ id }) => id)
     const wanted = wordsOf(given.one('broker-list')).map(Number)
     const missing = wanted.filter((id) => !existing.includes(id))
     if (missing.length > 0) {
@@ -56,7 +56,7 @@ function shown(directory: LogDirectory, wanted: ReadonlySet<string>) {
           isFuture: isFutureKey,
         })),
       ),
-    error: errorCode === ErrorCode.NONE ? null : exceptionOf(new Refusal(errorCode)),
+    error: errorCode === ErrorCode.NONE ? null : exceptionOf(new BrokerError(errorCode)),
     logDir,
   }
 }

@@ -1,7 +1,7 @@
 import { ZERO_UUID } from '#protocol'
 import { hostPort, isAllInterfaces } from '../../../base/host-port.ts'
 import { describeCluster } from '../../../client/cluster-info.ts'
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import {
   addVoter,
   type ControllerListener,
@@ -18,7 +18,7 @@ import { NodeDisk } from '../../../env/node/disk.ts'
 import { hostname } from '../../../env/node/network-host.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { table } from './columns.ts'
 import { connect, controllerOptions, type KafkaTool } from './kafka-tool.ts'
@@ -58,7 +58,11 @@ export const kafkaMetadataQuorum: KafkaTool = {
   },
 }
 
-async function describe(cluster: Cluster, given: Given, { world }: ToolContext): Promise<string> {
+async function describe(
+  cluster: KafkaClient,
+  given: ParsedOptions,
+  { world }: ToolContext,
+): Promise<string> {
   const isReadable = given.has('human-readable')
   if (given.has('status') === given.has('replication')) {
     throw new UsageError('describe needs either --status or --replication')
@@ -137,7 +141,11 @@ function replicationOf({ leader, voters, observers }: Quorum, nowMs: number | un
   )
 }
 
-async function add(cluster: Cluster, given: Given, context: ToolContext): Promise<string> {
+async function add(
+  cluster: KafkaClient,
+  given: ParsedOptions,
+  context: ToolContext,
+): Promise<string> {
   const path = given.one('command-config')
   if (path === undefined) {
     throw new UsageError(
@@ -176,7 +184,7 @@ function controllerListeners(config: BrokerConfig): ControllerListener[] {
   }
 }
 
-async function remove(cluster: Cluster, given: Given): Promise<string> {
+async function remove(cluster: KafkaClient, given: ParsedOptions): Promise<string> {
   const id = given.number('controller-id')
   if (id === undefined) throw new UsageError('argument --controller-id/-i is required')
   const directoryId = given.required('controller-directory-id')

@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { Refusal } from '../../../client/broker-error.ts'
+import { BrokerError } from '../../../client/broker-error.ts'
 import type { GroupDescription } from '../../../client/group-descriptions.ts'
 import {
   type Destination,
@@ -7,7 +7,7 @@ import {
   plannedOffsets,
   withinLogs,
 } from '../../../client/group-offsets.ts'
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { Leaders } from '../../../client/leaders.ts'
 import { startingPoints } from '../../../client/starting-points.ts'
 import {
@@ -18,7 +18,7 @@ import {
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { durationOf, momentOf } from '../moments.ts'
-import type { Given, ToolOptions } from '../options.ts'
+import type { ParsedOptions, ToolOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type Column, grid } from './columns.ts'
 import { partitionsOf } from './partition-words.ts'
@@ -45,16 +45,16 @@ export async function stateForReset(described: Promise<GroupDescription[]>): Pro
     const [group] = await described
     return group?.state ?? 'Empty'
   } catch (error) {
-    if (error instanceof Refusal && error.code === ErrorCode.GROUP_ID_NOT_FOUND) return 'Empty'
+    if (error instanceof BrokerError && error.code === ErrorCode.GROUP_ID_NOT_FOUND) return 'Empty'
     throw error
   }
 }
 
 /** Returns the new offsets of a group. `current` returns the partitions of --all-topics and the offsets of --to-current. */
 export async function newPositions(
-  cluster: Cluster,
+  cluster: KafkaClient,
   groupId: string,
-  given: Given,
+  given: ParsedOptions,
   context: ToolContext,
   current: () => Promise<readonly GroupPosition[]>,
 ): Promise<readonly Position[]> {
@@ -86,16 +86,16 @@ export async function newPositions(
 }
 
 async function requireExisting(
-  cluster: Cluster,
+  cluster: KafkaClient,
   partitions: readonly TopicPartition[],
 ): Promise<void> {
   const topics = partitions.map(({ topic }) => topic)
-  const { partitionsOf: existing } = await cluster.patiently(() => Leaders.of(cluster, topics))
+  const { partitionsOf: existing } = await cluster.withRetries(() => Leaders.of(cluster, topics))
   const missing = partitions.filter(
     ({ topic, partition }) => existing.get(topic)?.includes(partition) !== true,
   )
   if (missing.length === 0) return
-  throw new Refusal(
+  throw new BrokerError(
     ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
     `The partitions "${missing.map(partitionKey)}" do not exist`,
   )
@@ -104,7 +104,7 @@ async function requireExisting(
 /** Prints the new offsets of each group, with --export as CSV. */
 export function printResets(
   planned: ReadonlyMap<string, readonly Position[]>,
-  given: Given,
+  given: ParsedOptions,
   { print }: ToolContext,
 ): void {
   if (!given.has('export')) {
@@ -134,7 +134,7 @@ function resetTable(planned: ReadonlyMap<string, readonly Position[]>): string[]
   return ['', ...grid(columns, rows)]
 }
 
-function destinationOf(given: Given, { world: { clock } }: ToolContext): Destination {
+function destinationOf(given: ParsedOptions, { world: { clock } }: ToolContext): Destination {
   const offset = given.number('to-offset')
   const shiftBy = given.number('shift-by', Number.NEGATIVE_INFINITY)
   const moment = given.one('to-datetime')
@@ -156,7 +156,11 @@ function destinationOf(given: Given, { world: { clock } }: ToolContext): Destina
 }
 
 /** Parses lines `topic,partition,offset`, optionally preceded by the group. */
-function positionsFromFile(given: Given, context: ToolContext, groupId: string): Position[] {
+function positionsFromFile(
+  given: ParsedOptions,
+  context: ToolContext,
+  groupId: string,
+): Position[] {
   const path = given.required('from-file')
   return context
     .textIn(path)

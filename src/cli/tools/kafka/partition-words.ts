@@ -1,4 +1,4 @@
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import {
   byTopic,
   inOrder,
@@ -10,7 +10,7 @@ import { UsageError } from '../../usage-error.ts'
 
 /** Parses `orders` for all partitions of a topic, and `orders:0,2` for some. Throws `UsageError`. */
 export async function partitionsOf(
-  cluster: Cluster,
+  cluster: KafkaClient,
   words: readonly string[],
 ): Promise<TopicPartition[]> {
   const named = words.filter((word) => word.includes(':')).flatMap(somePartitions)

@@ -3,7 +3,7 @@ import { Producer } from '../../../client/producer.ts'
 import { pause } from '../../../env/pause.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { acksOf, codecOf } from '../producer-words.ts'
 import { connectionOptions, type KafkaTool } from './kafka-tool.ts'
 
@@ -79,7 +79,10 @@ export const kafkaProducerPerfTest: KafkaTool = {
   },
 }
 
-function payloads(given: Given, { terminal, world }: ToolContext): (index: number) => Buffer {
+function payloads(
+  given: ParsedOptions,
+  { terminal, world }: ToolContext,
+): (index: number) => Buffer {
   if (given.has('payload-monotonic')) return (index) => Buffer.from(String(index))
   const file = given.one('payload-file')
   if (file !== undefined) {

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { describeCluster } from '../../../client/cluster-info.ts'
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { describeLogDirs, moveReplica, type Placement } from '../../../client/log-dirs.ts'
 import {
   type Assigned,
@@ -12,7 +12,7 @@ import { inOrder, partitionKey, type TopicPartition } from '../../../client/topi
 import { describeTopics } from '../../../client/topics.ts'
 import type { ToolContext } from '../context.ts'
 import { partitionsInFile, topicsInFile } from '../json-file.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { PlainFailure, ToolFailure } from '../tool-failure.ts'
 import {
   type Action,
@@ -117,7 +117,11 @@ function placementsOf({ topic, partition, replicas, logDirs }: Wanted): Placemen
   })
 }
 
-async function generate(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+async function generate(
+  cluster: KafkaClient,
+  given: ParsedOptions,
+  context: ToolContext,
+): Promise<void> {
   const topics = topicsInFile(context, given.required('topics-to-move-json-file'))
   const listed = new Set(given.required('broker-list').split(',').map(Number))
   const available = (await describeCluster(cluster)).brokers.map(({ id }) => id)
@@ -144,7 +148,11 @@ async function generate(cluster: Cluster, given: Given, context: ToolContext): P
   context.print(assignmentJson(proposed, new Map()))
 }
 
-async function execute(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+async function execute(
+  cluster: KafkaClient,
+  given: ParsedOptions,
+  context: ToolContext,
+): Promise<void> {
   const { print } = context
   const wanted = movesOf(given, context)
   const replicationRate = given.number('throttle', -1) ?? -1
@@ -181,14 +189,14 @@ async function execute(cluster: Cluster, given: Given, context: ToolContext): Pr
 }
 
 /** Otherwise, throttles would be set before the reassignment is refused. */
-async function requireBrokers(cluster: Cluster, wanted: readonly Assigned[]): Promise<void> {
+async function requireBrokers(cluster: KafkaClient, wanted: readonly Assigned[]): Promise<void> {
   const known = new Set((await describeCluster(cluster)).brokers.map(({ id }) => id))
   const unknown = wanted.flatMap(({ replicas }) => replicas).find((id) => !known.has(id))
   if (unknown !== undefined) throw new ToolFailure(`Unknown broker id ${unknown}`)
 }
 
 async function startMoves(
-  cluster: Cluster,
+  cluster: KafkaClient,
   placements: readonly Placement[],
   { print }: ToolContext,
 ): Promise<void> {
@@ -201,7 +209,11 @@ async function startMoves(
   }
 }
 
-async function cancel(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+async function cancel(
+  cluster: KafkaClient,
+  given: ParsedOptions,
+  context: ToolContext,
+): Promise<void> {
   const wanted = movesOf(given, context)
   const placements = wanted.flatMap(placementsOf)
   if (given.has('bootstrap-controller') && placements.length > 0) {
@@ -233,7 +245,10 @@ async function cancel(cluster: Cluster, given: Given, context: ToolContext): Pro
 }
 
 /** Returns the current directories of those replicas that are moving to another one. */
-async function originsOf(cluster: Cluster, placements: readonly Placement[]): Promise<Placement[]> {
+async function originsOf(
+  cluster: KafkaClient,
+  placements: readonly Placement[],
+): Promise<Placement[]> {
   if (placements.length === 0) return []
   const moving = await directoriesOf(cluster, true)
   const current = await directoriesOf(cluster)
@@ -244,7 +259,11 @@ async function originsOf(cluster: Cluster, placements: readonly Placement[]): Pr
   })
 }
 
-async function verify(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+async function verify(
+  cluster: KafkaClient,
+  given: ParsedOptions,
+  context: ToolContext,
+): Promise<void> {
   const wanted = movesOf(given, context)
   const active = new Set((await listReassignments(cluster)).map(partitionKey))
   const current = new Map(
@@ -275,7 +294,7 @@ async function verify(cluster: Cluster, given: Given, context: ToolContext): Pro
 
 /** Resolves to whether no replica is still moving. */
 async function verifyPlacements(
-  cluster: Cluster,
+  cluster: KafkaClient,
   placements: readonly Placement[],
   { print }: ToolContext,
 ): Promise<boolean> {
@@ -299,7 +318,7 @@ async function verifyPlacements(
   return !placements.some((placement) => moving.has(replicaKey(placement)))
 }
 
-function movesOf(given: Given, context: ToolContext): Wanted[] {
+function movesOf(given: ParsedOptions, context: ToolContext): Wanted[] {
   const path = given.required('reassignment-json-file')
   return partitionsInFile(context, path).map(({ topic, partition, replicas, logDirs = [] }) => {
     if (replicas === undefined) {
@@ -316,7 +335,7 @@ function movesOf(given: Given, context: ToolContext): Wanted[] {
 }
 
 async function assignmentOf(
-  cluster: Cluster,
+  cluster: KafkaClient,
   partitions: readonly TopicPartition[],
 ): Promise<Assigned[]> {
   const topics = [...new Set(partitions.map(({ topic }) => topic))]
@@ -328,12 +347,12 @@ async function assignmentOf(
     .filter((each) => meant.has(partitionKey(each)))
 }
 
-async function carryOut(cluster: Cluster, moves: readonly Move[]): Promise<void> {
+async function carryOut(cluster: KafkaClient, moves: readonly Move[]): Promise<void> {
   const results = await reassignPartitions(cluster, moves)
-  const failures = results.flatMap(({ refusal, ...partition }) =>
-    refusal === undefined || refusal.code === ErrorCode.NO_REASSIGNMENT_IN_PROGRESS
+  const failures = results.flatMap(({ refusal: brokerError, ...partition }) =>
+    brokerError === undefined || brokerError.code === ErrorCode.NO_REASSIGNMENT_IN_PROGRESS
       ? []
-      : [`${partitionKey(partition)}: ${refusal.message}`],
+      : [`${partitionKey(partition)}: ${brokerError.message}`],
   )
   if (failures.length > 0) {
     throw new ToolFailure(`Error reassigning partition(s):\n${failures.join('\n')}`)
@@ -346,7 +365,7 @@ function replicaKey(placement: Omit<Placement, 'logDir'>): string {
 
 /** Returns the log directory of each replica, by partition and broker; with `isFuture`, the one to which it is moving. */
 async function directoriesOf(
-  cluster: Cluster,
+  cluster: KafkaClient,
   isFuture = false,
 ): Promise<ReadonlyMap<string, string>> {
   const brokers = await describeLogDirs(cluster)

@@ -1,6 +1,6 @@
 import { describeCluster, isController } from '../../../client/cluster-info.ts'
 import { alterConfigs, type ConfigChange, ResourceType } from '../../../client/configs.ts'
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Assigned, Reassignment } from '../../../client/reassignments.ts'
 import { byTopic, partitionKey } from '../../../client/topic-partition.ts'
 import type { ToolContext } from '../context.ts'
@@ -22,7 +22,7 @@ export interface Throttled {
 
 /** Throttles the replication of all partitions that are moving or will move, on each of their brokers. */
 export async function throttleReplication(
-  cluster: Cluster,
+  cluster: KafkaClient,
   { active, current, wanted }: Throttled,
   bytesPerSecond: number,
   context: ToolContext,
@@ -55,7 +55,7 @@ export async function throttleReplication(
 
 /** Throttles moves between the log directories of these brokers. */
 export function throttleMoves(
-  cluster: Cluster,
+  cluster: KafkaClient,
   brokers: ReadonlySet<number>,
   bytesPerSecond: number,
 ): Promise<void> {
@@ -63,7 +63,7 @@ export function throttleMoves(
 }
 
 async function setRates(
-  cluster: Cluster,
+  cluster: KafkaClient,
   brokers: ReadonlySet<number>,
   names: readonly string[],
   bytesPerSecond: number,
@@ -77,7 +77,7 @@ async function setRates(
 
 /** Removes the throttles of these topics and of all brokers, since any of them may have been a source. */
 export async function clearThrottles(
-  cluster: Cluster,
+  cluster: KafkaClient,
   wanted: readonly Assigned[],
   context: ToolContext,
 ): Promise<void> {
@@ -101,7 +101,7 @@ export async function clearThrottles(
 
 /** Leaves out, with a warning, the brokers that are down. Controllers accept the configuration of every broker. */
 async function availableOf(
-  cluster: Cluster,
+  cluster: KafkaClient,
   ids: number[],
   { terminal }: ToolContext,
 ): Promise<number[]> {
@@ -113,7 +113,7 @@ async function availableOf(
 }
 
 /** Returns undefined when connected to controllers, which do not list brokers. */
-async function listedBrokers(cluster: Cluster): Promise<number[] | undefined> {
+async function listedBrokers(cluster: KafkaClient): Promise<number[] | undefined> {
   const { brokers } = await describeCluster(cluster)
   return isController(await cluster.anyBroker()) ? undefined : brokers.map(({ id }) => id)
 }

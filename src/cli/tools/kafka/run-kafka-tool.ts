@@ -1,4 +1,4 @@
-import { Refusal } from '../../../client/broker-error.ts'
+import { BrokerError } from '../../../client/broker-error.ts'
 import { ClientSettingsError } from '../../../client/client-settings.ts'
 import { NetworkError } from '../../../env/env.ts'
 import { dateAt } from '../../../env/node/date-at.ts'
@@ -69,7 +69,7 @@ export async function runKafkaTool(
 
 function isExpected(error: Error): boolean {
   return (
-    error instanceof Refusal ||
+    error instanceof BrokerError ||
     error instanceof NetworkError ||
     error instanceof ClientSettingsError ||
     error instanceof ToolFailure

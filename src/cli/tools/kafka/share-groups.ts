@@ -1,12 +1,12 @@
 import { ErrorCode } from '#protocol'
-import { Refusal } from '../../../client/broker-error.ts'
+import { BrokerError } from '../../../client/broker-error.ts'
 import {
   describeShareGroups,
   type GroupDescription,
   type MemberDescription,
 } from '../../../client/group-descriptions.ts'
 import { deleteGroups, listGroups } from '../../../client/groups.ts'
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import {
   type ForgottenTopic,
   forgetShareOffsets,
@@ -17,7 +17,7 @@ import {
 import { inOrder } from '../../../client/topic-partition.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { PlainFailure } from '../tool-failure.ts'
 import { type Column, grid } from './columns.ts'
 import { javaText } from './exceptions.ts'
@@ -104,14 +104,14 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
   async delete(cluster, given, { print }) {
     const listed = new Map((await listShareGroups(cluster)).map((each) => [each.groupId, each]))
     const groupIds = given.has('all-groups') ? [...listed.keys()] : given.all('group')
-    const results = new Map<string, Refusal | undefined>()
+    const results = new Map<string, BrokerError | undefined>()
     const deletable = groupIds.filter((groupId) => {
-      const refusal = refusalToDelete(groupId, listed.get(groupId)?.state)
-      if (refusal !== undefined) results.set(groupId, refusal)
-      return refusal === undefined
+      const brokerError = refusalToDelete(groupId, listed.get(groupId)?.state)
+      if (brokerError !== undefined) results.set(groupId, brokerError)
+      return brokerError === undefined
     })
-    for (const [groupId, refusal] of await deleteGroups(cluster, deletable)) {
-      results.set(groupId, refusal)
+    for (const [groupId, brokerError] of await deleteGroups(cluster, deletable)) {
+      results.set(groupId, brokerError)
     }
     printDeletion('share', results, print)
   },
@@ -119,20 +119,24 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
   'delete-offsets': deleteOffsets,
 }
 
-function listShareGroups(cluster: Cluster) {
+function listShareGroups(cluster: KafkaClient) {
   return listGroups(cluster, { types: ['share'] })
 }
 
 /** The broker would also delete groups of other kinds. */
-function refusalToDelete(groupId: string, state: string | undefined): Refusal | undefined {
+function refusalToDelete(groupId: string, state: string | undefined): BrokerError | undefined {
   if (state === undefined) {
-    return new Refusal(ErrorCode.GROUP_ID_NOT_FOUND, `Group '${groupId}' is not a share group.`)
+    return new BrokerError(ErrorCode.GROUP_ID_NOT_FOUND, `Group '${groupId}' is not a share group.`)
   }
   if (state === 'Empty') return undefined
-  return new Refusal(ErrorCode.NON_EMPTY_GROUP, `Share group '${groupId}' is not EMPTY.`)
+  return new BrokerError(ErrorCode.NON_EMPTY_GROUP, `Share group '${groupId}' is not EMPTY.`)
 }
 
-async function describe(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+async function describe(
+  cluster: KafkaClient,
+  given: ParsedOptions,
+  context: ToolContext,
+): Promise<void> {
   const groupIds = given.has('all-groups')
     ? (await listShareGroups(cluster)).map(({ groupId }) => groupId)
     : [...given.all('group')].sort()
@@ -222,11 +226,15 @@ function stateTable(described: GroupDescription, isVerbose: boolean): string[] {
   return ['', ...grid(columns, [described])]
 }
 
-async function resetOffsets(cluster: Cluster, given: Given, context: ToolContext): Promise<void> {
+async function resetOffsets(
+  cluster: KafkaClient,
+  given: ParsedOptions,
+  context: ToolContext,
+): Promise<void> {
   const groupId = given.required('group')
   const state = await stateForReset(describeShareGroups(cluster, [groupId])).catch(
     (error: unknown) => {
-      throw error instanceof Refusal ? new PlainFailure(error.message) : error
+      throw error instanceof BrokerError ? new PlainFailure(error.message) : error
     },
   )
   if (state !== 'Empty') throw new PlainFailure(`Share group '${groupId}' is not empty.`)
@@ -243,15 +251,15 @@ const OF_TOPICS: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
 ])
 
-async function deleteOffsets(cluster: Cluster, given: Given, { print }: ToolContext) {
+async function deleteOffsets(cluster: KafkaClient, given: ParsedOptions, { print }: ToolContext) {
   const topics = [...new Set(given.all('topic'))].sort()
   const results = await forgetShareOffsets(cluster, given.required('group'), topics).catch(
     (error: unknown) => {
-      if (!(error instanceof Refusal)) throw error
+      if (!(error instanceof BrokerError)) throw error
       return topics.map((topic) => ({ topic, refusal: error }))
     },
   )
-  const failure = results.find(({ refusal }) => refusal !== undefined)?.refusal
+  const failure = results.find(({ refusal: brokerError }) => brokerError !== undefined)?.refusal
   if (failure !== undefined && !OF_TOPICS.has(failure.code)) {
     print(
       isOfGroup(failure.code)
@@ -263,7 +271,8 @@ async function deleteOffsets(cluster: Cluster, given: Given, { print }: ToolCont
     { title: 'TOPIC', fits: 15, cell: ({ topic }) => topic },
     {
       title: 'STATUS',
-      cell: ({ refusal }) => (refusal === undefined ? 'Successful' : `Error: ${refusal.message}`),
+      cell: ({ refusal: brokerError }) =>
+        brokerError === undefined ? 'Successful' : `Error: ${brokerError.message}`,
     },
   ]
   for (const line of ['', ...grid(columns, results)]) print(line)

@@ -19,7 +19,7 @@ import {
 } from '../../../security/sasl/scram.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext, ToolWorld } from '../context.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type KafkaTool, refuseTogether } from './kafka-tool.ts'
 import { directoriesOf, metaOf, serverConfig } from './server-config.ts'
@@ -62,7 +62,7 @@ export const kafkaStorage: KafkaTool = {
   },
 }
 
-async function format(given: Given, context: ToolContext): Promise<void> {
+async function format(given: ParsedOptions, context: ToolContext): Promise<void> {
   const { world } = context
   const clusterId = given.required('cluster-id')
   const config = serverConfig(given.required('config'), context)
@@ -158,7 +158,7 @@ function ownVoter(config: BrokerConfig, directoryId: string): Voter {
   return { id: config.get('node.id'), directoryId, endpoint }
 }
 
-function info(given: Given, context: ToolContext): void {
+function info(given: ParsedOptions, context: ToolContext): void {
   const disk = new NodeDisk()
   const directories = directoriesOf(serverConfig(given.required('config'), context))
   const metas = directories.map((directory) => metaOf(disk, directory))

@@ -4,11 +4,11 @@ import {
 } from '../../../client/group-descriptions.ts'
 import { groupProgress } from '../../../client/group-offsets.ts'
 import { listGroups } from '../../../client/groups.ts'
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { startingPoints } from '../../../client/starting-points.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { type Column, grid } from './columns.ts'
 import { groupColumn, printGroups } from './group-actions.ts'
 import { chosenAction, connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
@@ -51,13 +51,17 @@ export const kafkaStreamsGroups: KafkaTool = {
   },
 }
 
-async function describe(cluster: Cluster, given: Given, { print }: ToolContext): Promise<void> {
+async function describe(
+  cluster: KafkaClient,
+  given: ParsedOptions,
+  { print }: ToolContext,
+): Promise<void> {
   const groupIds = given.has('all-groups')
     ? (await listGroups(cluster, { types: ['streams'] })).map(({ groupId }) => groupId)
     : given.all('group')
   const isVerbose = given.has('verbose')
   for (const groupId of groupIds) {
-    const group = await cluster.patiently(() => describeStreamsGroup(cluster, groupId))
+    const group = await cluster.withRetries(() => describeStreamsGroup(cluster, groupId))
     if (given.has('state')) {
       if (group.state === 'Empty') {
         print(`\nError: Streams group '${groupId}' has no active members.`)
@@ -148,7 +152,7 @@ function tasksOf(assignment: Member['assignment'], prefix = ''): string {
 }
 
 async function offsetTable(
-  cluster: Cluster,
+  cluster: KafkaClient,
   group: StreamsGroupDescription,
   isVerbose: boolean,
 ): Promise<string[]> {

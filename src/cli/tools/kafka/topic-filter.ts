@@ -1,5 +1,5 @@
 import { UsageError } from '../../usage-error.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 
 /** Returns a predicate for `--topic`: regular expressions, separated by commas, that must match the whole name. */
 export function topicFilter(text: string): (name: string) => boolean {
@@ -14,7 +14,7 @@ export function topicFilter(text: string): (name: string) => boolean {
 }
 
 /** Returns the topics of `--topic` or `--include`. Throws `UsageError` unless exactly one of them is given. */
-export function topicsOf(given: Given): readonly string[] | ((name: string) => boolean) {
+export function topicsOf(given: ParsedOptions): readonly string[] | ((name: string) => boolean) {
   const topic = given.one('topic')
   const include = given.one('include')
   if ((topic === undefined) === (include === undefined)) {

@@ -1,12 +1,12 @@
 import { ErrorCode } from '#protocol'
-import { Refusal } from '../../../client/broker-error.ts'
+import { BrokerError } from '../../../client/broker-error.ts'
 import {
   type ConfigEntry,
   ConfigSource,
   describeConfigs,
   ResourceType,
 } from '../../../client/configs.ts'
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { listReassignments, type Reassignment } from '../../../client/reassignments.ts'
 import {
   createPartitions,
@@ -19,7 +19,7 @@ import {
   type TopicListing,
 } from '../../../client/topics.ts'
 import { UsageError } from '../../usage-error.ts'
-import type { Given, ToolOptions } from '../options.ts'
+import type { ParsedOptions, ToolOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import {
   type Action,
@@ -103,7 +103,7 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
       })
       context.print(`Created topic ${name}.`)
     } catch (error) {
-      const exists = error instanceof Refusal && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
+      const exists = error instanceof BrokerError && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
       if (!exists || !given.has('if-not-exists')) throw error
     }
   },
@@ -145,12 +145,12 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
 }
 
 /** As in Kafka, topics are described without reassignments if the user may not see them, or the cluster has none. */
-async function visibleReassignments(cluster: Cluster): Promise<readonly Reassignment[]> {
+async function visibleReassignments(cluster: KafkaClient): Promise<readonly Reassignment[]> {
   try {
     return await listReassignments(cluster)
   } catch (error) {
     const mayNotAsk =
-      error instanceof Refusal &&
+      error instanceof BrokerError &&
       (error.code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED ||
         error.code === ErrorCode.UNSUPPORTED_VERSION)
     if (mayNotAsk) return []
@@ -163,7 +163,7 @@ const COLLISION_WARNING =
   'To avoid issues it is best to use either, but not both.'
 
 /** Returns the topics selected by the options. Throws if a requested topic does not exist. */
-async function chosen(cluster: Cluster, given: Given): Promise<TopicListing[]> {
+async function chosen(cluster: KafkaClient, given: ParsedOptions): Promise<TopicListing[]> {
   const all = (await listTopics(cluster)).filter(
     ({ isInternal }) => !(isInternal && given.has('exclude-internal')),
   )
@@ -175,14 +175,14 @@ async function chosen(cluster: Cluster, given: Given): Promise<TopicListing[]> {
   )
   const isOptional = given.has('if-exists') || given.has('list')
   if (found.length === 0 && !isOptional && (topicId ?? name) !== undefined) {
-    const asked = topicId === undefined ? `Topic '${name}'` : `TopicId '${topicId}'`
-    const reason = `${asked} does not exist as expected`
+    const requested = topicId === undefined ? `Topic '${name}'` : `TopicId '${topicId}'`
+    const reason = `${requested} does not exist as expected`
     throw new ToolFailure(reason, 'java.lang.IllegalArgumentException')
   }
   return found
 }
 
-function assignmentOf(given: Given): { assignment?: number[][] } {
+function assignmentOf(given: ParsedOptions): { assignment?: number[][] } {
   const text = given.one('replica-assignment')
   if (text === undefined || text === '') return {}
   const assignment = text.split(',').map((brokers) => brokers.split(':').map(Number))
@@ -211,7 +211,7 @@ function described(
   topic: TopicDescription,
   configs: readonly ConfigEntry[],
   reassignments: readonly Reassignment[],
-  { given, living }: { readonly given: Given; readonly living: ReadonlySet<number> },
+  { given, living }: { readonly given: ParsedOptions; readonly living: ReadonlySet<number> },
 ): string[] {
   const reports = REPORTS.filter((report) => given.has(report))
   const overridden = configs.filter(({ configSource }) => configSource !== ConfigSource.default)

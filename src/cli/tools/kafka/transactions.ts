@@ -4,7 +4,7 @@ import {
   findHangingTransactions,
   type TransactionToAbort,
 } from '../../../client/hanging-transactions.ts'
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { partitionKey } from '../../../client/topic-partition.ts'
 import {
   describeTransaction,
@@ -13,7 +13,7 @@ import {
 } from '../../../client/transactions.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { table } from './columns.ts'
 import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
@@ -22,7 +22,9 @@ const MINUTE_MS = 60_000
 const DEFAULT_TIMEOUT_MINUTES = 15
 
 /** Checks the rest of the command line before it connects, and then returns what to do. */
-type Command = (given: Given) => (cluster: Cluster, context: ToolContext) => Promise<void>
+type Command = (
+  given: ParsedOptions,
+) => (cluster: KafkaClient, context: ToolContext) => Promise<void>
 
 const commands: Readonly<Record<string, Command>> = {
   list: (given) => {
@@ -221,12 +223,12 @@ export const kafkaTransactions: KafkaTool = {
   },
 }
 
-function partitionOf(given: Given) {
+function partitionOf(given: ParsedOptions) {
   return { topic: given.required('topic'), partition: given.requiredNumber('partition') }
 }
 
 async function openTransaction(
-  cluster: Cluster,
+  cluster: KafkaClient,
   where: ReturnType<typeof partitionOf>,
   startOffset: number,
 ): Promise<ActiveProducer> {

@@ -10,7 +10,7 @@ import {
 } from '../../../security/acls/acl.ts'
 import { UsageError } from '../../usage-error.ts'
 import { operationName, operationOf, permissionName, resourceName } from '../acl-words.ts'
-import type { Given, ToolOptions } from '../options.ts'
+import type { ParsedOptions, ToolOptions } from '../options.ts'
 import type { Noun } from './command.ts'
 import { type Output, table } from './output.ts'
 
@@ -117,7 +117,7 @@ function aclTable(acls: readonly Acl[]): Output {
 
 type Resource = Pick<Acl, 'resourceType' | 'resourceName' | 'patternType'>
 
-function resourcesOf(given: Given): Resource[] {
+function resourcesOf(given: ParsedOptions): Resource[] {
   const named = (option: string, resourceType: number) =>
     given.all(option).map((name): Resource => {
       const isPrefix = name.endsWith('*') && name !== WILDCARD
@@ -143,7 +143,7 @@ function resourcesOf(given: Given): Resource[] {
   ]
 }
 
-function whoOf(given: Given): Pick<Acl, 'principal' | 'permissionType'>[] {
+function whoOf(given: ParsedOptions): Pick<Acl, 'principal' | 'permissionType'>[] {
   const principal = (name: string) => (name.includes(':') ? name : `User:${name}`)
   return [
     ...given.all('allow').map((name) => ({
@@ -157,6 +157,6 @@ function whoOf(given: Given): Pick<Acl, 'principal' | 'permissionType'>[] {
   ]
 }
 
-function operationsOf(given: Given): readonly number[] | undefined {
+function operationsOf(given: ParsedOptions): readonly number[] | undefined {
   return given.has('operation') ? given.all('operation').map(operationOf) : undefined
 }

@@ -1,8 +1,8 @@
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { keyValues } from '../key-values.ts'
-import type { Given, ToolOptions } from '../options.ts'
+import type { ParsedOptions, ToolOptions } from '../options.ts'
 import type { Output } from './output.ts'
 
 /** A command `ottla NOUN VERB`, or `ottla NOUN` if the verb is empty. */
@@ -19,14 +19,14 @@ interface CommandFacts {
 
 /** A command that needs no cluster. */
 interface LocalCommand extends CommandFacts {
-  readonly runLocally: (given: Given, context: ToolContext) => Promise<Output>
+  readonly runLocally: (given: ParsedOptions, context: ToolContext) => Promise<Output>
 }
 
 interface ClusterCommand extends CommandFacts {
   /** Resolves to undefined if the command has already printed its output. */
   readonly run: (
-    cluster: Cluster,
-    given: Given,
+    cluster: KafkaClient,
+    given: ParsedOptions,
     context: ToolContext,
   ) => Promise<Output | undefined>
 }
@@ -65,7 +65,7 @@ export function optionsOf(command: Command): ToolOptions {
 }
 
 /** Connects to the cluster of the common options. */
-export function connect(given: Given, context: ToolContext): Promise<Cluster> {
+export function connect(given: ParsedOptions, context: ToolContext): Promise<KafkaClient> {
   const properties = context.properties(given.one('command-config'), given.all('property'))
   return context.connect(given.one('brokers'), properties)
 }
@@ -79,7 +79,7 @@ export function pairsOf(words: readonly string[]): ReadonlyMap<string, string> {
 }
 
 /** Returns the one option that was given. Throws `UsageError` unless it is exactly one. */
-export function oneOf<Name extends string>(given: Given, names: readonly Name[]): Name {
+export function oneOf<Name extends string>(given: ParsedOptions, names: readonly Name[]): Name {
   const chosen = names.filter((name) => given.has(name))
   const [only] = chosen
   if (only !== undefined && chosen.length === 1) return only

@@ -6,7 +6,7 @@ import {
   ResourceType,
 } from '../../../client/configs.ts'
 import { UsageError } from '../../usage-error.ts'
-import type { Given, ToolOptions } from '../options.ts'
+import type { ParsedOptions, ToolOptions } from '../options.ts'
 import { type Noun, pairsOf } from './command.ts'
 import { done, table } from './output.ts'
 
@@ -94,7 +94,7 @@ const ORIGINS: ReadonlyMap<number, string> = new Map([
   [ConfigSource.group, 'group'],
 ])
 
-function resourceOf(given: Given): ConfigResource {
+function resourceOf(given: ParsedOptions): ConfigResource {
   const named = [
     { type: ResourceType.topic, name: given.one('topic') },
     { type: ResourceType.broker, name: given.one('broker') },

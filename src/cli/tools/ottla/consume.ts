@@ -1,5 +1,5 @@
 import { Consumer } from '../../../client/consumer.ts'
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { Leaders } from '../../../client/leaders.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import { describeUnreadable, type ReceivedRecord } from '../../../client/received-records.ts'
@@ -8,7 +8,7 @@ import { dateAt } from '../../../env/node/date-at.ts'
 import { RecordDecoder } from '../../../services/registry/record-decoder.ts'
 import { UsageError } from '../../usage-error.ts'
 import { momentOf } from '../moments.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { Noun } from './command.ts'
 import { recordToJson } from './json-record.ts'
@@ -121,8 +121,8 @@ async function decoded(record: ReceivedRecord, decoder: RecordDecoder): Promise<
 }
 
 /** Returns the end offsets of all partitions; with `read_committed`, the last stable offsets. */
-async function endsOf(cluster: Cluster, topics: readonly string[], isolation: IsolationLevel) {
-  const leaders = await cluster.patiently(() => Leaders.of(cluster, topics))
+async function endsOf(cluster: KafkaClient, topics: readonly string[], isolation: IsolationLevel) {
+  const leaders = await cluster.withRetries(() => Leaders.of(cluster, topics))
   const questions = leaders.partitions.map((each) => ({ ...each, time: OffsetTime.latest }))
   return listOffsets(cluster, questions, isolation)
 }
@@ -132,7 +132,7 @@ function partitionsOf(text: string | undefined): number[] | undefined {
   throw new UsageError(`--partition must be numbers such as 0,1, not "${text}"`)
 }
 
-function startOf(given: Given): Start {
+function startOf(given: ParsedOptions): Start {
   const last = given.number('tail', 1)
   if (last !== undefined) return { last }
   const word = given.has('from-beginning') ? 'start' : (given.one('from') ?? 'end')
@@ -145,7 +145,7 @@ function startOf(given: Given): Start {
 
 type Printer = (record: ReceivedRecord) => Buffer
 
-function printerOf(given: Given): Printer {
+function printerOf(given: ParsedOptions): Printer {
   if (given.one('output') === 'json') return (record) => Buffer.from(`${recordToJson(record)}\n`)
   const format = given.one('format') ?? '%v\\n'
   const parts = format.split(/(%[tpokvhds%]|\\[nt\\])/).filter((part) => part !== '')

@@ -7,13 +7,13 @@ import {
   plannedOffsets,
 } from '../../../client/group-offsets.ts'
 import { deleteGroups, listGroups } from '../../../client/groups.ts'
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { TopicPartition } from '../../../client/topic-partition.ts'
 import { describeTopics } from '../../../client/topics.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { durationOf, momentOf } from '../moments.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type Noun, oneOf } from './command.ts'
 import { all, done, facts, type Output, sections, table } from './output.ts'
@@ -95,8 +95,8 @@ export const group: Noun = {
       options: {},
       async run(cluster, given) {
         const results = [...(await deleteGroups(cluster, given.words))]
-        const failures = results.flatMap(([id, refusal]) =>
-          refusal === undefined ? [] : [`${id}: ${refusal.message}`],
+        const failures = results.flatMap(([id, brokerError]) =>
+          brokerError === undefined ? [] : [`${id}: ${brokerError.message}`],
         )
         if (failures.length > 0) throw new ToolFailure(`cannot delete ${failures.join('; ')}`)
         return done(`deleted ${given.words.join(', ')}`, { deleted: given.words })
@@ -126,7 +126,7 @@ function description({ group: described, partitions }: GroupProgress): Output {
   })
 }
 
-async function requireEmpty(cluster: Cluster, groupId: string): Promise<void> {
+async function requireEmpty(cluster: KafkaClient, groupId: string): Promise<void> {
   const [listed] = (await listGroups(cluster)).filter((each) => each.groupId === groupId)
   if (listed === undefined) return
   const [described] = await describeAnyGroups(cluster, [groupId])
@@ -138,9 +138,9 @@ async function requireEmpty(cluster: Cluster, groupId: string): Promise<void> {
 }
 
 async function partitionsFor(
-  cluster: Cluster,
+  cluster: KafkaClient,
   groupId: string,
-  given: Given,
+  given: ParsedOptions,
 ): Promise<readonly TopicPartition[]> {
   const topics = given.all('topic')
   if (topics.length === 0) {
@@ -153,7 +153,7 @@ async function partitionsFor(
   )
 }
 
-function destinationOf(given: Given, { world: { clock } }: ToolContext): Destination {
+function destinationOf(given: ParsedOptions, { world: { clock } }: ToolContext): Destination {
   if (oneOf(given, ['to', 'by']) === 'by') {
     return { shiftBy: given.number('by', Number.NEGATIVE_INFINITY) ?? 0 }
   }

@@ -1,7 +1,7 @@
 import { Producer } from '../../../client/producer.ts'
 import { UsageError } from '../../usage-error.ts'
 import { linesOf } from '../lines.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { acksOf, codecOf } from '../producer-words.ts'
 import { DEFAULT_LINE_FORMAT, recordParser } from '../record-line.ts'
 import type { Noun } from './command.ts'
@@ -97,7 +97,7 @@ export const produce: Noun = {
 
 type Maker = (line: string, number: number) => RecordInPartition
 
-function recordMaker(given: Given): Maker {
+function recordMaker(given: ParsedOptions): Maker {
   const key = given.one('key')
   const separator = given.one('key-separator')
   const headers = given.all('header').map((word) => {

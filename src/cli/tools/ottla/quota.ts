@@ -1,6 +1,6 @@
 import { alterQuota, describeQuotas, type QuotaEntityType } from '../../../client/quotas.ts'
 import { UsageError } from '../../usage-error.ts'
-import type { Given, ToolOptions } from '../options.ts'
+import type { ParsedOptions, ToolOptions } from '../options.ts'
 import { type Noun, pairsOf } from './command.ts'
 import { done, table } from './output.ts'
 
@@ -79,7 +79,7 @@ export const quota: Noun = {
   },
 }
 
-function entityOf(given: Given): Map<QuotaEntityType, string | null> {
+function entityOf(given: ParsedOptions): Map<QuotaEntityType, string | null> {
   const entity = new Map<QuotaEntityType, string | null>()
   for (const [option, type] of Object.entries(ENTITY_OPTIONS)) {
     const name = given.one(option)

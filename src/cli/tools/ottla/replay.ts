@@ -18,15 +18,15 @@ export const replay: Noun = {
       async run(cluster, given, context) {
         const [path = ''] = given.words
         const requests = readRecording(context.textIn(path), path)
-        const answers = await replayed(cluster, requests)
+        const responses = await replayed(cluster, requests)
         const report = table(
           ['request', 'client', 'api', 'field', 'was', 'is'],
-          answers.map(({ number, clientId, api, field, was, is }) => [
+          responses.map(({ number, clientId, api, field, was, is }) => [
             ...[number, clientId, api, field, was, is],
           ]),
           `${requests.length} requests, no response differs`,
         )
-        return { ...report, isFailure: answers.length > 0 }
+        return { ...report, isFailure: responses.length > 0 }
       },
     },
   },

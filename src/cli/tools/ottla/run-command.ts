@@ -1,11 +1,11 @@
 import { didYouMean } from '../../../base/nearest.ts'
-import { Refusal } from '../../../client/broker-error.ts'
+import { BrokerError } from '../../../client/broker-error.ts'
 import { ClientSettingsError } from '../../../client/client-settings.ts'
 import { NetworkError, TlsError } from '../../../env/env.ts'
 import { styleFor, wantsColour } from '../../style.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ToolContext, type ToolWorld } from '../context.ts'
-import { type Given, parseOptions } from '../options.ts'
+import { type ParsedOptions, parseOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type Command, connect, type Noun, optionsOf } from './command.ts'
 import { commandPage, nounPage } from './pages.ts'
@@ -63,7 +63,7 @@ export async function runCommand(
   }
 }
 
-function read(command: Command, args: readonly string[], full: string): Given {
+function read(command: Command, args: readonly string[], full: string): ParsedOptions {
   const given = parseOptions(optionsOf(command), args)
   const { wordCount, words } = command
   const [least, most] = wordCount
@@ -95,7 +95,7 @@ function reasonOf(error: unknown): string | undefined {
   }
   const isForPeople =
     error instanceof UsageError ||
-    error instanceof Refusal ||
+    error instanceof BrokerError ||
     error instanceof ToolFailure ||
     error instanceof ClientSettingsError ||
     error instanceof TlsError

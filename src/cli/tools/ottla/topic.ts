@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { Refusal } from '../../../client/broker-error.ts'
+import { BrokerError } from '../../../client/broker-error.ts'
 import {
   alterConfigs,
   type ConfigChange,
@@ -8,7 +8,7 @@ import {
   describeConfigs,
   ResourceType,
 } from '../../../client/configs.ts'
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import { deleteRecords } from '../../../client/records-deletion.ts'
 import {
@@ -20,7 +20,7 @@ import {
   type TopicDescription,
 } from '../../../client/topics.ts'
 import { UsageError } from '../../usage-error.ts'
-import type { Given } from '../options.ts'
+import type { ParsedOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type Noun, pairsOf } from './command.ts'
 import { all, done, facts, type Output, sections, table } from './output.ts'
@@ -80,7 +80,8 @@ export const topic: Noun = {
             await createTopic(cluster, { name, partitionCount, replicationFactor, configs })
             created.push(name)
           } catch (error) {
-            const exists = error instanceof Refusal && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
+            const exists =
+              error instanceof BrokerError && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
             if (!exists || !given.has('if-not-exists')) throw about(name, error)
           }
         }
@@ -170,7 +171,7 @@ export const topic: Noun = {
           .map(({ partition }) => ({ topic: name, partition, offset }))
         if (positions.length === 0) throw new ToolFailure(`${name} has no partition ${only}`)
         const results = await deleteRecords(cluster, positions)
-        const failure = results.find(({ refusal }) => refusal !== undefined)
+        const failure = results.find(({ refusal: brokerError }) => brokerError !== undefined)
         if (failure?.refusal !== undefined) {
           throw about(`${name}, partition ${failure.partition}`, failure.refusal)
         }
@@ -186,11 +187,11 @@ export const topic: Noun = {
 
 /** Adds the subject to the message of a failure, unless it is there. */
 function about(what: string, error: unknown): unknown {
-  const lacksSubject = error instanceof Refusal && !error.message.includes(`'${what}'`)
-  return lacksSubject ? new Refusal(error.code, `${what}: ${error.message}`) : error
+  const lacksSubject = error instanceof BrokerError && !error.message.includes(`'${what}'`)
+  return lacksSubject ? new BrokerError(error.code, `${what}: ${error.message}`) : error
 }
 
-function changesOf(given: Given): ConfigChange[] {
+function changesOf(given: ParsedOptions): ConfigChange[] {
   return [
     ...[...pairsOf(given.all('config'))].map(([name, value]) => ({
       name,
@@ -202,15 +203,15 @@ function changesOf(given: Given): ConfigChange[] {
 }
 
 async function description(
-  cluster: Cluster,
+  cluster: KafkaClient,
   { name, topicId, partitions }: TopicDescription,
   configs: readonly ConfigEntry[],
 ): Promise<Output> {
   const led = partitions.filter(({ leader }) => leader >= 0)
   const offsets = async (time: number) => {
     const questions = led.map(({ partition }) => ({ topic: name, partition, time }))
-    const answers = await listOffsets(cluster, questions)
-    return new Map(answers.map(({ partition, offset }) => [partition, offset]))
+    const responses = await listOffsets(cluster, questions)
+    return new Map(responses.map(({ partition, offset }) => [partition, offset]))
   }
   const [starts, ends] = await Promise.all([
     offsets(OffsetTime.earliest),

@@ -1,10 +1,10 @@
-import type { Cluster } from '../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { alterScramUser, scramUsers } from '../../../client/users.ts'
 import type { ScramMechanism } from '../../../security/sasl/scram.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { linesOf } from '../lines.ts'
-import type { Given, ToolOptions } from '../options.ts'
+import type { ParsedOptions, ToolOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { Noun } from './command.ts'
 import { done, table } from './output.ts'
@@ -89,16 +89,16 @@ export const user: Noun = {
 }
 
 /** Resolves to the mechanisms for which the user has a password. Rejects if the user does not exist. */
-async function requireUser(cluster: Cluster, name: string): Promise<ScramMechanism[]> {
+async function requireUser(cluster: KafkaClient, name: string): Promise<ScramMechanism[]> {
   const [found] = await scramUsers(cluster, [name])
   if (found === undefined) throw new ToolFailure(`there is no user ${name}`)
   return found.credentials.map(({ mechanism }) => mechanism)
 }
 
 async function setPassword(
-  cluster: Cluster,
+  cluster: KafkaClient,
   name: string,
-  given: Given,
+  given: ParsedOptions,
   context: ToolContext,
 ): Promise<void> {
   const word = given.one('mechanism') ?? MECHANISMS[0]

@@ -10,9 +10,9 @@ const PROMOTIONS: Readonly<Partial<Record<string, readonly Primitive[]>>> = {
   string: ['bytes'],
 }
 /** Unions in unions multiply. A comparison that takes more steps is given up. */
-const MOST_STEPS = 50_000
+const MAX_STEPS = 50_000
 /** Of each type. Those of a type count again wherever it is used. */
-const MOST_PROBLEMS = 20
+const MAX_PROBLEMS = 20
 
 /**
  * Returns why data of one schema cannot be read with another. Each line begins with the name that Avro's Java library has
@@ -28,12 +28,12 @@ class Comparison {
   #steps = 0
 
   problems(reader: AvroType, writer: AvroType, at: string): readonly string[] {
-    if (this.#steps++ > MOST_STEPS) return [`TOO_COMPLEX at ${at}: the comparison was given up`]
+    if (this.#steps++ > MAX_STEPS) return [`TOO_COMPLEX at ${at}: the comparison was given up`]
     const compared = getOrMake(this.#compared, reader, () => new Map())
     const known = compared.get(writer)
     if (known !== undefined) return known
     compared.set(writer, [])
-    const found = this.#compare(reader, writer, at).slice(0, MOST_PROBLEMS)
+    const found = this.#compare(reader, writer, at).slice(0, MAX_PROBLEMS)
     compared.set(writer, found)
     return found
   }
@@ -105,7 +105,7 @@ function enums(reader: AvroEnum, writer: AvroEnum, at: string): readonly string[
   const known = new Set(reader.symbols)
   const missing = writer.symbols.filter((symbol) => !known.has(symbol))
   if (missing.length === 0 || reader.defaultSymbol !== undefined) return []
-  return [`MISSING_ENUM_SYMBOLS at ${at}/symbols: ${missing.slice(0, MOST_PROBLEMS).join(', ')}`]
+  return [`MISSING_ENUM_SYMBOLS at ${at}/symbols: ${missing.slice(0, MAX_PROBLEMS).join(', ')}`]
 }
 
 type NamedType = Extract<AvroType, { readonly name: string }>

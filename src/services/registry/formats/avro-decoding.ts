@@ -1,8 +1,8 @@
-import { MOST_NESTED } from '../json.ts'
+import { MAX_NESTED } from '../json.ts'
 import type { AvroType } from './avro.ts'
 
 /** More items come only from damaged data: those of type null take no bytes, so that their number could be anything. */
-const MOST_ITEMS = 1_000_000
+const MAX_ITEMS = 1_000_000
 
 /**
  * Converts data in Avro's binary encoding to JSON. Longs and decimals keep all digits. Unlike in Avro's own JSON encoding, the
@@ -70,7 +70,7 @@ class Decoding {
       for (let count = this.#long(); count !== 0n; count = this.#long()) {
         if (count < 0n) this.#long()
         for (let left = count < 0n ? -count : count; left > 0n; left--) {
-          if (++this.#items > MOST_ITEMS) throw new RangeError(`more than ${MOST_ITEMS} items`)
+          if (++this.#items > MAX_ITEMS) throw new RangeError(`more than ${MAX_ITEMS} items`)
           items.push(item())
         }
       }
@@ -79,7 +79,7 @@ class Decoding {
   }
 
   #inside(read: () => readonly string[]): string {
-    if (++this.#depth > MOST_NESTED) throw new RangeError(`nested more than ${MOST_NESTED} deep`)
+    if (++this.#depth > MAX_NESTED) throw new RangeError(`nested more than ${MAX_NESTED} deep`)
     const items = read()
     this.#depth--
     return items.join()

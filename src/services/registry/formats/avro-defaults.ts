@@ -3,8 +3,8 @@ import type { AvroType } from './avro.ts'
 import { InvalidSchema } from './format.ts'
 
 /** Each branch of a union is tried, which multiplies in nested ones. */
-const MOST_STEPS = 100_000
-const LONGEST_LONG = 20
+const MAX_STEPS = 100_000
+const MAX_LONG = 20
 const LOWEST_LONG = -(2n ** 63n)
 const HIGHEST_LONG = 2n ** 63n - 1n
 
@@ -17,7 +17,7 @@ class Check {
   #steps = 0
 
   fits(type: AvroType, value: Json): boolean {
-    if (this.#steps++ > MOST_STEPS) throw new InvalidSchema('a default is too complex')
+    if (this.#steps++ > MAX_STEPS) throw new InvalidSchema('a default is too complex')
     const number = numberText(value)
     switch (type.kind) {
       case 'null':
@@ -57,7 +57,7 @@ class Check {
 }
 
 function isLong(number: string): boolean {
-  if (!/^-?\d+$/.test(number) || number.length > LONGEST_LONG) return false
+  if (!/^-?\d+$/.test(number) || number.length > MAX_LONG) return false
   const value = BigInt(number)
   return value >= LOWEST_LONG && value <= HIGHEST_LONG
 }

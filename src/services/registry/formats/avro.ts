@@ -3,7 +3,7 @@ import {
   isObject,
   type Json,
   type JsonObject,
-  MOST_NESTED,
+  MAX_NESTED,
   parsedExactly,
   sorted,
 } from '../json.ts'
@@ -68,8 +68,8 @@ export type AvroType =
 const LOGICAL_ATTRIBUTES = ['logicalType', 'precision', 'scale']
 const NAME = /^[A-Za-z_][A-Za-z0-9_]*$/
 /** Types can contain each other by name, and those who walk through them need a stack as deep. */
-const MOST_NAMES = 2_000
-const LONGEST_EXCERPT = 200
+const MAX_NAMES = 2_000
+const MAX_EXCERPT = 200
 /** Attributes that Avro's Java library does not take for properties that users have added, whatever the type. */
 const RESERVED = [
   'type',
@@ -101,7 +101,7 @@ function jsonOf(text: string): Json {
   if (isPrimitive(text.trim())) return text.trim()
   const json = parsedExactly(text)
   if (json === undefined) {
-    throw new InvalidSchema(`it is not valid JSON, or nested more than ${MOST_NESTED} deep`)
+    throw new InvalidSchema(`it is not valid JSON, or nested more than ${MAX_NESTED} deep`)
   }
   return json
 }
@@ -258,7 +258,7 @@ class Parser {
   #define<Type extends NamedType>(type: Type): Type {
     const name = fullName(type)
     if (this.#types.has(name)) throw new InvalidSchema(`${name} is defined twice`)
-    if (this.#types.size >= MOST_NAMES) throw new InvalidSchema(`more than ${MOST_NAMES} names`)
+    if (this.#types.size >= MAX_NAMES) throw new InvalidSchema(`more than ${MAX_NAMES} names`)
     this.#types.set(name, type)
     return type
   }
@@ -277,7 +277,7 @@ function required(json: JsonObject, key: string): Json {
 /** The beginning of a value, for messages. */
 function excerpt(json: Json): string {
   const text = exactText(json)
-  return text.length > LONGEST_EXCERPT ? `${text.slice(0, LONGEST_EXCERPT)}…` : text
+  return text.length > MAX_EXCERPT ? `${text.slice(0, MAX_EXCERPT)}…` : text
 }
 
 function textIn(json: JsonObject, key: string): string | undefined {

@@ -1,6 +1,6 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { compileRe2, type RE2JS, RE2JSException } from '../../../base/re2.ts'
-import { isObject, type Json, MOST_NESTED, ownValue } from '../json.ts'
+import { isObject, type Json, MAX_NESTED, ownValue } from '../json.ts'
 import { referred, type SchemaPart } from './json-schema-document.ts'
 
 type Keywords = { readonly [keyword: string]: Json }
@@ -36,9 +36,9 @@ const MUST_BE_EQUAL = [
 /** The writer's schema must have all their entries, and may have more. */
 const MUST_BE_CONTAINED = ['dependencies', 'dependentRequired', 'dependentSchemas']
 /** Comparing alternatives with alternatives multiplies. A comparison that takes more steps is given up. */
-const MOST_STEPS = 50_000
+const MAX_STEPS = 50_000
 /** Of each part. Those of a part count again wherever it is referred to. */
-const MOST_PROBLEMS = 20
+const MAX_PROBLEMS = 20
 
 /**
  * Returns why a value that is valid for `writer` may be invalid for `reader`. A required property with a default may be
@@ -74,14 +74,14 @@ class Comparison {
     // Schemas can contain themselves.
     compared.set(writer.json, [])
     const all = this.#deeper(() => this.#compare(this.#merge(reader), this.#merge(writer), at))
-    const found = all.slice(0, MOST_PROBLEMS)
+    const found = all.slice(0, MAX_PROBLEMS)
     compared.set(writer.json, found)
     return found
   }
 
   #take(steps: number): void {
     this.#steps += steps
-    if (this.#steps > MOST_STEPS) throw new TooComplex()
+    if (this.#steps > MAX_STEPS) throw new TooComplex()
   }
 
   #compare(reader: SchemaPart, writer: SchemaPart, at: string): readonly string[] {
@@ -247,7 +247,7 @@ class Comparison {
 
   /** Ends the comparison of schemas that have no end, before it exhausts the stack. */
   #deeper<Result>(run: () => Result): Result {
-    if (this.#depth >= MOST_NESTED) throw new TooComplex()
+    if (this.#depth >= MAX_NESTED) throw new TooComplex()
     this.#depth++
     const result = run()
     this.#depth--
@@ -332,7 +332,7 @@ function valueProblems(reader: Keywords, writer: Keywords, at: string): readonly
   const allowed = new Set(values.map((value) => JSON.stringify(value)))
   const missing = valuesOf(writer)?.filter((value) => !allowed.has(JSON.stringify(value)))
   if (missing?.length === 0) return []
-  const lost = missing === undefined ? 'any value' : JSON.stringify(missing.slice(0, MOST_PROBLEMS))
+  const lost = missing === undefined ? 'any value' : JSON.stringify(missing.slice(0, MAX_PROBLEMS))
   return [`ENUM_ARRAY_NARROWED at ${at}/enum: ${lost} is no longer allowed`]
 }
 

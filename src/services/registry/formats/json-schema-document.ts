@@ -7,7 +7,7 @@ export interface SchemaPart {
 }
 
 /** References that only lead to each other end after this many. */
-const MOST_HOPS = 100
+const MAX_HOPS = 100
 
 export class SchemaDocument {
   readonly root: Json
@@ -52,7 +52,7 @@ export class SchemaDocument {
 /** Follows `$ref`, beside which other keywords do not count. */
 export function referred(part: SchemaPart): SchemaPart {
   let found = part
-  for (let hops = 0; hops < MOST_HOPS; hops++) {
+  for (let hops = 0; hops < MAX_HOPS; hops++) {
     const reference = isObject(found.json) ? found.json['$ref'] : undefined
     if (typeof reference !== 'string') return found
     const next = found.document.find(reference)

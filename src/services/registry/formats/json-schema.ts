@@ -4,7 +4,7 @@ import {
   exactText,
   isObject,
   type Json,
-  MOST_NESTED,
+  MAX_NESTED,
   parsedExactly,
   parsedJson,
   sorted,
@@ -71,7 +71,7 @@ class JsonSchema implements ParsedSchema {
 function jsonOf(text: string): Json {
   const json = parsedJson(text)
   if (json === undefined || !(isObject(json) || typeof json === 'boolean')) {
-    throw new InvalidSchema(`it is not a JSON object, or nested more than ${MOST_NESTED} deep`)
+    throw new InvalidSchema(`it is not a JSON object, or nested more than ${MAX_NESTED} deep`)
   }
   const { $schema = DRAFT_7 } = isObject(json) ? json : {}
   for (const [draft, checker] of CHECKERS) {

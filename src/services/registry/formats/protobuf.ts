@@ -6,9 +6,9 @@ import { problemsReading } from './protobuf-compatibility.ts'
 import { addWellKnown } from './well-known-types.ts'
 
 /** Of all messages together. */
-const MOST_FIELDS = 20_000
+const MAX_FIELDS = 20_000
 /** The parser takes time for the square of the number of fields in a message. */
-const MOST_SQUARES = 2_000 ** 2
+const MAX_SQUARES = 2_000 ** 2
 
 /** Protocol Buffers: the text of a .proto file, or a FileDescriptorProto in base64, as the Python client registers it. */
 export const protobuf: SchemaFormat = {
@@ -188,8 +188,8 @@ function fieldsInText(text: string): readonly number[] {
 function requireFewFields(counts: readonly number[]): void {
   const total = counts.reduce((sum, count) => sum + count, 0)
   const squares = counts.reduce((sum, count) => sum + count ** 2, 0)
-  if (total > MOST_FIELDS) throw new InvalidSchema(`more than ${MOST_FIELDS} fields`)
-  if (squares > MOST_SQUARES) throw new InvalidSchema('too many fields in one message')
+  if (total > MAX_FIELDS) throw new InvalidSchema(`more than ${MAX_FIELDS} fields`)
+  if (squares > MAX_SQUARES) throw new InvalidSchema('too many fields in one message')
 }
 
 function invalid(error: unknown): InvalidSchema {

@@ -1,26 +1,30 @@
 import type { ApiName, RequestDrafts } from '#protocol'
-import type { Call, Handler, Rooms } from '../../../../src/broker/api/request-context.ts'
+import type {
+  BrokerContext,
+  Handler,
+  RequestContext,
+} from '../../../../src/broker/api/request-context.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import type { Node } from '../controller/fixtures.ts'
 import { advertised, anonymousCaller, client as handlerClient } from './handler-client.ts'
 
 /** Returns a call from a client to that node. Only the rooms that admin APIs use exist. */
-export function callOn(node: Node, apiVersion: number, address = advertised): Call {
-  const rooms: Partial<Rooms> = {
+export function callOn(node: Node, apiVersion: number, address = advertised): RequestContext {
+  const broker: Partial<BrokerContext> = {
     brokerId: 1,
     clock: node.clock,
     logger: quietLogger,
     config: node.config,
     metadata: node.store,
     controller: node.controller,
-    replicas: { isCutOff: false } as Rooms['replicas'],
+    replicas: { isCutOff: false } as BrokerContext['replicas'],
   }
   return {
     apiVersion,
     clientId: 'test',
     caller: { ...anonymousCaller, advertised: address },
     // The missing rooms throw when accessed, which is the purpose of this test double.
-    rooms: rooms as Rooms,
+    broker: broker as BrokerContext,
   }
 }
 

@@ -98,7 +98,7 @@ describe('CreateTopics', () => {
 
   it('returns KAFKA_STORAGE_ERROR for every topic after the metadata log has failed', async () => {
     const node = await startNode()
-    node.journal.fail()
+    node.metadataLog.fail()
     const { topics } = await creating(node, 4, {
       topics: [newTopic('a'), newTopic('b')],
       timeoutMs: 1000,

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { type ApiName, ErrorCode } from '#protocol'
 import type { ApiTable } from '../../../../src/broker/api/api-row.ts'
 import { auditedApis } from '../../../../src/broker/api/audit.ts'
-import type { Call } from '../../../../src/broker/api/request-context.ts'
+import type { RequestContext } from '../../../../src/broker/api/request-context.ts'
 import { freePorts } from '../../../../src/env/free-ports.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { NodeNetwork } from '../../../../src/env/node/network.ts'
@@ -12,12 +12,12 @@ import { HostileClient } from '../../../hostile/hostile-client.ts'
 import { startTestBroker } from '../../../start-broker.ts'
 import { type LogLine, recordingLogger } from '../../recording-logger.ts'
 
-async function told(name: ApiName, request: object, answer: object): Promise<LogLine[]> {
+async function told(name: ApiName, request: object, response: object): Promise<LogLine[]> {
   const lines: LogLine[] = []
-  const table = { [name]: { versions: [0, 0], handle: () => answer } } as unknown as ApiTable
+  const table = { [name]: { versions: [0, 0], handle: () => response } } as unknown as ApiTable
   const apis = auditedApis(table, recordingLogger(lines), new NodeClock())
   const caller = { principal: user('ann'), remoteAddress: '10.0.0.1' }
-  await apis[name]!.handle({ caller, clientId: 'c' } as Call, request as never)
+  await apis[name]!.handle({ caller, clientId: 'c' } as RequestContext, request as never)
   return lines
 }
 
@@ -35,8 +35,8 @@ test.each<[ApiName, object, string]>([
 
 test('refused partitions of a transaction are logged', async () => {
   const partitionErrorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED
-  const answer = { resultsByTopicV3AndBelow: [{ resultsByPartition: [{ partitionErrorCode }] }] }
-  const lines = await told('AddPartitionsToTxn', {}, answer)
+  const response = { resultsByTopicV3AndBelow: [{ resultsByPartition: [{ partitionErrorCode }] }] }
+  const lines = await told('AddPartitionsToTxn', {}, response)
   expect(lines).toMatchObject([{ message: 'refused', fields: { principal: 'User:ann' } }])
 })
 
@@ -52,7 +52,7 @@ test('changes through a controller listener are logged (KIP-919)', async () => {
   const broker = await startTestBroker(settings, logger)
   const client = await HostileClient.connect(port!, HOST)
   const topic = { name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
-  await client.ask('CreateTopics', 5, { topics: [topic], timeoutMs: 30_000 })
+  await client.send('CreateTopics', 5, { topics: [topic], timeoutMs: 30_000 })
   client.destroy()
   await broker.close()
   const changes = lines.filter(({ message }) => message === 'changed')

@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { ApiKey } from '#protocol'
-import { gates } from '../../../../src/broker/api/authorization/table.ts'
+import { authorizations } from '../../../../src/broker/api/authorization/table.ts'
 
 /** A new API must define who may use it. APIs that are open to everyone must also be listed here. */
 describe('the gates of the APIs', () => {
-  const entries = Object.entries(gates)
-  const of = (kind: string) => entries.filter(([, gate]) => gate === kind).map(([name]) => name)
+  const entries = Object.entries(authorizations)
+  const of = (kind: string) =>
+    entries.filter(([, authorization]) => authorization === kind).map(([name]) => name)
 
   it('exist for every API', () => {
     expect(entries.map(([name]) => name).sort()).toEqual(Object.keys(ApiKey).sort())

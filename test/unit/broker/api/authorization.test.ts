@@ -9,11 +9,11 @@ import {
   type ShareFetchRequestAcknowledgementBatch,
   ZERO_UUID,
 } from '#protocol'
-import { gates } from '../../../../src/broker/api/authorization/table.ts'
+import { authorizations } from '../../../../src/broker/api/authorization/table.ts'
 import {
-  type Call,
   CLOSE_CONNECTION,
   type Handler,
+  type RequestContext,
 } from '../../../../src/broker/api/request-context.ts'
 import { apis, controllerApis } from '../../../../src/broker/api/table.ts'
 import { Peers } from '../../../../src/broker/peer/peers.ts'
@@ -43,21 +43,21 @@ beforeAll(async () => {
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:root',
   })
-  await ask('root', 'CreateTopics', 7, creation('secret'))
-  topicId = broker.rooms.metadata.current.topicsByName.get('secret')!.topicId
+  await send('root', 'CreateTopics', 7, creation('secret'))
+  topicId = broker.context.metadata.current.topicsByName.get('secret')!.topicId
 })
 afterAll(() => broker.close())
 
-function callOf(name: string, apiVersion: number): Call {
+function callOf(name: string, apiVersion: number): RequestContext {
   return {
     apiVersion,
     clientId: 'test',
-    rooms: broker.rooms,
+    broker: broker.context,
     caller: { ...anonymousCaller, remoteAddress: '10.0.0.1', principal: user(name) },
   }
 }
 
-async function ask<Name extends ApiName>(
+async function send<Name extends ApiName>(
   who: string,
   name: Name,
   version: number,
@@ -66,9 +66,9 @@ async function ask<Name extends ApiName>(
   const row = apis[name]
   if (row === undefined) throw new Error(`there is no ${name}`)
   const handle: Handler<Name> = row.handle
-  const answer = await handle(callOf(who, version), request)
-  if (typeof answer === 'symbol') throw new Error('no answer')
-  return answer
+  const response = await handle(callOf(who, version), request)
+  if (typeof response === 'symbol') throw new Error('no answer')
+  return response
 }
 
 const acl = {
@@ -122,10 +122,15 @@ function refusal<Name extends ApiName>(
   name: Name,
   version: number,
   code: ErrorCode,
-  // Fields that only the handler behind the gate uses may be missing.
+  // Fields that only the handler behind the authorization uses may be missing.
   request: () => unknown,
 ): Refusal {
-  return { name, version, code, run: (who) => ask(who, name, version, request() as Requests[Name]) }
+  return {
+    name,
+    version,
+    code,
+    run: (who) => send(who, name, version, request() as Requests[Name]),
+  }
 }
 
 const TOPIC = ErrorCode.TOPIC_AUTHORIZATION_FAILED
@@ -395,12 +400,12 @@ const othersBelow: readonly ApiName[] = [
   'ExpireDelegationToken',
   'DescribeDelegationToken',
 ]
-/** These never refuse a request, but filter the answer. */
+/** These never refuse a request, but filter the response. */
 const filtering: readonly ApiName[] = ['ListGroups', 'ListTransactions', 'DescribeCluster']
 
-function codesOf(answer: unknown): number[] {
+function codesOf(response: unknown): number[] {
   const codes: number[] = []
-  JSON.stringify(answer, (key, value) => {
+  JSON.stringify(response, (key, value) => {
     if (/errorcode$/i.test(key)) codes.push(value)
     return typeof value === 'bigint' ? Number(value) : value
   })
@@ -409,17 +414,19 @@ function codesOf(answer: unknown): number[] {
 
 describe('a client without ACLs', () => {
   it('is refused by every API with a gate, or sees less', () => {
-    const gated = Object.entries(gates).filter(([, gate]) => gate !== 'open')
+    const gated = Object.entries(authorizations).filter(
+      ([, authorization]) => authorization !== 'open',
+    )
     const named = new Set([...refusals.map(({ name }) => name), ...filtering, ...othersBelow])
     expect([...named].sort()).toEqual(gated.map(([name]) => name).sort())
   })
 
   it('is not accepted as a node of the cluster', async () => {
-    const clusterId = broker.rooms.metadata.current.clusterId
+    const clusterId = broker.context.metadata.current.clusterId
     const message = encodeControlRequest({ quorumState: {} }, clusterId, 7)
     const codeFor = async (who: string) => {
-      const answer = await ask(who, 'OttlaControl', 0, { message })
-      return decodeControlResponse(answer.message).errorCode ?? 0
+      const response = await send(who, 'OttlaControl', 0, { message })
+      return decodeControlResponse(response.message).errorCode ?? 0
     }
     expect(await codeFor('nobody')).toBe(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
     expect(await codeFor('root')).not.toBe(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
@@ -429,7 +436,7 @@ describe('a client without ACLs', () => {
     const told: LogLine[] = []
     const logger = recordingLogger(told, ['warn'])
     const options = { clock: new NodeClock(), network: new NodeNetwork({ logger }), logger }
-    const { clusterId } = broker.rooms.metadata.current
+    const { clusterId } = broker.context.metadata.current
     const peers = new Peers({ ...options, config: BrokerConfig.of({}), clusterId, nodeId: 9 })
     const body = requestBody('DeleteTopics', 1, { topicNames: ['secret'], timeoutMs: 30_000 })
     const forward = {
@@ -440,112 +447,112 @@ describe('a client without ACLs', () => {
     const { host, port } = broker
     const peer = peers.to({ host, port })
     for (const _twice of [1, 2]) {
-      const answer = await peer.control({ forward }, 30_000)
-      expect(answer.errorCode).toBe(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+      const response = await peer.control({ forward }, 30_000)
+      expect(response.errorCode).toBe(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
     }
     peers.close()
     const reason = 'super.users of the other node must name User:ANONYMOUS'
     expect(told.map(({ fields }) => fields)).toEqual([{ host, port, reason }])
-    expect(broker.rooms.metadata.current.topicsByName.has('secret')).toBe(true)
+    expect(broker.context.metadata.current.topicsByName.has('secret')).toBe(true)
   })
 
   it.each(refusals)('$name v$version: $code', async ({ run, code }) => {
-    const { offset } = broker.rooms.metadata.current
-    const answer = await run('nobody')
-    expect(codesOf(answer)).toContain(code)
-    expect(JSON.stringify(answer)).not.toContain('leaderEpoch":0')
-    expect(broker.rooms.metadata.current.offset).toBe(offset)
+    const { offset } = broker.context.metadata.current
+    const response = await run('nobody')
+    expect(codesOf(response)).toContain(code)
+    expect(JSON.stringify(response)).not.toContain('leaderEpoch":0')
+    expect(broker.context.metadata.current.offset).toBe(offset)
   })
 
   it('is disconnected when it produces without asking for an answer', async () => {
     const request = { ...records({ name: 'secret', topicId: ZERO_UUID }), acks: 0 }
-    const answer = await apis.Produce?.handle(callOf('nobody', 9), request as never)
-    expect(answer).toBe(CLOSE_CONNECTION)
+    const response = await apis.Produce?.handle(callOf('nobody', 9), request as never)
+    expect(response).toBe(CLOSE_CONNECTION)
   })
 
   it('sees no topics and has no permissions', async () => {
     const all = { ...naming({}), topics: null, includeClusterAuthorizedOperations: true }
     const request = { ...all, includeTopicAuthorizedOperations: true }
-    const seen = await ask('nobody', 'Metadata', 9, request)
+    const seen = await send('nobody', 'Metadata', 9, request)
     expect(seen).toMatchObject({ topics: [], clusterAuthorizedOperations: 0 })
-    const root = await ask('root', 'Metadata', 9, request)
+    const root = await send('root', 'Metadata', 9, request)
     expect(root.topics.map(({ name }) => name)).toContain('secret')
-    expect(await ask('nobody', 'Metadata', 9, request)).toEqual(seen)
+    expect(await send('nobody', 'Metadata', 9, request)).toEqual(seen)
   })
 
   it('cannot create topics by requesting their metadata', async () => {
-    const asked = await ask('nobody', 'Metadata', 9, naming({ name: 'new' }) as never)
-    expect(codesOf(asked)).toEqual([TOPIC])
-    expect(broker.rooms.metadata.current.topicsByName.has('new')).toBe(false)
+    const requested = await send('nobody', 'Metadata', 9, naming({ name: 'new' }) as never)
+    expect(codesOf(requested)).toEqual([TOPIC])
+    expect(broker.context.metadata.current.topicsByName.has('new')).toBe(false)
   })
 })
 
 describe('ACLs', () => {
   it('take effect with the next request after they are created or deleted', async () => {
-    const granted = await ask('root', 'CreateAcls', 3, { creations: [acl] })
+    const granted = await send('root', 'CreateAcls', 3, { creations: [acl] })
     expect(granted.results).toEqual([{ errorCode: 0, errorMessage: null }])
-    const reading = () => ask('ann', 'Fetch', 12, fetching({ topic: 'secret' }) as never)
+    const reading = () => send('ann', 'Fetch', 12, fetching({ topic: 'secret' }) as never)
     expect(codesOf(await reading())).not.toContain(TOPIC)
     const topic = naming({ name: 'secret' })
     const request = { ...topic, includeTopicAuthorizedOperations: true } as never
-    const { topics } = await ask('ann', 'Metadata', 9, request)
+    const { topics } = await send('ann', 'Metadata', 9, request)
     const operations = (1 << Operation.READ) | (1 << Operation.DESCRIBE)
     expect(topics[0]).toMatchObject({ errorCode: 0, topicAuthorizedOperations: operations })
-    const described = await ask('root', 'DescribeAcls', 3, everyAcl)
+    const described = await send('root', 'DescribeAcls', 3, everyAcl)
     expect(described.resources).toMatchObject([{ resourceName: 'secret', patternType: 3 }])
-    const deleted = await ask('root', 'DeleteAcls', 3, { filters: [everyAcl] })
+    const deleted = await send('root', 'DeleteAcls', 3, { filters: [everyAcl] })
     expect(deleted.filterResults[0]?.matchingAcls).toMatchObject([{ principal: 'User:ann' }])
     expect(codesOf(await reading())).toContain(TOPIC)
   })
 
   it('are checked for each client that uses a fetch session', async () => {
-    await ask('root', 'CreateAcls', 3, { creations: [acl] })
+    await send('root', 'CreateAcls', 3, { creations: [acl] })
     const begin = { ...fetching({ topic: 'secret' }), sessionEpoch: 0 }
-    const { sessionId } = await ask('ann', 'Fetch', 12, begin as never)
+    const { sessionId } = await send('ann', 'Fetch', 12, begin as never)
     expect(sessionId).toBeGreaterThan(0)
     const next = { ...begin, sessionId, sessionEpoch: 1, topics: [] }
-    expect(codesOf(await ask('nobody', 'Fetch', 12, next as never))).toContain(TOPIC)
-    await ask('root', 'DeleteAcls', 3, { filters: [everyAcl] })
+    expect(codesOf(await send('nobody', 'Fetch', 12, next as never))).toContain(TOPIC)
+    await send('root', 'DeleteAcls', 3, { filters: [everyAcl] })
   })
 
   it('for all operations on the cluster allow deleting every topic', async () => {
     const cluster = { resourceType: ResourceType.CLUSTER, resourceName: 'kafka-cluster' }
     const creations = [{ ...acl, ...cluster, operation: Operation.ALL }]
-    await ask('root', 'CreateAcls', 3, { creations })
-    await ask('root', 'CreateTopics', 7, creation('gone'))
+    await send('root', 'CreateAcls', 3, { creations })
+    await send('root', 'CreateTopics', 7, creation('gone'))
     const deletion = { topics: [{ name: 'gone', topicId: ZERO_UUID }], timeoutMs: 30_000 }
-    const answer = await ask('ann', 'DeleteTopics', 6, { ...deletion, topicNames: [] })
-    expect(codesOf(answer)).toEqual([ErrorCode.NONE])
-    await ask('root', 'DeleteAcls', 3, { filters: [everyAcl] })
+    const response = await send('ann', 'DeleteTopics', 6, { ...deletion, topicNames: [] })
+    expect(codesOf(response)).toEqual([ErrorCode.NONE])
+    await send('root', 'DeleteAcls', 3, { filters: [everyAcl] })
   })
 
   it('limit the topics that a regular expression matches, also after they change', async () => {
     const group = { ...acl, resourceType: ResourceType.GROUP, resourceName: 'patterns' }
     const creations = [group, { ...acl, resourceName: 'open' }]
-    await ask('root', 'CreateTopics', 7, creation('open'))
-    await ask('root', 'CreateAcls', 3, { creations })
+    await send('root', 'CreateTopics', 7, creation('open'))
+    await send('root', 'CreateAcls', 3, { creations })
     const coordinator = { key: 'patterns', keyType: 0, coordinatorKeys: [] }
-    await ask('root', 'FindCoordinator', 3, coordinator)
+    await send('root', 'FindCoordinator', 3, coordinator)
     const first = {
       ...{ groupId: 'patterns', memberId: 'a', memberEpoch: 0, instanceId: null, rackId: null },
       ...{ rebalanceTimeoutMs: 5_000, subscribedTopicNames: null, subscribedTopicRegex: '.*' },
       ...{ serverAssignor: null, topicPartitions: [] },
     }
-    const idOf = (name: string) => broker.rooms.metadata.current.topicsByName.get(name)?.topicId
-    let joined = await ask('ann', 'ConsumerGroupHeartbeat', 1, first)
+    const idOf = (name: string) => broker.context.metadata.current.topicsByName.get(name)?.topicId
+    let joined = await send('ann', 'ConsumerGroupHeartbeat', 1, first)
     expect(joined.errorCode).toBe(ErrorCode.NONE)
     const found = () => joined.assignment?.topicPartitions.map(({ topicId }) => topicId)
     expect(found()).toEqual([idOf('open')])
-    await ask('root', 'CreateAcls', 3, { creations: [acl] })
+    await send('root', 'CreateAcls', 3, { creations: [acl] })
     const later = { ...first, subscribedTopicRegex: null, topicPartitions: null }
     while (found()?.length !== 2) {
       await new Promise((resolve) => setImmediate(resolve))
       const { memberEpoch } = joined
-      const answer = await ask('ann', 'ConsumerGroupHeartbeat', 1, { ...later, memberEpoch })
-      joined = { ...answer, assignment: answer.assignment ?? joined.assignment }
+      const response = await send('ann', 'ConsumerGroupHeartbeat', 1, { ...later, memberEpoch })
+      joined = { ...response, assignment: response.assignment ?? joined.assignment }
     }
     expect(found()).toContain(topicId)
-    await ask('root', 'DeleteAcls', 3, { filters: [everyAcl] })
+    await send('root', 'DeleteAcls', 3, { filters: [everyAcl] })
   })
 
   it('must include Alter on the cluster to reveal the addresses of controllers', async () => {
@@ -555,37 +562,40 @@ describe('ACLs', () => {
       endpointType: 2,
     }
     const tell = (who: string) => {
-      const call = callOf(who, 1)
-      return handle?.({ ...call, caller: { ...call.caller, listenerName: 'CONTROLLER' } }, request)
+      const context = callOf(who, 1)
+      return handle?.(
+        { ...context, caller: { ...context.caller, listenerName: 'CONTROLLER' } },
+        request,
+      )
     }
     expect(await tell('root')).toMatchObject({ errorCode: ErrorCode.NONE })
     expect(await tell('ann')).toMatchObject({ errorCode: CLUSTER, brokers: [] })
-    expect(await ask('ann', 'DescribeCluster', 1, { ...request, endpointType: 1 })).toMatchObject({
+    expect(await send('ann', 'DescribeCluster', 1, { ...request, endpointType: 1 })).toMatchObject({
       errorCode: ErrorCode.NONE,
     })
   })
 
   it('for one topic of a share group allow fetching and acknowledging only that topic', async () => {
     const groupId = 'workers'
-    await ask('root', 'CreateTopics', 7, creation('queue'))
+    await send('root', 'CreateTopics', 7, creation('queue'))
     const { GROUP: group } = ResourceType
     const creations = [
       { ...acl, resourceType: group, resourceName: groupId },
       { ...acl, resourceName: 'queue' },
     ]
-    await ask('root', 'CreateAcls', 3, { creations })
-    await ask('root', 'FindCoordinator', 3, { key: groupId, keyType: 0, coordinatorKeys: [] })
-    const joined = await ask('root', 'ShareGroupHeartbeat', 1, {
+    await send('root', 'CreateAcls', 3, { creations })
+    await send('root', 'FindCoordinator', 3, { key: groupId, keyType: 0, coordinatorKeys: [] })
+    const joined = await send('root', 'ShareGroupHeartbeat', 1, {
       ...{ groupId, memberId: 'root', memberEpoch: 0, rackId: null },
       subscribedTopicNames: ['queue', 'secret'],
     })
     expect(joined.errorCode).toBe(ErrorCode.NONE)
-    const queueId = broker.rooms.metadata.current.topicsByName.get('queue')?.topicId ?? ''
+    const queueId = broker.context.metadata.current.topicsByName.get('queue')?.topicId ?? ''
     const fetch = async (
       shareSessionEpoch: number,
       acknowledgementBatches: ShareFetchRequestAcknowledgementBatch[] = [],
     ) => {
-      const { responses } = await ask('ann', 'ShareFetch', 2, {
+      const { responses } = await send('ann', 'ShareFetch', 2, {
         ...{ groupId, memberId: 'ann', shareSessionEpoch, maxWaitMs: 0, minBytes: 1 },
         ...{ maxBytes: 1_000_000, maxRecords: 10, batchSize: 10, shareAcquireMode: 0 },
         ...{ isRenewAck: false, forgottenTopicsData: [] },
@@ -606,17 +616,17 @@ describe('ACLs', () => {
     // The group starts at the end of the log.
     expect(await fetch(0)).toEqual([refused])
     const records = batchOf([{ value: Buffer.from('job'), offsetDelta: 0 }])
-    await ask('root', 'Produce', 12, {
+    await send('root', 'Produce', 12, {
       ...{ transactionalId: null, acks: -1, timeoutMs: 30_000 },
       topicData: [{ name: 'queue', topicId: ZERO_UUID, partitionData: [{ index: 0, records }] }],
     })
     const given = { ...refused, topic: 'queue', errorCode: ErrorCode.NONE, acquired: 1 }
     expect(await fetch(1)).toEqual([refused, given])
-    await ask('root', 'DeleteAcls', 3, { filters: [{ ...everyAcl, resourceNameFilter: 'queue' }] })
+    await send('root', 'DeleteAcls', 3, { filters: [{ ...everyAcl, resourceNameFilter: 'queue' }] })
     const done = [{ firstOffset: 0, lastOffset: 0, acknowledgeTypes: [Acknowledge.accept] }]
     const taken = { ...refused, topic: 'queue', acknowledgeErrorCode: TOPIC }
     expect(await fetch(2, done)).toContainEqual(taken)
-    await ask('root', 'DeleteAcls', 3, { filters: [everyAcl] })
+    await send('root', 'DeleteAcls', 3, { filters: [everyAcl] })
   })
 
   it('for a group and a transaction do not allow committing offsets for every topic', async () => {
@@ -626,16 +636,16 @@ describe('ACLs', () => {
       { ...acl, resourceType: TRANSACTIONAL_ID, resourceName: 'tx', operation: Operation.WRITE },
       { ...acl, resourceName: 'mine' },
     ]
-    await ask('root', 'CreateAcls', 3, { creations })
+    await send('root', 'CreateAcls', 3, { creations })
     const commit = (topic: { name: string; topicId: string }) => ({
       ...{ ...transaction, ...member },
       topics: [{ ...topic, partitions: [position] }],
     })
     const byName = commit({ name: 'secret', topicId: ZERO_UUID })
-    expect(codesOf(await ask('ann', 'TxnOffsetCommit', 5, byName))).toEqual([TOPIC])
+    expect(codesOf(await send('ann', 'TxnOffsetCommit', 5, byName))).toEqual([TOPIC])
     const byId = commit({ name: 'mine', topicId })
-    expect(codesOf(await ask('ann', 'TxnOffsetCommit', 6, byId))).toEqual([TOPIC])
-    await ask('root', 'DeleteAcls', 3, { filters: [everyAcl] })
+    expect(codesOf(await send('ann', 'TxnOffsetCommit', 6, byId))).toEqual([TOPIC])
+    await send('root', 'DeleteAcls', 3, { filters: [everyAcl] })
   })
 
   it.each([
@@ -646,7 +656,7 @@ describe('ACLs', () => {
     ['a principal without type', { principal: 'ann' }],
     ['a cluster of another name', { resourceType: ResourceType.CLUSTER }],
   ])('are refused: %s', async (_what, change) => {
-    const { results } = await ask('root', 'CreateAcls', 3, { creations: [{ ...acl, ...change }] })
+    const { results } = await send('root', 'CreateAcls', 3, { creations: [{ ...acl, ...change }] })
     expect(results[0]?.errorCode).toBe(ErrorCode.INVALID_REQUEST)
   })
 })
@@ -654,12 +664,12 @@ describe('ACLs', () => {
 describe('a topic name next to an id', () => {
   it('does not grant access to the topic with the id', async () => {
     const all = { ...acl, resourceName: 'mine', operation: Operation.ALL }
-    await ask('root', 'CreateAcls', 3, { creations: [all] })
+    await send('root', 'CreateAcls', 3, { creations: [all] })
     const both = { name: 'mine', topicId }
-    expect(codesOf(await ask('ann', 'Metadata', 12, naming(both) as never))).toEqual([TOPIC])
+    expect(codesOf(await send('ann', 'Metadata', 12, naming(both) as never))).toEqual([TOPIC])
     const deletion = { topics: [both], timeoutMs: 1_000 } as never
-    expect(codesOf(await ask('ann', 'DeleteTopics', 6, deletion))).toEqual([TOPIC])
-    await ask('root', 'DeleteAcls', 3, { filters: [everyAcl] })
+    expect(codesOf(await send('ann', 'DeleteTopics', 6, deletion))).toEqual([TOPIC])
+    await send('root', 'DeleteAcls', 3, { filters: [everyAcl] })
   })
 })
 

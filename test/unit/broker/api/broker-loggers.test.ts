@@ -6,7 +6,7 @@ import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 const [SET, DELETE, APPEND] = [0, 1, 2]
 
 /** Returns the rooms of broker 1 with the loggers `root` and `group`. */
-function rooms() {
+function brokerContext() {
   const levels = new Map([
     ['root', 'info'],
     ['group', 'info'],
@@ -30,7 +30,7 @@ const change = (name: string, value: string | null, configOperation = SET) => ({
 
 describe('the loggers of a broker', () => {
   it('can be set and deleted, unless the request only validates', () => {
-    const broker = rooms()
+    const broker = brokerContext()
     const shown = () => describeLoggers(broker).map(({ name, value }) => `${name}=${value}`)
     const alter = (configs: ReturnType<typeof change>[], validateOnly = false) =>
       alterLoggers(broker, { resourceName: '1', configs }, validateOnly)
@@ -43,7 +43,7 @@ describe('the loggers of a broker', () => {
   })
 
   it('log each change before it can silence the log', () => {
-    const broker = rooms()
+    const broker = brokerContext()
     const seen: unknown[] = []
     const logger = {
       ...quietLogger,
@@ -71,7 +71,7 @@ describe('the loggers of a broker', () => {
   ])(
     'refuse %s with the error of Kafka, and remain as they are',
     (_, resourceName, wrong, code) => {
-      const broker = rooms()
+      const broker = brokerContext()
       const configs = [change('root', 'DEBUG'), ...wrong]
       const alter = () => alterLoggers(broker, { resourceName, configs }, false)
       expect(alter).toThrow(expect.objectContaining({ code }))

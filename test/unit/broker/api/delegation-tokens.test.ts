@@ -26,9 +26,9 @@ afterAll(async () => {
 async function as(name: string): Promise<HostileClient> {
   const client = await HostileClient.connect(broker.port)
   clients.push(client)
-  await client.ask('SaslHandshake', 1, { mechanism: 'PLAIN' })
+  await client.send('SaslHandshake', 1, { mechanism: 'PLAIN' })
   const authBytes = Buffer.from(`\0${name}\0secret`)
-  const { errorCode } = await client.ask('SaslAuthenticate', 2, { authBytes })
+  const { errorCode } = await client.send('SaslAuthenticate', 2, { authBytes })
   expect(errorCode).toBe(ErrorCode.NONE)
   return client
 }
@@ -42,48 +42,48 @@ const bobRenews = {
 
 test('only owners and renewers can see and change a token', async () => {
   const [ann, bob, zoe] = [await as('ann'), await as('bob'), await as('zoe')]
-  const token = await ann.ask('CreateDelegationToken', 3, bobRenews)
+  const token = await ann.send('CreateDelegationToken', 3, bobRenews)
   expect(token).toMatchObject({ errorCode: 0, principalName: 'ann' })
   expect(token.expiryTimestampMs - token.issueTimestampMs).toBe(10_000)
   expect(token.maxTimestampMs - token.issueTimestampMs).toBe(60_000)
   const { hmac } = token
   const seen = async (client: HostileClient) => {
-    const { tokens } = await client.ask('DescribeDelegationToken', 3, { owners: null })
+    const { tokens } = await client.send('DescribeDelegationToken', 3, { owners: null })
     return tokens.map(({ tokenId }) => tokenId)
   }
   expect(await seen(ann)).toEqual([token.tokenId])
   expect(await seen(bob)).toEqual([token.tokenId])
   expect(await seen(zoe)).toEqual([])
-  const renewed = await bob.ask('RenewDelegationToken', 2, { hmac, renewPeriodMs: 10 ** 9 })
+  const renewed = await bob.send('RenewDelegationToken', 2, { hmac, renewPeriodMs: 10 ** 9 })
   expect(renewed).toMatchObject({ errorCode: 0, expiryTimestampMs: token.maxTimestampMs })
   const end = { hmac, expiryTimePeriodMs: -1 }
-  expect(await zoe.ask('ExpireDelegationToken', 2, end)).toMatchObject({
+  expect(await zoe.send('ExpireDelegationToken', 2, end)).toMatchObject({
     errorCode: ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH,
   })
-  expect(await ann.ask('ExpireDelegationToken', 2, end)).toMatchObject({ errorCode: 0 })
-  expect(await ann.ask('ExpireDelegationToken', 2, end)).toMatchObject({
+  expect(await ann.send('ExpireDelegationToken', 2, end)).toMatchObject({ errorCode: 0 })
+  expect(await ann.send('ExpireDelegationToken', 2, end)).toMatchObject({
     errorCode: ErrorCode.DELEGATION_TOKEN_NOT_FOUND,
   })
 })
 
 test('a token for another owner requires permission, and authentication in any case', async () => {
   const forBob = { ...bobRenews, ownerPrincipalType: 'User', ownerPrincipalName: 'bob' }
-  expect(await (await as('ann')).ask('CreateDelegationToken', 3, forBob)).toMatchObject({
+  expect(await (await as('ann')).send('CreateDelegationToken', 3, forBob)).toMatchObject({
     errorCode: ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED,
   })
-  expect(await (await as('root')).ask('CreateDelegationToken', 3, forBob)).toMatchObject({
+  expect(await (await as('root')).send('CreateDelegationToken', 3, forBob)).toMatchObject({
     errorCode: 0,
     principalName: 'bob',
     tokenRequesterPrincipalName: 'root',
   })
   const stranger = await HostileClient.connect(broker.ports[1]!)
   clients.push(stranger)
-  expect(await stranger.ask('CreateDelegationToken', 3, bobRenews)).toMatchObject({
+  expect(await stranger.send('CreateDelegationToken', 3, bobRenews)).toMatchObject({
     errorCode: ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED,
   })
   const group = [{ principalType: 'Group', principalName: 'all' }]
   const wrong = { ...bobRenews, renewers: group }
-  expect(await (await as('ann')).ask('CreateDelegationToken', 3, wrong)).toMatchObject({
+  expect(await (await as('ann')).send('CreateDelegationToken', 3, wrong)).toMatchObject({
     errorCode: ErrorCode.INVALID_PRINCIPAL_TYPE,
   })
 })

@@ -5,7 +5,7 @@ import { now, setConfigs, startNode, topic } from '../controller/fixtures.ts'
 import { callOn, client } from './admin-fixtures.ts'
 import { versions } from './handler-client.ts'
 
-const ask = client('DescribeConfigs', describeConfigs)
+const send = client('DescribeConfigs', describeConfigs)
 
 const TOPIC = 2
 const BROKER = 4
@@ -28,7 +28,7 @@ async function withTopic() {
 describe('DescribeConfigs', () => {
   it.each(versions(0, 4))('v%i returns each config with its source', async (version) => {
     const node = await withTopic()
-    const { results } = await ask(node, version, {
+    const { results } = await send(node, version, {
       resources: [resource(TOPIC, 'a')],
       includeSynonyms: version >= 1,
       includeDocumentation: version >= 3,
@@ -54,7 +54,7 @@ describe('DescribeConfigs', () => {
 
   it('returns the synonyms of a topic config, including broker configs', async () => {
     const node = await withTopic()
-    const { results } = await ask(node, 2, {
+    const { results } = await send(node, 2, {
       resources: [resource(TOPIC, 'a', ['retention.ms'])],
       includeSynonyms: true,
     })
@@ -69,7 +69,7 @@ describe('DescribeConfigs', () => {
 
   it('omits synonyms and documentation unless requested', async () => {
     const node = await withTopic()
-    const { results } = await ask(node, 4, { resources: [resource(TOPIC, 'a')] })
+    const { results } = await send(node, 4, { resources: [resource(TOPIC, 'a')] })
     for (const entry of results[0]?.configs ?? []) {
       expect(entry).toMatchObject({ synonyms: [], documentation: null })
     }
@@ -78,7 +78,7 @@ describe('DescribeConfigs', () => {
   it('returns all configs for null and empty keys, and skips unknown ones', async () => {
     const node = await withTopic()
     const count = async (keys: string[] | null) => {
-      const { results } = await ask(node, 1, { resources: [resource(TOPIC, 'a', keys)] })
+      const { results } = await send(node, 1, { resources: [resource(TOPIC, 'a', keys)] })
       return results[0]?.configs.length ?? 0
     }
     expect(await count(['retention.ms', 'no.such.config'])).toBe(1)
@@ -92,7 +92,7 @@ describe('DescribeConfigs', () => {
     await setConfigs(node, GROUP, 'readers', { [name]: '50000' })
     const keys = [name, 'consumer.heartbeat.interval.ms']
     const resources = [resource(GROUP, 'readers', keys), resource(GROUP, 'unknown', keys)]
-    const { results } = await ask(node, 4, { resources })
+    const { results } = await send(node, 4, { resources })
     expect(
       results.map(({ configs }) => configs.map((entry) => [entry.value, entry.configSource])),
     ).toEqual([
@@ -108,14 +108,14 @@ describe('DescribeConfigs', () => {
   })
 
   it.each([GROUP, CLIENT_METRICS])('refuses an empty name for resource type %i', async (type) => {
-    const { results } = await ask(await startNode(), 4, { resources: [resource(type, '')] })
+    const { results } = await send(await startNode(), 4, { resources: [resource(type, '')] })
     expect(results).toMatchObject([{ errorCode: ErrorCode.INVALID_REQUEST, configs: [] }])
   })
 
   it('returns a client metrics subscription with its defaults', async () => {
     const node = await startNode()
     await setConfigs(node, CLIENT_METRICS, 'few', { metrics: 'a,b' })
-    const { results } = await ask(node, 4, { resources: [resource(CLIENT_METRICS, 'few')] })
+    const { results } = await send(node, 4, { resources: [resource(CLIENT_METRICS, 'few')] })
     const entries = results[0]?.configs.map((each) => [each.name, each.value, each.configSource])
     expect(entries).toEqual([
       ['interval.ms', '300000', 5],
@@ -127,7 +127,7 @@ describe('DescribeConfigs', () => {
   it('returns the configs of this broker, and the dynamic defaults of the cluster', async () => {
     const node = await withTopic()
     await setConfigs(node, BROKER, '', { 'log.retention.ms': '99' })
-    const { results } = await ask(node, 4, {
+    const { results } = await send(node, 4, {
       resources: [resource(BROKER, '1', ['log.retention.ms', 'node.id']), resource(BROKER, '')],
     })
     const entries = results.map(({ configs }) =>
@@ -141,7 +141,7 @@ describe('DescribeConfigs', () => {
   it('hides the values of unknown configs', async () => {
     const node = await withTopic()
     await setConfigs(node, BROKER, '1', { 'plugin.password': 'hunter2' })
-    const { results } = await ask(node, 1, { resources: [resource(BROKER, '1')] })
+    const { results } = await send(node, 1, { resources: [resource(BROKER, '1')] })
     expect(results[0]?.configs.find(({ name }) => name === 'plugin.password')).toMatchObject({
       value: null,
       isSensitive: true,
@@ -155,7 +155,7 @@ describe('DescribeConfigs', () => {
       'listener.name.internal.ssl.truststore.type': 'PKCS12',
       'listener.name.internal.ssl.truststore.password': 'hunter2',
     })
-    const { results } = await ask(node, 4, { resources: [resource(BROKER, '1')] })
+    const { results } = await send(node, 4, { resources: [resource(BROKER, '1')] })
     const told = results[0]?.configs.filter(({ name }) => name.startsWith('listener.name.'))
     expect(told?.map(({ value, isSensitive }) => [value, isSensitive])).toEqual([
       [null, true],
@@ -167,13 +167,13 @@ describe('DescribeConfigs', () => {
     const node = await withTopic()
     const name = 'listener.name.internal.max.connections'
     await setConfigs(node, BROKER, '', { [name]: '200' })
-    const { results } = await ask(node, 4, { resources: [resource(BROKER, '1', [name])] })
+    const { results } = await send(node, 4, { resources: [resource(BROKER, '1', [name])] })
     expect(results[0]?.configs).toMatchObject([{ name, value: '200', configSource: 3 }])
   })
 
   it('never returns a secret', async () => {
     const node = await startNode({ configs: { 'ssl.keystore.password': 'hunter2' } })
-    const { results } = await ask(node, 4, {
+    const { results } = await send(node, 4, {
       resources: [resource(BROKER, '1')],
       includeSynonyms: true,
     })
@@ -184,7 +184,7 @@ describe('DescribeConfigs', () => {
 
   it('returns an error for each unknown topic, other broker and unknown type', async () => {
     const node = await withTopic()
-    const { results } = await ask(node, 4, {
+    const { results } = await send(node, 4, {
       resources: [
         resource(TOPIC, 'x'),
         resource(TOPIC, 'not valid'),
@@ -206,34 +206,34 @@ describe('DescribeConfigs', () => {
 
   it('returns the level of the root logger only, if the application sets the levels', async () => {
     const node = await withTopic()
-    const { results } = await ask(node, 4, { resources: [resource(8, '1')] })
+    const { results } = await send(node, 4, { resources: [resource(8, '1')] })
     expect(results[0]?.configs).toMatchObject([{ name: 'root', value: 'OFF', readOnly: true }])
   })
 
   it('returns one and the same list for topics with equal configs, which is then encoded once', async () => {
     const node = await withTopic()
     await node.controller.topics.createTopics([topic('b'), topic('c')], now)
-    const answer = await describeConfigs(callOn(node, 4), {
+    const response = await describeConfigs(callOn(node, 4), {
       resources: ['a', 'b', 'c'].map((name) => resource(TOPIC, name)),
       includeSynonyms: false,
       includeDocumentation: false,
     })
-    if (typeof answer === 'symbol') throw new Error('there is no answer')
-    const [a, b, c] = answer.results
+    if (typeof response === 'symbol') throw new Error('there is no answer')
+    const [a, b, c] = response.results
     expect(b?.configs).toBe(c?.configs)
     expect(a?.configs).not.toBe(b?.configs)
   })
 
   it('H20: limits the answer to a request that repeats the same resource', async () => {
     const node = await withTopic()
-    const answer = await describeConfigs(callOn(node, 4), {
+    const response = await describeConfigs(callOn(node, 4), {
       resources: Array.from({ length: 5_000 }, () => resource(BROKER, '1')),
       includeSynonyms: false,
       includeDocumentation: false,
     })
-    if (typeof answer === 'symbol') throw new Error('there is no answer')
-    const configs = answer.results.reduce((sum, result) => sum + result.configs.length, 0)
+    if (typeof response === 'symbol') throw new Error('there is no answer')
+    const configs = response.results.reduce((sum, result) => sum + result.configs.length, 0)
     expect(configs).toBeLessThan(1_001_000)
-    expect(answer.results.at(-1)?.errorCode).toBe(ErrorCode.POLICY_VIOLATION)
+    expect(response.results.at(-1)?.errorCode).toBe(ErrorCode.POLICY_VIOLATION)
   })
 })

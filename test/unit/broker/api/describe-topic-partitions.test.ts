@@ -4,7 +4,7 @@ import { describeTopicPartitions } from '../../../../src/broker/api/handlers/des
 import { type Node, now, startNode, topic } from '../controller/fixtures.ts'
 import { client } from './admin-fixtures.ts'
 
-const ask = client('DescribeTopicPartitions', describeTopicPartitions)
+const send = client('DescribeTopicPartitions', describeTopicPartitions)
 
 async function withTopics(): Promise<Node> {
   const node = await startNode()
@@ -22,7 +22,7 @@ async function pages(node: Node, request: DescribeTopicPartitionsRequestDraft) {
   const seen: string[] = []
   let cursor: DescribeTopicPartitionsRequestDraft['cursor'] = null
   do {
-    const response = await ask(node, 0, { ...request, cursor })
+    const response = await send(node, 0, { ...request, cursor })
     const page = response.topics.flatMap(({ name, partitions }) =>
       partitions.map(({ partitionIndex }) => `${name}-${partitionIndex}`),
     )
@@ -35,7 +35,7 @@ async function pages(node: Node, request: DescribeTopicPartitionsRequestDraft) {
 describe('DescribeTopicPartitions', () => {
   it('returns all topics, sorted by name, if none are listed', async () => {
     const node = await withTopics()
-    const { topics, nextCursor } = await ask(node, 0, { topics: [] })
+    const { topics, nextCursor } = await send(node, 0, { topics: [] })
     expect(topics.map(({ name }) => name)).toEqual(['a', 'b', 'c'])
     expect(nextCursor).toBeNull()
     expect(topics[1]).toMatchObject({
@@ -66,21 +66,21 @@ describe('DescribeTopicPartitions', () => {
   ])('returns pages of %i partitions', async (responsePartitionLimit, expected) => {
     const node = await withTopics()
     expect(await pages(node, { topics: [], responsePartitionLimit })).toEqual(expected)
-    const asked = { topics: named('c', 'b', 'a'), responsePartitionLimit }
-    expect(await pages(node, asked)).toEqual(expected)
+    const requested = { topics: named('c', 'b', 'a'), responsePartitionLimit }
+    expect(await pages(node, requested)).toEqual(expected)
   })
 
   it('continues after a topic that was deleted between two pages', async () => {
     const node = await withTopics()
     await node.controller.topics.deleteTopics([{ name: 'b', topicId: ZERO_UUID }])
     const cursor = { topicName: 'b', partitionIndex: 1 }
-    const { topics } = await ask(node, 0, { topics: [], cursor })
+    const { topics } = await send(node, 0, { topics: [], cursor })
     expect(topics.map(({ name }) => name)).toEqual(['c'])
   })
 
   it('returns UNKNOWN_TOPIC_OR_PARTITION for unknown topics among known ones', async () => {
     const node = await withTopics()
-    const { topics } = await ask(node, 0, { topics: named('x', 'a') })
+    const { topics } = await send(node, 0, { topics: named('x', 'a') })
     expect(topics.map(({ name, errorCode }) => [name, errorCode])).toEqual([
       ['a', ErrorCode.NONE],
       ['x', ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
@@ -93,7 +93,7 @@ describe('DescribeTopicPartitions', () => {
       { topicName: 'a', partitionIndex: -1 },
       { topicName: '0', partitionIndex: 0 },
     ]) {
-      const { topics } = await ask(node, 0, { topics: named('a'), cursor })
+      const { topics } = await send(node, 0, { topics: named('a'), cursor })
       expect(topics.map(({ errorCode }) => errorCode)).toEqual([ErrorCode.INVALID_REQUEST])
     }
   })

@@ -199,12 +199,14 @@ describe('Fetch', () => {
       await world.append('a', 0, ...many.slice(0, 8))
       await world.append('a', 1, ...many.slice(8))
       const partitionMaxBytes = 7 * batch.length
-      const answer = watch(send(world.call(11), request([{ partitionMaxBytes }, { partition: 1 }])))
+      const response = watch(
+        send(world.call(11), request([{ partitionMaxBytes }, { partition: 1 }])),
+      )
       await new Promise((resolve) => process.nextTick(resolve))
-      expect(answer.settled).toBe(false)
+      expect(response.settled).toBe(false)
       await turns()
-      expect(bytesIn(answer.value!)).toEqual([7 * batch.length, batch.length])
-      const [partition] = partitionsOf(answer.value!)
+      expect(bytesIn(response.value!)).toEqual([7 * batch.length, batch.length])
+      const [partition] = partitionsOf(response.value!)
       expect(offsetsIn(partition!.records)).toEqual([0, 1, 2, 3, 4, 5, 6])
     })
 
@@ -214,9 +216,9 @@ describe('Fetch', () => {
       const world = await World.with({ a: 1 }, { config })
       const batch = batchOf(['x'.repeat(MIB / 2)])
       for (let count = 0; count < 20; count++) await world.append('a', 0, Buffer.from(batch))
-      const ask = () => send(world.call(11), request([{ partitionMaxBytes: 50 * MIB }]))
-      const answers = await Promise.all(Array.from({ length: 10 }, ask))
-      const sizes = answers.flatMap(bytesIn)
+      const exchange = () => send(world.call(11), request([{ partitionMaxBytes: 50 * MIB }]))
+      const responses = await Promise.all(Array.from({ length: 10 }, exchange))
+      const sizes = responses.flatMap(bytesIn)
       expect(Math.min(...sizes)).toBeGreaterThanOrEqual(batch.length)
       // Each reads for one turn before it notices that the limit is exceeded.
       expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan((4 + 10 + 1) * MIB)
@@ -227,11 +229,11 @@ describe('Fetch', () => {
       const world = await World.with({ a: 1 })
       const batch = batchOf(['x'.repeat(50_000)])
       await world.append('a', 0, ...[1, 2, 3, 4].map(() => Buffer.from(batch)))
-      const ask = async () => bytesIn(await send(world.call(11), request([{}])))
+      const exchange = async () => bytesIn(await send(world.call(11), request([{}])))
       world.replicas.fetchMemory.unsentBytes = 256 * 1024 * 1024
-      expect(await ask()).toEqual([batch.length])
+      expect(await exchange()).toEqual([batch.length])
       world.replicas.fetchMemory.unsentBytes = 0
-      expect(await ask()).toEqual([4 * batch.length])
+      expect(await exchange()).toEqual([4 * batch.length])
     })
 
     it('a minBytes above the available memory does not make a fetch wait', async () => {
@@ -240,10 +242,10 @@ describe('Fetch', () => {
       const batch = batchOf(['x'.repeat(50_000)])
       await world.append('a', 0, ...[1, 2, 3, 4].map(() => Buffer.from(batch)))
       const wish = { minBytes: 3 * batch.length, maxWaitMs: 60_000 }
-      const answer = watch(send(world.call(11), request([{}], wish)))
+      const response = watch(send(world.call(11), request([{}], wish)))
       await turns()
-      expect(answer.settled).toBe(true)
-      expect(bytesIn(answer.value!)).toEqual([batch.length])
+      expect(response.settled).toBe(true)
+      expect(bytesIn(response.value!)).toEqual([batch.length])
     })
 
     it('a batch larger than the portion of one turn is returned if it fits', async () => {
@@ -355,7 +357,7 @@ describe('Fetch', () => {
       return world
     }
 
-    const ask = async (world: World, lastFetchedEpoch: number, fetchOffset: number) =>
+    const exchange = async (world: World, lastFetchedEpoch: number, fetchOffset: number) =>
       partitionsOf(await send(world.call(12), request([{ lastFetchedEpoch, fetchOffset }])))[0]!
 
     it('matching epochs return records', async () => {
@@ -368,35 +370,43 @@ describe('Fetch', () => {
         [4, 4],
         [-1, 3],
       ] as const) {
-        const partition = await ask(world, epoch, offset)
+        const partition = await exchange(world, epoch, offset)
         expect([partition.errorCode, partition.divergingEpoch.epoch]).toEqual([ErrorCode.NONE, -1])
       }
     })
 
     it('an epoch that ended before the offset diverges, and so does an unknown one', async () => {
       const world = await history()
-      expect(await ask(world, 0, 3)).toMatchObject({
+      expect(await exchange(world, 0, 3)).toMatchObject({
         errorCode: ErrorCode.NONE,
         divergingEpoch: { epoch: 0, endOffset: 2 },
         highWatermark: 4,
         records: [Buffer.alloc(0)],
       })
-      expect(await ask(world, 1, 2)).toMatchObject({ divergingEpoch: { epoch: 0, endOffset: 2 } })
-      expect(await ask(world, 3, 4)).toMatchObject({ divergingEpoch: { epoch: 2, endOffset: 4 } })
-      expect(await ask(world, 4, 5)).toMatchObject({ divergingEpoch: { epoch: 4, endOffset: 4 } })
+      expect(await exchange(world, 1, 2)).toMatchObject({
+        divergingEpoch: { epoch: 0, endOffset: 2 },
+      })
+      expect(await exchange(world, 3, 4)).toMatchObject({
+        divergingEpoch: { epoch: 2, endOffset: 4 },
+      })
+      expect(await exchange(world, 4, 5)).toMatchObject({
+        divergingEpoch: { epoch: 4, endOffset: 4 },
+      })
     })
 
     it("an epoch newer than the leader's returns OFFSET_OUT_OF_RANGE", async () => {
       const world = await history()
-      expect(await ask(world, 5, 4)).toMatchObject({ errorCode: ErrorCode.OFFSET_OUT_OF_RANGE })
+      expect(await exchange(world, 5, 4)).toMatchObject({
+        errorCode: ErrorCode.OFFSET_OUT_OF_RANGE,
+      })
     })
 
     it('are reported without waiting', async () => {
       const world = await history()
       const draft = request([{ lastFetchedEpoch: 0, fetchOffset: 3 }], { maxWaitMs: 60_000 })
-      const answer = watch(send(world.call(12), draft))
+      const response = watch(send(world.call(12), draft))
       await turns()
-      expect(answer.settled).toBe(true)
+      expect(response.settled).toBe(true)
     })
   })
 
@@ -405,22 +415,22 @@ describe('Fetch', () => {
 
     it('ends with the first batch', async () => {
       const world = await World.with({ a: 2 })
-      const answer = watch(send(world.call(11), request([{}, { partition: 1 }], patient)))
+      const response = watch(send(world.call(11), request([{}, { partition: 1 }], patient)))
       await turns()
-      expect(answer.settled).toBe(false)
+      expect(response.settled).toBe(false)
       await world.append('a', 1, batchOf(['x']))
-      expect(bytesIn(answer.value!)).toEqual([0, batchOf(['x']).length])
+      expect(bytesIn(response.value!)).toEqual([0, batchOf(['x']).length])
       expect(world.clock.timerCount).toBe((await World.with({})).clock.timerCount)
     })
 
     it('ends after maxWaitMs without records', async () => {
       const world = await World.with({ a: 1 })
-      const answer = watch(send(world.call(11), request([{}], patient)))
+      const response = watch(send(world.call(11), request([{}], patient)))
       await turns()
       await world.clock.advance(499)
-      expect(answer.settled).toBe(false)
+      expect(response.settled).toBe(false)
       await world.clock.advance(1)
-      expect(partitionsOf(answer.value!)[0]).toMatchObject({
+      expect(partitionsOf(response.value!)[0]).toMatchObject({
         errorCode: ErrorCode.NONE,
         highWatermark: 0,
       })
@@ -429,11 +439,11 @@ describe('Fetch', () => {
     it('ends with the records of all logs that were written in the same turn', async () => {
       const world = await World.with({ a: 3 })
       const positions = [0, 1, 2].map((partition) => ({ partition }))
-      const answer = watch(send(world.call(11), request(positions, patient)))
+      const response = watch(send(world.call(11), request(positions, patient)))
       await turns()
       await Promise.all([0, 1, 2].map((index) => world.append('a', index, batchOf(['x']))))
       const size = batchOf(['x']).length
-      expect(bytesIn(answer.value!)).toEqual([size, size, size])
+      expect(bytesIn(response.value!)).toEqual([size, size, size])
     })
 
     it('does not happen with maxWaitMs 0, minBytes 0, no partitions, or an error', async () => {
@@ -446,8 +456,8 @@ describe('Fetch', () => {
         request([{}, { fetchOffset: 7 }], patient),
       ]
       for (const draft of requests) {
-        const answer = fetch(world.call(11), received('Fetch', 11, draft))
-        expect(answer).not.toBeInstanceOf(Promise)
+        const response = fetch(world.call(11), received('Fetch', 11, draft))
+        expect(response).not.toBeInstanceOf(Promise)
       }
     })
 
@@ -456,11 +466,11 @@ describe('Fetch', () => {
       const size = batchOf(['x']).length
       const draft = request([{}, { partition: 1 }], { maxWaitMs: 500, minBytes: 3 * size })
       await world.append('a', 0, batchOf(['x']))
-      const answer = watch(send(world.call(11), draft))
+      const response = watch(send(world.call(11), draft))
       await world.append('a', 1, batchOf(['x']))
-      expect(answer.settled).toBe(false)
+      expect(response.settled).toBe(false)
       await world.append('a', 0, batchOf(['x']))
-      expect(bytesIn(answer.value!)).toEqual([2 * size, size])
+      expect(bytesIn(response.value!)).toEqual([2 * size, size])
     })
 
     it('counts at most partitionMaxBytes of each partition towards minBytes', async () => {
@@ -468,11 +478,11 @@ describe('Fetch', () => {
       const size = batchOf(['x']).length
       const fields = { maxWaitMs: 500, minBytes: 2 * size }
       const draft = request([{ partitionMaxBytes: size }, { partition: 1 }], fields)
-      const answer = watch(send(world.call(11), draft))
+      const response = watch(send(world.call(11), draft))
       await world.append('a', 0, ...[1, 2, 3, 4].map(() => batchOf(['x'])))
-      expect(answer.settled).toBe(false)
+      expect(response.settled).toBe(false)
       await world.append('a', 1, batchOf(['x']))
-      expect(bytesIn(answer.value!)).toEqual([size, size])
+      expect(bytesIn(response.value!)).toEqual([size, size])
     })
 
     it('does not happen if a partition has minBytes, but whole batches within its limit are smaller', async () => {
@@ -481,20 +491,20 @@ describe('Fetch', () => {
       await world.append('a', 0, batch, Buffer.from(batch), Buffer.from(batch))
       const limit = Math.floor(2.5 * batch.length)
       const draft = request([{ partitionMaxBytes: limit }], { maxWaitMs: 500, minBytes: limit })
-      const answer = watch(send(world.call(11), draft))
+      const response = watch(send(world.call(11), draft))
       await turns()
-      expect(bytesIn(answer.value!)).toEqual([2 * batch.length])
+      expect(bytesIn(response.value!)).toEqual([2 * batch.length])
     })
 
     it('caps minBytes at maxBytes', async () => {
       const world = await World.with({ a: 1 })
       const size = batchOf(['x']).length
       const draft = request([{}], { maxWaitMs: 500, minBytes: 10_000, maxBytes: 2 * size })
-      const answer = watch(send(world.call(11), draft))
+      const response = watch(send(world.call(11), draft))
       await world.append('a', 0, batchOf(['x']))
-      expect(answer.settled).toBe(false)
+      expect(response.settled).toBe(false)
       await world.append('a', 0, batchOf(['x']))
-      expect(answer.settled).toBe(true)
+      expect(response.settled).toBe(true)
     })
 
     it('does not end with uncommitted records', async () => {
@@ -502,13 +512,13 @@ describe('Fetch', () => {
       const size = batchOf(['x']).length
       const draft = request([{}], { maxWaitMs: 500, minBytes: 2 * size })
       disk.holdSyncs = true
-      const answer = watch(send(world.call(11), draft))
+      const response = watch(send(world.call(11), draft))
       const eager = watch(send(world.call(11), request([{}], patient)))
       await world.append('a', 0, batchOf(['x']), batchOf(['y']))
-      expect([answer.settled, eager.settled]).toEqual([false, false])
+      expect([response.settled, eager.settled]).toEqual([false, false])
       disk.release()
       await turns()
-      expect(bytesIn(answer.value!)).toEqual([2 * size])
+      expect(bytesIn(response.value!)).toEqual([2 * size])
       expect(eager.settled).toBe(true)
     })
 
@@ -518,12 +528,12 @@ describe('Fetch', () => {
       await world.append('a', 0, batchOf(['x']), batchOf(['y']))
       const size = batchOf(['x']).length
       const draft = request([{}], { maxWaitMs: 500, minBytes: 2 * size })
-      const answer = watch(send(world.call(11), draft))
+      const response = watch(send(world.call(11), draft))
       await turns()
-      expect(answer.settled).toBe(false)
+      expect(response.settled).toBe(false)
       disk.release()
       await turns()
-      expect(bytesIn(answer.value!)).toEqual([2 * size])
+      expect(bytesIn(response.value!)).toEqual([2 * size])
     })
 
     it('counts records towards minBytes that become readable at the end of a transaction', async () => {
@@ -538,13 +548,13 @@ describe('Fetch', () => {
       const sizeBytes = batches[0]!.length + batches[1]!.length
       await world.append('a', 0, ...batches)
       const draft = request([{}], { maxWaitMs: 500, minBytes: sizeBytes, isolationLevel: 1 })
-      const answer = watch(send(world.call(11), draft))
+      const response = watch(send(world.call(11), draft))
       await turns()
-      expect(answer.settled).toBe(false)
+      expect(response.settled).toBe(false)
       const marker = { ...producer, committed: true, coordinatorEpoch: 0, transactionVersion: 0 }
       await committed((pending) => partition.appendMarker(marker, 1_000_000, 0, pending))
       await turns()
-      expect(bytesIn(answer.value!)[0]).toBeGreaterThan(sizeBytes)
+      expect(bytesIn(response.value!)[0]).toBeGreaterThan(sizeBytes)
     })
 
     it('returns the right records to fetches that end together at different offsets', async () => {
@@ -583,10 +593,10 @@ describe('Fetch', () => {
     it('ends when a new leader epoch fences that of the request', async () => {
       const world = await World.with({ a: 1 })
       const draft = request([{ currentLeaderEpoch: 0 }], patient)
-      const answer = watch(send(world.call(11), draft))
+      const response = watch(send(world.call(11), draft))
       world.reelect('a')
       await turns()
-      expect(partitionsOf(answer.value!)[0]!.errorCode).toBe(ErrorCode.FENCED_LEADER_EPOCH)
+      expect(partitionsOf(response.value!)[0]!.errorCode).toBe(ErrorCode.FENCED_LEADER_EPOCH)
     })
 
     it('ends with the connection, and cleans up', async () => {
@@ -594,12 +604,12 @@ describe('Fetch', () => {
       const timers = world.clock.timerCount
       const caller = world.caller()
       const draft = request([{}, { partition: 1 }], patient)
-      const answer = watch(fetch(world.call(11, 'app', caller), received('Fetch', 11, draft)))
+      const response = watch(fetch(world.call(11, 'app', caller), received('Fetch', 11, draft)))
       expect(caller.listenerCount).toBe(1)
       expect(world.partition('a', 1).waiting.first).toBeDefined()
       caller.close()
       await turns()
-      expect(answer.value).toBe(CLOSE_CONNECTION)
+      expect(response.value).toBe(CLOSE_CONNECTION)
       expect(world.partition('a', 0).waiting.first).toBeUndefined()
       expect(world.partition('a', 1).waiting.first).toBeUndefined()
       expect(world.clock.timerCount).toBe(timers)
@@ -609,22 +619,22 @@ describe('Fetch', () => {
     it('removes its close callback when it is answered', async () => {
       const world = await World.with({ a: 1 })
       const caller = world.caller()
-      const answer = watch(send(world.call(11, 'app', caller), request([{}], patient)))
+      const response = watch(send(world.call(11, 'app', caller), request([{}], patient)))
       await world.append('a', 0, batchOf(['x']))
-      expect(answer.settled).toBe(true)
+      expect(response.settled).toBe(true)
       expect(caller.listenerCount).toBe(0)
     })
 
     it('waits only once for a partition that is listed many times', async () => {
       const world = await World.with({ a: 1 })
       const positions = Array.from({ length: 10_000 }, () => ({}))
-      const answer = watch(send(world.call(12), request(positions, { maxWaitMs: 500 })))
+      const response = watch(send(world.call(12), request(positions, { maxWaitMs: 500 })))
       await turns()
       const { first } = world.partition('a').waiting
       expect(first).toBeDefined()
       expect(first?.next === undefined).toBe(true)
       await world.append('a', 0, batchOf(['x']))
-      expect(partitionsOf(answer.value!)).toHaveLength(1)
+      expect(partitionsOf(response.value!)).toHaveLength(1)
     })
 
     it('INV-22: ends for ten thousand fetches in one turn, and cleans up', async () => {
@@ -710,11 +720,11 @@ describe('Fetch', () => {
       const world = await World.with({ a: 3 })
       const positions = [0, 1, 2].map((partition) => ({ partition }))
       const { sessionId } = await session(world, positions)
-      const answer = watch(next(world, sessionId, 1, { maxWaitMs: 500 }))
+      const response = watch(next(world, sessionId, 1, { maxWaitMs: 500 }))
       await turns()
-      expect(answer.settled).toBe(false)
+      expect(response.settled).toBe(false)
       await world.append('a', 2, batchOf(['x']))
-      expect(partitionsOf(answer.value!)).toMatchObject([{ partitionIndex: 2 }])
+      expect(partitionsOf(response.value!)).toMatchObject([{ partitionIndex: 2 }])
     })
 
     it('session errors are top-level, without session id and topics', async () => {

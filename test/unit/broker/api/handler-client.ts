@@ -10,7 +10,12 @@ import {
   serverCodecs,
   Writer,
 } from '#protocol'
-import type { Answer, Call, Caller, Handler } from '../../../../src/broker/api/request-context.ts'
+import type {
+  Caller,
+  Handler,
+  HandlerResult,
+  RequestContext,
+} from '../../../../src/broker/api/request-context.ts'
 import { ANONYMOUS } from '../../../../src/security/principal.ts'
 
 export const advertised = { host: 'broker.example', port: 9092 }
@@ -23,7 +28,7 @@ export const anonymousCaller: Caller = {
   listenerName: 'PLAINTEXT',
   principal: ANONYMOUS,
   sasl: undefined,
-  closeBehindAnswer: () => {},
+  closeBehindResponse: () => {},
   advertised,
   closed: false,
   onClose: () => () => {},
@@ -31,18 +36,18 @@ export const anonymousCaller: Caller = {
 
 /**
  * Sends requests of any version through codec and handler. Returns what a client of that version
- * reads from the frame into which `receive` puts the answer.
+ * reads from the frame into which `receive` puts the response.
  */
 export function client<Name extends ApiName>(name: Name, handle: Handler<Name>) {
   return async (
-    call: Call,
+    context: RequestContext,
     draft: RequestDrafts[Name],
-    receive = (answer: Buffer) => answer,
+    receive = (response: Buffer) => response,
   ): Promise<Responses[Name]> => {
     const { readResponse }: ClientCodec<Name> = clientCodecs[name]
-    const bytes = requestBody(name, call.apiVersion, draft)
-    const [answer, start, end] = await answered(name, handle, call, bytes)
-    return readResponse(receive(answer), start, end, call.apiVersion)
+    const bytes = requestBody(name, context.apiVersion, draft)
+    const [response, start, end] = await answered(name, handle, context, bytes)
+    return readResponse(receive(response), start, end, context.apiVersion)
   }
 }
 
@@ -50,14 +55,14 @@ export function client<Name extends ApiName>(name: Name, handle: Handler<Name>) 
 export async function answered<Name extends ApiName>(
   name: Name,
   handle: Handler<Name>,
-  call: Call,
+  context: RequestContext,
   bytes: Buffer,
 ): Promise<[bytes: Buffer, start: number, end: number]> {
-  const answer: Answer<Name> = await handle(call, decoded(name, bytes, call.apiVersion))
-  if (typeof answer === 'symbol') throw new Error(`no answer but ${String(answer)}`)
-  const response: ResponseDrafts[ApiName] = answer
+  const reply: HandlerResult<Name> = await handle(context, decoded(name, bytes, context.apiVersion))
+  if (typeof reply === 'symbol') throw new Error(`no answer but ${String(reply)}`)
+  const response: ResponseDrafts[ApiName] = reply
   const { writeResponse } = serverCodecs.get(ApiKey[name])!
-  const out = written((writer) => writeResponse(writer, response, call.apiVersion))
+  const out = written((writer) => writeResponse(writer, response, context.apiVersion))
   return [out, 0, out.length]
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { ErrorCode, KafkaError } from '#protocol'
-import { areTooMany, inPieces } from '../../../../src/broker/api/in-chunks.ts'
+import { areTooMany, inChunks } from '../../../../src/broker/api/in-chunks.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 
 const clock = new NodeClock()
@@ -17,7 +17,7 @@ async function pieceSizes(changes: Piece, whole = false): Promise<number[]> {
     sizes.push(piece.length)
     return done(piece)
   }
-  const results = await inPieces({ clock, controller, whole }, changes, change, failed)
+  const results = await inChunks({ clock, controller, whole }, changes, change, failed)
   expect(results).toEqual(changes.map(({ key }) => key))
   return sizes
 }
@@ -46,7 +46,7 @@ describe('a long list of changes', () => {
     const [short, long] = [changesWith('x'.repeat(20_000)), changesWith('x'.repeat(32_000))]
     const outcomes = async (changes: Piece) =>
       new Set(
-        await inPieces(
+        await inChunks(
           { clock, controller },
           changes,
           async (piece) => piece.map(() => 'done'),
@@ -69,7 +69,7 @@ describe('a long list of changes', () => {
       return () => undefined
     }
     const carryOut = (validateOnly: boolean) =>
-      inPieces({ clock, controller: { openBatch }, validateOnly }, changesOf(600), done, failed)
+      inChunks({ clock, controller: { openBatch }, validateOnly }, changesOf(600), done, failed)
     await carryOut(true)
     expect(batches).toBe(0)
     await carryOut(false)
@@ -86,7 +86,7 @@ describe('a long list of changes', () => {
       while (performance.now() < endMs);
       return done(piece)
     }
-    await inPieces({ clock, controller }, changesOf(5_000), change, failed)
+    await inChunks({ clock, controller }, changesOf(5_000), change, failed)
     clearInterval(others)
     // Of 20 pieces, only the first two may share a turn.
     expect(new Set(turns).size).toBeGreaterThan(15)
@@ -96,7 +96,7 @@ describe('a long list of changes', () => {
     const refusal = new KafkaError(ErrorCode.NOT_CONTROLLER)
     const change = (piece: Readonly<Piece>) =>
       piece[0]?.key === 't-250' ? Promise.reject(refusal) : done(piece)
-    const results = await inPieces({ clock, controller }, changesOf(600), change, failed)
+    const results = await inChunks({ clock, controller }, changesOf(600), change, failed)
     expect([results[249], results[250], results[499], results[500]]).toEqual([
       't-249',
       'error 41',
@@ -114,7 +114,7 @@ describe('a long list of changes', () => {
     })
     const change = (piece: Readonly<Piece>) =>
       piece[0]?.key === 't-0' ? Promise.reject(new Error('a bug')) : done(piece)
-    await expect(inPieces({ clock, controller }, changesOf(2_000), change, failed)).rejects.toThrow(
+    await expect(inChunks({ clock, controller }, changesOf(2_000), change, failed)).rejects.toThrow(
       'a bug',
     )
     expect(unhandled).toEqual([])

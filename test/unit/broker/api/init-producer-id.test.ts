@@ -18,10 +18,10 @@ describe('InitProducerId', () => {
     const node = await startNode()
     const ids = new Set<number>()
     for (let producer = 0; producer < 5; producer++) {
-      const answer = await send(node, version, request())
-      expect(answer).toMatchObject({ errorCode: ErrorCode.NONE, producerEpoch: 0 })
-      expect(answer.producerId).toBeGreaterThanOrEqual(0)
-      ids.add(answer.producerId)
+      const response = await send(node, version, request())
+      expect(response).toMatchObject({ errorCode: ErrorCode.NONE, producerEpoch: 0 })
+      expect(response.producerId).toBeGreaterThanOrEqual(0)
+      ids.add(response.producerId)
     }
     expect(ids.size).toBe(5)
   })
@@ -29,10 +29,12 @@ describe('InitProducerId', () => {
   it('INV-21: ids are unique across concurrent requests and restarts', async () => {
     const durable = { batches: [] }
     const node = await startNode({ durable })
-    const answers = await Promise.all(Array.from({ length: 2500 }, () => send(node, 3, request())))
+    const responses = await Promise.all(
+      Array.from({ length: 2500 }, () => send(node, 3, request())),
+    )
     const next = await startNode({ durable })
-    for (let producer = 0; producer < 10; producer++) answers.push(await send(next, 3, request()))
-    expect(new Set(answers.map(({ producerId }) => producerId)).size).toBe(2510)
+    for (let producer = 0; producer < 10; producer++) responses.push(await send(next, 3, request()))
+    expect(new Set(responses.map(({ producerId }) => producerId)).size).toBe(2510)
   })
 
   it('KIP-360: assigns a new id to a producer that already has one', async () => {
@@ -47,16 +49,16 @@ describe('InitProducerId', () => {
   it('returns INVALID_REQUEST for an id without epoch, or an epoch without id', async () => {
     const node = await startNode()
     for (const fields of [{ producerId: 5 }, { producerEpoch: 5 }]) {
-      const answer = await send(node, 3, request(fields))
-      expect(answer).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST, ...refused })
+      const response = await send(node, 3, request(fields))
+      expect(response).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST, ...refused })
     }
   })
 
   it('returns the error of a metadata log that cannot allocate a new block', async () => {
     const node = await startNode()
-    node.journal.fail()
-    const answer = await send(node, 3, request())
-    expect(answer.errorCode).not.toBe(ErrorCode.NONE)
-    expect(answer).toMatchObject(refused)
+    node.metadataLog.fail()
+    const response = await send(node, 3, request())
+    expect(response.errorCode).not.toBe(ErrorCode.NONE)
+    expect(response).toMatchObject(refused)
   })
 })

@@ -16,7 +16,7 @@ function request(timestamp: number, fields: Partial<ListOffsetsRequestDraft> = {
   } satisfies ListOffsetsRequestDraft
 }
 
-async function ask(world: World, version: number, draft: ListOffsetsRequestDraft) {
+async function exchange(world: World, version: number, draft: ListOffsetsRequestDraft) {
   const { topics } = await send(world.call(version), draft)
   return topics[0]!.partitions[0]!
 }
@@ -52,48 +52,48 @@ describe('ListOffsets', () => {
       const world = await history()
       const epoch = (leaderEpoch: number) => (version >= 4 ? leaderEpoch : -1)
       const none = { errorCode: ErrorCode.NONE }
-      expect(await ask(world, version, request(-1))).toMatchObject({
+      expect(await exchange(world, version, request(-1))).toMatchObject({
         ...none,
         offset: 4,
         timestamp: -1,
         leaderEpoch: epoch(2),
       })
-      expect(await ask(world, version, request(-2))).toMatchObject({
+      expect(await exchange(world, version, request(-2))).toMatchObject({
         ...none,
         offset: 0,
         timestamp: -1,
         leaderEpoch: epoch(0),
       })
-      expect(await ask(world, version, request(150))).toMatchObject({
+      expect(await exchange(world, version, request(150))).toMatchObject({
         ...none,
         offset: 1,
         timestamp: 300,
         leaderEpoch: epoch(0),
       })
-      expect(await ask(world, version, request(350))).toMatchObject({
+      expect(await exchange(world, version, request(350))).toMatchObject({
         ...none,
         offset: 3,
         timestamp: 400,
         leaderEpoch: epoch(2),
       })
-      expect(await ask(world, version, request(401))).toMatchObject(nothing)
+      expect(await exchange(world, version, request(401))).toMatchObject(nothing)
     },
   )
 
   it('-3 finds the record with the largest timestamp', async () => {
     const world = await history()
     await world.append('a', 0, batchOf(['4'], { timestampMs: 50 }))
-    expect(await ask(world, 7, request(-3))).toMatchObject({ offset: 3, timestamp: 400 })
+    expect(await exchange(world, 7, request(-3))).toMatchObject({ offset: 3, timestamp: 400 })
     const empty = await World.with({ a: 1 })
-    expect(await ask(empty, 7, request(-3))).toMatchObject(nothing)
+    expect(await exchange(empty, 7, request(-3))).toMatchObject(nothing)
   })
 
   it('without tiered storage, -4 is the earliest offset, and -5 and -6 find nothing', async () => {
     const world = await history()
     await world.partition('a').deleteRecordsBefore(1)
-    expect(await ask(world, 8, request(-4))).toMatchObject({ offset: 1, timestamp: -1 })
-    expect(await ask(world, 9, request(-5))).toMatchObject(nothing)
-    expect(await ask(world, 11, request(-6))).toMatchObject(nothing)
+    expect(await exchange(world, 8, request(-4))).toMatchObject({ offset: 1, timestamp: -1 })
+    expect(await exchange(world, 9, request(-5))).toMatchObject(nothing)
+    expect(await exchange(world, 11, request(-6))).toMatchObject(nothing)
   })
 
   it('special timestamps require their version, and unknown ones return UNSUPPORTED_VERSION', async () => {
@@ -107,7 +107,7 @@ describe('ListOffsets', () => {
       [11, -9_007_199_254_740_991],
     ] as const
     for (const [version, timestamp] of cases) {
-      expect(await ask(world, version, request(timestamp))).toMatchObject({
+      expect(await exchange(world, version, request(timestamp))).toMatchObject({
         errorCode: ErrorCode.UNSUPPORTED_VERSION,
         offset: -1,
         timestamp: -1,
@@ -117,9 +117,9 @@ describe('ListOffsets', () => {
 
   it('an empty log starts and ends at 0', async () => {
     const world = await World.with({ a: 1 })
-    expect(await ask(world, 7, request(-1))).toMatchObject({ offset: 0, leaderEpoch: 0 })
-    expect(await ask(world, 7, request(-2))).toMatchObject({ offset: 0 })
-    expect(await ask(world, 7, request(0))).toMatchObject(nothing)
+    expect(await exchange(world, 7, request(-1))).toMatchObject({ offset: 0, leaderEpoch: 0 })
+    expect(await exchange(world, 7, request(-2))).toMatchObject({ offset: 0 })
+    expect(await exchange(world, 7, request(0))).toMatchObject(nothing)
   })
 
   it('consumers see offsets up to the high watermark, replicas up to the log end offset', async () => {
@@ -128,11 +128,11 @@ describe('ListOffsets', () => {
     disk.holdSyncs = true
     await world.append('a', 0, batchOf(['1'], { timestampMs: 200 }))
     for (const isolationLevel of [0, 1]) {
-      const latest = await ask(world, 2, request(-1, { isolationLevel }))
+      const latest = await exchange(world, 2, request(-1, { isolationLevel }))
       expect(latest.offset).toBe(1)
-      expect(await ask(world, 2, request(150, { isolationLevel }))).toMatchObject(nothing)
+      expect(await exchange(world, 2, request(150, { isolationLevel }))).toMatchObject(nothing)
     }
-    expect((await ask(world, 2, request(-1, { replicaId: -2 }))).offset).toBe(2)
+    expect((await exchange(world, 2, request(-1, { replicaId: -2 }))).offset).toBe(2)
     disk.release()
   })
 
@@ -142,14 +142,14 @@ describe('ListOffsets', () => {
     disk.holdSyncs = true
     await world.append('a', 0, batchOf(['1'], { timestampMs: 200 }))
     world.reelect('a')
-    expect((await ask(world, 5, request(-1))).errorCode).toBe(ErrorCode.OFFSET_NOT_AVAILABLE)
-    expect((await ask(world, 4, request(-1))).errorCode).toBe(ErrorCode.LEADER_NOT_AVAILABLE)
-    expect((await ask(world, 5, request(150))).errorCode).toBe(ErrorCode.OFFSET_NOT_AVAILABLE)
-    expect((await ask(world, 5, request(50))).offset).toBe(0)
-    expect((await ask(world, 5, request(-2))).offset).toBe(0)
+    expect((await exchange(world, 5, request(-1))).errorCode).toBe(ErrorCode.OFFSET_NOT_AVAILABLE)
+    expect((await exchange(world, 4, request(-1))).errorCode).toBe(ErrorCode.LEADER_NOT_AVAILABLE)
+    expect((await exchange(world, 5, request(150))).errorCode).toBe(ErrorCode.OFFSET_NOT_AVAILABLE)
+    expect((await exchange(world, 5, request(50))).offset).toBe(0)
+    expect((await exchange(world, 5, request(-2))).offset).toBe(0)
     disk.release()
     await turns()
-    expect((await ask(world, 5, request(-1))).offset).toBe(2)
+    expect((await exchange(world, 5, request(-1))).offset).toBe(2)
   })
 
   it('returns an error only for partitions listed twice', async () => {
@@ -188,9 +188,9 @@ describe('ListOffsets', () => {
     const codes = []
     for (const partition of partitions) {
       const draft = request(0, { topics: [{ name: 'a', partitions: [partition] }] })
-      const answer = await ask(world, 4, draft)
-      expect(answer).toMatchObject({ offset: -1, timestamp: -1, leaderEpoch: -1 })
-      codes.push(answer.errorCode)
+      const response = await exchange(world, 4, draft)
+      expect(response).toMatchObject({ offset: -1, timestamp: -1, leaderEpoch: -1 })
+      codes.push(response.errorCode)
     }
     expect(codes).toEqual([
       ErrorCode.UNKNOWN_LEADER_EPOCH,

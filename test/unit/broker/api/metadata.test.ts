@@ -5,7 +5,7 @@ import { type Node, now, startNode, topic } from '../controller/fixtures.ts'
 import { callOn, client } from './admin-fixtures.ts'
 import { advertised, answered, versions } from './handler-client.ts'
 
-const ask = client('Metadata', metadata)
+const send = client('Metadata', metadata)
 
 const NOT_REQUESTED = -2147483648
 const UNKNOWN_ID = Buffer.alloc(16, 7).toString('base64url')
@@ -28,7 +28,7 @@ describe('Metadata', () => {
     'v%i returns broker, controller, cluster id and topics',
     async (version) => {
       const node = await withTopics('a')
-      const response = await ask(node, version, all(version))
+      const response = await send(node, version, all(version))
       expect(response.brokers).toEqual([{ nodeId: 1, ...advertised, rack: null }])
       if (version >= 1) expect(response.controllerId).toBe(1)
       if (version >= 2) expect(response.clusterId).toBe('hEJPdJv4TGKzEwfe9YnAJA')
@@ -54,14 +54,14 @@ describe('Metadata', () => {
 
   it('an empty list means all topics in v0; from v1 on, null does', async () => {
     const node = await withTopics('a', 'b')
-    expect((await ask(node, 0, { topics: [] })).topics).toHaveLength(2)
-    expect((await ask(node, 1, { topics: [] })).topics).toHaveLength(0)
-    expect((await ask(node, 1, { topics: null })).topics).toHaveLength(2)
+    expect((await send(node, 0, { topics: [] })).topics).toHaveLength(2)
+    expect((await send(node, 1, { topics: [] })).topics).toHaveLength(0)
+    expect((await send(node, 1, { topics: null })).topics).toHaveLength(2)
   })
 
   it('returns UNKNOWN_TOPIC_OR_PARTITION for an unknown topic, INVALID_TOPIC_EXCEPTION for an invalid name', async () => {
     const node = await withTopics('a')
-    const { topics } = await ask(node, 9, named('a', 'x', 'no good', 'a'))
+    const { topics } = await send(node, 9, named('a', 'x', 'no good', 'a'))
     expect(topics.map(({ name, errorCode }) => [name, errorCode])).toEqual([
       ['a', ErrorCode.NONE],
       ['x', ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
@@ -72,7 +72,7 @@ describe('Metadata', () => {
   it('v12 finds topics by id, and returns unknown ids without a name', async () => {
     const node = await withTopics('a')
     const request = [idOf(node, 'a'), UNKNOWN_ID].map((topicId) => ({ topicId, name: null }))
-    const { topics } = await ask(node, 12, { topics: request })
+    const { topics } = await send(node, 12, { topics: request })
     expect(topics.map(({ name, topicId, errorCode }) => [name, topicId, errorCode])).toEqual([
       ['a', idOf(node, 'a'), ErrorCode.NONE],
       [null, UNKNOWN_ID, ErrorCode.UNKNOWN_TOPIC_ID],
@@ -87,7 +87,7 @@ describe('Metadata', () => {
         { topicId: ZERO_UUID, name: null },
         { topicId: idOf(node, 'a'), name: 'a' },
       ]) {
-        const { topics } = await ask(node, version, { topics: [bad, { name: 'a' }] })
+        const { topics } = await send(node, version, { topics: [bad, { name: 'a' }] })
         expect(topics.map(({ errorCode }) => errorCode)).toEqual([
           ErrorCode.INVALID_REQUEST,
           ErrorCode.INVALID_REQUEST,
@@ -103,13 +103,13 @@ describe('Metadata', () => {
       includeTopicAuthorizedOperations: true,
       includeClusterAuthorizedOperations: true,
     }
-    const v8 = await ask(node, 8, everything)
+    const v8 = await send(node, 8, everything)
     // Bit fields of Kafka's AclOperation codes for a topic and for the cluster.
     expect(v8.topics[0]?.topicAuthorizedOperations).toBe(0b110111111000)
     expect(v8.clusterAuthorizedOperations).toBe(0b1111110100000)
-    const v11 = await ask(node, 11, { ...named('a'), includeTopicAuthorizedOperations: true })
+    const v11 = await send(node, 11, { ...named('a'), includeTopicAuthorizedOperations: true })
     expect(v11.topics[0]?.topicAuthorizedOperations).toBe(0b110111111000)
-    const without = await ask(node, 8, named('a'))
+    const without = await send(node, 8, named('a'))
     expect(without.topics[0]?.topicAuthorizedOperations).toBe(NOT_REQUESTED)
     expect(without.clusterAuthorizedOperations).toBe(NOT_REQUESTED)
   })
@@ -117,7 +117,7 @@ describe('Metadata', () => {
   it('marks internal topics', async () => {
     const node = await startNode()
     await node.controller.topics.ensureInternalTopic('__consumer_offsets')
-    const { topics } = await ask(node, 1, named('__consumer_offsets'))
+    const { topics } = await send(node, 1, named('__consumer_offsets'))
     expect(topics[0]?.isInternal).toBe(true)
   })
 
@@ -133,11 +133,11 @@ describe('Metadata', () => {
 
   it('returns changes of the cluster at once, despite caching', async () => {
     const node = await withTopics('a')
-    expect((await ask(node, 12, { topics: null })).topics).toHaveLength(1)
+    expect((await send(node, 12, { topics: null })).topics).toHaveLength(1)
     await node.controller.topics.createTopics([topic('b')], now)
-    expect((await ask(node, 12, { topics: null })).topics).toHaveLength(2)
+    expect((await send(node, 12, { topics: null })).topics).toHaveLength(2)
     await node.controller.topics.deleteTopics([{ name: 'a', topicId: ZERO_UUID }])
-    expect((await ask(node, 12, { topics: null })).topics.map(({ name }) => name)).toEqual(['b'])
+    expect((await send(node, 12, { topics: null })).topics.map(({ name }) => name)).toEqual(['b'])
   })
 
   // librdkafka issue 5049: the null array for all topics is four zero bytes instead of one.
@@ -158,7 +158,7 @@ describe('Metadata', () => {
     const change = { topicId: idOf(node, 'a'), partitionIndex: 1, leaderId: -1 }
     const { offset } = node.store.current
     node.store.committed([{ type: 'PartitionChangeRecord', ...change }], offset)
-    const { topics } = await ask(node, 12, named('a'))
+    const { topics } = await send(node, 12, named('a'))
     expect(topics[0]?.partitions[1]).toMatchObject({
       errorCode: ErrorCode.LEADER_NOT_AVAILABLE,
       leaderId: -1,
@@ -169,7 +169,7 @@ describe('Metadata', () => {
 describe('Metadata of topics that do not exist yet', () => {
   it('creates the listed topics, and returns them', async () => {
     const node = await startNode({ configs: { 'num.partitions': '3' } })
-    const { topics } = await ask(node, 4, { ...named('a', 'b'), allowAutoTopicCreation: true })
+    const { topics } = await send(node, 4, { ...named('a', 'b'), allowAutoTopicCreation: true })
     expect(topics.map(({ name, partitions }) => [name, partitions.length])).toEqual([
       ['a', 3],
       ['b', 3],
@@ -178,11 +178,11 @@ describe('Metadata of topics that do not exist yet', () => {
 
   it("always creates them below v4; later versions need the flag, and all versions the broker's config", async () => {
     const node = await startNode()
-    await ask(node, 3, named('a'))
-    await ask(node, 9, { ...named('b'), allowAutoTopicCreation: false })
+    await send(node, 3, named('a'))
+    await send(node, 9, { ...named('b'), allowAutoTopicCreation: false })
     expect([...node.store.current.topicsByName.keys()]).toEqual(['a'])
     const forbidding = await startNode({ configs: { 'auto.create.topics.enable': 'false' } })
-    const { topics } = await ask(forbidding, 3, named('a'))
+    const { topics } = await send(forbidding, 3, named('a'))
     expect(topics[0]?.errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     expect(forbidding.store.current.topicsByName.size).toBe(0)
   })
@@ -190,15 +190,15 @@ describe('Metadata of topics that do not exist yet', () => {
   it('returns UNKNOWN_TOPIC_OR_PARTITION for topics that cannot be created', async () => {
     const node = await startNode()
     await node.controller.topics.createTopics([topic('a.b')], now)
-    const { topics } = await ask(node, 9, named('a_b'))
+    const { topics } = await send(node, 9, named('a_b'))
     expect(topics[0]?.errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   })
 
   it('first reports a deleted topic as unknown, then creates it again', async () => {
     const node = await startNode()
-    await ask(node, 4, named('a', 'b'))
+    await send(node, 4, named('a', 'b'))
     await node.controller.topics.deleteTopics([{ name: 'a', topicId: ZERO_UUID }])
-    const first = await ask(node, 4, named('a', 'b', 'c'))
+    const first = await send(node, 4, named('a', 'b', 'c'))
     expect(first.topics.map(({ errorCode, partitions }) => [errorCode, partitions.length])).toEqual(
       [
         [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 0],
@@ -206,7 +206,7 @@ describe('Metadata of topics that do not exist yet', () => {
         [ErrorCode.NONE, 1],
       ],
     )
-    const second = await ask(node, 4, { ...named('a'), allowAutoTopicCreation: false })
+    const second = await send(node, 4, { ...named('a'), allowAutoTopicCreation: false })
     expect(second.topics[0]).toMatchObject({ errorCode: ErrorCode.NONE, name: 'a' })
   })
 
@@ -214,22 +214,22 @@ describe('Metadata of topics that do not exist yet', () => {
     const node = await startNode()
     const create = vi.spyOn(node.controller.topics, 'createTopicsOnDemand')
     const names = Array.from({ length: 10_001 }, (_, index) => `topic-${index}`)
-    await ask(node, 4, named(...names))
+    await send(node, 4, named(...names))
     expect(create).not.toHaveBeenCalled()
-    const { topics } = await ask(node, 4, named(...names.slice(0, 600)))
+    const { topics } = await send(node, 4, named(...names.slice(0, 600)))
     expect(topics.filter(({ errorCode }) => errorCode !== ErrorCode.NONE)).toEqual([])
     expect(create.mock.calls.map(([piece]) => piece.length)).toEqual([250, 250, 100])
   })
 
   it('limits the wait for a slow creation', async () => {
     const node = await startNode()
-    node.journal.held = true
-    const answer = ask(node, 9, named('a'))
+    node.metadataLog.held = true
+    const response = send(node, 9, named('a'))
     await expect.poll(() => node.clock.timerCount).toBe(1)
     node.clock.advance(1_000)
-    expect((await answer).topics[0]?.errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-    node.journal.commit(1)
-    const later = await ask(node, 9, { ...named('a'), allowAutoTopicCreation: false })
+    expect((await response).topics[0]?.errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    node.metadataLog.commit(1)
+    const later = await send(node, 9, { ...named('a'), allowAutoTopicCreation: false })
     expect(later.topics[0]?.errorCode).toBe(ErrorCode.NONE)
   })
 })

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { followingMoves } from '../../../../src/broker/api/kafkajs/moved-batches.ts'
-import type { Caller, Rooms } from '../../../../src/broker/api/request-context.ts'
+import type { BrokerContext, Caller } from '../../../../src/broker/api/request-context.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import { turns } from '../../manual-clock.ts'
 import { startNode } from '../controller/fixtures.ts'
@@ -26,7 +26,7 @@ async function formerLeader(refusal: ErrorCode = ErrorCode.NOT_LEADER_OR_FOLLOWE
   node.store.committed([second], node.store.current.offset)
   const passedOn: string[] = []
   const stored = new Latch<void>()
-  const deliver: Rooms['partitionLeaders']['deliver'] = async ({ topic, index }) => {
+  const deliver: BrokerContext['partitionLeaders']['deliver'] = async ({ topic, index }) => {
     passedOn.push(topic)
     await stored.promise
     return {
@@ -55,9 +55,13 @@ async function formerLeader(refusal: ErrorCode = ErrorCode.NOT_LEADER_OR_FOLLOWE
   )
   const records = buildBatch({ records: [{ key: null, value: null }], timestampMs: 1 })
   const connect = (state: Partial<Caller>) => {
-    const { rooms, caller, ...call } = callOn(node, KAFKAJS)
-    const partitionLeaders = { deliver } as Rooms['partitionLeaders']
-    const sent = { ...call, caller: { ...caller, ...state }, rooms: { ...rooms, partitionLeaders } }
+    const { broker, caller, ...call } = callOn(node, KAFKAJS)
+    const partitionLeaders = { deliver } as BrokerContext['partitionLeaders']
+    const sent = {
+      ...call,
+      caller: { ...caller, ...state },
+      broker: { ...broker, partitionLeaders },
+    }
     return async (name: string, index: number) => {
       const topicData = [{ name, partitionData: [{ index, records }] }]
       const { responses } = await produce(sent, { acks: -1, timeoutMs: 1_000, topicData })

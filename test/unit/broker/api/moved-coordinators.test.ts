@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { ErrorCode, KafkaError } from '#protocol'
 import { followingEndTxn } from '../../../../src/broker/api/kafkajs/moved-coordinators.ts'
-import type { Caller, Rooms } from '../../../../src/broker/api/request-context.ts'
+import type { BrokerContext, Caller } from '../../../../src/broker/api/request-context.ts'
 import { turns } from '../../manual-clock.ts'
 import { startNode } from '../controller/fixtures.ts'
 import { callOn } from './admin-fixtures.ts'
@@ -12,19 +12,19 @@ const KAFKAJS = 1
 /** A client of a node that knows no coordinator. */
 async function clientWithoutCoordinator() {
   const node = await startNode()
-  const transactions: Pick<Rooms['transactions'], 'coordinatorOf' | 'end'> = {
+  const transactions: Pick<BrokerContext['transactions'], 'coordinatorOf' | 'end'> = {
     coordinatorOf: async () => -1,
     end: async () => {
       throw new KafkaError(ErrorCode.NOT_COORDINATOR)
     },
   }
-  const { rooms, caller, ...call } = callOn(node, KAFKAJS)
+  const { broker, caller, ...call } = callOn(node, KAFKAJS)
   const connection: Caller = { ...caller }
   const sent = {
     ...call,
     caller: connection,
     // EndTxn uses nothing else of the transactions.
-    rooms: { ...rooms, transactions: transactions as Rooms['transactions'] },
+    broker: { ...broker, transactions: transactions as BrokerContext['transactions'] },
   }
   const endTxn = client('EndTxn', followingEndTxn)
   const transaction = { transactionalId: 't', producerId: 1, producerEpoch: 0, committed: true }
@@ -49,14 +49,14 @@ it('lets kafkajs wait for a coordinator until the connection ends', async () => 
     endPoints: [{ name: 'PLAINTEXT', host: 'broker2', port: 9000, securityProtocol: 0 }],
   } as const
   node.store.committed([second], node.store.current.offset)
-  const answers: number[] = []
-  const answered = end().then((errorCode) => answers.push(errorCode))
+  const responses: number[] = []
+  const answered = end().then((errorCode) => responses.push(errorCode))
   await turns()
   node.clock.advance(1_000)
   await turns()
-  expect(answers).toEqual([])
+  expect(responses).toEqual([])
   connection.isEnding = true
   node.clock.advance(1_000)
   await answered
-  expect(answers).toEqual([ErrorCode.NOT_COORDINATOR])
+  expect(responses).toEqual([ErrorCode.NOT_COORDINATOR])
 })

@@ -37,7 +37,7 @@ async function produceOne(world: World, version: number, records: Buffer, topic 
   return responses[0]!.partitionResponses[0]!
 }
 
-interface Asked {
+interface Requested {
   readonly fetchOffset?: number
   readonly partitionMaxBytes?: number
   readonly maxBytes?: number
@@ -49,7 +49,7 @@ function fetchRequest({
   fetchOffset = 0,
   partitionMaxBytes = 1_000_000,
   maxBytes,
-}: Asked) {
+}: Requested) {
   return {
     ...{ maxWaitMs: 100, minBytes: 1, maxBytes: maxBytes ?? 1_000_000 },
     topics: topics.map((topic) => ({
@@ -59,8 +59,8 @@ function fetchRequest({
   }
 }
 
-async function fetched(world: World, version: number, asked: Asked = {}) {
-  const { responses } = await sendFetch(world.call(version), fetchRequest(asked))
+async function fetched(world: World, version: number, requested: Requested = {}) {
+  const { responses } = await sendFetch(world.call(version), fetchRequest(requested))
   return responses.map(({ partitions }) => {
     const { errorCode, records } = partitions[0]!
     return { errorCode, bytes: Buffer.concat(records ?? []) }
@@ -102,8 +102,8 @@ describe('Produce of old clients', () => {
   it('v2 returns the log append time if the topic uses it', async () => {
     const world = await World.with({ a: 1 })
     world.setConfig('a', 'message.timestamp.type', 'LogAppendTime')
-    const answer = await produceOne(world, 2, message('x'))
-    expect(answer).toMatchObject({ errorCode: 0, logAppendTimeMs: world.clock.now() })
+    const response = await produceOne(world, 2, message('x'))
+    expect(response).toMatchObject({ errorCode: 0, logAppendTimeMs: world.clock.now() })
   })
 
   it.each(versions(0, 2))(
@@ -112,23 +112,23 @@ describe('Produce of old clients', () => {
       const world = await World.with({ a: 1 })
       const damaged = Buffer.concat([message('x'), message('y')])
       damaged[damaged.length - 1] = 0
-      const answer = await produceOne(world, version, damaged)
-      expect(answer).toMatchObject({ errorCode: ErrorCode.CORRUPT_MESSAGE, baseOffset: -1 })
+      const response = await produceOne(world, version, damaged)
+      expect(response).toMatchObject({ errorCode: ErrorCode.CORRUPT_MESSAGE, baseOffset: -1 })
       expect(world.partition('a').highWatermark).toBe(0)
     },
   )
 
   it('rejects batches', async () => {
     const world = await World.with({ a: 1 })
-    const answer = await produceOne(world, 2, batchOf(['x']))
-    expect(answer.errorCode).toBe(ErrorCode.CORRUPT_MESSAGE)
+    const response = await produceOne(world, 2, batchOf(['x']))
+    expect(response.errorCode).toBe(ErrorCode.CORRUPT_MESSAGE)
   })
 
   it('requires keys in compacted topics', async () => {
     const world = await World.with({})
     await world.create('c', 1, { 'cleanup.policy': 'compact' })
-    const answer = await produceOne(world, 1, message('x'), 'c')
-    expect(answer.errorCode).toBe(ErrorCode.INVALID_RECORD)
+    const response = await produceOne(world, 1, message('x'), 'c')
+    expect(response.errorCode).toBe(ErrorCode.INVALID_RECORD)
   })
 })
 
@@ -151,8 +151,8 @@ describe('Fetch of old clients', () => {
   it.each([0, 1, 2])('v%i: truncates each partition at its size limit', async (version) => {
     const world = await World.with({ a: 1, b: 1 })
     for (const topic of ['a', 'b']) await world.append(topic, 0, batchOf(['x'.repeat(100), 'y']))
-    const asked = { partitionMaxBytes: 60, topics: ['a', 'b'] }
-    const parts = await fetched(world, version, asked)
+    const requested = { partitionMaxBytes: 60, topics: ['a', 'b'] }
+    const parts = await fetched(world, version, requested)
     expect(parts.map(({ bytes }) => bytes.length)).toEqual([60, 60])
     const [whole] = await fetched(world, version)
     expect(parts[1]!.bytes).toEqual(whole!.bytes.subarray(0, 60))
@@ -178,9 +178,9 @@ describe('Fetch of old clients', () => {
     const value = 'x'.repeat(10_000)
     for (let count = 0; count < 60; count++) await world.append('a', 0, batchOf([value]))
     const request = received('Fetch', 1, fetchRequest({}))
-    const answer = watch(fetch(world.call(1), request))
+    const response = watch(fetch(world.call(1), request))
     await new Promise((resolve) => process.nextTick(resolve))
-    expect(answer.settled).toBe(false)
+    expect(response.settled).toBe(false)
     const { bytes } = (await fetched(world, 1))[0]!
     expect(messagesIn(bytes).map(([offset]) => offset)).toEqual(
       Array.from({ length: 60 }, (_, index) => index),
@@ -206,11 +206,11 @@ describe('Fetch of old clients', () => {
     })
     expect(partition.highWatermark).toBe(1)
     const request = received('Fetch', 1, fetchRequest({}))
-    const answer = watch(fetch(world.call(1), request))
+    const response = watch(fetch(world.call(1), request))
     await turns()
-    expect(answer.settled).toBe(false)
+    expect(response.settled).toBe(false)
     await world.append('a', 0, batchOf(['x']))
-    expect(answer.settled).toBe(true)
+    expect(response.settled).toBe(true)
     const { bytes } = (await fetched(world, 1))[0]!
     expect(messagesIn(bytes)).toEqual([[1, 'x']])
   })
@@ -275,20 +275,20 @@ describe('ottla.old.clients.enable', () => {
     ],
   ])('%s: determines the lowest versions advertised and served', async (value, wanted) => {
     const world = await World.with({}, { config: { 'ottla.old.clients.enable': value } })
-    const call = world.call(0)
+    const context = world.call(0)
     const finalizedFeatures = () => ({ levels: new Map<string, number>(), epoch: -1 })
     // ApiVersions uses nothing else of the controller.
     const controller = { finalizedFeatures } as unknown as Controller
-    const answer = await apis.ApiVersions!.handle(
-      { ...call, rooms: { ...call.rooms, controller } },
+    const response = await apis.ApiVersions!.handle(
+      { ...context, broker: { ...context.broker, controller } },
       received('ApiVersions', 0, {}),
     )
-    if (typeof answer === 'symbol') throw new Error('no answer')
+    if (typeof response === 'symbol') throw new Error('no answer')
     const oldClients = world.config.get('ottla.old.clients.enable')
     const entries = apiEntries(apis, oldClients)
     const found = Object.keys(wanted).map((name) => {
       const entry = entries.find((one) => one?.name === name)!
-      const advertised = answer.apiKeys.find(({ apiKey }) => apiKey === entry.apiKey)!
+      const advertised = response.apiKeys.find(({ apiKey }) => apiKey === entry.apiKey)!
       return [name, [advertised.minVersion, entry.servedFrom]]
     })
     expect(Object.fromEntries(found)).toEqual(wanted)

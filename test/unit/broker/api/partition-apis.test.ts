@@ -13,7 +13,7 @@ import { client, versions } from './handler-client.ts'
 describe('OffsetForLeaderEpoch', () => {
   const send = client('OffsetForLeaderEpoch', offsetForLeaderEpoch)
 
-  async function ask(
+  async function request(
     world: World,
     leaderEpoch: number,
     { currentLeaderEpoch = -1, version = 4, partition = 0, topic = 'a' } = {},
@@ -37,7 +37,7 @@ describe('OffsetForLeaderEpoch', () => {
 
   it.each(versions(2, 4))('v%i: returns the end offset of an epoch', async (version) => {
     const world = await history()
-    expect(await ask(world, 2, { version })).toMatchObject({
+    expect(await request(world, 2, { version })).toMatchObject({
       errorCode: ErrorCode.NONE,
       partition: 0,
       leaderEpoch: 2,
@@ -46,41 +46,41 @@ describe('OffsetForLeaderEpoch', () => {
   })
 
   it('returns the previous epoch for an unknown one in between', async () => {
-    expect(await ask(await history(), 3)).toMatchObject({ leaderEpoch: 2, endOffset: 2 })
+    expect(await request(await history(), 3)).toMatchObject({ leaderEpoch: 2, endOffset: 2 })
   })
 
   it('returns the log end offset for the latest epoch', async () => {
     const world = await history()
-    expect(await ask(world, 6)).toMatchObject({ leaderEpoch: 6, endOffset: 3 })
+    expect(await request(world, 6)).toMatchObject({ leaderEpoch: 6, endOffset: 3 })
     await world.append('a', 0, batchOf(['x']))
-    expect(await ask(world, 6)).toMatchObject({ leaderEpoch: 6, endOffset: 4 })
-    expect(await ask(world, 4)).toMatchObject({ leaderEpoch: 4, endOffset: 3 })
+    expect(await request(world, 6)).toMatchObject({ leaderEpoch: 6, endOffset: 4 })
+    expect(await request(world, 4)).toMatchObject({ leaderEpoch: 4, endOffset: 3 })
   })
 
   it('returns no error and no offset for -1 or an epoch newer than all', async () => {
     const world = await history()
     const unknown = { errorCode: ErrorCode.NONE, leaderEpoch: -1, endOffset: -1 }
-    expect(await ask(world, 7)).toMatchObject(unknown)
-    expect(await ask(world, -1)).toMatchObject(unknown)
+    expect(await request(world, 7)).toMatchObject(unknown)
+    expect(await request(world, -1)).toMatchObject(unknown)
   })
 
   it('returns the start of the first epoch for an older one', async () => {
     const world = await history()
     await world.partition('a').deleteRecordsBefore(2)
-    expect(await ask(world, 2)).toMatchObject({ leaderEpoch: 2, endOffset: 2 })
+    expect(await request(world, 2)).toMatchObject({ leaderEpoch: 2, endOffset: 2 })
   })
 
   it('returns errors for a fenced or unknown leader epoch, another leader and an unknown partition', async () => {
     const world = await history()
     const codes = [
-      await ask(world, 0, { currentLeaderEpoch: 5 }),
-      await ask(world, 0, { currentLeaderEpoch: 7 }),
-      await ask(world, 0, { partition: 3 }),
-      await ask(world, 0, { topic: 'nowhere' }),
+      await request(world, 0, { currentLeaderEpoch: 5 }),
+      await request(world, 0, { currentLeaderEpoch: 7 }),
+      await request(world, 0, { partition: 3 }),
+      await request(world, 0, { topic: 'nowhere' }),
     ]
     world.moveLeader('a', 0, 2)
-    codes.push(await ask(world, 0))
-    for (const answer of codes) expect(answer).toMatchObject({ leaderEpoch: -1, endOffset: -1 })
+    codes.push(await request(world, 0))
+    for (const response of codes) expect(response).toMatchObject({ leaderEpoch: -1, endOffset: -1 })
     expect(codes.map(({ errorCode }) => errorCode)).toEqual([
       ErrorCode.FENCED_LEADER_EPOCH,
       ErrorCode.UNKNOWN_LEADER_EPOCH,
@@ -94,7 +94,7 @@ describe('OffsetForLeaderEpoch', () => {
 describe('DeleteRecords', () => {
   const send = client('DeleteRecords', deleteRecords)
 
-  async function ask(world: World, offset: number, { version = 2, topic = 'a' } = {}) {
+  async function request(world: World, offset: number, { version = 2, topic = 'a' } = {}) {
     const topics = [{ name: topic, partitions: [{ partitionIndex: 0, offset }] }]
     const response = await send(world.call(version), { timeoutMs: 1000, topics })
     return response.topics[0]!.partitions[0]!
@@ -110,8 +110,8 @@ describe('DeleteRecords', () => {
     'v%i advances the log start offset, also into the middle of a batch',
     async (version) => {
       const world = await filled()
-      const answer = await ask(world, 2, { version })
-      expect(answer).toEqual({ partitionIndex: 0, lowWatermark: 2, errorCode: ErrorCode.NONE })
+      const response = await request(world, 2, { version })
+      expect(response).toEqual({ partitionIndex: 0, lowWatermark: 2, errorCode: ErrorCode.NONE })
       expect(world.partition('a').log.logStartOffset).toBe(2)
     },
   )
@@ -121,25 +121,25 @@ describe('DeleteRecords', () => {
     await world.append('a', 0, batchOf(['1']))
     disk.holdSyncs = true
     await world.append('a', 0, batchOf(['2']))
-    expect((await ask(world, 2)).errorCode).toBe(ErrorCode.OFFSET_OUT_OF_RANGE)
-    expect((await ask(world, -1)).lowWatermark).toBe(1)
+    expect((await request(world, 2)).errorCode).toBe(ErrorCode.OFFSET_OUT_OF_RANGE)
+    expect((await request(world, -1)).lowWatermark).toBe(1)
     disk.release()
   })
 
   it('returns OFFSET_OUT_OF_RANGE above the high watermark or below -1, and ignores offsets below the log start', async () => {
     const world = await filled()
-    expect(await ask(world, 4)).toMatchObject({
+    expect(await request(world, 4)).toMatchObject({
       errorCode: ErrorCode.OFFSET_OUT_OF_RANGE,
       lowWatermark: -1,
     })
-    expect((await ask(world, -2)).errorCode).toBe(ErrorCode.OFFSET_OUT_OF_RANGE)
-    await ask(world, 3)
-    expect(await ask(world, 1)).toMatchObject({ errorCode: ErrorCode.NONE, lowWatermark: 3 })
+    expect((await request(world, -2)).errorCode).toBe(ErrorCode.OFFSET_OUT_OF_RANGE)
+    await request(world, 3)
+    expect(await request(world, 1)).toMatchObject({ errorCode: ErrorCode.NONE, lowWatermark: 3 })
   })
 
   it('survives a restart', async () => {
     const world = await filled()
-    await ask(world, 3)
+    await request(world, 3)
     const next = await world.restart()
     expect(next.partition('a').log.logStartOffset).toBe(3)
     expect(next.partition('a').highWatermark).toBe(3)
@@ -150,7 +150,7 @@ describe('DeleteRecords', () => {
     await world.create('compacted', 1, { 'cleanup.policy': 'compact' })
     await world.create('both', 1, { 'cleanup.policy': 'compact,delete' })
     world.moveLeader('moved', 0, 2)
-    const code = async (topic: string) => (await ask(world, -1, { topic })).errorCode
+    const code = async (topic: string) => (await request(world, -1, { topic })).errorCode
     expect(await code('compacted')).toBe(ErrorCode.POLICY_VIOLATION)
     expect(await code('both')).toBe(ErrorCode.NONE)
     expect(await code('__consumer_offsets')).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION)

@@ -3,7 +3,7 @@ import { ErrorCode, type ProduceRequestDraft } from '#protocol'
 import { produce } from '../../../../src/broker/api/handlers/produce.ts'
 import { CLOSE_CONNECTION, NO_RESPONSE } from '../../../../src/broker/api/request-context.ts'
 import { stampCrc } from '../../../../src/records/batch.ts'
-import { repacked } from '../../../../src/records/decompress.ts'
+import { recompressed } from '../../../../src/records/decompress.ts'
 import { SettlingClock, turns } from '../../manual-clock.ts'
 import { watch } from '../../watch.ts'
 import { GatedDisk, syncingWorld } from '../replica/gated-disk.ts'
@@ -128,8 +128,8 @@ describe('Produce', () => {
 
   it('v13: returns UNKNOWN_TOPIC_ID for an unknown topic id', async () => {
     const world = await World.with({ a: 1 })
-    const answer = await sendOne(world, { topicId: topicIdOf(99) }, {}, 13)
-    expect(answer).toMatchObject({ errorCode: ErrorCode.UNKNOWN_TOPIC_ID, ...failed })
+    const response = await sendOne(world, { topicId: topicIdOf(99) }, {}, 13)
+    expect(response).toMatchObject({ errorCode: ErrorCode.UNKNOWN_TOPIC_ID, ...failed })
   })
 
   it('v10: returns the current leader', async () => {
@@ -218,16 +218,16 @@ describe('Produce', () => {
     ]
     it.each(cases)('refuses %s', async (_name, make, errorCode) => {
       const world = await World.with({ a: 1 })
-      const answer = await sendOne(world, { records: make() })
-      expect(answer).toMatchObject({ errorCode, ...failed })
-      expect(answer.errorMessage === null || answer.errorMessage !== '').toBe(true)
+      const response = await sendOne(world, { records: make() })
+      expect(response).toMatchObject({ errorCode, ...failed })
+      expect(response.errorMessage === null || response.errorMessage !== '').toBe(true)
       expect(world.partition('a').log.logEndOffset).toBe(0)
     })
 
     it('zstd requires v7', async () => {
       const world = await World.with({ a: 1 })
       const limits = { maxBytes: 1_000_000, maxRatio: 1000 }
-      const zstd = () => repacked(batchOf(['x'.repeat(500)]), 4, 3, limits)
+      const zstd = () => recompressed(batchOf(['x'.repeat(500)]), 4, 3, limits)
       expect(await sendOne(world, { records: zstd() }, {}, 6)).toMatchObject({
         errorCode: ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
       })
@@ -267,10 +267,10 @@ describe('Produce', () => {
             { key: null, value: Buffer.from('v') },
           ],
         })
-      const answer = await sendOne(world, { records: keyless() }, {}, 8)
-      expect(answer).toMatchObject({ errorCode: ErrorCode.INVALID_RECORD, ...failed })
-      expect(answer.recordErrors).toMatchObject([{ batchIndex: 1 }])
-      expect(answer.recordErrors[0]!.batchIndexErrorMessage).not.toBe('')
+      const response = await sendOne(world, { records: keyless() }, {}, 8)
+      expect(response).toMatchObject({ errorCode: ErrorCode.INVALID_RECORD, ...failed })
+      expect(response.recordErrors).toMatchObject([{ batchIndex: 1 }])
+      expect(response.recordErrors[0]!.batchIndexErrorMessage).not.toBe('')
       const older = await sendOne(world, { records: keyless() }, {}, 7)
       expect(older).toMatchObject({ errorCode: ErrorCode.INVALID_RECORD, recordErrors: [] })
     })
@@ -279,8 +279,8 @@ describe('Produce', () => {
       const world = await World.with({})
       await world.create('a', 1, { 'message.timestamp.after.max.ms': '1000' })
       const timestampMs = world.clock.now() + 1001
-      const answer = await sendOne(world, { records: batchOf(['x'], { timestampMs }) })
-      expect(answer).toMatchObject({
+      const response = await sendOne(world, { records: batchOf(['x'], { timestampMs }) })
+      expect(response).toMatchObject({
         errorCode: ErrorCode.INVALID_TIMESTAMP,
         recordErrors: [{ batchIndex: 0 }],
       })
@@ -296,14 +296,14 @@ describe('Produce', () => {
   describe('internal topics', () => {
     it('cannot be written by normal clients', async () => {
       const world = await World.with({ __consumer_offsets: 1 })
-      const answer = await sendOne(world, { topic: '__consumer_offsets' })
-      expect(answer).toMatchObject({ errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION, ...failed })
+      const response = await sendOne(world, { topic: '__consumer_offsets' })
+      expect(response).toMatchObject({ errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION, ...failed })
     })
 
     it("can be written by Kafka's admin client", async () => {
       const world = await World.with({ __consumer_offsets: 1 })
-      const call = world.call(9, '__admin_client')
-      const response = await send(call, request([{ topic: '__consumer_offsets' }]))
+      const context = world.call(9, '__admin_client')
+      const response = await send(context, request([{ topic: '__consumer_offsets' }]))
       expect(response.responses[0]!.partitionResponses[0]!.errorCode).toBe(ErrorCode.NONE)
     })
   })
@@ -535,12 +535,12 @@ describe('Produce', () => {
       const { disk, world } = await syncingWorld({ a: 2 })
       disk.holdSyncs = true
       const draft = request([{ index: 0 }, { index: 1 }], { timeoutMs: 500 })
-      const answer = watch(send(world.call(9), draft))
+      const response = watch(send(world.call(9), draft))
       await turns()
       await world.clock.advance(499)
-      expect(answer.settled).toBe(false)
+      expect(response.settled).toBe(false)
       await world.clock.advance(1)
-      for (const { partitionResponses } of answer.value!.responses) {
+      for (const { partitionResponses } of response.value!.responses) {
         expect(partitionResponses[0]).toMatchObject({
           errorCode: ErrorCode.REQUEST_TIMED_OUT,
           ...failed,
@@ -582,12 +582,12 @@ describe('Produce', () => {
       const { disk, world } = await syncingWorld({})
       await world.createShorthanded('a', { 'min.insync.replicas': '1' })
       disk.holdSyncs = true
-      const answer = watch(send(world.call(9), request([{}])))
+      const response = watch(send(world.call(9), request([{}])))
       await turns()
       world.setConfig('a', 'min.insync.replicas', '2')
       disk.release()
       await turns()
-      expect(answer.value?.responses[0]?.partitionResponses[0]).toMatchObject({
+      expect(response.value?.responses[0]?.partitionResponses[0]).toMatchObject({
         errorCode: ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
         ...failed,
       })
@@ -598,9 +598,9 @@ describe('Produce', () => {
     async function waiting(acks: number) {
       const { disk, world } = await syncingWorld({ a: 1 })
       disk.holdSyncs = true
-      const answer = watch(send(world.call(9), request([{}], { acks })))
+      const response = watch(send(world.call(9), request([{}], { acks })))
       await turns()
-      const errorCode = () => answer.value?.responses[0]?.partitionResponses[0]?.errorCode
+      const errorCode = () => response.value?.responses[0]?.partitionResponses[0]?.errorCode
       return { world, disk, errorCode }
     }
 
@@ -637,10 +637,10 @@ describe('Produce', () => {
 
   it('batches of pipelined requests keep their order', async () => {
     const world = await World.with({ a: 1 })
-    const answers = ['1', '2', '3'].map((value) =>
+    const replies = ['1', '2', '3'].map((value) =>
       send(world.call(9), request([{ records: batchOf([value]) }])),
     )
-    const offsets = (await Promise.all(answers)).map(
+    const offsets = (await Promise.all(replies)).map(
       ({ responses }) => responses[0]!.partitionResponses[0]!.baseOffset,
     )
     expect(offsets).toEqual([0, 1, 2])
@@ -649,13 +649,13 @@ describe('Produce', () => {
   it('a request with hundreds of batches takes turns with others, and keeps their order', async () => {
     const world = await World.with({})
     await world.create('a', 1)
-    const call = world.call(9)
+    const context = world.call(9)
     const parts = Array.from({ length: 600 }, () => ({ records: batchOf(['x']) }))
-    const answer = produce(call, received('Produce', 9, request(parts)))
+    const response = produce(context, received('Produce', 9, request(parts)))
     expect(world.partition('a').log.logEndOffset).toBeLessThan(600)
-    await call.nextWaits
+    await context.nextWaits
     expect(world.partition('a').log.logEndOffset).toBe(600)
-    expect(await answer).toMatchObject({
+    expect(await response).toMatchObject({
       responses: parts.map((_, baseOffset) => ({ partitionResponses: [{ baseOffset }] })),
     })
   })
@@ -665,16 +665,16 @@ describe('Produce', () => {
     await world.create('a', 3, { 'compression.type': 'lz4' })
     const large = batchOf(['x'.repeat(20_000_000)])
     const limits = { maxBytes: large.length, maxRatio: 10_000 }
-    const call = world.call(9)
-    const parts = [0, 1, 2].map((index) => ({ index, records: repacked(large, 1, 1, limits) }))
+    const context = world.call(9)
+    const parts = [0, 1, 2].map((index) => ({ index, records: recompressed(large, 1, 1, limits) }))
     const sent = received('Produce', 9, request(parts))
-    const answer = produce(call, sent)
+    const response = produce(context, sent)
     const ends = () => [0, 1, 2].map((index) => world.partition('a', index).log.logEndOffset)
     expect(ends()).toEqual([1, 0, 0])
-    expect(call.nextWaits).toBeInstanceOf(Promise)
+    expect(context.nextWaits).toBeInstanceOf(Promise)
     // The read buffer of the connection is used again.
     for (const { partitionData } of sent.topicData) partitionData[0]!.records!.fill(0)
-    expect(await answer).toMatchObject({
+    expect(await response).toMatchObject({
       responses: parts.map(({ index }) => ({
         partitionResponses: [{ index, errorCode: ErrorCode.NONE, baseOffset: 0 }],
       })),
@@ -689,11 +689,14 @@ describe('Produce', () => {
       [1_000, false],
       [20_000_000, true],
     ] as const) {
-      const records = repacked(batchOf(['x'.repeat(length)]), 4, 1, { maxBytes: 1, maxRatio: 1 })
-      const call = world.call(9)
-      const answer = produce(call, received('Produce', 9, request([{ index: 0, records }])))
-      expect(call.nextWaits instanceof Promise).toBe(waits)
-      expect(await answer).toMatchObject({
+      const records = recompressed(batchOf(['x'.repeat(length)]), 4, 1, {
+        maxBytes: 1,
+        maxRatio: 1,
+      })
+      const context = world.call(9)
+      const response = produce(context, received('Produce', 9, request([{ index: 0, records }])))
+      expect(context.nextWaits instanceof Promise).toBe(waits)
+      expect(await response).toMatchObject({
         responses: [{ partitionResponses: [{ errorCode: 0 }] }],
       })
     }
@@ -703,11 +706,11 @@ describe('Produce', () => {
     const world = await World.with({}, { clock: new SharedTurns() })
     await world.create('a', 4, { 'compression.type': 'lz4' })
     const large = batchOf(['x'.repeat(20_000_000)])
-    const records = repacked(large, 1, 1, { maxBytes: large.length, maxRatio: 10_000 })
-    const answers = [0, 2].map((first) =>
+    const records = recompressed(large, 1, 1, { maxBytes: large.length, maxRatio: 10_000 })
+    const replies = [0, 2].map((first) =>
       send(world.call(9), request([first, first + 1].map((index) => ({ index, records })))),
     )
-    const indexes = (await Promise.all(answers)).map(({ responses }) =>
+    const indexes = (await Promise.all(replies)).map(({ responses }) =>
       responses.flatMap(({ partitionResponses }) => partitionResponses.map(({ index }) => index)),
     )
     expect(indexes).toEqual([

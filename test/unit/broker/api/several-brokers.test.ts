@@ -5,7 +5,7 @@ import { describeTopicPartitions } from '../../../../src/broker/api/handlers/des
 import { findCoordinator } from '../../../../src/broker/api/handlers/find-coordinator.ts'
 import { metadata } from '../../../../src/broker/api/handlers/metadata.ts'
 import { LeaderHints } from '../../../../src/broker/api/leader-hints.ts'
-import type { Rooms } from '../../../../src/broker/api/request-context.ts'
+import type { BrokerContext } from '../../../../src/broker/api/request-context.ts'
 import { type Node, startNode } from '../controller/fixtures.ts'
 import { callOn } from './admin-fixtures.ts'
 import { advertised } from './handler-client.ts'
@@ -60,8 +60,8 @@ async function fourBrokers(): Promise<Node> {
 }
 
 function callOver(node: Node, listenerName: string) {
-  const call = callOn(node, 10)
-  return { ...call, caller: { ...call.caller, listenerName } }
+  const context = callOn(node, 10)
+  return { ...context, caller: { ...context.caller, listenerName } }
 }
 
 const self = { nodeId: 1, ...advertised, rack: null }
@@ -74,20 +74,27 @@ describe('a broker that is cut off', () => {
     const node = await fourBrokers()
     const moved = { type: 'PartitionChangeRecord', topicId: TOPIC_ID, partitionIndex: 0 } as const
     node.store.committed([{ ...moved, leaderId: 1 }], node.store.current.offset)
-    const call = callOn(node, 10)
+    const context = callOn(node, 10)
     const request = { topics: [{ name: 'a', topicId: ZERO_UUID }], allowAutoTopicCreation: false }
     const flags = {
       includeClusterAuthorizedOperations: false,
       includeTopicAuthorizedOperations: false,
     }
-    const answers = await Promise.all(
-      [call, { ...call, rooms: { ...call.rooms, replicas: cutOff as Rooms['replicas'] } }].map(
-        (one) => metadata(one, { ...request, ...flags }),
-      ),
+    const responses = await Promise.all(
+      [
+        context,
+        {
+          ...context,
+          broker: { ...context.broker, replicas: cutOff as BrokerContext['replicas'] },
+        },
+      ].map((one) => metadata(one, { ...request, ...flags })),
     )
-    const seen = answers.map((answer) => {
-      if (typeof answer === 'symbol') throw new Error('Metadata always answers')
-      return [answer.brokers.map(({ nodeId }) => nodeId), answer.topics[0]?.partitions[0]?.leaderId]
+    const seen = responses.map((response) => {
+      if (typeof response === 'symbol') throw new Error('Metadata always answers')
+      return [
+        response.brokers.map(({ nodeId }) => nodeId),
+        response.topics[0]?.partitions[0]?.leaderId,
+      ]
     })
     expect(seen).toEqual([
       [[1, 2, 4], 1],
@@ -136,13 +143,13 @@ describe('a cluster of several brokers', () => {
     )
     const partitionAt = async (listenerName: string, apiVersion: number) => {
       const call = { ...callOver(node, listenerName), apiVersion }
-      const answer = await metadata(call, {
+      const response = await metadata(call, {
         topics: null,
         allowAutoTopicCreation: false,
         includeClusterAuthorizedOperations: false,
         includeTopicAuthorizedOperations: false,
       })
-      return typeof answer === 'symbol' ? answer : answer.topics[0]?.partitions[0]
+      return typeof response === 'symbol' ? response : response.topics[0]?.partitions[0]
     }
     const hidden = { leaderId: -1, leaderEpoch: 1, offlineReplicas: [4, 3] }
     expect(await partitionAt('PLAINTEXT', 6)).toMatchObject({
@@ -209,9 +216,9 @@ describe('a cluster of several brokers', () => {
     const find = async (listenerName: string) => {
       const call = callOver(node, listenerName)
       // FindCoordinator uses nothing else of the groups.
-      const rooms = { ...call.rooms, groups: groups as unknown as typeof call.rooms.groups }
+      const broker = { ...call.broker, groups: groups as unknown as typeof call.broker.groups }
       const request = { key: '', keyType: 0, coordinatorKeys: ['g'] }
-      return findCoordinator({ ...call, apiVersion: 6, rooms }, request)
+      return findCoordinator({ ...call, apiVersion: 6, broker }, request)
     }
     expect(await find('EXTERNAL')).toMatchObject({
       coordinators: [{ nodeId: 2, host: 'broker2', port: 9001, errorCode: ErrorCode.NONE }],
@@ -226,9 +233,9 @@ describe('a cluster of several brokers', () => {
   it('KIP-951: the error from a wrong broker includes the leader and its address', async () => {
     const node = await fourBrokers()
     const hints = new LeaderHints(callOver(node, 'EXTERNAL'))
-    const asked = () => hints.hint(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'a', false, 0)
-    expect(asked()).toEqual({ leaderId: 2, leaderEpoch: 0 })
-    expect(asked()).toEqual({ leaderId: 2, leaderEpoch: 0 })
+    const requested = () => hints.hint(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'a', false, 0)
+    expect(requested()).toEqual({ leaderId: 2, leaderEpoch: 0 })
+    expect(requested()).toEqual({ leaderId: 2, leaderEpoch: 0 })
     expect(hints.endpoints).toEqual([{ ...second, port: 9001 }])
   })
 })

@@ -30,12 +30,12 @@ describe('client telemetry', () => {
   it('assigns an id and a subscription to a new client, and exports its metrics', async () => {
     const node = await startNode()
     await setConfigs(node, ConfigResourceType.CLIENT_METRICS, 'all', { metrics: '*' })
-    const call = callOn(node, 0)
+    const context = callOn(node, 0)
     const { clock, config, store } = node
     const telemetry = new ClientTelemetry(clock, new SeededRandom(1), config, store)
-    const rooms = { ...call.rooms, telemetry }
+    const broker = { ...context.broker, telemetry }
     const subscribe = client('GetTelemetrySubscriptions', getTelemetrySubscriptions)
-    const subscription = await subscribe({ ...call, rooms }, { clientInstanceId: ZERO_UUID })
+    const subscription = await subscribe({ ...context, broker }, { clientInstanceId: ZERO_UUID })
     expect(subscription).toMatchObject({
       errorCode: ErrorCode.NONE,
       requestedMetrics: ['*'],
@@ -53,13 +53,13 @@ describe('client telemetry', () => {
         compressionType: 4,
         metrics: metricsOfJava,
       }
-      const answer = await client('PushTelemetry', pushTelemetry)({ ...call, rooms }, request)
-      return answer.errorCode
+      const response = await client('PushTelemetry', pushTelemetry)({ ...context, broker }, request)
+      return response.errorCode
     }
     expect(await push()).toBe(ErrorCode.NONE)
     expect(await push()).toBe(ErrorCode.THROTTLING_QUOTA_EXCEEDED)
     const labels = { client_id: 'test', client_instance_id: clientInstanceId }
-    expect(clientFamilies(rooms)).toContainEqual({
+    expect(clientFamilies(broker)).toContainEqual({
       name: 'kafka_client_producer_connection_creation_total',
       type: 'counter',
       help: 'Pushed by clients.',

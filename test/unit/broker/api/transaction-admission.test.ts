@@ -16,7 +16,7 @@ const TIMEOUT_MS = 500
 /** A partition whose transactions are coordinated by another broker. The test provides the coordinator's answers. */
 class Leader {
   readonly #world: World
-  readonly answers: (ErrorCode | Promise<ErrorCode>)[] = []
+  readonly responses: (ErrorCode | Promise<ErrorCode>)[] = []
 
   private constructor(world: World) {
     this.#world = world
@@ -42,12 +42,12 @@ class Leader {
       const producer = { producerId: PRODUCER_ID, producerEpoch, baseSequence }
       return { index: 0, records: batchOf(['x'], { transactional: true, ...producer }) }
     })
-    const call = this.#world.call(version)
+    const context = this.#world.call(version)
     const coordinators: Coordinators = {
-      join: async () => [(await this.answers.shift()) ?? ErrorCode.NONE],
+      join: async () => [(await this.responses.shift()) ?? ErrorCode.NONE],
     }
     const { responses } = await send(
-      { ...call, rooms: { ...call.rooms, coordinators } },
+      { ...context, broker: { ...context.broker, coordinators } },
       {
         transactionalId: 'payments',
         acks: -1,
@@ -83,7 +83,7 @@ describe('the first batch of a transaction', () => {
     expect(await leader.send(12, 0, 0)).toBe(ErrorCode.NONE)
     // The previous transaction is decided and the client has its next epoch, but the markers are still to come.
     let completed: (code: ErrorCode) => void = () => undefined
-    leader.answers.push(new Promise((resolve) => (completed = resolve)))
+    leader.responses.push(new Promise((resolve) => (completed = resolve)))
     const next = leader.send(12, 1, 0)
     await turns()
     await leader.mark(1, 2)
@@ -98,7 +98,7 @@ describe('the first batch of a transaction', () => {
       [2, ErrorCode.INVALID_PRODUCER_EPOCH],
     ] as const) {
       let answered: (code: ErrorCode) => void = () => undefined
-      leader.answers.push(new Promise((resolve) => (answered = resolve)))
+      leader.responses.push(new Promise((resolve) => (answered = resolve)))
       const late = leader.send(version === 1 ? 11 : 12, 0, 0)
       await turns()
       await leader.mark(version === 1 ? 0 : 1, version)
@@ -112,7 +112,7 @@ describe('the first batch of a transaction', () => {
     async (version) => {
       const leader = await Leader.open()
       let answered: (code: ErrorCode) => void = () => undefined
-      leader.answers.push(new Promise((resolve) => (answered = resolve)))
+      leader.responses.push(new Promise((resolve) => (answered = resolve)))
       const first = leader.send(version, 0, 0)
       await turns()
       leader.failOver()
@@ -126,7 +126,7 @@ describe('the first batch of a transaction', () => {
     'is not overtaken by the next one if the coordinator was unreachable (v%i)',
     async (version) => {
       const leader = await Leader.open()
-      leader.answers.push(ErrorCode.NETWORK_EXCEPTION)
+      leader.responses.push(ErrorCode.NETWORK_EXCEPTION)
       expect(await leader.send(version, 0, 0)).toBe(ErrorCode.NOT_ENOUGH_REPLICAS)
       expect(await leader.send(version, 0, 1)).toBe(ErrorCode.NOT_ENOUGH_REPLICAS)
       expect(await leader.send(version, 0, 0)).toBe(ErrorCode.NONE)
@@ -139,7 +139,7 @@ describe('the first batch of a transaction', () => {
     const leader = await Leader.open({ disk, config: { 'ottla.flush.policy': 'sync' } })
     disk.holdSyncs = true
     let answered: (code: ErrorCode) => void = () => undefined
-    leader.answers.push(new Promise((resolve) => (answered = resolve)))
+    leader.responses.push(new Promise((resolve) => (answered = resolve)))
     const first = watch(leader.send(12, 0, 0))
     await turns()
     await leader.pass(TIMEOUT_MS)

@@ -209,8 +209,8 @@ describe('altering configs', () => {
 
   it('accepts the deletion of an unknown config, as in Kafka', async () => {
     const node = await withTopic({ 'retention.ms': '1' })
-    const answer = await alter(node, on(TOPIC, 'a', remove('constructor')))
-    expect(answer).toEqual([ErrorCode.NONE])
+    const response = await alter(node, on(TOPIC, 'a', remove('constructor')))
+    expect(response).toEqual([ErrorCode.NONE])
     expect(configsOf(node)).toEqual({ 'retention.ms': '1' })
   })
 

@@ -6,17 +6,17 @@ import {
 import { NetworkError } from '../../../../src/env/env.ts'
 import { registration, startNode } from './fixtures.ts'
 
-type Answer = 'accepts' | 'refuses' | 'is unreachable'
+type Response = 'accepts' | 'refuses' | 'is unreachable'
 
 /** Broker 2 has the address b2:9092, where `answer` determines the outcome of a connection. */
 async function world() {
   const node = await startNode()
-  const state: { answer: Answer; connects: number } = { answer: 'accepts', connects: 0 }
+  const state: { response: Response; connects: number } = { response: 'accepts', connects: 0 }
   const network: BrokerPresenceOptions['network'] = {
     connect: async () => {
       state.connects++
-      if (state.answer === 'refuses') throw new NetworkError('ECONNREFUSED', 'refused')
-      if (state.answer === 'is unreachable') throw new NetworkError('EHOSTUNREACH', 'no route')
+      if (state.response === 'refuses') throw new NetworkError('ECONNREFUSED', 'refused')
+      if (state.response === 'is unreachable') throw new NetworkError('EHOSTUNREACH', 'no route')
       return { destroy: () => undefined }
     },
   }
@@ -49,7 +49,7 @@ describe('BrokerPresence', () => {
     const { state, enterService, isGone } = await world()
     await enterService()
     expect(await isGone()).toBe(false)
-    state.answer = 'refuses'
+    state.response = 'refuses'
     state.connects = 0
     expect(await isGone()).toBe(true)
     expect(state.connects).toBe(2)
@@ -58,18 +58,18 @@ describe('BrokerPresence', () => {
   it('draws no conclusion from an unreachable address', async () => {
     const { state, enterService, isGone } = await world()
     await enterService()
-    state.answer = 'is unreachable'
+    state.response = 'is unreachable'
     expect(await isGone()).toBe(false)
   })
 
   it('ignores refusals at addresses that never accepted a connection, or that were wrong before', async () => {
     const { state, presence, enterService, isGone } = await world()
-    state.answer = 'refuses'
+    state.response = 'refuses'
     await enterService()
     expect(await isGone()).toBe(false)
     const other = await world()
     await other.enterService()
-    other.state.answer = 'refuses'
+    other.state.response = 'refuses'
     other.presence.wasWrong(2)
     expect(await other.isGone()).toBe(false)
     presence.wasWrong(7)

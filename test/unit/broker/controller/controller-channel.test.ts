@@ -43,14 +43,14 @@ function remoteBroker(node: Node) {
     leader: LEADER as ControllerEndpoint | undefined,
     unreachable: false,
     hasMajority: true,
-    /** Messages of this kind are carried out, but their answer is lost. */
+    /** Messages of this kind are carried out, but their response is lost. */
     unanswered: '',
     isForbidden: false,
-    asked: [] as string[],
+    requested: [] as string[],
   }
-  const answer = async (body: ControlRequestBody): Promise<ControlResponseBody> => {
+  const respond = async (body: ControlRequestBody): Promise<ControlResponseBody> => {
     const request = decodeControlRequest(encodeControlRequest(body, ZERO, 2))
-    world.asked.push(String(request.request))
+    world.requested.push(String(request.request))
     if (world.isForbidden) return clusterRefused
     try {
       const connection = { connectionId: 1, onClose: () => () => undefined }
@@ -72,7 +72,7 @@ function remoteBroker(node: Node) {
         endpoint,
         control: async (body): Promise<ControlResponse> => {
           if (world.unreachable) throw new NetworkError('ECONNREFUSED', 'nobody there')
-          const response = await answer(body)
+          const response = await respond(body)
           if (world.unanswered in body) throw new NetworkError('ETIMEDOUT', 'no answer')
           return decodeControlResponse(encodeControlResponse(response))
         },
@@ -136,7 +136,7 @@ describe('ControllerChannel', () => {
 
   it('does not delay client requests that follow a slow one', async () => {
     const node = await startNode()
-    const answers: (() => void)[] = []
+    const responses: (() => void)[] = []
     const channel = new ControllerChannel({
       clock: new ManualClock(),
       brokerId: 2,
@@ -148,7 +148,7 @@ describe('ControllerChannel', () => {
           let before = Promise.resolve()
           // Answers arrive in order, as on a real connection.
           const control = async (): Promise<ControlResponse> => {
-            before = Promise.all([before, new Promise<void>((go) => answers.push(go))]).then(
+            before = Promise.all([before, new Promise<void>((go) => responses.push(go))]).then(
               () => {},
             )
             await before
@@ -167,10 +167,10 @@ describe('ControllerChannel', () => {
     const patience = { ms: 60_000, isOver: () => false }
     const slow = channel.forward(request, patience)
     const quick = channel.forward(request, patience)
-    await expect.poll(() => answers.length).toBe(2)
-    answers[1]!()
+    await expect.poll(() => responses.length).toBe(2)
+    responses[1]!()
     expect((await quick)?.body.toString()).toBe('done')
-    answers[0]!()
+    responses[0]!()
     await slow
   })
 
@@ -222,10 +222,10 @@ describe('ControllerChannel', () => {
   it('gives up if there is no controller for too long', async () => {
     const { channel, world } = remoteBroker(await startNode())
     world.unreachable = true
-    const answer = expect(channel.allocateProducerIds()).rejects.toBeInstanceOf(NetworkError)
+    const response = expect(channel.allocateProducerIds()).rejects.toBeInstanceOf(NetworkError)
     await expect.poll(() => world.clock.timerCount).toBe(1)
     world.clock.advance(60_000)
-    await answer
+    await response
   })
 
   it('calls the controller of its own node directly while that is active', async () => {
@@ -244,7 +244,7 @@ describe('ControllerChannel', () => {
       requestTimeoutMs: () => 1_000,
     })
     expect(await channel.allocateProducerIds()).toBe(0)
-    node.journal.loseLead(2)
+    node.metadataLog.loseLead(2)
     expect(await codeOf(channel.alterPartition({ brokerEpoch: 1, partitions: [] }))).toBe(
       ErrorCode.NOT_CONTROLLER,
     )
@@ -314,8 +314,8 @@ describe('BrokerLifecycle', () => {
   it('registers, enters service, and stays in service by sending heartbeats', async () => {
     const { node, lifecycle, world } = await inService()
     expect(stateOf(node)).toMatchObject({ fenced: false, brokerEpoch: lifecycle.brokerEpoch })
-    const before = world.asked.length
-    await passing(world.clock, () => world.asked.length > before + 2)
+    const before = world.requested.length
+    await passing(world.clock, () => world.requested.length > before + 2)
     lifecycle.stop()
     expect(world.clock.timerCount).toBe(0)
   })
@@ -323,8 +323,8 @@ describe('BrokerLifecycle', () => {
   it('continues if an ACL forbids its heartbeats, until the ACL is removed', async () => {
     const { lifecycle, world, failures } = await inService()
     world.isForbidden = true
-    const before = world.asked.length
-    await passing(world.clock, () => world.asked.length > before + 2)
+    const before = world.requested.length
+    await passing(world.clock, () => world.requested.length > before + 2)
     await passing(world.clock, () => !lifecycle.isInTouch)
     world.isForbidden = false
     await passing(world.clock, () => lifecycle.isInTouch)
@@ -507,10 +507,10 @@ it('a topic is created on demand although its broker becomes the controller in t
     requestTimeoutMs: () => 1_000,
   })
   const node: Node = await startNode({ remote: channel })
-  node.journal.loseLead(2)
+  node.metadataLog.loseLead(2)
   const created = node.controller.topics.createTopicsOnDemand(['a'])
   await clock.advance(1)
-  node.journal.winLead()
+  node.metadataLog.winLead()
   await expect.poll(() => node.controller.isActive).toBe(true)
   await clock.advance(1_000)
   await created

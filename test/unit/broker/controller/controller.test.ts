@@ -36,14 +36,14 @@ describe('the controller', () => {
   })
 
   it('decides on the image with all pending operations, not only committed ones', async () => {
-    const { controller, journal } = await startNode()
-    journal.held = true
+    const { controller, metadataLog } = await startNode()
+    metadataLog.held = true
     const first = controller.topics.createTopics([topic('a')], now)
     const second = controller.topics.createTopics([topic('a')], now)
     const deletion = controller.topics.deleteTopics([{ name: 'a', topicId: ZERO_UUID }])
     const third = controller.topics.createTopics([topic('a', { partitionCount: 2 })], now)
-    expect(journal.waitingCount).toBe(3)
-    journal.commit(3)
+    expect(metadataLog.waitingCount).toBe(3)
+    metadataLog.commit(3)
     expect((await first).get('a')?.error).toBeUndefined()
     expect((await second).get('a')?.error?.code).toBe(ErrorCode.TOPIC_ALREADY_EXISTS)
     expect((await deletion)[0]?.error).toBeUndefined()
@@ -51,8 +51,8 @@ describe('the controller', () => {
   })
 
   it('delays an error that depends on an uncommitted operation until that is committed', async () => {
-    const { controller, journal } = await startNode()
-    journal.held = true
+    const { controller, metadataLog } = await startNode()
+    metadataLog.held = true
     const creation = controller.topics.createTopics([topic('a')], now)
     let refused = false
     const refusal = controller.topics.createTopics([topic('a')], now).then(() => {
@@ -61,7 +61,7 @@ describe('the controller', () => {
     await Promise.resolve()
     await Promise.resolve()
     expect(refused).toBe(false)
-    journal.commit(1)
+    metadataLog.commit(1)
     await Promise.all([creation, refusal])
     expect(refused).toBe(true)
   })
@@ -126,24 +126,24 @@ describe('the controller', () => {
 
   it('loses an operation completely if it crashes before the commit, and keeps it completely after that', async () => {
     const durable = { batches: [] }
-    const { controller, journal } = await startNode({ durable })
-    journal.held = true
+    const { controller, metadataLog } = await startNode({ durable })
+    metadataLog.held = true
     const lost = controller.topics.createTopics([topic('a')], now)
     const afterLoss = await startNode({ durable })
     expect(afterLoss.store.current.topicsByName.size).toBe(0)
     // The batch reaches the disk, but the response is lost.
-    journal.commit(1)
+    metadataLog.commit(1)
     await lost
     const afterCommit = await startNode({ durable })
     expect([...afterCommit.store.current.topicsByName.keys()]).toEqual(['a'])
   })
 
   it('refuses and reverts pending operations when the journal fails', async () => {
-    const { controller, journal, store } = await startNode()
-    journal.held = true
+    const { controller, metadataLog, store } = await startNode()
+    metadataLog.held = true
     const first = controller.topics.createTopics([topic('a')], now)
     const second = controller.topics.deleteTopics([{ name: 'a', topicId: ZERO_UUID }])
-    journal.fail()
+    metadataLog.fail()
     await expect(first).rejects.toEqual(error(ErrorCode.KAFKA_STORAGE_ERROR))
     await expect(second).rejects.toEqual(error(ErrorCode.KAFKA_STORAGE_ERROR))
     expect(store.current.topicsByName.size).toBe(0)
@@ -249,15 +249,15 @@ describe('leader epochs', () => {
 
   it('also do so if another controller has deleted the topic, and while a deletion is pending', async () => {
     const node = await startNode()
-    const { controller, journal } = node
+    const { controller, metadataLog } = node
     const remove = () => controller.topics.deleteTopics([{ name: 'a', topicId: ZERO_UUID }])
     await controller.topics.createTopics([topic('a')], now)
     await Promise.all([remove(), controller.topics.createTopics([topic('a')], now)])
     expect(partitionOf(node, 'a')?.leaderEpoch).toBe(1)
     const { topicId = '' } = node.store.current.topicsByName.get('a') ?? {}
-    journal.loseLead(2)
-    journal.receive({ type: 'RemoveTopicRecord', topicId })
-    journal.winLead()
+    metadataLog.loseLead(2)
+    metadataLog.receive({ type: 'RemoveTopicRecord', topicId })
+    metadataLog.winLead()
     await expect.poll(() => controller.isActive).toBe(true)
     await controller.topics.createTopics([topic('a')], now)
     expect(partitionOf(node, 'a')?.leaderEpoch).toBe(2)
@@ -282,38 +282,38 @@ describe('producer ids', () => {
   })
 
   it('are not returned before their block is committed', async () => {
-    const { controller, journal } = await startNode()
-    journal.held = true
+    const { controller, metadataLog } = await startNode()
+    metadataLog.held = true
     let given = false
     const ids = Promise.all([1, 2, 3].map(() => controller.allocateProducerId())).then((all) => {
       given = true
       return all
     })
     await Promise.resolve()
-    expect(journal.waitingCount).toBe(1)
+    expect(metadataLog.waitingCount).toBe(1)
     expect(given).toBe(false)
-    journal.commit(1)
+    metadataLog.commit(1)
     expect(await ids).toEqual([0, 1, 2])
   })
 
   it('fail if their block cannot be allocated, and are retried with the next request', async () => {
-    const { controller, journal } = await startNode()
-    journal.held = true
+    const { controller, metadataLog } = await startNode()
+    metadataLog.held = true
     const first = controller.allocateProducerId()
-    journal.fail()
+    metadataLog.fail()
     await expect(first).rejects.toBeInstanceOf(KafkaError)
-    journal.failed = false
-    journal.held = false
-    journal.endOffset--
+    metadataLog.failed = false
+    metadataLog.held = false
+    metadataLog.endOffset--
     expect(await controller.allocateProducerId()).toBe(0)
   })
 
   it('fail with a retriable error when another node takes over the metadata log (KAFKA-14417)', async () => {
-    const { controller, journal } = await startNode()
-    journal.held = true
+    const { controller, metadataLog } = await startNode()
+    metadataLog.held = true
     const id = controller.allocateProducerId()
     await Promise.resolve()
-    journal.loseLead(2)
+    metadataLog.loseLead(2)
     expect(await codeOf(id)).toBe(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
   })
 })
@@ -325,7 +325,7 @@ describe('internal topics', () => {
       'offsets.topic.replication.factor': '3',
       'offsets.topic.segment.bytes': '1048576',
     }
-    const { controller, store, journal } = await startNode({ configs })
+    const { controller, store, metadataLog } = await startNode({ configs })
     const counts = await Promise.all([
       controller.topics.ensureInternalTopic('__consumer_offsets'),
       controller.topics.ensureInternalTopic('__consumer_offsets'),
@@ -338,14 +338,14 @@ describe('internal topics', () => {
       'compression.type': 'producer',
       'segment.bytes': '1048576',
     })
-    const { endOffset } = journal
+    const { endOffset } = metadataLog
     expect(await controller.topics.ensureInternalTopic('__consumer_offsets')).toBe(7)
-    expect(journal.endOffset).toBe(endOffset)
+    expect(metadataLog.endOffset).toBe(endOffset)
   })
 
   it('make the coordinator unavailable if they cannot be created', async () => {
-    const { controller, journal } = await startNode()
-    journal.fail()
+    const { controller, metadataLog } = await startNode()
+    metadataLog.fail()
     await expect(controller.topics.ensureInternalTopic('__consumer_offsets')).rejects.toEqual(
       error(ErrorCode.COORDINATOR_NOT_AVAILABLE),
     )

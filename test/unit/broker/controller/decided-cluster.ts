@@ -14,7 +14,7 @@ import { registration } from './fixtures.ts'
 
 export const TOPIC = Buffer.alloc(16, 77).toString('base64url')
 
-/** Applies decisions to an image one after the other, like a controller, but without journal and clock. */
+/** Applies decisions to an image one after the other, like a controller, but without metadata log and clock. */
 export class DecidedCluster {
   readonly config: BrokerConfig
   image: MetadataImage = emptyImage(ZERO_UUID)

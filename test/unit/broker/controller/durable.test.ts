@@ -28,7 +28,7 @@ async function startOn(disk: Disk, cleanShutdown: boolean, seed: number) {
   }
   const config = BrokerConfig.of({ 'metadata.log.max.record.bytes.between.snapshots': '3000' })
   const store = new MetadataStore(CLUSTER)
-  const journal = soleVoter({
+  const metadataLog = soleVoter({
     env,
     config,
     directory: '/data',
@@ -41,7 +41,7 @@ async function startOn(disk: Disk, cleanShutdown: boolean, seed: number) {
   })
   const partitions = new ManualPartitions()
   const options = { clock, random, logger: quietLogger, config, brokerId: 1 }
-  const controller = new Controller({ ...options, journal, store, partitions })
+  const controller = new Controller({ ...options, metadataLog, store, partitions })
   await controller.start()
   await controller.brokers.registerAlone(registration(1), cleanShutdown)
   return { controller, store }

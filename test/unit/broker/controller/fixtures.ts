@@ -7,9 +7,9 @@ import type { Registration } from '../../../../src/broker/controller/registratio
 import { followBrokerConfigs } from '../../../../src/broker/metadata/broker-configs.ts'
 import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts'
 import type {
-  JournalAppend,
-  JournalListener,
-  MetadataJournal,
+  MetadataAppend,
+  MetadataListener,
+  MetadataLog,
 } from '../../../../src/broker/quorum/metadata-log.ts'
 import { AlterOperation } from '../../../../src/config/alter.ts'
 import { BrokerConfig, type BrokerKey } from '../../../../src/config/broker-config.ts'
@@ -23,8 +23,8 @@ export interface DurableLog {
   batches: MetadataRecord[][]
 }
 
-/** An in-memory journal whose commits a test can delay, lose or fail. */
-export class MemoryJournal implements MetadataJournal {
+/** An in-memory metadata log whose commits a test can delay, lose or fail. */
+export class MemoryMetadataLog implements MetadataLog {
   readonly nodeIds: readonly number[] = []
   leaderId = 1
   leaderEpoch = 1
@@ -33,7 +33,7 @@ export class MemoryJournal implements MetadataJournal {
   endOffset = 0
   held = false
   failed = false
-  private listener: JournalListener | undefined
+  private listener: MetadataListener | undefined
   private readonly waiting: {
     records: readonly MetadataRecord[]
     baseOffset: number
@@ -47,7 +47,7 @@ export class MemoryJournal implements MetadataJournal {
     this.durable = durable
   }
 
-  async start(listener: JournalListener): Promise<void> {
+  async start(listener: MetadataListener): Promise<void> {
     this.listener = listener
     for (const records of this.durable.batches) {
       listener.committed(records, this.endOffset)
@@ -60,7 +60,7 @@ export class MemoryJournal implements MetadataJournal {
     if (this.leaderId !== 1) throw new KafkaError(ErrorCode.NOT_CONTROLLER, 'not the leader')
   }
 
-  append(records: readonly MetadataRecord[]): JournalAppend {
+  append(records: readonly MetadataRecord[]): MetadataAppend {
     if (this.failed) throw new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, 'failed')
     this.requireLeadership()
     const baseOffset = this.endOffset
@@ -147,7 +147,7 @@ export class ManualPartitions implements PartitionsReady {
 export interface Node {
   readonly controller: Controller
   readonly store: MetadataStore
-  readonly journal: MemoryJournal
+  readonly metadataLog: MemoryMetadataLog
   readonly partitions: ManualPartitions
   readonly clock: ManualClock
   readonly config: BrokerConfig
@@ -165,7 +165,7 @@ export interface NodeOptions {
 export async function startNode(options: NodeOptions = {}): Promise<Node> {
   const clock = new ManualClock()
   const store = new MetadataStore('hEJPdJv4TGKzEwfe9YnAJA')
-  const journal = new MemoryJournal(options.durable ?? { batches: [] })
+  const metadataLog = new MemoryMetadataLog(options.durable ?? { batches: [] })
   const partitions = new ManualPartitions()
   const config = BrokerConfig.of({ 'ottla.storage': 'disk', ...options.configs })
   followBrokerConfigs(store, config, { brokerId: 1, logger: quietLogger })
@@ -175,7 +175,7 @@ export async function startNode(options: NodeOptions = {}): Promise<Node> {
     logger: options.logger ?? quietLogger,
     config,
     brokerId: 1,
-    journal,
+    metadataLog,
     store,
     partitions,
     remote: options.remote,
@@ -186,7 +186,7 @@ export async function startNode(options: NodeOptions = {}): Promise<Node> {
     registration(1, { incarnationId }),
     options.cleanShutdown ?? true,
   )
-  return { controller, store, journal, partitions, clock, config }
+  return { controller, store, metadataLog, partitions, clock, config }
 }
 
 export function registration(brokerId: number, change: Partial<Registration> = {}): Registration {

@@ -13,17 +13,17 @@ function replicas(
 }
 
 describe('the replication factor of internal topics', () => {
-  const asked = { 'transaction.state.log.replication.factor': '3' }
+  const requested = { 'transaction.state.log.replication.factor': '3' }
 
   it('is limited by the number of brokers by default', () => {
     expect([1, 2, 3, 5].map((count) => replicas({}, count))).toEqual([1, 2, 3, 3])
   })
 
   it('is the configured one, even if there are fewer brokers', () => {
-    expect([1, 3].map((count) => replicas(asked, count))).toEqual([3, 3])
+    expect([1, 3].map((count) => replicas(requested, count))).toEqual([3, 3])
   })
 
   it('is one if no other broker can join', () => {
-    expect(replicas(asked, 1, true)).toBe(1)
+    expect(replicas(requested, 1, true)).toBe(1)
   })
 })

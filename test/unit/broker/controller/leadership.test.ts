@@ -12,7 +12,7 @@ const names = (node: Node) => [...node.store.current.topicsByName.keys()]
 describe('the active controller', () => {
   it('is the leader of the quorum; other nodes return NOT_CONTROLLER', async () => {
     const node = await startNode()
-    node.journal.loseLead(2)
+    node.metadataLog.loseLead(2)
     expect(node.controller.isActive).toBe(false)
     expect(node.store.current.controllerId).toBe(2)
     await expect(create(node, 'a')).rejects.toEqual(NOT_CONTROLLER)
@@ -21,15 +21,15 @@ describe('the active controller', () => {
 
   it('discards its speculative image when it loses its leadership, and acknowledges none of it', async () => {
     const node = await startNode()
-    node.journal.held = true
+    node.metadataLog.held = true
     const pending = [create(node, 'a'), create(node, 'a'), create(node, 'b')]
-    const answers = Promise.allSettled(pending)
-    node.journal.loseLead(2)
-    for (const answer of await answers) {
-      expect(answer).toEqual({ status: 'rejected', reason: NOT_CONTROLLER })
+    const responses = Promise.allSettled(pending)
+    node.metadataLog.loseLead(2)
+    for (const response of await responses) {
+      expect(response).toEqual({ status: 'rejected', reason: NOT_CONTROLLER })
     }
-    node.journal.held = false
-    node.journal.winLead()
+    node.metadataLog.held = false
+    node.metadataLog.winLead()
     await expect.poll(() => node.controller.isActive).toBe(true)
     // If the first attempt had survived in memory, the topic would exist already.
     expect((await create(node, 'a')).get('a')?.error).toBeUndefined()
@@ -41,11 +41,11 @@ describe('the active controller', () => {
     const closeBatch = await node.controller.openBatch()
     const creating = [create(node, 'a'), create(node, 'b')]
     const next = node.controller.openBatch()
-    expect(node.journal.waitingCount).toBe(0)
-    node.journal.held = true
+    expect(node.metadataLog.waitingCount).toBe(0)
+    node.metadataLog.held = true
     closeBatch()
-    expect(node.journal.waitingCount).toBe(1)
-    node.journal.commit(1)
+    expect(node.metadataLog.waitingCount).toBe(1)
+    node.metadataLog.commit(1)
     await Promise.all(creating)
     expect(names(node)).toEqual(['a', 'b'])
     ;(await next)()
@@ -75,44 +75,44 @@ describe('the active controller', () => {
     const [first, ...others] = ['a', 'b', 'c'].map((name) => create(node, name))
     closeBatch()
     await first
-    node.journal.loseLead(2)
+    node.metadataLog.loseLead(2)
     const outcomes = (await Promise.all(others)).flatMap((each) => [...each.values()])
     expect(outcomes.map(({ error }) => error)).toEqual([undefined, undefined])
   })
 
   it('knows a broker that registers on an open batch, even if the quorum writes before the batch is closed', async () => {
     const node = await startNode()
-    const { controller, journal, store } = node
-    journal.held = true
+    const { controller, metadataLog, store } = node
+    metadataLog.held = true
     const closeBatch = await controller.openBatch()
     const registering = controller.brokers.register(registration(2))
     // The quorum changes its voters, for example.
-    journal.endOffset++
+    metadataLog.endOffset++
     closeBatch()
     const creating = create(node, 'a')
-    journal.commit(1)
+    metadataLog.commit(1)
     const identity = { brokerId: 2, brokerEpoch: await registering }
     const metadataOffset = store.current.offset
     const wants = { wantFence: false, wantShutDown: false }
     const beating = controller.brokers.heartbeat({ ...identity, metadataOffset, ...wants })
-    journal.commit(2)
+    metadataLog.commit(2)
     expect(await beating).toMatchObject({ isFenced: false })
     await creating
   })
 
   it('forgets an open batch that the disk refuses, but nothing before and after it', async () => {
     const node = await startNode()
-    node.journal.held = true
+    node.metadataLog.held = true
     const before = create(node, 'a')
     const closeBatch = await node.controller.openBatch()
     const refused = create(node, 'b')
-    node.journal.failed = true
+    node.metadataLog.failed = true
     closeBatch()
-    node.journal.failed = false
+    node.metadataLog.failed = false
     const after = create(node, 'b')
     expect(await codeOf(refused)).toBe(ErrorCode.KAFKA_STORAGE_ERROR)
     const again = Promise.all([create(node, 'a'), create(node, 'b')])
-    node.journal.commit(2)
+    node.metadataLog.commit(2)
     expect([(await before).get('a')?.error, (await after).get('b')?.error]).toEqual([
       undefined,
       undefined,
@@ -128,8 +128,8 @@ describe('the active controller', () => {
     const node = await startNode()
     const closeBatch = await node.controller.openBatch()
     const creating = create(node, 'a')
-    node.journal.loseLead(2)
-    node.journal.winLead()
+    node.metadataLog.loseLead(2)
+    node.metadataLog.winLead()
     closeBatch()
     await expect(creating).rejects.toEqual(NOT_CONTROLLER)
     await expect.poll(() => node.controller.isActive).toBe(true)
@@ -138,27 +138,27 @@ describe('the active controller', () => {
 
   it('becomes active when a record of its epoch is committed, and then knows everything committed before', async () => {
     const node = await startNode()
-    node.journal.loseLead(2)
-    node.journal.held = true
-    node.journal.winLead()
-    await expect.poll(() => node.journal.waitingCount).toBe(1)
+    node.metadataLog.loseLead(2)
+    node.metadataLog.held = true
+    node.metadataLog.winLead()
+    await expect.poll(() => node.metadataLog.waitingCount).toBe(1)
     expect(node.controller.isActive).toBe(false)
     await expect(create(node, 'a')).rejects.toEqual(NOT_CONTROLLER)
-    node.journal.commit(1)
+    node.metadataLog.commit(1)
     await expect.poll(() => node.controller.isActive).toBe(true)
-    node.journal.held = false
+    node.metadataLog.held = false
     expect((await create(node, 'a')).get('a')?.error).toBeUndefined()
   })
 
   it('does not become active if it loses its leadership before that', async () => {
     const node = await startNode()
-    node.journal.loseLead(2)
-    node.journal.held = true
-    node.journal.winLead()
-    await expect.poll(() => node.journal.waitingCount).toBe(1)
-    node.journal.loseLead(3)
-    node.journal.held = false
-    node.journal.receive({ type: 'TopicRecord', name: 'theirs', topicId: REMOTE_ID })
+    node.metadataLog.loseLead(2)
+    node.metadataLog.held = true
+    node.metadataLog.winLead()
+    await expect.poll(() => node.metadataLog.waitingCount).toBe(1)
+    node.metadataLog.loseLead(3)
+    node.metadataLog.held = false
+    node.metadataLog.receive({ type: 'TopicRecord', name: 'theirs', topicId: REMOTE_ID })
     await expect(create(node, 'a')).rejects.toEqual(NOT_CONTROLLER)
     expect(names(node)).toEqual(['theirs'])
   })
@@ -170,13 +170,13 @@ describe('brokers and the controller', () => {
   async function registered(node: Node, brokerId: number): Promise<number> {
     const brokerEpoch = await node.controller.brokers.register(registration(brokerId))
     const metadataOffset = node.store.current.offset
-    const answer = await node.controller.brokers.heartbeat({
+    const response = await node.controller.brokers.heartbeat({
       ...beat,
       brokerId,
       brokerEpoch,
       metadataOffset,
     })
-    expect(answer).toMatchObject({ isFenced: false, shouldShutDown: false })
+    expect(response).toMatchObject({ isFenced: false, shouldShutDown: false })
     return brokerEpoch
   }
 
@@ -375,7 +375,7 @@ async function onRacks(racks: Readonly<Record<number, string>>): Promise<Node> {
 
 async function settled(node: Node): Promise<void> {
   for (let turn = 0; turn < 20; turn++) await Promise.resolve()
-  expect(node.journal.waitingCount).toBe(0)
+  expect(node.metadataLog.waitingCount).toBe(0)
 }
 
 const REMOTE_ID = Buffer.alloc(16, 99).toString('base64url')

@@ -45,15 +45,15 @@ describe('the controller compared with a model', () => {
             expect(await run(node.controller, step)).toBe(code)
             expect(clusterOf(node.store.current)).toEqual(model.cluster)
           }
-          node.journal.held = true
+          node.metadataLog.held = true
           // Concurrent requests for the same topic on demand share one
           // attempt, so the result of the second one depends on timing.
           const concurrent = atOnce.filter(({ kind }) => kind !== 'onDemand')
-          const answers = concurrent.map((step) => run(node.controller, step))
-          node.journal.commit(survivingBatches)
+          const responses = concurrent.map((step) => run(node.controller, step))
+          node.metadataLog.commit(survivingBatches)
           model = survivors(model, concurrent, survivingBatches)
-          node.journal.fail()
-          await Promise.all(answers)
+          node.metadataLog.fail()
+          await Promise.all(responses)
           expect(clusterOf(node.store.current)).toEqual(model.cluster)
         }
       }),

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode, KafkaError, ProtocolError } from '#protocol'
 import type {
+  CoordinatorShard,
   Decision,
-  Machine,
   RecordCodec,
-  Shell,
+  ShardHost,
 } from '../../../../src/broker/coordinator/coordinator-shard.ts'
 import { Deadline } from '../../../../src/broker/coordinator/deadlines.ts'
 import type { Parked } from '../../../../src/broker/coordinator/parked.ts'
@@ -15,7 +15,7 @@ import { type LogLine, recordingLogger } from '../../recording-logger.ts'
 import { watch } from '../../watch.ts'
 import { MemoryPartitionStore } from './memory-partition-store.ts'
 
-/** One counter per name: the smallest machine that can fail in every way. */
+/** One counter per name: the smallest shard that can fail in every way. */
 interface Added {
   readonly name: string
   readonly amount: number
@@ -31,14 +31,14 @@ const codec: RecordCodec<Added> = {
   },
 }
 
-class Counters implements Machine<Added> {
+class Counters implements CoordinatorShard<Added> {
   readonly totals = new Map<string, number>()
   readonly waiting: Parked<number>[] = []
-  readonly shell: Shell<Added>
+  readonly host: ShardHost<Added>
   isLoaded = false
 
-  constructor(shell: Shell<Added>) {
-    this.shell = shell
+  constructor(host: ShardHost<Added>) {
+    this.host = host
   }
 
   replay({ name, amount }: Added): void {
@@ -58,13 +58,13 @@ class Counters implements Machine<Added> {
   }
 
   wait(): Decision<Added, number> {
-    const parked = this.shell.park<number>()
+    const parked = this.host.park<number>()
     this.waiting.push(parked)
     return { records: [], response: parked }
   }
 
   addAndTellAll(name: string, amount: number): Decision<Added, number> {
-    for (const parked of this.waiting.splice(0)) parked.answer(this.total(name) + amount)
+    for (const parked of this.waiting.splice(0)) parked.respond(this.total(name) + amount)
     return this.add(name, amount)
   }
 }
@@ -79,10 +79,10 @@ function setUp({ maxBatchBytes = 1_000_000 } = {}) {
     codec,
     clock,
     logger: recordingLogger(lines),
-    createMachine: (shell) => {
-      const machine = new Counters(shell)
-      machines.push(machine)
-      return machine
+    createShard: (host) => {
+      const shard = new Counters(host)
+      machines.push(shard)
+      return shard
     },
     maxBatchBytes: () => maxBatchBytes,
   })
@@ -100,12 +100,12 @@ function messages(lines: readonly LogLine[], wanted: string): string[] {
   return lines.filter(({ level }) => level === wanted).map(({ message }) => message)
 }
 
-const total = (name: string) => (machine: Counters) => machine.total(name)
+const total = (name: string) => (shard: Counters) => shard.total(name)
 
 describe('CoordinatorRuntime: leadership', () => {
   it('answers NOT_COORDINATOR for a partition that another broker leads', async () => {
     const { runtime } = setUp()
-    expect(await codeOf(runtime.run(0, (machine) => machine.add('a', 1)))).toBe(
+    expect(await codeOf(runtime.run(0, (shard) => shard.add('a', 1)))).toBe(
       ErrorCode.NOT_COORDINATOR,
     )
   })
@@ -116,7 +116,7 @@ describe('CoordinatorRuntime: leadership', () => {
     store.holdingLoads = true
     runtime.lead(0, 1)
     await clock.settle()
-    expect(await codeOf(runtime.run(0, (machine) => machine.add('a', 1)))).toBe(
+    expect(await codeOf(runtime.run(0, (shard) => shard.add('a', 1)))).toBe(
       ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
     )
     store.releaseLoads()
@@ -156,9 +156,9 @@ describe('CoordinatorRuntime: leadership', () => {
 
   it('answers all waiting requests with NOT_COORDINATOR when it loses the partition', async () => {
     const { runtime, store, clock } = await leading()
-    const parked = watch(runtime.run(0, (machine) => machine.wait()))
+    const parked = watch(runtime.run(0, (shard) => shard.wait()))
     store.holding = true
-    const appended = watch(runtime.run(0, (machine) => machine.add('a', 1)))
+    const appended = watch(runtime.run(0, (shard) => shard.add('a', 1)))
     const read = watch(runtime.read(0, total('a')))
     await clock.settle()
     runtime.resign(0, 2)
@@ -173,7 +173,7 @@ describe('CoordinatorRuntime: leadership', () => {
 
   it('replays the log again when it leads again, and keeps no earlier state', async () => {
     const { runtime, store, clock, machines } = await leading()
-    await runtime.run(0, (machine) => machine.add('a', 2))
+    await runtime.run(0, (shard) => shard.add('a', 2))
     runtime.resign(0, 2)
     store.put(0, codec.encode({ name: 'a', amount: 40 }))
     runtime.lead(0, 3)
@@ -205,9 +205,9 @@ describe('CoordinatorRuntime: leadership', () => {
     const { clock, store, runtime } = setUp()
     for (const partition of [0, 1, 2]) runtime.lead(partition, 1)
     await clock.settle()
-    await runtime.run(2, (machine) => machine.add('a', 2))
+    await runtime.run(2, (shard) => shard.add('a', 2))
     store.holding = true
-    const adding = runtime.run(0, (machine) => machine.add('a', 1))
+    const adding = runtime.run(0, (shard) => shard.add('a', 1))
     const reading = watch(runtime.readEach(total('a')))
     await clock.settle()
     runtime.resign(1, 2)
@@ -223,7 +223,7 @@ describe('CoordinatorRuntime: leadership', () => {
     store.loadFailures.push(ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.KAFKA_STORAGE_ERROR)
     runtime.lead(0, 1)
     await clock.settle()
-    expect(await codeOf(runtime.run(0, (machine) => machine.add('a', 1)))).toBe(
+    expect(await codeOf(runtime.run(0, (shard) => shard.add('a', 1)))).toBe(
       ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
     )
     await clock.advance(10)
@@ -261,7 +261,7 @@ describe('CoordinatorRuntime: leadership', () => {
     const { runtime, store, clock, lines } = await leading()
     store.lacksReplicas = true
     for (let second = 0; second < 50; second++) {
-      watch(runtime.run(0, (machine) => machine.add('a', 1)))
+      watch(runtime.run(0, (shard) => shard.add('a', 1)))
       await clock.advance(1_000)
     }
     expect(store.loads).toBe(51)
@@ -307,11 +307,11 @@ describe('CoordinatorRuntime: leadership', () => {
 
   it('answers COORDINATOR_NOT_AVAILABLE after it was stopped, also to waiting requests', async () => {
     const { runtime, clock } = await leading()
-    const parked = watch(runtime.run(0, (machine) => machine.wait()))
+    const parked = watch(runtime.run(0, (shard) => shard.wait()))
     runtime.stop()
     await clock.settle()
     expect(parked.code).toBe(ErrorCode.COORDINATOR_NOT_AVAILABLE)
-    const later = watch(runtime.run(0, (machine) => machine.add('a', 1)))
+    const later = watch(runtime.run(0, (shard) => shard.add('a', 1)))
     await clock.settle()
     expect(later.code).toBe(ErrorCode.COORDINATOR_NOT_AVAILABLE)
     runtime.lead(0, 9)
@@ -324,8 +324,8 @@ describe('CoordinatorRuntime: decide, append, replay, answer', () => {
   it('replays records at once, and answers when they are committed', async () => {
     const { runtime, store, clock } = await leading()
     store.holding = true
-    const first = watch(runtime.run(0, (machine) => machine.add('a', 1)))
-    const second = watch(runtime.run(0, (machine) => machine.add('a', 10)))
+    const first = watch(runtime.run(0, (shard) => shard.add('a', 1)))
+    const second = watch(runtime.run(0, (shard) => shard.add('a', 10)))
     await clock.settle()
     expect(store.batches).toHaveLength(2)
     expect(first.settled).toBe(false)
@@ -341,8 +341,8 @@ describe('CoordinatorRuntime: decide, append, replay, answer', () => {
   it('answers in order even if a later append is committed first', async () => {
     const { runtime, store, clock } = await leading()
     store.holding = true
-    const first = watch(runtime.run(0, (machine) => machine.add('a', 1)))
-    const second = watch(runtime.run(0, (machine) => machine.add('a', 10)))
+    const first = watch(runtime.run(0, (shard) => shard.add('a', 1)))
+    const second = watch(runtime.run(0, (shard) => shard.add('a', 10)))
     await clock.settle()
     store.commitNewest()
     await clock.settle()
@@ -356,11 +356,9 @@ describe('CoordinatorRuntime: decide, append, replay, answer', () => {
     const { runtime, store, clock } = await leading()
     expect(runtime.read(0, total('a'))).toBe(0)
     store.holding = true
-    const added = watch(runtime.run(0, (machine) => machine.add('a', 1)))
+    const added = watch(runtime.run(0, (shard) => shard.add('a', 1)))
     const read = watch(runtime.read(0, total('a')))
-    const nothing = watch(
-      runtime.run(0, (machine) => ({ records: [], response: machine.total('a') })),
-    )
+    const nothing = watch(runtime.run(0, (shard) => ({ records: [], response: shard.total('a') })))
     await clock.settle()
     expect([read.settled, nothing.settled]).toEqual([false, false])
     store.commit()
@@ -371,10 +369,10 @@ describe('CoordinatorRuntime: decide, append, replay, answer', () => {
 
   it('answers parked requests together with the decision that answered them', async () => {
     const { runtime, store, clock } = await leading()
-    const parked = [0, 1].map(() => watch(runtime.run(0, (machine) => machine.wait())))
+    const parked = [0, 1].map(() => watch(runtime.run(0, (shard) => shard.wait())))
     await clock.settle()
     store.holding = true
-    const decision = watch(runtime.run(0, (machine) => machine.addAndTellAll('a', 3)))
+    const decision = watch(runtime.run(0, (shard) => shard.addAndTellAll('a', 3)))
     await clock.settle()
     expect(parked.map(({ settled }) => settled)).toEqual([false, false])
     store.commit()
@@ -397,23 +395,23 @@ describe('CoordinatorRuntime: decide, append, replay, answer', () => {
     [ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.NOT_COORDINATOR],
     [ErrorCode.NOT_ENOUGH_REPLICAS, ErrorCode.COORDINATOR_NOT_AVAILABLE],
     [ErrorCode.REQUEST_TIMED_OUT, ErrorCode.COORDINATOR_NOT_AVAILABLE],
-  ])('rolls back on a failed append: %i is answered as %i', async (failure, answer) => {
+  ])('rolls back on a failed append: %i is answered as %i', async (failure, response) => {
     const { runtime, store, clock } = await leading()
-    await runtime.run(0, (machine) => machine.add('a', 1))
-    const parked = watch(runtime.run(0, (machine) => machine.wait()))
+    await runtime.run(0, (shard) => shard.add('a', 1))
+    const parked = watch(runtime.run(0, (shard) => shard.wait()))
     store.failures.push(failure)
-    const failed = watch(runtime.run(0, (machine) => machine.add('a', 100)))
+    const failed = watch(runtime.run(0, (shard) => shard.add('a', 100)))
     await clock.settle()
-    expect(failed).toMatchObject({ settled: true, code: answer })
-    expect(parked).toMatchObject({ settled: true, code: answer })
+    expect(failed).toMatchObject({ settled: true, code: response })
+    expect(parked).toMatchObject({ settled: true, code: response })
     expect(runtime.read(0, total('a'))).toBe(1)
   })
 
   it('refuses a decision without loading its state again if the partition lacks replicas', async () => {
     const { runtime, store } = await leading()
-    const parked = watch(runtime.run(0, (machine) => machine.wait()))
+    const parked = watch(runtime.run(0, (shard) => shard.wait()))
     store.lacksReplicas = true
-    const add = () => runtime.run(0, (machine) => ({ ...machine.add('a', 1), canBeRefused: true }))
+    const add = () => runtime.run(0, (shard) => ({ ...shard.add('a', 1), canBeRefused: true }))
     expect(await codeOf(add())).toBe(ErrorCode.COORDINATOR_NOT_AVAILABLE)
     expect(runtime.read(0, total('a'))).toBe(0)
     store.lacksReplicas = false
@@ -425,8 +423,8 @@ describe('CoordinatorRuntime: decide, append, replay, answer', () => {
   it('fails decisions that were based on one that could not be stored', async () => {
     const { runtime, store, clock } = await leading()
     store.holding = true
-    const first = watch(runtime.run(0, (machine) => machine.add('a', 1)))
-    const second = watch(runtime.run(0, (machine) => machine.add('a', 10)))
+    const first = watch(runtime.run(0, (shard) => shard.add('a', 1)))
+    const second = watch(runtime.run(0, (shard) => shard.add('a', 10)))
     const read = watch(runtime.read(0, total('a')))
     await clock.settle()
     store.fail(ErrorCode.KAFKA_STORAGE_ERROR)
@@ -440,21 +438,21 @@ describe('CoordinatorRuntime: decide, append, replay, answer', () => {
   it('refuses requests if it may have lost the partition without knowing it', async () => {
     const { runtime, store, clock } = await leading()
     store.moveTo(0, 5)
-    const zombie = watch(runtime.run(0, (machine) => machine.add('a', 1)))
+    const zombie = watch(runtime.run(0, (shard) => shard.add('a', 1)))
     await clock.settle()
     expect(zombie.code).toBe(ErrorCode.NOT_COORDINATOR)
     expect(store.records(0)).toHaveLength(0)
     runtime.lead(0, 5)
     await clock.settle()
-    await expect(runtime.run(0, (machine) => machine.add('a', 1))).resolves.toBe(1)
+    await expect(runtime.run(0, (shard) => shard.add('a', 1))).resolves.toBe(1)
   })
 
   it('replaces a machine after an unexpected error in a decision', async () => {
     const { runtime, clock, machines } = await leading()
-    await runtime.run(0, (machine) => machine.add('a', 1))
-    const parked = watch(runtime.run(0, (machine) => machine.wait()))
-    const broken = runtime.run(0, (machine): Decision<Added, number> => {
-      machine.totals.set('a', 77)
+    await runtime.run(0, (shard) => shard.add('a', 1))
+    const parked = watch(runtime.run(0, (shard) => shard.wait()))
+    const broken = runtime.run(0, (shard): Decision<Added, number> => {
+      shard.totals.set('a', 77)
       throw new TypeError('a bug')
     })
     await expect(broken).rejects.toThrow(TypeError)
@@ -471,8 +469,8 @@ describe('CoordinatorRuntime: batches', () => {
 
   it('reports whether records fit into one batch', async () => {
     const { machines } = await leading({ maxBatchBytes: 200 })
-    expect(machines[0]!.shell.fits(many(3))).toBe(true)
-    expect(machines[0]!.shell.fits(many(4))).toBe(false)
+    expect(machines[0]!.host.fits(many(3))).toBe(true)
+    expect(machines[0]!.host.fits(many(4))).toBe(false)
   })
 
   it('stores one decision as one batch', async () => {
@@ -495,7 +493,7 @@ describe('CoordinatorRuntime: batches', () => {
     store.commit()
     await clock.settle()
     expect(split.value).toBe('done')
-    expect(runtime.read(0, (machine) => machine.totals.size)).toBe(8)
+    expect(runtime.read(0, (shard) => shard.totals.size)).toBe(8)
   })
 
   it('drops the machine rather than store half of a decision that must not be split', async () => {
@@ -511,13 +509,13 @@ describe('CoordinatorRuntime: batches', () => {
 describe('CoordinatorRuntime: time', () => {
   it('runs deadlines as decisions, with a single timer', async () => {
     const { runtime, store, clock, machines } = await leading()
-    const { shell } = machines[0]!
+    const { host } = machines[0]!
     for (const [name, dueMs] of [
       ['a', 50],
       ['b', 20],
       ['c', 80],
     ] as const) {
-      runtime.read(0, () => shell.deadlines.set(new Deadline(() => [{ name, amount: 1 }]), dueMs))
+      runtime.read(0, () => host.deadlines.set(new Deadline(() => [{ name, amount: 1 }]), dueMs))
     }
     expect(clock.timerCount).toBe(1)
     await clock.advance(19)
@@ -531,12 +529,12 @@ describe('CoordinatorRuntime: time', () => {
 
   it('handles requests that arrived during a pause of the process before any deadline', async () => {
     const { runtime, clock, machines } = await leading()
-    const { shell } = machines[0]!
+    const { host } = machines[0]!
     const session = new Deadline<Added>(() => [{ name: 'expired', amount: 1 }])
-    runtime.read(0, () => shell.deadlines.set(session, 100))
+    runtime.read(0, () => host.deadlines.set(session, 100))
     clock.pause(5_000)
     // Arrives after the timers have fired, but before the turn ends.
-    runtime.read(0, () => shell.deadlines.set(session, 5_100))
+    runtime.read(0, () => host.deadlines.set(session, 5_100))
     await clock.settle()
     expect(machines[0]!.total('expired')).toBe(0)
     await clock.advance(100)
@@ -545,8 +543,8 @@ describe('CoordinatorRuntime: time', () => {
 
   it('clears the timer when the machine is dropped', async () => {
     const { runtime, clock, machines } = await leading()
-    const { shell } = machines[0]!
-    runtime.read(0, () => shell.deadlines.set(new Deadline(() => [{ name: 'a', amount: 1 }]), 100))
+    const { host } = machines[0]!
+    runtime.read(0, () => host.deadlines.set(new Deadline(() => [{ name: 'a', amount: 1 }]), 100))
     runtime.resign(0, 2)
     expect(clock.timerCount).toBe(0)
     await clock.advance(1_000)
@@ -555,9 +553,9 @@ describe('CoordinatorRuntime: time', () => {
 
   it('stores the records of a deadline even if one is larger than a batch may be', async () => {
     const { runtime, store, clock, machines } = await leading({ maxBatchBytes: 100 })
-    const { shell } = machines[0]!
+    const { host } = machines[0]!
     const decided = ['a', 'x'.repeat(100), 'b'].map((name) => ({ name, amount: 1 }))
-    runtime.read(0, () => shell.deadlines.set(new Deadline(() => decided), 100))
+    runtime.read(0, () => host.deadlines.set(new Deadline(() => decided), 100))
     await clock.advance(100)
     expect(store.batches.map(({ records }) => records.length)).toEqual([1, 1, 1])
     expect(machines).toHaveLength(1)
@@ -565,9 +563,9 @@ describe('CoordinatorRuntime: time', () => {
 
   it('drops the machine if the records of a deadline cannot be stored', async () => {
     const { runtime, store, clock, machines } = await leading()
-    const { shell } = machines[0]!
+    const { host } = machines[0]!
     store.failures.push(ErrorCode.KAFKA_STORAGE_ERROR)
-    runtime.read(0, () => shell.deadlines.set(new Deadline(() => [{ name: 'a', amount: 1 }]), 100))
+    runtime.read(0, () => host.deadlines.set(new Deadline(() => [{ name: 'a', amount: 1 }]), 100))
     await clock.advance(100)
     expect(machines).toHaveLength(2)
     expect(runtime.read(0, total('a'))).toBe(0)

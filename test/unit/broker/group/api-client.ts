@@ -1,5 +1,10 @@
 import type { ApiName, RequestDrafts } from '#protocol'
-import type { Call, Caller, Handler, Rooms } from '../../../../src/broker/api/request-context.ts'
+import type {
+  BrokerContext,
+  Caller,
+  Handler,
+  RequestContext,
+} from '../../../../src/broker/api/request-context.ts'
 import type { Controller } from '../../../../src/broker/controller/controller.ts'
 import { anonymousCaller, client as handlerClient } from '../api/handler-client.ts'
 import { BROKER_ID, type GroupWorld } from './group-world.ts'
@@ -9,9 +14,9 @@ const controller: Pick<Controller, 'finalizedFeatures'> = {
   finalizedFeatures: () => ({ levels: new Map([['group.version', 1]]), epoch: 0 }),
 }
 
-function callOn(world: GroupWorld, apiVersion: number, caller: Caller): Call {
-  const rooms: Partial<Rooms> = {
-    replicas: { isCutOff: false } as Rooms['replicas'],
+function callOn(world: GroupWorld, apiVersion: number, caller: Caller): RequestContext {
+  const broker: Partial<BrokerContext> = {
+    replicas: { isCutOff: false } as BrokerContext['replicas'],
     brokerId: BROKER_ID,
     controller: controller as Controller,
     clock: world.clock,
@@ -20,7 +25,7 @@ function callOn(world: GroupWorld, apiVersion: number, caller: Caller): Call {
     groups: world.groups,
   }
   // The other rooms throw when they are accessed, since group APIs must not use them.
-  return { apiVersion, clientId: 'app', caller, rooms: rooms as Rooms }
+  return { apiVersion, clientId: 'app', caller, broker: broker as BrokerContext }
 }
 
 /** Sends requests to the groups of a world. See `client` in `handler-client.ts`. */

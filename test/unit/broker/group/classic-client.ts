@@ -13,7 +13,7 @@ import {
   NOTHING_ASSIGNED,
 } from '../../../../src/broker/group/assignment.ts'
 import type { SyncRequest } from '../../../../src/broker/group/classic/classic-requests.ts'
-import type { JoinAnswer } from '../../../../src/broker/group/classic/classic-responses.ts'
+import type { JoinResponse } from '../../../../src/broker/group/classic/classic-responses.ts'
 import { withTopicIds } from '../../../../src/broker/group/consumer/embedded-protocol.ts'
 import type { MemberProtocol } from '../../../../src/broker/group/member.ts'
 import { GROUP, type GroupWorld, REBALANCE_MS, SESSION_MS } from './group-world.ts'
@@ -126,7 +126,7 @@ export class ClassicClient {
     ]
   }
 
-  async #sync(joined: JoinAnswer): Promise<ErrorCode> {
+  async #sync(joined: JoinResponse): Promise<ErrorCode> {
     const synced = await this.#world.groups.sync({
       groupId: GROUP,
       memberId: this.memberId,
@@ -147,7 +147,7 @@ export class ClassicClient {
   }
 
   /** Assigns the partitions of each topic in turn. A partition that moves is assigned to nobody in the generation in between. */
-  #assignments({ members }: JoinAnswer): SyncRequest['assignments'] {
+  #assignments({ members }: JoinResponse): SyncRequest['assignments'] {
     const { topicsByName } = this.#world.metadata.current
     const readers = members.map(({ memberId, metadata }) => ({
       memberId,

@@ -5,8 +5,8 @@ import {
   NOTHING_ASSIGNED,
 } from '../../../../src/broker/group/assignment.ts'
 import type {
-  ConsumerHeartbeatAnswer,
   ConsumerHeartbeatRequest,
+  ConsumerHeartbeatResponse,
 } from '../../../../src/broker/group/consumer/consumer-requests.ts'
 import { GROUP, type GroupWorld } from './group-world.ts'
 
@@ -40,7 +40,7 @@ export class ConsumerClient {
     this.#groupId = groupId
   }
 
-  request(parts: Partial<ConsumerHeartbeatRequest> = {}): Promise<ConsumerHeartbeatAnswer> {
+  request(parts: Partial<ConsumerHeartbeatRequest> = {}): Promise<ConsumerHeartbeatResponse> {
     return this.#world.groups.consumerHeartbeat({
       groupId: this.#groupId,
       memberId: this.memberId,
@@ -62,10 +62,10 @@ export class ConsumerClient {
   /** Sends one heartbeat. Revokes partitions at once when asked to, and confirms it with the next heartbeat. */
   async heartbeat(): Promise<ErrorCode> {
     try {
-      const answer = await this.request()
-      this.epoch = answer.memberEpoch
-      this.heartbeatIntervalMs = answer.heartbeatIntervalMs
-      if (answer.assignment !== undefined) this.owned = answer.assignment
+      const response = await this.request()
+      this.epoch = response.memberEpoch
+      this.heartbeatIntervalMs = response.heartbeatIntervalMs
+      if (response.assignment !== undefined) this.owned = response.assignment
       return ErrorCode.NONE
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error

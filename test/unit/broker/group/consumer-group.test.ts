@@ -110,12 +110,12 @@ describe('a consumer group', () => {
     const a = new ConsumerClient(world, 'a', ['orders'])
     await a.heartbeat()
     const before = world.store.records(0).length
-    const answer = await a.request({
+    const response = await a.request({
       rebalanceTimeoutMs: -1,
       subscribedTopicNames: null,
       owned: undefined,
     })
-    expect(answer.assignment).toBeUndefined()
+    expect(response.assignment).toBeUndefined()
     expect(world.store.records(0)).toHaveLength(before)
   })
 
@@ -650,7 +650,9 @@ describe('classic and consumer groups', () => {
     expect(await world.groups.list()).toEqual([
       { groupId: GROUP, type: 'consumer', state: 'Stable', protocolType: 'consumer' },
     ])
-    expect((await world.answer(world.join())).errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
+    expect((await world.respond(world.join())).errorCode).toBe(
+      ErrorCode.INCONSISTENT_GROUP_PROTOCOL,
+    )
     expect(await world.heartbeat({ memberId: 'a', generation: 1 })).toBe(
       ErrorCode.UNKNOWN_MEMBER_ID,
     )

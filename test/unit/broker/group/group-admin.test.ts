@@ -21,8 +21,8 @@ describe('the coordinator of a group', () => {
   it('is ready for requests as soon as FindCoordinator returns it', async () => {
     const world = new GroupWorld()
     await world.groups.coordinatorOf(GROUP)
-    const answer = await world.answer(world.join())
-    expect(answer.errorCode).toBe(ErrorCode.NONE)
+    const response = await world.respond(world.join())
+    expect(response.errorCode).toBe(ErrorCode.NONE)
   })
 
   it('is returned after half a second even if it is still loading', async () => {
@@ -96,7 +96,7 @@ describe('DescribeGroups', () => {
       protocolName: '',
       members: [{ ...member, ...nothing }],
     })
-    await world.answer(world.sync(a, { [a.memberId]: 'mine' }, { groupInstanceId: 'i' }))
+    await world.respond(world.sync(a, { [a.memberId]: 'mine' }, { groupInstanceId: 'i' }))
     expect(await world.groups.describe(GROUP)).toEqual({
       ...expected,
       state: 'Stable',
@@ -119,7 +119,7 @@ describe('DescribeGroups', () => {
     const states = [await world.state()]
     const [a] = await world.joined({})
     states.push(await world.state())
-    await world.answer(world.sync(a, {}))
+    await world.respond(world.sync(a, {}))
     states.push(await world.state())
     world.join()
     await world.clock.settle()
@@ -160,7 +160,7 @@ describe('DeleteGroups', () => {
     expect(await world.offsets()).toEqual({})
     await world.restart()
     expect(await world.groups.list()).toEqual([])
-    expect((await world.answer(world.join())).generation).toBe(1)
+    expect((await world.respond(world.join())).generation).toBe(1)
   })
 
   it('fails without enough replicas, and other groups go on', async () => {
@@ -179,12 +179,12 @@ describe('DeleteGroups', () => {
   it('discards unused member ids', async () => {
     const world = await groupWorld()
     await world.commit({ 't-0': 1 })
-    const { memberId } = await world.answer(world.join({ requireKnownMemberId: true }))
+    const { memberId } = await world.respond(world.join({ requireKnownMemberId: true }))
     expect(await world.groups.delete(GROUP)).toBe(ErrorCode.NONE)
-    const answer = await world.answer(world.join({ memberId }))
-    expect(answer.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
+    const response = await world.respond(world.join({ memberId }))
+    expect(response.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
     await world.clock.advance(5_000)
-    await world.answer(world.join({ requireKnownMemberId: true }))
+    await world.respond(world.join({ requireKnownMemberId: true }))
     // No deadline of the deleted group may affect a new one with the same id.
     await world.clock.advance(6_000)
     expect(await world.state()).toBe('Empty')

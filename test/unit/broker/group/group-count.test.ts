@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
-import type { JoinAnswer } from '../../../../src/broker/group/classic/classic-responses.ts'
+import type { JoinResponse } from '../../../../src/broker/group/classic/classic-responses.ts'
 import { codeOf } from '../../code-of.ts'
 import { ConsumerClient } from './consumer-client.ts'
 import {
@@ -36,7 +36,7 @@ describe('a broker with the maximum number of groups', () => {
     const member = { memberId: 'm', memberEpoch: 0, rackId: null, clientId: '', clientHost: '' }
     const reading = { ...member, groupId: 'g', subscribedTopicNames: ['orders'] }
     expect(await codeOf(world.groups.shares.heartbeat(reading))).toBe(full)
-    expect(world.shareStates.states.size).toBe(0)
+    expect(world.shareCoordinator.states.size).toBe(0)
     expect(
       world.lines.filter(({ message }) => message.includes('groups are refused')),
     ).toHaveLength(1)
@@ -47,7 +47,7 @@ describe('a broker with the maximum number of groups', () => {
     const world = await fullWorld()
     await world.failOver()
     const joining = world.join({ groupId: 'a' })
-    expect(await world.answer(joining)).toMatchObject({ errorCode: ErrorCode.NONE })
+    expect(await world.respond(joining)).toMatchObject({ errorCode: ErrorCode.NONE })
     expect(await commit(world, 'b')).toBe(ErrorCode.NONE)
     expect(await commit(world, 'd')).toBe(ErrorCode.GROUP_MAX_SIZE_REACHED)
   })
@@ -72,7 +72,7 @@ describe('a broker with the maximum number of groups', () => {
     expect(codes.filter((code) => code === ErrorCode.NONE)).toHaveLength(18)
     expect(codes.at(-1)).toBe(ErrorCode.GROUP_MAX_SIZE_REACHED)
     const other = world.join({ groupId: 'a', clientHost: '/10.0.0.2' })
-    expect(await world.answer(other)).toMatchObject({ errorCode: ErrorCode.NONE })
+    expect(await world.respond(other)).toMatchObject({ errorCode: ErrorCode.NONE })
     await world.groups.delete('group-0')
     await world.groups.delete('group-3')
     await world.groups.delete('group-6')
@@ -97,11 +97,11 @@ describe('when the members of classic groups have used up the memory limit, the 
   })
 
   /** Two groups with one member each, which together use what one host may have, and the responses to these members. */
-  async function fullOfMembers(): Promise<{ world: GroupWorld; members: JoinAnswer[] }> {
+  async function fullOfMembers(): Promise<{ world: GroupWorld; members: JoinResponse[] }> {
     const world = await groupWorld({ 'ottla.group.memory.max.bytes': String(48 * KIB) }, 5)
     const members = []
     for (const [groupId, bytes] of [['a', 19 * KIB] as const, ['b', 10] as const]) {
-      members.push(await world.answer(world.join({ groupId, ...long(bytes) })))
+      members.push(await world.respond(world.join({ groupId, ...long(bytes) })))
     }
     return { world, members }
   }
@@ -110,19 +110,19 @@ describe('when the members of classic groups have used up the memory limit, the 
     const { world, members } = await fullOfMembers()
     const full = { errorCode: ErrorCode.GROUP_MAX_SIZE_REACHED }
     const [a, b] = members
-    expect(await world.answer(world.join({ groupId: 'c', ...long(10) }))).toMatchObject(full)
+    expect(await world.respond(world.join({ groupId: 'c', ...long(10) }))).toMatchObject(full)
     const again = { groupId: 'a', memberId: a!.memberId, ...long(19 * KIB) }
-    expect(await world.answer(world.join(again))).toMatchObject({ errorCode: ErrorCode.NONE })
+    expect(await world.respond(world.join(again))).toMatchObject({ errorCode: ErrorCode.NONE })
     const longer = (bytes: number) =>
-      world.answer(world.join({ groupId: 'b', memberId: b!.memberId, ...long(bytes) }))
+      world.respond(world.join({ groupId: 'b', memberId: b!.memberId, ...long(bytes) }))
     expect(await longer(25 * KIB)).toMatchObject(full)
     const joined = await longer(10 * KIB)
     expect(joined.errorCode).toBe(ErrorCode.NONE)
     const assign = (bytes: number) =>
-      world.answer(world.sync(joined, { [joined.memberId]: 'x'.repeat(bytes) }, { groupId: 'b' }))
+      world.respond(world.sync(joined, { [joined.memberId]: 'x'.repeat(bytes) }, { groupId: 'b' }))
     expect(await assign(7 * KIB)).toMatchObject({ errorCode: ErrorCode.NONE })
     const other = world.join({ groupId: 'c', clientHost: '/10.0.0.2', ...long(10) })
-    expect(await world.answer(other)).toMatchObject({ errorCode: ErrorCode.NONE })
+    expect(await world.respond(other)).toMatchObject({ errorCode: ErrorCode.NONE })
     expect(await world.groups.list()).toHaveLength(3)
   })
 
@@ -131,7 +131,7 @@ describe('when the members of classic groups have used up the memory limit, the 
     const [, b] = members
     const sync = world.sync(b!, { [b!.memberId]: 'x'.repeat(25 * KIB) }, { groupId: 'b' })
     const failed = { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR }
-    expect(await world.answer(sync)).toMatchObject(failed)
+    expect(await world.respond(sync)).toMatchObject(failed)
   })
 
   it.each([
@@ -152,23 +152,23 @@ describe('when the members of classic groups have used up the memory limit, the 
   ])('counts %s', async (_, request) => {
     const world = await groupWorld({ 'ottla.group.memory.max.bytes': String(48 * KIB) }, 5)
     const joining = world.join({ groupId: 'a', ...request })
-    expect(await world.answer(joining)).toMatchObject({ errorCode: ErrorCode.NONE })
+    expect(await world.respond(joining)).toMatchObject({ errorCode: ErrorCode.NONE })
     const full = { errorCode: ErrorCode.GROUP_MAX_SIZE_REACHED }
-    expect(await world.answer(world.join({ groupId: 'b', ...request }))).toMatchObject(full)
+    expect(await world.respond(world.join({ groupId: 'b', ...request }))).toMatchObject(full)
   })
 
   it('counts unused member ids until they are used or expire', async () => {
     const world = await groupWorld({ 'ottla.group.memory.max.bytes': String(48 * KIB) }, 5)
-    const ask = async (groupId: string) =>
-      world.answer(world.join({ groupId, requireKnownMemberId: true }))
+    const send = async (groupId: string) =>
+      world.respond(world.join({ groupId, requireKnownMemberId: true }))
     const codes = new Set<ErrorCode>()
-    for (let count = 0; count < 30; count++) codes.add((await ask(`g${count}`)).errorCode)
+    for (let count = 0; count < 30; count++) codes.add((await send(`g${count}`)).errorCode)
     expect(codes).toContain(ErrorCode.GROUP_MAX_SIZE_REACHED)
     await world.clock.advance(SESSION_MS)
-    const { memberId, errorCode } = await ask('a')
+    const { memberId, errorCode } = await send('a')
     expect(errorCode).toBe(ErrorCode.MEMBER_ID_REQUIRED)
     const joining = world.join({ groupId: 'a', memberId, ...long(19 * KIB) })
-    expect(await world.answer(joining)).toMatchObject({ errorCode: ErrorCode.NONE })
+    expect(await world.respond(joining)).toMatchObject({ errorCode: ErrorCode.NONE })
   })
 
   it.each([
@@ -183,7 +183,7 @@ describe('when the members of classic groups have used up the memory limit, the 
     const { world, members } = await fullOfMembers()
     await remove(world, members[0]!.memberId)
     const joining = world.join({ groupId: 'c', ...long(19 * KIB) })
-    expect(await world.answer(joining)).toMatchObject({ errorCode: ErrorCode.NONE })
+    expect(await world.respond(joining)).toMatchObject({ errorCode: ErrorCode.NONE })
   })
 })
 
@@ -200,7 +200,7 @@ describe.each(['classic', 'consumer', 'share', 'streams'] as const)(
         case 'classic': {
           const protocols = [{ name: 'range', metadata: Buffer.alloc(5 * KIB) }]
           const joining = world.join({ groupId, clientHost, protocols })
-          return world.answer(joining).then(({ errorCode }) => errorCode)
+          return world.respond(joining).then(({ errorCode }) => errorCode)
         }
         case 'consumer': {
           const client = new ConsumerClient(world, 'm', names, { groupId })

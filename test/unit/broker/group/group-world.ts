@@ -11,10 +11,10 @@ import type {
   SyncRequest,
 } from '../../../../src/broker/group/classic/classic-requests.ts'
 import type {
-  JoinAnswer,
-  SyncAnswer,
+  JoinResponse,
+  SyncResponse,
 } from '../../../../src/broker/group/classic/classic-responses.ts'
-import { Groups } from '../../../../src/broker/group/group-coordinator.ts'
+import { GroupCoordinator } from '../../../../src/broker/group/group-coordinator.ts'
 import type { MemberProtocol } from '../../../../src/broker/group/member.ts'
 import type { CommitRequest } from '../../../../src/broker/group/offsets/offset-protocol.ts'
 import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts'
@@ -26,7 +26,7 @@ import { type LogLine, recordingLogger } from '../../recording-logger.ts'
 import { topicRecords } from '../../topic-records.ts'
 import { type Outcome, watch } from '../../watch.ts'
 import { MemoryPartitionStore } from '../coordinator/memory-partition-store.ts'
-import { RememberedShareStates } from './memory-share-coordinator.ts'
+import { MemoryShareCoordinator } from './memory-share-coordinator.ts'
 
 export const GROUP = 'group-1'
 export const BROKER_ID = 1
@@ -41,7 +41,7 @@ export function topicIdOf(number: number): string {
 }
 
 type JoinRequests = readonly Partial<JoinRequest>[]
-type Answers<Requests> = { [Index in keyof Requests]: JoinAnswer }
+type Responses<Requests> = { [Index in keyof Requests]: JoinResponse }
 
 /** The group coordinator of one broker, with in-memory partitions and a clock that the test controls. */
 export class GroupWorld {
@@ -50,9 +50,9 @@ export class GroupWorld {
   readonly metadata = new MetadataStore('cluster')
   readonly lines: LogLine[] = []
   readonly watch = watch
-  readonly shareStates = new RememberedShareStates()
+  readonly shareCoordinator = new MemoryShareCoordinator()
   readonly config: BrokerConfig
-  groups: Groups
+  groups: GroupCoordinator
   ensureCalls = 0
   ensureFailure: KafkaError | undefined
   readonly #partitionCount: number
@@ -67,8 +67,8 @@ export class GroupWorld {
     this.groups = this.#newGroups()
   }
 
-  #newGroups(): Groups {
-    return new Groups({
+  #newGroups(): GroupCoordinator {
+    return new GroupCoordinator({
       clock: this.clock,
       random: this.#random(),
       logger: recordingLogger(this.lines),
@@ -77,7 +77,7 @@ export class GroupWorld {
       store: this.store,
       brokerId: BROKER_ID,
       internalTopics: { ensureInternalTopic: (name) => this.#ensure(name) },
-      shareStates: this.shareStates,
+      shareCoordinator: this.shareCoordinator,
     })
   }
 
@@ -147,7 +147,7 @@ export class GroupWorld {
 
   // Members
 
-  join(request: Partial<JoinRequest> = {}): Outcome<JoinAnswer> {
+  join(request: Partial<JoinRequest> = {}): Outcome<JoinResponse> {
     return this.watch(
       this.groups.join({
         groupId: GROUP,
@@ -167,10 +167,10 @@ export class GroupWorld {
   }
 
   sync(
-    member: JoinAnswer,
+    member: JoinResponse,
     assignments: Readonly<Record<string, string>> = {},
     request: Partial<SyncRequest> = {},
-  ): Outcome<SyncAnswer> {
+  ): Outcome<SyncResponse> {
     return this.watch(
       this.groups.sync({
         groupId: GROUP,
@@ -207,18 +207,18 @@ export class GroupWorld {
   }
 
   /** Lets members join together, with the first one as leader, up to CompletingRebalance. */
-  async joined<Requests extends JoinRequests>(...requests: Requests): Promise<Answers<Requests>> {
-    const first = await this.answer(this.join(requests[0]))
+  async joined<Requests extends JoinRequests>(...requests: Requests): Promise<Responses<Requests>> {
+    const first = await this.respond(this.join(requests[0]))
     const waiting = requests.slice(1).map((request) => this.join(request))
     const rejoining = this.join({ ...requests[0], memberId: first.memberId })
     await this.clock.settle()
-    const answers = [rejoining, ...waiting].map((outcome) => this.answer(outcome))
-    // There is one answer for each request.
-    return (await Promise.all(answers)) as Answers<Requests>
+    const responses = [rejoining, ...waiting].map((outcome) => this.respond(outcome))
+    // There is one response for each request.
+    return (await Promise.all(responses)) as Responses<Requests>
   }
 
   /** Same as `joined`, and assigns each member a text: 'assignment 0', 'assignment 1', … */
-  async stable<Requests extends JoinRequests>(...requests: Requests): Promise<Answers<Requests>> {
+  async stable<Requests extends JoinRequests>(...requests: Requests): Promise<Responses<Requests>> {
     const members = await this.joined(...requests)
     const assignments = Object.fromEntries(
       members.map(({ memberId }, index) => [memberId, `assignment ${index}`]),
@@ -236,7 +236,7 @@ export class GroupWorld {
   }
 
   /** Advances the clock while members send heartbeats. */
-  async passWithHeartbeats(ms: number, ...members: readonly JoinAnswer[]): Promise<void> {
+  async passWithHeartbeats(ms: number, ...members: readonly JoinResponse[]): Promise<void> {
     const stepMs = 1_000
     for (let passedMs = 0; passedMs < ms; passedMs += stepMs) {
       await this.clock.advance(Math.min(stepMs, ms - passedMs))
@@ -244,7 +244,7 @@ export class GroupWorld {
     }
   }
 
-  async answer<T>(outcome: Outcome<T>): Promise<T> {
+  async respond<T>(outcome: Outcome<T>): Promise<T> {
     await this.clock.settle()
     if (outcome.value === undefined) throw new Error(`no answer, code ${outcome.code}`)
     return outcome.value

@@ -59,8 +59,8 @@ describe('FindCoordinator', () => {
 
   it.each(versions(4, 6))('v%i returns one result per key', async (version) => {
     const world = new GroupWorld()
-    const answer = await findCoordinator(world, version, { coordinatorKeys: ['a', '', 'b'] })
-    expect(answer.coordinators).toMatchObject(['a', '', 'b'].map((key) => ({ key, ...here })))
+    const response = await findCoordinator(world, version, { coordinatorKeys: ['a', '', 'b'] })
+    expect(response.coordinators).toMatchObject(['a', '', 'b'].map((key) => ({ key, ...here })))
   })
 
   it.each(versions(0, 6))(
@@ -69,17 +69,17 @@ describe('FindCoordinator', () => {
       const world = await groupWorld()
       await world.moveGroupsTo(-1)
       const request = version < 4 ? { key: GROUP } : { coordinatorKeys: [GROUP] }
-      const answer = await findCoordinator(world, version, request)
+      const response = await findCoordinator(world, version, request)
       const refused = { ...nowhere, errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE }
-      expect(version < 4 ? answer : answer.coordinators[0]).toMatchObject(refused)
+      expect(version < 4 ? response : response.coordinators[0]).toMatchObject(refused)
     },
   )
 
   it('returns INVALID_REQUEST for keys that do not name a partition of a share group', async () => {
     const coordinatorKeys = ['', GROUP, `${GROUP}:t:0`, `:${topicIdOf(1)}:0`]
-    const answer = await findCoordinator(new GroupWorld(), 6, { keyType: 2, coordinatorKeys })
+    const response = await findCoordinator(new GroupWorld(), 6, { keyType: 2, coordinatorKeys })
     const refused = { ...nowhere, errorCode: ErrorCode.INVALID_REQUEST }
-    expect(answer.coordinators).toMatchObject(coordinatorKeys.map((key) => ({ key, ...refused })))
+    expect(response.coordinators).toMatchObject(coordinatorKeys.map((key) => ({ key, ...refused })))
   })
 
   it('explains why the topic could not be created', async () => {
@@ -94,8 +94,8 @@ describe('FindCoordinator', () => {
 
   it.each([3, -1])('refuses key type %i with INVALID_REQUEST', async (keyType) => {
     const world = new GroupWorld()
-    const answer = await findCoordinator(world, 6, { coordinatorKeys: ['x'], keyType })
-    expect(answer.coordinators[0]).toMatchObject({
+    const response = await findCoordinator(world, 6, { coordinatorKeys: ['x'], keyType })
+    expect(response.coordinators[0]).toMatchObject({
       ...nowhere,
       errorCode: ErrorCode.INVALID_REQUEST,
     })
@@ -123,19 +123,19 @@ describe('FindCoordinator', () => {
 describe('a group from JoinGroup to LeaveGroup', () => {
   it.each(versions(0, 9))('JoinGroup v%i', async (version) => {
     const world = await groupWorld()
-    let answer = await joinGroup(world, version, joinRequest)
+    let response = await joinGroup(world, version, joinRequest)
     if (version >= 4) {
-      expect(answer).toMatchObject({ errorCode: ErrorCode.MEMBER_ID_REQUIRED, generationId: -1 })
-      answer = await joinGroup(world, version, { ...joinRequest, memberId: answer.memberId })
+      expect(response).toMatchObject({ errorCode: ErrorCode.MEMBER_ID_REQUIRED, generationId: -1 })
+      response = await joinGroup(world, version, { ...joinRequest, memberId: response.memberId })
     }
-    expect(answer).toMatchObject({
+    expect(response).toMatchObject({
       errorCode: ErrorCode.NONE,
       generationId: 1,
       protocolName: 'range',
       protocolType: version >= 7 ? 'consumer' : null,
-      leader: answer.memberId,
+      leader: response.memberId,
       skipAssignment: false,
-      members: [{ memberId: answer.memberId, metadata: Buffer.from('metadata of range') }],
+      members: [{ memberId: response.memberId, metadata: Buffer.from('metadata of range') }],
     })
     expect((await world.groups.describe(GROUP))?.members[0]).toMatchObject({
       clientId: 'app',
@@ -148,15 +148,15 @@ describe('a group from JoinGroup to LeaveGroup', () => {
     async (version) => {
       const world = await groupWorld()
       const stranger = { ...joinRequest, memberId: 'me' }
-      const answers = [
+      const responses = [
         await joinGroup(world, version, stranger),
         await joinGroup(world, version, { ...stranger, groupId: '' }),
       ]
-      expect(answers).toMatchObject([
+      expect(responses).toMatchObject([
         { errorCode: ErrorCode.UNKNOWN_MEMBER_ID, memberId: 'me' },
         { errorCode: ErrorCode.INVALID_GROUP_ID, memberId: 'me' },
       ])
-      for (const { protocolName } of answers) expect(protocolName).toBe(version < 7 ? '' : null)
+      for (const { protocolName } of responses) expect(protocolName).toBe(version < 7 ? '' : null)
     },
   )
 
@@ -189,9 +189,9 @@ describe('a group from JoinGroup to LeaveGroup', () => {
     await world.stable({ groupInstanceId: 'i' })
     const request = { ...joinRequest, groupInstanceId: 'i' }
     expect(await joinGroup(world, 8, request)).toMatchObject({ skipAssignment: false, members: [] })
-    const answer = await joinGroup(world, 9, request)
-    expect(answer).toMatchObject({ skipAssignment: true, leader: answer.memberId })
-    expect(answer.members).toHaveLength(1)
+    const response = await joinGroup(world, 9, request)
+    expect(response).toMatchObject({ skipAssignment: true, leader: response.memberId })
+    expect(response.members).toHaveLength(1)
   })
 
   it.each(versions(0, 5))('SyncGroup v%i', async (version) => {
@@ -221,8 +221,8 @@ describe('a group from JoinGroup to LeaveGroup', () => {
     const [{ memberId, generation: generationId }] = await world.joined({})
     const request = { groupId: GROUP, generationId, memberId, assignments: [] }
     for (const missing of [{ protocolType: 'consumer' }, { protocolName: 'range' }]) {
-      const answer = await syncGroup(world, 5, { ...request, ...missing })
-      expect(answer.errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
+      const response = await syncGroup(world, 5, { ...request, ...missing })
+      expect(response.errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
     }
   })
 
@@ -317,7 +317,7 @@ describe('OffsetCommit', () => {
     async (version) => {
       const world = await groupWorld()
       world.createTopic('t', 2)
-      const answer = await offsetCommit(world, version, {
+      const response = await offsetCommit(world, version, {
         groupId: GROUP,
         memberId: '',
         topics: [
@@ -325,7 +325,7 @@ describe('OffsetCommit', () => {
           { name: 'none', partitions: [at(0, 8)] },
         ],
       })
-      expect(answer.topics.map(({ name, partitions }) => [name, partitions])).toEqual([
+      expect(response.topics.map(({ name, partitions }) => [name, partitions])).toEqual([
         [
           't',
           [
@@ -344,7 +344,7 @@ describe('OffsetCommit', () => {
   it('v10 finds topics by id, and returns UNKNOWN_TOPIC_ID for unknown ones', async () => {
     const world = await groupWorld()
     const topicId = world.createTopic('t')
-    const answer = await offsetCommit(world, 10, {
+    const response = await offsetCommit(world, 10, {
       groupId: GROUP,
       memberId: '',
       topics: [
@@ -352,10 +352,13 @@ describe('OffsetCommit', () => {
         { topicId: topicIdOf(0x99), partitions: [at(0, 5)] },
       ],
     })
-    expect(answer.topics.map(({ partitions }) => partitions.map((each) => each.errorCode))).toEqual(
-      [[ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION], [ErrorCode.UNKNOWN_TOPIC_ID]],
-    )
-    expect(answer.topics[0]!.topicId).toBe(topicId)
+    expect(
+      response.topics.map(({ partitions }) => partitions.map((each) => each.errorCode)),
+    ).toEqual([
+      [ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
+      [ErrorCode.UNKNOWN_TOPIC_ID],
+    ])
+    expect(response.topics[0]!.topicId).toBe(topicId)
     expect(await world.offsets()).toEqual({ 't-0': 5 })
   })
 
@@ -381,13 +384,13 @@ describe('OffsetCommit', () => {
     async (version) => {
       const world = await groupWorld()
       world.createTopic('t')
-      const answer = await offsetCommit(world, version, {
+      const response = await offsetCommit(world, version, {
         groupId: GROUP,
         memberId: 'me',
         generationIdOrMemberEpoch: 3,
         topics: [{ name: 't', partitions: [at(0, 5), at(1, 5)] }],
       })
-      expect(answer.topics[0]!.partitions.map(({ errorCode }) => errorCode)).toEqual([
+      expect(response.topics[0]!.partitions.map(({ errorCode }) => errorCode)).toEqual([
         version < 9 ? ErrorCode.ILLEGAL_GENERATION : ErrorCode.UNKNOWN_MEMBER_ID,
         ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
       ])
@@ -408,7 +411,7 @@ describe('OffsetFetch', () => {
 
   it.each(versions(1, 7))('v%i returns the requested partitions', async (version) => {
     const { world } = await committed()
-    const answer = await offsetFetch(world, version, {
+    const response = await offsetFetch(world, version, {
       groupId: GROUP,
       topics: [
         { name: 't', partitionIndexes: [0, 1] },
@@ -422,8 +425,8 @@ describe('OffsetFetch', () => {
       metadata: 'note',
       errorCode: 0,
     }
-    expect(answer.errorCode).toBe(ErrorCode.NONE)
-    expect(answer.topics).toEqual([
+    expect(response.errorCode).toBe(ErrorCode.NONE)
+    expect(response.topics).toEqual([
       { name: 't', partitions: [{ partitionIndex: 0, ...nothing }, stored] },
       { name: 'none', partitions: [{ partitionIndex: 0, ...nothing }] },
     ])
@@ -432,8 +435,8 @@ describe('OffsetFetch', () => {
   it('v0 returns UNKNOWN_TOPIC_OR_PARTITION for partitions without an offset', async () => {
     const { world } = await committed()
     const topics = [{ name: 't', partitionIndexes: [0, 1] }]
-    const answer = await offsetFetch(world, 0, { groupId: GROUP, topics })
-    expect(answer.topics[0]!.partitions).toMatchObject([
+    const response = await offsetFetch(world, 0, { groupId: GROUP, topics })
+    expect(response.topics[0]!.partitions).toMatchObject([
       { committedOffset: -1, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION },
       { committedOffset: 5, metadata: 'note', errorCode: ErrorCode.NONE },
     ])
@@ -441,22 +444,22 @@ describe('OffsetFetch', () => {
 
   it.each(versions(2, 7))('v%i returns all committed offsets', async (version) => {
     const { world } = await committed()
-    const answer = await offsetFetch(world, version, { groupId: GROUP, topics: null })
-    expect(answer.topics).toMatchObject([{ name: 't', partitions: [{ committedOffset: 5 }] }])
+    const response = await offsetFetch(world, version, { groupId: GROUP, topics: null })
+    expect(response.topics).toMatchObject([{ name: 't', partitions: [{ committedOffset: 5 }] }])
     const unknown = await offsetFetch(world, version, { groupId: 'nobody', topics: null })
     expect(unknown).toMatchObject({ topics: [], errorCode: ErrorCode.NONE })
   })
 
   it.each(versions(8, 9))('v%i returns the offsets of several groups', async (version) => {
     const { world } = await committed()
-    const answer = await offsetFetch(world, version, {
+    const response = await offsetFetch(world, version, {
       groups: [
         { groupId: GROUP, topics: null },
         { groupId: 'nobody', topics: [{ name: 't', partitionIndexes: [1] }] },
         { groupId: 'x'.repeat(40_000), topics: null },
       ],
     })
-    expect(answer.groups).toMatchObject([
+    expect(response.groups).toMatchObject([
       {
         groupId: GROUP,
         errorCode: 0,
@@ -525,10 +528,10 @@ describe('OffsetFetch', () => {
     world.deleteTopic('t')
     await world.clock.settle()
     const newId = world.createTopic('t')
-    const answer = await offsetFetch(world, 10, {
+    const response = await offsetFetch(world, 10, {
       groups: [{ groupId: GROUP, topics: [{ topicId: newId, partitionIndexes: [0] }] }],
     })
-    expect(answer.groups[0]!.topics[0]!.partitions).toMatchObject([nothing])
+    expect(response.groups[0]!.topics[0]!.partitions).toMatchObject([nothing])
   })
 
   it.each(versions(1, 9))(
@@ -539,17 +542,17 @@ describe('OffsetFetch', () => {
       await world.failOver()
       const topics = [{ name: 't', partitionIndexes: [0, 1] }]
       const loading = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
-      const answer: OffsetFetchResponse =
+      const response: OffsetFetchResponse =
         version < 8
           ? await offsetFetch(world, version, { groupId: GROUP, topics })
           : await offsetFetch(world, version, { groups: [{ groupId: GROUP, topics }] })
       if (version === 1) {
-        expect(answer.topics[0]!.partitions.map((each) => each.errorCode)).toEqual([
+        expect(response.topics[0]!.partitions.map((each) => each.errorCode)).toEqual([
           loading,
           loading,
         ])
-      } else if (version < 8) expect(answer).toMatchObject({ errorCode: loading, topics: [] })
-      else expect(answer.groups).toMatchObject([{ errorCode: loading, topics: [] }])
+      } else if (version < 8) expect(response).toMatchObject({ errorCode: loading, topics: [] })
+      else expect(response.groups).toMatchObject([{ errorCode: loading, topics: [] }])
     },
   )
 })
@@ -565,14 +568,14 @@ describe('OffsetDelete', () => {
       { name: 't', partitions: [{ partitionIndex: 0 }, { partitionIndex: 7 }] },
       { name: 'read', partitions: [{ partitionIndex: 0 }] },
     ]
-    const answer = await offsetDelete(world, 0, { groupId: GROUP, topics })
-    expect(answer.errorCode).toBe(ErrorCode.NONE)
-    expect(answer.topics.map(({ partitions }) => partitions.map((each) => each.errorCode))).toEqual(
-      [
-        [ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
-        [ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC],
-      ],
-    )
+    const response = await offsetDelete(world, 0, { groupId: GROUP, topics })
+    expect(response.errorCode).toBe(ErrorCode.NONE)
+    expect(
+      response.topics.map(({ partitions }) => partitions.map((each) => each.errorCode)),
+    ).toEqual([
+      [ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
+      [ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC],
+    ])
     expect(await world.offsets()).toEqual({ 't-1': 2, 'read-0': 3 })
     expect(await offsetDelete(world, 0, { groupId: 'nobody', topics })).toMatchObject({
       errorCode: ErrorCode.GROUP_ID_NOT_FOUND,
@@ -682,20 +685,20 @@ describe('ListGroups', () => {
     await world.commit({ 't-0': 1 }, { groupId: 'simple' })
     return world
   }
-  const ids = (answer: { groups: { groupId: string }[] }) =>
-    answer.groups.map(({ groupId }) => groupId).sort()
+  const ids = (response: { groups: { groupId: string }[] }) =>
+    response.groups.map(({ groupId }) => groupId).sort()
 
   it.each(versions(0, 5))('v%i', async (version) => {
     const world = await twoGroups()
-    const answer = await listGroups(world, version, {})
-    expect(answer.errorCode).toBe(ErrorCode.NONE)
-    expect(answer.groups).toContainEqual({
+    const response = await listGroups(world, version, {})
+    expect(response.errorCode).toBe(ErrorCode.NONE)
+    expect(response.groups).toContainEqual({
       groupId: GROUP,
       protocolType: 'consumer',
       groupState: version < 4 ? '' : 'Stable',
       groupType: version < 5 ? '' : 'classic',
     })
-    expect(answer.groups).toContainEqual({
+    expect(response.groups).toContainEqual({
       groupId: 'simple',
       protocolType: '',
       groupState: version < 4 ? '' : 'Empty',

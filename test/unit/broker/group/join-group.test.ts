@@ -18,8 +18,8 @@ describe('JoinGroup refuses', () => {
     'a session timeout of %i ms: INVALID_SESSION_TIMEOUT (H40)',
     async (sessionTimeoutMs) => {
       const world = await groupWorld()
-      const answer = await world.answer(world.join({ sessionTimeoutMs, memberId: 'me' }))
-      expect(answer).toMatchObject({
+      const response = await world.respond(world.join({ sessionTimeoutMs, memberId: 'me' }))
+      expect(response).toMatchObject({
         errorCode: ErrorCode.INVALID_SESSION_TIMEOUT,
         memberId: 'me',
         generation: -1,
@@ -29,29 +29,29 @@ describe('JoinGroup refuses', () => {
 
   it.each([6_000, 1_800_000])('but not a session timeout of %i ms', async (sessionTimeoutMs) => {
     const world = await groupWorld()
-    const answer = await world.answer(world.join({ sessionTimeoutMs }))
-    expect(answer.errorCode).toBe(ErrorCode.NONE)
+    const response = await world.respond(world.join({ sessionTimeoutMs }))
+    expect(response.errorCode).toBe(ErrorCode.NONE)
   })
 
   it('a member id if the group does not exist: UNKNOWN_MEMBER_ID', async () => {
     const world = await groupWorld()
-    const answer = await world.answer(world.join({ memberId: 'me' }))
-    expect(answer).toMatchObject({ errorCode: ErrorCode.UNKNOWN_MEMBER_ID, memberId: 'me' })
+    const response = await world.respond(world.join({ memberId: 'me' }))
+    expect(response).toMatchObject({ errorCode: ErrorCode.UNKNOWN_MEMBER_ID, memberId: 'me' })
     expect(await world.state()).toBe('Dead')
   })
 
   it('a member id that is unknown to the group: UNKNOWN_MEMBER_ID', async () => {
     const world = await groupWorld()
     await world.joined({})
-    const answer = await world.answer(world.join({ memberId: 'me' }))
-    expect(answer).toMatchObject({ errorCode: ErrorCode.UNKNOWN_MEMBER_ID, memberId: 'me' })
+    const response = await world.respond(world.join({ memberId: 'me' }))
+    expect(response).toMatchObject({ errorCode: ErrorCode.UNKNOWN_MEMBER_ID, memberId: 'me' })
   })
 
   it('a request without protocol type or protocols: INCONSISTENT_GROUP_PROTOCOL, without creating a group', async () => {
     const world = await groupWorld()
     for (const request of [{ protocolType: '' }, { protocols: [] }]) {
-      const answer = await world.answer(world.join(request))
-      expect(answer.errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
+      const response = await world.respond(world.join(request))
+      expect(response.errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
     }
     expect(await world.state()).toBe('Dead')
   })
@@ -60,8 +60,8 @@ describe('JoinGroup refuses', () => {
     const world = await groupWorld()
     await world.stable({ protocols: protocols('range', 'roundrobin') })
     for (const request of [{ protocolType: 'connect' }, { protocols: protocols('sticky') }]) {
-      const answer = await world.answer(world.join(request))
-      expect(answer.errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
+      const response = await world.respond(world.join(request))
+      expect(response.errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
     }
   })
 
@@ -70,28 +70,28 @@ describe('JoinGroup refuses', () => {
     const huge = [{ name: 'range', metadata: Buffer.alloc(2 * 1024 * 1024) }]
     const many = protocols(...Array.from({ length: 1_001 }, (_, index) => `p${index}`))
     for (const each of [huge, many]) {
-      const answer = await world.answer(world.join({ protocols: each }))
-      expect(answer.errorCode).toBe(ErrorCode.INVALID_REQUEST)
+      const response = await world.respond(world.join({ protocols: each }))
+      expect(response.errorCode).toBe(ErrorCode.INVALID_REQUEST)
     }
   })
 
   it('members beyond group.max.size: GROUP_MAX_SIZE_REACHED with an empty member id', async () => {
     const world = await groupWorld({ 'group.max.size': '2' })
     await world.stable({}, {})
-    const answer = await world.answer(world.join())
-    expect(answer).toMatchObject({ errorCode: ErrorCode.GROUP_MAX_SIZE_REACHED, memberId: '' })
+    const response = await world.respond(world.join())
+    expect(response).toMatchObject({ errorCode: ErrorCode.GROUP_MAX_SIZE_REACHED, memberId: '' })
     expect(await world.state()).toBe('Stable')
   })
 
   it('an unused member id once the group is full, and then completes the rebalance without it', async () => {
     const world = await groupWorld({ 'group.max.size': '2' })
     const [a] = await world.stable({})
-    const { memberId } = await world.answer(world.join({ requireKnownMemberId: true }))
+    const { memberId } = await world.respond(world.join({ requireKnownMemberId: true }))
     const newcomer = world.join()
     const aBack = world.join({ memberId: a.memberId })
     await world.clock.settle()
     expect([newcomer.settled, aBack.settled]).toEqual([false, false])
-    const late = await world.answer(world.join({ requireKnownMemberId: true, memberId }))
+    const late = await world.respond(world.join({ requireKnownMemberId: true, memberId }))
     expect(late.errorCode).toBe(ErrorCode.GROUP_MAX_SIZE_REACHED)
     expect([newcomer, aBack].map(({ value }) => value?.generation)).toEqual([2, 2])
   })
@@ -103,7 +103,7 @@ describe('JoinGroup refuses', () => {
     const newcomers = [world.join(), world.join()]
     const back = world.join({ memberId: a.memberId })
     await world.clock.settle()
-    const late = await world.answer(world.join({ memberId: b.memberId }))
+    const late = await world.respond(world.join({ memberId: b.memberId }))
     expect(late).toMatchObject({ errorCode: ErrorCode.GROUP_MAX_SIZE_REACHED, memberId: '' })
     expect([...newcomers, back].map(({ value }) => value?.errorCode)).toEqual([0, 0, 0])
   })
@@ -112,20 +112,20 @@ describe('JoinGroup refuses', () => {
 describe('JoinGroup: member ids', () => {
   it('before v4, a new member joins at once, with an id of client id and UUID', async () => {
     const world = await groupWorld()
-    const answer = await world.answer(world.join({ clientId: 'app' }))
-    expect(answer.errorCode).toBe(ErrorCode.NONE)
-    expect(answer.memberId).toMatch(
+    const response = await world.respond(world.join({ clientId: 'app' }))
+    expect(response.errorCode).toBe(ErrorCode.NONE)
+    expect(response.memberId).toMatch(
       /^app-[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/,
     )
   })
 
   it('from v4 on, a new member first receives its id: MEMBER_ID_REQUIRED (KIP-394)', async () => {
     const world = await groupWorld()
-    const first = await world.answer(world.join({ requireKnownMemberId: true }))
+    const first = await world.respond(world.join({ requireKnownMemberId: true }))
     expect(first.errorCode).toBe(ErrorCode.MEMBER_ID_REQUIRED)
     expect(first.memberId).toMatch(/^client-/)
     expect(await world.state()).toBe('Empty')
-    const second = await world.answer(
+    const second = await world.respond(
       world.join({ requireKnownMemberId: true, memberId: first.memberId }),
     )
     expect(second).toMatchObject({
@@ -137,19 +137,19 @@ describe('JoinGroup: member ids', () => {
 
   it('an unused member id expires after the session timeout, and an otherwise unused group with it', async () => {
     const world = await groupWorld()
-    const { memberId } = await world.answer(world.join({ requireKnownMemberId: true }))
+    const { memberId } = await world.respond(world.join({ requireKnownMemberId: true }))
     await world.clock.advance(SESSION_MS - 1)
     expect(await world.state()).toBe('Empty')
     await world.clock.advance(1)
     expect(await world.state()).toBe('Dead')
-    const answer = await world.answer(world.join({ requireKnownMemberId: true, memberId }))
-    expect(answer.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
+    const response = await world.respond(world.join({ requireKnownMemberId: true, memberId }))
+    expect(response.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
   })
 
   it('a group with offsets remains when an unused member id expires', async () => {
     const world = await groupWorld()
     await world.commit({ 't-0': 1 })
-    await world.answer(world.join({ requireKnownMemberId: true }))
+    await world.respond(world.join({ requireKnownMemberId: true }))
     await world.clock.advance(SESSION_MS)
     expect(await world.state()).toBe('Empty')
     expect(await world.offsets()).toEqual({ 't-0': 1 })
@@ -157,7 +157,7 @@ describe('JoinGroup: member ids', () => {
 
   it('an unused member id can leave the group', async () => {
     const world = await groupWorld()
-    const { memberId } = await world.answer(world.join({ requireKnownMemberId: true }))
+    const { memberId } = await world.respond(world.join({ requireKnownMemberId: true }))
     expect(await world.leave(memberId)).toEqual([ErrorCode.NONE])
     expect(await world.state()).toBe('Dead')
   })
@@ -165,7 +165,7 @@ describe('JoinGroup: member ids', () => {
   it('a rebalance waits for members that have received an id', async () => {
     const world = await groupWorld()
     const [leader] = await world.stable({})
-    const pending = await world.answer(world.join({ requireKnownMemberId: true }))
+    const pending = await world.respond(world.join({ requireKnownMemberId: true }))
     const leaderBack = world.join({ memberId: leader.memberId })
     await world.clock.settle()
     expect(leaderBack.settled).toBe(false)
@@ -178,7 +178,7 @@ describe('JoinGroup: member ids', () => {
   it('a rebalance stops waiting when an unused member id expires', async () => {
     const world = await groupWorld()
     const [leader] = await world.stable({ sessionTimeoutMs: 60_000 })
-    await world.answer(world.join({ requireKnownMemberId: true }))
+    await world.respond(world.join({ requireKnownMemberId: true }))
     const leaderBack = world.join({ memberId: leader.memberId })
     await world.clock.advance(SESSION_MS - 1)
     expect(leaderBack.settled).toBe(false)
@@ -191,19 +191,19 @@ describe('JoinGroup: member ids', () => {
     for (let count = 0; count < MAX_PENDING_MEMBERS; count++) {
       world.join({ requireKnownMemberId: true })
     }
-    const answer = await world.answer(world.join({ requireKnownMemberId: true }))
-    expect(answer.errorCode).toBe(ErrorCode.GROUP_MAX_SIZE_REACHED)
+    const response = await world.respond(world.join({ requireKnownMemberId: true }))
+    expect(response.errorCode).toBe(ErrorCode.GROUP_MAX_SIZE_REACHED)
   })
 
   it('member ids stay storable and readable with a client id of 32,767 bytes (H10)', async () => {
     const world = await groupWorld()
     const clientId = `${'x'.repeat(254)}😀${'y'.repeat(32_500)}`
-    const answer = await world.answer(world.join({ clientId }))
-    expect(answer.memberId).toMatch(/^x{254}-/)
-    const sync = await world.answer(world.sync(answer, { [answer.memberId]: 'mine' }))
+    const response = await world.respond(world.join({ clientId }))
+    expect(response.memberId).toMatch(/^x{254}-/)
+    const sync = await world.respond(world.sync(response, { [response.memberId]: 'mine' }))
     expect(sync.assignment.toString()).toBe('mine')
     await world.restart()
-    expect(await world.heartbeat(answer)).toBe(ErrorCode.NONE)
+    expect(await world.heartbeat(response)).toBe(ErrorCode.NONE)
   })
 })
 
@@ -264,7 +264,7 @@ describe('JoinGroup: the first rebalance', () => {
 
   it('ends early when the last member leaves, with an empty group of generation 1', async () => {
     const world = await groupWorld({ 'group.initial.rebalance.delay.ms': '3000' })
-    const pending = await world.answer(world.join({ requireKnownMemberId: true }))
+    const pending = await world.respond(world.join({ requireKnownMemberId: true }))
     const outcome = world.join({ requireKnownMemberId: true, memberId: pending.memberId })
     await world.clock.settle()
     expect(await world.leave(pending.memberId)).toEqual([ErrorCode.NONE])
@@ -279,7 +279,7 @@ describe('JoinGroup: later rebalances', () => {
     const world = await groupWorld()
     const [leader] = await world.stable({})
     expect(leader.generation).toBe(1)
-    const again = await world.answer(world.join({ memberId: leader.memberId }))
+    const again = await world.respond(world.join({ memberId: leader.memberId }))
     expect(again.generation).toBe(2)
   })
 
@@ -366,10 +366,10 @@ describe('JoinGroup: rejoining', () => {
   it('with unchanged protocols during CompletingRebalance repeats the response', async () => {
     const world = await groupWorld()
     const [a, b] = await world.joined({}, {})
-    const leader = await world.answer(world.join({ memberId: a.memberId }))
+    const leader = await world.respond(world.join({ memberId: a.memberId }))
     expect(leader).toEqual(a)
     expect(leader.members).toHaveLength(2)
-    expect(await world.answer(world.join({ memberId: b.memberId }))).toEqual(b)
+    expect(await world.respond(world.join({ memberId: b.memberId }))).toEqual(b)
     expect(await world.state()).toBe('CompletingRebalance')
   })
 
@@ -380,7 +380,7 @@ describe('JoinGroup: rejoining', () => {
     const bBack = world.join({ memberId: b.memberId, protocols: changed })
     await world.clock.settle()
     expect(bBack.settled).toBe(false)
-    const aBack = await world.answer(world.join({ memberId: a.memberId }))
+    const aBack = await world.respond(world.join({ memberId: a.memberId }))
     expect(aBack.generation).toBe(3)
     expect(aBack.members.map(({ metadata }) => metadata.toString())).toContain('changed')
   })
@@ -397,8 +397,8 @@ describe('JoinGroup: rejoining', () => {
   it('by an unchanged follower of a stable group returns the current generation at once', async () => {
     const world = await groupWorld()
     const [a, b] = await world.stable({}, {})
-    const answer = await world.answer(world.join({ memberId: b.memberId }))
-    expect(answer).toMatchObject({ generation: 2, leaderId: a.memberId, members: [] })
+    const response = await world.respond(world.join({ memberId: b.memberId }))
+    expect(response).toMatchObject({ generation: 2, leaderId: a.memberId, members: [] })
     expect(await world.state()).toBe('Stable')
   })
 
@@ -439,7 +439,7 @@ describe('JoinGroup: the response', () => {
     const world = await groupWorld()
     const [a, b] = await world.stable({}, {})
     await world.leave(a.memberId)
-    const bBack = await world.answer(world.join({ memberId: b.memberId }))
+    const bBack = await world.respond(world.join({ memberId: b.memberId }))
     expect(bBack.leaderId).toBe(b.memberId)
     expect(bBack.members).toHaveLength(1)
   })
@@ -476,8 +476,8 @@ describe('JoinGroup: the response', () => {
   it('counts a protocol that a member repeats only once', async () => {
     const world = await groupWorld()
     await world.joined({ protocols: protocols('range', 'range') })
-    const answer = await world.answer(world.join({ protocols: protocols('sticky') }))
-    expect(answer.errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
+    const response = await world.respond(world.join({ protocols: protocols('sticky') }))
+    expect(response.errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
   })
 
   it('contains a copy of the metadata, independent of the request buffer', async () => {
@@ -485,7 +485,7 @@ describe('JoinGroup: the response', () => {
     const metadata = Buffer.from('as sent')
     const [first] = await world.joined({ protocols: [{ name: 'range', metadata }] })
     metadata.fill(0)
-    const again = await world.answer(
+    const again = await world.respond(
       world.join({ memberId: first.memberId, protocols: protocols('range') }),
     )
     expect(first.members[0]!.metadata.toString()).toBe('as sent')
@@ -497,7 +497,7 @@ describe('JoinGroup: other groups', () => {
   it('are not affected', async () => {
     const world = await groupWorld({}, 4)
     await world.stable({})
-    const other = await world.answer(world.join({ groupId: `${GROUP}-other` }))
+    const other = await world.respond(world.join({ groupId: `${GROUP}-other` }))
     expect(other.generation).toBe(1)
     expect(await world.state()).toBe('Stable')
   })

@@ -1,12 +1,12 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type {
   SharePartitionKey,
+  SharePersister,
   ShareProgress,
-  ShareStateKeeper,
 } from '../../../../src/broker/group/share/share-requests.ts'
 
 /** An in-memory share coordinator with the functions that the group coordinator uses. */
-export class RememberedShareStates implements ShareStateKeeper {
+export class MemoryShareCoordinator implements SharePersister {
   /** Start offsets and epochs by `group:topic:partition`. */
   readonly states = new Map<string, { stateEpoch: number; startOffset: number }>()
   /** If set, deletions fail with this error. */

@@ -108,7 +108,7 @@ describe('a group that changes its protocol while it has members', () => {
     await settle(new ConsumerClient(world, 'young', ['orders']))
     const unreadable = [{ name: 'range', metadata: Buffer.alloc(0) }]
     const join = (memberId: string) =>
-      world.answer(world.join({ memberId, protocols: unreadable, requireKnownMemberId: true }))
+      world.respond(world.join({ memberId, protocols: unreadable, requireKnownMemberId: true }))
     const { errorCode, memberId } = await join('')
     expect(errorCode).toBe(ErrorCode.MEMBER_ID_REQUIRED)
     expect((await join(memberId)).errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
@@ -303,7 +303,7 @@ describe('group.consumer.migration.policy', () => {
 
   it('does not apply to groups that only have unused member ids', async () => {
     const world = await worldWith('disabled')
-    await world.answer(world.join({ requireKnownMemberId: true }))
+    await world.respond(world.join({ requireKnownMemberId: true }))
     const young = new ConsumerClient(world, 'young', ['orders'])
     expect(await young.heartbeat()).toBe(ErrorCode.NONE)
     await world.clock.advance(SESSION_MS)
@@ -318,7 +318,7 @@ describe('group.consumer.migration.policy', () => {
     await world.leave(connector.memberId)
     const [member] = await world.joined({ protocols: subscription('orders') })
     const custom = Buffer.from([0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 42]).toString('latin1')
-    await world.answer(world.sync(member, { [member.memberId]: custom }))
+    await world.respond(world.sync(member, { [member.memberId]: custom }))
     expect(await young.heartbeat()).toBe(ErrorCode.GROUP_ID_NOT_FOUND)
     expect(await world.state()).toBe('Stable')
   })

@@ -538,10 +538,10 @@ describe('retention (KIP-211)', () => {
     const world = await worldWith('t')
     await world.commit({ 't-0': 1 }, { retentionTimeMs: 30_000 })
     await world.clock.advance(MINUTE_MS - 1_000)
-    const pending = await world.answer(world.join({ requireKnownMemberId: true }))
+    const pending = await world.respond(world.join({ requireKnownMemberId: true }))
     await world.clock.advance(2_000)
     expect(await world.offsets()).toEqual({})
-    const joined = await world.answer(world.join({ memberId: pending.memberId }))
+    const joined = await world.respond(world.join({ memberId: pending.memberId }))
     expect(joined.errorCode).toBe(ErrorCode.NONE)
   })
 

@@ -2,8 +2,8 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import type {
-  JoinAnswer,
-  SyncAnswer,
+  JoinResponse,
+  SyncResponse,
 } from '../../../../src/broker/group/classic/classic-responses.ts'
 import { groupRecordCodec } from '../../../../src/broker/group/group-records.ts'
 import type { Outcome } from '../../watch.ts'
@@ -57,11 +57,11 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 interface Client {
   readonly groupInstanceId: string | null
   memberId: string
-  joined: JoinAnswer | undefined
+  joined: JoinResponse | undefined
   /** Number of coordinator changes when the response arrived. */
   joinedIn: number
-  joining: Outcome<JoinAnswer> | undefined
-  syncing: { outcome: Outcome<SyncAnswer>; joined: JoinAnswer } | undefined
+  joining: Outcome<JoinResponse> | undefined
+  syncing: { outcome: Outcome<SyncResponse>; joined: JoinResponse } | undefined
 }
 
 const GONE = { joined: undefined, joining: undefined, syncing: undefined }
@@ -232,9 +232,9 @@ class Run {
 
   #listen(client: Client): void {
     if (client.joining?.settled) {
-      const answer = client.joining.value
+      const response = client.joining.value
       client.joining = undefined
-      if (answer !== undefined) this.#heardJoin(client, answer)
+      if (response !== undefined) this.#heardJoin(client, response)
     }
     if (client.syncing?.outcome.settled) {
       const { outcome, joined } = client.syncing
@@ -245,13 +245,13 @@ class Run {
     }
   }
 
-  #heardJoin(client: Client, answer: JoinAnswer): void {
-    const { errorCode } = answer
+  #heardJoin(client: Client, response: JoinResponse): void {
+    const { errorCode } = response
     if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.MEMBER_ID_REQUIRED) {
-      client.memberId = answer.memberId
+      client.memberId = response.memberId
     } else if (errorCode !== ErrorCode.REBALANCE_IN_PROGRESS) client.memberId = ''
     if (errorCode === ErrorCode.NONE)
-      Object.assign(client, { joined: answer, joinedIn: this.#epoch })
+      Object.assign(client, { joined: response, joinedIn: this.#epoch })
   }
 
   #owns(client: Client, generation: number, assignment: string): void {

@@ -16,7 +16,7 @@ describe('after a restart or failover', () => {
       expect(await world.groups.describe(GROUP)).toEqual(before)
       expect(await world.offsets()).toEqual({ 't-0': 5 })
       expect(await world.heartbeat(a)).toBe(ErrorCode.NONE)
-      const sync = await world.answer(world.sync(b))
+      const sync = await world.respond(world.sync(b))
       expect(sync.assignment.toString()).toBe('assignment 1')
       expect(await world.commit({ 't-0': 6 }, { memberId, generation })).toEqual([ErrorCode.NONE])
       const aBack = world.join({ memberId: a.memberId })
@@ -29,13 +29,13 @@ describe('after a restart or failover', () => {
   it('an incomplete generation is lost, and the last stored one is restored', async () => {
     const world = await groupWorld()
     const [a] = await world.stable({})
-    const again = await world.answer(world.join({ memberId: a.memberId }))
+    const again = await world.respond(world.join({ memberId: a.memberId }))
     expect(again.generation).toBe(2)
     await world.restart()
     expect(await world.heartbeat(again)).toBe(ErrorCode.ILLEGAL_GENERATION)
     expect(await world.heartbeat(a)).toBe(ErrorCode.NONE)
-    const answer = await world.answer(world.sync(again, {}))
-    expect(answer.errorCode).toBe(ErrorCode.ILLEGAL_GENERATION)
+    const response = await world.respond(world.sync(again, {}))
+    expect(response.errorCode).toBe(ErrorCode.ILLEGAL_GENERATION)
   })
 
   it('a group that was never stable does not exist', async () => {
@@ -55,9 +55,9 @@ describe('after a restart or failover', () => {
     await world.clock.advance(60_000)
     const leader = back.value!
     expect(leader.leaderId).toBe(b!.memberId)
-    await world.answer(world.sync(leader, {}))
+    await world.respond(world.sync(leader, {}))
     await world.restart()
-    const returned = await world.answer(world.join({ ...instance, ...long }))
+    const returned = await world.respond(world.join({ ...instance, ...long }))
     expect(returned.leaderId).toBe(b!.memberId)
   })
 
@@ -76,10 +76,12 @@ describe('after a restart or failover', () => {
     const world = await groupWorld()
     const [, b] = await world.joined({}, {})
     const sync = world.sync(b)
-    const pending = await world.answer(world.join({ requireKnownMemberId: true, groupId: 'other' }))
+    const pending = await world.respond(
+      world.join({ requireKnownMemberId: true, groupId: 'other' }),
+    )
     await world.failOver()
     expect(sync.code).toBe(ErrorCode.NOT_COORDINATOR)
-    const lost = await world.answer(world.join({ groupId: 'other', memberId: pending.memberId }))
+    const lost = await world.respond(world.join({ groupId: 'other', memberId: pending.memberId }))
     expect(lost.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
   })
 
@@ -102,8 +104,8 @@ describe('after a restart or failover', () => {
     const [a] = await world.stable({ sessionTimeoutMs: 20_000 })
     const changed = [{ name: 'range', metadata: Buffer.from('new metadata') }]
     const again = world.join({ memberId: a.memberId, sessionTimeoutMs: 30_000, protocols: changed })
-    const answer = await world.answer(again)
-    await world.answer(world.sync(answer, { [answer.memberId]: 'new assignment' }))
+    const response = await world.respond(again)
+    await world.respond(world.sync(response, { [response.memberId]: 'new assignment' }))
     await world.restart()
     const described = await world.groups.describe(GROUP)
     expect(described?.members[0]).toMatchObject({
@@ -111,7 +113,7 @@ describe('after a restart or failover', () => {
       assignment: Buffer.from('new assignment'),
     })
     await world.clock.advance(29_999)
-    expect(await world.heartbeat(answer)).toBe(ErrorCode.NONE)
+    expect(await world.heartbeat(response)).toBe(ErrorCode.NONE)
   })
 
   it('twenty thousand groups are loaded, with one timer for all their sessions', async () => {

@@ -60,7 +60,7 @@ const HOST = '/127.0.0.1'
 
 /** Start offset of each partition that the group reads; -1 for the one from its configuration. */
 const startsIn = (world: GroupWorld) =>
-  [...world.shareStates.states.values()].map(({ startOffset }) => startOffset)
+  [...world.shareCoordinator.states.values()].map(({ startOffset }) => startOffset)
 
 const partitionsIn = (assignment: Assignment | undefined) =>
   [...(assignment?.values() ?? [])].flat()
@@ -71,7 +71,7 @@ describe('a share group', () => {
     const a = await beat(world, 'a', 0)
     expect(a).toMatchObject({ memberEpoch: 2, heartbeatIntervalMs: 5_000 })
     expect(partitionsIn(a.assignment)).toEqual([0, 1, 2, 3])
-    expect(world.shareStates.states.size).toBe(4)
+    expect(world.shareCoordinator.states.size).toBe(4)
     const b = await beat(world, 'b', 0)
     const changed = await beat(world, 'a', 2)
     const all = [...partitionsIn(b.assignment), ...partitionsIn(changed.assignment)]
@@ -83,9 +83,9 @@ describe('a share group', () => {
     const world = await worldWith(1_000)
     let writing = 0
     let most = 0
-    const { shareStates } = world
-    const initialize = shareStates.initialize.bind(shareStates)
-    vi.spyOn(shareStates, 'initialize').mockImplementation(async (...state) => {
+    const { shareCoordinator } = world
+    const initialize = shareCoordinator.initialize.bind(shareCoordinator)
+    vi.spyOn(shareCoordinator, 'initialize').mockImplementation(async (...state) => {
       most = Math.max(most, ++writing)
       await initialize(...state)
       writing--
@@ -98,11 +98,11 @@ describe('a share group', () => {
   it('serves others while the offsets of thousands of partitions are read', async () => {
     const world = await worldWith(1_000)
     await withTurns(world, beat(world, 'a', 0))
-    const { shareStates } = world
-    const read = shareStates.read.bind(shareStates)
+    const { shareCoordinator } = world
+    const read = shareCoordinator.read.bind(shareCoordinator)
     let others = 0
     let othersBefore = 0
-    vi.spyOn(shareStates, 'read').mockImplementation((key) => {
+    vi.spyOn(shareCoordinator, 'read').mockImplementation((key) => {
       if (key.partition === 999) othersBefore = others
       return read(key)
     })
@@ -120,7 +120,7 @@ describe('a share group', () => {
       await beat(world, 'a', 0)
       const late = beat(world, 'b', 3, { groupId, subscribedTopicNames: ['payments'] })
       expect(await codeOf(late)).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
-      expect(world.shareStates.states.size).toBe(4)
+      expect(world.shareCoordinator.states.size).toBe(4)
     },
   )
 
@@ -133,7 +133,7 @@ describe('a share group', () => {
       const names = Array.from({ length: 40 }, (_, index) => `${index}-`.padEnd(30_000, 'x'))
       const late = beat(world, 'b', 0, { groupId, subscribedTopicNames: ['payments', ...names] })
       expect(await codeOf(late)).toBe(ErrorCode.INVALID_REQUEST)
-      expect(world.shareStates.states.size).toBe(4)
+      expect(world.shareCoordinator.states.size).toBe(4)
     },
   )
 
@@ -145,16 +145,16 @@ describe('a share group', () => {
     const joining = beat(world, 'b', 0)
     expect(await codeOf(deleting)).toBe(ErrorCode.NON_EMPTY_GROUP)
     expect(partitionsIn((await joining).assignment)).toEqual([0, 1, 2, 3])
-    expect(world.shareStates.states.size).toBe(4)
+    expect(world.shareCoordinator.states.size).toBe(4)
   })
 
   it('has state for all partitions when a member joins after an interrupted deletion', async () => {
     const world = await worldWith()
     await beat(world, 'a', 0)
     await beat(world, 'a', -1)
-    world.shareStates.states.clear()
+    world.shareCoordinator.states.clear()
     expect(partitionsIn((await beat(world, 'b', 0)).assignment)).toEqual([0, 1, 2, 3])
-    expect(world.shareStates.states.size).toBe(4)
+    expect(world.shareCoordinator.states.size).toBe(4)
   })
 
   it('reads all subscriptions only after changes, not with each heartbeat', async () => {
@@ -202,7 +202,7 @@ describe('a share group', () => {
     const outage = new Promise<void>((_, reject) => {
       fail = reject
     })
-    const initialize = vi.spyOn(world.shareStates, 'initialize').mockReturnValue(outage)
+    const initialize = vi.spyOn(world.shareCoordinator, 'initialize').mockReturnValue(outage)
     const preparing = beat(world, 'a', memberEpoch)
     await world.clock.settle()
     const waiting = world.watch(beat(world, 'b', memberEpoch))
@@ -253,7 +253,7 @@ describe('a share group', () => {
     const { topicId } = world.metadata.current.topicsByName.get('orders')!
     const start = { topicId, topicName: 'orders', partition: 1, startOffset: 7 }
     const outage = new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
-    vi.spyOn(world.shareStates, 'initialize').mockRejectedValueOnce(outage)
+    vi.spyOn(world.shareCoordinator, 'initialize').mockRejectedValueOnce(outage)
     const { shares } = world.groups
     expect(await shares.move(GROUP, [start], HOST)).toEqual([outage])
     expect(await shares.move(GROUP, [start], HOST)).toEqual([undefined])
@@ -279,7 +279,7 @@ describe('a share group', () => {
     await world.groups.shares.move(GROUP, [start], HOST)
     const { memberEpoch } = await beat(world, 'a', 0)
     const outage = new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
-    const initialize = vi.spyOn(world.shareStates, 'initialize').mockRejectedValue(outage)
+    const initialize = vi.spyOn(world.shareCoordinator, 'initialize').mockRejectedValue(outage)
     const subscribedTopicNames = ['orders', 'payments']
     const before = await beat(world, 'a', memberEpoch, { subscribedTopicNames })
     expect(before.assignment?.has(topicId)).toBe(false)
@@ -315,7 +315,7 @@ describe('a share group', () => {
       { startOffset: 7 },
     ])
     expect(await world.groups.delete(GROUP)).toBe(ErrorCode.NONE)
-    expect([...world.shareStates.states]).toEqual([])
+    expect([...world.shareCoordinator.states]).toEqual([])
     expect(await world.groups.list()).toEqual([])
     expect(await codeOf(beat(world, 'a', 1))).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
     await world.restart()
@@ -326,21 +326,21 @@ describe('a share group', () => {
     const world = await worldWith(2)
     await beat(world, 'a', 0)
     await beat(world, 'a', -1)
-    world.shareStates.failure = new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+    world.shareCoordinator.failure = new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
     expect(await codeOf(world.groups.delete(GROUP))).toBe(ErrorCode.COORDINATOR_NOT_AVAILABLE)
-    world.shareStates.failure = undefined
+    world.shareCoordinator.failure = undefined
     expect(await world.groups.delete(GROUP)).toBe(ErrorCode.NONE)
-    expect([...world.shareStates.states]).toEqual([])
+    expect([...world.shareCoordinator.states]).toEqual([])
   })
 
   it('keeps the rest of its state when another broker becomes the coordinator during a deletion', async () => {
     const world = await worldWith(600)
     await withTurns(world, beat(world, 'a', 0))
     await beat(world, 'a', -1)
-    vi.spyOn(world.shareStates, 'delete').mockImplementationOnce(() => world.moveGroupsTo(2))
+    vi.spyOn(world.shareCoordinator, 'delete').mockImplementationOnce(() => world.moveGroupsTo(2))
     const deleted = withTurns(world, codeOf(world.groups.delete(GROUP)))
     expect(await deleted).toBe(ErrorCode.NOT_COORDINATOR)
-    expect(world.shareStates.states.size, 'members may join there').toBeGreaterThan(300)
+    expect(world.shareCoordinator.states.size, 'members may join there').toBeGreaterThan(300)
   })
 
   it('refuses committed offsets', async () => {

@@ -9,16 +9,16 @@ const B = { groupInstanceId: 'instance-b' }
 describe('static members (KIP-345)', () => {
   it('cannot use a member id that was issued to a dynamic member', async () => {
     const world = await groupWorld()
-    const { memberId } = await world.answer(world.join({ requireKnownMemberId: true }))
-    const answer = await world.answer(world.join({ ...A, memberId }))
-    expect(answer.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
+    const { memberId } = await world.respond(world.join({ requireKnownMemberId: true }))
+    const response = await world.respond(world.join({ ...A, memberId }))
+    expect(response.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
   })
 
   it('take part in a rebalance if their new metadata is too large to be stored', async () => {
     const world = await groupWorld()
     await world.stable(A, B)
     const large = [{ name: 'range', metadata: Buffer.alloc(600_000) }]
-    const first = await world.answer(world.join({ ...A, protocols: large }))
+    const first = await world.respond(world.join({ ...A, protocols: large }))
     expect(first.errorCode).toBe(ErrorCode.NONE)
     const second = world.join({ ...B, protocols: large })
     await world.clock.settle()
@@ -28,20 +28,20 @@ describe('static members (KIP-345)', () => {
 
   it('join without a second request for their member id, which starts with the instance id', async () => {
     const world = await groupWorld()
-    const answer = await world.answer(world.join({ ...A, requireKnownMemberId: true }))
-    expect(answer.errorCode).toBe(ErrorCode.NONE)
-    expect(answer.memberId).toMatch(/^instance-a-[0-9a-f-]{36}$/)
-    expect(answer.members[0]!.groupInstanceId).toBe('instance-a')
+    const response = await world.respond(world.join({ ...A, requireKnownMemberId: true }))
+    expect(response.errorCode).toBe(ErrorCode.NONE)
+    expect(response.memberId).toMatch(/^instance-a-[0-9a-f-]{36}$/)
+    expect(response.members[0]!.groupInstanceId).toBe('instance-a')
   })
 
   it('return to a stable group with a new member id, without a rebalance', async () => {
     const world = await groupWorld()
     const [a, b] = await world.stable(A, B)
-    const back = await world.answer(world.join(B))
+    const back = await world.respond(world.join(B))
     expect(back).toMatchObject({ generation: a.generation, leaderId: a.memberId, members: [] })
     expect(back.memberId).not.toBe(b.memberId)
     expect(await world.state()).toBe('Stable')
-    const sync = await world.answer(world.sync(back, {}, B))
+    const sync = await world.respond(world.sync(back, {}, B))
     expect(sync.assignment.toString()).toBe('assignment 1')
     expect(await world.heartbeat(back, 'instance-b')).toBe(ErrorCode.NONE)
   })
@@ -49,15 +49,15 @@ describe('static members (KIP-345)', () => {
   it('return to a group that is full', async () => {
     const world = await groupWorld({ 'group.max.size': '2' })
     await world.stable(A, B)
-    expect((await world.answer(world.join(B))).errorCode).toBe(ErrorCode.NONE)
-    const other = await world.answer(world.join({ groupInstanceId: 'instance-c' }))
+    expect((await world.respond(world.join(B))).errorCode).toBe(ErrorCode.NONE)
+    const other = await world.respond(world.join({ groupInstanceId: 'instance-c' }))
     expect(other.errorCode).toBe(ErrorCode.GROUP_MAX_SIZE_REACHED)
   })
 
   it('from v9 on, a returning leader receives all members, and skips the assignment', async () => {
     const world = await groupWorld()
     const [a] = await world.stable(A, B)
-    const back = await world.answer(world.join({ ...A, canSkipAssignment: true }))
+    const back = await world.respond(world.join({ ...A, canSkipAssignment: true }))
     expect(back).toMatchObject({ skipAssignment: true, leaderId: back.memberId })
     expect(back.memberId).not.toBe(a.memberId)
     expect(back.members.map(({ groupInstanceId }) => groupInstanceId).sort()).toEqual([
@@ -70,17 +70,17 @@ describe('static members (KIP-345)', () => {
   it('from v9 on, a returning follower is not told to skip the assignment', async () => {
     const world = await groupWorld()
     const [a] = await world.stable(A, B)
-    const back = await world.answer(world.join({ ...B, canSkipAssignment: true }))
+    const back = await world.respond(world.join({ ...B, canSkipAssignment: true }))
     expect(back).toMatchObject({ skipAssignment: false, leaderId: a.memberId, members: [] })
   })
 
   it('before v9, a returning leader receives the previous leader id and no members', async () => {
     const world = await groupWorld()
     const [a] = await world.stable(A, B)
-    const back = await world.answer(world.join(A))
+    const back = await world.respond(world.join(A))
     expect(back).toMatchObject({ skipAssignment: false, leaderId: a.memberId, members: [] })
     expect(back.memberId).not.toBe(a.memberId)
-    const sync = await world.answer(world.sync(back, {}, A))
+    const sync = await world.respond(world.sync(back, {}, A))
     expect(sync.assignment.toString()).toBe('assignment 0')
   })
 
@@ -113,7 +113,7 @@ describe('static members (KIP-345)', () => {
     world.join(B)
     const back = world.join(B)
     await world.clock.advance(SESSION_MS + 1)
-    await world.answer(world.join({ memberId: a.memberId }))
+    await world.respond(world.join({ memberId: a.memberId }))
     expect(back.value).toMatchObject({ errorCode: ErrorCode.NONE, generation: 2 })
   })
 
@@ -123,7 +123,7 @@ describe('static members (KIP-345)', () => {
     const bBack = world.join(B)
     await world.clock.settle()
     expect(bBack.settled).toBe(false)
-    const aBack = await world.answer(world.join({ ...A, memberId: a.memberId }))
+    const aBack = await world.respond(world.join({ ...A, memberId: a.memberId }))
     expect(aBack.generation).toBe(3)
     expect(aBack.members).toHaveLength(2)
   })
@@ -131,11 +131,11 @@ describe('static members (KIP-345)', () => {
   it('fence all requests with the old member id: FENCED_INSTANCE_ID', async () => {
     const world = await groupWorld()
     const [, b] = await world.stable(A, B)
-    await world.answer(world.join(B))
+    await world.respond(world.join(B))
     const fenced = ErrorCode.FENCED_INSTANCE_ID
     expect(await world.heartbeat(b, 'instance-b')).toBe(fenced)
-    expect((await world.answer(world.sync(b, {}, B))).errorCode).toBe(fenced)
-    expect((await world.answer(world.join({ ...B, memberId: b.memberId }))).errorCode).toBe(fenced)
+    expect((await world.respond(world.sync(b, {}, B))).errorCode).toBe(fenced)
+    expect((await world.respond(world.join({ ...B, memberId: b.memberId }))).errorCode).toBe(fenced)
     const leaving = { memberId: b.memberId, ...B }
     expect(await world.groups.leave(GROUP, [leaving])).toEqual([fenced])
     const commit = { ...B, memberId: b.memberId, generation: b.generation }
@@ -164,25 +164,25 @@ describe('static members (KIP-345)', () => {
   it('are refused with a member id if their instance id is unknown: UNKNOWN_MEMBER_ID', async () => {
     const world = await groupWorld()
     const [a] = await world.stable(A)
-    const answer = await world.answer(
+    const response = await world.respond(
       world.join({ groupInstanceId: 'instance-x', memberId: a.memberId }),
     )
-    expect(answer.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
+    expect(response.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
     expect(await world.heartbeat(a, 'instance-x')).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
   })
 
   it('are refused if their instance id is longer than clients allow: INVALID_REQUEST', async () => {
     const world = await groupWorld()
-    const longest = await world.answer(world.join({ groupInstanceId: 'i'.repeat(249) }))
+    const longest = await world.respond(world.join({ groupInstanceId: 'i'.repeat(249) }))
     expect(longest.errorCode).toBe(ErrorCode.NONE)
-    const longer = await world.answer(world.join({ groupInstanceId: 'i'.repeat(250) }))
+    const longer = await world.respond(world.join({ groupInstanceId: 'i'.repeat(250) }))
     expect(longer.errorCode).toBe(ErrorCode.INVALID_REQUEST)
   })
 
   it('can time out after they have returned', async () => {
     const world = await groupWorld()
     const [a] = await world.stable(A, B)
-    await world.answer(world.join(B))
+    await world.respond(world.join(B))
     await world.passWithHeartbeats(SESSION_MS, a)
     expect(await world.state()).toBe('PreparingRebalance')
   })
@@ -190,8 +190,8 @@ describe('static members (KIP-345)', () => {
   it('have to send a pending SyncGroup even after they have returned', async () => {
     const world = await groupWorld()
     const [a] = await world.joined(A, B)
-    await world.answer(world.sync(a, {}, A))
-    const back = await world.answer(world.join(B))
+    await world.respond(world.sync(a, {}, A))
+    const back = await world.respond(world.join(B))
     expect(await world.state()).toBe('Stable')
     await world.passWithHeartbeats(REBALANCE_MS, a, back)
     expect(await world.heartbeat(back)).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
@@ -202,7 +202,7 @@ describe('static members (KIP-345)', () => {
     const [a] = await world.stable(A, B)
     await world.passWithHeartbeats(SESSION_MS, a)
     expect(await world.heartbeat(a)).toBe(ErrorCode.REBALANCE_IN_PROGRESS)
-    const aBack = await world.answer(world.join({ ...A, memberId: a.memberId }))
+    const aBack = await world.respond(world.join({ ...A, memberId: a.memberId }))
     expect(aBack.members).toHaveLength(1)
   })
 
@@ -238,17 +238,17 @@ describe('static members (KIP-345)', () => {
       { memberId: '', groupInstanceId: 'instance-x' },
     ])
     expect(codes).toEqual([ErrorCode.NONE, ErrorCode.UNKNOWN_MEMBER_ID])
-    const aBack = await world.answer(world.join({ ...A, memberId: a.memberId }))
+    const aBack = await world.respond(world.join({ ...A, memberId: a.memberId }))
     expect(aBack.members.map(({ groupInstanceId }) => groupInstanceId)).toEqual(['instance-a'])
   })
 
   it('keep their new member id after a restart', async () => {
     const world = await groupWorld()
     await world.stable(A, B)
-    const back = await world.answer(world.join(B))
+    const back = await world.respond(world.join(B))
     await world.restart()
     expect(await world.heartbeat(back, 'instance-b')).toBe(ErrorCode.NONE)
-    const sync = await world.answer(world.sync(back, {}, B))
+    const sync = await world.respond(world.sync(back, {}, B))
     expect(sync.assignment.toString()).toBe('assignment 1')
   })
 

@@ -2,8 +2,8 @@ import type { CreateOwnTopics } from '../../../../src/broker/coordinator/interna
 import { type Assignment, NOTHING_ASSIGNED } from '../../../../src/broker/group/assignment.ts'
 import type { Topology } from '../../../../src/broker/group/streams/streams-records.ts'
 import type {
-  StreamsHeartbeatAnswer,
   StreamsHeartbeatRequest,
+  StreamsHeartbeatResponse,
 } from '../../../../src/broker/group/streams/streams-requests.ts'
 import { tasksByRole } from '../../../../src/broker/group/streams/streams-tasks.ts'
 import { GROUP, type GroupWorld } from './group-world.ts'
@@ -71,7 +71,7 @@ export class StreamsClient {
   }
 
   /** Runs its assigned tasks. Releases tasks at once when asked to, and confirms it with the next heartbeat. */
-  async beat(parts: Partial<StreamsHeartbeatRequest> = {}): Promise<StreamsHeartbeatAnswer> {
+  async beat(parts: Partial<StreamsHeartbeatRequest> = {}): Promise<StreamsHeartbeatResponse> {
     const joins = this.epoch === 0
     const request = {
       groupId: GROUP,
@@ -91,11 +91,11 @@ export class StreamsClient {
       shutdownApplication: false,
       ...parts,
     }
-    const answer = await this.#world.groups.streams.heartbeat(request, this.create)
-    this.epoch = answer.memberEpoch
-    this.tasks = answer.tasks ?? this.tasks
-    this.endpointEpoch = answer.endpointEpoch
-    return answer
+    const response = await this.#world.groups.streams.heartbeat(request, this.create)
+    this.epoch = response.memberEpoch
+    this.tasks = response.tasks ?? this.tasks
+    this.endpointEpoch = response.endpointEpoch
+    return response
   }
 
   /** In the form 'subtopology/partition'. */

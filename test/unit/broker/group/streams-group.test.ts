@@ -13,8 +13,8 @@ async function worldWith(partitionCount = 2, keys = {}): Promise<GroupWorld> {
   return world
 }
 
-const codesIn = (answer: { status: readonly { statusCode: number }[] }) =>
-  answer.status.map(({ statusCode }) => statusCode)
+const codesIn = (response: { status: readonly { statusCode: number }[] }) =>
+  response.status.map(({ statusCode }) => statusCode)
 
 describe('a streams group', () => {
   it('creates its internal topics and assigns all tasks to the first member, in one heartbeat', async () => {
@@ -237,8 +237,8 @@ describe('the status of a streams group reports', () => {
   it('missing source topics, until they exist and tasks are assigned', async () => {
     const world = await groupWorld(noDelay)
     const a = new StreamsClient(world, 'a')
-    const answer = await a.beat()
-    expect(answer.status).toEqual([
+    const response = await a.beat()
+    expect(response.status).toEqual([
       { statusCode: 1, statusDetail: 'Source topics lines are missing.' },
     ])
     expect((await world.groups.streams.describe(GROUP))?.state).toBe('NotReady')
@@ -314,7 +314,7 @@ describe('a streams group refuses', () => {
     await a.beat()
     expect(await codeOf(b.beat())).toBe(ErrorCode.GROUP_MAX_SIZE_REACHED)
     expect(await codeOf(a.beat({ memberEpoch: 7 }))).toBe(ErrorCode.FENCED_MEMBER_EPOCH)
-    const { errorCode } = await world.answer(world.join())
+    const { errorCode } = await world.respond(world.join())
     expect(errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
   })
 

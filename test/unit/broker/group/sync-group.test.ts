@@ -8,19 +8,19 @@ describe('SyncGroup', () => {
     const world = await groupWorld()
     const stranger = { memberId: 'me', generation: 1 }
     const [a] = await world.joined({})
-    const answers = await Promise.all([
-      world.answer(world.sync({ ...a, ...stranger })),
-      world.answer(world.sync(a, {}, { groupId: 'another' })),
+    const responses = await Promise.all([
+      world.respond(world.sync({ ...a, ...stranger })),
+      world.respond(world.sync(a, {}, { groupId: 'another' })),
     ])
-    for (const { errorCode } of answers) expect(errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
+    for (const { errorCode } of responses) expect(errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
   })
 
   it('returns ILLEGAL_GENERATION for another generation (H41)', async () => {
     const world = await groupWorld()
     const [a] = await world.joined({})
     for (const generation of [0, 2, -1]) {
-      const answer = await world.answer(world.sync({ ...a, generation }))
-      expect(answer.errorCode).toBe(ErrorCode.ILLEGAL_GENERATION)
+      const response = await world.respond(world.sync({ ...a, generation }))
+      expect(response.errorCode).toBe(ErrorCode.ILLEGAL_GENERATION)
     }
   })
 
@@ -28,12 +28,12 @@ describe('SyncGroup', () => {
     const world = await groupWorld()
     const [a] = await world.joined({})
     for (const wrong of [{ protocolType: 'connect' }, { protocolName: 'sticky' }]) {
-      const answer = await world.answer(world.sync(a, {}, wrong))
-      expect(answer.errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
+      const response = await world.respond(world.sync(a, {}, wrong))
+      expect(response.errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
     }
     const right = { protocolType: 'consumer', protocolName: 'range' }
-    const answer = await world.answer(world.sync(a, {}, right))
-    expect(answer).toMatchObject({ errorCode: ErrorCode.NONE, ...right })
+    const response = await world.respond(world.sync(a, {}, right))
+    expect(response).toMatchObject({ errorCode: ErrorCode.NONE, ...right })
   })
 
   it('returns REBALANCE_IN_PROGRESS during PreparingRebalance', async () => {
@@ -41,8 +41,8 @@ describe('SyncGroup', () => {
     const [a] = await world.joined({}, {})
     world.join()
     await world.clock.settle()
-    const answer = await world.answer(world.sync(a))
-    expect(answer.errorCode).toBe(ErrorCode.REBALANCE_IN_PROGRESS)
+    const response = await world.respond(world.sync(a))
+    expect(response.errorCode).toBe(ErrorCode.REBALANCE_IN_PROGRESS)
   })
 
   it("waits for the leader's assignment, and then returns each member its part", async () => {
@@ -67,15 +67,15 @@ describe('SyncGroup', () => {
     const follower = world.sync(b, { [b.memberId]: 'from the follower' })
     await world.clock.settle()
     expect(follower.settled).toBe(false)
-    await world.answer(world.sync(a, { ghost: 'boo', [b.memberId]: 'from the leader' }))
+    await world.respond(world.sync(a, { ghost: 'boo', [b.memberId]: 'from the leader' }))
     expect(follower.value?.assignment.toString()).toBe('from the leader')
   })
 
   it('returns the stored assignment of a stable group', async () => {
     const world = await groupWorld()
     const [a, b] = await world.stable({}, {})
-    const answers = await Promise.all([a, b].map((member) => world.answer(world.sync(member))))
-    expect(answers.map(({ assignment }) => assignment.toString())).toEqual([
+    const responses = await Promise.all([a, b].map((member) => world.respond(world.sync(member))))
+    expect(responses.map(({ assignment }) => assignment.toString())).toEqual([
       'assignment 0',
       'assignment 1',
     ])
@@ -95,7 +95,7 @@ describe('SyncGroup', () => {
     const [a, b] = await world.joined({}, {})
     const first = world.sync(b)
     const second = world.sync(b)
-    await world.answer(world.sync(a, { [b.memberId]: 'for b' }))
+    await world.respond(world.sync(a, { [b.memberId]: 'for b' }))
     expect(first.value?.errorCode).toBe(ErrorCode.REBALANCE_IN_PROGRESS)
     expect(second.value?.assignment.toString()).toBe('for b')
   })
@@ -123,14 +123,14 @@ describe('SyncGroup', () => {
       ErrorCode.COORDINATOR_NOT_AVAILABLE,
     ])
     expect(await world.heartbeat(a)).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
-    const again = await world.answer(world.join())
+    const again = await world.respond(world.join())
     expect(again.errorCode).toBe(ErrorCode.NONE)
   })
 
   it('fails only the current generation if the assignment is too large to be stored', async () => {
     const world = await groupWorld()
     const [a, b] = await world.joined({}, {})
-    const other = await world.answer(world.join({ groupId: 'another' }))
+    const other = await world.respond(world.join({ groupId: 'another' }))
     const follower = world.sync(b)
     const leader = world.sync(a, { [a.memberId]: 'x'.repeat(2_000_000) })
     await world.clock.settle()
@@ -147,8 +147,8 @@ describe('SyncGroup', () => {
     const [a] = await world.joined({})
     world.store.holdingLoads = true
     await world.failOver()
-    const answer = await world.answer(world.sync(a))
-    expect(answer.errorCode).toBe(ErrorCode.REBALANCE_IN_PROGRESS)
+    const response = await world.respond(world.sync(a))
+    expect(response.errorCode).toBe(ErrorCode.REBALANCE_IN_PROGRESS)
   })
 })
 
@@ -163,14 +163,14 @@ describe('members that do not send SyncGroup', () => {
     // The leader was alive, but has not sent an assignment.
     expect(waiting.value?.errorCode).toBe(ErrorCode.REBALANCE_IN_PROGRESS)
     expect(await world.heartbeat(a)).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
-    const bBack = await world.answer(world.join({ memberId: b.memberId }))
+    const bBack = await world.respond(world.join({ memberId: b.memberId }))
     expect(bBack).toMatchObject({ generation: 3, leaderId: b.memberId })
   })
 
   it('are also removed from a stable group', async () => {
     const world = await groupWorld()
     const [a, b] = await world.joined({}, {})
-    await world.answer(world.sync(a, {}))
+    await world.respond(world.sync(a, {}))
     expect(await world.state()).toBe('Stable')
     await world.passWithHeartbeats(REBALANCE_MS, a, b)
     expect(await world.state()).toBe('PreparingRebalance')
@@ -221,7 +221,7 @@ describe('Heartbeat', () => {
     const [a] = await world.joined({})
     const beat = () => world.groups.heartbeat(GROUP, a.memberId, null, a.generation)
     expect(beat()).toBe(ErrorCode.NONE)
-    await world.answer(world.sync(a, {}))
+    await world.respond(world.sync(a, {}))
     expect(beat()).toBe(ErrorCode.NONE)
   })
 
@@ -277,7 +277,7 @@ describe('the session timeout', () => {
     await world.clock.advance(SESSION_MS - 1)
     expect(await world.heartbeat(a)).toBe(ErrorCode.NONE)
     await world.clock.advance(SESSION_MS - 1)
-    await world.answer(world.sync(a))
+    await world.respond(world.sync(a))
     await world.clock.advance(SESSION_MS - 1)
     const { memberId, generation } = a
     expect(await world.commit({ 't-0': 5 }, { memberId, generation })).toEqual([ErrorCode.NONE])
@@ -293,7 +293,7 @@ describe('the session timeout', () => {
     const waiting = world.sync(b)
     await world.passWithHeartbeats(SESSION_MS + 5_000, a)
     expect(waiting.settled).toBe(false)
-    await world.answer(world.sync(a, {}))
+    await world.respond(world.sync(a, {}))
     await world.passWithHeartbeats(SESSION_MS - 1, a)
     expect(await world.state()).toBe('Stable')
     await world.clock.advance(1)
@@ -317,7 +317,7 @@ describe('the session timeout', () => {
     const world = await groupWorld()
     const [a] = await world.joined({})
     await world.clock.advance(SESSION_MS - 1)
-    await world.answer(world.sync(a, {}))
+    await world.respond(world.sync(a, {}))
     await world.clock.advance(SESSION_MS - 1)
     expect(await world.state()).toBe('Stable')
   })
@@ -327,7 +327,7 @@ describe('the session timeout', () => {
     await world.stable({})
     await world.clock.advance(SESSION_MS)
     expect(await world.state()).toBe('Empty')
-    const next = await world.answer(world.join())
+    const next = await world.respond(world.join())
     expect(next.generation).toBe(3)
   })
 
@@ -397,8 +397,8 @@ describe('LeaveGroup', () => {
     const [a] = await world.stable({})
     await world.leave(a.memberId)
     const other = { protocolType: 'connect', protocols: protocols('compatible') }
-    const answer = await world.answer(world.join(other))
-    expect(answer).toMatchObject({ errorCode: ErrorCode.NONE, protocolType: 'connect' })
+    const response = await world.respond(world.join(other))
+    expect(response).toMatchObject({ errorCode: ErrorCode.NONE, protocolType: 'connect' })
   })
 
   it('returns COORDINATOR_LOAD_IN_PROGRESS while the coordinator is loading', async () => {

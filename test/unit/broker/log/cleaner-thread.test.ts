@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, expect, it } from 'vitest'
-import { Logs } from '../../../../src/broker/log/log-manager.ts'
+import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import type { StartThread } from '../../../../src/env/env.ts'
 import { NodeDisk } from '../../../../src/env/node/disk.ts'
@@ -19,7 +19,7 @@ const script = fileURLToPath(new URL('../../../../dist/cleaner-thread.js', impor
 async function openCompacted(name: string, startCleaner: StartThread) {
   const env = testEnv(new NodeDisk())
   const directories = [join(folder, name)]
-  const logs = await Logs.open({
+  const logs = await LogManager.open({
     env,
     config: new BrokerConfig(),
     directories,

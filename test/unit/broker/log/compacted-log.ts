@@ -1,16 +1,16 @@
 import type { Log } from '../../../../src/broker/log/log.ts'
-import { Logs } from '../../../../src/broker/log/log-manager.ts'
+import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import type { Disk } from '../../../../src/env/env.ts'
 import { baseOffsetOf, baseTimestampOf, isControl } from '../../../../src/records/batch.ts'
 import { type BatchToBuild, buildBatch } from '../../../../src/records/build.ts'
-import { recordsOf, repacked } from '../../../../src/records/decompress.ts'
+import { recompressed, recordsOf } from '../../../../src/records/decompress.ts'
 import type { SeededRandom } from '../../../sim/seeded-random.ts'
 import { readAll, type TestEnv, TOPIC_ID, topicConfig } from './harness.ts'
 
 const limits = { maxBytes: 1 << 27, maxRatio: 1000 }
-const MOST_RECORDS = 40
-const MOST_VALUE_BYTES = 60
+const MAX_RECORDS = 40
+const MAX_VALUE_BYTES = 60
 const DELETE_SHARE = 5
 
 export interface StoredRecord {
@@ -51,7 +51,7 @@ export class CompactedLog<D extends Disk> {
   readonly env: TestEnv<D>
   readonly #brokerConfig: BrokerConfig
   readonly #overrides: Record<string, string>
-  logs!: Logs
+  logs!: LogManager
   log!: Log
   /** The latest record of each key. */
   readonly newest = new Map<string, StoredRecord>()
@@ -71,7 +71,7 @@ export class CompactedLog<D extends Disk> {
   async start(): Promise<void> {
     const { env } = this
     const config = this.#brokerConfig
-    this.logs = await Logs.open({ env, config, directories: ['/data'], nodeId: 1 })
+    this.logs = await LogManager.open({ env, config, directories: ['/data'], nodeId: 1 })
     const settings = topicConfig(this.#overrides)
     this.log = await this.logs.create('t', 0, TOPIC_ID, {
       config: () => settings,
@@ -83,7 +83,7 @@ export class CompactedLog<D extends Disk> {
 
   append(batch: BatchToBuild, codecId = 0): number {
     const built = buildBatch(batch)
-    const bytes = codecId === 0 ? built : repacked(built, codecId, -1, limits)
+    const bytes = codecId === 0 ? built : recompressed(built, codecId, -1, limits)
     const result = this.log.append(bytes, 'client', 0)
     if (result.errorCode !== 0) throw new Error(`append answers ${result.errorCode}`)
     for (const [index, { key, value, timestampMs }] of batch.records.entries()) {
@@ -102,9 +102,9 @@ export class CompactedLog<D extends Disk> {
   /** Appends a random batch, and returns the number of its records. */
   appendRandom(random: SeededRandom, keys: number): number {
     const nowMs = this.env.clock.now()
-    const records = Array.from({ length: 1 + random.below(MOST_RECORDS) }, () => ({
+    const records = Array.from({ length: 1 + random.below(MAX_RECORDS) }, () => ({
       key: Buffer.from(`key-${random.below(keys)}`),
-      value: random.below(DELETE_SHARE) === 0 ? null : random.bytes(random.below(MOST_VALUE_BYTES)),
+      value: random.below(DELETE_SHARE) === 0 ? null : random.bytes(random.below(MAX_VALUE_BYTES)),
       timestampMs: nowMs - random.below(10_000),
       headers: random.below(4) === 0 ? [{ key: 'h', value: random.bytes(3) }] : [],
     }))

@@ -572,7 +572,7 @@ describe('compaction', () => {
     expect(await found).toMatchObject({ offset: 1 })
   })
 
-  // kafkajs (2.2) takes an answer without records for the end of the log.
+  // kafkajs (2.2) takes a response without records for the end of the log.
   it('leaves no read without records before the end of the log', async () => {
     const { compacted, put, seal } = await compactedLog()
     for (let count = 0; count < 10; count++) await put(['a', FILLER])
@@ -580,16 +580,16 @@ describe('compaction', () => {
     await compacted.cleanAll()
     const { log } = compacted
     let offset = 0
-    let answers = 0
+    let responses = 0
     while (offset < log.logEndOffset) {
       const slice = await log.read(offset, 100, log.logEndOffset, true)
       const batches = batchesIn(slice.chunks)
       expect(batches.some(({ bytes }) => recordCountOf(bytes, 0) > 0)).toBe(true)
       expect(batches.at(-1)?.lastOffset).toBe(slice.nextOffset - 1)
       offset = slice.nextOffset
-      answers++
+      responses++
     }
-    expect(answers).toBe(3)
+    expect(responses).toBe(3)
     // The following records do not fit, and the fetch already has data of another partition.
     expect(await log.read(0, 100, log.logEndOffset, false)).toMatchObject({ sizeBytes: 0 })
   })

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import type { FlushPolicy, Log } from '../../../../src/broker/log/log.ts'
-import { Logs } from '../../../../src/broker/log/log-manager.ts'
+import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { SeededRandom } from '../../../sim/seeded-random.ts'
@@ -41,7 +41,7 @@ async function started(
   overrides = {},
 ): Promise<Log> {
   const config = new BrokerConfig()
-  const logs = await Logs.open({ env, config, directories: ['/data'], nodeId: 1 })
+  const logs = await LogManager.open({ env, config, directories: ['/data'], nodeId: 1 })
   const settings = topicConfig(overrides)
   return logs.create('t', 0, TOPIC_ID, {
     config: () => settings,

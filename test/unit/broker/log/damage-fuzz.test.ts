@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode, KafkaError } from '#protocol'
 import type { Log, LogOwner } from '../../../../src/broker/log/log.ts'
-import { Logs } from '../../../../src/broker/log/log-manager.ts'
+import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { damageOf } from '../../../../src/records/validate.ts'
@@ -15,8 +15,8 @@ const owner: LogOwner = {
   onProgress: () => undefined,
 }
 
-function open(env: ReturnType<typeof testEnv<MemoryDisk>>): Promise<Logs> {
-  return Logs.open({ env, config: new BrokerConfig(), directories: ['/data'], nodeId: 1 })
+function open(env: ReturnType<typeof testEnv<MemoryDisk>>): Promise<LogManager> {
+  return LogManager.open({ env, config: new BrokerConfig(), directories: ['/data'], nodeId: 1 })
 }
 
 async function filled(env: ReturnType<typeof testEnv<MemoryDisk>>): Promise<StoredBatch[]> {
@@ -59,7 +59,7 @@ async function readEverything(log: Log, stored: readonly StoredBatch[]): Promise
   for (let offset = log.logStartOffset; offset < log.writtenOffset; offset++) {
     try {
       const slice = await log.read(offset, 1, log.writtenOffset, true)
-      // An empty answer would make a consumer wait forever.
+      // An empty response would make a consumer wait forever.
       expect(slice.nextOffset).toBeGreaterThan(offset)
       for (const { baseOffset, bytes } of batchesIn(slice.chunks)) {
         expect(damageOf(bytes)).toBeUndefined()

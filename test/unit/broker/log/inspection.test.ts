@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Log } from '../../../../src/broker/log/log.ts'
-import { Logs } from '../../../../src/broker/log/log-manager.ts'
+import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { logsCommand } from '../../../../src/cli/logs/command.ts'
 import type { LogsCommand } from '../../../../src/cli/logs/options.ts'
 import { styleFor } from '../../../../src/cli/style.ts'
@@ -15,11 +15,16 @@ const settings = topicConfig({ 'segment.bytes': '2000', 'index.interval.bytes': 
 class Directory {
   readonly disk = new SimulatedDisk({ seed: 3 })
   readonly #env = testEnv(this.disk)
-  #logs: Logs | undefined
+  #logs: LogManager | undefined
 
   async open(): Promise<Log> {
     const config = new BrokerConfig()
-    this.#logs = await Logs.open({ env: this.#env, config, directories: ['/data'], nodeId: 1 })
+    this.#logs = await LogManager.open({
+      env: this.#env,
+      config,
+      directories: ['/data'],
+      nodeId: 1,
+    })
     return this.#logs.create('t', 0, TOPIC_ID, {
       config: () => settings,
       flushPolicy: () => 'sync',

@@ -6,7 +6,7 @@ import { ErrorCode } from '#protocol'
 import { parseOffsets } from '../../../../src/broker/log/checkpoint-files.ts'
 import type { Log, LogOwner } from '../../../../src/broker/log/log.ts'
 import type { LogEnv } from '../../../../src/broker/log/log-context.ts'
-import { Logs, type LogsOptions } from '../../../../src/broker/log/log-manager.ts'
+import { LogManager, type LogManagerOptions } from '../../../../src/broker/log/log-manager.ts'
 import { ForeignDirectory } from '../../../../src/broker/log/meta-properties.ts'
 import { BrokerConfig, type BrokerKey } from '../../../../src/config/broker-config.ts'
 import {
@@ -27,11 +27,11 @@ const OTHER_ID = 'BBBBBBBBQACBBBBBBBBBBB'
 const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'ottla-logs-'))
 afterAll(() => fs.rmSync(scratch, { recursive: true }))
 
-type Options = Partial<LogsOptions> & { keys?: Partial<Record<BrokerKey, string>> }
+type Options = Partial<LogManagerOptions> & { keys?: Partial<Record<BrokerKey, string>> }
 
-function openLogs(env: LogEnv, options: Options = {}): Promise<Logs> {
+function openLogs(env: LogEnv, options: Options = {}): Promise<LogManager> {
   const config = BrokerConfig.of(options.keys ?? {})
-  return Logs.open({ env, config, directories: ['/data'], nodeId: 1, ...options })
+  return LogManager.open({ env, config, directories: ['/data'], nodeId: 1, ...options })
 }
 
 function owner(overrides: Record<string, string> = {}): LogOwner {
@@ -475,7 +475,7 @@ describe('partitions', () => {
   it('are trimmed by retention even if the disk of many others hangs', async () => {
     const env = testEnv(new HeldDisk())
     const settings = owner({ 'segment.bytes': '300', 'retention.ms': '30000' })
-    const create = (logs: Logs) =>
+    const create = (logs: LogManager) =>
       Promise.all([...Array(9).keys()].map((index) => logs.create('t', index, TOPIC_ID, settings)))
     const logs = await openLogs(env)
     for (const log of await create(logs)) {
@@ -551,10 +551,10 @@ describe('thousands of logs', () => {
   }
 
   it.each([
-    ['high watermarks', (logs: Logs) => logs.directories[0]!.checkpointHighWatermarks()],
-    ['recovery points', (logs: Logs) => logs.checkpoint()],
-    ['retention', (logs: Logs) => logs.applyRetention()],
-    ['compaction', (logs: Logs) => logs.cleanOne()],
+    ['high watermarks', (logs: LogManager) => logs.directories[0]!.checkpointHighWatermarks()],
+    ['recovery points', (logs: LogManager) => logs.checkpoint()],
+    ['retention', (logs: LogManager) => logs.applyRetention()],
+    ['compaction', (logs: LogManager) => logs.cleanOne()],
   ])('are visited in pieces, with others served in between: %s', async (_, visit) => {
     const logs = await openLogs(testEnv(new MemoryDisk(), new BusyClock()))
     for (let i = 0; i < 200; i++) await logs.create('t', i, TOPIC_ID, owner())

@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 import type { Log } from '../../../../src/broker/log/log.ts'
-import { Logs } from '../../../../src/broker/log/log-manager.ts'
+import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import type { Random } from '../../../../src/env/env.ts'
 import { leaderEpochOf, maxTimestampOf } from '../../../../src/records/batch.ts'
@@ -25,7 +25,7 @@ export class LogUnderTest {
   readonly #random: Random
   readonly #config
   readonly #policy: 'sync' | 'os'
-  logs!: Logs
+  logs!: LogManager
   log!: Log
   /** All accepted batches except truncated ones, in order. */
   batches: StoredBatch[] = []
@@ -50,7 +50,7 @@ export class LogUnderTest {
   }
 
   async start(): Promise<void> {
-    this.logs = await Logs.open({
+    this.logs = await LogManager.open({
       env: this.env,
       config: BrokerConfig.of({ 'log.initial.task.delay.ms': '1000000000' }),
       directories: ['/data'],

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import type { Log, LogOwner } from '../../../../src/broker/log/log.ts'
-import { Logs } from '../../../../src/broker/log/log-manager.ts'
+import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { buildMarker } from '../../../../src/records/transaction-marker.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
@@ -22,7 +22,7 @@ const OTHER_TOPIC_ID = 'AAAAAAAAQACAAAAAAAAAAg'
 class Moving {
   readonly env: TestEnv<SimulatedDisk> = testEnv(new SimulatedDisk({ seed: 2 }))
   config!: BrokerConfig
-  logs!: Logs
+  logs!: LogManager
   log!: Log
   topic = 't'
   pauses = 0
@@ -43,7 +43,7 @@ class Moving {
   ): Promise<void> {
     const config = topicConfig({ 'segment.bytes': '5000', ...settings })
     this.config = BrokerConfig.of({ 'log.segment.delete.delay.ms': '0', ...broker })
-    this.logs = await Logs.open({
+    this.logs = await LogManager.open({
       env: this.env,
       config: this.config,
       directories: ['/a', '/b'],

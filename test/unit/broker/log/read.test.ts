@@ -11,7 +11,7 @@ import type { Disk, DiskFile } from '../../../../src/env/env.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { NodeDisk } from '../../../../src/env/node/disk.ts'
 import { codecByName } from '../../../../src/records/codecs/codecs.ts'
-import { repacked } from '../../../../src/records/decompress.ts'
+import { recompressed } from '../../../../src/records/decompress.ts'
 import { emptied } from '../../../../src/records/filter-batch.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { SeededRandom } from '../../../sim/seeded-random.ts'
@@ -565,7 +565,7 @@ describe('lookups by timestamp', () => {
         timestampMs: BASE + time,
       })),
     })
-    return codec === undefined ? batch : repacked(batch, codecByName(codec)!.id, 3, limits)
+    return codec === undefined ? batch : recompressed(batch, codecByName(codec)!.id, 3, limits)
   }
 
   it('return the first record at or after a time, like a scan of all records', async () => {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { ErrorCode, KafkaError } from '#protocol'
 import type { Log } from '../../../../src/broker/log/log.ts'
-import { Logs } from '../../../../src/broker/log/log-manager.ts'
+import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { SeededRandom } from '../../../sim/seeded-random.ts'
@@ -54,7 +54,7 @@ class TwoDisks {
   readonly #random: SeededRandom
   readonly #env
   readonly #partitions = new Map<string, Expected>()
-  #logs!: Logs
+  #logs!: LogManager
   #counter = 0
   /** Ends the injected lack of space, if there is one. */
   #free: () => void = () => undefined
@@ -72,7 +72,7 @@ class TwoDisks {
   }
 
   async start(): Promise<void> {
-    this.#logs = await Logs.open({
+    this.#logs = await LogManager.open({
       env: this.#env,
       config: BrokerConfig.of({ 'log.segment.delete.delay.ms': '0' }),
       directories: DIRECTORIES,

@@ -57,7 +57,7 @@ async function measured() {
     logLevel: logLevel.NOTHING,
     retry: { retries: 50, initialRetryTime: 20, maxRetryTime: 200 },
   })
-  return { url, kafka, rooms: broker.rooms }
+  return { url, kafka, context: broker.context }
 }
 
 describe('metrics', () => {
@@ -133,9 +133,9 @@ describe('metrics', () => {
   })
 
   it('count the members of groups of any kind', async () => {
-    const { url, rooms } = await measured()
-    await rooms.groups.coordinatorOf('queue')
-    await rooms.groups.shares.heartbeat({
+    const { url, context: broker } = await measured()
+    await broker.groups.coordinatorOf('queue')
+    await broker.groups.shares.heartbeat({
       groupId: 'queue',
       memberId: 'worker',
       memberEpoch: 0,
@@ -155,7 +155,7 @@ describe('metrics', () => {
       { disk, config: { 'ottla.flush.policy': 'sync' } },
     )
     await world.createShorthanded('orders', { 'min.insync.replicas': '2' })
-    const report = () => exposition(world.clock, partitionFamilies(world.call(0).rooms))
+    const report = () => exposition(world.clock, partitionFamilies(world.call(0).broker))
     const before = await report()
     expect(before).toContain('kafka_server_replicamanager_underminisrpartitioncount 1\n')
     expect(before).toContain(
@@ -174,21 +174,21 @@ describe('metrics', () => {
   })
 
   it('omit groups while their coordinator is loading', async () => {
-    const { rooms } = await measured()
+    const { context: broker } = await measured()
     const world = await groupWorld()
     world.store.holdingLoads = true
     await world.failOver()
-    expect(await groupFamilies({ ...rooms, groups: world.groups })).toEqual([])
+    expect(await groupFamilies({ ...broker, groups: world.groups })).toEqual([])
   })
 
   it('are on a port that otherwise only offers health checks', async () => {
     const { url } = await measured()
-    const ask = async (path: string, method = 'GET') =>
+    const send = async (path: string, method = 'GET') =>
       (await fetch(new URL(path, url), { method })).status
-    expect(await ask('/livez')).toBe(200)
-    expect(await ask('/v1/status/ready')).toBe(200)
-    expect(await ask('/v1/test/reset', 'POST')).toBe(405)
-    expect(await ask('/')).toBe(404)
+    expect(await send('/livez')).toBe(200)
+    expect(await send('/v1/status/ready')).toBe(200)
+    expect(await send('/v1/test/reset', 'POST')).toBe(405)
+    expect(await send('/')).toBe(404)
   })
 
   it('are formatted in pieces, with clients served in between', async () => {

@@ -91,18 +91,18 @@ const fetchNothing = {
 }
 
 async function expectBrokerSpoken(peer: Peer): Promise<void> {
-  const answer = await peer.request('Fetch', 12, fetchNothing, LONG_MS)
-  const [topic] = answer.responses
+  const response = await peer.request('Fetch', 12, fetchNothing, LONG_MS)
+  const [topic] = response.responses
   expect(topic?.partitions[0]?.errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
 }
 
 describe('a connection to a node over real sockets', () => {
   it('sends many requests at once, with flexible versions or not', async () => {
     const peer = realPeers().to(await brokerWith())
-    const answers = await Promise.all(
+    const replies = await Promise.all(
       [4, 11, 12].map((version) => peer.request('Fetch', version, fetchNothing, LONG_MS)),
     )
-    expect(answers.map(({ responses }) => responses[0]?.partitions[0]?.errorCode)).toEqual(
+    expect(replies.map(({ responses }) => responses[0]?.partitions[0]?.errorCode)).toEqual(
       Array(3).fill(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
     )
   })
@@ -112,20 +112,20 @@ describe('a connection to a node over real sockets', () => {
     const position = { fetchOffset: 0, partitionMaxBytes: 1024 }
     const partitions = Array.from({ length: 3_000 }, (_, partition) => ({ partition, ...position }))
     const fetchMuch = { ...fetchNothing, topics: [{ topic: 'missing', partitions }] }
-    const answer = await peer.request('Fetch', 12, fetchMuch, LONG_MS)
-    expect(answer.responses[0]?.partitions).toHaveLength(3_000)
+    const response = await peer.request('Fetch', 12, fetchMuch, LONG_MS)
+    expect(response.responses[0]?.partitions).toHaveLength(3_000)
   })
 
   it('is refused by a node of another cluster', async () => {
     const peer = realPeers('BBBBBBBBBBBBBBBBBBBBBQ').to(await brokerWith())
-    const answer = await peer.control({ endQuorumEpoch: { leaderEpoch: 9 } }, LONG_MS)
-    expect(answer.errorCode).toBe(ErrorCode.INCONSISTENT_CLUSTER_ID)
+    const response = await peer.control({ endQuorumEpoch: { leaderEpoch: 9 } }, LONG_MS)
+    expect(response.errorCode).toBe(ErrorCode.INCONSISTENT_CLUSTER_ID)
   })
 
   it('fails if the node does not support the request', async () => {
     const peer = realPeers().to(await brokerWith())
-    const answer = await peer.control({}, LONG_MS)
-    expect(answer.errorCode).toBe(ErrorCode.UNSUPPORTED_VERSION)
+    const response = await peer.control({}, LONG_MS)
+    expect(response.errorCode).toBe(ErrorCode.UNSUPPORTED_VERSION)
   })
 
   it('is refused on listeners for clients if nodes have their own', async () => {
@@ -219,7 +219,7 @@ describe('a node that requires authentication', () => {
     const clock = frozenClock()
     const broker = await brokerWith({ ...settings, 'connections.max.reauth.ms': '1000' }, clock)
     const peer = peerOf(broker.port, plainLogin, clock)
-    for (let asked = 0; asked < 10; asked++) {
+    for (let requested = 0; requested < 10; requested++) {
       await peer.control({ quorumState: {} }, LONG_MS)
       await clock.advance(150)
     }
@@ -228,7 +228,7 @@ describe('a node that requires authentication', () => {
   it('fails all requests if the credentials are wrong', async () => {
     const broker = await brokerWith({ ...settings, 'ottla.sasl.users': 'node:other' })
     const peer = peerOf(broker.port, plainLogin)
-    const asked = [1, 2].map(() => peer.control({ quorumState: {} }, LONG_MS))
-    for (const request of asked) await expect(request).rejects.toThrow(/Invalid username/)
+    const requested = [1, 2].map(() => peer.control({ quorumState: {} }, LONG_MS))
+    for (const request of requested) await expect(request).rejects.toThrow(/Invalid username/)
   })
 })

@@ -3,12 +3,12 @@ import { controllerApis } from '../../../../src/broker/api/table.ts'
 import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts'
 import { Peers } from '../../../../src/broker/peer/peers.ts'
 import { QuorumAdministration } from '../../../../src/broker/quorum/quorum-administration.ts'
-import { RaftJournal } from '../../../../src/broker/quorum/raft-driver.ts'
+import { RaftDriver } from '../../../../src/broker/quorum/raft-driver.ts'
 import { type NodeEndpoint, VoterSet } from '../../../../src/broker/quorum/voter-set.ts'
 import { Server } from '../../../../src/broker/server/server.ts'
 import { BrokerConfig, type BrokerKey } from '../../../../src/config/broker-config.ts'
 import type { Env } from '../../../../src/env/env.ts'
-import { refusingRooms } from './refusing-context.ts'
+import { refusingContext } from './refusing-context.ts'
 
 export const CLUSTER = 'hEJPdJv4TGKzEwfe9YnAJA'
 
@@ -27,11 +27,11 @@ export interface QuorumNodeOptions {
   readonly isController?: boolean
 }
 
-/** The quorum's part of a node: listener, journal and metadata, with real or simulated I/O. */
+/** The quorum's part of a node: listener, metadata log and metadata, with real or simulated I/O. */
 export class QuorumNode {
   readonly id: number
   readonly store: MetadataStore
-  readonly journal: RaftJournal
+  readonly metadataLog: RaftDriver
   readonly failures: Error[] = []
   readonly #server: Server
   readonly #peers: Peers
@@ -52,7 +52,7 @@ export class QuorumNode {
     this.port = port
     this.store = new MetadataStore(clusterId)
     this.#peers = new Peers({ clock, network, logger, config, clusterId, nodeId: id })
-    this.journal = new RaftJournal({
+    this.metadataLog = new RaftDriver({
       env,
       config,
       directory: '/data',
@@ -78,9 +78,9 @@ export class QuorumNode {
       logger,
       config,
       apis: controllerApis,
-      rooms: refusingRooms({
+      context: refusingContext({
         metadata: this.store,
-        control: [this.journal, new QuorumAdministration(this.journal, clock)],
+        control: [this.metadataLog, new QuorumAdministration(this.metadataLog, clock)],
       }),
       listeners: [
         { name: 'CONTROLLER', host, port, securityProtocol: 'PLAINTEXT', acceptsNodes: true },
@@ -96,18 +96,18 @@ export class QuorumNode {
 
   /** Resolves when the node knows its leader and has everything that the leader has committed. */
   async start(): Promise<void> {
-    await this.journal.start(this.store)
+    await this.metadataLog.start(this.store)
     this.store.announce()
   }
 
   async stop(): Promise<void> {
-    await this.journal.stop()
+    await this.metadataLog.stop()
     this.#peers.close()
     await this.#server.stop(1_000)
   }
 
   get leads(): boolean {
-    return this.journal.leaderId === this.id
+    return this.metadataLog.leaderId === this.id
   }
 
   get features(): readonly string[] {

@@ -92,7 +92,7 @@ class Node {
   /** Number of truncations. A sync that began before one says nothing about records written after it. */
   #cuts = 0
   #parked: ParkedFetch[] = []
-  #answers = new Map<number, (response: RaftResponse) => void>()
+  #responses = new Map<number, (response: RaftResponse) => void>()
   #lastToken = 0
   #timerAtMs = Number.POSITIVE_INFINITY
 
@@ -122,7 +122,7 @@ class Node {
     this.#busy = false
     this.#flushing = false
     this.#parked = []
-    this.#answers.clear()
+    this.#responses.clear()
     this.#timerAtMs = Number.POSITIVE_INFINITY
     this.snapshot = disk.snapshot
     this.entries = disk.entries.slice(0, disk.durable)
@@ -198,9 +198,9 @@ class Node {
     }
   }
 
-  receive(request: RaftRequest, answer: (response: RaftResponse) => void): void {
+  receive(request: RaftRequest, respond: (response: RaftResponse) => void): void {
     const token = ++this.#lastToken
-    this.#answers.set(token, answer)
+    this.#responses.set(token, respond)
     this.act(this.raft.request(this.world.mutated(request), token, this.world.nowMs))
   }
 
@@ -237,7 +237,7 @@ class Node {
         world.send(this, action.to.endpoint.port, action.request)
         break
       case 'respond':
-        this.#answer(action.token, action.response)
+        this.#respond(action.token, action.response)
         break
       case 'serve':
         this.#parked.push({ token: action.token, request: action.request })
@@ -275,7 +275,7 @@ class Node {
         world.committed(this)
         break
       case 'changed':
-        for (const { token } of this.#parked.splice(0)) this.#answers.delete(token)
+        for (const { token } of this.#parked.splice(0)) this.#responses.delete(token)
         break
       case 'fatal':
         throw new Error(`node ${this.id}: ${action.reason}`)
@@ -337,7 +337,7 @@ class Node {
       const { offset } = request
       const isNews = this.endOffset > offset || this.raft.highWatermark > request.highWatermark
       if (offset < this.base) {
-        this.#answers.delete(token)
+        this.#responses.delete(token)
         return false
       }
       if (!isNews && !late) return true
@@ -348,14 +348,14 @@ class Node {
         voters: entry.voters && { offset: offset + index, set: entry.voters.voters },
         bytes: Buffer.from(JSON.stringify(entry)),
       }))
-      this.#answer(token, { ...this.raft.emptyFetch(0), batches })
+      this.#respond(token, { ...this.raft.emptyFetch(0), batches })
       return false
     })
   }
 
-  #answer(token: number, response: RaftResponse): void {
-    this.#answers.get(token)?.(response)
-    this.#answers.delete(token)
+  #respond(token: number, response: RaftResponse): void {
+    this.#responses.get(token)?.(response)
+    this.#responses.delete(token)
   }
 
   #schedule(): void {

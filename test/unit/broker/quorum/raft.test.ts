@@ -64,8 +64,8 @@ class Bench {
 
   hears(request: RaftRequest): RaftResponse | undefined {
     this.note(this.raft.request(request, 7, this.nowMs))
-    const answer = this.actions.findLast(({ type }) => type === 'respond' || type === 'serve')
-    return answer?.type === 'respond' ? answer.response : undefined
+    const response = this.actions.findLast(({ type }) => type === 'respond' || type === 'serve')
+    return response?.type === 'respond' ? response.response : undefined
   }
 
   /** Requests of one type that were sent so far. */
@@ -81,8 +81,8 @@ class Bench {
   isElected(afterMs = 1_000): this {
     this.waits(afterMs)
     for (const preVote of [true, false]) {
-      const asked = this.sent('vote').filter(({ request }) => request.preVote === preVote)
-      for (const { to, request } of asked) {
+      const requested = this.sent('vote').filter(({ request }) => request.preVote === preVote)
+      for (const { to, request } of requested) {
         const leader = { epoch: request.epoch, leaderId: -1, endpoint: undefined }
         const yes = { type: 'vote', error: ErrorCode.NONE, leader, granted: true } as const
         this.note(this.raft.response(to, request, yes, this.nowMs))
@@ -284,8 +284,8 @@ describe('a follower', () => {
     const { request } = bench.sent('fetch').at(-1)!
     const leader = { epoch: 3, leaderId: 2, endpoint: undefined }
     const batch = { baseOffset: 0, endOffset: 2, epoch: 3, bytes: Buffer.alloc(0) }
-    const answer = { type: 'fetch', error: ErrorCode.NONE, leader, highWatermark: 5 } as const
-    bench.note(bench.raft.response(2, request, { ...answer, batches: [batch] }, bench.nowMs))
+    const response = { type: 'fetch', error: ErrorCode.NONE, leader, highWatermark: 5 } as const
+    bench.note(bench.raft.response(2, request, { ...response, batches: [batch] }, bench.nowMs))
     expect(bench.raft.highWatermark).toBe(2)
     const before = bench.sent('fetch').length
     bench.waits(1)
@@ -298,14 +298,14 @@ describe('a follower', () => {
     const bench = new Bench(1, [1, 2, 3])
     bench.hears(leads(3))
     const leader = { epoch: 3, leaderId: 2, endpoint: undefined }
-    const answer = { type: 'fetch', error: ErrorCode.NONE, leader, highWatermark: 2 } as const
+    const response = { type: 'fetch', error: ErrorCode.NONE, leader, highWatermark: 2 } as const
     const batch = { baseOffset: 0, endOffset: 2, epoch: 3, bytes: Buffer.alloc(0) }
     const first = bench.sent('fetch').at(-1)!.request
-    bench.note(bench.raft.response(2, first, { ...answer, batches: [batch] }, bench.nowMs))
+    bench.note(bench.raft.response(2, first, { ...response, batches: [batch] }, bench.nowMs))
     bench.flush()
     const second = bench.sent('fetch').at(-1)!.request
     const diverging = { endOffset: 1, epoch: 2 }
-    bench.note(bench.raft.response(2, second, { ...answer, diverging, batches: [] }, bench.nowMs))
+    bench.note(bench.raft.response(2, second, { ...response, diverging, batches: [] }, bench.nowMs))
     expect(bench.actions.at(-1)).toMatchObject({ type: 'fatal' })
   })
 
@@ -314,8 +314,8 @@ describe('a follower', () => {
     bench.hears(leads(3))
     const { request } = bench.sent('fetch').at(-1)!
     const leader = { epoch: 3, leaderId: 2, endpoint: undefined }
-    const answer = { type: 'fetch', error: ErrorCode.NONE, leader, highWatermark: -1 } as const
-    bench.note(bench.raft.response(2, request, { ...answer, batches: [] }, bench.nowMs))
+    const response = { type: 'fetch', error: ErrorCode.NONE, leader, highWatermark: -1 } as const
+    bench.note(bench.raft.response(2, request, { ...response, batches: [] }, bench.nowMs))
     const preVote = {
       type: 'vote',
       epoch: 3,
@@ -345,8 +345,8 @@ describe('a follower', () => {
     bench.hears(leads(3))
     const { request } = bench.sent('fetch').at(-1)!
     const leader = { epoch: 3, leaderId: 2, endpoint: undefined }
-    const answer = { type: 'fetch', error: ErrorCode.NONE, leader, highWatermark: -1 } as const
-    bench.note(bench.raft.response(2, request, { ...answer, batches: [] }, bench.nowMs))
+    const response = { type: 'fetch', error: ErrorCode.NONE, leader, highWatermark: -1 } as const
+    bench.note(bench.raft.response(2, request, { ...response, batches: [] }, bench.nowMs))
     const vote = {
       type: 'vote',
       epoch: 4,

@@ -1,7 +1,7 @@
-import type { Rooms } from '../../../../src/broker/api/request-context.ts'
+import type { BrokerContext } from '../../../../src/broker/api/request-context.ts'
 
 /** Returns a set of rooms that throws when a handler uses a missing one. Without an authorizer everything is allowed. */
-export function refusingRooms(there: Partial<Rooms>): Rooms {
+export function refusingContext(there: Partial<BrokerContext>): BrokerContext {
   // The cast is safe, since missing rooms throw when they are used.
   return new Proxy(there, {
     get: (target, name) => {
@@ -10,5 +10,5 @@ export function refusingRooms(there: Partial<Rooms>): Rooms {
         throw new Error(`this node has no ${String(name)}`)
       return value
     },
-  }) as Rooms
+  }) as BrokerContext
 }

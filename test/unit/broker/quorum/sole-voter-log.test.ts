@@ -4,7 +4,7 @@ import { ErrorCode, type MetadataRecord } from '#protocol'
 import type { MetadataImage } from '../../../../src/broker/metadata/metadata-image.ts'
 import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts'
 import { MetadataLogError } from '../../../../src/broker/quorum/metadata-log-error.ts'
-import type { RaftJournal } from '../../../../src/broker/quorum/raft-driver.ts'
+import type { RaftDriver } from '../../../../src/broker/quorum/raft-driver.ts'
 import { BrokerConfig, type BrokerKey } from '../../../../src/config/broker-config.ts'
 import type { Disk, Env, Timer } from '../../../../src/env/env.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
@@ -57,14 +57,14 @@ class MortalClock extends NodeClock {
   }
 }
 
-const open: RaftJournal[] = []
+const open: RaftDriver[] = []
 
 afterEach(async () => {
-  await Promise.all(open.splice(0).map((journal) => journal.stop()))
+  await Promise.all(open.splice(0).map((metadataLog) => metadataLog.stop()))
 })
 
 interface Started {
-  readonly journal: RaftJournal
+  readonly metadataLog: RaftDriver
   readonly store: MetadataStore
   readonly failures: Error[]
 }
@@ -86,7 +86,7 @@ async function start(
   }
   const store = new MetadataStore(clusterId)
   const failures: Error[] = []
-  const journal = soleVoter({
+  const metadataLog = soleVoter({
     env,
     config: BrokerConfig.of(configs),
     directory,
@@ -95,14 +95,14 @@ async function start(
     directoryId: Buffer.alloc(16, 1).toString('base64url'),
     failed: (error) => failures.push(error),
   })
-  await journal.start(store)
-  open.push(journal)
-  return { journal, store, failures }
+  await metadataLog.start(store)
+  open.push(metadataLog)
+  return { metadataLog, store, failures }
 }
 
-async function stop({ journal }: Started): Promise<void> {
-  open.splice(open.indexOf(journal), 1)
-  await journal.stop()
+async function stop({ metadataLog }: Started): Promise<void> {
+  open.splice(open.indexOf(metadataLog), 1)
+  await metadataLog.stop()
 }
 
 const topicId = (index: number) => {
@@ -133,13 +133,15 @@ function content({ store }: Started) {
 
 describe('the journal of a single voter', () => {
   it('leads from the start, and passes on what it commits', async () => {
-    const { journal, store } = await start(new MemoryDisk())
+    const { metadataLog, store } = await start(new MemoryDisk())
     // The leader change and the first voter each take one record.
-    expect([journal.leaderId, journal.leaderEpoch, journal.endOffset]).toEqual([1, 1, 2])
+    expect([metadataLog.leaderId, metadataLog.leaderEpoch, metadataLog.endOffset]).toEqual([
+      1, 1, 2,
+    ])
     expect(store.current.controllerId).toBe(1)
-    const { baseOffset, committed } = journal.append(creation(0))
+    const { baseOffset, committed } = metadataLog.append(creation(0))
     expect(baseOffset).toBe(2)
-    expect(journal.endOffset).toBe(4)
+    expect(metadataLog.endOffset).toBe(4)
     expect(store.current.offset).toBe(0)
     await committed
     expect(store.current.offset).toBe(4)
@@ -147,11 +149,11 @@ describe('the journal of a single voter', () => {
   })
 
   it('commits many concurrent appends in order', async () => {
-    const { journal, store } = await start(new MemoryDisk())
+    const { metadataLog, store } = await start(new MemoryDisk())
     const order: number[] = []
     await Promise.all(
       Array.from({ length: 50 }, (_, index) =>
-        journal.append(creation(index)).committed.then(() => order.push(index)),
+        metadataLog.append(creation(index)).committed.then(() => order.push(index)),
       ),
     )
     expect(order).toEqual(Array.from({ length: 50 }, (_, index) => index))
@@ -161,13 +163,13 @@ describe('the journal of a single voter', () => {
   it('has the same content after a restart, in the next epoch', async () => {
     const disk = new MemoryDisk()
     const first = await start(disk)
-    await first.journal.append(creation(0)).committed
-    await first.journal.append([...creation(1), removal(0)]).committed
+    await first.metadataLog.append(creation(0)).committed
+    await first.metadataLog.append([...creation(1), removal(0)]).committed
     await stop(first)
     const second = await start(disk)
-    expect(second.journal.leaderEpoch).toBe(2)
+    expect(second.metadataLog.leaderEpoch).toBe(2)
     expect(content(second)).toEqual(content(first))
-    expect(second.journal.append(creation(2)).baseOffset).toBe(8)
+    expect(second.metadataLog.append(creation(2)).baseOffset).toBe(8)
   })
 
   it('refuses the metadata of another cluster', async () => {
@@ -182,13 +184,13 @@ describe('the journal of a single voter', () => {
     const disk = new MemoryDisk()
     const limit = 20_000
     const between = { 'metadata.log.max.record.bytes.between.snapshots': String(limit) }
-    const { journal, store } = await start(disk, between)
-    await journal.append(creation(0)).committed
+    const { metadataLog, store } = await start(disk, between)
+    await metadataLog.append(creation(0)).committed
     for (let index = 1; index <= 3_000; index++) {
-      await journal.append(creation(index)).committed
-      await journal.append([removal(index)]).committed
+      await metadataLog.append(creation(index)).committed
+      await metadataLog.append([removal(index)]).committed
     }
-    const last = { journal, store, failures: [] }
+    const last = { metadataLog, store, failures: [] }
     await stop(last)
     const files = disk.list(logFolder)
     const bytes = files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
@@ -206,7 +208,7 @@ describe('the journal of a single voter', () => {
     const first = await start(disk, { 'metadata.log.max.record.bytes.between.snapshots': '5000' })
     for (let index = 0; index < 200; index++) {
       const records = index % 3 === 2 ? [removal(index - 1)] : creation(index)
-      await first.journal.append(records).committed
+      await first.metadataLog.append(records).committed
     }
     await stop(first)
     expect(disk.list(logFolder).some(({ name }) => name.endsWith('.checkpoint'))).toBe(true)
@@ -219,7 +221,7 @@ describe('the journal of a single voter', () => {
     const between = { 'metadata.log.max.record.bytes.between.snapshots': '5000' }
     const first = await start(disk, between)
     for (let index = 0; index < 300; index++) {
-      await first.journal.append(creation(index)).committed
+      await first.metadataLog.append(creation(index)).committed
     }
     await stop(first)
     const snapshots = disk
@@ -245,7 +247,7 @@ describe('the journal of a single voter', () => {
     const disk = new SimulatedDisk({ seed: 1 })
     const first = await start(disk)
     for (let index = 0; index < 20; index++) {
-      await first.journal.append(creation(index)).committed
+      await first.metadataLog.append(creation(index)).committed
     }
     await stop(first)
     const file = join(logFolder, '00000000000000000000.log')
@@ -260,49 +262,49 @@ describe('the journal of a single voter', () => {
 
   it('refuses all appends after a disk error, and reports it once', async () => {
     const disk = new SimulatedDisk({ seed: 1 })
-    const { journal, failures, store } = await start(disk)
-    await journal.append(creation(0)).committed
+    const { metadataLog, failures, store } = await start(disk)
+    await metadataLog.append(creation(0)).committed
     disk.inject({ operation: 'sync', path: /__cluster_metadata-0/, code: 'EIO' })
     const storageError = expect.objectContaining({ code: ErrorCode.KAFKA_STORAGE_ERROR })
-    const { committed } = journal.append(creation(1))
+    const { committed } = metadataLog.append(creation(1))
     await expect(committed).rejects.toEqual(storageError)
-    expect(() => journal.append(creation(2))).toThrow()
+    expect(() => metadataLog.append(creation(2))).toThrow()
     expect(failures).toHaveLength(1)
     expect(namesIn(store.current)).toEqual(['topic-0'])
   })
 
   it('refuses appends while the disk is full', async () => {
     const disk = new SimulatedDisk({ seed: 1 })
-    const { journal, store, failures } = await start(disk)
-    await journal.append(creation(0)).committed
+    const { metadataLog, store, failures } = await start(disk)
+    await metadataLog.append(creation(0)).committed
     const heal = disk.inject({ operation: 'write', code: 'ENOSPC' })
-    const { committed } = journal.append(creation(1))
+    const { committed } = metadataLog.append(creation(1))
     let settled = false
     const done = committed.finally(() => {
       settled = true
     })
-    await expect.poll(() => refusal(journal)).toBe(ErrorCode.KAFKA_STORAGE_ERROR)
+    await expect.poll(() => refusal(metadataLog)).toBe(ErrorCode.KAFKA_STORAGE_ERROR)
     expect(settled).toBe(false)
     heal()
     await done
     expect(failures).toEqual([])
     expect(namesIn(store.current)).toEqual(['topic-0', 'topic-1'])
-    await journal.append(creation(2)).committed
+    await metadataLog.append(creation(2)).committed
   })
 
   it('continues if a snapshot has used up the disk space', async () => {
     const disk = new SimulatedDisk({ seed: 1 })
     const between = { 'metadata.log.max.record.bytes.between.snapshots': '2000' }
-    const { journal, failures } = await start(disk, between)
+    const { metadataLog, failures } = await start(disk, between)
     const snapshots = () => disk.list(logFolder).filter(({ name }) => name.endsWith('.checkpoint'))
     const path = /own-offsets-checkpoint/
     const heal = disk.inject({ operation: 'write', path, code: 'ENOSPC' })
-    for (let index = 0; index < 100; index++) await journal.append(creation(index)).committed
+    for (let index = 0; index < 100; index++) await metadataLog.append(creation(index)).committed
     await expect.poll(() => snapshots().length).toBe(2)
     expect(failures).toEqual([])
     expect(disk.files()).toContain(join(logFolder, '00000000000000000000.log'))
     heal()
-    for (let index = 100; index < 200; index++) await journal.append(creation(index)).committed
+    for (let index = 100; index < 200; index++) await metadataLog.append(creation(index)).committed
     await expect
       .poll(() => disk.files().includes(join(logFolder, '00000000000000000000.log')))
       .toBe(false)
@@ -310,21 +312,21 @@ describe('the journal of a single voter', () => {
 
   it('can stop while the disk is full', async () => {
     const disk = new SimulatedDisk({ seed: 1 })
-    const { journal } = await start(disk)
-    await journal.append(creation(0)).committed
+    const { metadataLog } = await start(disk)
+    await metadataLog.append(creation(0)).committed
     disk.inject({ operation: 'write', code: 'ENOSPC' })
-    const { committed } = journal.append(creation(1))
+    const { committed } = metadataLog.append(creation(1))
     const refused = committed.catch((error: unknown) => error)
-    await expect.poll(() => refusal(journal)).toBe(ErrorCode.KAFKA_STORAGE_ERROR)
-    await journal.stop()
+    await expect.poll(() => refusal(metadataLog)).toBe(ErrorCode.KAFKA_STORAGE_ERROR)
+    await metadataLog.stop()
     expect(await refused).toMatchObject({ code: ErrorCode.NOT_CONTROLLER })
   })
 })
 
-/** Returns the code with which the journal refuses to append. The disk must be full, or the test record stays in the log. */
-function refusal(journal: RaftJournal): ErrorCode {
+/** Returns the code with which the metadata log refuses to append. The disk must be full, or the test record stays in the log. */
+function refusal(metadataLog: RaftDriver): ErrorCode {
   try {
-    journal.append([{ type: 'NoOpRecord' }]).committed.catch(() => undefined)
+    metadataLog.append([{ type: 'NoOpRecord' }]).committed.catch(() => undefined)
     return ErrorCode.NONE
   } catch (error) {
     return Object(error).code
@@ -335,11 +337,11 @@ describe('crashes', () => {
   /** Creates and deletes topics one by one, and records in `acked` which of them must exist. */
   async function work(started: Started, acked: Set<string>, from: number) {
     for (let index = from; ; index++) {
-      await started.journal.append(creation(index)).committed
+      await started.metadataLog.append(creation(index)).committed
       acked.add(`topic-${index}`)
       if (index % 3 !== 0) continue
       acked.delete(`topic-${index}`)
-      await started.journal.append([removal(index)]).committed
+      await started.metadataLog.append([removal(index)]).committed
     }
   }
 
@@ -358,12 +360,12 @@ describe('crashes', () => {
       for (let life = 0; life < 4; life++) {
         fate = new Fate()
         const started = await start(disk, between, { fate })
-        expect(started.journal.leaderEpoch).toBeGreaterThan(epoch)
-        epoch = started.journal.leaderEpoch
+        expect(started.metadataLog.leaderEpoch).toBeGreaterThan(epoch)
+        epoch = started.metadataLog.leaderEpoch
         const there = new Set(namesIn(started.store.current))
         const lost = [...acked].filter((name) => !there.has(name))
         expect({ seed, life, lost }).toEqual({ seed, life, lost: [] })
-        // Only the last operation may be unacknowledged: a topic was created or deleted without an answer.
+        // Only the last operation may be unacknowledged: a topic was created or deleted without a response.
         expect(there.size - acked.size).toBeLessThanOrEqual(1)
         await stop(started)
         for (const name of there) acked.add(name)

@@ -1,15 +1,15 @@
 import { Peers } from '../../../../src/broker/peer/peers.ts'
-import { RaftJournal, type RaftJournalOptions } from '../../../../src/broker/quorum/raft-driver.ts'
+import { RaftDriver, type RaftDriverOptions } from '../../../../src/broker/quorum/raft-driver.ts'
 import { VoterSet } from '../../../../src/broker/quorum/voter-set.ts'
 
-type Given = Omit<RaftJournalOptions, 'place' | 'peers'>
+type ParsedOptions = Omit<RaftDriverOptions, 'place' | 'peers'>
 
-/** Returns a journal that is a quorum of its own. */
-export function soleVoter(options: Given): RaftJournal {
+/** Returns a metadata log that is a quorum of its own. */
+export function soleVoter(options: ParsedOptions): RaftDriver {
   const { env, config, clusterId, nodeId, directoryId } = options
   const endpoint = { name: 'CONTROLLER', host: 'localhost', port: 9093 }
   const { clock, network, logger } = env
-  return new RaftJournal({
+  return new RaftDriver({
     ...options,
     place: () => ({
       endpoint,

@@ -6,7 +6,7 @@ import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { NodeNetwork } from '../../../../src/env/node/network.ts'
 import { NodeRandom } from '../../../../src/env/node/random.ts'
-import { LivedClock } from '../../../../src/env/pause-aware-clock.ts'
+import { PauseAwareClock } from '../../../../src/env/pause-aware-clock.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { HOST } from '../../../host.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
@@ -15,7 +15,7 @@ import { CLUSTER, feature, QuorumNode, type QuorumNodeOptions } from './quorum-n
 
 const IDS = [1, 2, 3]
 const SOON = { timeout: 30_000, interval: 10 }
-const clock = new LivedClock(new NodeClock())
+const clock = new PauseAwareClock(new NodeClock())
 const running = new Set<QuorumNode>()
 afterEach(async () => {
   await Promise.all([...running].map(stop))
@@ -108,8 +108,8 @@ function outcomeOf(act: () => Promise<unknown>): string {
   }
 }
 
-function administrationOf({ journal }: QuorumNode): QuorumAdministration {
-  return new QuorumAdministration(journal, clock)
+function administrationOf({ metadataLog }: QuorumNode): QuorumAdministration {
+  return new QuorumAdministration(metadataLog, clock)
 }
 
 /** Starts three nodes. Returns them with their leader and its disk. */
@@ -127,13 +127,13 @@ describe('three nodes over real sockets', () => {
     const trio = await new Trio().start()
     const leader = await trio.leader()
     for (const node of running) {
-      await expect.poll(() => node.journal.leaderId, SOON).toBe(leader.id)
-      expect(node.journal.leaderEndpoint?.port).toBe(leader.port)
+      await expect.poll(() => node.metadataLog.leaderId, SOON).toBe(leader.id)
+      expect(node.metadataLog.leaderEndpoint?.port).toBe(leader.port)
     }
-    await leader.journal.append(feature('one')).committed
+    await leader.metadataLog.append(feature('one')).committed
     await trio.everybodyHas('one')
     const follower = [...running].find((node) => node !== leader)!
-    expect(() => follower.journal.append(feature('two'))).toThrow(/not the active controller/)
+    expect(() => follower.metadataLog.append(feature('two'))).toThrow(/not the active controller/)
   })
 
   it('have applied a change when appliedEverywhere resolves, which does not wait for stopped nodes', async () => {
@@ -141,13 +141,13 @@ describe('three nodes over real sockets', () => {
     const leader = await trio.leader()
     for (let number = 0; number < 50; number++) {
       const name = `f${number}`
-      await leader.journal.append(feature(name)).committed
-      await leader.journal.appliedEverywhere()
+      await leader.metadataLog.append(feature(name)).committed
+      await leader.metadataLog.appliedEverywhere()
       for (const node of running) expect(node.features).toContain(name)
     }
     await stop([...running].find((node) => node !== leader)!)
-    await leader.journal.append(feature('last')).committed
-    await leader.journal.appliedEverywhere()
+    await leader.metadataLog.append(feature('last')).committed
+    await leader.metadataLog.appliedEverywhere()
     for (const node of running) expect(node.features).toContain('last')
   })
 
@@ -160,7 +160,7 @@ describe('three nodes over real sockets', () => {
     const join = decodeControlRequest(encodeControlRequest({ joinQuorum: { voter } }, CLUSTER, 2))
     const joined = administrationOf(node).receive(join)
     await expect(joined).rejects.toMatchObject({ code: ErrorCode.NOT_CONTROLLER })
-    expect(() => node.journal.requireLeadership()).toThrow(/not the active controller/)
+    expect(() => node.metadataLog.requireLeadership()).toThrow(/not the active controller/)
   })
 
   it('know whether enough of them run to elect a leader', async () => {
@@ -168,9 +168,9 @@ describe('three nodes over real sockets', () => {
     const last = await trio.leader()
     const [second, third] = [...running].filter((node) => node !== last)
     await stop(second!)
-    expect(await last.journal.mayHaveLeader()).toBe(true)
+    expect(await last.metadataLog.mayHaveLeader()).toBe(true)
     await stop(third!)
-    expect(await last.journal.mayHaveLeader()).toBe(false)
+    expect(await last.metadataLog.mayHaveLeader()).toBe(false)
   })
 
   it('doubt a leader that was suspended, before it learns of another one', async () => {
@@ -187,20 +187,20 @@ describe('three nodes over real sockets', () => {
       }),
     )
     await Promise.all(nodes.map((node) => node.start()))
-    const { id, journal } = await trio.leader()
-    expect(() => journal.requireLeadership()).not.toThrow()
+    const { id, metadataLog } = await trio.leader()
+    expect(() => metadataLog.requireLeadership()).not.toThrow()
     aheadMs.set(id, 10_000)
-    expect(() => journal.requireLeadership()).toThrow('not the active controller')
+    expect(() => metadataLog.requireLeadership()).toThrow('not the active controller')
   })
 
   it('continue when the leader stops, which later returns as a follower and catches up', async () => {
     const trio = await new Trio().start()
     const first = await trio.leader()
-    await first.journal.append(feature('one')).committed
+    await first.metadataLog.append(feature('one')).committed
     await stop(first)
     const second = await trio.leader()
-    expect(second.journal.leaderEpoch).toBeGreaterThan(first.journal.leaderEpoch)
-    await second.journal.append(feature('two')).committed
+    expect(second.metadataLog.leaderEpoch).toBeGreaterThan(first.metadataLog.leaderEpoch)
+    await second.metadataLog.append(feature('two')).committed
     await (await trio.open(first.id)).start()
     await trio.everybodyHas('one', 'two')
     expect(trio.leaders).toEqual([second])
@@ -209,14 +209,14 @@ describe('three nodes over real sockets', () => {
   it('elect another leader if the disk of the first is full, and it catches up once there is space', async () => {
     const { trio, first, disk } = await onDisks()
     disk.capacityBytes = disk.usedBytes()
-    const outcome = first.journal.append(feature('one')).committed.catch(String)
+    const outcome = first.metadataLog.append(feature('one')).committed.catch(String)
     // The first append discovers that the disk is full, and the next one is refused.
     await expect
-      .poll(() => outcomeOf(() => first.journal.append(feature('two')).committed), SOON)
+      .poll(() => outcomeOf(() => first.metadataLog.append(feature('two')).committed), SOON)
       .toMatch(/not the active controller/)
     await expect.poll(() => first.leads, SOON).toBe(false)
     const second = await trio.leader()
-    await second.journal.append(feature('three')).committed
+    await second.metadataLog.append(feature('three')).committed
     disk.capacityBytes = Number.MAX_SAFE_INTEGER
     await trio.everybodyHas('three')
     expect(await outcome).toMatch(/not the active controller/)
@@ -227,12 +227,12 @@ describe('three nodes over real sockets', () => {
     const full = { operation: 'write', code: 'ENOSPC' } as const
     const heal = disk.inject({ ...full, path: /\.log$/ })
     disk.inject({ ...full, path: /own-offsets-checkpoint/, times: 1 })
-    first.journal.append(feature('one')).committed.catch(() => undefined)
+    first.metadataLog.append(feature('one')).committed.catch(() => undefined)
     await expect
-      .poll(() => outcomeOf(() => first.journal.append(feature('two')).committed), SOON)
+      .poll(() => outcomeOf(() => first.metadataLog.append(feature('two')).committed), SOON)
       .toMatch(/not the active controller/)
     await expect.poll(() => first.leads, SOON).toBe(false)
-    await (await trio.leader()).journal.append(feature('three')).committed
+    await (await trio.leader()).metadataLog.append(feature('three')).committed
     heal()
     await expect.poll(() => [first.features, first.failures], SOON).toEqual([['three'], []])
   })
@@ -240,10 +240,10 @@ describe('three nodes over real sockets', () => {
   it('a leader with a full disk can stop', async () => {
     const { trio, first, disk } = await onDisks()
     disk.capacityBytes = disk.usedBytes()
-    const outcome = first.journal.append(feature('one')).committed.catch(String)
+    const outcome = first.metadataLog.append(feature('one')).committed.catch(String)
     await stop(first)
     expect(await outcome).toMatch(/not the active controller/)
-    await (await trio.leader()).journal.append(feature('two')).committed
+    await (await trio.leader()).metadataLog.append(feature('two')).committed
   })
 
   it('elect another leader if the first has no disk space for a change of voters', async () => {
@@ -258,7 +258,7 @@ describe('three nodes over real sockets', () => {
     }
     await Promise.all(nodes.map((node) => node.start()))
     const first = await trio.leader()
-    const { raft } = first.journal
+    const { raft } = first.metadataLog
     await expect
       .poll(() => raft.voters.voters.every(({ directoryId }) => directoryId !== ''), SOON)
       .toBe(true)
@@ -266,15 +266,15 @@ describe('three nodes over real sockets', () => {
     const disk = disks[first.id - 1]!
     disk.capacityBytes = disk.usedBytes()
     warnings.length = 0
-    first.journal.append(feature('one')).committed.catch(() => undefined)
+    first.metadataLog.append(feature('one')).committed.catch(() => undefined)
     await expect.poll(() => warnings.length, SOON).toBeGreaterThan(0)
-    first.journal.changeVoters(raft.voters).catch(() => undefined)
-    expect(outcomeOf(() => first.journal.append(feature('two')).committed)).toMatch(
+    first.metadataLog.changeVoters(raft.voters).catch(() => undefined)
+    expect(outcomeOf(() => first.metadataLog.append(feature('two')).committed)).toMatch(
       /not the active controller/,
     )
     await expect.poll(() => first.leads, SOON).toBe(false)
     const second = await trio.leader()
-    await second.journal.append(feature('three')).committed
+    await second.metadataLog.append(feature('three')).committed
     disk.capacityBytes = Number.MAX_SAFE_INTEGER
     await trio.everybodyHas('three')
     for (const { failures } of nodes) expect(failures).toEqual([])
@@ -296,11 +296,14 @@ describe('three nodes over real sockets', () => {
     await Promise.all(nodes.map((node) => node.start()))
     const first = await trio.leader()
     await expect
-      .poll(() => first.journal.raft.voters.voters.every((voter) => voter.directoryId !== ''), SOON)
+      .poll(
+        () => first.metadataLog.raft.voters.voters.every((voter) => voter.directoryId !== ''),
+        SOON,
+      )
       .toBe(true)
-    for (const { journal } of nodes) {
-      const { raft } = journal
-      await expect.poll(() => raft.highWatermark, SOON).toBe(first.journal.raft.log.endOffset)
+    for (const { metadataLog } of nodes) {
+      const { raft } = metadataLog
+      await expect.poll(() => raft.highWatermark, SOON).toBe(first.metadataLog.raft.log.endOffset)
     }
     const fault = { operation: 'write', path: /\.log$/, code: 'ENOSPC' } as const
     const makeRoom = disks.map((disk) => disk.inject(fault))
@@ -310,7 +313,7 @@ describe('three nodes over real sockets', () => {
     await (await trio.open(first.id)).start()
     const second = await trio.leader()
     expect(second.id).not.toBe(fullIds[0])
-    await second.journal.append(feature('two')).committed
+    await second.metadataLog.append(feature('two')).committed
     for (const { failures } of nodes) expect(failures).toEqual([])
   })
 
@@ -319,14 +322,14 @@ describe('three nodes over real sockets', () => {
     const leader = await trio.leader()
     const followers = [...running].filter((node) => node !== leader)
     const ofLaterVersion = Buffer.from([99])
-    leader.journal.append(feature('new'), [ofLaterVersion]).committed.catch(() => undefined)
+    leader.metadataLog.append(feature('new'), [ofLaterVersion]).committed.catch(() => undefined)
     for (const { failures } of followers) {
       await expect.poll(() => failures, SOON).toMatchObject([{ name: 'MetadataLogError' }])
     }
     await Promise.all([...running].map(stop))
     const again = await Promise.all(followers.map(({ id }) => trio.open(id)))
     await Promise.all(again.map((node) => node.start()))
-    await (await trio.leader()).journal.append(feature('one')).committed
+    await (await trio.leader()).metadataLog.append(feature('one')).committed
     await trio.everybodyHas('one')
   })
 
@@ -334,8 +337,8 @@ describe('three nodes over real sockets', () => {
     const trio = await new Trio().start()
     const leader = await trio.leader()
     for (const node of [...running]) if (node !== leader) await stop(node)
-    const outcome = leader.journal.append(feature('lost')).committed.catch(String)
-    await expect.poll(() => leader.journal.leaderId, SOON).toBe(-1)
+    const outcome = leader.metadataLog.append(feature('lost')).committed.catch(String)
+    await expect.poll(() => leader.metadataLog.leaderId, SOON).toBe(-1)
     expect(await outcome).toMatch(/not the active controller/)
     expect(leader.features).toEqual([])
   })
@@ -350,12 +353,12 @@ describe('three nodes over real sockets', () => {
     const away = [...running].find((node) => node !== leader)!
     await stop(away)
     const names = Array.from({ length: 150 }, (_, index) => `f${String(index).padStart(3, '0')}`)
-    for (const name of names) await leader.journal.append(feature(name)).committed
-    await expect.poll(() => leader.journal.raft.log.startOffset, SOON).toBeGreaterThan(0)
+    for (const name of names) await leader.metadataLog.append(feature(name)).committed
+    await expect.poll(() => leader.metadataLog.raft.log.startOffset, SOON).toBeGreaterThan(0)
     const back = await trio.open(away.id, { settings })
     await back.start()
     await expect.poll(() => back.features, SOON).toEqual(names)
-    expect(back.journal.raft.log.startOffset).toBeGreaterThan(0)
+    expect(back.metadataLog.raft.log.startOffset).toBeGreaterThan(0)
     await stop(back)
     const again = await trio.open(away.id, { settings })
     await again.start()
@@ -376,8 +379,8 @@ describe('three nodes over real sockets', () => {
     const away = [...running].find((node) => node !== leader)!
     await stop(away)
     const names = Array.from({ length: 150 }, (_, index) => `f${String(index).padStart(3, '0')}`)
-    for (const name of names) await leader.journal.append(feature(name)).committed
-    await expect.poll(() => leader.journal.raft.log.startOffset, SOON).toBeGreaterThan(0)
+    for (const name of names) await leader.metadataLog.append(feature(name)).committed
+    await expect.poll(() => leader.metadataLog.raft.log.startOffset, SOON).toBeGreaterThan(0)
     const disk = disks[away.id - 1]!
     disk.capacityBytes = disk.usedBytes() + 1_000
     const warnings: string[] = []
@@ -402,7 +405,7 @@ describe('three nodes over real sockets', () => {
     // The leader has a snapshot for the follower, but the transfer fails.
     const leader = await trio.open(2)
     let breakTransfer: (() => void) | undefined
-    leader.journal.receive = ({ request }) => {
+    leader.metadataLog.receive = ({ request }) => {
       const endpoint = { name: 'CONTROLLER', host: HOST, port: leader.port }
       const known = { errorCode: 0, leader: { leaderEpoch: 5, leaderId: 2, endpoint } }
       if (request === 'quorumFetch') {
@@ -420,9 +423,9 @@ describe('three nodes over real sockets', () => {
     const vote = { candidateEpoch: 6, candidate: { nodeId: 3 }, voter: { nodeId: 1 } }
     const request = decodeControlRequest(encodeControlRequest({ vote }, CLUSTER, 3))
     let hasVoted = false
-    const voted = Promise.resolve(follower.journal.receive(request)).then((answer) => {
+    const voted = Promise.resolve(follower.metadataLog.receive(request)).then((response) => {
       hasVoted = true
-      return answer
+      return response
     })
     breakTransfer?.()
     await expect.poll(() => warnings, SOON).toContain('a snapshot could not be fetched')
@@ -437,18 +440,18 @@ describe('three nodes over real sockets', () => {
   it('an observer follows without a vote, and can become a voter once it has caught up', async () => {
     const trio = await new Trio().start()
     const leader = await trio.leader()
-    await leader.journal.append(feature('one')).committed
+    await leader.metadataLog.append(feature('one')).committed
     const observer = await trio.open(4)
     await observer.start()
     await trio.everybodyHas('one')
-    expect(observer.journal.raft.isVoter).toBe(false)
-    const { raft } = leader.journal
+    expect(observer.metadataLog.raft.isVoter).toBe(false)
+    const { raft } = leader.metadataLog
     await expect
       .poll(() => raft.voters.voters.every(({ directoryId }) => directoryId !== ''), SOON)
       .toBe(true)
     await expect.poll(() => raft.highWatermark, SOON).toBe(raft.log.endOffset)
     const administration = administrationOf(leader)
-    const { self } = observer.journal.raft
+    const { self } = observer.metadataLog.raft
     const described = () => administration.describe()
     await expect
       .poll(() => described().observers, SOON)
@@ -463,20 +466,20 @@ describe('three nodes over real sockets', () => {
     await expect(administration.addVoter(unknown, 5_000)).rejects.toThrow(/does not follow/)
     await expect(administrationOf(observer).addVoter(unknown, 5_000)).rejects.toThrow(/not lead/)
     await administration.addVoter({ ...self, endpoint }, 30_000)
-    await expect.poll(() => observer.journal.raft.isVoter, SOON).toBe(true)
+    await expect.poll(() => observer.metadataLog.raft.isVoter, SOON).toBe(true)
     await expect(administration.addVoter({ ...self, endpoint }, 5_000)).rejects.toThrow(/already/)
     await expect(administration.removeVoter({ ...self, id: 9 }, 5_000)).rejects.toThrow(/no vote/)
     await administration.removeVoter(raft.self, 30_000)
     const next = await trio.leader()
     expect(next).not.toBe(leader)
-    await next.journal.append(feature('two')).committed
+    await next.metadataLog.append(feature('two')).committed
     await trio.everybodyHas('one', 'two')
   })
 
   it('a node with an empty disk follows without a vote', async () => {
     const trio = await new Trio().start()
     const leader = await trio.leader()
-    const { raft } = leader.journal
+    const { raft } = leader.metadataLog
     const isPinned = () => raft.voters.voters.every(({ directoryId }) => directoryId !== '')
     await expect.poll(isPinned, SOON).toBe(true)
     await expect.poll(() => raft.highWatermark, SOON).toBe(raft.log.endOffset)
@@ -485,35 +488,36 @@ describe('three nodes over real sockets', () => {
     trio.disks.set(wiped.id, new MemoryDisk())
     const fresh = await trio.open(wiped.id, { disk: 'another' })
     await fresh.start()
-    await expect.poll(() => fresh.journal.raft.isVoter, SOON).toBe(false)
-    await leader.journal.append(feature('one')).committed
+    await expect.poll(() => fresh.metadataLog.raft.isVoter, SOON).toBe(false)
+    await leader.metadataLog.append(feature('one')).committed
     await trio.everybodyHas('one')
 
     // A controller that asks for a vote gets it in place of the vote of its previous disk (KIP-1186), however recently that
     // was heard from. Until then, the next node that fails could leave the quorum without a majority.
     const refusals = new Set<string>()
-    const ask = () => fresh.journal.askForVote().catch((error) => void refusals.add(String(error)))
-    await expect.poll(ask, SOON).toBe('given')
+    const send = () =>
+      fresh.metadataLog.requestVote().catch((error) => void refusals.add(String(error)))
+    await expect.poll(send, SOON).toBe('given')
     expect([...refusals].join()).not.toMatch(/already/)
-    await expect.poll(() => fresh.journal.raft.isVoter, SOON).toBe(true)
+    await expect.poll(() => fresh.metadataLog.raft.isVoter, SOON).toBe(true)
     expect(raft.voters.voters.map(({ id }) => id)).toEqual(IDS)
   })
 
   it('a node of another cluster is ignored, and says why it does not start', async () => {
     const trio = await new Trio().start()
     const leader = await trio.leader()
-    const epoch = leader.journal.leaderEpoch
+    const epoch = leader.metadataLog.leaderEpoch
     const lines: LogLine[] = []
     const env = { ...realEnv(new MemoryDisk()), logger: recordingLogger(lines) }
     const stranger = await trio.open(5, { env, clusterId: 'AAAAAAAAAAAAAAAAAAAAAQ' })
     const started = stranger.start().catch(String)
-    await leader.journal.append(feature('one')).committed
+    await leader.metadataLog.append(feature('one')).committed
     await expect
       .poll(() => lines.find(({ message }) => message === 'waiting for a controller'), SOON)
       .toMatchObject({ fields: { reason: expect.stringContaining('belongs to another one') } })
-    expect(stranger.journal.leaderId).toBe(-1)
+    expect(stranger.metadataLog.leaderId).toBe(-1)
     await stop(stranger)
     expect(await started).toMatch(/not the active controller/)
-    expect(leader.journal.leaderEpoch).toBe(epoch)
+    expect(leader.metadataLog.leaderEpoch).toBe(epoch)
   })
 })

@@ -71,7 +71,7 @@ const consumer: fc.Arbitrary<ConsumerOptions> = fc.record({
   minBytes: fc.constantFrom(0, 1, 200, 100_000),
 })
 
-/** Runs the steps against the broker and the consumers, and records the answers to producers. */
+/** Runs the steps against the broker and the consumers, and records the responses to producers. */
 class Run {
   readonly world: World
   readonly disk: GatedDisk
@@ -113,7 +113,7 @@ class Run {
     void send(this.world.call(9), draft).then(
       () => undefined,
       (error: unknown) => {
-        // acks=0 has no answer, which this client reports as an error.
+        // acks=0 has no response, which this client reports as an error.
         if (acks !== 0) this.#failure = error
       },
     )

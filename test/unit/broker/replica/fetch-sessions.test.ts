@@ -59,7 +59,7 @@ function opened(context: FetchContext | ErrorCode): FetchContext {
   return context
 }
 
-function answerTo(
+function responseTo(
   target: PartitionFetch,
   fields: Partial<PartitionFetched> = {},
 ): PartitionFetched {
@@ -86,7 +86,7 @@ function named(context: FetchContext): string[] {
 /** Creates a session with the given topics, and returns it as the client sees it after the first response. */
 function begin(cache: FetchSessions, ...topics: ReturnType<typeof topic>[]): number {
   const context = opened(cache.open(request(0, 0, { topics }), false))
-  return context.answered(context.targets.map((target) => answerTo(target)))
+  return context.answered(context.targets.map((target) => responseTo(target)))
 }
 
 describe('fetch sessions (KIP-227)', () => {
@@ -201,8 +201,8 @@ describe('fetch sessions (KIP-227)', () => {
     const id = begin(cache, topic('a', 0, 1, 2))
     const context = opened(cache.open(request(id, 1), false))
     context.answered([
-      answerTo(context.targets[0]!, { records: [Buffer.of(1)] }),
-      answerTo(context.targets[2]!),
+      responseTo(context.targets[0]!, { records: [Buffer.of(1)] }),
+      responseTo(context.targets[2]!),
     ])
     expect(named(opened(cache.open(request(id, 2), false)))).toEqual(['a-1', 'a-2', 'a-0'])
   })
@@ -214,8 +214,8 @@ describe('fetch sessions (KIP-227)', () => {
     const [good, bad] = context.targets
     expect(good!.sentHighWatermark).toBe(10)
     context.answered([
-      answerTo(good!, { highWatermark: 12, logStartOffset: 3 }),
-      answerTo(bad!, { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, highWatermark: -1 }),
+      responseTo(good!, { highWatermark: 12, logStartOffset: 3 }),
+      responseTo(bad!, { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, highWatermark: -1 }),
     ])
     expect(good).toMatchObject({ sentHighWatermark: 12, sentLogStartOffset: 3 })
     expect(bad!.sentHighWatermark).toBe(-1)

@@ -49,9 +49,9 @@ it('tells a follower the high watermark as of the check that this broker leads',
   const answering = fetch.run(world.caller())
   expect(answering).toBeInstanceOf(Promise)
   append(world, 'empty', 'x')
-  const answers = await answering
+  const responses = await answering
   expect(world.partition('empty').highWatermark).toBe(1)
-  expect(answers?.map(({ highWatermark }) => highWatermark)).toEqual([0, 6])
+  expect(responses?.map(({ highWatermark }) => highWatermark)).toEqual([0, 6])
 })
 
 it('reads the records of hundreds of partitions in several turns of the event loop', async () => {
@@ -65,9 +65,9 @@ it('reads the records of hundreds of partitions in several turns of the event lo
   const targets = indexes.map((index) => target('t', index))
   const answering = new Fetch(world.replicas, world.clock, targets, AT_ONCE).run(world.caller())
   expect(answering).toBeInstanceOf(Promise)
-  const answers = await answering
-  expect(answers?.map(({ partitionIndex }) => partitionIndex)).toEqual(indexes)
-  expect(answers?.every(({ records }) => records.length === 1)).toBe(true)
+  const responses = await answering
+  expect(responses?.map(({ partitionIndex }) => partitionIndex)).toEqual(indexes)
+  expect(responses?.every(({ records }) => records.length === 1)).toBe(true)
 })
 
 it('releases the memory of an abandoned response once, even if the list of aborted transactions fails', async () => {
@@ -107,13 +107,13 @@ it.each([
     }
     await turns()
     world.replicas.fetchMemory.unsentBytes = unsentBytes
-    const answers = await new Fetch(
+    const responses = await new Fetch(
       world.replicas,
       world.clock,
       topics.map((topic) => target(topic)),
       { ...AT_ONCE, follower: FOLLOWER, sendsFiles: true },
     ).run(world.caller())
-    const chunks = (answers ?? []).flatMap(({ records }) => records)
+    const chunks = (responses ?? []).flatMap(({ records }) => records)
     const sizeOf = (some: typeof chunks) => some.reduce((sum, { length }) => sum + length, 0)
     expect(sizeOf(chunks)).toBeGreaterThan(40 * 60_000)
     const inMemory = chunks.filter((chunk) => chunk instanceof Uint8Array)

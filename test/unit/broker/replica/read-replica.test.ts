@@ -28,7 +28,7 @@ async function fetchOf(cluster: ReplicaCluster, nodeId: number, rackId: string, 
     topics: [{ topicId, partitions }],
   }
   const response: FetchResponse = await cluster.finish(
-    node.answer(request, node.nextConnection()),
+    node.respond(request, node.nextConnection()),
     'fetch',
   )
   const fetched = response.responses[0]?.partitions[0]

@@ -2,14 +2,14 @@ import type { FetchRequestDraft, FetchResponse } from '#protocol'
 import { bigBuffers, POOLED_FROM_BYTES } from '../../../../src/base/big-buffers.ts'
 import { deleteRecords } from '../../../../src/broker/api/handlers/delete-records.ts'
 import { fetch } from '../../../../src/broker/api/handlers/fetch.ts'
-import type { Call, Rooms } from '../../../../src/broker/api/request-context.ts'
-import { Logs } from '../../../../src/broker/log/log-manager.ts'
+import type { BrokerContext, RequestContext } from '../../../../src/broker/api/request-context.ts'
+import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts'
 import { AppendRequest } from '../../../../src/broker/replica/append-request.ts'
 import { FetchSessions } from '../../../../src/broker/replica/fetch-sessions.ts'
 import type { LeaderEndpoint } from '../../../../src/broker/replica/leader-endpoint.ts'
 import { ACKS_ALL, type Partition } from '../../../../src/broker/replica/partition.ts'
-import { Replicas } from '../../../../src/broker/replica/replica-manager.ts'
+import { ReplicaManager } from '../../../../src/broker/replica/replica-manager.ts'
 import type { PartitionAlterations } from '../../../../src/broker/replica/replication.ts'
 import { BrokerConfig, type BrokerKey } from '../../../../src/config/broker-config.ts'
 import { NetworkError } from '../../../../src/env/env.ts'
@@ -126,8 +126,8 @@ export class ReplicaNode {
   readonly disk: SimulatedDisk
   readonly logger: SimLogger
   readonly config: BrokerConfig
-  /** Frames of large answers to fetches. Their memory is reused. */
-  readonly largeAnswers: Buffer[] = []
+  /** Frames of large responses to fetches. Their memory is reused. */
+  readonly largeResponses: Buffer[] = []
   readonly #cluster: ReplicaCluster
   #clock: SimClock
   #process: Process | undefined
@@ -172,7 +172,7 @@ export class ReplicaNode {
     const { config, disk, logger } = this
     const random = world.random.fork()
     const env = { clock, disk, logger, random }
-    const logs = await Logs.open({ env, config, directories: DIRECTORIES, nodeId: this.id })
+    const logs = await LogManager.open({ env, config, directories: DIRECTORIES, nodeId: this.id })
     if (life !== this.#life) return
     const metadata = new MetadataStore('cluster')
     const alterations: PartitionAlterations = {
@@ -183,7 +183,7 @@ export class ReplicaNode {
         return altered
       },
     }
-    const replicas = new Replicas({
+    const replicas = new ReplicaManager({
       clock,
       disk,
       logger,
@@ -243,19 +243,19 @@ export class ReplicaNode {
     this.#cluster.controller.fence(this.id)
   }
 
-  /** Answers a request as a connection of the broker would. The answer arrives in memory that its reader can release. */
-  async answer(request: FetchRequestDraft, caller: TestCaller): Promise<FetchResponse> {
-    return sendFetch(this.#call(FETCH_VERSION, caller), request, (answer) => {
-      const frame = bigBuffers.take(answer.length)
-      answer.copy(frame)
-      if (frame.length >= POOLED_FROM_BYTES) this.largeAnswers.push(frame)
+  /** Answers a request as a connection of the broker would. The response arrives in memory that its reader can release. */
+  async respond(request: FetchRequestDraft, caller: TestCaller): Promise<FetchResponse> {
+    return sendFetch(this.#call(FETCH_VERSION, caller), request, (response) => {
+      const frame = bigBuffers.take(response.length)
+      response.copy(frame)
+      if (frame.length >= POOLED_FROM_BYTES) this.largeResponses.push(frame)
       return frame
     })
   }
 
-  #call(apiVersion: number, caller: TestCaller): Call {
+  #call(apiVersion: number, caller: TestCaller): RequestContext {
     const { metadata, replicas, sessions } = this.process
-    const rooms: Partial<Rooms> = {
+    const broker: Partial<BrokerContext> = {
       brokerId: this.id,
       clock: this.#clock,
       config: this.config,
@@ -264,7 +264,7 @@ export class ReplicaNode {
       fetchSessions: sessions,
     }
     // Missing rooms throw when they are used.
-    return { apiVersion, clientId: 'broker', caller, rooms: rooms as Rooms }
+    return { apiVersion, clientId: 'broker', caller, broker: broker as BrokerContext }
   }
 
   nextConnection(): TestCaller {
@@ -288,8 +288,8 @@ export class ReplicaNode {
   /** Sends DeleteRecords for the first partition. */
   async deleteRecords(name: string, offset: number, timeoutMs = 30_000) {
     const topics = [{ name, partitions: [{ partitionIndex: 0, offset }] }]
-    const call = this.#call(DELETE_RECORDS_VERSION, this.nextConnection())
-    const response = await sendDeleteRecords(call, { timeoutMs, topics })
+    const context = this.#call(DELETE_RECORDS_VERSION, this.nextConnection())
+    const response = await sendDeleteRecords(context, { timeoutMs, topics })
     return response.topics[0]!.partitions[0]!
   }
 
@@ -308,9 +308,9 @@ export class ReplicaNode {
 }
 
 interface Process {
-  readonly logs: Logs
+  readonly logs: LogManager
   readonly metadata: MetadataStore
-  readonly replicas: Replicas
+  readonly replicas: ReplicaManager
   readonly sessions: FetchSessions
 }
 
@@ -356,7 +356,7 @@ class DirectLeader implements LeaderEndpoint {
     })
   }
 
-  /** Undefined if there will never be an answer. */
+  /** Undefined if there will never be a response. */
   async #exchange(
     request: FetchRequestDraft,
     caller: TestCaller,
@@ -366,7 +366,7 @@ class DirectLeader implements LeaderEndpoint {
     if (cluster.isCut(this.#from.id, this.#to.id)) return undefined
     if (!this.#to.isUp) throw lost('refused')
     const { process } = this.#to
-    const response = await this.#to.answer(request, caller)
+    const response = await this.#to.respond(request, caller)
     await cluster.delay()
     // The connection has ended with its process.
     if (!this.#to.isUp || this.#to.process !== process) throw lost('reset')

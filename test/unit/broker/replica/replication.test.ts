@@ -33,13 +33,13 @@ async function fetchesIn10s(cluster: ReplicaCluster): Promise<number> {
   await cluster.pass(1_000)
   const { sessions } = cluster.node(1).process
   const open = sessions.open.bind(sessions)
-  let asked = 0
+  let requested = 0
   sessions.open = (...request) => {
-    asked++
+    requested++
     return open(...request)
   }
   await cluster.pass(10_000)
-  return asked
+  return requested
 }
 
 describe('replication', () => {
@@ -72,11 +72,11 @@ describe('replication', () => {
       await cluster.finish(cluster.node(1).produce('t', values.slice(round % 2)), 'append')
     }
     await expectEqual(cluster, 't')
-    const { largeAnswers } = cluster.node(1)
-    expect(largeAnswers.length).toBeGreaterThanOrEqual(2 * rounds)
+    const { largeResponses } = cluster.node(1)
+    expect(largeResponses.length).toBeGreaterThanOrEqual(2 * rounds)
     // The leader takes memory from the same pool, and here nobody releases it.
-    const blocks = new Set(largeAnswers.map(({ buffer }) => buffer))
-    expect(blocks.size).toBeLessThan(0.8 * largeAnswers.length)
+    const blocks = new Set(largeResponses.map(({ buffer }) => buffer))
+    expect(blocks.size).toBeLessThan(0.8 * largeResponses.length)
   })
 
   it('a former leader truncates its log where the leader epochs diverge, and no further', async () => {
@@ -116,8 +116,8 @@ describe('replication', () => {
     )
     await cluster.pass(100)
     leader.process.replicas.leaveFollowers()
-    const answers = await cluster.finish(Promise.all([replicated!, alone!]), 'answers', 1_000)
-    expect(answers.map(({ errorCode }) => errorCode)).toEqual([
+    const responses = await cluster.finish(Promise.all([replicated!, alone!]), 'answers', 1_000)
+    expect(responses.map(({ errorCode }) => errorCode)).toEqual([
       ErrorCode.NOT_LEADER_OR_FOLLOWER,
       ErrorCode.NONE,
     ])
@@ -151,8 +151,8 @@ describe('replication', () => {
       const replicaEpoch = cluster.controller.store.current.brokers.get(replicaId)!.brokerEpoch
       const fetch = { replicaState: { replicaId, replicaEpoch }, maxWaitMs: 0, minBytes: 0 }
       const request = { ...fetch, topics: [{ topicId, partitions }] }
-      const answer = leader.answer(request, leader.nextConnection())
-      const { responses } = await cluster.finish(answer, 'answer')
+      const response = leader.respond(request, leader.nextConnection())
+      const { responses } = await cluster.finish(response, 'answer')
       expect(responses[0]?.partitions[0]?.errorCode).toBe(ErrorCode.NONE)
     }
     expect(refusal()).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -421,7 +421,7 @@ describe('replication', () => {
     await cluster.pass(1_000)
     const { errorCode } = await cluster.finish(cluster.node(1).deleteRecords('t', 2), 'delete')
     expect(errorCode).toBe(ErrorCode.NONE)
-    // Fetches reach the leader, but its answers are lost.
+    // Fetches reach the leader, but its responses are lost.
     cluster.cut.delete('2>1')
     cluster.cut.delete('3>1')
     await cluster.pass(60_000)
@@ -617,17 +617,17 @@ describe('replication', () => {
     const cluster = await created(28)
     const { controller } = cluster
     const { alterPartition } = controller
-    let answers = 0
+    let responses = 0
     controller.alterPartition = (...request) => {
       const [altered] = alterPartition.apply(controller, request)
-      answers++
+      responses++
       return [{ ...altered!, errorCode: ErrorCode.UNKNOWN_TOPIC_ID }]
     }
     cluster.metadataDelayMs = 1_000_000
     cluster.cut.add('3>1')
-    await cluster.until(() => answers > 0, 'the leader proposes an ISR')
+    await cluster.until(() => responses > 0, 'the leader proposes an ISR')
     await cluster.pass(10_000)
-    expect(answers).toBe(1)
+    expect(responses).toBe(1)
     const { lines } = cluster.node(1).logger
     expect(lines.filter((line) => line.includes('rejected an ISR'))).toEqual([])
   })
@@ -641,21 +641,21 @@ describe('replication', () => {
         partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }],
       },
     ]
-    const ask = async (replicaId: number, replicaEpoch: number) => {
+    const send = async (replicaId: number, replicaEpoch: number) => {
       const request = {
         replicaState: { replicaId, replicaEpoch },
         maxWaitMs: 0,
         minBytes: 0,
         topics,
       }
-      const answer = cluster.node(1).answer(request, cluster.node(1).nextConnection())
-      return (await cluster.finish(answer, 'answer')).errorCode
+      const response = cluster.node(1).respond(request, cluster.node(1).nextConnection())
+      return (await cluster.finish(response, 'answer')).errorCode
     }
-    expect(await ask(2, brokerEpoch)).toBe(ErrorCode.NONE)
-    expect(await ask(2, brokerEpoch - 1)).toBe(ErrorCode.STALE_BROKER_EPOCH)
-    expect(await ask(2, -1)).toBe(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
-    expect(await ask(1, 100)).toBe(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
-    expect(await ask(7, 100)).toBe(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+    expect(await send(2, brokerEpoch)).toBe(ErrorCode.NONE)
+    expect(await send(2, brokerEpoch - 1)).toBe(ErrorCode.STALE_BROKER_EPOCH)
+    expect(await send(2, -1)).toBe(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+    expect(await send(1, 100)).toBe(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+    expect(await send(7, 100)).toBe(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
   })
 
   it.each([
@@ -741,9 +741,9 @@ describe('replication', () => {
 
   it('idle followers fetch only twice a second', async () => {
     const cluster = await created(15)
-    const asked = await fetchesIn10s(cluster)
-    expect(asked).toBeGreaterThanOrEqual(38)
-    expect(asked).toBeLessThanOrEqual(42)
+    const requested = await fetchesIn10s(cluster)
+    expect(requested).toBeGreaterThanOrEqual(38)
+    expect(requested).toBeLessThanOrEqual(42)
   })
 
   it('acknowledged records survive a power cut of all brokers at once', async () => {

@@ -1,11 +1,15 @@
 import { ErrorCode, type MetadataRecord } from '#protocol'
-import type { Call, Caller, Rooms } from '../../../../src/broker/api/request-context.ts'
-import { Logs } from '../../../../src/broker/log/log-manager.ts'
+import type {
+  BrokerContext,
+  Caller,
+  RequestContext,
+} from '../../../../src/broker/api/request-context.ts'
+import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts'
 import { AppendRequest } from '../../../../src/broker/replica/append-request.ts'
 import { FetchSessions } from '../../../../src/broker/replica/fetch-sessions.ts'
 import { ACKS_NONE, type Partition } from '../../../../src/broker/replica/partition.ts'
-import { Replicas } from '../../../../src/broker/replica/replica-manager.ts'
+import { ReplicaManager } from '../../../../src/broker/replica/replica-manager.ts'
 import { BrokerConfig, type BrokerKey } from '../../../../src/config/broker-config.ts'
 import { type Disk, type Logger, NetworkError } from '../../../../src/env/env.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
@@ -35,8 +39,8 @@ export class World {
   readonly config: BrokerConfig
   readonly metadata = new MetadataStore('cluster')
   readonly lines: LogLine[]
-  readonly logs: Logs
-  readonly replicas: Replicas
+  readonly logs: LogManager
+  readonly replicas: ReplicaManager
   readonly fetchSessions: FetchSessions
   readonly logger: Logger
   #nextOffset = 0
@@ -47,7 +51,7 @@ export class World {
     env: { clock: SettlingClock; disk: Disk; logger: Logger },
     lines: LogLine[],
     config: BrokerConfig,
-    logs: Logs,
+    logs: LogManager,
   ) {
     const { clock, disk, logger } = env
     const { metadata } = this
@@ -57,7 +61,7 @@ export class World {
     this.lines = lines
     this.config = config
     this.logs = logs
-    this.replicas = new Replicas({
+    this.replicas = new ReplicaManager({
       ...{ clock, disk, logger, config, logs, metadata, brokerId: BROKER_ID },
       alterations: { alterPartition: nobody },
       isInTouch: () => true,
@@ -75,7 +79,7 @@ export class World {
     const logger = recordingLogger(lines)
     const env = { clock, disk, logger, random: new SeededRandom(5) }
     const { directories = ['/data'] } = options
-    const logs = await Logs.open({ env, config, directories, nodeId: BROKER_ID })
+    const logs = await LogManager.open({ env, config, directories, nodeId: BROKER_ID })
     const world = new World(env, lines, config, logs)
     world.replicas.start()
     return world
@@ -177,8 +181,12 @@ export class World {
     return new TestCaller(this.#nextConnection++)
   }
 
-  call(apiVersion: number, clientId: string | null = 'app', caller: Caller = this.caller()): Call {
-    const rooms: Partial<Rooms> = {
+  call(
+    apiVersion: number,
+    clientId: string | null = 'app',
+    caller: Caller = this.caller(),
+  ): RequestContext {
+    const broker: Partial<BrokerContext> = {
       brokerId: BROKER_ID,
       clock: this.clock,
       logger: this.logger,
@@ -188,7 +196,7 @@ export class World {
       fetchSessions: this.fetchSessions,
     }
     // Missing rooms throw when they are used, since the data plane must not need them.
-    return { apiVersion, clientId, caller, rooms: rooms as Rooms }
+    return { apiVersion, clientId, caller, broker: broker as BrokerContext }
   }
 
   /** Stops and starts again on the same disk, in the order of a real restart. The metadata is replayed from its log. */
@@ -224,7 +232,7 @@ export class TestCaller implements Caller {
     return this.#onClose.size
   }
 
-  closeBehindAnswer(): void {}
+  closeBehindResponse(): void {}
 
   onClose(run: () => void): () => void {
     this.#onClose.add(run)

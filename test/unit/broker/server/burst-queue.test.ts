@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { Crowd } from '../../../../src/broker/server/burst-queue.ts'
+import { BurstQueue } from '../../../../src/broker/server/burst-queue.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 
 /** Time passes only by work. */
@@ -13,7 +13,7 @@ class WorkClock extends NodeClock {
 
 it('many requests at once do not delay others for long, and are handled in order', async () => {
   const clock = new WorkClock()
-  const crowd = new Crowd(clock)
+  const burstQueue = new BurstQueue(clock)
   const handled: number[] = []
   const handle = (request: number) => () => {
     clock.workedMs += 4
@@ -21,7 +21,7 @@ it('many requests at once do not delay others for long, and are handled in order
     return request
   }
   const requests = Array.from({ length: 40 }, (_, index) => index)
-  const answers = requests.map((request) => crowd.run(handle(request), undefined))
+  const responses = requests.map((request) => burstQueue.run(handle(request), undefined))
   expect(handled).toEqual([0, 1, 2])
   let mostInTurn = 0
   while (handled.length < requests.length) {
@@ -31,21 +31,21 @@ it('many requests at once do not delay others for long, and are handled in order
   }
   // Three steps of 10 ms.
   expect(mostInTurn).toBeLessThanOrEqual(9)
-  expect(await Promise.all(answers)).toEqual(requests)
+  expect(await Promise.all(responses)).toEqual(requests)
   expect(handled).toEqual(requests)
-  expect(crowd.run(handle(40), undefined)).toBe(40)
+  expect(burstQueue.run(handle(40), undefined)).toBe(40)
 })
 
 it('a failing request does not affect others', async () => {
   const clock = new WorkClock()
-  const crowd = new Crowd(clock)
-  crowd.run(() => {
+  const burstQueue = new BurstQueue(clock)
+  burstQueue.run(() => {
     clock.workedMs += 20
   }, undefined)
-  const fails = crowd.run(() => {
+  const fails = burstQueue.run(() => {
     throw new Error('a bug')
   }, undefined)
-  const next = crowd.run(() => 'answered', undefined)
+  const next = burstQueue.run(() => 'answered', undefined)
   await expect(fails).rejects.toThrow('a bug')
   expect(await next).toBe('answered')
 })

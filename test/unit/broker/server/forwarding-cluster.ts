@@ -6,7 +6,7 @@ import {
   type MetadataRecord,
 } from '#protocol'
 import type { ApiTable } from '../../../../src/broker/api/api-row.ts'
-import type { Rooms } from '../../../../src/broker/api/request-context.ts'
+import type { BrokerContext } from '../../../../src/broker/api/request-context.ts'
 import { apis as allApis } from '../../../../src/broker/api/table.ts'
 import { Controller } from '../../../../src/broker/controller/controller.ts'
 import { ControllerChannel } from '../../../../src/broker/controller/controller-channel.ts'
@@ -14,9 +14,9 @@ import { followBrokerConfigs } from '../../../../src/broker/metadata/broker-conf
 import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts'
 import { Peers } from '../../../../src/broker/peer/peers.ts'
 import type {
-  JournalAppend,
-  JournalListener,
-  MetadataJournal,
+  MetadataAppend,
+  MetadataListener,
+  MetadataLog,
 } from '../../../../src/broker/quorum/metadata-log.ts'
 import { ClientQuotas } from '../../../../src/broker/quota/client-quotas.ts'
 import { ForwardedRequests } from '../../../../src/broker/server/forwarded-requests.ts'
@@ -49,7 +49,7 @@ export class SharedLog {
     return this.#waiting.length
   }
 
-  append(records: readonly MetadataRecord[]): JournalAppend {
+  append(records: readonly MetadataRecord[]): MetadataAppend {
     const baseOffset = this.endOffset
     this.endOffset += records.length
     const committed = new Promise<void>((resolve, reject) => {
@@ -81,12 +81,12 @@ export class SharedLog {
   }
 }
 
-export class LogReplica implements MetadataJournal {
+export class LogReplica implements MetadataLog {
   readonly nodeIds: readonly number[] = []
   lags = false
   readonly #log: SharedLog
   readonly #nodeId: number
-  #listener: JournalListener | undefined
+  #listener: MetadataListener | undefined
   #applied = 0
 
   constructor(log: SharedLog, nodeId: number) {
@@ -119,13 +119,13 @@ export class LogReplica implements MetadataJournal {
     return this.#applied === this.#log.batches.length
   }
 
-  async start(listener: JournalListener): Promise<void> {
+  async start(listener: MetadataListener): Promise<void> {
     this.#listener = listener
     this.catchUp()
     this.leaderChanged()
   }
 
-  append(records: readonly MetadataRecord[]): JournalAppend {
+  append(records: readonly MetadataRecord[]): MetadataAppend {
     if (this.leaderId !== this.#nodeId) throw notController()
     return this.#log.append(records)
   }
@@ -155,11 +155,11 @@ export interface ClusterNode {
   readonly store: MetadataStore
   readonly controller: Controller
   readonly partitions: ManualPartitions
-  readonly journal: LogReplica
-  /** Number of answers of the controller that have reached this node. */
+  readonly metadataLog: LogReplica
+  /** Number of responses of the controller that have reached this node. */
   answered: number
   /** While true, the controller's answers are lost on the way to this node. */
-  losesAnswers: boolean
+  losesResponses: boolean
   /** Why the node cannot use the key and trust stores of its listeners, whatever their configs. */
   configProblem: string | undefined
   readonly peers: Peers
@@ -176,12 +176,9 @@ export interface Cluster {
 
 /**
  * Starts three controllers behind real sockets, of which the first is the leader. All are registered as unfenced
- * brokers. `patienceMs` applies to requests without a timeout of their own.
+ * brokers. `timeoutMs` applies to requests without a timeout of their own.
  */
-export async function startCluster(
-  apis: ApiTable = allApis,
-  patienceMs = 30_000,
-): Promise<Cluster> {
+export async function startCluster(apis: ApiTable = allApis, timeoutMs = 30_000): Promise<Cluster> {
   const log = new SharedLog()
   const nodes = new Map<number, ClusterNode>()
   const closers: (() => unknown)[] = []
@@ -195,7 +192,7 @@ export async function startCluster(
     return { host: '127.0.0.1', port: node(log.leaderId).nodePort }
   }
   for (const nodeId of [1, 2, 3]) {
-    nodes.set(nodeId, await startNode({ nodeId, apis, log, leaderEndpoint, closers, patienceMs }))
+    nodes.set(nodeId, await startNode({ nodeId, apis, log, leaderEndpoint, closers, timeoutMs }))
   }
   for (const nodeId of nodes.keys()) {
     const { controller } = node(1)
@@ -219,21 +216,21 @@ interface NodeSettings {
   readonly log: SharedLog
   readonly leaderEndpoint: () => { readonly host: string; readonly port: number } | undefined
   readonly closers: (() => unknown)[]
-  readonly patienceMs: number
+  readonly timeoutMs: number
 }
 
 async function startNode(settings: NodeSettings) {
-  const { nodeId, apis, log, leaderEndpoint, closers, patienceMs } = settings
+  const { nodeId, apis, log, leaderEndpoint, closers, timeoutMs: retryTimeoutMs } = settings
   const clock = new NodeClock()
   const network = new NodeNetwork({ logger: quietLogger })
   const config = BrokerConfig.of({
     'ottla.storage': 'disk',
     'broker.session.timeout.ms': '3600000',
-    'request.timeout.ms': String(patienceMs),
+    'request.timeout.ms': String(retryTimeoutMs),
   })
   const store = new MetadataStore(CLUSTER_ID)
   followBrokerConfigs(store, config, { brokerId: nodeId, logger: quietLogger })
-  const journal = new LogReplica(log, nodeId)
+  const metadataLog = new LogReplica(log, nodeId)
   const partitions = new ManualPartitions()
   const controller = new Controller({
     clock,
@@ -242,7 +239,7 @@ async function startNode(settings: NodeSettings) {
     logger: quietLogger,
     config,
     brokerId: nodeId,
-    journal,
+    metadataLog,
     store,
     partitions,
   })
@@ -256,9 +253,9 @@ async function startNode(settings: NodeSettings) {
     clusterId: CLUSTER_ID,
     nodeId,
   })
-  const state: Pick<ClusterNode, 'answered' | 'losesAnswers' | 'configProblem'> = {
+  const state: Pick<ClusterNode, 'answered' | 'losesResponses' | 'configProblem'> = {
     answered: 0,
-    losesAnswers: false,
+    losesResponses: false,
     configProblem: undefined,
   }
   const channel = new ControllerChannel({
@@ -276,7 +273,7 @@ async function startNode(settings: NodeSettings) {
         ): Promise<ControlResponse> => {
           const response = await peer.control(body, timeoutMs)
           state.answered++
-          if (state.losesAnswers) throw new NetworkError('ECONNRESET', 'lost')
+          if (state.losesResponses) throw new NetworkError('ECONNRESET', 'lost')
           return response
         }
         return { endpoint, control, close: () => peer.close() }
@@ -285,14 +282,14 @@ async function startNode(settings: NodeSettings) {
     requestTimeoutMs: () => 30_000,
   })
   const quotas = new ClientQuotas(config, clock, store)
-  const rooms: Partial<Rooms> = {
+  const broker: Partial<BrokerContext> = {
     brokerId: nodeId,
     clock,
     logger: quietLogger,
     config,
     metadata: store,
     controller,
-    control: [new ForwardedRequests(apis, quotas, () => rooms as Rooms)],
+    control: [new ForwardedRequests(apis, quotas, () => broker as BrokerContext)],
     configProblem: async () => state.configProblem,
   }
   const plain = { host: '127.0.0.1', port: 0, securityProtocol: 'PLAINTEXT' } as const
@@ -303,7 +300,7 @@ async function startNode(settings: NodeSettings) {
     config,
     apis,
     // The missing rooms throw when accessed. Forwarded requests do not need them.
-    rooms: rooms as Rooms,
+    context: broker as BrokerContext,
     quotas,
     forwarder: new Forwarder({ clock, config, metadata: store, controller, channel, partitions }),
     listeners: [
@@ -324,7 +321,7 @@ async function startNode(settings: NodeSettings) {
     store,
     controller,
     partitions,
-    journal,
+    metadataLog,
     peers,
     clientPort,
     nodePort: ofNodes!.port,

@@ -10,7 +10,7 @@ import {
   writeDeleteTopicsRequest,
   ZERO_UUID,
 } from '#protocol'
-import type { Call } from '../../../../src/broker/api/request-context.ts'
+import type { RequestContext } from '../../../../src/broker/api/request-context.ts'
 import { apis } from '../../../../src/broker/api/table.ts'
 import { Peers } from '../../../../src/broker/peer/peers.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
@@ -26,8 +26,8 @@ afterEach(async () => {
   for (const end of ends.splice(0).reverse()) await end()
 })
 
-async function clusterOf(table = apis, patienceMs?: number): Promise<Cluster> {
-  const cluster = await startCluster(table, patienceMs)
+async function clusterOf(table = apis, timeoutMs?: number): Promise<Cluster> {
+  const cluster = await startCluster(table, timeoutMs)
   ends.push(() => cluster.close())
   return cluster
 }
@@ -170,27 +170,27 @@ const forwardable = Object.entries(apis).filter(
   ([name, row]) => row.forwarding !== undefined && !/Quorum|RaftVoter/.test(name),
 )
 
-async function answersOf(
+async function responsesOf(
   node: ClusterNode,
   versionOf: (name: ApiName) => number,
 ): Promise<Map<string, Buffer>> {
   const client = await node.connect()
-  const answers = new Map<string, Buffer>()
+  const responses = new Map<string, Buffer>()
   for (const [index, { name, write }] of [...steps, deletion].entries()) {
     const version = versionOf(name)
     client.send(requestFrame(name, version, index, (writer) => write(writer, version)))
-    await client.answers(index + 1)
+    await client.responses(index + 1)
     expect(client.closed, `${name} v${version} is answered`).toBe(false)
-    answers.set(`${index} ${name}`, client.frames[index]!)
+    responses.set(`${index} ${name}`, client.frames[index]!)
   }
-  return answers
+  return responses
 }
 
 async function send(node: ClusterNode, { name, write }: Step, version = 7) {
   const client = await node.connect()
   client.send(requestFrame(name, version, 1, (writer) => write(writer, version)))
   const errors = async () => {
-    await client.answers(1)
+    await client.responses(1)
     const frame = client.frames[0]!
     const { topics } = responseIn('CreateTopics', version, frame)
     return topics.map(({ errorCode }) => errorCode)
@@ -198,11 +198,11 @@ async function send(node: ClusterNode, { name, write }: Step, version = 7) {
   return { client, errors }
 }
 
-/** Waits until the node has had the time to send any answer that was ready. */
+/** Waits until the node has had the time to send any response that was ready. */
 async function roundTrip(node: ClusterNode): Promise<void> {
   const client = await node.connect()
   client.send(requestFrame('ApiVersions', 0, 1, () => undefined))
-  await client.answers(1)
+  await client.responses(1)
 }
 
 const names = ({ store }: ClusterNode) => [...store.current.topicsByName.keys()]
@@ -214,12 +214,12 @@ describe('a request that only the active controller handles', () => {
   ] as const)(
     'gets the same answer from other nodes as from the controller: all APIs in their %s version',
     async (_which, end) => {
-      const asked = new Set([...steps, deletion].map(({ name }) => name))
-      expect([...asked].sort()).toEqual(forwardable.map(([name]) => name).sort())
+      const requested = new Set([...steps, deletion].map(({ name }) => name))
+      expect([...requested].sort()).toEqual(forwardable.map(([name]) => name).sort())
       const versionOf = (name: ApiName) => apis[name]!.versions[end]
       const [direct, forwarded] = [await clusterOf(), await clusterOf()]
-      const expected = await answersOf(direct.node(1), versionOf)
-      expect(await answersOf(forwarded.node(2), versionOf)).toEqual(expected)
+      const expected = await responsesOf(direct.node(1), versionOf)
+      expect(await responsesOf(forwarded.node(2), versionOf)).toEqual(expected)
       expect(forwarded.node(2).answered).toBe(expected.size)
       expect(names(forwarded.node(2))).toEqual(['a'])
     },
@@ -233,7 +233,7 @@ describe('a request that only the active controller handles', () => {
       validateOnly: false,
     })
     const { client } = await send(node(2), levels, 1)
-    await client.answers(1)
+    await client.responses(1)
     expect(node(2).answered).toBe(0)
   })
 
@@ -242,46 +242,46 @@ describe('a request that only the active controller handles', () => {
     ['the controller', 1],
   ])(
     'sent to %s fails only for that node if it cannot read its new key store',
-    async (_whom, asked) => {
+    async (_whom, requested) => {
       const { node } = await clusterOf()
-      await (await send(node(asked), create(['a']))).errors()
-      node(asked).configProblem = 'there is no such file'
+      await (await send(node(requested), create(['a']))).errors()
+      node(requested).configProblem = 'there is no such file'
       const keyStore = { name: 'listener.name.clients.ssl.keystore.location', value: '/missing' }
       const changes = step('IncrementalAlterConfigs', {
         resources: [
           {
             resourceType: 4,
-            resourceName: `${asked}`,
+            resourceName: `${requested}`,
             configs: [{ ...keyStore, configOperation: 0 }],
           },
           { resourceType: 2, resourceName: 'a', configs: [{ ...retention, configOperation: 0 }] },
         ],
         validateOnly: false,
       })
-      const { client } = await send(node(asked), changes, 1)
-      await client.answers(1)
+      const { client } = await send(node(requested), changes, 1)
+      await client.responses(1)
       const frame = client.frames[0]!
       const { responses } = responseIn('IncrementalAlterConfigs', 1, frame)
       expect(responses).toMatchObject([
         { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: 'there is no such file' },
         { errorCode: ErrorCode.NONE },
       ])
-      const { brokerConfigs, topicsByName } = node(asked).store.current
-      expect(brokerConfigs.get(`${asked}`)).toBeUndefined()
+      const { brokerConfigs, topicsByName } = node(requested).store.current
+      expect(brokerConfigs.get(`${requested}`)).toBeUndefined()
       expect(topicsByName.get('a')?.configs.get('retention.ms')).toBe('77')
     },
   )
 
   it('is answered once this node has applied the resulting metadata', async () => {
     const { node } = await clusterOf()
-    node(2).journal.lags = true
+    node(2).metadataLog.lags = true
     const { client, errors } = await send(node(2), create(['a']))
     await expect.poll(() => node(2).answered, { timeout: LONG_MS }).toBe(1)
     expect(names(node(1))).toEqual(['a'])
     await roundTrip(node(2))
     expect(client.frames).toEqual([])
-    node(2).journal.lags = false
-    node(2).journal.catchUp()
+    node(2).metadataLog.lags = false
+    node(2).metadataLog.catchUp()
     expect(await errors()).toEqual([ErrorCode.NONE])
   })
 
@@ -325,7 +325,7 @@ describe('a request that only the active controller handles', () => {
       [...stepsWithin(1), deletionWithin(1)].map(async (request) => {
         const version = apis[request.name]!.versions[1]
         const { client } = await send(node(2), request, version)
-        await client.answers(1)
+        await client.responses(1)
         // Some requests fail before a controller is needed.
         const refusal = request.name.endsWith('Acls')
           ? ErrorCode.SECURITY_DISABLED
@@ -353,15 +353,15 @@ describe('a request that only the active controller handles', () => {
     ['the controller', 1],
   ])(
     'sent to %s is handled by the next controller if leadership is lost before the commit',
-    async (_whom, asked) => {
+    async (_whom, requested) => {
       const { log, node } = await clusterOf()
       log.held = true
-      const { errors } = await send(node(asked), create(['a']))
+      const { errors } = await send(node(requested), create(['a']))
       await expect.poll(() => log.waitingCount, { timeout: LONG_MS }).toBe(1)
       log.held = false
       log.elect(3)
       expect(await errors()).toEqual([ErrorCode.NONE])
-      expect(names(node(asked))).toEqual(['a'])
+      expect(names(node(requested))).toEqual(['a'])
     },
   )
 
@@ -377,12 +377,12 @@ describe('a request that only the active controller handles', () => {
 
   it('is repeated if its answer is lost, and may return TOPIC_ALREADY_EXISTS', async () => {
     const { log, node } = await clusterOf()
-    node(2).losesAnswers = true
+    node(2).losesResponses = true
     const { errors } = await send(node(2), create(['a']))
     await expect.poll(() => names(node(2)), { timeout: LONG_MS }).toEqual(['a'])
     await expect.poll(() => node(2).answered, { timeout: LONG_MS }).toBeGreaterThan(0)
     log.elect(3)
-    node(2).losesAnswers = false
+    node(2).losesResponses = false
     expect(await errors()).toEqual([ErrorCode.TOPIC_ALREADY_EXISTS])
   })
 
@@ -398,30 +398,30 @@ describe('a request that only the active controller handles', () => {
       },
     })
     const { client } = await send(cluster.node(2), removal, 0)
-    await client.answers(1)
+    await client.responses(1)
     expect(cluster.node(2).answered).toBe(1)
   })
 
   it('carries the principal and address of its client', async () => {
-    const calls: Call[] = []
+    const calls: RequestContext[] = []
     const { node } = await clusterOf({
       ...apis,
       DeleteTopics: {
         ...apis.DeleteTopics!,
-        handle: (call) => {
-          calls.push(call)
+        handle: (context) => {
+          calls.push(context)
           return { responses: [] }
         },
       },
     })
     const { client } = await send(node(2), deletion, 6)
-    await client.answers(1)
+    await client.responses(1)
     expect(calls).toMatchObject([
       {
         apiVersion: 6,
         clientId: 'test',
         isForwarded: true,
-        rooms: { brokerId: 1 },
+        broker: { brokerId: 1 },
         caller: {
           principal: { type: 'User', name: 'ANONYMOUS' },
           remoteAddress: '127.0.0.1',
@@ -478,10 +478,10 @@ describe('a forwarded request', () => {
   it('from another cluster is refused', async () => {
     const { node } = await clusterOf()
     const peers = outsider('BBBBBBBBBBBBBBBBBBBBBQ')
-    const answer = await peers
+    const response = await peers
       .to({ host: '127.0.0.1', port: node(1).nodePort })
       .control({ forward }, LONG_MS)
-    expect(answer.errorCode).toBe(ErrorCode.INCONSISTENT_CLUSTER_ID)
+    expect(response.errorCode).toBe(ErrorCode.INCONSISTENT_CLUSTER_ID)
     expect(names(node(1))).toEqual([])
   })
 
@@ -494,16 +494,16 @@ describe('a forwarded request', () => {
   ])('%s is refused', async (_why, change, errorCode) => {
     const { node } = await clusterOf()
     const peer = outsider().to({ host: '127.0.0.1', port: node(1).nodePort })
-    const answer = await peer.control({ forward: { ...forward, ...change } }, LONG_MS)
-    expect(answer.errorCode).toBe(errorCode)
+    const response = await peer.control({ forward: { ...forward, ...change } }, LONG_MS)
+    expect(response.errorCode).toBe(errorCode)
     expect(names(node(1))).toEqual([])
   })
 
   it('is never forwarded again', async () => {
     const { node } = await clusterOf()
     const peer = outsider().to({ host: '127.0.0.1', port: node(2).nodePort })
-    const answer = await peer.control({ forward }, LONG_MS)
-    expect(answer.errorCode).toBe(ErrorCode.NOT_CONTROLLER)
+    const response = await peer.control({ forward }, LONG_MS)
+    expect(response.errorCode).toBe(ErrorCode.NOT_CONTROLLER)
     expect(node(2).answered).toBe(0)
   })
 })

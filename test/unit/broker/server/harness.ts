@@ -1,13 +1,13 @@
 import { expect, onTestFinished } from 'vitest'
 import type { ApiTable } from '../../../../src/broker/api/api-row.ts'
-import type { Rooms } from '../../../../src/broker/api/request-context.ts'
+import type { BrokerContext } from '../../../../src/broker/api/request-context.ts'
 import { Server } from '../../../../src/broker/server/server.ts'
 import type {
   ListenerOptions,
   ServerOptions,
 } from '../../../../src/broker/server/server-options.ts'
 import { BrokerConfig, type BrokerKey } from '../../../../src/config/broker-config.ts'
-import { SteeredClock } from '../../../../src/env/controllable/clock.ts'
+import { ControllableClock } from '../../../../src/env/controllable/clock.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { NodeNetwork } from '../../../../src/env/node/network.ts'
 import { RawClient } from '../../../raw-client.ts'
@@ -52,7 +52,7 @@ export function newServer(
     config: BrokerConfig.of({ 'max.connections.per.ip': '100000', ...options.keys }),
     apis,
     // The handlers in these tests do not use the rooms.
-    rooms: {} as Rooms,
+    context: {} as BrokerContext,
     listeners: [plain],
     onBrokenInvariant: (error) => brokenInvariants.push(error),
     ...options,
@@ -88,17 +88,17 @@ export async function serve(apis: ApiTable, options: TestServerOptions = {}): Pr
   }
 }
 
-/** Sends a heartbeat and waits for its answer. */
+/** Sends a heartbeat and waits for its response. */
 export async function answered(client: RawClient, correlationId: number): Promise<void> {
   const before = client.frames.length
   client.send(heartbeat(correlationId))
-  await client.answers(before + 1)
+  await client.responses(before + 1)
   expect(client.correlationIds.at(-1)).toBe(correlationId)
 }
 
 /** A clock that only moves with `advance`, however slow the machine is. */
-export function frozenClock(): SteeredClock {
-  const clock = new SteeredClock(new NodeClock())
+export function frozenClock(): ControllableClock {
+  const clock = new ControllableClock(new NodeClock())
   clock.freeze()
   return clock
 }

@@ -1,7 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import type { FetchResponseDraft } from '#protocol'
 import type { ApiTable } from '../../../../src/broker/api/api-row.ts'
-import { type Answer, type Call, NO_RESPONSE } from '../../../../src/broker/api/request-context.ts'
+import {
+  type HandlerResult,
+  NO_RESPONSE,
+  type RequestContext,
+} from '../../../../src/broker/api/request-context.ts'
 import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts'
 import { ConnectionRates } from '../../../../src/broker/quota/connection-rates.ts'
 import type { CloseReason } from '../../../../src/broker/server/closing-log.ts'
@@ -30,7 +34,7 @@ function produce(correlationId: number, recordsBytes: number): Buffer {
 const apis: ApiTable = { Heartbeat: { versions: [0, 4], handle: () => ({ errorCode: 0 }) } }
 
 /** Waits until the server has closed the connection. */
-function parkedFetch({ caller }: Call): Promise<Answer<'Fetch'>> {
+function parkedFetch({ caller }: RequestContext): Promise<HandlerResult<'Fetch'>> {
   return new Promise((resolve) => caller.onClose(() => resolve({ responses: [] })))
 }
 
@@ -170,13 +174,13 @@ describe('deadlines', () => {
     }
     const lastBytes = slow.length % pieceBytes || pieceBytes
     client.send(slow.subarray(-lastBytes))
-    await client.answers(1)
+    await client.responses(1)
     expect(client.correlationIds).toEqual([3])
   })
 
   test('a complete request may wait longer than the frame timeout', async () => {
     const clock = frozenClock()
-    const poll = new Latch<Answer<'Fetch'>>()
+    const poll = new Latch<HandlerResult<'Fetch'>>()
     const { connect, server } = await serve(
       { ...apis, Fetch: { versions: [4, 12], handle: () => poll.promise } },
       { clock, keys: { 'ottla.connection.frame.timeout.ms': '100' } },
@@ -190,7 +194,7 @@ describe('deadlines', () => {
     await answered(await connect(), 3)
     await clock.advance(60_000)
     poll.release({ responses: [] })
-    await client.answers(2)
+    await client.responses(2)
     expect(client.correlationIds).toEqual([1, 2])
   })
 
@@ -205,7 +209,7 @@ describe('deadlines', () => {
     await until(() => server.memory.isExhausted)
     other.send(heartbeat(1))
     await clock.advance(60_000)
-    await other.answers(1)
+    await other.responses(1)
     expect(closeReasons()).toEqual(['request arrives too slowly'])
   })
 
@@ -219,7 +223,7 @@ describe('deadlines', () => {
   })
 
   test('an idle connection is closed, but not one that waits for its answer', async () => {
-    const polls: Latch<Answer<'Fetch'>>[] = []
+    const polls: Latch<HandlerResult<'Fetch'>>[] = []
     const clock = frozenClock()
     const { connect, closeReasons } = await serve(
       {
@@ -243,7 +247,7 @@ describe('deadlines', () => {
     expect(closeReasons()).toEqual(['idle'])
     expect(waiting.closed).toBe(false)
     polls[0]!.release({ responses: [] })
-    await waiting.answers(1)
+    await waiting.responses(1)
     await clock.advance(200)
     await waiting.closing()
   })
@@ -312,7 +316,7 @@ test('H56: a flood of requests is handled in portions and does not block other c
   flood.send(Buffer.concat(Array.from({ length: count }, (_, index) => heartbeat(index))))
   await answered(other, 1)
   expect(flood.frames.length).toBeLessThan(count)
-  await flood.answers(count)
+  await flood.responses(count)
   expect(flood.correlationIds).toEqual(Array.from({ length: count }, (_, index) => index))
 })
 
@@ -331,14 +335,14 @@ test('H56: a flood of requests that take long lets other clients go first', asyn
   flood.send(Buffer.concat(Array.from({ length: 60 }, (_, index) => leaveGroup(index))))
   await answered(other, 1)
   expect(handled).toBeLessThan(30)
-  await flood.answers(60)
+  await flood.responses(60)
   expect(flood.correlationIds).toEqual(Array.from({ length: 60 }, (_, index) => index))
 })
 
 describe('request memory', () => {
   /** Each Produce waits until the test releases it. */
-  function slowProduce(): { table: ApiTable; latches: Latch<Answer<'Produce'>>[] } {
-    const latches: Latch<Answer<'Produce'>>[] = []
+  function slowProduce(): { table: ApiTable; latches: Latch<HandlerResult<'Produce'>>[] } {
+    const latches: Latch<HandlerResult<'Produce'>>[] = []
     return {
       latches,
       table: {
@@ -371,8 +375,8 @@ describe('request memory', () => {
       expect(server.memory.usedBytes).toBeLessThanOrEqual(6 * MIB)
       latches[answeredCount++]!.release({ responses: [] })
     }
-    await Promise.all(clients.map((client) => client.answers(1)))
-    await late.answers(1)
+    await Promise.all(clients.map((client) => client.responses(1)))
+    await late.responses(1)
     expect(server.memory.usedBytes).toBe(0)
   })
 
@@ -388,7 +392,7 @@ describe('request memory', () => {
     for (let index = 0; index < 20; index++) await answered(other, index)
     expect(server.memory.usedBytes).toBeLessThanOrEqual(130 * KIB)
     latches[0]!.release({ responses: [] })
-    await client.answers(count + 1)
+    await client.responses(count + 1)
     expect(client.correlationIds.length).toBe(count + 1)
     expect(server.memory.usedBytes).toBe(0)
   })
@@ -408,7 +412,7 @@ describe('request memory', () => {
       await until(() => latches.length > count)
       latches[count]!.release({ responses: [] })
     }
-    await Promise.all(clients.map((client) => client.answers(1)))
+    await Promise.all(clients.map((client) => client.responses(1)))
     expect(server.memory.usedBytes).toBe(0)
   })
 
@@ -424,7 +428,7 @@ describe('request memory', () => {
     await until(() => server.memory.isExhausted)
     other.send(heartbeat(1))
     await clock.advance(40_000)
-    await other.answers(1)
+    await other.responses(1)
   })
 
   test.each([
@@ -446,7 +450,7 @@ describe('request memory', () => {
       await until(() => server.memory.isExhausted)
       other.send(heartbeat(1))
       await clock.advance(withinMs)
-      await other.answers(1)
+      await other.responses(1)
     },
   )
 
@@ -497,12 +501,12 @@ describe('request memory', () => {
     await until(() => latches.length === 1)
     await clock.advance(1_000)
     latches[0]!.release({ responses: [] })
-    await busy.answers(1)
+    await busy.responses(1)
     pausing.send(frame.subarray(50 * KIB))
     await until(() => latches.length === 2 || pausing.closed)
     expect(pausing.closed).toBe(false)
     latches[1]!.release({ responses: [] })
-    await pausing.answers(1)
+    await pausing.responses(1)
   })
 
   test('frames that already have their memory are completed concurrently', async () => {
@@ -517,12 +521,12 @@ describe('request memory', () => {
     client.send(frame.subarray(300 * KIB))
     await until(() => latches.length === 1)
     latches[0]!.release({ responses: [] })
-    await client.answers(1)
+    await client.responses(1)
   })
 
   test('a complete request that waits for its turn is not treated as an incomplete frame', async () => {
     const { table, latches } = slowProduce()
-    const poll = new Latch<Answer<'Fetch'>>()
+    const poll = new Latch<HandlerResult<'Fetch'>>()
     const { connect, server } = await serve(
       { ...table, Fetch: { versions: [4, 12], handle: () => poll.promise } },
       { keys: { 'queued.max.request.bytes': String(MIB) } },
@@ -536,14 +540,14 @@ describe('request memory', () => {
     client.send(frame.subarray(300 * KIB))
     await until(() => latches.length > 0)
     latches[0]!.release({ responses: [] })
-    await client.answers(1)
+    await client.responses(1)
     poll.release({ responses: [] })
-    await waiting.answers(1)
+    await waiting.responses(1)
   })
 
   test('a frame that began after reading had stopped is completed', async () => {
     const { table, latches } = slowProduce()
-    const poll = new Latch<Answer<'Fetch'>>()
+    const poll = new Latch<HandlerResult<'Fetch'>>()
     const { connect, server } = await serve(
       { ...table, Fetch: { versions: [4, 12], handle: () => poll.promise } },
       { keys: { 'queued.max.request.bytes': String(MIB) } },
@@ -555,13 +559,13 @@ describe('request memory', () => {
     client.send(produce(1, MIB))
     await until(() => latches.length === 1 && server.memory.isExhausted)
     poll.release({ responses: [] })
-    await polling.answers(2)
+    await polling.responses(2)
     polling.send(frame.subarray(40 * KIB))
     latches[0]!.release({ responses: [] })
-    await client.answers(1)
+    await client.responses(1)
     await until(() => latches.length === 2)
     latches[1]!.release({ responses: [] })
-    await polling.answers(3)
+    await polling.responses(3)
   })
 
   test.each([
@@ -588,7 +592,7 @@ describe('request memory', () => {
     await until(() => server.memory.isExhausted)
     other.send(heartbeat(2))
     await clock.advance(10_000)
-    await other.answers(2)
+    await other.responses(2)
     expect(closeReasons()).toEqual(['a long request waits for too much memory'])
     await until(() => clients.some(({ closed }) => closed))
     expect(clients.every(({ closed }) => closed)).toBe(false)
@@ -637,7 +641,7 @@ describe('request memory', () => {
     ['long requests', 400 * KIB, nothing],
     ['long requests followed by garbage', 400 * KIB, impossibleLength],
   ])('%s that wait for other members hold no memory', async (_, bytes, behind) => {
-    const joining = new Latch<Answer<'JoinGroup'>>()
+    const joining = new Latch<HandlerResult<'JoinGroup'>>()
     let joins = 0
     const handle = () => {
       joins++
@@ -653,7 +657,7 @@ describe('request memory', () => {
     await until(() => joins === 1)
     expect(server.memory.usedBytes).toBe(0)
     joining.release({ errorCode: 0, members: [], protocolName: null, leader: '', memberId: 'm' })
-    await (behind === nothing ? client.answers(1) : client.closing())
+    await (behind === nothing ? client.responses(1) : client.closing())
     expect(server.memory.usedBytes).toBe(0)
   })
 
@@ -679,7 +683,7 @@ describe('request memory', () => {
     client.send(produce(1, 5 * MIB))
     await until(() => latches.length > 0)
     latches[0]!.release({ responses: [] })
-    await client.answers(1)
+    await client.responses(1)
   })
 })
 
@@ -792,7 +796,7 @@ describe('H54: connections', () => {
     const { connect, server } = await serve(apis)
     const clients = await Promise.all(Array.from({ length: 2000 }, () => connect()))
     for (const [index, client] of clients.entries()) client.send(heartbeat(index))
-    await Promise.all(clients.map((client) => client.answers(1)))
+    await Promise.all(clients.map((client) => client.responses(1)))
     expect(clients.map((client) => client.correlationIds[0])).toEqual(
       clients.map((_, index) => index),
     )

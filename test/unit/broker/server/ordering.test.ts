@@ -12,10 +12,10 @@ import {
 import { BrokenInvariant } from '../../../../src/base/assert.ts'
 import type { ApiTable } from '../../../../src/broker/api/api-row.ts'
 import {
-  type Answer,
-  type Call,
   CLOSE_CONNECTION,
+  type HandlerResult,
   NO_RESPONSE,
+  type RequestContext,
 } from '../../../../src/broker/api/request-context.ts'
 import { NodeDisk } from '../../../../src/env/node/disk.ts'
 import { requestFrame, responseIn } from '../../../raw-client.ts'
@@ -30,32 +30,32 @@ function leaveGroup(memberCount: number, correlationId = 0): Buffer {
 const echoHeartbeat: ApiTable = {
   Heartbeat: {
     versions: [0, 4],
-    handle: (_call, request) => ({ errorCode: request.groupId.length, throttleTimeMs: 0 }),
+    handle: (_context, request) => ({ errorCode: request.groupId.length, throttleTimeMs: 0 }),
   },
 }
 
 const produced: ProduceResponseDraft = { responses: [] }
 
 /** A Produce handler whose answers the test releases. */
-function manualProduce(begin: (call: Call) => void = () => {}): {
+function manualProduce(begin: (context: RequestContext) => void = () => {}): {
   apis: ApiTable
   started: number[]
-  answer: (index: number) => void
+  respond: (index: number) => void
 } {
   const started: number[] = []
-  const latches: Latch<Answer<'Produce'>>[] = []
+  const latches: Latch<HandlerResult<'Produce'>>[] = []
   return {
     started,
-    answer: (index) => latches[index]!.release(produced),
+    respond: (index) => latches[index]!.release(produced),
     apis: {
       ...echoHeartbeat,
       Produce: {
         versions: [3, 11],
         pipelined: 'always',
-        handle: (call, request) => {
-          begin(call)
+        handle: (context, request) => {
+          begin(context)
           started.push(request.topicData[0]!.partitionData[0]!.records![0]!)
-          const latch = new Latch<Answer<'Produce'>>()
+          const latch = new Latch<HandlerResult<'Produce'>>()
           latches.push(latch)
           return latch.promise
         },
@@ -69,10 +69,10 @@ describe.each(['user buffer', 'data'] as const)('reading by %s', (reading) => {
     const { connect } = await serve(echoHeartbeat, { reading })
     const client = await connect()
     for (const byte of heartbeat(11, 'abc')) await client.sendThrough(Buffer.from([byte]))
-    await client.answers(1)
-    const answer = client.frames[0]!
-    expect(answer.readInt32BE(0)).toBe(11)
-    expect(responseIn('Heartbeat', 4, answer).errorCode).toBe(3)
+    await client.responses(1)
+    const response = client.frames[0]!
+    expect(response.readInt32BE(0)).toBe(11)
+    expect(responseIn('Heartbeat', 4, response).errorCode).toBe(3)
   })
 
   test('many requests in one write are answered in order', async () => {
@@ -80,7 +80,7 @@ describe.each(['user buffer', 'data'] as const)('reading by %s', (reading) => {
     const client = await connect()
     const ids = Array.from({ length: 5000 }, (_, index) => index)
     client.send(Buffer.concat(ids.map((id) => heartbeat(id))))
-    await client.answers(ids.length)
+    await client.responses(ids.length)
     expect(client.correlationIds).toEqual(ids)
   })
 
@@ -90,7 +90,7 @@ describe.each(['user buffer', 'data'] as const)('reading by %s', (reading) => {
       {
         Produce: {
           versions: [3, 9],
-          handle: (_call, request) => {
+          handle: (_context, request) => {
             seen.push(request.topicData[0]!.partitionData[0]!.records!)
             return produced
           },
@@ -102,7 +102,7 @@ describe.each(['user buffer', 'data'] as const)('reading by %s', (reading) => {
     const records = Buffer.alloc(10_000_000)
     for (let index = 0; index < records.length; index += 4) records.writeInt32BE(index, index)
     client.send(Buffer.concat([produce(1, 1, records), produce(2, 1, Buffer.from('small'))]))
-    await client.answers(2)
+    await client.responses(2)
     expect(client.correlationIds).toEqual([1, 2])
     expect(seen[0]!.equals(records)).toBe(true)
     expect(seen[1]!.toString()).toBe('small')
@@ -110,42 +110,42 @@ describe.each(['user buffer', 'data'] as const)('reading by %s', (reading) => {
 })
 
 test('pipelined requests start at once and are answered in order', async () => {
-  const { apis, started, answer } = manualProduce()
+  const { apis, started, respond } = manualProduce()
   const { connect } = await serve(apis)
   const client = await connect()
   client.send(Buffer.concat([1, 2, 3].map((id) => produce(id, -1, Buffer.from([id])))))
   const probe = await connect()
   await answered(probe, 99)
   expect(started).toEqual([1, 2, 3])
-  answer(2)
-  answer(1)
+  respond(2)
+  respond(1)
   await answered(probe, 100)
   expect(client.frames).toEqual([])
-  answer(0)
-  await client.answers(3)
+  respond(0)
+  await client.responses(3)
   expect(client.correlationIds).toEqual([1, 2, 3])
 })
 
 test('a pipelined request that is to be alone is answered before the next one starts', async () => {
-  const { apis, started, answer } = manualProduce((call) => {
-    call.nextWaits = 'for the answer'
+  const { apis, started, respond } = manualProduce((context) => {
+    context.nextWaits = 'for the answer'
   })
   const { connect } = await serve(apis)
   const client = await connect()
   client.send(Buffer.concat([1, 2].map((id) => produce(id, -1, Buffer.from([id])))))
   await answered(await connect(), 99)
   expect(started).toEqual([1])
-  answer(0)
-  await client.answers(1)
-  answer(1)
-  await client.answers(2)
+  respond(0)
+  await client.responses(1)
+  respond(1)
+  await client.responses(2)
   expect(client.correlationIds).toEqual([1, 2])
 })
 
 test('a pipelined request can hold the next one up for part of its time', async () => {
   const latch = new Latch<void>()
-  const { apis, started, answer } = manualProduce((call) => {
-    if (started.length === 0) call.nextWaits = latch.promise
+  const { apis, started, respond } = manualProduce((context) => {
+    if (started.length === 0) context.nextWaits = latch.promise
   })
   const { connect } = await serve(apis)
   const client = await connect()
@@ -156,23 +156,23 @@ test('a pipelined request can hold the next one up for part of its time', async 
   latch.release()
   await answered(probe, 100)
   expect(started).toEqual([1, 2])
-  answer(1)
-  answer(0)
-  await client.answers(2)
+  respond(1)
+  respond(0)
+  await client.responses(2)
   expect(client.correlationIds).toEqual([1, 2])
 })
 
 test('short requests may overlap where long ones must not', async () => {
   const started: number[] = []
-  const latches: Latch<Answer<'LeaveGroup'>>[] = []
+  const latches: Latch<HandlerResult<'LeaveGroup'>>[] = []
   const { connect } = await serve({
     ...echoHeartbeat,
     LeaveGroup: {
       versions: [0, 5],
       pipelined: 'if short',
-      handle: (_call, { members }) => {
+      handle: (_context, { members }) => {
         started.push(members.length)
-        const latch = new Latch<Answer<'LeaveGroup'>>()
+        const latch = new Latch<HandlerResult<'LeaveGroup'>>()
         latches.push(latch)
         return latch.promise
       },
@@ -183,7 +183,7 @@ test('short requests may overlap where long ones must not', async () => {
   client.send(Buffer.concat([short, short, long, short]))
   const startsAfter = async (answered: number) => {
     while (latches.length > 0) latches.shift()!.release({ errorCode: ErrorCode.NONE })
-    await client.answers(answered)
+    await client.responses(answered)
     // A long request only starts after some turns of the event loop.
     await expect.poll(() => started.length).toBeGreaterThan(answered)
     return started
@@ -194,7 +194,7 @@ test('short requests may overlap where long ones must not', async () => {
 })
 
 test('another API waits until earlier pipelined requests are answered', async () => {
-  const { apis, started, answer } = manualProduce()
+  const { apis, started, respond } = manualProduce()
   let heartbeats = 0
   const { connect } = await serve({
     ...apis,
@@ -217,15 +217,15 @@ test('another API waits until earlier pipelined requests are answered', async ()
   await answered(await connect(), 99)
   expect(started).toEqual([1])
   expect(heartbeats).toBe(1)
-  answer(0)
-  await client.answers(2)
-  answer(1)
-  await client.answers(3)
+  respond(0)
+  await client.responses(2)
+  respond(1)
+  await client.responses(3)
   expect(client.correlationIds).toEqual([1, 2, 3])
 })
 
 test('a long poll blocks only its own connection', async () => {
-  const polls: Latch<Answer<'Fetch'>>[] = []
+  const polls: Latch<HandlerResult<'Fetch'>>[] = []
   const { connect } = await serve({
     ...echoHeartbeat,
     Fetch: {
@@ -243,11 +243,11 @@ test('a long poll blocks only its own connection', async () => {
   expect(polls.length).toBe(1)
   expect(poller.frames).toEqual([])
   polls[0]!.release({ responses: [] })
-  await poller.answers(2)
+  await poller.responses(2)
   expect(poller.correlationIds).toEqual([1, 2])
   await poller.until(() => polls.length === 2)
   polls[1]!.release({ responses: [] })
-  await poller.answers(3)
+  await poller.responses(3)
   expect(poller.correlationIds).toEqual([1, 2, 3])
 })
 
@@ -256,7 +256,7 @@ test('other requests are served before a long one is handled and before its answ
   const { connect } = await serve({
     Heartbeat: {
       versions: [0, 4],
-      handle: (_call, { groupId }) => {
+      handle: (_context, { groupId }) => {
         events.push(groupId)
         return { errorCode: 0 }
       },
@@ -283,7 +283,7 @@ test('other requests are served before a long one is handled and before its answ
   const client = await connect()
   const other = await connect()
   client.send(leaveGroup(10_000, 1))
-  await client.answers(1)
+  await client.responses(1)
   expect(events).toEqual(['first', 'handled', 'second', 'written'])
 })
 
@@ -294,7 +294,7 @@ test('a long request is answered while the clock stands still', async () => {
   )
   const client = await connect()
   client.send(leaveGroup(10_000, 1))
-  await client.answers(1)
+  await client.responses(1)
   expect(client.correlationIds).toEqual([1])
 })
 
@@ -303,7 +303,7 @@ test('acks=0 gets no answer; a failure closes the connection after earlier answe
     Produce: {
       versions: [3, 9],
       pipelined: 'always',
-      handle: async (_call, request) => {
+      handle: async (_context, request) => {
         if (request.acks === 1) return produced
         const records = request.topicData[0]!.partitionData[0]!.records!
         return records.toString() === 'good' ? NO_RESPONSE : CLOSE_CONNECTION
@@ -335,7 +335,7 @@ test('a request held by `admit` starts when its room is ready, and nothing overt
       versions: [3, 9],
       pipelined: 'always',
       admit: () => (open ? undefined : gate.promise),
-      handle: (_call, request) => {
+      handle: (_context, request) => {
         order.push(request.topicData[0]!.partitionData[0]!.records![0]!)
         return produced
       },
@@ -344,12 +344,12 @@ test('a request held by `admit` starts when its room is ready, and nothing overt
   })
   const client = await connect()
   client.send(Buffer.concat([heartbeat(1), produce(2, 1, Buffer.from([2])), heartbeat(3)]))
-  await client.answers(1)
+  await client.responses(1)
   await answered(await connect(), 50)
   expect(order).toEqual([])
   open = true
   gate.release()
-  await client.answers(3)
+  await client.responses(3)
   expect(client.correlationIds).toEqual([1, 2, 3])
 })
 
@@ -361,7 +361,7 @@ describe('the records of a request', () => {
         versions: [3, 9],
         pipelined: 'always',
         ...(borrowsUpToBytes === undefined ? {} : { borrowsUpToBytes }),
-        handle: (_call, request) => {
+        handle: (_context, request) => {
           kept.push(request.topicData[0]!.partitionData[0]!.records!)
           return produced
         },
@@ -370,7 +370,7 @@ describe('the records of a request', () => {
     const client = await connect()
     for (const [index, text] of ['first', 'other'].entries()) {
       client.send(produce(index, 1, Buffer.from(text)))
-      await client.answers(index + 1)
+      await client.responses(index + 1)
     }
     return kept.map((records) => records.toString())
   }
@@ -394,7 +394,7 @@ describe('the records of a request', () => {
       ...echoHeartbeat,
       JoinGroup: {
         versions: [0, 9],
-        handle: async (_call, request) => {
+        handle: async (_context, request) => {
           await latch.promise
           metadata = request.protocols[0]!.metadata.toString()
           return {
@@ -421,9 +421,9 @@ describe('the records of a request', () => {
     )
     const probe = await connect()
     probe.send(heartbeat(1, 'x'.repeat(500)))
-    await probe.answers(1)
+    await probe.responses(1)
     latch.release()
-    await client.answers(1)
+    await client.responses(1)
     expect(metadata).toBe('subscription')
   })
 })
@@ -445,18 +445,18 @@ describe('ApiVersions', () => {
       frame.writeInt16BE(version, 6)
       frame.writeInt32BE(77, 8)
       client.send(frame)
-      await client.answers(1)
-      const answer = client.frames[0]!
-      expect(answer.readInt32BE(0)).toBe(77)
-      expect(responseIn('ApiVersions', 0, answer)).toMatchObject({
+      await client.responses(1)
+      const response = client.frames[0]!
+      expect(response.readInt32BE(0)).toBe(77)
+      expect(responseIn('ApiVersions', 0, response)).toMatchObject({
         errorCode: ErrorCode.UNSUPPORTED_VERSION,
         apiKeys: [{ apiKey: 18, minVersion: 0, maxVersion: 4 }],
       })
-      expect(answer.length).toBe(4 + 2 + 4 + 6)
+      expect(response.length).toBe(4 + 2 + 4 + 6)
       client.send(
         requestFrame('ApiVersions', 3, 78, { clientSoftwareName: 'a', clientSoftwareVersion: '1' }),
       )
-      await client.answers(2)
+      await client.responses(2)
       const second = client.frames[1]!
       expect(second.readInt32BE(0)).toBe(78)
       // Header version 0, although the body is flexible.
@@ -470,8 +470,8 @@ test('H10, H11: unusual client ids and any correlation id are accepted', async (
   const { connect } = await serve({
     Heartbeat: {
       versions: [0, 4],
-      handle: (call) => {
-        ids.push(call.clientId)
+      handle: (context) => {
+        ids.push(context.clientId)
         return { errorCode: 0 }
       },
     },
@@ -481,7 +481,7 @@ test('H10, H11: unusual client ids and any correlation id are accepted', async (
   for (const [index, clientId] of clientIds.entries()) {
     client.send(heartbeat(-index, 'g', clientId))
   }
-  await client.answers(clientIds.length)
+  await client.responses(clientIds.length)
   expect(ids).toEqual(clientIds)
   expect(client.correlationIds).toEqual(clientIds.map((_, index) => 0 - index))
 })
@@ -503,7 +503,7 @@ describe('a handler that fails', () => {
     const { connect, log, closeReasons } = await serve({
       Heartbeat: {
         versions: [0, 4],
-        handle: (call) => (call.clientId === null ? fail() : { errorCode: 0 }),
+        handle: (context) => (context.clientId === null ? fail() : { errorCode: 0 }),
       },
     })
     const client = await connect()
@@ -576,7 +576,7 @@ test('a disconnect is noticed while a request waits and the next one has arrived
       versions: [4, 12],
       handle: ({ caller }) => {
         caller.onClose(() => gone.release())
-        return new Promise<Answer<'Fetch'>>(() => {})
+        return new Promise<HandlerResult<'Fetch'>>(() => {})
       },
     },
   })

@@ -20,14 +20,14 @@ afterEach(async () => {
 
 function create(name: string) {
   const topics = [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }]
-  return client.ask('CreateTopics', 7, { topics, timeoutMs: 10_000, validateOnly: false })
+  return client.send('CreateTopics', 7, { topics, timeoutMs: 10_000, validateOnly: false })
 }
 
 async function setQuota(key: string, value: number): Promise<void> {
   const entity = [{ entityType: 'user', entityName: 'ANONYMOUS' }]
   const entries = [{ entity, ops: [{ key, value, remove: false }] }]
-  const answer = await client.ask('AlterClientQuotas', 1, { entries, validateOnly: false })
-  expect(answer.entries[0]).toMatchObject({ errorCode: ErrorCode.NONE })
+  const response = await client.send('AlterClientQuotas', 1, { entries, validateOnly: false })
+  expect(response.entries[0]).toMatchObject({ errorCode: ErrorCode.NONE })
 }
 
 function produce(bytes: number, clientId?: string) {
@@ -36,13 +36,13 @@ function produce(bytes: number, clientId?: string) {
     timestampMs: 1,
   })
   const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }]
-  return client.ask('Produce', 9, { acks: 1, timeoutMs: 10_000, topicData }, clientId)
+  return client.send('Produce', 9, { acks: 1, timeoutMs: 10_000, topicData }, clientId)
 }
 
 function fetch() {
   const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000_000 }]
   const topics = [{ topic: 'orders', partitions }]
-  return client.ask('Fetch', 12, { maxWaitMs: 0, minBytes: 1, topics })
+  return client.send('Fetch', 12, { maxWaitMs: 0, minBytes: 1, topics })
 }
 
 test('Produce above the quota is stored and answered at once; then the connection pauses', async () => {
@@ -52,7 +52,7 @@ test('Produce above the quota is stored and answered at once; then the connectio
   expect(responses[0]!.partitionResponses[0]).toMatchObject({ errorCode: 0, baseOffset: 0 })
   // 10,200 bytes and the request around them, averaged over ten seconds.
   expect(throttleTimeMs).toBeGreaterThan(200)
-  await client.ask('ApiVersions', 0, {})
+  await client.send('ApiVersions', 0, {})
   expect(performance.now() - startMs).toBeGreaterThan(throttleTimeMs * 0.95)
 })
 
@@ -96,11 +96,11 @@ test('changes above the quota fail with THROTTLING_QUOTA_EXCEEDED', async () => 
 
 test('topics created on demand count towards the quota', async () => {
   await setQuota('controller_mutation_rate', 0.1)
-  const asked = (name: string) =>
-    client.ask('Metadata', 9, { topics: [{ name }], allowAutoTopicCreation: true })
-  expect((await asked('a')).topics[0]).toMatchObject({ errorCode: 0 })
-  expect((await asked('b')).topics[0]).toMatchObject({ errorCode: 0 })
-  const refused = await asked('c')
+  const requested = (name: string) =>
+    client.send('Metadata', 9, { topics: [{ name }], allowAutoTopicCreation: true })
+  expect((await requested('a')).topics[0]).toMatchObject({ errorCode: 0 })
+  expect((await requested('b')).topics[0]).toMatchObject({ errorCode: 0 })
+  const refused = await requested('c')
   expect(refused.topics[0]).toMatchObject({ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION })
   // Not throttled, so that requests for other topics on the same connection continue.
   expect(refused.throttleTimeMs).toBe(0)
@@ -112,7 +112,7 @@ test('a quota or an entity that a request names twice is refused, and others are
     entity: [{ entityType: 'user', entityName }],
     ops: keys.map((key, index) => ({ key, value: 1_000 + index, remove: false })),
   })
-  const { entries } = await admin.ask('AlterClientQuotas', 1, {
+  const { entries } = await admin.send('AlterClientQuotas', 1, {
     entries: [
       quota('ann', 'producer_byte_rate', 'producer_byte_rate'),
       quota('ben', 'producer_byte_rate'),
@@ -128,7 +128,7 @@ test('a quota or an entity that a request names twice is refused, and others are
     NONE,
     INVALID_REQUEST,
   ])
-  const described = await admin.ask('DescribeClientQuotas', 1, { components: [], strict: false })
+  const described = await admin.send('DescribeClientQuotas', 1, { components: [], strict: false })
   expect(described.entries?.map(({ entity }) => entity[0]?.entityName)).toEqual(['cat'])
   admin.close()
 })

@@ -6,19 +6,19 @@ import { encodedOnce } from '../../../../src/broker/server/repeated-responses.ts
 
 it('an answer that many clients get is encoded once per version', () => {
   const entry = apiEntries(apis, true).find((each) => each?.name === 'Metadata')!
-  expect(entry.repeatsAnswers).toBe(true)
-  const answer: MetadataResponseDraft = {
+  expect(entry.repeatsResponses).toBe(true)
+  const response: MetadataResponseDraft = {
     brokers: [],
     clusterId: 'cluster',
     controllerId: 1,
     topics: [{ errorCode: 0, name: 't', partitions: [] }],
   }
-  const first = encodedOnce(entry, answer, 12)
-  expect(encodedOnce(entry, answer, 12)).toBe(first)
-  const older = encodedOnce(entry, answer, 1)
+  const first = encodedOnce(entry, response, 12)
+  expect(encodedOnce(entry, response, 12)).toBe(first)
+  const older = encodedOnce(entry, response, 1)
   for (const [body, version] of [[first, 12] as const, [older, 1] as const]) {
     const read = readMetadataResponse(body, 0, body.length, version)
     expect(read.topics.map(({ name }) => name)).toEqual(['t'])
   }
-  expect(encodedOnce(entry, { ...answer }, 1)).not.toBe(older)
+  expect(encodedOnce(entry, { ...response }, 1)).not.toBe(older)
 })

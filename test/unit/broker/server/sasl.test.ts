@@ -78,8 +78,8 @@ function token(text: string): Buffer {
 
 const metadata = requestFrame('Metadata', 9, 3, { topics: [] })
 
-const handshakeAnswer = (frame: Buffer) => responseIn('SaslHandshake', 1, frame)
-const tokenAnswer = (frame: Buffer) => responseIn('SaslAuthenticate', 2, frame)
+const handshakeResponse = (frame: Buffer) => responseIn('SaslHandshake', 1, frame)
+const tokenResponse = (frame: Buffer) => responseIn('SaslAuthenticate', 2, frame)
 
 const PLAIN_TOKEN = '\0ann\0ann-secret'
 
@@ -117,14 +117,14 @@ describe('invalid sequences (H50)', () => {
     const client = await rawClient(await start())
     client.send(token(PLAIN_TOKEN))
     await client.closing()
-    expect(tokenAnswer(client.frames[0]!).errorCode).toBe(ErrorCode.ILLEGAL_SASL_STATE)
+    expect(tokenResponse(client.frames[0]!).errorCode).toBe(ErrorCode.ILLEGAL_SASL_STATE)
   })
 
   test('an unknown mechanism returns the list of enabled ones, and the connection closes', async () => {
     const client = await rawClient(await start())
     client.send(handshake(1, 'GSSAPI'))
     await client.closing()
-    const { errorCode, mechanisms } = handshakeAnswer(client.frames[0]!)
+    const { errorCode, mechanisms } = handshakeResponse(client.frames[0]!)
     expect(errorCode).toBe(ErrorCode.UNSUPPORTED_SASL_MECHANISM)
     expect(mechanisms).toEqual(['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'])
   })
@@ -133,24 +133,24 @@ describe('invalid sequences (H50)', () => {
     const broker = await start({ 'connection.failed.authentication.delay.ms': '300' })
     const client = await rawClient(broker)
     client.send(handshake(1, 'PLAIN'))
-    await client.answers(1)
+    await client.responses(1)
     const sentAt = performance.now()
     client.send(Buffer.concat([token('\0ann\0wrong-secret'), metadata]))
     await client.closing()
     expect(performance.now() - sentAt).toBeGreaterThan(250)
     expect(client.frames).toHaveLength(2)
-    expect(tokenAnswer(client.frames[1]!).errorCode).toBe(ErrorCode.SASL_AUTHENTICATION_FAILED)
+    expect(tokenResponse(client.frames[1]!).errorCode).toBe(ErrorCode.SASL_AUTHENTICATION_FAILED)
   })
 
   test('raw tokens are accepted after SaslHandshake v0 (before KIP-152)', async () => {
     const client = await rawClient(await start())
     client.send(handshake(0, 'PLAIN'))
-    await client.answers(1)
+    await client.responses(1)
     const bytes = Buffer.from(PLAIN_TOKEN)
     const length = Buffer.alloc(4)
     length.writeInt32BE(bytes.length)
     client.send(Buffer.concat([length, bytes, metadata]))
-    await client.answers(3)
+    await client.responses(3)
     expect(client.frames[1]).toHaveLength(0)
     expect(client.frames[2]!.readInt32BE(0)).toBe(3)
   })
@@ -160,11 +160,11 @@ describe('invalid sequences (H50)', () => {
     const client = await rawClient(broker)
     client.send(handshake(1, 'PLAIN'))
     client.send(token(PLAIN_TOKEN))
-    await client.answers(2)
+    await client.responses(2)
     const topics = Array.from({ length: 100 }, (_, index) => ({ name: `missing-topic-${index}` }))
     const big = requestFrame('Metadata', 9, 3, { topics, allowAutoTopicCreation: false })
     client.send(big)
-    await client.answers(3)
+    await client.responses(3)
     const stranger = await rawClient(broker)
     stranger.send(big)
     await stranger.closing()
@@ -184,13 +184,16 @@ describe('reauthentication (KIP-368)', () => {
     const client = await rawClient(broker)
     client.send(handshake(1, 'PLAIN'))
     client.send(token(PLAIN_TOKEN))
-    await client.answers(2)
+    await client.responses(2)
     return client
   }
 
   test('the next request after the session has expired closes the connection', async () => {
     const client = await authenticated(await start({ 'connections.max.reauth.ms': '1' }))
-    expect(tokenAnswer(client.frames[1]!)).toMatchObject({ errorMessage: '', sessionLifetimeMs: 1 })
+    expect(tokenResponse(client.frames[1]!)).toMatchObject({
+      errorMessage: '',
+      sessionLifetimeMs: 1,
+    })
     await new Promise((resolve) => setTimeout(resolve, 5))
     client.send(metadata)
     await client.closing()
@@ -200,7 +203,7 @@ describe('reauthentication (KIP-368)', () => {
   test('the same user with the same mechanism succeeds', async () => {
     const client = await authenticated(await start({ 'connections.max.reauth.ms': '100000' }))
     client.send(Buffer.concat([handshake(1, 'PLAIN'), token(PLAIN_TOKEN), metadata]))
-    await client.answers(5)
+    await client.responses(5)
     expect(client.frames).toHaveLength(5)
   })
 
@@ -208,7 +211,7 @@ describe('reauthentication (KIP-368)', () => {
     const client = await authenticated(await start({ 'connections.max.reauth.ms': '100000' }))
     client.send(Buffer.concat([handshake(1, 'PLAIN'), token('\0admin\0admin-secret')]))
     await client.closing()
-    expect(tokenAnswer(client.frames[3]!).errorCode).toBe(ErrorCode.SASL_AUTHENTICATION_FAILED)
+    expect(tokenResponse(client.frames[3]!).errorCode).toBe(ErrorCode.SASL_AUTHENTICATION_FAILED)
   })
 
   test('no other request is served between handshake and token', async () => {
@@ -222,8 +225,8 @@ describe('reauthentication (KIP-368)', () => {
 test('a listener without SASL returns ILLEGAL_SASL_STATE', async () => {
   const client = await rawClient(await start({ listeners: 'PLAINTEXT://127.0.0.1:0' }))
   client.send(handshake(1, 'PLAIN'))
-  await client.answers(1)
-  expect(handshakeAnswer(client.frames[0]!).errorCode).toBe(ErrorCode.ILLEGAL_SASL_STATE)
+  await client.responses(1)
+  expect(handshakeResponse(client.frames[0]!).errorCode).toBe(ErrorCode.ILLEGAL_SASL_STATE)
 })
 
 test.each([
@@ -299,10 +302,10 @@ describe('SCRAM credentials (KIP-554)', () => {
     return {
       broker,
       alter: async (request: AlterUserScramCredentialsRequestDraft) =>
-        (await client.ask('AlterUserScramCredentials', 0, request)).results,
+        (await client.send('AlterUserScramCredentials', 0, request)).results,
       describe: async (users: string[] | null) => {
         const request = { users: users?.map((name) => ({ name })) ?? null }
-        return (await client.ask('DescribeUserScramCredentials', 0, request)).results
+        return (await client.send('DescribeUserScramCredentials', 0, request)).results
       },
     }
   }
@@ -337,8 +340,9 @@ describe('SCRAM credentials (KIP-554)', () => {
       const client = await rawClient(broker)
       client.send(handshake(1, 'SCRAM-SHA-512'))
       client.send(token(`n,,n=${user},r=nonce`))
-      await client.answers(2)
-      const [, salt = ''] = /,s=([^,]+),/.exec(`${tokenAnswer(client.frames[1]!).authBytes}`) ?? []
+      await client.responses(2)
+      const [, salt = ''] =
+        /,s=([^,]+),/.exec(`${tokenResponse(client.frames[1]!).authBytes}`) ?? []
       expect(Buffer.from(salt, 'base64').toString(), user).toMatch(/^[\w-]{24}$/)
     }
   })

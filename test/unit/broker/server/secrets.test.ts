@@ -64,8 +64,8 @@ test('changes and refusals are logged, but never secrets', async () => {
   await expect(clientOf('ann', 'wr0ng-one', 'scram-sha-256').connect()).rejects.toThrow()
 
   const raw = await HostileClient.connect(broker.ports[1]!)
-  const answers = [
-    await raw.ask('AlterUserScramCredentials', 0, {
+  const responses = [
+    await raw.send('AlterUserScramCredentials', 0, {
       deletions: [],
       upsertions: [
         {
@@ -77,7 +77,7 @@ test('changes and refusals are logged, but never secrets', async () => {
         },
       ],
     }),
-    await raw.ask('IncrementalAlterConfigs', 1, {
+    await raw.send('IncrementalAlterConfigs', 1, {
       resources: [
         {
           resourceType: 4,
@@ -93,16 +93,16 @@ test('changes and refusals are logged, but never secrets', async () => {
       ],
       validateOnly: false,
     }),
-    await raw.ask('DescribeConfigs', 4, {
+    await raw.send('DescribeConfigs', 4, {
       resources: [{ resourceType: 4, resourceName: '1', configurationKeys: null }],
       includeSynonyms: true,
       includeDocumentation: true,
     }),
-    await raw.ask('DescribeUserScramCredentials', 0, { users: null }),
+    await raw.send('DescribeUserScramCredentials', 0, { users: null }),
   ]
   raw.destroy()
 
-  const everything = `${printed.join('\n')}\n${JSON.stringify(answers)}`
+  const everything = `${printed.join('\n')}\n${JSON.stringify(responses)}`
   expect(everything).toContain('ssl.keystore.password')
   for (const secret of [...secrets, made.privateKey.slice(100, 140)]) {
     expect(everything).not.toContain(secret)

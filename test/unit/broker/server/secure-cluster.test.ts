@@ -11,7 +11,7 @@ import type { BrokerKey } from '../../../../src/config/broker-config.ts'
 import { freePorts } from '../../../../src/env/free-ports.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { NodeNetwork } from '../../../../src/env/node/network.ts'
-import { LivedClock } from '../../../../src/env/pause-aware-clock.ts'
+import { PauseAwareClock } from '../../../../src/env/pause-aware-clock.ts'
 import { selfSigned } from '../../../../src/security/self-signed.ts'
 import { connected } from '../../../connected.ts'
 import { HOST } from '../../../host.ts'
@@ -64,7 +64,7 @@ async function startCluster(
   nodes = await Promise.all(
     ids.map((id) => {
       const listeners = `CLIENTS://${HOST}:${ports[id]},CONTROLLER://${HOST}:${ports[3 + id]}`
-      const clock = new LivedClock(new NodeClock())
+      const clock = new PauseAwareClock(new NodeClock())
       return startTestBroker({ ...shared, 'node.id': String(id), listeners }, logger, clock)
     }),
   )

@@ -129,11 +129,11 @@ test('no API sets a trust store that is a device, which can be read for ever', a
   const own = { resourceType: 4, resourceName: '1' }
   const changes = [{ ...own, configs: [{ ...config, configOperation: 0 }] }]
   const replacements = [{ ...own, configs: [config] }]
-  const answers = [
-    await admin.ask('IncrementalAlterConfigs', 1, { resources: changes, validateOnly: false }),
-    await admin.ask('AlterConfigs', 2, { resources: replacements, validateOnly: false }),
+  const replies = [
+    await admin.send('IncrementalAlterConfigs', 1, { resources: changes, validateOnly: false }),
+    await admin.send('AlterConfigs', 2, { resources: replacements, validateOnly: false }),
   ]
-  for (const { responses } of answers) {
+  for (const { responses } of replies) {
     expect(responses[0]?.errorCode).toBe(ErrorCode.INVALID_REQUEST)
     expect(responses[0]?.errorMessage).toContain('cannot be read: it is not a regular file')
   }
@@ -146,7 +146,7 @@ test('a trust store that is too long for a config is refused without being read'
   const name = 'listener.name.ssl.ssl.truststore.certificates'
   const configs = [{ name, value: 'x'.repeat(40_000), configOperation: 0 }]
   const resources = [{ resourceType: 4, resourceName: '1', configs }]
-  const { responses } = await admin.ask('IncrementalAlterConfigs', 1, {
+  const { responses } = await admin.send('IncrementalAlterConfigs', 1, {
     resources,
     validateOnly: false,
   })

@@ -25,7 +25,7 @@ async function fresh(configs: Record<string, string> = {}, on = broker): Promise
   await on.createTopics([name])
   const client = await ShareClient.join(on.port, 'admin', `${name}-admin`, name)
   const settings = { 'share.auto.offset.reset': 'earliest', ...configs }
-  const altered = await client.connection.ask('IncrementalAlterConfigs', 1, {
+  const altered = await client.connection.send('IncrementalAlterConfigs', 1, {
     resources: [
       {
         resourceType: 32,
@@ -149,7 +149,7 @@ describe('a share group', () => {
     const a = await join('a', name)
     await a.produce('one')
     await a.fetch()
-    await a.connection.ask('DeleteTopics', 5, { topicNames: [name], timeoutMs: 10_000 })
+    await a.connection.send('DeleteTopics', 5, { topicNames: [name], timeoutMs: 10_000 })
     expect(await a.acknowledge([all('accept', 0)])).toBe(ErrorCode.UNKNOWN_TOPIC_ID)
   })
 
@@ -168,7 +168,7 @@ describe('a share group', () => {
       'its offsets are deleted',
       { responses: [none, { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }] },
       (a: ShareClient, groupId: string) =>
-        a.connection.ask('DeleteShareGroupOffsets', 0, {
+        a.connection.send('DeleteShareGroupOffsets', 0, {
           groupId,
           topics: [{ topicName: groupId }, { topicName: SHARE_STATE_TOPIC }],
         }),
@@ -177,13 +177,13 @@ describe('a share group', () => {
       'it is deleted',
       { results: [none] },
       (a: ShareClient, groupId: string) =>
-        a.connection.ask('DeleteGroups', 2, { groupsNames: [groupId] }),
+        a.connection.send('DeleteGroups', 2, { groupsNames: [groupId] }),
     ],
     [
       'it is moved',
       { responses: [{ partitions: [none] }] },
       (a: ShareClient, groupId: string) =>
-        a.connection.ask('AlterShareGroupOffsets', 0, {
+        a.connection.send('AlterShareGroupOffsets', 0, {
           groupId,
           topics: [{ topicName: groupId, partitions: [{ partitionIndex: 0, startOffset: 0 }] }],
         }),
@@ -377,7 +377,7 @@ describe('invalid requests', () => {
     const join0 = { groupId: name, sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000 }
     const protocols = [{ name: 'range', metadata: Buffer.alloc(0) }]
     const classic = { ...join0, memberId: '', protocolType: 'consumer', protocols }
-    const refused = await a.connection.ask('JoinGroup', 5, classic)
+    const refused = await a.connection.send('JoinGroup', 5, classic)
     expect(refused.errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
   })
 })

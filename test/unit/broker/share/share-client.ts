@@ -54,7 +54,7 @@ export class ShareClient {
     const names = { groupId: this.#groupId, memberId: this.memberId }
     const subscribedTopicNames = memberEpoch === 0 ? [this.#topic] : null
     const request = { ...names, memberEpoch, subscribedTopicNames }
-    return this.connection.ask('ShareGroupHeartbeat', 1, request)
+    return this.connection.send('ShareGroupHeartbeat', 1, request)
   }
 
   /** Sends the next fetch of the session, or one with another epoch. */
@@ -70,7 +70,7 @@ export class ShareClient {
   ) {
     const partitions = [{ partitionIndex, acknowledgementBatches }]
     const isNews = epoch === 0 || acknowledgementBatches.length > 0
-    const answer = await this.connection.ask('ShareFetch', 2, {
+    const response = await this.connection.send('ShareFetch', 2, {
       groupId: this.#groupId,
       memberId: this.memberId,
       shareSessionEpoch: epoch,
@@ -82,10 +82,10 @@ export class ShareClient {
       topics: isNews ? [{ topicId: this.topicId, partitions }] : [],
       forgottenTopicsData: [],
     })
-    if (answer.errorCode === 0) this.epoch = epoch + 1
-    const partition = answer.responses[0]?.partitions[0]
+    if (response.errorCode === 0) this.epoch = epoch + 1
+    const partition = response.responses[0]?.partitions[0]
     return {
-      errorCode: answer.errorCode,
+      errorCode: response.errorCode,
       partition,
       acquired: (partition?.acquiredRecords ?? []).map(
         ({ firstOffset, lastOffset, deliveryCount }) => [firstOffset, lastOffset, deliveryCount],
@@ -95,14 +95,14 @@ export class ShareClient {
 
   async acknowledge(acknowledgementBatches: readonly Batch[], epoch = this.epoch) {
     const partitions = [{ partitionIndex: 0, acknowledgementBatches }]
-    const answer = await this.connection.ask('ShareAcknowledge', 2, {
+    const response = await this.connection.send('ShareAcknowledge', 2, {
       groupId: this.#groupId,
       memberId: this.memberId,
       shareSessionEpoch: epoch,
       topics: [{ topicId: this.topicId, partitions }],
     })
-    if (answer.errorCode === 0) this.epoch = epoch + 1
-    return answer.errorCode || answer.responses[0]?.partitions[0]?.errorCode
+    if (response.errorCode === 0) this.epoch = epoch + 1
+    return response.errorCode || response.responses[0]?.partitions[0]?.errorCode
   }
 
   /** Produces one batch with one record per value. */
@@ -123,14 +123,14 @@ export class ShareClient {
   /** Same as `produce`, in a committed transaction. */
   async produceInTransaction(...values: string[]) {
     const transactionalId = this.#topic
-    await this.connection.ask('FindCoordinator', 2, { key: transactionalId, keyType: 1 })
+    await this.connection.send('FindCoordinator', 2, { key: transactionalId, keyType: 1 })
     const identity = { transactionalId, transactionTimeoutMs: 60_000 }
-    const begun = await this.connection.ask('InitProducerId', 4, identity)
+    const begun = await this.connection.send('InitProducerId', 4, identity)
     const { producerId, producerEpoch } = begun
     const by = { producerId, producerEpoch, baseSequence: 0, attributes: TRANSACTIONAL }
     await this.#send(values, by, transactionalId)
     const end = { transactionalId, producerId, producerEpoch, committed: true }
-    await this.connection.ask('EndTxn', 5, end)
+    await this.connection.send('EndTxn', 5, end)
   }
 
   async #send(
@@ -143,7 +143,7 @@ export class ShareClient {
       values.map((value, offsetDelta) => ({ key, value: Buffer.from(value), offsetDelta })),
       fields,
     )
-    await this.connection.ask('Produce', 12, {
+    await this.connection.send('Produce', 12, {
       transactionalId,
       acks: -1,
       timeoutMs: 10_000,
@@ -156,8 +156,8 @@ export class ShareClient {
     const partitions = [{ partitionIndex: 0, timestamp: -1 }]
     const topics = [{ name: this.#topic, partitions }]
     const request = { replicaId: -1, isolationLevel: 1, topics }
-    const answer = await this.connection.ask('ListOffsets', 5, request)
-    return answer.topics[0]?.partitions[0]?.offset
+    const response = await this.connection.send('ListOffsets', 5, request)
+    return response.topics[0]?.partitions[0]?.offset
   }
 
   /** Returns the number of batches in partition 0 of another topic, which must be small. */
@@ -165,8 +165,8 @@ export class ShareClient {
     const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000_000 }]
     const limits = { maxWaitMs: 0, minBytes: 0, maxBytes: 1_000_000, sessionEpoch: -1 }
     const request = { ...limits, topics: [{ topic, partitions }], forgottenTopicsData: [] }
-    const answer = await this.connection.ask('Fetch', 12, request)
-    const records = Buffer.concat(answer.responses[0]?.partitions[0]?.records ?? [])
+    const response = await this.connection.send('Fetch', 12, request)
+    const records = Buffer.concat(response.responses[0]?.partitions[0]?.records ?? [])
     let count = 0
     for (let at = 0; at < records.length; at += sizeOf(records, at)) count++
     return count
@@ -175,8 +175,8 @@ export class ShareClient {
   /** Returns start offset and lag of the group. */
   async progress() {
     const groups = [{ groupId: this.#groupId, topics: null }]
-    const answer = await this.connection.ask('DescribeShareGroupOffsets', 1, { groups })
-    const partition = answer.groups[0]?.topics[0]?.partitions[0]
+    const response = await this.connection.send('DescribeShareGroupOffsets', 1, { groups })
+    const partition = response.groups[0]?.topics[0]?.partitions[0]
     return [partition?.startOffset, partition?.lag]
   }
 }

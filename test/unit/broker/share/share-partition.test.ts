@@ -221,7 +221,7 @@ it('is read in pieces with thousands of others, and other requests are served in
 
 it('checks its state after a pause at the same time as others do', async () => {
   let reads = 0
-  let answer = () => {}
+  let respond = () => {}
   let beforeRead = () => Promise.resolve()
   const worlds = Array.from({ length: 3 }, () =>
     partitionWith({ highWatermark: () => 3, beforeRead: () => beforeRead() }),
@@ -230,7 +230,7 @@ it('checks its state after a pause at the same time as others do', async () => {
   const [{ clock }] = worlds as [(typeof worlds)[number]]
   for (const world of worlds) await world.clock.advance(2_000)
   const answered = new Promise<void>((resolve) => {
-    answer = resolve
+    respond = resolve
   })
   beforeRead = () => {
     reads++
@@ -241,7 +241,7 @@ it('checks its state after a pause at the same time as others do', async () => {
   const taken = fetch.run(keys, { closed: false, onClose: () => () => undefined })
   await clock.settle()
   expect(reads).toBe(3)
-  answer()
+  respond()
   expect(await taken).toEqual([])
   expect(reads, 'each state is read once').toBe(3)
 })

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
-import type { Shell } from '../../../../src/broker/coordinator/coordinator-shard.ts'
+import type { ShardHost } from '../../../../src/broker/coordinator/coordinator-shard.ts'
 import { Deadlines } from '../../../../src/broker/coordinator/deadlines.ts'
 import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts'
-import { ShareStateMachine } from '../../../../src/broker/share/share-coordinator-shard.ts'
+import { ShareCoordinatorShard } from '../../../../src/broker/share/share-coordinator-shard.ts'
 import type { ShareStateRecord } from '../../../../src/broker/share/state-records.ts'
 import { ManualClock } from '../../manual-clock.ts'
 
 test('a broker stores at most a million states, over all partitions', () => {
   const states = { count: 999_999 }
-  const shell: Shell<ShareStateRecord> = {
+  const host: ShardHost<ShareStateRecord> = {
     leaderEpoch: 0,
     deadlines: new Deadlines(),
     park: () => expect.unreachable(),
@@ -17,9 +17,11 @@ test('a broker stores at most a million states, over all partitions', () => {
   }
   const clock = new ManualClock()
   const metadata = new MetadataStore('cluster')
-  const [one, other] = [0, 1].map(() => new ShareStateMachine({ shell, clock, metadata, states }))
-  const begin = (machine: ShareStateMachine, partition: number) =>
-    machine.carryOut(
+  const [one, other] = [0, 1].map(
+    () => new ShareCoordinatorShard({ host, clock, metadata, states }),
+  )
+  const begin = (shard: ShareCoordinatorShard, partition: number) =>
+    shard.carryOut(
       { groupId: 'g', topicId: 't', partition },
       { do: 'initialize', stateEpoch: 1, startOffset: 0 },
     )

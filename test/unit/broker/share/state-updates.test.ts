@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import type { Shell } from '../../../../src/broker/coordinator/coordinator-shard.ts'
+import type { ShardHost } from '../../../../src/broker/coordinator/coordinator-shard.ts'
 import { Deadlines } from '../../../../src/broker/coordinator/deadlines.ts'
 import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts'
 import { Delivery } from '../../../../src/broker/share/delivery.ts'
-import { ShareStateMachine } from '../../../../src/broker/share/share-coordinator-shard.ts'
+import { ShareCoordinatorShard } from '../../../../src/broker/share/share-coordinator-shard.ts'
 import {
   type ShareStateRecord,
   type StoredShareState,
@@ -30,7 +30,7 @@ const ofKafka = [
 
 test('updates of Kafka change the state, which is then stored as a whole', () => {
   const deadlines = new Deadlines<ShareStateRecord>()
-  const shell: Shell<ShareStateRecord> = {
+  const host: ShardHost<ShareStateRecord> = {
     leaderEpoch: 0,
     deadlines,
     park: () => expect.unreachable(),
@@ -39,7 +39,7 @@ test('updates of Kafka change the state, which is then stored as a whole', () =>
   }
   const clock = new ManualClock()
   const metadata = new MetadataStore('cluster')
-  const machine = new ShareStateMachine({ shell, clock, metadata, states: { count: 0 } })
+  const shard = new ShareCoordinatorShard({ host, clock, metadata, states: { count: 0 } })
   const records = ofKafka.map(([key, value]) => {
     const bytes = { key: Buffer.from(key, 'hex'), value: Buffer.from(value, 'hex') }
     const record = shareStateCodec.decode(bytes)
@@ -48,8 +48,8 @@ test('updates of Kafka change the state, which is then stored as a whole', () =>
   })
   const [{ groupId, topicId, partition } = expect.unreachable()] = records
   metadata.committed([{ type: 'TopicRecord', name: 'jobs', topicId }], 0)
-  for (const record of records) machine.replay(record)
-  machine.loaded()
+  for (const record of records) shard.replay(record)
+  shard.loaded()
   const batches = [
     { firstOffset: 7, lastOffset: 19, deliveryState: Delivery.available, deliveryCount: 1 },
   ]

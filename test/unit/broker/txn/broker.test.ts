@@ -37,25 +37,25 @@ async function topic(partitions = 1): Promise<string> {
     timeoutMs: 30_000,
     validateOnly: false,
   }
-  const { topics } = await client.ask('CreateTopics', 5, draft)
+  const { topics } = await client.send('CreateTopics', 5, draft)
   expect(topics[0]!.errorCode).toBe(ErrorCode.NONE)
   return name
 }
 
 async function topicIdOf(name: string): Promise<string> {
-  const { topics } = await client.ask('Metadata', 12, { topics: [{ name }] })
+  const { topics } = await client.send('Metadata', 12, { topics: [{ name }] })
   return topics[0]!.topicId
 }
 
 async function findCoordinator(key: string, keyType: number): Promise<void> {
-  const answer = await client.ask('FindCoordinator', 2, { key, keyType })
-  expect(answer).toMatchObject({ errorCode: ErrorCode.NONE, port: broker.port })
+  const response = await client.send('FindCoordinator', 2, { key, keyType })
+  expect(response).toMatchObject({ errorCode: ErrorCode.NONE, port: broker.port })
 }
 
 async function init(transactionalId: string | null, version = 4, more = {}) {
   if (transactionalId !== null) await findCoordinator(transactionalId, 1)
   const draft = { transactionalId, transactionTimeoutMs: 60_000, ...more }
-  return client.ask('InitProducerId', version, draft)
+  return client.send('InitProducerId', version, draft)
 }
 
 async function producer(): Promise<Producer> {
@@ -77,9 +77,11 @@ async function add(by: Producer, name: string, partitions: readonly number[] = [
           v3AndBelowProducerEpoch: producerEpoch,
           v3AndBelowTopics: topics,
         }
-  const answer = await client.ask('AddPartitionsToTxn', version, draft)
+  const response = await client.send('AddPartitionsToTxn', version, draft)
   const results =
-    version >= 4 ? answer.resultsByTransaction[0]!.topicResults : answer.resultsByTopicV3AndBelow
+    version >= 4
+      ? response.resultsByTransaction[0]!.topicResults
+      : response.resultsByTopicV3AndBelow
   return results[0]!.resultsByPartition.map(({ partitionErrorCode }) => partitionErrorCode)
 }
 
@@ -107,7 +109,7 @@ async function send(by: Producer, name: string, value: string, sending: Sending 
     timeoutMs: 30_000,
     topicData: [{ name, partitionData: [{ index: partition, records }] }],
   }
-  const { responses } = await client.ask('Produce', version, draft)
+  const { responses } = await client.send('Produce', version, draft)
   const { errorCode, baseOffset } = responses[0]!.partitionResponses[0]!
   return { errorCode, baseOffset }
 }
@@ -115,7 +117,7 @@ async function send(by: Producer, name: string, value: string, sending: Sending 
 async function end(by: Producer, committed: boolean, version = 3) {
   const { transactionalId, producerId, producerEpoch } = by
   const draft = { transactionalId, producerId, producerEpoch, committed }
-  return client.ask('EndTxn', version, draft)
+  return client.send('EndTxn', version, draft)
 }
 
 async function fetched(name: string, fetchOffset = 0, isolationLevel = 1, version = 12) {
@@ -129,21 +131,21 @@ async function fetched(name: string, fetchOffset = 0, isolationLevel = 1, versio
     topics: [{ topic: name, partitions }],
     forgottenTopicsData: [],
   }
-  const { responses } = await client.ask('Fetch', version, draft)
-  const answer = responses[0]!.partitions[0]!
-  expect(answer.errorCode).toBe(ErrorCode.NONE)
+  const { responses } = await client.send('Fetch', version, draft)
+  const response = responses[0]!.partitions[0]!
+  expect(response.errorCode).toBe(ErrorCode.NONE)
   return {
-    highWatermark: answer.highWatermark,
-    lastStableOffset: answer.lastStableOffset,
-    aborted: answer.abortedTransactions,
-    bytes: Buffer.concat(answer.records ?? []).length,
+    highWatermark: response.highWatermark,
+    lastStableOffset: response.lastStableOffset,
+    aborted: response.abortedTransactions,
+    bytes: Buffer.concat(response.records ?? []).length,
   }
 }
 
 async function latest(name: string, isolationLevel: number): Promise<number> {
   const partitions = [{ partitionIndex: 0, timestamp: -1 }]
   const draft = { replicaId: -1, isolationLevel, topics: [{ name, partitions }] }
-  const { topics } = await client.ask('ListOffsets', 5, draft)
+  const { topics } = await client.send('ListOffsets', 5, draft)
   return topics[0]!.partitions[0]!.offset
 }
 
@@ -151,8 +153,8 @@ async function latest(name: string, isolationLevel: number): Promise<number> {
 async function completed(by: Producer): Promise<void> {
   for (;;) {
     const draft = { transactionalIds: [by.transactionalId] }
-    const answer = await client.ask('DescribeTransactions', 0, draft)
-    if (answer.transactionStates[0]!.transactionState.startsWith('Complete')) return
+    const response = await client.send('DescribeTransactions', 0, draft)
+    if (response.transactionStates[0]!.transactionState.startsWith('Complete')) return
   }
 }
 
@@ -188,17 +190,17 @@ describe('a transaction of a client with protocol version 1', () => {
   it('adds all partitions of a topic that the request names twice', async () => {
     const name = await topic(2)
     const { transactionalId, producerId, producerEpoch } = await producer()
-    const answer = await client.ask('AddPartitionsToTxn', 3, {
+    const response = await client.send('AddPartitionsToTxn', 3, {
       v3AndBelowTransactionalId: transactionalId,
       v3AndBelowProducerId: producerId,
       v3AndBelowProducerEpoch: producerEpoch,
       v3AndBelowTopics: [0, 1].map((partition) => ({ name, partitions: [partition] })),
     })
-    for (const { resultsByPartition } of answer.resultsByTopicV3AndBelow) {
+    for (const { resultsByPartition } of response.resultsByTopicV3AndBelow) {
       expect(resultsByPartition).toMatchObject([{ partitionErrorCode: ErrorCode.NONE }])
     }
     const draft = { transactionalIds: [transactionalId] }
-    const { transactionStates } = await client.ask('DescribeTransactions', 0, draft)
+    const { transactionStates } = await client.send('DescribeTransactions', 0, draft)
     expect(transactionStates[0]!.topics).toEqual([{ topic: name, partitions: [0, 1] }])
   })
 
@@ -357,19 +359,19 @@ describe('offsets in a transaction', () => {
     const topicId = await topicIdOf(name)
     const topics = [version >= 6 ? { topicId, partitions } : { name, partitions }]
     const draft = { transactionalId, groupId, producerId, producerEpoch, topics }
-    const answer = await client.ask('TxnOffsetCommit', version, draft)
-    return answer.topics[0]!.partitions.map(({ errorCode }) => errorCode)
+    const response = await client.send('TxnOffsetCommit', version, draft)
+    return response.topics[0]!.partitions.map(({ errorCode }) => errorCode)
   }
 
   async function addOffsets(by: Producer, groupId: string, version = 3): Promise<number> {
     const { transactionalId, producerId, producerEpoch } = by
     const draft = { transactionalId, producerId, producerEpoch, groupId }
-    return (await client.ask('AddOffsetsToTxn', version, draft)).errorCode
+    return (await client.send('AddOffsetsToTxn', version, draft)).errorCode
   }
 
   async function committed(groupId: string, name: string, requireStable: boolean) {
     const draft = { groupId, topics: [{ name, partitionIndexes: [0] }], requireStable }
-    const { topics } = await client.ask('OffsetFetch', 7, draft)
+    const { topics } = await client.send('OffsetFetch', 7, draft)
     const { committedOffset, errorCode } = topics[0]!.partitions[0]!
     return errorCode === ErrorCode.NONE ? committedOffset : errorCode
   }
@@ -430,7 +432,7 @@ describe('transactions for administrators (KIP-664)', () => {
     const by = await producer()
     await add(by, name, [0, 1])
     const describing = { transactionalIds: [by.transactionalId, 'nobody', ''] }
-    const described = await client.ask('DescribeTransactions', 0, describing)
+    const described = await client.send('DescribeTransactions', 0, describing)
     expect(described.transactionStates).toMatchObject([
       {
         errorCode: ErrorCode.NONE,
@@ -444,7 +446,7 @@ describe('transactions for administrators (KIP-664)', () => {
     ])
     const list = async (version: number, filter: object) => {
       const draft = { stateFilters: [], producerIdFilters: [], ...filter }
-      return client.ask('ListTransactions', version, draft)
+      return client.send('ListTransactions', version, draft)
     }
     const states = ['Ongoing', 'Unheard']
     const listed = await list(0, { stateFilters: states, producerIdFilters: [by.producerId] })
@@ -456,10 +458,10 @@ describe('transactions for administrators (KIP-664)', () => {
     const old = await list(1, { durationFilter: 3_600_000, producerIdFilters: [by.producerId] })
     expect(old.transactionStates).toEqual([])
     const matching = async (transactionalIdPattern: string) => {
-      const answer = await list(2, { transactionalIdPattern, producerIdFilters: [by.producerId] })
-      return answer.errorCode === ErrorCode.NONE
-        ? answer.transactionStates.length
-        : answer.errorCode
+      const response = await list(2, { transactionalIdPattern, producerIdFilters: [by.producerId] })
+      return response.errorCode === ErrorCode.NONE
+        ? response.transactionStates.length
+        : response.errorCode
     }
     expect(await matching('id-[0-9]+')).toBe(1)
     expect(await matching('d-')).toBe(0)
@@ -474,7 +476,7 @@ describe('transactions for administrators (KIP-664)', () => {
     await send(by, name, 'a')
     const describe = async () => {
       const draft = { topics: [{ name, partitionIndexes: [0] }] }
-      const { topics } = await client.ask('DescribeProducers', 0, draft)
+      const { topics } = await client.send('DescribeProducers', 0, draft)
       return topics[0]!.partitions[0]!.activeProducers[0]!
     }
     expect(await describe()).toMatchObject({
@@ -490,8 +492,8 @@ describe('transactions for administrators (KIP-664)', () => {
       topics: [{ name, partitionIndexes: [0, 3] }],
     }
     for (const version of [1, 2]) {
-      const answer = await client.ask('WriteTxnMarkers', version, { markers: [marker] })
-      expect(answer.markers[0]!.topics[0]!.partitions).toEqual([
+      const response = await client.send('WriteTxnMarkers', version, { markers: [marker] })
+      expect(response.markers[0]!.topics[0]!.partitions).toEqual([
         { partitionIndex: 0, errorCode: ErrorCode.NONE },
         { partitionIndex: 3, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION },
       ])
@@ -510,7 +512,7 @@ describe('transactions for administrators (KIP-664)', () => {
       timeoutMs: 30_000,
       topicData: [{ name, partitionData: [{ index: 0, records }] }],
     }
-    const { responses } = await client.ask('Produce', 9, draft)
+    const { responses } = await client.send('Produce', 9, draft)
     expect(responses[0]!.partitionResponses[0]!.errorCode).not.toBe(ErrorCode.NONE)
     expect(await latest(name, 0)).toBe(0)
   })

@@ -166,15 +166,15 @@ describe('epochs that are used up by transactions (KIP-890)', () => {
       world.destination.holding = true
       const next = { producerId: 1001, producerEpoch: 0 }
       expect(await world.end(before, true, bumps)).toEqual(next)
-      const asked = () => {
+      const requested = () => {
         if (request === 'add') return world.add(next)
         return request === 'end' ? world.end(next, false, bumps) : world.init(next)
       }
-      expect(await asked()).toBe(ErrorCode.CONCURRENT_TRANSACTIONS)
+      expect(await requested()).toBe(ErrorCode.CONCURRENT_TRANSACTIONS)
       world.destination.release()
       await world.clock.settle()
-      const answer = request === 'add' ? undefined : { producerId: 1001, producerEpoch: 1 }
-      expect(await asked()).toEqual(answer)
+      const response = request === 'add' ? undefined : { producerId: 1001, producerEpoch: 1 }
+      expect(await requested()).toEqual(response)
     },
   )
 
@@ -208,12 +208,12 @@ describe('epochs that are used up by transactions (KIP-890)', () => {
       const before = await worn(world)
       await world.add(before, 'orders', [0], { clientVersion: 2 })
       await world.clock.advance(TIMEOUT_MS + 10_000)
-      const ask = () => (request === 'end' ? world.end(before, false, bumps) : world.init(before))
+      const send = () => (request === 'end' ? world.end(before, false, bumps) : world.init(before))
       const next = { producerId: 1001, producerEpoch: 0 }
-      expect(await ask()).toEqual(next)
-      expect(await ask()).toEqual(next)
+      expect(await send()).toEqual(next)
+      expect(await send()).toEqual(next)
       await world.failOver()
-      expect(await ask()).toEqual(next)
+      expect(await send()).toEqual(next)
     },
   )
 })

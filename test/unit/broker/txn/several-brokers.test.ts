@@ -32,7 +32,7 @@ async function twoBrokers() {
   const { clock, transactions, destination, metadata } = world
   const service = new TransactionService({ clock, transactions, local: destination })
   const net = { isDown: false, messages: [] as ControlRequestBody[], ownEpoch: 7 }
-  const answer = async (body: ControlRequestBody): Promise<ControlResponseBody> => {
+  const respond = async (body: ControlRequestBody): Promise<ControlResponseBody> => {
     try {
       const request = decodeControlRequest(encodeControlRequest(body, 'cluster', HERE))
       return (await service.receive(request)) ?? { errorCode: ErrorCode.UNSUPPORTED_VERSION }
@@ -44,7 +44,7 @@ async function twoBrokers() {
   const control = async (body: ControlRequestBody) => {
     net.messages.push(body)
     if (net.isDown) throw new NetworkError('ECONNREFUSED', 'nobody there')
-    return decodeControlResponse(encodeControlResponse(await answer(body)))
+    return decodeControlResponse(encodeControlResponse(await respond(body)))
   }
   const newOthers = () =>
     new OtherBrokers(
@@ -83,7 +83,7 @@ describe('partitions that are not led by the coordinator', () => {
     const { world, coordinators } = await twoBrokers()
     const producer = await world.producer()
     const request = { transactionalId: ID, ...producer, verifyOnly: false, partitions: ORDERS }
-    expect(await world.answer(coordinators.join(request))).toEqual([0, 0])
+    expect(await world.respond(coordinators.join(request))).toEqual([0, 0])
     const { partitions, clientVersion } = await world.transactions.describe(ID)
     expect(partitions).toEqual(new Map([['orders', new Set([0, 1])]]))
     expect(clientVersion).toBe(2)
@@ -95,7 +95,7 @@ describe('partitions that are not led by the coordinator', () => {
     await world.add(producer, 'orders', [1])
     const request = { transactionalId: ID, ...producer, verifyOnly: true, partitions: ORDERS }
     const abortable = ErrorCode.TRANSACTION_ABORTABLE
-    expect(await world.answer(coordinators.join(request))).toEqual([abortable, 0])
+    expect(await world.respond(coordinators.join(request))).toEqual([abortable, 0])
   })
 
   it('are not added if the producer is fenced or the coordinator does not know the topic yet', async () => {
@@ -104,7 +104,7 @@ describe('partitions that are not led by the coordinator', () => {
     await world.producer()
     const join = (more: Partial<JoinRequest>) => {
       const request = { transactionalId: ID, ...old, verifyOnly: false, partitions: ORDERS }
-      return world.answer(coordinators.join({ ...request, ...more }))
+      return world.respond(coordinators.join({ ...request, ...more }))
     }
     const fenced = ErrorCode.PRODUCER_FENCED
     expect(await join({})).toEqual([fenced, fenced])
@@ -125,10 +125,10 @@ describe('partitions that are not led by the coordinator', () => {
     }
     led.leaderId = -1
     const unavailable = ErrorCode.COORDINATOR_NOT_AVAILABLE
-    expect(await world.answer(coordinators.join(request))).toEqual([unavailable])
+    expect(await world.respond(coordinators.join(request))).toEqual([unavailable])
     led.leaderId = COORDINATOR
     net.isDown = true
-    expect(await world.answer(coordinators.join(request))).toEqual([ErrorCode.NETWORK_EXCEPTION])
+    expect(await world.respond(coordinators.join(request))).toEqual([ErrorCode.NETWORK_EXCEPTION])
   })
 
   it('wait for the previous transaction to complete without delaying other producers', async () => {
@@ -142,7 +142,7 @@ describe('partitions that are not led by the coordinator', () => {
     const waiting = watch(coordinators.join({ transactionalId: ID, ...producer, ...rest }))
     await world.clock.advance(100)
     expect(waiting.settled).toBe(false)
-    expect(await world.answer(coordinators.join({ ...other, ...rest }))).toEqual([0, 0])
+    expect(await world.respond(coordinators.join({ ...other, ...rest }))).toEqual([0, 0])
     world.destination.release()
     await world.clock.advance(500)
     expect(waiting.value).toEqual([0, 0])
@@ -199,8 +199,8 @@ describe('markers for other brokers', () => {
     )
     await world.clock.settle()
     world.destination.release()
-    const answers = await Promise.all(writes)
-    expect(answers).toEqual(writes.map(() => [ErrorCode.NONE]))
+    const responses = await Promise.all(writes)
+    expect(responses).toEqual(writes.map(() => [ErrorCode.NONE]))
     expect(net.messages.length).toBeLessThan(10)
     const producers = world.destination.written.map(({ producerId }) => producerId)
     expect(new Set(producers).size).toBe(100)

@@ -66,9 +66,9 @@ describe('partitions of a transaction', () => {
     const world = await TransactionWorld.open()
     const producer = await world.producer()
     await world.add(producer, 'orders', [1])
-    const verify = (asked = producer) =>
-      world.answer(
-        world.transactions.verify({ transactionalId: ID, ...asked }, [
+    const verify = (requested = producer) =>
+      world.respond(
+        world.transactions.verify({ transactionalId: ID, ...requested }, [
           { topic: 'orders', partition: 1 },
           { topic: 'orders', partition: 2 },
         ]),
@@ -136,7 +136,7 @@ describe.each([
     expect([prepared, complete]).toEqual(
       committed ? ['PrepareCommit', 'CompleteCommit'] : ['PrepareAbort', 'CompleteAbort'],
     )
-    // A retry gets the same answer, also after a failover.
+    // A retry gets the same response, also after a failover.
     expect(await world.end(producer, committed, more)).toEqual(next)
     await world.failOver()
     expect(await world.end(producer, committed, more)).toEqual(next)

@@ -4,7 +4,7 @@ import type { EndRequest } from '../../../../src/broker/txn/end-transaction.ts'
 import type { ProducerIdentity } from '../../../../src/broker/txn/epochs.ts'
 import type { MarkerDestination, MarkersToWrite } from '../../../../src/broker/txn/markers.ts'
 import type { TransactionState } from '../../../../src/broker/txn/transaction.ts'
-import { Transactions } from '../../../../src/broker/txn/transaction-coordinator.ts'
+import { TransactionCoordinator } from '../../../../src/broker/txn/transaction-coordinator.ts'
 import type {
   AddRequest,
   InitRequest,
@@ -56,7 +56,7 @@ export class TransactionWorld {
   readonly metadata = new MetadataStore('cluster')
   readonly destination = new TestDestination()
   readonly config: BrokerConfig
-  transactions: Transactions
+  transactions: TransactionCoordinator
   nextProducerId = 1000
   readonly #partitionCount: number
   #nextOffset = 0
@@ -81,8 +81,8 @@ export class TransactionWorld {
     return world
   }
 
-  #newTransactions(): Transactions {
-    return new Transactions({
+  #newTransactions(): TransactionCoordinator {
+    return new TransactionCoordinator({
       clock: this.clock,
       logger: quietLogger,
       config: this.config,
@@ -129,8 +129,8 @@ export class TransactionWorld {
     await this.#moveTo(BROKER_ID)
   }
 
-  /** Returns the answer or the error code. Advances the clock by the time that a request may wait. */
-  async answer<T>(promise: Promise<T>): Promise<T | ErrorCode> {
+  /** Returns the response or the error code. Advances the clock by the time that a request may wait. */
+  async respond<T>(promise: Promise<T>): Promise<T | ErrorCode> {
     const outcome = watch(promise)
     await this.clock.settle()
     if (!outcome.settled) await this.clock.advance(1_000)
@@ -140,7 +140,7 @@ export class TransactionWorld {
 
   init(request: Partial<InitRequest> = {}): Promise<ProducerIdentity | ErrorCode> {
     const anybody = { producerId: -1, producerEpoch: -1 }
-    return this.answer(
+    return this.respond(
       this.transactions.init({
         transactionalId: ID,
         timeoutMs: TIMEOUT_MS,
@@ -165,7 +165,7 @@ export class TransactionWorld {
   ): Promise<ErrorCode | undefined> {
     const partitions = new Map([[topic, new Set(indexes)]])
     const request = { transactionalId: ID, ...producer, partitions, clientVersion: 0, ...more }
-    return this.answer(this.transactions.add(request as AddRequest)) as Promise<
+    return this.respond(this.transactions.add(request as AddRequest)) as Promise<
       ErrorCode | undefined
     >
   }
@@ -176,7 +176,7 @@ export class TransactionWorld {
     more: Partial<EndRequest> = {},
   ): Promise<ProducerIdentity | ErrorCode> {
     const request = { transactionalId: ID, ...producer, committed, bumpsEpoch: false, ...more }
-    return this.answer(this.transactions.end(request))
+    return this.respond(this.transactions.end(request))
   }
 
   async state(transactionalId = ID): Promise<TransactionState> {

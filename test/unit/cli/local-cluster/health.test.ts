@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import type { ClusterHealth } from '../../../../src/cli/local-cluster/cluster-health.ts'
-import { SteeredNetwork } from '../../../../src/env/controllable/network.ts'
+import { ControllableNetwork } from '../../../../src/env/controllable/network.ts'
 import { NodeNetwork } from '../../../../src/env/node/network.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { HOST } from '../../../host.ts'
@@ -97,13 +97,13 @@ describe('probes', () => {
       'process.roles': 'controller',
       listeners: `CONTROLLER://${HOST}:${port}`,
     })
-    const network = new SteeredNetwork(new NodeNetwork({ logger: quietLogger }))
+    const network = new ControllableNetwork(new NodeNetwork({ logger: quietLogger }))
     const listeners = `PLAINTEXT://${HOST}:0`
     const settings = { ...shared, 'node.id': '2', 'process.roles': 'broker', listeners }
     const broker = await startNode(settings, { network })
     await expect.poll(() => broker.whyNotReady()).toEqual([])
     network.cut()
-    await expect.poll(() => controller.rooms.metadata.current.brokers.get(2)?.fenced).toBe(true)
+    await expect.poll(() => controller.context.metadata.current.brokers.get(2)?.fenced).toBe(true)
     expect(broker.whyNotReady().join()).toContain('fenced')
     expect(controller.whyNotReady()).toEqual([])
     network.heal()

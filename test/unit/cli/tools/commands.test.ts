@@ -241,7 +241,7 @@ describe('ottla produce and consume', () => {
     const none = { sourceTopicRegex: [], repartitionSinkTopics: [], copartitionGroups: [] }
     const inner = { stateChangelogTopics: [], repartitionSourceTopics: [] }
     const reads = { subtopologyId: '0', sourceTopics: ['lines'] }
-    await connection.ask('StreamsGroupHeartbeat', 0, {
+    await connection.send('StreamsGroupHeartbeat', 0, {
       ...{ groupId: 'app', memberId: 'm', memberEpoch: 0, endpointInformationEpoch: -1 },
       ...{ rebalanceTimeoutMs: 1_000, processId: 'p', clientTags: [] },
       ...{ activeTasks: [], standbyTasks: [], warmupTasks: [] },

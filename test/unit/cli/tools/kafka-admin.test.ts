@@ -171,13 +171,13 @@ describe("Kafka's administration", () => {
     const directories = ['/one', '/two']
     const other = await startTestBroker({ 'log.dirs': directories.join() })
     onTestFinished(() => other.close())
-    const ask = async (line: string) => {
+    const send = async (line: string) => {
       const server = ['--bootstrap-server', `127.0.0.1:${other.port}`]
       return (await tool([...line.split(' '), ...server])).stdout
     }
-    await ask('kafka-topics --create --topic t')
+    await send('kafka-topics --create --topic t')
     const locate = async () =>
-      JSON.parse((await ask('kafka-log-dirs --describe --topic-list t')).split('\n')[2] ?? '')
+      JSON.parse((await send('kafka-log-dirs --describe --topic-list t')).split('\n')[2] ?? '')
         .brokers[0].logDirs.filter(({ partitions: { length } }: LogDir) => length === 1)
         .map(({ logDir }: LogDir) => logDir)
     const [from] = await locate()
@@ -185,32 +185,32 @@ describe("Kafka's administration", () => {
     const move = { topic: 't', partition: 0, replicas: [1], log_dirs: [to] }
     file('directories.json', { version: 1, partitions: [move] })
     const words = `--reassignment-json-file ${join(directory, 'directories.json')}`
-    const verify = () => ask(`kafka-reassign-partitions --verify ${words}`)
+    const verify = () => send(`kafka-reassign-partitions --verify ${words}`)
     expect(await verify()).toContain(
       `Partition t-0 on broker 1 is not being moved from log dir ${from} to ${to}.`,
     )
-    expect(await ask(`kafka-reassign-partitions --execute ${words}`)).toContain(
+    expect(await send(`kafka-reassign-partitions --execute ${words}`)).toContain(
       `Successfully started moving log directory to ${to} for replica t-0 with broker 1 \n`,
     )
     await expect.poll(verify).toContain('Reassignment of replica t-0-1 completed successfully.')
     expect(await locate()).toEqual([to])
 
-    await ask('kafka-producer-perf-test --topic t --num-records 500 --record-size 10000')
+    await send('kafka-producer-perf-test --topic t --num-records 500 --record-size 10000')
     file('directories.json', { version: 1, partitions: [{ ...move, log_dirs: [from] }] })
     const rate = 'replica.alter.log.dirs.io.max.bytes.per.second=1000 '
     expect(
-      await ask(
+      await send(
         `kafka-reassign-partitions --execute --replica-alter-log-dirs-throttle 1000 ${words}`,
       ),
     ).toContain('The replica-alter-dir throttle limit was set to 1000 B/s\n')
     expect(await verify()).toMatch(/Reassignment of replica t-0-1 is still in progress\.\n\n$/)
-    expect(await ask('kafka-configs --describe --broker 1')).toContain(rate)
-    expect(await ask(`kafka-reassign-partitions --cancel ${words}`)).toBe(
+    expect(await send('kafka-configs --describe --broker 1')).toContain(rate)
+    expect(await send(`kafka-reassign-partitions --cancel ${words}`)).toBe(
       'None of the specified partition reassignments are active.\n' +
         `Successfully started moving log directory to ${to} for replica t-0 with broker 1 \n` +
         'Clearing broker-level throttles on broker 1\nClearing topic-level throttles on topic t\n',
     )
-    expect(await ask('kafka-configs --describe --broker 1')).not.toContain(rate)
+    expect(await send('kafka-configs --describe --broker 1')).not.toContain(rate)
     expect(await verify()).toContain(`is not being moved from log dir ${to} to ${from}.`)
   })
 

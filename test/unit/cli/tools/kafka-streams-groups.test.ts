@@ -27,7 +27,7 @@ async function heartbeat(memberEpoch: number): Promise<void> {
   const none = { sourceTopicRegex: [], repartitionSinkTopics: [], copartitionGroups: [] }
   const inner = { stateChangelogTopics: [], repartitionSourceTopics: [] }
   const reads = { subtopologyId: '0', sourceTopics: ['lines'] }
-  await connection.ask('StreamsGroupHeartbeat', 0, {
+  await connection.send('StreamsGroupHeartbeat', 0, {
     ...{ groupId: 'app', memberId: 'm', memberEpoch, endpointInformationEpoch: -1 },
     ...{ rebalanceTimeoutMs: 1_000, processId: 'p', clientTags: [] },
     ...{ activeTasks: [], standbyTasks: [], warmupTasks: [] },

@@ -31,8 +31,8 @@ beforeAll(async () => {
     batchOf([valued('after')]),
   ]) {
     const topicData = [{ name: 't', partitionData: [{ index: 0, records }] }]
-    const answer = await client.ask('Produce', 9, { acks: -1, timeoutMs: 5_000, topicData })
-    expect(answer.responses[0]?.partitionResponses[0]?.errorCode).toBe(0)
+    const response = await client.send('Produce', 9, { acks: -1, timeoutMs: 5_000, topicData })
+    expect(response.responses[0]?.partitionResponses[0]?.errorCode).toBe(0)
   }
   client.close()
 })

@@ -140,15 +140,15 @@ describe('the authorizer', () => {
 
   it('decides again when ACLs or principal change, and only then', () => {
     const authorizer = new Authorizer({ superUsers: '', allowWithoutAcls: false })
-    const asker = { principal: user('ann'), remoteAddress: '10.0.0.1' }
+    const requester = { principal: user('ann'), remoteAddress: '10.0.0.1' }
     const before = mapOf([allow()])
-    const first = authorizer.accessOf(asker, before)
-    expect(authorizer.accessOf(asker, before)).toBe(first)
+    const first = authorizer.accessOf(requester, before)
+    expect(authorizer.accessOf(requester, before)).toBe(first)
     expect(first.may(READ, TOPIC, 'orders')).toBe(true)
-    expect(authorizer.accessOf(asker, new Map()).may(READ, TOPIC, 'orders')).toBe(false)
-    expect(authorizer.accessOf(asker, before).may(READ, TOPIC, 'orders')).toBe(true)
-    asker.principal = user('zoe')
-    expect(authorizer.accessOf(asker, before).may(READ, TOPIC, 'orders')).toBe(false)
+    expect(authorizer.accessOf(requester, new Map()).may(READ, TOPIC, 'orders')).toBe(false)
+    expect(authorizer.accessOf(requester, before).may(READ, TOPIC, 'orders')).toBe(true)
+    requester.principal = user('zoe')
+    expect(authorizer.accessOf(requester, before).may(READ, TOPIC, 'orders')).toBe(false)
   })
 
   it('stays correct when its cache is full', () => {
@@ -203,10 +203,10 @@ function naive(acls: readonly Acl[], operation: number, name: string, open: bool
 
 describe('the index', () => {
   it('finds the same ACLs as a scan of all', () => {
-    const askedNames = fc.constantFrom('a', 'ab', 'abcd', 'b', 'bb', 'c')
+    const requestedNames = fc.constantFrom('a', 'ab', 'abcd', 'b', 'bb', 'c')
     const property = fc.property(
       fc.array(acl, { maxLength: 12 }),
-      fc.array(fc.tuple(operations, askedNames), { minLength: 1, maxLength: 8 }),
+      fc.array(fc.tuple(operations, requestedNames), { minLength: 1, maxLength: 8 }),
       fc.boolean(),
       (acls, questions, open) => {
         const ann = access(acls, { allowWithoutAcls: open })

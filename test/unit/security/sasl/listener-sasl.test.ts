@@ -38,8 +38,8 @@ test('H51: no node, and no restart, gives away which SCRAM users exist', async (
     Promise.all(
       nodes.map(async (each) => {
         const first = Buffer.from(`n,,n=${user},r=abcdef`)
-        const answer = await each.begin('SCRAM-SHA-256')!.step(first)
-        return /s=([^,]+)/.exec(answer.token.toString())![1]
+        const response = await each.begin('SCRAM-SHA-256')!.step(first)
+        return /s=([^,]+)/.exec(response.token.toString())![1]
       }),
     )
   for (const user of ['stored', 'configured', 'nobody']) {

@@ -75,7 +75,7 @@ describe('SCRAM', () => {
   })
 
   test('an unknown user gets the same messages as a wrong password', () => {
-    const answersTo = (user: string) => {
+    const responsesTo = (user: string) => {
       const exchange = new ScramExchange('SCRAM-SHA-256', rfc7677)
       const first = exchange.step(Buffer.from(`n,,n=${user},r=abc`)).token.toString()
       const nonce = /^r=([^,]+)/.exec(first)![1]!
@@ -89,7 +89,7 @@ describe('SCRAM', () => {
       }
       return { form: first.replace(/s=[^,]+/, 's='), message }
     }
-    expect(answersTo('nobody')).toEqual(answersTo('user'))
+    expect(responsesTo('nobody')).toEqual(responsesTo('user'))
   })
 
   test.each([
@@ -106,16 +106,16 @@ describe('SCRAM', () => {
   })
 
   test('commas and equals signs in names are unescaped', () => {
-    let asked = ''
+    let requested = ''
     const spy: ScramUsers = {
       ...rfc7677,
       credentialOf: (user) => {
-        asked = user
+        requested = user
         return undefined
       },
     }
     new ScramExchange('SCRAM-SHA-512', spy).step(Buffer.from('n,,n=a=2Cb=3Dc,r=x'))
-    expect(asked).toBe('a,b=c')
+    expect(requested).toBe('a,b=c')
   })
 })
 

@@ -112,28 +112,28 @@ async function handshakeAgain(client: RawClient): Promise<void> {
   const before = client.frames.length
   const request = { mechanism: 'OAUTHBEARER' }
   client.send(requestFrame('SaslHandshake', 1, 1, request))
-  await client.answers(before + 1)
+  await client.responses(before + 1)
 }
 
 async function authenticate(client: RawClient, authBytes: Buffer) {
   const before = client.frames.length
   client.send(requestFrame('SaslAuthenticate', 2, 2, { authBytes }))
-  await client.answers(before + 1)
+  await client.responses(before + 1)
   const frame = client.frames[before]!
-  const answer = responseIn('SaslAuthenticate', 2, frame)
-  return { ...answer, authBytes: answer.authBytes.toString() }
+  const response = responseIn('SaslAuthenticate', 2, frame)
+  return { ...response, authBytes: response.authBytes.toString() }
 }
 
 /** Returns why the broker refused the token, or undefined if it accepted it. */
 async function refusalOf(broker: TestBroker, value: string): Promise<string | undefined> {
   const client = await handshaken(broker)
-  const answer = await authenticate(client, response(value))
-  expect(answer.errorCode).toBe(ErrorCode.NONE)
-  if (answer.authBytes === '') {
-    expect(answer.sessionLifetimeMs).toBeGreaterThan(0n)
+  const reply = await authenticate(client, response(value))
+  expect(reply.errorCode).toBe(ErrorCode.NONE)
+  if (reply.authBytes === '') {
+    expect(reply.sessionLifetimeMs).toBeGreaterThan(0n)
     return undefined
   }
-  expect(answer.authBytes).toBe('{"status":"invalid_token"}')
+  expect(reply.authBytes).toBe('{"status":"invalid_token"}')
   const last = await authenticate(client, Buffer.from([1]))
   expect(last.errorCode).toBe(ErrorCode.SASL_AUTHENTICATION_FAILED)
   await client.closing()
@@ -278,8 +278,8 @@ describe('the exchange (RFC 7628)', () => {
     await authenticate(client, response('abc'))
     client.send(requestFrame('ApiVersions', 0, 3, () => {}))
     await client.closing()
-    const answer = responseIn('ApiVersions', 0, client.frames[2]!)
-    expect(answer).toMatchObject({ errorCode: ErrorCode.ILLEGAL_SASL_STATE, apiKeys: [] })
+    const reply = responseIn('ApiVersions', 0, client.frames[2]!)
+    expect(reply).toMatchObject({ errorCode: ErrorCode.ILLEGAL_SASL_STATE, apiKeys: [] })
   })
 })
 
@@ -306,9 +306,9 @@ describe('the session (KIP-368)', () => {
 
 describe('keys fetched by HTTP', () => {
   async function serve(respond: () => { status: number; body: string }): Promise<string> {
-    const server: Server = createServer((_, answer) => {
+    const server: Server = createServer((_, response) => {
       const { status, body } = respond()
-      answer.writeHead(status).end(body)
+      response.writeHead(status).end(body)
     })
     await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening))
     cleanUp.push(() => server.close())
@@ -321,31 +321,31 @@ describe('keys fetched by HTTP', () => {
     log.filter(({ message }) => message === 'the keys for verifying tokens cannot be read')
 
   test('are loaded once, and a failure is logged once', async () => {
-    let asked = 0
-    let answer = { status: 500, body: '' }
+    let requested = 0
+    let response = { status: 500, body: '' }
     const url = await serve(() => {
-      asked++
-      return answer
+      requested++
+      return response
     })
     const broker = await start({
       'sasl.oauthbearer.jwks.endpoint.url': url,
       'sasl.oauthbearer.jwks.endpoint.retry.backoff.ms': '0',
     })
-    expect(asked).toBe(0)
+    expect(requested).toBe(0)
     expect(await refusalOf(broker, token())).toMatch(/key set/)
     expect(await refusalOf(broker, token())).toMatch(/key set/)
-    expect(asked).toBe(2)
-    answer = { status: 200, body: published }
+    expect(requested).toBe(2)
+    response = { status: 200, body: published }
     expect(await refusalOf(broker, token())).toBeUndefined()
     expect(await refusalOf(broker, token())).toBeUndefined()
-    expect(asked).toBe(3)
+    expect(requested).toBe(3)
     expect(unreadable()).toHaveLength(1)
     expect(JSON.stringify(log)).not.toContain('user:pass')
   })
 
   test('are reloaded while the broker runs, and stay valid if loading fails', async () => {
-    let answer = { status: 200, body: published }
-    const url = await serve(() => answer)
+    let response = { status: 200, body: published }
+    const url = await serve(() => response)
     const broker = await start({
       'sasl.oauthbearer.jwks.endpoint.url': url,
       'sasl.oauthbearer.jwks.endpoint.refresh.ms': '0',
@@ -356,17 +356,17 @@ describe('keys fetched by HTTP', () => {
         sign('sha256', signed, strangerRsa.privateKey),
       )
     expect(await refusalOf(broker, strangers())).toMatch(/no applicable key/)
-    answer = { status: 200, body: keySet(jwk(strangerRsa.publicKey, 'new')) }
+    response = { status: 200, body: keySet(jwk(strangerRsa.publicKey, 'new')) }
     expect(await refusalOf(broker, strangers())).toBeUndefined()
     expect(await refusalOf(broker, token())).toMatch(/no applicable key/)
-    answer = { status: 200, body: '[]' }
+    response = { status: 200, body: '[]' }
     expect(await refusalOf(broker, strangers())).toBeUndefined()
     expect(unreadable()).toHaveLength(1)
   })
 
   test('are not reloaded for every unknown key id, nor repeatedly after failures', async () => {
     let nowMs = 1_000_000
-    let asked = 0
+    let requested = 0
     let content: string | undefined = published
     const keys = new KeySet({
       clock: {
@@ -379,7 +379,7 @@ describe('keys fetched by HTTP', () => {
       url: 'https://issuer.test/keys',
       readFile: () => Buffer.alloc(0),
       httpGet: async () => {
-        asked++
+        requested++
         if (content === undefined) throw new Error('unreachable')
         return Buffer.from(content)
       },
@@ -389,17 +389,17 @@ describe('keys fetched by HTTP', () => {
     })
     const [first] = await Promise.all([keys.current(), keys.current()])
     expect(await keys.newerThan(first)).toBeUndefined()
-    expect(asked).toBe(1)
+    expect(requested).toBe(1)
     nowMs += 10_000
     expect(await keys.newerThan(first)).toBeUndefined()
-    expect(asked).toBe(2)
+    expect(requested).toBe(2)
     content = undefined
     nowMs += 60_000
     const askedAt: number[] = []
     for (const startMs = nowMs; nowMs < startMs + 800; nowMs += 50) {
-      const before = asked
+      const before = requested
       expect(await keys.current()).toBe(first)
-      if (asked > before) askedAt.push(nowMs - startMs)
+      if (requested > before) askedAt.push(nowMs - startMs)
     }
     expect(askedAt).toEqual([0, 100, 300, 550])
     content = keySet()

@@ -4,7 +4,7 @@ import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createAcls } from '../../../../src/client/acls.ts'
 import { commitOffsets } from '../../../../src/client/committed-offsets.ts'
-import type { Cluster } from '../../../../src/client/kafka-client.ts'
+import type { KafkaClient } from '../../../../src/client/kafka-client.ts'
 import { Producer } from '../../../../src/client/producer.ts'
 import { Reader } from '../../../../src/client/reader.ts'
 import { createTopic } from '../../../../src/client/topics.ts'
@@ -32,7 +32,7 @@ import { connected } from '../../../connected.ts'
 import { startTestBroker } from '../../../start-broker.ts'
 
 let broker: EmbeddedBroker
-let cluster: Cluster
+let cluster: KafkaClient
 let server: ConsoleServer
 const failures: unknown[] = []
 
@@ -58,7 +58,7 @@ afterAll(async () => {
   expect(failures).toEqual([])
 })
 
-function open(of: Cluster): Promise<ConsoleServer> {
+function open(of: KafkaClient): Promise<ConsoleServer> {
   const decoder = new RecordDecoder(of)
   return ConsoleServer.open({
     cluster: of,
@@ -304,18 +304,21 @@ describe('the console', () => {
   })
 
   it('says what is wrong with a request', async () => {
-    const ask = async (path: string, options?: RequestInit) => {
+    const send = async (path: string, options?: RequestInit) => {
       const response = await fetch(`${server.url}${path}`, options)
       return [response.status, ((await response.json()) as ProblemData).problem]
     }
-    expect(await ask('/api/topics/missing')).toEqual([404, 'there is no topic missing'])
-    expect(await ask('/api/topics/odd/records?partition=4')).toEqual([
+    expect(await send('/api/topics/missing')).toEqual([404, 'there is no topic missing'])
+    expect(await send('/api/topics/odd/records?partition=4')).toEqual([
       404,
       'odd has no partition 4',
     ])
-    expect(await ask('/api/topics/odd/records?from=offset:x')).toEqual([400, '"x" is not a number'])
-    expect(await ask('/api/nothing')).toEqual([404, 'there is nothing here'])
-    expect(await ask('/api/topics', { method: 'POST' })).toEqual([405, 'the console only reads'])
+    expect(await send('/api/topics/odd/records?from=offset:x')).toEqual([
+      400,
+      '"x" is not a number',
+    ])
+    expect(await send('/api/nothing')).toEqual([404, 'there is nothing here'])
+    expect(await send('/api/topics', { method: 'POST' })).toEqual([405, 'the console only reads'])
   })
 
   it('serves its page, but not under the name of a stranger', async () => {
@@ -347,7 +350,7 @@ describe('the console', () => {
   })
 
   it('says that the cluster cannot be reached', async () => {
-    const lost = await clusterClient('127.0.0.1:1', { patienceMs: 500 })
+    const lost = await clusterClient('127.0.0.1:1', { timeoutMs: 500 })
     const alone = await open(lost)
     onTestFinished(async () => {
       await alone.close()

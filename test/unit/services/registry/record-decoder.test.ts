@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { startBroker } from '../../../../src/embed/index.ts'
-import { SteeredClock } from '../../../../src/env/controllable/clock.ts'
+import { ControllableClock } from '../../../../src/env/controllable/clock.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { RecordDecoder } from '../../../../src/services/registry/record-decoder.ts'
 import { clusterClient } from '../../../cluster-client.ts'
@@ -8,8 +8,8 @@ import { clusterClient } from '../../../cluster-client.ts'
 async function setUp() {
   const broker = await startBroker({ schemaRegistry: true })
   onTestFinished(() => broker.close())
-  const clock = new SteeredClock(new NodeClock())
-  const cluster = await clusterClient(broker.bootstrapServers, { clock, patienceMs: 500 })
+  const clock = new ControllableClock(new NodeClock())
+  const cluster = await clusterClient(broker.bootstrapServers, { clock, timeoutMs: 500 })
   onTestFinished(() => cluster.close())
   const register = async (schema: string) => {
     const body = JSON.stringify({ schema: JSON.stringify(schema) })

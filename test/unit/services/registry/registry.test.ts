@@ -31,7 +31,12 @@ interface Body {
   readonly message?: string
 }
 
-async function ask(method: string, path: string, content?: object, url = broker.schemaRegistryUrl) {
+async function send(
+  method: string,
+  path: string,
+  content?: object,
+  url = broker.schemaRegistryUrl,
+) {
   const response = await fetch(`${url}${path}`, {
     method,
     ...(content === undefined ? {} : { body: JSON.stringify(content) }),
@@ -43,7 +48,7 @@ async function ask(method: string, path: string, content?: object, url = broker.
 
 function register(subject: string, schema: unknown, more: object = {}) {
   const body = { schema: JSON.stringify(schema), ...more }
-  return ask('POST', `/subjects/${encodeURIComponent(subject)}/versions`, body)
+  return send('POST', `/subjects/${encodeURIComponent(subject)}/versions`, body)
 }
 
 const record = (name: string, ...fields: readonly object[]) => ({ type: 'record', name, fields })
@@ -55,12 +60,12 @@ describe('schema registry', () => {
     expect(Object.entries(body)[0], 'scripts cut out the id').toEqual(['id', 2])
     expect((await register('b/c', { type: 'long' })).body).toMatchObject({ id: 2 })
     expect((await register('a', 'int')).body).toMatchObject({ id: 1 })
-    expect((await ask('GET', '/subjects')).body).toEqual(['a', 'b/c'])
-    expect((await ask('GET', '/subjects/a/versions')).body).toEqual([1, 2])
+    expect((await send('GET', '/subjects')).body).toEqual(['a', 'b/c'])
+    expect((await send('GET', '/subjects/a/versions')).body).toEqual([1, 2])
     const latest = { subject: 'a', version: 2, id: 2, schema: '"long"' }
-    expect((await ask('GET', '/subjects/a/versions/latest')).body).toMatchObject(latest)
-    expect((await ask('GET', '/schemas/ids/2')).body).toEqual({ schema: '"long"' })
-    expect((await ask('GET', '/schemas/ids/2/versions')).body).toEqual([
+    expect((await send('GET', '/subjects/a/versions/latest')).body).toMatchObject(latest)
+    expect((await send('GET', '/schemas/ids/2')).body).toEqual({ schema: '"long"' })
+    expect((await send('GET', '/schemas/ids/2/versions')).body).toEqual([
       { subject: 'a', version: 2 },
       { subject: 'b/c', version: 1 },
     ])
@@ -72,13 +77,13 @@ describe('schema registry', () => {
 message A { string url = 1 [json_name = "//a /* b"]; }`
     const second = `/* it's "new" */ syntax="proto3";\nmessage A {\n  string url=1[json_name="//a /* b"];\n}\n`
     const put = (subject: string, schema: string, more: object = {}) =>
-      ask('POST', `/subjects/${subject}/versions`, { schemaType, schema, ...more })
+      send('POST', `/subjects/${subject}/versions`, { schemaType, schema, ...more })
     expect((await put('a', first)).body).toMatchObject({ id: 1, version: 1 })
     expect((await put('a', second)).body).toMatchObject({ id: 1, version: 1 })
     expect((await put('b', second)).body).toMatchObject({ id: 1, version: 1, schema: first })
-    expect((await ask('POST', '/subjects/a', { schemaType, schema: second })).status).toBe(200)
+    expect((await send('POST', '/subjects/a', { schemaType, schema: second })).status).toBe(200)
     expect((await put('a', second.replace('//a', '//c'))).body).toMatchObject({ id: 2, version: 2 })
-    await ask('PUT', '/mode/c', { mode: 'IMPORT' })
+    await send('PUT', '/mode/c', { mode: 'IMPORT' })
     expect((await put('c', second, { id: 1 })).body).toMatchObject({ id: 1, schema: first })
   })
 
@@ -87,14 +92,16 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
     const descriptor = Buffer.from([0x22, 3, 0x0a, 1, 0x4d]).toString('base64')
     const path = '/subjects/a/versions'
     const registering = { schemaType: 'PROTOBUF', schema: descriptor }
-    expect((await ask('POST', path, registering)).body).toMatchObject({ schema: descriptor })
+    expect((await send('POST', path, registering)).body).toMatchObject({ schema: descriptor })
     const text = expect.stringContaining('message M {')
-    expect((await ask('POST', `${path}?format=`, registering)).body).toMatchObject({ schema: text })
-    expect((await ask('GET', `${path}/1`)).body).toMatchObject({ schema: text })
+    expect((await send('POST', `${path}?format=`, registering)).body).toMatchObject({
+      schema: text,
+    })
+    expect((await send('GET', `${path}/1`)).body).toMatchObject({ schema: text })
     // The number -1 becomes `//////`, which begins no comment.
     for (const [at, last] of ['B', 'C'].entries()) {
       const file = formatOf('PROTOBUF').parse(`enum E { A = -1; ${last} = 1; }`, [])
-      const { body } = await ask('POST', `/subjects/${last}/versions`, {
+      const { body } = await send('POST', `/subjects/${last}/versions`, {
         ...registering,
         schema: file.serialized,
       })
@@ -109,15 +116,15 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
     expect(refused.body.error_code).toBe(409)
     expect(refused.body.message).toMatch(/TYPE_MISMATCH.*compatibility: BACKWARD/)
     const check = '/compatibility/subjects/a/versions/latest'
-    expect((await ask('POST', check, { schema: '"int"' })).body).toEqual({ is_compatible: false })
-    await ask('PUT', '/config/a', { compatibility: 'forward' })
-    expect((await ask('GET', '/config/a')).body).toEqual({ compatibilityLevel: 'FORWARD' })
-    expect((await ask('GET', '/config')).body).toEqual({ compatibilityLevel: 'BACKWARD' })
+    expect((await send('POST', check, { schema: '"int"' })).body).toEqual({ is_compatible: false })
+    await send('PUT', '/config/a', { compatibility: 'forward' })
+    expect((await send('GET', '/config/a')).body).toEqual({ compatibilityLevel: 'FORWARD' })
+    expect((await send('GET', '/config')).body).toEqual({ compatibilityLevel: 'BACKWARD' })
     expect((await register('a', 'int')).status).toBe(200)
   })
 
   it('compares a schema with each version once, and gives others a turn in between', async () => {
-    await ask('PUT', '/config/a', { compatibility: 'BACKWARD_TRANSITIVE' })
+    await send('PUT', '/config/a', { compatibility: 'BACKWARD_TRANSITIVE' })
     for (const type of ['int', 'long', 'float']) await register('a', type)
     const events: string[] = []
     const comparing = vi.spyOn(AvroSchema.prototype, 'problemsReading')
@@ -139,31 +146,33 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
     const guid = '5f40e9bb-2b5e-07bf-68ef-9fee09ed30d2'
     const schema = '{"type":"array","items":"A"}'
     expect(body).toEqual({ id: 2, version: 1, guid, schema, references })
-    expect((await ask('GET', `/schemas/guids/${guid}`)).body).toEqual({ schema, references })
-    expect((await ask('GET', `/schemas/guids/${guid}/ids`)).body).toEqual([{ context: '.', id: 2 }])
-    expect((await ask('GET', '/schemas/guids/x')).body.error_code).toBe(40403)
+    expect((await send('GET', `/schemas/guids/${guid}`)).body).toEqual({ schema, references })
+    expect((await send('GET', `/schemas/guids/${guid}/ids`)).body).toEqual([
+      { context: '.', id: 2 },
+    ])
+    expect((await send('GET', '/schemas/guids/x')).body.error_code).toBe(40403)
   })
 
   it('has only the default context, which clients may name', async () => {
     await register(':.:a', 'int')
-    expect((await ask('GET', '/subjects?subjectPrefix=:.:a')).body).toEqual(['a'])
-    expect((await ask('GET', '/config/:.:')).body).toEqual({ compatibilityLevel: 'BACKWARD' })
+    expect((await send('GET', '/subjects?subjectPrefix=:.:a')).body).toEqual(['a'])
+    expect((await send('GET', '/config/:.:')).body).toEqual({ compatibilityLevel: 'BACKWARD' })
   })
 
   it('deletes first softly, then permanently', async () => {
     await register('a', 'int')
-    expect((await ask('DELETE', '/subjects/a?permanent=true')).body.error_code).toBe(40405)
-    expect((await ask('DELETE', '/subjects/a')).body).toEqual([1])
-    expect((await ask('GET', '/subjects/a/versions')).body.error_code).toBe(40401)
-    expect((await ask('GET', '/subjects?deleted=true')).body).toEqual(['a'])
-    expect((await ask('GET', '/subjects?deletedOnly=true')).body).toEqual(['a'])
-    expect((await ask('GET', '/schemas/ids/1')).status).toBe(200)
+    expect((await send('DELETE', '/subjects/a?permanent=true')).body.error_code).toBe(40405)
+    expect((await send('DELETE', '/subjects/a')).body).toEqual([1])
+    expect((await send('GET', '/subjects/a/versions')).body.error_code).toBe(40401)
+    expect((await send('GET', '/subjects?deleted=true')).body).toEqual(['a'])
+    expect((await send('GET', '/subjects?deletedOnly=true')).body).toEqual(['a'])
+    expect((await send('GET', '/schemas/ids/1')).status).toBe(200)
     expect((await register('a', 'string')).body).toMatchObject({ id: 2 })
-    expect((await ask('GET', '/subjects/a/versions')).body).toEqual([2])
-    expect((await ask('GET', '/subjects/a/versions?deletedOnly=true')).body).toEqual([1])
-    await ask('DELETE', '/subjects/a')
-    expect((await ask('DELETE', '/subjects/a?permanent=true')).body).toEqual([1, 2])
-    expect((await ask('GET', '/schemas/ids/1')).body.error_code).toBe(40403)
+    expect((await send('GET', '/subjects/a/versions')).body).toEqual([2])
+    expect((await send('GET', '/subjects/a/versions?deletedOnly=true')).body).toEqual([1])
+    await send('DELETE', '/subjects/a')
+    expect((await send('DELETE', '/subjects/a?permanent=true')).body).toEqual([1, 2])
+    expect((await send('GET', '/schemas/ids/1')).body.error_code).toBe(40403)
   })
 
   it('resolves references, and keeps what is referred to', async () => {
@@ -172,8 +181,8 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
     const references = [{ name: 'x.Base', subject: 'base', version: 1 }]
     expect((await register('order', schema)).body.error_code).toBe(42201)
     expect((await register('order', schema, { references })).status).toBe(200)
-    expect((await ask('GET', '/subjects/base/versions/1/referencedby')).body).toEqual([2])
-    expect((await ask('DELETE', '/subjects/base')).body.error_code).toBe(42206)
+    expect((await send('GET', '/subjects/base/versions/1/referencedby')).body).toEqual([2])
+    expect((await send('DELETE', '/subjects/base')).body.error_code).toBe(42206)
     const next = record('Order', { name: 'base', type: 'x.Base' }, { name: 'i', type: 'int' })
     expect((await register('order', next, { references })).body.message).toMatch(/MISSING_DEFAULT/)
   })
@@ -182,15 +191,15 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
     await register('base', record('Base', { name: 'n', type: 'int' }))
     const references = [{ name: 'Base', subject: 'base', version: 1 }]
     await register('order', record('Order', { name: 'b', type: 'Base' }), { references })
-    await ask('DELETE', '/subjects/order')
-    await ask('DELETE', '/subjects/base')
-    expect((await ask('DELETE', '/subjects/base?permanent=true')).body.error_code).toBe(42206)
+    await send('DELETE', '/subjects/order')
+    await send('DELETE', '/subjects/base')
+    expect((await send('DELETE', '/subjects/base?permanent=true')).body.error_code).toBe(42206)
     const other = await register('other', record('Other', { name: 'b', type: 'Base' }), {
       references,
     })
     expect(other.body.error_code).toBe(42201)
-    await ask('DELETE', '/subjects/order?permanent=true')
-    expect((await ask('DELETE', '/subjects/base?permanent=true')).body).toEqual([1])
+    await send('DELETE', '/subjects/order?permanent=true')
+    expect((await send('DELETE', '/subjects/base?permanent=true')).body).toEqual([1])
   })
 
   it('accepts the latest version as a reference, and stores its number', async () => {
@@ -200,9 +209,9 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
     const schema = record('Order', { name: 'b', type: 'Base' })
     expect((await register('a', schema, { references: latest })).body).toMatchObject({ references })
     const check = { schema: JSON.stringify(schema), references: latest }
-    expect((await ask('POST', '/subjects/a', check)).body).toMatchObject({ version: 1 })
+    expect((await send('POST', '/subjects/a', check)).body).toMatchObject({ version: 1 })
     const path = '/compatibility/subjects/a/versions'
-    expect((await ask('POST', path, check)).body).toEqual({ is_compatible: true })
+    expect((await send('POST', path, check)).body).toEqual({ is_compatible: true })
   })
 
   it.each([
@@ -213,38 +222,38 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
     ['{"properties":{"a":{"$ref":"b.json"}},"definitions":{"b":{"$id":"b.json"}}}', true],
     ['{"properties":{"a":{"$ref":"http://x.org/b.json"}},"default":{"$ref":"#/c"}}', true],
   ])('refuses JSON schemas with a $ref to nowhere: %s', async (schema, isAccepted) => {
-    const { body } = await ask('POST', '/subjects/a/versions', { schema, schemaType: 'JSON' })
+    const { body } = await send('POST', '/subjects/a/versions', { schema, schemaType: 'JSON' })
     expect(body.error_code).toBe(isAccepted ? undefined : 42201)
   })
 
   it('finds a schema by the end of its address', async () => {
     const base = { schema: '{"$id":"http://x.org/b.json"}', schemaType: 'JSON' }
-    await ask('POST', '/subjects/b/versions', base)
+    await send('POST', '/subjects/b/versions', base)
     const references = [{ name: 'http://x.org/b.json', subject: 'b', version: 1 }]
     const schema = '{"$id":"http://x.org/a.json","items":{"$ref":"b.json"}}'
     const body = { schema, schemaType: 'JSON', references }
-    expect((await ask('POST', '/subjects/a/versions', body)).status).toBe(200)
+    expect((await send('POST', '/subjects/a/versions', body)).status).toBe(200)
   })
 
   it('deletes the latest version that is left', async () => {
     await register('a', 'int')
     await register('a', 'long')
-    expect((await ask('DELETE', '/subjects/a/versions/latest')).body).toBe(2)
-    expect((await ask('DELETE', '/subjects/a/versions/latest')).body).toBe(1)
+    expect((await send('DELETE', '/subjects/a/versions/latest')).body).toBe(2)
+    expect((await send('DELETE', '/subjects/a/versions/latest')).body).toBe(1)
   })
 
   it('finds a schema compatible with a subject that does not exist yet', async () => {
     const path = '/compatibility/subjects/a/versions'
     const schema = { schema: '"int"' }
-    expect((await ask('POST', `${path}/latest`, schema)).body).toEqual({ is_compatible: true })
-    expect((await ask('POST', `${path}/1`, schema)).body.error_code).toBe(40402)
+    expect((await send('POST', `${path}/latest`, schema)).body).toEqual({ is_compatible: true })
+    expect((await send('POST', `${path}/1`, schema)).body.error_code).toBe(40402)
   })
 
   it('never replaces a version by another schema', async () => {
     await register('a', 'int')
     expect((await register('a', 'long', { version: 1 })).body.error_code).toBe(42201)
     expect((await register('a', 'long', { version: 2 })).body).toMatchObject({ id: 2 })
-    expect((await ask('GET', '/subjects/a/versions/1')).body).toMatchObject({ schema: '"int"' })
+    expect((await send('GET', '/subjects/a/versions/1')).body).toMatchObject({ schema: '"int"' })
   })
 
   it('stores data contracts, and merges them with the settings of the subject', async () => {
@@ -252,21 +261,21 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
     const stored = { ...rule, kind: 'CONDITION', mode: 'WRITE', disabled: false }
     const metadata = { properties: { owner: 'ann', major: '1' }, tags: { '**.id': ['PII'] } }
     const ruleSet = { domainRules: [{ ...rule, kind: 'CONDITION', mode: 'WRITE' }] }
-    await ask('PUT', '/config/a', { defaultMetadata: { properties: { owner: 'bob', team: 'x' } } })
+    await send('PUT', '/config/a', { defaultMetadata: { properties: { owner: 'bob', team: 'x' } } })
     const { body } = await register('a', 'int', { metadata, ruleSet })
     const both = {
       metadata: { ...metadata, properties: { major: '1', owner: 'ann', team: 'x' } },
       ruleSet: { domainRules: [stored] },
     }
     expect(body).toMatchObject({ id: 1, ...both })
-    expect((await ask('GET', '/schemas/ids/1')).body).toMatchObject(both)
+    expect((await send('GET', '/schemas/ids/1')).body).toMatchObject(both)
     // A client that knows nothing of them finds the same schema, and a new version keeps them.
     expect((await register('a', 'int')).body).toMatchObject({ id: 1 })
     expect((await register('a', 'long')).body).toMatchObject({ id: 2, ...both })
-    expect((await ask('POST', '/subjects/a', { schema: '"int"' })).body).toMatchObject({ id: 1 })
+    expect((await send('POST', '/subjects/a', { schema: '"int"' })).body).toMatchObject({ id: 1 })
     const next = { properties: { major: '2' } }
     expect((await register('a', 'long', { metadata: next })).body).toMatchObject({ id: 3 })
-    const latest = (major: string) => ask('GET', `/subjects/a/metadata?key=major&value=${major}`)
+    const latest = (major: string) => send('GET', `/subjects/a/metadata?key=major&value=${major}`)
     expect((await latest('1')).body).toMatchObject({ version: 2 })
     expect((await latest('2')).body).toMatchObject({ version: 3, schema: '"long"' })
     expect((await latest('3')).body.error_code).toBe(40403)
@@ -275,7 +284,7 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
   })
 
   it('compares only schemas of the same compatibility group', async () => {
-    await ask('PUT', '/config/a', { compatibilityGroup: 'major' })
+    await send('PUT', '/config/a', { compatibilityGroup: 'major' })
     const major = (value: string) => ({ metadata: { properties: { major: value } } })
     await register('a', 'long', major('1'))
     expect((await register('a', 'int', major('1'))).status).toBe(409)
@@ -293,14 +302,14 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
     'gives %s schemas that are only written differently one id on request',
     async (schemaType, one, other) => {
       const put = (schema: string, query = '') =>
-        ask('POST', `/subjects/a/versions${query}`, { schema, schemaType })
+        send('POST', `/subjects/a/versions${query}`, { schema, schemaType })
       const normalized = await put(one, '?normalize=true')
       expect((await put(other, '?normalize=true')).body).toEqual(normalized.body)
-      expect((await ask('PUT', '/config', { normalize: true })).body).toEqual({ normalize: true })
+      expect((await send('PUT', '/config', { normalize: true })).body).toEqual({ normalize: true })
       expect((await put(other)).body).toEqual(normalized.body)
-      const found = await ask('POST', '/subjects/a', { schema: other, schemaType })
+      const found = await send('POST', '/subjects/a', { schema: other, schemaType })
       expect(found.body).toMatchObject({ id: 1 })
-      await ask('PUT', '/config', { normalize: null })
+      await send('PUT', '/config', { normalize: null })
       expect((await put(other)).body).toMatchObject({ id: 2 })
     },
   )
@@ -308,15 +317,15 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
   it('forgets the settings of a subject with its last version', async () => {
     await register('a', 'int')
     await register('a', 'long')
-    await ask('PUT', '/config/a', { compatibility: 'NONE' })
-    await ask('DELETE', '/subjects/a/versions/1')
-    expect((await ask('GET', '/config/a')).body).toEqual({ compatibilityLevel: 'NONE' })
-    await ask('DELETE', '/subjects/a/versions/2')
-    expect((await ask('GET', '/config/a')).body.error_code).toBe(40408)
+    await send('PUT', '/config/a', { compatibility: 'NONE' })
+    await send('DELETE', '/subjects/a/versions/1')
+    expect((await send('GET', '/config/a')).body).toEqual({ compatibilityLevel: 'NONE' })
+    await send('DELETE', '/subjects/a/versions/2')
+    expect((await send('GET', '/config/a')).body.error_code).toBe(40408)
   })
 
   it('names the version that a schema is incompatible with', async () => {
-    await ask('PUT', '/config/a', { compatibility: 'BACKWARD_TRANSITIVE' })
+    await send('PUT', '/config/a', { compatibility: 'BACKWARD_TRANSITIVE' })
     for (const type of ['int', 'long', 'double']) await register('a', type)
     expect((await register('a', 'long')).body).toMatchObject({ id: 2 })
     expect((await register('a', 'float')).body.message).toMatch(/from double; oldSchemaVersion: 3;/)
@@ -324,22 +333,22 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
 
   it('returns lists in pages', async () => {
     for (const subject of ['a', 'b', 'c']) await register(subject, 'int')
-    expect((await ask('GET', '/subjects?subjectPrefix=:*:&offset=1&limit=1')).body).toEqual(['b'])
-    expect((await ask('GET', '/subjects?offset=2&limit=-1')).body).toEqual(['c'])
+    expect((await send('GET', '/subjects?subjectPrefix=:*:&offset=1&limit=1')).body).toEqual(['b'])
+    expect((await send('GET', '/subjects?offset=2&limit=-1')).body).toEqual(['c'])
   })
 
   it('imports schemas with their ids, and refuses changes when it is read-only', async () => {
     expect((await register('a', 'int', { id: 7 })).body.error_code).toBe(42205)
-    await ask('PUT', '/mode', { mode: 'IMPORT' })
+    await send('PUT', '/mode', { mode: 'IMPORT' })
     expect((await register('a', 'int', { id: 7, version: 3 })).body).toMatchObject({ id: 7 })
     expect((await register('b', 'long', { id: 7 })).body.error_code).toBe(42205)
     expect((await register('a', 'int')).body).toMatchObject({ id: 7 })
     expect((await register('a', 'long')).body.error_code).toBe(42205)
-    await ask('PUT', '/mode', { mode: 'READONLY' })
+    await send('PUT', '/mode', { mode: 'READONLY' })
     expect((await register('b', 'long')).body.error_code).toBe(42205)
-    await ask('PUT', '/mode', { mode: 'READWRITE' })
+    await send('PUT', '/mode', { mode: 'READWRITE' })
     expect((await register('b', 'long')).body).toMatchObject({ id: 8 })
-    expect((await ask('GET', '/subjects/a/versions')).body).toEqual([3])
+    expect((await send('GET', '/subjects/a/versions')).body).toEqual([3])
   })
 
   it.each([
@@ -353,9 +362,9 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
     ['PUT', '/mode', { mode: 'SOME' }, 42204],
     ['GET', '/config/a', undefined, 40408],
   ])('answers %s %s with an error code', async (method, path, body, code) => {
-    const answer = await ask(method, path, body)
-    expect(answer.body).toEqual({ error_code: code, message: expect.any(String) })
-    expect(answer.status).toBe(Number(String(code).slice(0, 3)))
+    const response = await send(method, path, body)
+    expect(response.body).toEqual({ error_code: code, message: expect.any(String) })
+    expect(response.status).toBe(Number(String(code).slice(0, 3)))
   })
 
   it('never gives one id to two schemas while two registries write', async () => {
@@ -369,9 +378,9 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
     })
     try {
       const schemas = Array.from({ length: 20 }, (_, size) => ({ type: 'fixed', name: 'F', size }))
-      const answers = await Promise.all(
+      const responses = await Promise.all(
         schemas.map((schema, at) =>
-          ask(
+          send(
             'POST',
             `/subjects/s${at % 3}/versions`,
             { schema: JSON.stringify({ ...schema, name: `F${at}` }) },
@@ -379,12 +388,12 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
           ),
         ),
       )
-      const registered = answers.filter(({ status }) => status === 200)
+      const registered = responses.filter(({ status }) => status === 200)
       expect(registered).toHaveLength(3)
       expect(new Set(registered.map(({ body }) => body.id))).toEqual(new Set([1, 2, 3]))
-      const all = await ask('GET', '/schemas')
+      const all = await send('GET', '/schemas')
       expect(all.body).toHaveLength(3)
-      expect((await ask('GET', '/schemas', undefined, other.url)).body).toEqual(all.body)
+      expect((await send('GET', '/schemas', undefined, other.url)).body).toEqual(all.body)
     } finally {
       await other.close()
     }
@@ -407,9 +416,9 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
       await restart({ storage: { dir } })
       await register('a', 'int')
       await restart({ storage: { dir } })
-      expect((await ask('GET', '/subjects')).body).toEqual(['a'])
+      expect((await send('GET', '/subjects')).body).toEqual(['a'])
       await broker.reset()
-      expect((await ask('GET', '/subjects')).body).toEqual([])
+      expect((await send('GET', '/subjects')).body).toEqual([])
       expect((await register('b', 'long')).body).toMatchObject({ id: 1 })
     } finally {
       await broker.close()
@@ -422,7 +431,7 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
     const snapshot = broker.snapshot()
     await register('a', 'long')
     await broker.restore(snapshot)
-    expect((await ask('GET', '/subjects/a/versions')).body).toEqual([1])
+    expect((await send('GET', '/subjects/a/versions')).body).toEqual([1])
     expect((await register('b', 'string')).body).toMatchObject({ id: 2 })
   })
 
