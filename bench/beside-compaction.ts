@@ -1,6 +1,6 @@
 /**
- * npx tsx bench/beside-compaction.ts [--rounds 3 --gigabytes 3]
- * Measures the 99th percentile of a producer's latency before and during the compaction of another topic.
+ * npx tsx bench/beside-compaction.ts [--rounds 3 --gigabytes 3] Measures the 99th percentile of a
+ * producer's latency before and during the compaction of another topic.
  */
 import { parseArgs } from 'node:util'
 import { buildBatch } from '../src/records/build.ts'

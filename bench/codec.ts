@@ -3,7 +3,10 @@ import { readFetchRequest, Writer, writeFetchRequest } from '#protocol'
 const partitionCount = 50
 const version = 12
 
-/** Measures the generated decoder of Fetch v12 and one written by hand for exactly this request, in nanoseconds. */
+/**
+ * Measures the generated decoder of Fetch v12 and one written by hand for exactly this request, in
+ * nanoseconds.
+ */
 export function codecRatio(): { value: number; baseline: number; ratio: number } {
   const writer = new Writer()
   writeFetchRequest(

@@ -1,7 +1,7 @@
 /**
- * tsx bench/cold-starts.ts [--count 1000]
- * Repeatedly starts and stops the broker while all cores are busy. Each time it must listen, answer a client and stop cleanly.
- * Half of the starts use the data of the previous one.
+ * tsx bench/cold-starts.ts [--count 1000] Repeatedly starts and stops the broker while all cores
+ * are busy. Each time it must listen, answer a client and stop cleanly. Half of the starts use the
+ * data of the previous one.
  */
 import { spawn } from 'node:child_process'
 import { rmSync } from 'node:fs'
@@ -28,7 +28,7 @@ for (let start = 0; start < count; start++) {
   try {
     const server = await startOttla({ folder })
     times.push(performance.now() - began)
-    await server.responses()
+    await server.ready()
     const exitCode = await server.stop()
     if (exitCode !== 0) throw new Error(`it ended with ${exitCode}`)
   } catch (error) {

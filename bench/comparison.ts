@@ -8,7 +8,9 @@ export interface Comparison {
   /** Target for the ratio Ottla / Kafka: a minimum for rates, a maximum for times. */
   readonly aim: number
   readonly isTime: boolean
-  /** Total size of the records, for the processor time per gigabyte; 0 if that is not meaningful. */
+  /**
+   * Total size of the records, for the processor time per gigabyte; 0 if that is not meaningful.
+   */
   readonly bytes: number
   run(broker: Rival): Promise<number>
   readonly values: Record<Rival['name'], number[]>
@@ -24,8 +26,9 @@ export function comparison(
 }
 
 /**
- * Runs every load on both brokers in turn, in alternating order. Both run all the time, and the other one is idle. Starts no
- * round that would probably end later than `minutes` after the start of the process.
+ * Runs every load on both brokers in turn, in alternating order. Both run all the time, and the
+ * other one is idle. Starts no round that would probably end later than `minutes` after the start
+ * of the process.
  */
 export async function takeTurns(
   compared: readonly Comparison[],
@@ -78,7 +81,10 @@ export function printTable(compared: readonly Comparison[]): void {
   }
 }
 
-/** Prints which loads miss their targets and in which Kafka is faster. Returns true if there are any of the latter. */
+/**
+ * Prints which loads miss their targets and in which Kafka is faster. Returns true if there are any
+ * of the latter.
+ */
 export function printBehind(compared: readonly Comparison[]): boolean {
   const below = (limit: (one: Comparison) => number) =>
     compared.filter((one) => (one.isTime ? ratioOf(one) > limit(one) : ratioOf(one) < limit(one)))

@@ -1,7 +1,7 @@
 /**
- * npx tsx bench/compressed.ts [ROUNDS]
- * Measures what the validation of compressed batches costs. kcat sends Debian's list of packages in each codec to Ottla, to Ottla
- * without validation, and to Apache Kafka, in turn. No broker syncs.
+ * npx tsx bench/compressed.ts [ROUNDS] Measures what the validation of compressed batches costs.
+ * kcat sends Debian's list of packages in each codec to Ottla, to Ottla without validation, and to
+ * Apache Kafka, in turn. No broker syncs.
  */
 import { execFileSync } from 'node:child_process'
 import { rmSync, writeFileSync } from 'node:fs'

@@ -12,8 +12,8 @@ export function recordBatch(recordCount: number, valueBytes: number): Buffer {
 }
 
 /**
- * Returns a request in a version before the flexible ones: high enough for the same code paths as current clients, low enough for topic
- * names instead of ids.
+ * Returns a request in a version before the flexible ones: high enough for the same code paths as
+ * current clients, low enough for topic names instead of ids.
  */
 function frame<Name extends ApiName>(
   name: Name,
@@ -90,14 +90,16 @@ export function createTopicFrame(topic: string, partitions: number): Buffer {
 }
 
 /**
- * Returns the size of the records in a Fetch v11 response with one partition, and the offset after them, or -1 if there are none.
+ * Returns the size of the records in a Fetch v11 response with one partition, and the offset after
+ * them, or -1 if there are none.
  */
 export function fetchedRecords(
   response: Buffer,
   topicBytes: number,
 ): { nextOffset: number; recordBytes: number } {
-  // length 4, correlation 4, throttle 4, error 2, session 4, topics 4, name 2 + n, partitions 4, index 4, error 2,
-  // high watermark 8, last stable 8, log start 8, aborted 4 (null), preferred replica 4, record bytes 4
+  // length 4, correlation 4, throttle 4, error 2, session 4, topics 4, name 2 + n, partitions 4,
+  // index 4, error 2, high watermark 8, last stable 8, log start 8, aborted 4 (null), preferred
+  // replica 4, record bytes 4
   const errorAt = 4 + 4 + 4 + 2 + 4 + 4 + 2 + topicBytes + 4 + 4
   const errorCode = response.readInt16BE(errorAt)
   if (errorCode !== 0) throw new Error(`fetch answered error ${errorCode}`)

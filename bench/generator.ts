@@ -116,9 +116,9 @@ async function closedLoop(load: LoadOf<'closed'>): Promise<Partial<Measured>> {
 }
 
 /**
- * Calls `act` at `rate`, like `paced`, after a warm-up at five times that rate. V8 optimizes code by the number of its calls, which
- * takes most of a minute with a thousand requests per second. The warm-up may be more than the server can take, and its backlog must
- * not count as latency.
+ * Calls `act` at `rate`, like `paced`, after a warm-up at five times that rate. V8 optimizes code
+ * by the number of its calls, which takes most of a minute with a thousand requests per second. The
+ * warm-up may be more than the server can take, and its backlog must not count as latency.
  */
 async function pacedWhenWarm(
   rate: number,
@@ -289,7 +289,10 @@ async function connectInBursts(
   return peers
 }
 
-/** Opens the connections, and waits for a response on each. `onMore` is called for every further one. */
+/**
+ * Opens the connections, and waits for a response on each. `onMore` is called for every further
+ * one.
+ */
 async function connectIdle(
   load: Target & { connections: number; burst: number },
   onMore: () => void = () => {},

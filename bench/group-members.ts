@@ -5,8 +5,8 @@ import { BrokerClient } from '../test/broker-client.ts'
 import { processorMs } from './measuring.ts'
 import { startOttla } from './processes.ts'
 
-// Measures groups with many members: the time until partitions are balanced, how many move when a member leaves, how often
-// members rejoin, and the processor time of the broker. See README.md.
+// Measures groups with many members: the time until partitions are balanced, how many move when a
+// member leaves, how often members rejoin, and the processor time of the broker. See README.md.
 
 const { values } = parseArgs({
   options: {
@@ -113,7 +113,10 @@ class ConsumerMember extends Member {
   }
 }
 
-/** The leader assigns partition i to member i modulo the number of members. The broker does not interpret classic assignments. */
+/**
+ * The leader assigns partition i to member i modulo the number of members. The broker does not
+ * interpret classic assignments.
+ */
 class ClassicMember extends Member {
   #memberId = ''
   #generationId = -1
@@ -179,7 +182,10 @@ function everyNth(first: number, step: number): number[] {
   return all
 }
 
-/** True if every partition has an owner, and the members' numbers of partitions differ by at most one. */
+/**
+ * True if every partition has an owner, and the members' numbers of partitions differ by at most
+ * one.
+ */
 function isShared(members: readonly Member[]): boolean {
   const sizes = members.map(({ owned }) => owned.size)
   const sum = sizes.reduce((total, size) => total + size, 0)

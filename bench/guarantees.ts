@@ -1,7 +1,8 @@
 /**
- * npx tsx bench/guarantees.ts [--only tls,transactions,copies --rounds 3 --minutes 13 --megabytes 200]
- * Measures the cost of TLS, transactions and three replicas on Ottla and on Apache Kafka. Requires openssl and everything that
- * `npm run bench:kafka` requires. The exit code is 1 if Kafka is faster in any row.
+ * npx tsx bench/guarantees.ts [--only tls,transactions,copies --rounds 3 --minutes 13 --megabytes
+ * 200] Measures the cost of TLS, transactions and three replicas on Ottla and on Apache Kafka.
+ * Requires openssl and everything that `npm run bench:kafka` requires. The exit code is 1 if Kafka
+ * is faster in any row.
  */
 import { execFileSync } from 'node:child_process'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -69,8 +70,8 @@ function encryption(trusted: string): Price[] {
   const trusting = {
     'security.protocol': 'ssl',
     'enable.ssl.certificate.verification': 'false',
-    // A request is sent in two parts; with Nagle's algorithm, the second one would wait 40 ms for the acknowledgement of the
-    // first.
+    // A request is sent in two parts; with Nagle's algorithm, the second one would wait 40 ms for
+    // the acknowledgement of the first.
     'socket.nagle.disable': 'true',
   }
   const produce = (name: string, address: (broker: Rival) => string, settings: Settings) =>
@@ -203,7 +204,10 @@ async function onThreeNodes(): Promise<Comparison[]> {
   }
 }
 
-/** Measures three replicas that are all synced before the response. Kafka has no such setting to compare with. */
+/**
+ * Measures three replicas that are all synced before the response. Kafka has no such setting to
+ * compare with.
+ */
 async function synced(): Promise<void> {
   const ottla = await startRival('ottla', 3, { 'ottla.flush.policy': 'sync' })
   try {

@@ -1,6 +1,6 @@
 /**
- * tsx bench/idle-connections.ts [--connections 10000] [--rounds 3]
- * Measures the cost of idle connections: memory of the broker, and the 99th percentile of an active client's latency.
+ * tsx bench/idle-connections.ts [--connections 10000] [--rounds 3] Measures the cost of idle
+ * connections: memory of the broker, and the 99th percentile of an active client's latency.
  */
 import { parseArgs } from 'node:util'
 import { median } from './measuring.ts'

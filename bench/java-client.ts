@@ -9,8 +9,9 @@ interface JavaLoad {
 }
 
 /**
- * Returns the records per second of Kafka's producer performance tool, after its warm-up. With `transactionMs`, it commits a
- * transaction at that interval. `properties` are additional client properties.
+ * Returns the records per second of Kafka's producer performance tool, after its warm-up. With
+ * `transactionMs`, it commits a transaction at that interval. `properties` are additional client
+ * properties.
  */
 export async function produceInJava(
   address: string,
@@ -29,7 +30,10 @@ export async function produceInJava(
   return lastNumber(/([\d.]+) records\/sec/g, printed)
 }
 
-/** Returns the records per second of Kafka's consumer performance tool, without the time to join the group. */
+/**
+ * Returns the records per second of Kafka's consumer performance tool, without the time to join the
+ * group.
+ */
 export async function consumeInJava(
   address: string,
   topic: string,

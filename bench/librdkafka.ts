@@ -30,7 +30,9 @@ static rd_ts_t rd_clock(void) {
 }
 `
 
-/** Compiles the program on first use. Returns undefined if its source or a C compiler is missing. */
+/**
+ * Compiles the program on first use. Returns undefined if its source or a C compiler is missing.
+ */
 function performanceProgram(): string | undefined {
   const folder = join(process.env['OTTLA_BENCH_DIR'] ?? tmpdir(), 'ottla-rdkafka')
   const program = join(folder, 'rdkafka_performance')
@@ -63,7 +65,10 @@ export interface CProduce {
 const optionsOf = (settings: Readonly<Record<string, string>>) =>
   Object.entries(settings).flatMap(([key, value]) => ['-X', `${key}=${value}`])
 
-/** Returns the messages per second that the program reports. With an empty `address` it uses librdkafka's mock cluster. */
+/**
+ * Returns the messages per second that the program reports. With an empty `address` it uses
+ * librdkafka's mock cluster.
+ */
 export async function produceInC(address: string, load: CProduce): Promise<number> {
   const { topic, recordBytes, count, acks } = load
   const printed = await runProgram([

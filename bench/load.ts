@@ -22,25 +22,37 @@ export type Work =
   | { kind: 'create-topic' }
   /** Keeps `depth` produce requests in flight on every connection. */
   | (ProduceShape & { kind: 'closed'; connections: number; depth: number; seconds: number })
-  /** Sends `rate` produce requests per second, independently of the responses. Latency counts from the intended send time. */
+  /**
+   * Sends `rate` produce requests per second, independently of the responses. Latency counts from
+   * the intended send time.
+   */
   | (ProduceShape & { kind: 'open'; connections: number; rate: number; seconds: number })
   /** Appends until each partition has `megabytes`. */
   | (ProduceShape & { kind: 'fill'; megabytes: number })
   /** Repeatedly reads each connection's partition from start to end. */
   | { kind: 'fetch'; connections: number; maxBytes: number; seconds: number }
-  /** Measures from the intended send time of a producer at `rate` until a waiting fetch returns the bytes. */
+  /**
+   * Measures from the intended send time of a producer at `rate` until a waiting fetch returns the
+   * bytes.
+   */
   | (ProduceShape & { kind: 'end-to-end'; rate: number; seconds: number })
   /** Opens `connections`, `burst` at a time, and sends one ApiVersions request on each. */
   | { kind: 'connect'; connections: number; burst: number }
   /**
-   * Does the same, then leaves the connections idle, then sends a fetch that waits on each, to measure the memory per connection.
+   * Does the same, then leaves the connections idle, then sends a fetch that waits on each, to
+   * measure the memory per connection.
    */
   | (ProduceShape & { kind: 'hold'; connections: number; burst: number })
-  /** Sends a waiting fetch on each of `connections`, then appends once and waits for all responses. */
+  /**
+   * Sends a waiting fetch on each of `connections`, then appends once and waits for all responses.
+   */
   | (ProduceShape & { kind: 'fan-out'; connections: number; burst: number })
   /** Produces on one connection, before and after `connections` idle ones are opened. */
   | (ProduceShape & { kind: 'beside-idle'; connections: number; burst: number; seconds: number })
-  /** Runs producers at `rate` and continuous fetches, and measures the latency of `metadataRate` metadata requests per second. */
+  /**
+   * Runs producers at `rate` and continuous fetches, and measures the latency of `metadataRate`
+   * metadata requests per second.
+   */
   | (ProduceShape & {
       kind: 'mixed'
       rate: number
@@ -61,10 +73,15 @@ export interface Measured {
   /** Server memory per connection, while all are idle and while all have a waiting fetch. */
   readonly idleKilobytes?: number
   readonly parkedKilobytes?: number
-  /** `beside-idle`: the latency before the idle connections were opened, and the growth of the server's memory. */
+  /**
+   * `beside-idle`: the latency before the idle connections were opened, and the growth of the
+   * server's memory.
+   */
   readonly aloneP99Us?: number
   readonly grownMegabytes?: number
-  /** Processor cores used during the measurement. A generator at 0.95 or more was the bottleneck. */
+  /**
+   * Processor cores used during the measurement. A generator at 0.95 or more was the bottleneck.
+   */
   readonly generatorCores: number
   readonly serverCores: number
   /** Processor time of the server per request. Unlike rates, it is comparable on a busy machine. */

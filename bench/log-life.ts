@@ -13,7 +13,10 @@ import { threadsOf } from '../src/env/node/thread.ts'
 import { buildBatch } from '../src/records/build.ts'
 import { temporaryFolder } from './measuring.ts'
 
-/** Measures how fast a log is compacted, and recovered after a crash: `npm run build && npx tsx bench/log-life.ts`. */
+/**
+ * Measures how fast a log is compacted, and recovered after a crash: `npm run build && npx tsx
+ * bench/log-life.ts`.
+ */
 const MIB = 1024 * 1024
 const SIZE_BYTES = Number(process.env['OTTLA_BENCH_MIB'] ?? 512) * MIB
 const RECORD_BYTES = 1024
@@ -74,7 +77,8 @@ async function fill(log: Log): Promise<void> {
 }
 
 /**
- * Prints the rate by elapsed time and by processor time, which is comparable on a busy machine, and the delay of the event loop.
+ * Prints the rate by elapsed time and by processor time, which is comparable on a busy machine, and
+ * the delay of the event loop.
  */
 async function measure(name: string, bytes: number, work: () => Promise<unknown>): Promise<void> {
   const delay = monitorEventLoopDelay({ resolution: 1 })

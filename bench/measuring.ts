@@ -82,7 +82,10 @@ export class Latencies {
   }
 }
 
-/** Calls `act` `rate` times per second with the time at which each call was due. Returns a function that stops it. */
+/**
+ * Calls `act` `rate` times per second with the time at which each call was due. Returns a function
+ * that stops it.
+ */
 export function paced(rate: number, act: (intendedAt: number) => void): () => void {
   const begin = performance.now()
   let count = 0
@@ -127,8 +130,8 @@ export function temporaryFolder(name: string): string {
 }
 
 /**
- * Allocates and frees page cache right before a load that writes. On a virtual machine, freed memory soon returns to the host,
- * and writing to new pages would dominate the measurement.
+ * Allocates and frees page cache right before a load that writes. On a virtual machine, freed
+ * memory soon returns to the host, and writing to new pages would dominate the measurement.
  */
 export function warmPageCache(megabytes = 1200): void {
   const directory = temporaryFolder('warm')

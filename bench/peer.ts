@@ -36,7 +36,10 @@ export class Peer {
     this.#socket.setNoDelay(true)
   }
 
-  /** Connects to a server. `answer` is valid only during the callback: all connections of the process share one read buffer. */
+  /**
+   * Connects to a server. `answer` is valid only during the callback: all connections of the
+   * process share one read buffer.
+   */
   static connect(
     address: { host: string; port: number },
     onResponse: (peer: Peer, response: Buffer) => void,

@@ -26,7 +26,7 @@ export interface Server {
   /** 0 for a server that this process did not start. */
   readonly pid: number
   /** Resolves once the server has answered a request. */
-  responses(): Promise<void>
+  ready(): Promise<void>
   /** Stops the server and resolves to its exit code. */
   stop(): Promise<number | null>
 }
@@ -81,7 +81,7 @@ export function elsewhere(address: string): Server {
     host: host ?? '127.0.0.1',
     port: Number(port),
     pid: 0,
-    responses: () => answered(host ?? '127.0.0.1', Number(port)),
+    ready: () => answered(host ?? '127.0.0.1', Number(port)),
     stop: async () => 0,
   }
 }
@@ -91,7 +91,7 @@ function watched(child: ChildProcess, port: number, cleanUp: () => void): Server
     host: '127.0.0.1',
     port,
     pid: child.pid!,
-    responses: () => answered('127.0.0.1', port),
+    ready: () => answered('127.0.0.1', port),
     stop: async () => {
       await stopped(child)
       cleanUp()

@@ -60,8 +60,9 @@ export function createTopic({ address }: Rival, topic: string, partitions: numbe
 }
 
 /**
- * Writes identical batches to both brokers, with equal numbers per partition: the batches that a client's producer builds depend
- * on how fast its broker answers. Writes a fifth more than is read, so that consumers never wait at the end.
+ * Writes identical batches to both brokers, with equal numbers per partition: the batches that a
+ * client's producer builds depend on how fast its broker answers. Writes a fifth more than is read,
+ * so that consumers never wait at the end.
  */
 export async function fill(
   broker: Rival,

@@ -3,7 +3,8 @@
  *   --rounds N                   number of rounds, each with baseline and broker (3)
  *   --broker HOST:PORT           a broker that is already running
  *   --alarm                      exits with 1 if a median crosses its alarm limit twice
- * Prints one JSON line per round, and finally a table of medians. All scenarios take about a quarter of an hour.
+ * Prints one JSON line per round, and finally a table of medians. All scenarios take about a
+ * quarter of an hour.
  */
 import { parseArgs } from 'node:util'
 import { codecRatio } from './codec.ts'

@@ -32,7 +32,10 @@ export interface Scenario {
   readonly baselineFigure?: Figure
   /** Computes the ratio; the default is candidate / baseline. */
   readonly ratio?: (candidate: number, baseline: number) => number
-  /** Ratios that the broker should reach, and below which there is a regression. With `atMost` they are upper limits. */
+  /**
+   * Ratios that the broker should reach, and below which there is a regression. With `atMost` they
+   * are upper limits.
+   */
   readonly target: number
   readonly alarm?: number
   readonly atMost?: boolean
@@ -42,7 +45,10 @@ export interface Scenario {
 
 const oneRecord = { records: 1, recordBytes: 100, acks: 1 }
 const seconds = Number(process.env['OTTLA_BENCH_SECONDS'] ?? 2)
-/** Keeps as much data as the baseline that writes files, because new pages in the page cache would dominate the measurement. */
+/**
+ * Keeps as much data as the baseline that writes files, because new pages in the page cache would
+ * dominate the measurement.
+ */
 const flushOs = {
   'ottla.flush.policy': 'os',
   'log.segment.bytes': '67108864',
@@ -65,7 +71,10 @@ function closed(
 
 const one = closed(1, 1, 1, 100)
 const tiny = closed(50, 1, 1, 100)
-/** Baseline of loads with a fixed rate. Between two requests the processor sleeps, and waking it takes as long as a response. */
+/**
+ * Baseline of loads with a fixed rate. Between two requests the processor sleeps, and waking it
+ * takes as long as a response.
+ */
 const oneAt = (rate: number): Work => ({
   kind: 'open',
   connections: 1,

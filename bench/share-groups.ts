@@ -3,9 +3,9 @@ import { startOttla } from '../compat-tests/servers/ottla.ts'
 import { BrokerClient } from '../test/broker-client.ts'
 import { batchOf } from '../test/hostile/batches.ts'
 
-// Measures a share group whose members crash at random. Every record must be acknowledged, none may be redelivered after that,
-// and none may be left. For comparison, the same records are also read with the requests of a normal consumer group. See
-// README.md.
+// Measures a share group whose members crash at random. Every record must be acknowledged, none may
+// be redelivered after that, and none may be left. For comparison, the same records are also read
+// with the requests of a normal consumer group. See README.md.
 
 const { values } = parseArgs({
   options: {
@@ -140,7 +140,10 @@ interface Count {
   acknowledged: number
 }
 
-/** Acquires records with a member that is replaced whenever it crashes, until all records are acknowledged. */
+/**
+ * Acquires records with a member that is replaced whenever it crashes, until all records are
+ * acknowledged.
+ */
 async function work(
   port: number,
   topicId: string,

@@ -1,8 +1,9 @@
 /**
- * npm run bench:kafka [-- --rounds 3 --minutes 13 --megabytes 300 --clients c,java,latency,durable --record-bytes 1024,100]
- * Compares Ottla with Apache Kafka, using librdkafka's performance program and Kafka's own performance tools. Requires Java with
- * Maven, a C compiler, and librdkafka's headers and example. Prints every run as a JSON line, then a table of the ratios Ottla /
- * Kafka (median of the rounds). The exit code is 1 if Kafka is faster in any row, or if a load failed.
+ * npm run bench:kafka [-- --rounds 3 --minutes 13 --megabytes 300 --clients c,java,latency,durable
+ * --record-bytes 1024,100] Compares Ottla with Apache Kafka, using librdkafka's performance program
+ * and Kafka's own performance tools. Requires Java with Maven, a C compiler, and librdkafka's
+ * headers and example. Prints every run as a JSON line, then a table of the ratios Ottla / Kafka
+ * (median of the rounds). The exit code is 1 if Kafka is faster in any row, or if a load failed.
  */
 import { parseArgs } from 'node:util'
 import { type Comparison, comparison, printBehind, printTable, takeTurns } from './comparison.ts'
@@ -122,7 +123,8 @@ async function compareAll(): Promise<Comparison[]> {
       const data = { topic, partitions, recordBytes, megabytes }
       for (const broker of [kafka, ottla]) await fill(broker, data)
     }
-    // Warm-up: both brokers compile their code during the first seconds, Kafka for longer than Ottla.
+    // Warm-up: both brokers compile their code during the first seconds, Kafka for longer than
+    // Ottla.
     for (const { run } of consumed.flatMap(withC))
       for (const broker of [kafka, ottla]) await run(broker)
     const compared = [

@@ -10,7 +10,8 @@ import {
   type Range,
 } from './generator/definitions.ts'
 
-// The rules for definitions, run as a unit test. Otherwise a mistake would only show up on the wire.
+// The rules for definitions, run as a unit test. Otherwise a mistake would only show up on the
+// wire.
 
 /** Returns a message for each rule that a definition violates. */
 export function checkDefinition(definition: DefinitionJson): string[] {
@@ -89,9 +90,9 @@ class BodyCheck {
   }
 
   /**
-   * Checks the tags of a struct. A tag is never reused: a removed field stays in the definition with an upper bound on
-   * its versions, and new fields take the next number. Our own additions to Kafka's messages start at `OWN_TAGS`, so
-   * that they do not collide with future fields.
+   * Checks the tags of a struct. A tag is never reused: a removed field stays in the definition
+   * with an upper bound on its versions, and new fields take the next number. Our own additions to
+   * Kafka's messages start at `OWN_TAGS`, so that they do not collide with future fields.
    */
   #tags(fields: readonly FieldJson[]): void {
     const tagged = fields.filter((field) => field.tag !== undefined)
@@ -206,7 +207,9 @@ function isIn(range: string, version: number): boolean {
   return contains(parseRange(range), version)
 }
 
-/** Returns the default in the form of Kafka's definitions, which write it as a string and omit zero. */
+/**
+ * Returns the default in the form of Kafka's definitions, which write it as a string and omit zero.
+ */
 function plainDefault(field: FieldJson): string {
   const value = field.default
   if (value === undefined || value === 0 || value === false) return ''

@@ -8,14 +8,20 @@ export interface FilePart {
 }
 
 export interface ReadableFile {
-  /** Reads into `target` from `position`. Returns the number of bytes read, which is lower only at the end of the file. */
+  /**
+   * Reads into `target` from `position`. Returns the number of bytes read, which is lower only at
+   * the end of the file.
+   */
   readSync(target: Buffer, position: number): number
 }
 
 /** Part of an encoded message. */
 export type Chunk = Buffer | FilePart
 
-/** Returns the bytes of a chunk, read from the file if necessary. Throws if they are no longer there. */
+/**
+ * Returns the bytes of a chunk, read from the file if necessary. Throws if they are no longer
+ * there.
+ */
 export function inMemory(chunk: Chunk): Buffer {
   if (Buffer.isBuffer(chunk)) return chunk
   const bytes = Buffer.allocUnsafe(chunk.length)

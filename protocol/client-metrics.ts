@@ -2,7 +2,10 @@ import $protobuf from 'protobufjs/minimal.js'
 import { ottla } from './generated/proto/otlp.js'
 import { ProtocolError } from './protocol-error.ts'
 
-/** Metrics pushed by a client (KIP-714). Any field may be absent; int64 values must be converted with `toNumber`. */
+/**
+ * Metrics pushed by a client (KIP-714). Any field may be absent; int64 values must be converted
+ * with `toNumber`.
+ */
 export type ClientMetrics = ottla.otlp.MetricsData.$Shape
 export type { ottla as otlpWire } from './generated/proto/otlp.js'
 

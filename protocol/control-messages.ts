@@ -5,8 +5,8 @@ import { asBuffer } from './protobuf-values.ts'
 import { ProtocolError } from './protocol-error.ts'
 
 /**
- * The messages of control.proto. Any field may be absent (proto3 defaults), so the receiving module checks for required
- * ones. Decoded int64 values must be converted with `toNumber`.
+ * The messages of control.proto. Any field may be absent (proto3 defaults), so the receiving module
+ * checks for required ones. Decoded int64 values must be converted with `toNumber`.
  */
 export type ControlRequest = ottla.control.ControlRequest.$Shape
 export type ControlResponse = ottla.control.ControlResponse.$Shape

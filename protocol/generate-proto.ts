@@ -27,8 +27,8 @@ const options = [
 const rootOption = (name: string) => `--root=ottla-${name}`
 
 /**
- * Generates <name>.js and <name>.d.ts in generated/proto from <name>.proto. Skipped if nothing has changed, because
- * starting pbjs takes longer than the rest of the generation.
+ * Generates <name>.js and <name>.d.ts in generated/proto from <name>.proto. Skipped if nothing has
+ * changed, because starting pbjs takes longer than the rest of the generation.
  */
 export function generateProto(name: string): void {
   const require = createRequire(import.meta.url)
@@ -59,7 +59,10 @@ export function generateProto(name: string): void {
   renameSync(`${temporary}.js`, code)
 }
 
-/** Most brokers never talk to other nodes or receive metrics of clients, and creating all classes takes time and memory. */
+/**
+ * Most brokers never talk to other nodes or receive metrics of clients, and creating all classes
+ * takes time and memory.
+ */
 function builtOnDemand(code: string, name: string): string {
   const [before, classes, after] = code.split(
     /^export const ottla = \$root\.ottla = |^(?=export \{$)/m,

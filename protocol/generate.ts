@@ -26,8 +26,8 @@ import {
   serverCodecsFile,
 } from './generator/files.ts'
 
-// Generates protocol/generated/ from the definitions. Writes nothing if neither the definitions nor the generator has
-// changed.
+// Generates protocol/generated/ from the definitions. Writes nothing if neither the definitions nor
+// the generator has changed.
 
 const home = dirname(fileURLToPath(import.meta.url))
 const target = join(home, 'generated')

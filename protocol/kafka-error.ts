@@ -4,9 +4,10 @@ import { ErrorCode, errorName } from './generated/errors.ts'
 const USUAL_STACK_FRAMES = 10
 
 /**
- * An expected error with Kafka's error code. The module that detects the problem chooses the code; handlers do not
- * translate it. The error has a stack trace only with a raised limit (`node --stack-trace-limit=50`), because capturing
- * one costs six times as much as everything else, and a request may name a hundred thousand unknown items.
+ * An expected error with Kafka's error code. The module that detects the problem chooses the code;
+ * handlers do not translate it. The error has a stack trace only with a raised limit (`node
+ * --stack-trace-limit=50`), because capturing one costs six times as much as everything else, and a
+ * request may name a hundred thousand unknown items.
  */
 export class KafkaError extends Error {
   override readonly name = 'KafkaError'
@@ -24,7 +25,10 @@ export class KafkaError extends Error {
 
 const codes = new Map<number, ErrorCode>(Object.values(ErrorCode).map((code) => [code, code]))
 
-/** Returns the error code sent by another node, or UNKNOWN_SERVER_ERROR if only a newer release knows it. */
+/**
+ * Returns the error code sent by another node, or UNKNOWN_SERVER_ERROR if only a newer release
+ * knows it.
+ */
 export function errorCodeOf(code: number): ErrorCode {
   return codes.get(code) ?? ErrorCode.UNKNOWN_SERVER_ERROR
 }

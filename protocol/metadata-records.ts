@@ -8,8 +8,8 @@ type WireRecord = ottla.metadata.MetadataRecord.$Properties
 type WireShape = ottla.metadata.MetadataRecord.$Shape
 
 /**
- * The records of the metadata log as the broker uses them: with Kafka's names, ids as strings and integers as numbers.
- * metadata.proto defines their encoding; this file only converts.
+ * The records of the metadata log as the broker uses them: with Kafka's names, ids as strings and
+ * integers as numbers. metadata.proto defines their encoding; this file only converts.
  */
 export type MetadataRecord =
   | RegisterBrokerRecord
@@ -32,7 +32,10 @@ export type MetadataRecord =
   | NoOpRecord
 
 interface Extensible {
-  /** Encoded fields from a newer broker that this one does not know. They are preserved when the record is written again. */
+  /**
+   * Encoded fields from a newer broker that this one does not know. They are preserved when the
+   * record is written again.
+   */
   readonly unknownFields?: readonly Uint8Array[]
 }
 
@@ -226,12 +229,17 @@ export interface NoOpRecord extends Extensible {
   readonly type: 'NoOpRecord'
 }
 
-/** A record of the metadata log that this version cannot decode. The broker must not continue without it. */
+/**
+ * A record of the metadata log that this version cannot decode. The broker must not continue
+ * without it.
+ */
 export class UnreadableMetadataRecord extends Error {
   override readonly name = 'UnreadableMetadataRecord'
 }
 
-/** First byte of every value, like the frame version of Kafka's metadata records. Protobuf follows. */
+/**
+ * First byte of every value, like the frame version of Kafka's metadata records. Protobuf follows.
+ */
 const FRAME_VERSION = 1
 const frameVersion = Uint8Array.of(FRAME_VERSION)
 
@@ -599,7 +607,10 @@ function present<Fields extends object>(
   return kept
 }
 
-/** Returns the lists that are not empty, since protobuf does not distinguish an empty list from a missing one. */
+/**
+ * Returns the lists that are not empty, since protobuf does not distinguish an empty list from a
+ * missing one.
+ */
 function filled<Lists extends { [Key in keyof Lists]: readonly unknown[] | null | undefined }>(
   lists: Lists,
 ): { [Key in keyof Lists]?: NonNullable<Lists[Key]> } {

@@ -1,6 +1,7 @@
 /**
- * Returns a random uuid in Kafka's 22-character base64url form, for clusters, topics, log directories and broker
- * incarnations. It never starts with a dash, which command lines would treat as an option.
+ * Returns a random uuid in Kafka's 22-character base64url form, for clusters, topics, log
+ * directories and broker incarnations. It never starts with a dash, which command lines would treat
+ * as an option.
  */
 export function randomUuid(random: { bytes(length: number): Buffer }): string {
   for (;;) {

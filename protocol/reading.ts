@@ -1,8 +1,8 @@
 import { ProtocolError } from './protocol-error.ts'
 
 /**
- * Limit on the elements of all arrays in one message together. It is lower for requests, because no other client is
- * served while one is read and answered.
+ * Limit on the elements of all arrays in one message together. It is lower for requests, because no
+ * other client is served while one is read and answered.
  */
 export const MAX_ELEMENTS = 1_000_000
 export const MAX_REQUEST_ELEMENTS = 50_000
@@ -39,8 +39,8 @@ export function badTagSize(path: string): never {
 }
 
 /**
- * Decodes an unsigned varint of two to five bytes at `position`. Returns `value * 8 + size`, a single number that
- * avoids allocating an object for two results.
+ * Decodes an unsigned varint of two to five bytes at `position`. Returns `value * 8 + size`, a
+ * single number that avoids allocating an object for two results.
  */
 export function longUvarint(bytes: Buffer, position: number, end: number): number {
   let value = 0
@@ -82,20 +82,23 @@ function uvarint(bytes: Buffer, position: number, end: number): number {
 }
 
 /**
- * Number of recently decoded strings that are cached. Slots are simply overwritten, so a flood of new names costs time,
- * but no memory.
+ * Number of recently decoded strings that are cached. Slots are simply overwritten, so a flood of
+ * new names costs time, but no memory.
  */
 const RECENT = 1024
 const RECENT_TEXT_BYTES = 48
 
 const recentTexts: string[] = []
 const recentUuids: string[] = []
-/** Four words per slot. The size is a literal, because bundlers keep calls with a computed argument. */
+/**
+ * Four words per slot. The size is a literal, because bundlers keep calls with a computed argument.
+ */
 const recentUuidWords = /* @__PURE__ */ new Int32Array(4096)
 
 /**
- * Decodes a string. Topic names, client ids and group ids recur constantly: looking up a string by its bytes is about
- * three times faster than decoding it, and equal strings become the same object, which also speeds up map look-ups.
+ * Decodes a string. Topic names, client ids and group ids recur constantly: looking up a string by
+ * its bytes is about three times faster than decoding it, and equal strings become the same object,
+ * which also speeds up map look-ups.
  */
 export function text(bytes: Buffer, position: number, length: number): string {
   if (length > RECENT_TEXT_BYTES) return bytes.toString('utf8', position, position + length)

@@ -9,7 +9,10 @@ export function inexpressible(path: string, version: number): never {
 /** Enough for all but the longest messages. */
 const SCRATCH_BYTES = 64 * 1024
 
-/** Chunks of this size or more are passed on without copying, which costs less than one more element in a vectored write. */
+/**
+ * Chunks of this size or more are passed on without copying, which costs less than one more element
+ * in a vectored write.
+ */
 const ADOPT_BYTES = 8 * 1024
 
 /** Up to this length a loop is faster than a call of the native encoder. */
@@ -19,9 +22,9 @@ const SHORT_TEXT = 40
 let spareScratch: Buffer | undefined
 
 /**
- * Encodes a message. Small values are collected in a scratch buffer that successive writers share, and large chunks are
- * kept separately. `finish` copies the small values to a buffer of exactly their size, because many answers may be
- * waiting at the same time.
+ * Encodes a message. Small values are collected in a scratch buffer that successive writers share,
+ * and large chunks are kept separately. `finish` copies the small values to a buffer of exactly
+ * their size, because many answers may be waiting at the same time.
  */
 export class Writer {
   #scratch: Buffer
@@ -33,7 +36,10 @@ export class Writer {
   /** Positions in the scratch buffer of encoded elements that may recur. */
   #recurring: Map<object, readonly [from: number, to: number]> | undefined
 
-  /** The first `headRoom` bytes are zero, and for the caller to fill in the first buffer that `finish` returns. */
+  /**
+   * The first `headRoom` bytes are zero, and for the caller to fill in the first buffer that
+   * `finish` returns.
+   */
   constructor(headRoom = 0) {
     this.#scratch = spareScratch ?? Buffer.allocUnsafe(SCRATCH_BYTES)
     spareScratch = undefined
@@ -212,7 +218,10 @@ export class Writer {
     this.uvarint(count + 1)
   }
 
-  /** Writes bytes as they are. Large chunks are not copied, so they must not change until they have been sent. */
+  /**
+   * Writes bytes as they are. Large chunks are not copied, so they must not change until they have
+   * been sent.
+   */
   chunk(value: Chunk): void {
     if (value.length < ADOPT_BYTES && Buffer.isBuffer(value)) {
       const position = this.reserve(value.length)
@@ -225,8 +234,8 @@ export class Writer {
   }
 
   /**
-   * Copies the encoding of an element that was written before; returns false if there is none. Thousands of topics have mostly the same
-   * configs.
+   * Copies the encoding of an element that was written before; returns false if there is none.
+   * Thousands of topics have mostly the same configs.
    */
   again(element: object): boolean {
     const place = this.#recurring?.get(element)
@@ -236,8 +245,9 @@ export class Writer {
   }
 
   /**
-   * Like `again`, for the elements of a list from `index` on. Returns the index of the first one that was not written before. Elements that
-   * are next to each other in the scratch buffer are copied together, since copying a million one by one takes a second.
+   * Like `again`, for the elements of a list from `index` on. Returns the index of the first one
+   * that was not written before. Elements that are next to each other in the scratch buffer are
+   * copied together, since copying a million one by one takes a second.
    */
   againFrom(elements: readonly object[], index: number): number {
     const recurring = this.#recurring
@@ -269,8 +279,8 @@ export class Writer {
   }
 
   /**
-   * Remembers everything written since `from` as the encoding of this element. It must not contain large chunks, nor be inside a tagged
-   * field, whose content may move.
+   * Remembers everything written since `from` as the encoding of this element. It must not contain
+   * large chunks, nor be inside a tagged field, whose content may move.
    */
   mayRecur(element: object, from: number): void {
     this.#recurring ??= new Map()
@@ -300,7 +310,10 @@ export class Writer {
     return this.finishToSend().map(inMemory)
   }
 
-  /** Like `finish`, for a socket that takes parts of files as they are. The first chunk is in memory. */
+  /**
+   * Like `finish`, for a socket that takes parts of files as they are. The first chunk is in
+   * memory.
+   */
   finishToSend(): [Buffer, ...Chunk[]] {
     const small = Buffer.allocUnsafe(this.#position)
     this.#scratch.copy(small, 0, 0, this.#position)

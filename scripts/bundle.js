@@ -1,7 +1,8 @@
-// Bundles src/cli/main.ts into dist/ as a single CommonJS file, which starts in about half the time of separate ES modules. A few
-// lines in main.js select the program, and load.cjs runs it. Other bundles: the client commands (src/cli/tools), which `serve`
-// never loads; the library, which runs the broker in other processes (src/embed), with its type declarations; and the
-// integrations with test runners.
+// Bundles src/cli/main.ts into dist/ as a single CommonJS file, which starts in about half the time
+// of separate ES modules. A few lines in main.js select the program, and load.cjs runs it. Other
+// bundles: the client commands (src/cli/tools), which `serve` never loads; the library, which runs
+// the broker in other processes (src/embed), with its type declarations; and the integrations with
+// test runners.
 import { createHash } from 'node:crypto'
 import {
   chmodSync,
@@ -24,8 +25,9 @@ const root = fileURLToPath(new URL('..', import.meta.url))
 const manifest = JSON.parse(readFileSync(`${root}/package.json`, 'utf8'))
 const { version, optionalDependencies, peerDependencies } = manifest
 
-// A file or link named kafka-topics or kafka-topics.sh runs `ottla kafka-topics`. The client commands are a separate program
-// that starts in a third of the time, because health checks run them every few seconds.
+// A file or link named kafka-topics or kafka-topics.sh runs `ottla kafka-topics`. The client
+// commands are a separate program that starts in a third of the time, because health checks run
+// them every few seconds.
 const main = (build) => `#!/usr/bin/env node
 'use strict'
 const { basename } = require('node:path')
@@ -38,7 +40,8 @@ const isClient =
   /^((help )?(kafka-(?!(server-start|dump-log) )|(topic|produce|consume|console|group|acl|user|quota|replay|import) )|help config |cluster info |config (?!keys ))/.test(
     words.slice(2, 4).join(' ') + ' ',
   )
-// A cache from one command lacks the functions of the others, which would then be compiled at every start.
+// A cache from one command lacks the functions of the others, which would then be compiled at every
+// start.
 const command = /^(run|cluster|logs)$/.test(words[2]) ? words[2] : 'serve'
 // Loading takes a third of the start. Clients that connect meanwhile wait instead of being refused.
 const load = () => require('./load.js')('ottla', command + '-${build}')
@@ -49,11 +52,13 @@ else load()
 
 rmSync(`${root}/dist`, { recursive: true, force: true })
 mkdirSync(`${root}/dist`)
-/** Native packages are optional: the code that uses one requires it at run time, and has a fallback. */
+/**
+ * Native packages are optional: the code that uses one requires it at run time, and has a fallback.
+ */
 const external = Object.keys(optionalDependencies)
 /**
- * Without the package `long`, protobufjs uses numbers for int64, as the sources expect. `long` would also compile a WebAssembly
- * module at every start.
+ * Without the package `long`, protobufjs uses numbers for int64, as the sources expect. `long`
+ * would also compile a WebAssembly module at every start.
  */
 const withoutLong = {
   name: 'without long',
@@ -62,7 +67,10 @@ const withoutLong = {
     onLoad({ filter: /^long$/, namespace: 'absent' }, () => ({ contents: '' }))
   },
 }
-/** `serve` gives pino a stream. Loading the streams and threads that pino has itself would take 3 ms at every start. */
+/**
+ * `serve` gives pino a stream. Loading the streams and threads that pino has itself would take 3 ms
+ * at every start.
+ */
 const withoutPinoStreams = {
   name: 'without streams of pino',
   setup: ({ onResolve, onLoad }) => {
@@ -75,8 +83,8 @@ const withoutPinoStreams = {
   },
 }
 /**
- * Libraries for certificates (a third of all code), tokens, regular expressions and codecs, kept out of the main bundle so that they
- * are loaded only when needed.
+ * Libraries for certificates (a third of all code), tokens, regular expressions and codecs, kept
+ * out of the main bundle so that they are loaded only when needed.
  */
 const APART = ['node-forge', 'jose', 're2js', 'snappyjs', 'fzstd']
 const librariesApart = {
@@ -87,7 +95,9 @@ const librariesApart = {
       external: true,
     })),
 }
-/** Opens a port before the main bundle is loaded, which then uses the same instance of this module. */
+/**
+ * Opens a port before the main bundle is loaded, which then uses the same instance of this module.
+ */
 const firstPortApart = {
   name: 'first port beside this file',
   setup: ({ onResolve }) =>
@@ -104,7 +114,10 @@ const registryApart = {
     ),
 }
 const pageSources = []
-/** The page of `ottla console`: one HTML file with its styles and its script, and without access to anything else. */
+/**
+ * The page of `ottla console`: one HTML file with its styles and its script, and without access to
+ * anything else.
+ */
 const consolePage = {
   name: 'page of the console',
   setup: ({ onLoad }) =>
@@ -137,7 +150,10 @@ const consolePage = {
       }
     }),
 }
-/** Shortens the local names in generated code, which nobody debugs. The names of its functions remain for stack traces. */
+/**
+ * Shortens the local names in generated code, which nobody debugs. The names of its functions
+ * remain for stack traces.
+ */
 const shortLocals = {
   name: 'short locals in generated code',
   setup: ({ onLoad }) => {
@@ -166,7 +182,8 @@ const options = {
     'unsupported-dynamic-import': 'error',
   },
   legalComments: 'none',
-  // V8 keeps the source text in memory, and this removes more than a third of it. Names and short lines remain for stack traces.
+  // V8 keeps the source text in memory, and this removes more than a third of it. Names and short
+  // lines remain for stack traces.
   minifyWhitespace: true,
   minifySyntax: true,
   lineLimit: 120,
@@ -305,8 +322,8 @@ function requireAllModules() {
 }
 
 /**
- * Fails if the file has non-ASCII characters: V8 would store the whole source with two bytes per character. esbuild escapes
- * them.
+ * Fails if the file has non-ASCII characters: V8 would store the whole source with two bytes per
+ * character. esbuild escapes them.
  */
 function asciiOnly(path) {
   const code = readFileSync(path, 'utf8')

@@ -1,4 +1,5 @@
-// What users and their scanners learn about the packages inside the bundles, which `npm ls` and `npm sbom` cannot see.
+// What users and their scanners learn about the packages inside the bundles, which `npm ls` and
+// `npm sbom` cannot see.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
@@ -13,7 +14,10 @@ export interface BundledPackage extends Manifest {
   readonly folder: string
 }
 
-/** Returns the packages to which these files belong, ordered by name. The paths are relative to `root`, as the bundler has them. */
+/**
+ * Returns the packages to which these files belong, ordered by name. The paths are relative to
+ * `root`, as the bundler has them.
+ */
 export function packagesOf(root: string, files: readonly string[]): BundledPackage[] {
   const folders = files.flatMap(
     (path) => /^[^:]*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],
@@ -26,7 +30,10 @@ export function packagesOf(root: string, files: readonly string[]): BundledPacka
   return [...packages.keys()].sort().map((key) => packages.get(key)!)
 }
 
-/** Returns the licenses, which have to be distributed with the code. `notices` has those that a package lacks. */
+/**
+ * Returns the licenses, which have to be distributed with the code. `notices` has those that a
+ * package lacks.
+ */
 export function licensesOf(packages: readonly BundledPackage[], notices: string): string {
   const texts = packages.map(({ name, version, folder }) => {
     const own = readdirSync(folder).find((file) => /^licen[cs]e/i.test(file))
@@ -38,7 +45,10 @@ export function licensesOf(packages: readonly BundledPackage[], notices: string)
   return texts.join(`\n${'-'.repeat(80)}\n\n`)
 }
 
-/** Returns a CycloneDX document. It has no time and no serial number, so that equal builds are equal. */
+/**
+ * Returns a CycloneDX document. It has no time and no serial number, so that equal builds are
+ * equal.
+ */
 export function sbomOf(product: Manifest, packages: readonly Manifest[]): object {
   return {
     bomFormat: 'CycloneDX',

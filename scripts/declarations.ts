@@ -7,8 +7,8 @@ import { basename, dirname, join } from 'node:path'
 const SPECIFIER = /(from |import\(|import )['"](\.[^'"]*|ottla|#[^'"]*)['"]/g
 
 /**
- * Writes the declarations of the entry points into `dist`, and those that they import. `entries` has the name of the declaration
- * file for each source.
+ * Writes the declarations of the entry points into `dist`, and those that they import. `entries`
+ * has the name of the declaration file for each source.
  */
 export function writeDeclarations(
   root: string,

@@ -1,8 +1,9 @@
 'use strict'
-// Runs a bundle of this folder and caches its compiled code, which saves 0.2 s from the second start on.
-// `module.enableCompileCache()` of newer Node versions caches only code that is compiled while a module is loaded, none of
-// its functions. The cache is beside the code, not in the shared temporary directory, where others could plant one.
-// Without write access to this folder there is no cache.
+// Runs a bundle of this folder and caches its compiled code, which saves 0.2 s from the second
+// start on. `module.enableCompileCache()` of newer Node versions caches only code that is compiled
+// while a module is loaded, none of its functions. The cache is beside the code, not in the shared
+// temporary directory, where others could plant one. Without write access to this folder there is
+// no cache.
 const { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } = require('node:fs')
 const { join } = require('node:path')
 const { runInThisContext, Script } = require('node:vm')
@@ -16,7 +17,10 @@ const STARTED_LOADS = 10
 /** Suffix for the cache of a process that ended earlier. A complete one replaces it. */
 const EARLY = '-early'
 
-/** `build` identifies the build. The modification time of a file does not: it loses its fraction in a container image. */
+/**
+ * `build` identifies the build. The modification time of a file does not: it loses its fraction in
+ * a container image.
+ */
 module.exports = (program, build) => {
   const filename = join(__dirname, `${program}.js`)
   const loaded = { exports: {} }
@@ -27,11 +31,16 @@ module.exports = (program, build) => {
   return loaded.exports
 }
 
-/** Compiles a bundle, which is a single function in ASCII. The text and the cache are garbage before the function runs. */
+/**
+ * Compiles a bundle, which is a single function in ASCII. The text and the cache are garbage before
+ * the function runs.
+ */
 function compiled(filename, name) {
-  // Read as a string that is compiled as is: a buffer or a concatenated string would stay in memory in addition.
+  // Read as a string that is compiled as is: a buffer or a concatenated string would stay in memory
+  // in addition.
   const code = textOf(filename)
-  // Jest runs each test file in its own realm, and objects for the test must come from there. `eval` belongs to that realm.
+  // Jest runs each test file in its own realm, and objects for the test must come from there.
+  // `eval` belongs to that realm.
   // biome-ignore lint/security/noGlobalEval: the code is our own, as with `require`.
   if (runInThisContext('globalThis') !== globalThis) return { main: globalThis.eval(code) }
   const cache = `${name}-${process.version}-${process.arch}${flagsTag()}`
@@ -54,16 +63,19 @@ function textOf(filename) {
 }
 
 /**
- * Returns a suffix for the flags of this process; '' without any. V8 accepts a cache only with the flags it was made with, so
- * processes with and without a heap limit would replace each other's at every start. Without flags, `node:v8` is not loaded:
- * that takes two milliseconds.
+ * Returns a suffix for the flags of this process; '' without any. V8 accepts a cache only with the
+ * flags it was made with, so processes with and without a heap limit would replace each other's at
+ * every start. Without flags, `node:v8` is not loaded: that takes two milliseconds.
  */
 function flagsTag() {
   const hasFlags = process.execArgv.length > 0 || process.env.NODE_OPTIONS
   return hasFlags ? `-${require('node:v8').cachedDataVersionTag()}` : ''
 }
 
-/** Returns a cache whose checksum is right. V8 trusts what it reads: a file damaged by a power cut would crash every start. */
+/**
+ * Returns a cache whose checksum is right. V8 trusts what it reads: a file damaged by a power cut
+ * would crash every start.
+ */
 function intact(cache) {
   try {
     const file = readFileSync(join(__dirname, '.compile-cache', cache))

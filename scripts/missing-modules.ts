@@ -1,4 +1,5 @@
-// Finds what would load in a checkout, where all development dependencies are at hand, but not in the installed package.
+// Finds what would load in a checkout, where all development dependencies are at hand, but not in
+// the installed package.
 import { isBuiltin } from 'node:module'
 
 export interface Build {

@@ -18,7 +18,10 @@ export interface TestBroker {
   close(): Promise<void>
 }
 
-/** Starts a broker in this process, in memory, on a free port of 127.0.0.1. `overrides` are broker settings as text. */
+/**
+ * Starts a broker in this process, in memory, on a free port of 127.0.0.1. `overrides` are broker
+ * settings as text.
+ */
 export async function startTestBroker(
   overrides: Readonly<Record<string, string>> = {},
   logger: Logger = pino({ level: process.env['OTTLA_TEST_LOG'] ?? 'silent' }),

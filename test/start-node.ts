@@ -20,7 +20,10 @@ export async function freePort(): Promise<number> {
   return port
 }
 
-/** Starts a node of a cluster in this process, in memory by default. It is stopped at the end of the test. */
+/**
+ * Starts a node of a cluster in this process, in memory by default. It is stopped at the end of the
+ * test.
+ */
 export async function startNode(
   settings: Partial<Record<BrokerKey, string>>,
   env: Partial<Env> = {},

@@ -15,8 +15,8 @@ export default defineConfig({
     expect: { poll: { timeout: 30_000 } },
     // More workers than processors, because some tests wait for other processes or timers.
     maxWorkers: Math.ceil(availableParallelism() * 1.5),
-    // No state outlives a broker, so test files can share a process. A new process for each file would take a third of the
-    // total time.
+    // No state outlives a broker, so test files can share a process. A new process for each file
+    // would take a third of the total time.
     isolate: false,
     // Test files share compiled modules.
     experimental: { fsModuleCache: true },

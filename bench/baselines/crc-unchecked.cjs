@@ -1,5 +1,6 @@
-// Preloaded into the broker to measure the cost of checksums: replaces the native CRC-32C with a function that returns the
-// checksum stored before the checksummed bytes, which takes no time and always matches.
+// Preloaded into the broker to measure the cost of checksums: replaces the native CRC-32C with a
+// function that returns the checksum stored before the checksummed bytes, which takes no time and
+// always matches.
 const Module = require('node:module')
 const load = Module._load
 Module._load = function (name, ...rest) {

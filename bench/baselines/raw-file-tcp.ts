@@ -1,4 +1,6 @@
-/** Only sends a file: each frame causes one read from the page cache and one response of that size. */
+/**
+ * Only sends a file: each frame causes one read from the page cache and one response of that size.
+ */
 import { openSync, readSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { temporaryFolder } from '../measuring.ts'

@@ -3,7 +3,10 @@ import type { Socket } from '../../src/env/env.ts'
 import { NodeNetwork } from '../../src/env/node/network.ts'
 
 export interface RawHandler {
-  /** Receives the bytes of a frame as they arrive, without a copy; `last` is true for the final piece. */
+  /**
+   * Receives the bytes of a frame as they arrive, without a copy; `last` is true for the final
+   * piece.
+   */
   piece?(bytes: Buffer, last: boolean): void
   frame?(): void
 }
@@ -12,7 +15,10 @@ export interface RawSocket {
   write(bytes: Buffer): void
 }
 
-/** Starts a listener that only splits the stream at 4-byte length prefixes, and reads sockets as the broker does. */
+/**
+ * Starts a listener that only splits the stream at 4-byte length prefixes, and reads sockets as the
+ * broker does.
+ */
 export async function listenRaw(handle: (socket: RawSocket) => RawHandler): Promise<number> {
   const network = new NodeNetwork({ logger: pino({ level: 'silent' }) })
   const listener = await network.listen('127.0.0.1', 0, (socket) => cut(socket, handle))

@@ -1,4 +1,6 @@
-/** Only writes to files: reads of up to 256 KiB, one write per frame, and a new file every 128 MB. */
+/**
+ * Only writes to files: reads of up to 256 KiB, one write per frame, and a new file every 128 MB.
+ */
 import { closeSync, openSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { temporaryFolder } from '../measuring.ts'

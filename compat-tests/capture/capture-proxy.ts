@@ -9,9 +9,9 @@ export interface Exchange {
 }
 
 /**
- * Forwards connections to a broker that advertises the address of this proxy, without changing any bytes. Responses are matched
- * to requests by connection and correlation id. A request without a response (Produce with acks=0) is dropped when its connection
- * closes.
+ * Forwards connections to a broker that advertises the address of this proxy, without changing any
+ * bytes. Responses are matched to requests by connection and correlation id. A request without a
+ * response (Produce with acks=0) is dropped when its connection closes.
  */
 export class CaptureProxy {
   readonly #server: Server

@@ -8,7 +8,8 @@ import { oldClients } from './old-drivers.ts'
 import { oldKafkaVersion, startOldKafka } from './old-kafka.ts'
 import { StoredSamples } from './stored-samples.ts'
 
-// Captures the traffic between real clients and a real Apache Kafka, and writes it to test/golden/wire. See README.md.
+// Captures the traffic between real clients and a real Apache Kafka, and writes it to
+// test/golden/wire. See README.md.
 
 const settings: Settings = {
   'group.initial.rebalance.delay.ms': '0',

@@ -33,8 +33,8 @@ interface Candidate {
 const apiNames = new Map<number, string>(Object.entries(ApiKey).map(([name, key]) => [key, name]))
 
 /**
- * Keeps the largest exchange for each version of each known API: one from a stock client, and one from the program that sends
- * every version.
+ * Keeps the largest exchange for each version of each known API: one from a stock client, and one
+ * from the program that sends every version.
  */
 export class GoldenSamples {
   readonly #best = new Map<string, Candidate>()
@@ -44,7 +44,8 @@ export class GoldenSamples {
     if (!apiNames.has(apiKey)) return
     const key = `${apiKey}/${apiVersion}/${origin.stock}`
     const best = this.#best.get(key)
-    // Brokers are captured from old to new; the samples of a newer one replace those of an older one.
+    // Brokers are captured from old to new; the samples of a newer one replace those of an older
+    // one.
     const isNewer = best !== undefined && best.origin.broker !== origin.broker
     if (best === undefined || isNewer || isBetter(exchange, best.exchange)) {
       this.#best.set(key, { origin, exchange })
@@ -52,8 +53,8 @@ export class GoldenSamples {
   }
 
   /**
-   * Replaces the sample files of the APIs in `only`, or of all captured ones if it is empty. Returns the number of samples of
-   * each.
+   * Replaces the sample files of the APIs in `only`, or of all captured ones if it is empty.
+   * Returns the number of samples of each.
    */
   write(only: readonly string[]): Map<string, number> {
     const files = new Map<string, Sample[]>()
@@ -83,7 +84,10 @@ export class GoldenSamples {
   }
 }
 
-/** Of two equally large exchanges, the later one is better: the first may have failed while the broker was starting. */
+/**
+ * Of two equally large exchanges, the later one is better: the first may have failed while the
+ * broker was starting.
+ */
 function isBetter(candidate: Exchange, best: Exchange): boolean {
   if (fits(candidate) !== fits(best)) return fits(candidate)
   return fits(candidate) ? sizeOf(candidate) >= sizeOf(best) : sizeOf(candidate) < sizeOf(best)

@@ -5,7 +5,8 @@ import { fill, newKafka, settings } from '../import/filled-cluster.ts'
 import { startRealKafka } from '../servers/real-kafka.ts'
 import { testSettings } from '../servers/server.ts'
 
-// Writes test/golden/stored/kafka-directory.json: all files in the log directory of a real Kafka that was stopped, in hex.
+// Writes test/golden/stored/kafka-directory.json: all files in the log directory of a real Kafka
+// that was stopped, in hex.
 
 const target = fileURLToPath(
   new URL('../../test/golden/stored/kafka-directory.json', import.meta.url),

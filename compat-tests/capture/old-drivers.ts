@@ -1,7 +1,9 @@
 import { kcat, python } from '../runner/toolchains.ts'
 import { type Driver, run } from './drivers.ts'
 
-/** librdkafka with the protocol for brokers that do not support ApiVersions: messages with magic 0. */
+/**
+ * librdkafka with the protocol for brokers that do not support ApiVersions: messages with magic 0.
+ */
 const librdkafka: readonly Driver[] = ['0.8.2', '0.9.0.1'].map((release) => ({
   name: `kcat for ${release}`,
   run: async (address) => {

@@ -12,7 +12,8 @@ import { kafkaVersion } from '../runner/toolchains.ts'
 import { startRealKafka } from '../servers/real-kafka.ts'
 import { until } from '../servers/until.ts'
 
-// Writes test/golden/stored/partition-folders.json: folders of partitions that a real Kafka compressed and compacted.
+// Writes test/golden/stored/partition-folders.json: folders of partitions that a real Kafka
+// compressed and compacted.
 
 const target = fileURLToPath(
   new URL('../../test/golden/stored/partition-folders.json', import.meta.url),

@@ -14,7 +14,9 @@ interface StoredSample {
 /** Limits samples with similar content. */
 const SAMPLES_OF_EACH_KIND = 4
 
-/** Collects records and files from the data directories of stopped brokers, for test/golden/stored. */
+/**
+ * Collects records and files from the data directories of stopped brokers, for test/golden/stored.
+ */
 export class StoredSamples {
   readonly #offsets: StoredSample[] = []
   readonly #transactions: StoredSample[] = []
@@ -127,7 +129,9 @@ class Varints {
     this.position = position
   }
 
-  /** Reads a zigzag varint. Values above 32 bits, which only timestamps have, lose their upper bits. */
+  /**
+   * Reads a zigzag varint. Values above 32 bits, which only timestamps have, lose their upper bits.
+   */
   next(): number {
     let value = 0
     for (let shift = 0; ; shift += 7) {

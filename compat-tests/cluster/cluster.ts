@@ -23,8 +23,8 @@ async function createTopic(topic: string, partitions: number, replicas: number):
 }
 
 /**
- * Returns the output of the tool once it matches `expected`. The tool asks any node, and nodes learn of a change at different
- * times.
+ * Returns the output of the tool once it matches `expected`. The tool asks any node, and nodes
+ * learn of a change at different times.
  */
 function shown(expected: RegExp, tool: Tool, ...parameters: string[]): Promise<string> {
   return until(`${tool} ${parameters.join(' ')} shows ${expected}`, async () => {

@@ -7,7 +7,8 @@ import { type ClusterNode, startCluster } from '../servers/cluster.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { failOver, type Trouble } from './failover.ts'
 
-// Tests a cluster of three nodes, each on its own volume, while the volumes fill up or fail one after the other. Needs root.
+// Tests a cluster of three nodes, each on its own volume, while the volumes fill up or fail one
+// after the other. Needs root.
 
 const VOLUME = 'size=256m'
 

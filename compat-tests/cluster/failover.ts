@@ -29,7 +29,10 @@ class JavaNumbers {
     })
   }
 
-  /** Throws if the program found an error; otherwise returns how many partitions were read from a follower. */
+  /**
+   * Throws if the program found an error; otherwise returns how many partitions were read from a
+   * follower.
+   */
   async verify(): Promise<number> {
     this.#child.stdin.end('end\n')
     await this.#exited
@@ -51,9 +54,9 @@ export interface Trouble {
 }
 
 /**
- * Runs kafkajs and the Java client through the faults, one after the other; both must make progress during each of them. Throws
- * if an acknowledged record is lost, duplicated or out of order. Returns how many partitions the Java client read from a follower
- * in its rack.
+ * Runs kafkajs and the Java client through the faults, one after the other; both must make progress
+ * during each of them. Throws if an acknowledged record is lost, duplicated or out of order.
+ * Returns how many partitions the Java client read from a follower in its rack.
  */
 export async function failOver(
   address: string,

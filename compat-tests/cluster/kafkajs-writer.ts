@@ -4,7 +4,9 @@ import { timeoutMs, until } from '../servers/until.ts'
 const PARTITIONS = [0, 1, 2]
 const END = 'end'
 
-/** Writes transactions to three partitions until it is stopped, then checks the committed records. */
+/**
+ * Writes transactions to three partitions until it is stopped, then checks the committed records.
+ */
 export class KafkajsWriter {
   committed = 0
   readonly #kafka: Kafka
@@ -57,7 +59,10 @@ export class KafkajsWriter {
     })
   }
 
-  /** Retries, because kafkajs (2.2) gives up immediately when the node that should assign the producer id has just died. */
+  /**
+   * Retries, because kafkajs (2.2) gives up immediately when the node that should assign the
+   * producer id has just died.
+   */
   #newProducer(): Promise<Producer> {
     const identity = { transactionalId: 'kafkajs-writer', idempotent: true }
     return until('a new producer', async () => {
@@ -76,8 +81,8 @@ export class KafkajsWriter {
   async #transact(producer: Producer, value: string, wanted: boolean) {
     try {
       const transaction = await producer.transaction()
-      // One partition per request: when a leader moves, kafkajs resends the whole request, including the partitions that have
-      // succeeded.
+      // One partition per request: when a leader moves, kafkajs resends the whole request,
+      // including the partitions that have succeeded.
       for (const partition of PARTITIONS) {
         await transaction.send({ topic: this.#topic, messages: [{ partition, value }] })
       }
@@ -90,8 +95,8 @@ export class KafkajsWriter {
   }
 
   /**
-   * Throws if a transaction is lost, duplicated or incomplete, if an aborted one is visible, or if an open one blocks the
-   * consumer.
+   * Throws if a transaction is lost, duplicated or incomplete, if an aborted one is visible, or if
+   * an open one blocks the consumer.
    */
   async verify(): Promise<void> {
     const read = PARTITIONS.map((): string[] => [])
@@ -100,7 +105,8 @@ export class KafkajsWriter {
     await consumer.subscribe({ topic: this.#topic, fromBeginning: true })
     await consumer.run({
       eachMessage: async ({ partition, message }) => {
-        // A consumer may get a record again after a rebalance; only a different offset means a duplicate.
+        // A consumer may get a record again after a rebalance; only a different offset means a
+        // duplicate.
         read[partition]![Number(message.offset)] = message.value?.toString() ?? ''
       },
     })

@@ -3,7 +3,10 @@ import { until } from '../servers/until.ts'
 
 const PARTITIONS = [0, 1, 2]
 
-/** Writes numbers with an idempotent kafkajs producer until it is stopped, then checks that each is stored once and in order. */
+/**
+ * Writes numbers with an idempotent kafkajs producer until it is stopped, then checks that each is
+ * stored once and in order.
+ */
 export class KafkajsNumbers {
   acknowledged = 0
   readonly #kafka: Kafka
@@ -46,7 +49,8 @@ export class KafkajsNumbers {
     await consumer.subscribe({ topic: this.#topic, fromBeginning: true })
     await consumer.run({
       eachMessage: async ({ partition, message }) => {
-        // A consumer may get a record again after a rebalance; only a different offset means a duplicate.
+        // A consumer may get a record again after a rebalance; only a different offset means a
+        // duplicate.
         read[partition]![Number(message.offset)] = Number(message.value)
       },
     })

@@ -10,8 +10,8 @@ import { ottlaMain } from '../servers/ottla.ts'
 import { testSettings } from '../servers/server.ts'
 import { failOver, type Trouble } from './failover.ts'
 
-// Tests a cluster of three nodes in separate network namespaces. Packets between nodes are dropped, in one direction or both,
-// while clients can reach all of them. Needs root.
+// Tests a cluster of three nodes in separate network namespaces. Packets between nodes are dropped,
+// in one direction or both, while clients can reach all of them. Needs root.
 
 const BRIDGE = `ottla${process.pid}`
 const NETWORK = `10.${64 + (process.pid % 64)}.${(process.pid >> 6) % 256}`

@@ -6,7 +6,8 @@ import { Command } from '../runner/command.ts'
 import { compatFolder, kafkaVersion, streamsJars } from '../runner/toolchains.ts'
 import { startCluster } from '../servers/cluster.ts'
 
-// Runs a Kafka Streams word count with processing.guarantee=exactly_once_v2, and kills a node every ten seconds.
+// Runs a Kafka Streams word count with processing.guarantee=exactly_once_v2, and kills a node every
+// ten seconds.
 
 const ROUNDS = 30
 const ROUND_MS = 10_000

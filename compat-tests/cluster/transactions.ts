@@ -7,15 +7,18 @@ import { startCluster } from '../servers/cluster.ts'
 import { timeoutMs, until } from '../servers/until.ts'
 import { KafkajsWriter } from './kafkajs-writer.ts'
 
-// Runs transactions of kafkajs and the Java client while each node fails once: it is killed, or it is suspended and resumes while
-// it still considers itself the leader.
+// Runs transactions of kafkajs and the Java client while each node fails once: it is killed, or it
+// is suspended and resumes while it still considers itself the leader.
 
 /** Number of transactions that each client must commit before the next fault. */
 const STEP = 10
 /** The node that is suspended instead of killed. */
 const STANDS_STILL = 2
 
-/** Runs the Java client in its own process, which prints the number of committed transactions, and finally its result. */
+/**
+ * Runs the Java client in its own process, which prints the number of committed transactions, and
+ * finally its result.
+ */
 class JavaWriter {
   committed = 0
   readonly ended: Promise<void>

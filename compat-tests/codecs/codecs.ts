@@ -1,4 +1,5 @@
-// Real data in every codec through a compacted topic, with the broker and its commands on the Node that runs this file.
+// Real data in every codec through a compacted topic, with the broker and its commands on the Node
+// that runs this file.
 import { equal, ok } from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { BrokerClient } from '../../test/broker-client.ts'
@@ -14,7 +15,10 @@ const at = ['-b', server.address]
 const ottla = async (...words: string[]) =>
   (await run(process.execPath, [ottlaMain, ...words, ...at])).stdout
 
-/** The description of each Debian package in one line, behind its name. Some names occur in several versions. */
+/**
+ * The description of each Debian package in one line, behind its name. Some names occur in several
+ * versions.
+ */
 const lines = execFileSync('apt-cache', ['dumpavail'], { encoding: 'utf8', maxBuffer: 1e9 })
   .trim()
   .split(/\n\n+/)

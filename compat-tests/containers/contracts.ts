@@ -3,13 +3,19 @@ import { check } from '../runner/check.ts'
 import { docker, registerSchema, withContainer, writeAndRead } from './docker.ts'
 import { image } from './images.ts'
 
-/** How a Testcontainers module starts a Kafka image, for languages in which the module itself is not tested here. */
+/**
+ * How a Testcontainers module starts a Kafka image, for languages in which the module itself is not
+ * tested here.
+ */
 interface Starter {
   readonly module: string
   readonly shell: readonly string[]
   readonly script: string
   readonly variables: readonly string[]
-  /** Returns the start script, which the module writes as the image's user once the engine has assigned the port. */
+  /**
+   * Returns the start script, which the module writes as the image's user once the engine has
+   * assigned the port.
+   */
   readonly commands: (address: string) => string
   readonly says: string
 }
@@ -111,7 +117,9 @@ async function startAs(starter: Starter): Promise<void> {
   })
 }
 
-/** Data directories of other images, so that the volumes of existing compose files contain the data. */
+/**
+ * Data directories of other images, so that the volumes of existing compose files contain the data.
+ */
 const VOLUMES = [
   '/var/lib/kafka/data',
   '/bitnami/kafka',

@@ -1,4 +1,5 @@
-// Tests the Node modules of Testcontainers, each version with a suitable Node. stock-module.mjs contains what a user would write.
+// Tests the Node modules of Testcontainers, each version with a suitable Node. stock-module.mjs
+// contains what a user would write.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -14,7 +15,10 @@ const program = fileURLToPath(new URL('stock-module.mjs', import.meta.url))
 const node24 = process.env['NODE24'] ?? process.execPath
 const stores = mkdtempSync(join(tmpdir(), 'ottla-stores-'))
 
-/** Writes stores in the old encryption that keytool and openssl used for years; the trust store has no key. */
+/**
+ * Writes stores in the old encryption that keytool and openssl used for years; the trust store has
+ * no key.
+ */
 function writeStores(): void {
   const { privateKey, certificate } = selfSigned(['localhost', '127.0.0.1'], Date.now())
   const save = (name: string, key: forge.pki.rsa.PrivateKey | null) => {

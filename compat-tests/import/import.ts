@@ -10,7 +10,8 @@ import { testSettings } from '../servers/server.ts'
 import { until } from '../servers/until.ts'
 import { ACL, fill, GROUP, newKafka, settings } from './filled-cluster.ts'
 
-// An Apache Kafka ends, `ottla import` copies its data, and Ottla takes its place at the same address. The clients go on.
+// An Apache Kafka ends, `ottla import` copies its data, and Ottla takes its place at the same
+// address. The clients go on.
 
 print({ client: 'clients after an import from Apache Kafka', version: kafkaVersion })
 

@@ -371,7 +371,10 @@ await check('groups', 'kafka-console-consumer formats __consumer_offsets', async
   }
 })
 
-/** Runs three transactions: committed, aborted, committed. The last one starts when the abort is in the log. */
+/**
+ * Runs three transactions: committed, aborted, committed. The last one starts when the abort is in
+ * the log.
+ */
 async function transact(topic: string, transactionalId: string): Promise<void> {
   const kafka = new Kafka({ brokers: [server.address], logLevel: logLevel.NOTHING })
   const producer = kafka.producer({ transactionalId, idempotent: true, maxInFlightRequests: 1 })

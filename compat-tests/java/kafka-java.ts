@@ -8,14 +8,17 @@ const archive = join(toolsFolder, `kafka-classes-${kafkaVersion}.jsa`)
 /** The JVM's own log would be mixed with the output of the programs. */
 const options = ['-Xmx256m', '-XX:TieredStopAtLevel=1', '-Xlog:disable']
 
-/** Returns the `java` options for short-lived programs that use Kafka's classes; a class or source file follows them. */
+/**
+ * Returns the `java` options for short-lived programs that use Kafka's classes; a class or source
+ * file follows them.
+ */
 export function kafkaJava(): string[] {
   return [...options, `-XX:SharedArchiveFile=${archive}`, '-cp', kafkaClasspath()]
 }
 
 /**
- * Creates a class data sharing archive for Kafka's tools, which halves their start-up time. Without it, or with another version
- * of Java, they still work.
+ * Creates a class data sharing archive for Kafka's tools, which halves their start-up time. Without
+ * it, or with another version of Java, they still work.
  */
 export async function archiveClasses(address: string): Promise<void> {
   if (existsSync(archive)) return

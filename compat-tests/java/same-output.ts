@@ -14,8 +14,9 @@ import { javaTool, type Tool } from './java-tool.ts'
 import { archiveClasses } from './kafka-java.ts'
 
 /**
- * Commands that must print the same with Ottla's and with Apache Kafka's tool, against the same broker. `NEW` stands for a name
- * of which each tool gets its own; `@` for the folder with the files below.
+ * Commands that must print the same with Ottla's and with Apache Kafka's tool, against the same
+ * broker. `NEW` stands for a name of which each tool gets its own; `@` for the folder with the
+ * files below.
  */
 const commands: readonly (readonly [Area, string])[] = [
   ['metadata', 'kafka-broker-api-versions'],
@@ -168,7 +169,8 @@ async function finish(program: string, parameters: readonly string[]): Promise<P
     // Kafka's metadata log always grows.
     .replaceAll(/(?<=HighWatermark: +)\d+/g, 'END')
     .replaceAll(/\d+( *\t0 *\t)\d{13} *\t\d{13}/g, 'END$1TIMES')
-    // Transactions become older from one call to the next: in ms after their start, or in minutes at the end of the line.
+    // Transactions become older from one call to the next: in ms after their start, or in minutes
+    // at the end of the line.
     .replaceAll(/(\t\d{13} +\t)\d+ */g, '$1AGE')
     .replaceAll(/\d\d {11}\t$/gm, 'AGE')
     .split('\n')

@@ -14,8 +14,8 @@ import { accessProfile } from '../servers/nodes.ts'
 import { timeoutMs, within } from '../servers/until.ts'
 
 /**
- * Returns a stock kafkajs client for the shared broker or for `brokers`, without logging and with long timeouts for slow
- * machines.
+ * Returns a stock kafkajs client for the shared broker or for `brokers`, without logging and with
+ * long timeouts for slow machines.
  */
 export function newKafka(options: Partial<KafkaConfig> = {}): Kafka {
   return new Kafka({

@@ -17,7 +17,8 @@ async function topicWith(values: readonly string[], partitions = 1): Promise<str
 
 describe('consume', () => {
   it('eachMessage gets topic, partition, offset, key, value, headers and timestamp', async () => {
-    // Otherwise retention would delete the record with its old timestamp 30 seconds after a broker's start.
+    // Otherwise retention would delete the record with its old timestamp 30 seconds after a
+    // broker's start.
     const topic = await createTopic({ partitions: 2, config: { 'retention.ms': '-1' } })
     const producer = await openProducer()
     await producer.send({

@@ -1,6 +1,6 @@
 /**
- * A group member in its own process, so that a test can kill it. Arguments: address, group, topic, session timeout. Prints
- * `joined` with its partitions, then every message that it processed.
+ * A group member in its own process, so that a test can kill it. Arguments: address, group, topic,
+ * session timeout. Prints `joined` with its partitions, then every message that it processed.
  */
 import { Kafka, logLevel } from 'kafkajs'
 import { accessProfile } from '../servers/nodes.ts'

@@ -6,7 +6,9 @@ import { newKafka, openAdmin } from './clients.ts'
 
 const HOST = '127.0.0.1'
 
-/** A proxy between a client and each broker that can drop a response together with its connection. */
+/**
+ * A proxy between a client and each broker that can drop a response together with its connection.
+ */
 export class LossyProxy {
   private readonly sockets = new Set<Socket>()
   /** Ports of the proxy, by the port of the broker behind them. */

@@ -7,9 +7,10 @@ import { listen, numbered, readFromBeginning } from './inbox.ts'
 import { LossyProxy } from './lossy-proxy.ts'
 
 /**
- * Counts sockets, so that tests can wait until they are closed before they reconnect: kafkajs' disconnect does not. It reuses
- * the Connection object for the next connect, and when the old socket ends, `onEnd` (network/connection.js) only checks whether
- * that object is connected: the new connection is treated as closed, and its requests are sent again. In 800 immediate
+ * Counts sockets, so that tests can wait until they are closed before they reconnect: kafkajs'
+ * disconnect does not. It reuses the Connection object for the next connect, and when the old
+ * socket ends, `onEnd` (network/connection.js) only checks whether that object is connected: the
+ * new connection is treated as closed, and its requests are sent again. In 800 immediate
  * reconnects, that duplicated messages 28 times with Kafka and 8 times with Ottla.
  */
 class CountedSockets {

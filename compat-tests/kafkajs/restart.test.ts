@@ -65,7 +65,8 @@ describe('restart', () => {
       await end()
       await server.start()
       const admin = await openAdmin(kafka)
-      // kafkajs does not retry while the coordinator is loading. Once loaded, it must return the offset.
+      // kafkajs does not retry while the coordinator is loading. Once loaded, it must return the
+      // offset.
       const [entry] = await until('the coordinator has loaded', () =>
         admin.fetchOffsets({ groupId, topics: [topic] }).catch((error: Error) => {
           if (/coordinator/i.test(error.message)) return undefined

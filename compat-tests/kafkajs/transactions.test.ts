@@ -102,7 +102,8 @@ describe('transactions', () => {
     const transactionalId = fresh('id')
     for (let life = 0; life < 4; life++) {
       const producer = await openTransactional(transactionalId)
-      // The transaction starts when the previous one is complete; from then on, its offsets are readable.
+      // The transaction starts when the previous one is complete; from then on, its offsets are
+      // readable.
       const transaction = await producer.transaction()
       const start = Math.max(0, Number((await committed(groupId, input)) ?? -1))
       const inbox = new Inbox()

@@ -55,7 +55,8 @@ const listing = Buffer.from(
   }).replaceAll(/\n\n+/g, '\n'),
 )
 /**
- * -E: continue while the broker is down. A short queue distributes the input over many batches, so that a kill hits some of them.
+ * -E: continue while the broker is down. A short queue distributes the input over many batches, so
+ * that a kill hits some of them.
  */
 const goOn = [
   '-E',

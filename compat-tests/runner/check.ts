@@ -1,4 +1,7 @@
-/** The lines that every suite prints to standard output, as one JSON object each. All other lines are its log. */
+/**
+ * The lines that every suite prints to standard output, as one JSON object each. All other lines
+ * are its log.
+ */
 export type Line = { readonly client: string; readonly version: string } | CheckResult
 
 export interface CheckResult {

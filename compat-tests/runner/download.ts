@@ -3,12 +3,15 @@ import { spawnSync } from 'node:child_process'
 const ATTEMPTS = 3
 const ATTEMPT_MS = 5 * 60_000
 const PAUSE_MS = 5_000
-/** Total time for all downloads of a run, so that an unresponsive registry does not use up the time of the tests. */
+/**
+ * Total time for all downloads of a run, so that an unresponsive registry does not use up the time
+ * of the tests.
+ */
 let leftMs = 15 * 60_000
 
 /**
- * Runs the download command of a package manager, and retries it within the time limits. The error contains the last lines of its
- * output, not its command line.
+ * Runs the download command of a package manager, and retries it within the time limits. The error
+ * contains the last lines of its output, not its command line.
  */
 export function download(program: string, parameters: readonly string[], folder: string): void {
   for (let attempt = 1; ; attempt++) {

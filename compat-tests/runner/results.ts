@@ -9,13 +9,15 @@ export interface SuiteResult {
   readonly version: string
   readonly seconds: number
   readonly tests: readonly CheckResult[]
-  /** Log of the broker that the runner started; suites with their own brokers print it themselves. */
+  /**
+   * Log of the broker that the runner started; suites with their own brokers print it themselves.
+   */
   readonly brokerLog?: string
 }
 
 /**
- * The last result of every suite, without values that differ in every run. Results of Apache Kafka are not kept: a suite that
- * fails there is corrected, so they would only say that it passes.
+ * The last result of every suite, without values that differ in every run. Results of Apache Kafka
+ * are not kept: a suite that fails there is corrected, so they would only say that it passes.
  */
 interface Results {
   readonly ottla: Readonly<Record<string, Omit<SuiteResult, 'seconds' | 'brokerLog'>>>

@@ -34,7 +34,10 @@ async function fulfil(wish: string, server: Server | undefined): Promise<void> {
   await server.start()
 }
 
-/** Limit for all suites together. Those that exceed it are stopped, so that the others are still reported. */
+/**
+ * Limit for all suites together. Those that exceed it are stopped, so that the others are still
+ * reported.
+ */
 const allMs = 27 * 60_000
 const started = performance.now()
 
@@ -111,8 +114,8 @@ async function runSuite(suite: Suite, program: Program): Promise<SuiteResult> {
 }
 
 /**
- * Signals the suite and everything that it started, even if the suite itself has ended: remaining processes would keep its output
- * open.
+ * Signals the suite and everything that it started, even if the suite itself has ended: remaining
+ * processes would keep its output open.
  */
 function endGroup(leader: number | undefined, signal: NodeJS.Signals): void {
   if (leader === undefined) return
@@ -194,7 +197,8 @@ for (const suite of chosen(names)) {
 if (isPreparation) process.exit(0)
 const tests = results.flatMap((result) => result.tests)
 const failed = tests.filter((test) => !test.passed).length
-// The table contains only the suites of a normal run and those marked `isListed`, without suites that failed as a whole.
+// The table contains only the suites of a normal run and those marked `isListed`, without suites
+// that failed as a whole.
 const listed = new Set(
   suites.flatMap(({ name, onDemand, isListed = onDemand !== true }) => (isListed ? [name] : [])),
 )

@@ -42,7 +42,10 @@ export interface Suite {
   readonly onDemand?: boolean
   /** Lists an `onDemand` suite in the results tables, with its last result. */
   readonly isListed?: boolean
-  /** Installs what the suite needs. Throws `ToolchainMissing` if that is not possible on this machine. */
+  /**
+   * Installs what the suite needs. Throws `ToolchainMissing` if that is not possible on this
+   * machine.
+   */
   prepare(): Program
 }
 

@@ -27,7 +27,10 @@ const quietNpm = ['--loglevel=error', '--ignore-scripts', '--no-audit', '--no-fu
 /** A missing toolchain: the suite is reported as not run, never as passed. */
 export class ToolchainMissing extends Error {}
 
-/** Installs into a temporary folder first, so that an interrupted download is never taken for a complete one. */
+/**
+ * Installs into a temporary folder first, so that an interrupted download is never taken for a
+ * complete one.
+ */
 function installOnce(name: string, install: (folder: string) => void): string {
   const folder = join(toolsFolder, name)
   if (existsSync(folder)) return folder
@@ -129,8 +132,8 @@ export function containerJars(): string {
 }
 
 /**
- * Builds the container image with the tags of `containers/images.ts`. `OTTLA_IMAGE` names an existing image instead, because a
- * build needs a network, which not every engine has.
+ * Builds the container image with the tags of `containers/images.ts`. `OTTLA_IMAGE` names an
+ * existing image instead, because a build needs a network, which not every engine has.
  */
 export function containerImage(): void {
   if (target() !== 'ottla') throw new ToolchainMissing('the image is Ottla, whatever KAFKA says')
@@ -152,7 +155,10 @@ export function containerImage(): void {
   docker('tag', image, olderImage)
 }
 
-/** Pulls the base image separately from the build, so that a network error does not look like a failed build. */
+/**
+ * Pulls the base image separately from the build, so that a network error does not look like a
+ * failed build.
+ */
 function pullOnce(base: string): void {
   const { status } = spawnSync('docker', ['image', 'inspect', base], { stdio: 'ignore' })
   if (status === 0) return
@@ -240,7 +246,10 @@ export function rustProgram(): string {
   return join(built, 'debug/checks')
 }
 
-/** Compiles the checks in `java/` once for all client versions: old clients run code that was compiled with new ones. */
+/**
+ * Compiles the checks in `java/` once for all client versions: old clients run code that was
+ * compiled with new ones.
+ */
 export function javaChecks(): string {
   requireProgram('javac')
   const sources = ['Checks', 'ShareChecks'].map((name) => join(compatFolder, `java/${name}.java`))
@@ -257,7 +266,10 @@ export function javaChecks(): string {
   return folder
 }
 
-/** Returns the class path of Apache Kafka's integration tests. Our classes come first, so that the tests run on Ottla. */
+/**
+ * Returns the class path of Apache Kafka's integration tests. Our classes come first, so that the
+ * tests run on Ottla.
+ */
 export function kafkaTests(): string {
   requireProgram('javac')
   const define = [`-Dkafka.version=${kafkaVersion}`]
@@ -279,7 +291,10 @@ export function kafkaTests(): string {
 export const kcat = () => packaged('kcat')
 export const chromium = () => packaged('chromium')
 
-/** Returns the path of a program of the distribution, whose package has its name. Installs it if this process may. */
+/**
+ * Returns the path of a program of the distribution, whose package has its name. Installs it if
+ * this process may.
+ */
 function packaged(name: string): string {
   if (pathOf(name) === undefined) {
     const patient = ['-o', 'Acquire::Retries=3', '-o', 'DPkg::Lock::Timeout=120']

@@ -1,7 +1,10 @@
 import type { Reporter, TestCase, TestModule } from 'vitest/node'
 import { print } from './check.ts'
 
-/** Prints vitest's results in the format of all suites. The area is the name of the first `describe`. */
+/**
+ * Prints vitest's results in the format of all suites. The area is the name of the first
+ * `describe`.
+ */
 export default class LinesReporter implements Reporter {
   onInit(): void {
     print({ client: 'kafkajs', version: `2.2.4 (Node ${process.versions.node.split('.')[0]})` })

@@ -1,7 +1,7 @@
 /**
- * Sends the same requests to Ottla and to Apache Kafka, as users who lack one permission, have only one, or have all or none, and
- * prints every difference in what is refused:
- * npx tsx compat-tests/security/authorization.ts [api…]
+ * Sends the same requests to Ottla and to Apache Kafka, as users who lack one permission, have only
+ * one, or have all or none, and prints every difference in what is refused: npx tsx
+ * compat-tests/security/authorization.ts [api…]
  */
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -174,7 +174,10 @@ async function prepare(port: number): Promise<void> {
 
 const REFUSALS = new Set([29, 30, 31, 53, 65])
 
-/** Returns what a response reveals about permissions: authorization errors, authorized operations, and visible topics. */
+/**
+ * Returns what a response reveals about permissions: authorization errors, authorized operations,
+ * and visible topics.
+ */
 function verdictOf(response: unknown): string {
   const found = new Set<string>()
   const look = (value: unknown, path: string) => {

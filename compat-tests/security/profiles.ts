@@ -27,7 +27,9 @@ const KAFKAJS_NAMES = {
   'SCRAM-SHA-512': 'scram-sha-512',
 } as const
 
-/** Keys, certificates and tokens in a folder, created with keytool and in place of an OAuth server. */
+/**
+ * Keys, certificates and tokens in a folder, created with keytool and in place of an OAuth server.
+ */
 export class Credentials {
   readonly #folder: string
 
@@ -39,7 +41,10 @@ export class Credentials {
     return join(this.#folder, name)
   }
 
-  /** Creates a JKS with the server's key, a PKCS#12 with ann's, trust stores for both, and ann's token. */
+  /**
+   * Creates a JKS with the server's key, a PKCS#12 with ann's, trust stores for both, and ann's
+   * token.
+   */
   make(): void {
     const at = (name: string) => this.at(name)
     const names = ['-ext', 'san=dns:localhost,ip:127.0.0.1']
@@ -164,8 +169,8 @@ export class Credentials {
   }
 
   /**
-   * Authenticates with ann's token. Java reads it from a file; programs that use librdkafka pass it in a callback, which kcat
-   * does not have.
+   * Authenticates with ann's token. Java reads it from a file; programs that use librdkafka pass it
+   * in a callback, which kcat does not have.
    */
   get token(): Profile {
     const token = readFileSync(this.at('token.jwt'), 'utf8')

@@ -132,7 +132,8 @@ for (const profile of [
     deepEqual(received, values)
   })
 
-  // kcat cannot obtain a token. confluent-kafka, which uses the same library, can: `SECURED=token compat-tests/run confluent`.
+  // kcat cannot obtain a token. confluent-kafka, which uses the same library, can: `SECURED=token
+  // compat-tests/run confluent`.
   if (profile !== token) {
     await check('security', `kcat over ${profile.name}`, async () => {
       const topic = fresh('kcat')

@@ -27,7 +27,10 @@ process.on('exit', () => {
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
 
-/** A broker in its own process, which can be stopped, killed and restarted with the same port and data. */
+/**
+ * A broker in its own process, which can be stopped, killed and restarted with the same port and
+ * data.
+ */
 export class BrokerProcess implements Server {
   readonly kind: 'ottla' | 'kafka'
   readonly address: string

@@ -13,7 +13,10 @@ const HOST = '127.0.0.1'
 export interface ClusterNode {
   readonly id: number
   readonly process: BrokerProcess
-  /** `host:port` of the TLS listener, which exists only if the settings contain `ssl.keystore.location`. */
+  /**
+   * `host:port` of the TLS listener, which exists only if the settings contain
+   * `ssl.keystore.location`.
+   */
   readonly tlsAddress: string
 }
 

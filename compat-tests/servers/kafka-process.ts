@@ -24,7 +24,10 @@ export interface KafkaProcessOptions {
   readonly heap: string
 }
 
-/** Formats the storage of an Apache Kafka node and returns the node, not yet started. Its jars come from Maven Central. */
+/**
+ * Formats the storage of an Apache Kafka node and returns the node, not yet started. Its jars come
+ * from Maven Central.
+ */
 export function kafkaProcess({
   properties,
   port,

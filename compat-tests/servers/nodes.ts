@@ -6,9 +6,8 @@ import { type ServerCluster, startCluster } from './cluster.ts'
 import { ottlaMain } from './ottla.ts'
 import type { Server, Settings } from './server.ts'
 
-// `SECURED` makes the clients of all suites use TLS and authenticate as a user with permissions of its own. `NODES` gives them a
-// cluster:
-// `SECURED=scram NODES=3 compat-tests/run java-4.4.0`.
+// `SECURED` makes the clients of all suites use TLS and authenticate as a user with permissions of
+// its own. `NODES` gives them a cluster: `SECURED=scram NODES=3 compat-tests/run java-4.4.0`.
 
 const folder = fileURLToPath(new URL('../.tools/credentials', import.meta.url))
 const credentials = new Credentials(folder)
@@ -41,8 +40,8 @@ function makeCredentials(): void {
 }
 
 /**
- * Returns the environment variables for the programs of a suite. The credentials are created each time, since they expire after
- * some hours.
+ * Returns the environment variables for the programs of a suite. The credentials are created each
+ * time, since they expire after some hours.
  */
 export function accessEnvironment(): Readonly<Record<string, string>> {
   if (!isSecured()) return {}
@@ -73,7 +72,8 @@ export function nodeCount(): number {
 /** Starts `NODES` nodes for clients that authenticate with `access`. */
 export async function startNodes(settings: Settings, access: Profile | undefined): Promise<Server> {
   const security = access === undefined ? {} : securityFor(access)
-  // Topics have one replica, as suites expect of a single node; internal topics have a replica on each node.
+  // Topics have one replica, as suites expect of a single node; internal topics have a replica on
+  // each node.
   const alone = { 'default.replication.factor': '1', 'min.insync.replicas': '1' }
   const cluster = await startCluster(
     { ...alone, ...settings, ...security },

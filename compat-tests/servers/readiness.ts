@@ -1,7 +1,10 @@
 import { randomInt } from 'node:crypto'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 
-/** Below the kernel's range of ephemeral ports, so that a broker's port is still free when it restarts. */
+/**
+ * Below the kernel's range of ephemeral ports, so that a broker's port is still free when it
+ * restarts.
+ */
 const [FIRST_PORT, PORTS_END] = [20_000, 29_000]
 
 /** Returns a free port. This process reserves it by listening on the next one until it exits. */
@@ -29,7 +32,10 @@ function listen(port: number): Promise<Server | undefined> {
   })
 }
 
-/** A Metadata request in version 1 without topics: the smallest request that only a working broker answers. */
+/**
+ * A Metadata request in version 1 without topics: the smallest request that only a working broker
+ * answers.
+ */
 function metadataRequest(): Buffer {
   const clientId = Buffer.from('readiness')
   const request = Buffer.alloc(4 + 2 + 2 + 4 + 2 + clientId.length + 4)
@@ -43,7 +49,10 @@ function metadataRequest(): Buffer {
   return request
 }
 
-/** Reports whether the broker lists itself in its Metadata response. An open port alone does not mean that it is ready. */
+/**
+ * Reports whether the broker lists itself in its Metadata response. An open port alone does not
+ * mean that it is ready.
+ */
 export function responses(host: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const received: Buffer[] = []

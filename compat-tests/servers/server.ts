@@ -24,7 +24,10 @@ export interface Server {
 
 export type Settings = Readonly<Record<string, string>>
 
-/** Settings that every suite expects: small internal topics, no initial rebalance delay, and short sessions. */
+/**
+ * Settings that every suite expects: small internal topics, no initial rebalance delay, and short
+ * sessions.
+ */
 export const testSettings: Settings = {
   'group.initial.rebalance.delay.ms': '0',
   'group.min.session.timeout.ms': '500',

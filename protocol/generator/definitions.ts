@@ -1,7 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** Versions from `first` to `last`, inclusive. `last` is Infinity for "3+". Empty if first > last. */
+/**
+ * Versions from `first` to `last`, inclusive. `last` is Infinity for "3+". Empty if first > last.
+ */
 export interface Range {
   readonly first: number
   readonly last: number
@@ -43,7 +45,10 @@ export interface Field {
   /** Undefined if the definition has none. */
   readonly default: Default | undefined
   readonly ignorable: boolean
-  /** Our extension: the list often contains the same objects, which are encoded once and then copied. */
+  /**
+   * Our extension: the list often contains the same objects, which are encoded once and then
+   * copied.
+   */
   readonly recurring: boolean
 }
 
@@ -208,8 +213,8 @@ export function parseDefinition(json: DefinitionJson): DefinitionFile {
 }
 
 /**
- * Returns the type name of a struct, without repeating the API name: FetchRequest + FetchTopic = FetchRequestTopic,
- * FetchRequest + ReplicaState = FetchRequestReplicaState.
+ * Returns the type name of a struct, without repeating the API name: FetchRequest + FetchTopic =
+ * FetchRequestTopic, FetchRequest + ReplicaState = FetchRequestReplicaState.
  */
 function structTypeName(messageName: string, apiName: string, structName: string): string {
   for (const prefix of [messageName, apiName]) {

@@ -33,8 +33,8 @@ export function fixedWidth(type: FieldType): number | undefined {
 }
 
 /**
- * Returns an expression that tests whether `version` is in `range`, given that it is in `context`. Returns `true` or
- * `false` if the result is already known.
+ * Returns an expression that tests whether `version` is in `range`, given that it is in `context`.
+ * Returns `true` or `false` if the result is already known.
  */
 export function condition(range: Range, context: Range): string | true | false {
   const inside = intersect(range, context)
@@ -56,7 +56,9 @@ export function hasCompactLength(
   return field.followsFlexible && condition(message.flexibleVersions, context)
 }
 
-/** Returns the versions in which the field is in the body of its struct, not in the tagged section. */
+/**
+ * Returns the versions in which the field is in the body of its struct, not in the tagged section.
+ */
 export function bodyVersions(field: Field): Range {
   const { versions, taggedVersions } = field
   if (isEmpty(taggedVersions)) return versions
@@ -64,8 +66,9 @@ export function bodyVersions(field: Field): Range {
 }
 
 /**
- * Returns the consecutive fixed-width fields, starting at `from`, that are in the body under the same condition.
- * Readers check the remaining bytes once for all of them, and writers reserve space once.
+ * Returns the consecutive fixed-width fields, starting at `from`, that are in the body under the
+ * same condition. Readers check the remaining bytes once for all of them, and writers reserve space
+ * once.
  */
 export function fixedRun(fields: readonly Field[], from: number, context: Range): Field[] {
   const run: Field[] = []
@@ -83,8 +86,8 @@ export function isNullable(field: Field): boolean {
 }
 
 /**
- * Returns the byte that encodes a null struct; 1 means that the struct follows. In tagged sections Kafka uses 0 instead
- * of -1.
+ * Returns the byte that encodes a null struct; 1 means that the struct follows. In tagged sections
+ * Kafka uses 0 instead of -1.
  */
 export function absence(field: Field, context: Range): -1 | 0 {
   return isEmpty(intersect(field.taggedVersions, context)) ? -1 : 0

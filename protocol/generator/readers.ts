@@ -22,7 +22,9 @@ import {
 import type { Output } from './output.ts'
 import { typeOf } from './types.ts'
 
-/** Local variables of the generated functions. A field with such a name gets a different variable. */
+/**
+ * Local variables of the generated functions. A field with such a name gets a different variable.
+ */
 const ownNames = new Set([
   'bytes',
   'start',
@@ -45,8 +47,8 @@ export function localName(field: Field): string {
 }
 
 /**
- * Generates a reader: one straight-line function with fields in wire order, arrays as inline loops, and the position in
- * a local variable.
+ * Generates a reader: one straight-line function with fields in wire order, arrays as inline loops,
+ * and the position in a local variable.
  */
 export function emitReader(out: Output, message: Message): void {
   new ReaderEmitter(out, message).emit()
@@ -171,7 +173,10 @@ class ReaderEmitter {
     this.#out.line(`if (${scope.end} - position < ${width}) truncated()`)
   }
 
-  /** Reads a length into `variable`: an unsigned varint minus one in flexible versions, otherwise a plain integer. */
+  /**
+   * Reads a length into `variable`: an unsigned varint minus one in flexible versions, otherwise a
+   * plain integer.
+   */
   #readLength(field: Field, scope: Scope, variable: string, plainWidth: 2 | 4): void {
     const out = this.#out
     const flexible = hasCompactLength(field, this.#message, scope.context)
@@ -201,7 +206,10 @@ class ReaderEmitter {
     })
   }
 
-  /** Generates a branch for a null value, which a negative length encodes, and calls `whenPresent` for any other. */
+  /**
+   * Generates a branch for a null value, which a negative length encodes, and calls `whenPresent`
+   * for any other.
+   */
   #nullOr(field: Field, scope: Scope, length: string, whenPresent: () => void): void {
     const out = this.#out
     const nullable = condition(field.nullableVersions, scope.context)

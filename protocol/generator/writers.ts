@@ -100,9 +100,9 @@ class WriterEmitter {
   }
 
   /**
-   * Throws if the field has a value that the version cannot represent. Requests and stored records must not lose it
-   * silently, unless the definition allows that. Responses omit it, because a client of that version does not know the
-   * field.
+   * Throws if the field has a value that the version cannot represent. Requests and stored records
+   * must not lose it silently, unless the definition allows that. Responses omit it, because a
+   * client of that version does not know the field.
    */
   #refuseOutside(field: Field, versions: Range, scope: Scope): void {
     const here = condition(versions, scope.context)

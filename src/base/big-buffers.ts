@@ -12,12 +12,13 @@ interface MaybePooled {
 }
 
 /**
- * A pool of reference-counted memory for large, short-lived bytes: request frames, and records read for a response. Fresh
- * memory of that size has to be faulted in page by page, and makes V8 collect garbage every few megabytes.
+ * A pool of reference-counted memory for large, short-lived bytes: request frames, and records read
+ * for a response. Fresh memory of that size has to be faulted in page by page, and makes V8 collect
+ * garbage every few megabytes.
  *
- * `take` and `retain` add a reference, `release` drops one, and a block without references is reused. A missing `release`
- * only costs speed, since the garbage collector frees the block. A surplus `release` is a serious bug: the memory is handed
- * out again while it is still in use.
+ * `take` and `retain` add a reference, `release` drops one, and a block without references is
+ * reused. A missing `release` only costs speed, since the garbage collector frees the block. A
+ * surplus `release` is a serious bug: the memory is handed out again while it is still in use.
  */
 class BigBuffers {
   /** By size class: powers of two, starting with the smallest block. */

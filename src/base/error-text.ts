@@ -1,6 +1,6 @@
 /**
- * Returns the message of an error, without the code and the path that Node adds if a file cannot be used: the
- * sentences that contain it name the file themselves.
+ * Returns the message of an error, without the code and the path that Node adds if a file cannot be
+ * used: the sentences that contain it name the file themselves.
  */
 export function errorText(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error)

@@ -8,7 +8,10 @@ export function hostPort(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
 
-/** Reports whether a listener with this host listens on all interfaces. Nobody can connect to such an address. */
+/**
+ * Reports whether a listener with this host listens on all interfaces. Nobody can connect to such
+ * an address.
+ */
 export function isAllInterfaces(host: string): boolean {
   return host === '' || host === '0.0.0.0' || host === '::'
 }

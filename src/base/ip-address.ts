@@ -1,4 +1,7 @@
-/** Returns an IP address in the form that sockets report, or undefined if the text is not an address. */
+/**
+ * Returns an IP address in the form that sockets report, or undefined if the text is not an
+ * address.
+ */
 export function canonicalAddress(text: string): string | undefined {
   if (text.includes(':')) {
     // The URL parser yields the canonical form of RFC 5952.

@@ -1,8 +1,9 @@
 import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 
-// Loads packages synchronously, on first use. The bundler cannot follow these calls, so the build reads their arguments and fails
-// if the published package would lack what one names. No other module may load code in a way that the bundler does not see.
+// Loads packages synchronously, on first use. The bundler cannot follow these calls, so the build
+// reads their arguments and fails if the published package would lack what one names. No other
+// module may load code in a way that the bundler does not see.
 
 declare const OTTLA_IS_BUNDLED: true | undefined
 
@@ -15,7 +16,10 @@ export function requireBundledPackage(name: string): unknown {
   return load(isBundled ? `./${name}.js` : name)
 }
 
-/** Reads a file that lies beside the main file of a package, and that the build copies to the bundles. */
+/**
+ * Reads a file that lies beside the main file of a package, and that the build copies to the
+ * bundles.
+ */
 export function readBundledFile(name: string, file: string): Buffer {
   const path = isBundled ? load.resolve(`./${file}`) : join(dirname(load.resolve(name)), file)
   // Part of the program, so it does not come through `Env`.
@@ -23,12 +27,16 @@ export function readBundledFile(name: string, file: string): Buffer {
   return readFileSync(path)
 }
 
-/** Loads an optional dependency. Returns undefined if it is not installed or has no binary for this machine. */
+/**
+ * Loads an optional dependency. Returns undefined if it is not installed or has no binary for this
+ * machine.
+ */
 export function requireOptionalPackage(name: string): unknown {
   try {
     return load(name)
   } catch {
-    // Native packages without a suitable binary throw plain errors of their own. In Jest, they are not instances of `Error`.
+    // Native packages without a suitable binary throw plain errors of their own. In Jest, they are
+    // not instances of `Error`.
     return undefined
   }
 }

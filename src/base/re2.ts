@@ -1,11 +1,12 @@
-// A separate module, loaded with `import()`, so that the package is read only when the first pattern is needed.
+// A separate module, loaded with `import()`, so that the package is read only when the first
+// pattern is needed.
 import { RE2JS, RE2JSException, RE2JSSyntaxException } from 're2js'
 
 export { type RE2JS, RE2JSException }
 
 /**
- * Maximum length of a pattern whose repetitions are written out. The longest ones compile in 30 ms; without a limit, 3,500 characters
- * such as `x{1000}x{1000}` block the event loop for seconds.
+ * Maximum length of a pattern whose repetitions are written out. The longest ones compile in 30 ms;
+ * without a limit, 3,500 characters such as `x{1000}x{1000}` block the event loop for seconds.
  */
 const MAX_WRITTEN_OUT_LENGTH = 10_000
 
@@ -14,7 +15,10 @@ const WIDE_RANGE_LENGTH = 500
 const WIDE_RANGES = /\\p|-(?:\\x|[^\0-\x7f])/gi
 
 const CLASS_CHARACTER = /(?:\\x\{\w+\}|\\x\w\w|\\[0-7]{1,3}|\\?.)/.source
-/** A named class, a range or a character. Ranges tell where a class ends: `[+-[:alpha:]` is a whole one. */
+/**
+ * A named class, a range or a character. Ranges tell where a class ends: `[+-[:alpha:]` is a whole
+ * one.
+ */
 const CLASS_ITEM = String.raw`(?:\[:\^?\w+:\]|\\[pP](?:\{\^?\w+\}|.)|\\[dswDSW]|${CLASS_CHARACTER}(?:-(?!\])${CLASS_CHARACTER})?)`
 
 const TOKENS = new RegExp(
@@ -31,7 +35,10 @@ const TOKENS = new RegExp(
   'gsu',
 )
 
-/** Compiles a pattern that matches in linear time. Throws a `RE2JSException` if it is invalid or would take too long. */
+/**
+ * Compiles a pattern that matches in linear time. Throws a `RE2JSException` if it is invalid or
+ * would take too long.
+ */
 export function compileRe2(text: string): RE2JS {
   // Huge repetitions can make the length NaN.
   if (

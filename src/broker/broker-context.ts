@@ -55,7 +55,8 @@ export function makeBrokerContext(options: BrokerOptions, node: ReturnType<typeo
     ],
     authorizer: configuredAuthorizer(config),
     configProblem: async (altered, changed) => {
-      // Rotating certificates must not fail because a cordoned directory is gone, nor the other way round.
+      // Rotating certificates must not fail because a cordoned directory is gone, nor the other way
+      // round.
       const isCordoning = changed.includes('cordoned.log.dirs')
       const problem = isCordoning ? cordonedProblem(altered, options.dataDirs) : undefined
       const hasStores = changed.some((key) => key.startsWith('ssl.'))
@@ -87,7 +88,10 @@ export function makeBrokerContext(options: BrokerOptions, node: ReturnType<typeo
   }
 }
 
-/** A configured voter that returns with an empty disk has lost its vote, which the quorum would miss at the next failure. */
+/**
+ * A configured voter that returns with an empty disk has lost its vote, which the quorum would miss
+ * at the next failure.
+ */
 function wantsVote(config: BrokerConfig): boolean {
   if (!hasRole(config, 'controller')) return false
   const isConfigured = config.get('controller.quorum.voters').length > 0

@@ -25,7 +25,10 @@ const STOP_DEADLINE_MS = 5_000
 export class Broker {
   /** The client listeners. On a node that is only a controller, those of the controller. */
   readonly listeners: readonly OpenListener[]
-  /** Resolves with the reason when the broker can no longer keep its promises. The owner should then stop it. */
+  /**
+   * Resolves with the reason when the broker can no longer keep its promises. The owner should then
+   * stop it.
+   */
   readonly failed: Promise<Error>
   /** For an owner in the same process. */
   readonly context: BrokerContext
@@ -40,8 +43,9 @@ export class Broker {
   }
 
   /**
-   * Resolves when clients are served. Rejects with the errors of `Logs.open`, `Server.start` and the configuration,
-   * and with those that `failed` would report later. Nothing is left running then.
+   * Resolves when clients are served. Rejects with the errors of `Logs.open`, `Server.start` and
+   * the configuration, and with those that `failed` would report later. Nothing is left running
+   * then.
    */
   static async start(options: BrokerOptions): Promise<Broker> {
     let fail: (error: Error) => void = () => undefined
@@ -50,7 +54,8 @@ export class Broker {
     })
     const parts = await build(options, fail)
     try {
-      // Without this race, a node that can no longer follow the cluster would wait forever to enter service.
+      // Without this race, a node that can no longer follow the cluster would wait forever to enter
+      // service.
       const failure = failed.then((error) => Promise.reject(error))
       const listeners = await Promise.race([enterService(options, parts), failure])
       return new Broker(parts, listeners, failed)
@@ -83,12 +88,18 @@ export class Broker {
     return reasons
   }
 
-  /** For other ports of this process, which have the users of a listener. Undefined if it has no SASL. */
+  /**
+   * For other ports of this process, which have the users of a listener. Undefined if it has no
+   * SASL.
+   */
   saslOf(listener: string): SaslMechanisms | undefined {
     return this.#parts.server?.saslOf(listener)
   }
 
-  /** For other ports of this process, which have the certificate of a listener. Rejects with `ConfigError` or `TlsError`. */
+  /**
+   * For other ports of this process, which have the certificate of a listener. Rejects with
+   * `ConfigError` or `TlsError`.
+   */
   openWithTlsOf<Opened extends Listener>(
     listener: string,
     open: (settings: TlsServerSettings) => Promise<Opened>,
@@ -99,9 +110,9 @@ export class Broker {
   }
 
   /**
-   * Hands leadership over to other brokers, answers the requests in flight, writes everything to disk and marks the
-   * shutdown as clean. With `alone`, the other brokers are not notified and must detect the stop themselves.
-   * Idempotent.
+   * Hands leadership over to other brokers, answers the requests in flight, writes everything to
+   * disk and marks the shutdown as clean. With `alone`, the other brokers are not notified and must
+   * detect the stop themselves. Idempotent.
    */
   stop(how: 'in order' | 'alone' = 'in order'): Promise<void> {
     this.#stopped ??= stopParts(this.#parts, how)
@@ -114,7 +125,10 @@ interface Parts extends ReturnType<typeof makeBrokerContext> {
   readonly open: OpenListeners
   /** Undefined on a node that is only a controller. */
   readonly server: Server | undefined
-  /** Serves the controller listeners, and stays open as long as the metadata log. Undefined if there are none. */
+  /**
+   * Serves the controller listeners, and stays open as long as the metadata log. Undefined if there
+   * are none.
+   */
   readonly controllerServer: Server | undefined
 }
 
@@ -159,8 +173,9 @@ async function openLogs(options: BrokerOptions, fail: (error: Error) => void): P
     inspect: async (directory, isNew) => {
       // Throws if the directory belongs to an Apache Kafka, which may be running.
       readQuorumState(env.disk, `${directory}/${CLUSTER_METADATA_FOLDER}`)
-      // Once the directory belongs to a cluster, `kafka-storage format` can no longer add users to it. Nodes of larger clusters open
-      // their listeners last, and may wait for the others before that.
+      // Once the directory belongs to a cluster, `kafka-storage format` can no longer add users to
+      // it. Nodes of larger clusters open their listeners last, and may wait for the others before
+      // that.
       if (isNew || !isAlone(config)) await requireUsableListeners(options)
     },
     onProgress: (opened, total, checkedBytes) =>
@@ -222,7 +237,10 @@ async function enterService(
   return listeners ?? parts.open.ofController
 }
 
-/** Resolves when this node knows the cluster and has opened its own partitions. Clients are not served yet. */
+/**
+ * Resolves when this node knows the cluster and has opened its own partitions. Clients are not
+ * served yet.
+ */
 async function joinCluster(options: BrokerOptions, parts: Parts): Promise<void> {
   const { logs, open, server, controllerServer, controller, lifecycle } = parts
   if (controllerServer !== undefined) open.ofController.push(...(await controllerServer.start()))
@@ -238,8 +256,8 @@ async function joinCluster(options: BrokerOptions, parts: Parts): Promise<void> 
     await controller.start()
     parts.autoJoin?.start()
     options.onStep?.('registering with the controller')
-    // The other modules see the metadata only after the registration. By then, partitions that this broker led before
-    // have a new leader epoch.
+    // The other modules see the metadata only after the registration. By then, partitions that this
+    // broker led before have a new leader epoch.
     await lifecycle?.start()
     options.config.onChange((changed) => {
       if (changed.has('cordoned.log.dirs')) lifecycle?.reportCordoning()
@@ -251,7 +269,10 @@ async function joinCluster(options: BrokerOptions, parts: Parts): Promise<void> 
   await parts.replicas.caughtUp()
 }
 
-/** Stops the parts from the clients down to the disk, so that each part outlives those that depend on it. */
+/**
+ * Stops the parts from the clients down to the disk, so that each part outlives those that depend
+ * on it.
+ */
 async function stopParts(
   parts: Parts,
   how: 'in order' | 'alone' | 'before service',

@@ -51,7 +51,10 @@ export function saslOf(
   return sasl
 }
 
-/** Returns why the client listeners could not use the certificates of a changed configuration, or undefined. */
+/**
+ * Returns why the client listeners could not use the certificates of a changed configuration, or
+ * undefined.
+ */
 export async function tlsProblem(
   { config, readFile = noFile }: BrokerOptions,
   changed: BrokerConfig,

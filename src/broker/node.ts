@@ -33,7 +33,10 @@ export interface OpenListeners {
   readonly ofClients: OpenListener[]
 }
 
-/** Creates this node's part in the cluster: metadata, quorum, connections to other nodes, replicas and controller. */
+/**
+ * Creates this node's part in the cluster: metadata, quorum, connections to other nodes, replicas
+ * and controller.
+ */
 export function makeNode(
   options: BrokerOptions,
   logs: LogManager,
@@ -120,8 +123,8 @@ export function makeNode(
     hasYielded: () => lifecycle?.hasYielded ?? false,
     connect: (leaderId) => new PeerLeader(brokerAt(leaderId)),
   })
-  // Must subscribe to the metadata before the coordinators, so that the log of a partition is already being opened
-  // when they learn of it.
+  // Must subscribe to the metadata before the coordinators, so that the log of a partition is
+  // already being opened when they learn of it.
   replicas.start()
   const presence =
     channel === undefined || !hasRole(config, 'controller')
@@ -189,7 +192,10 @@ export function registration(
   }
 }
 
-/** Returns how this node authenticates to others. Throws `ConfigError` if required credentials are missing. */
+/**
+ * Returns how this node authenticates to others. Throws `ConfigError` if required credentials are
+ * missing.
+ */
 function nodeLogins({ env, config, readFile = noFile }: BrokerOptions) {
   if (isAlone(config)) return {}
   const { ofBrokers, ofControllers } = nodeListeners(config)
@@ -204,7 +210,9 @@ function nodeLogins({ env, config, readFile = noFile }: BrokerOptions) {
   }
 }
 
-/** In a single-node cluster partitions have no followers, so their in-sync replicas never change. */
+/**
+ * In a single-node cluster partitions have no followers, so their in-sync replicas never change.
+ */
 const noFollowers: PartitionAlterations = {
   alterPartition: () => Promise.reject(new KafkaError(ErrorCode.NOT_CONTROLLER)),
 }

@@ -8,12 +8,16 @@ import type { OnWaiting } from './quorum/start-watch.ts'
 export interface BrokerOptions {
   readonly env: Env
   /**
-   * Clock for connections: request timeouts and idle time. Defaults to the clock of `env`; a separate one is needed
-   * if that clock can be stopped or moved, which must not affect connections.
+   * Clock for connections: request timeouts and idle time. Defaults to the clock of `env`; a
+   * separate one is needed if that clock can be stopped or moved, which must not affect
+   * connections.
    */
   readonly connectionClock?: Clock | undefined
   readonly config: BrokerConfig
-  /** Replaces the table of APIs, for example by one that wraps each handler to observe it or to inject faults. */
+  /**
+   * Replaces the table of APIs, for example by one that wraps each handler to observe it or to
+   * inject faults.
+   */
   readonly apis?: ApiTable | undefined
   /** Log directories. The first one also contains the metadata log. */
   readonly dataDirs: readonly string[]

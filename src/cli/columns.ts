@@ -4,8 +4,8 @@ const INDENT = '  '
 const GAP = 2
 
 /**
- * Formats rows in two columns, with the second one aligned and wrapped to the width. If the first cell is too long,
- * the second one starts on the next line.
+ * Formats rows in two columns, with the second one aligned and wrapped to the width. If the first
+ * cell is too long, the second one starts on the next line.
  */
 export function columns(style: Style, rows: readonly (readonly [string, string])[]): string {
   const widest = style.width * 0.6

@@ -108,7 +108,10 @@ function parseServerStart(argv: readonly string[]): Command {
   return { name: 'serve', options: { ...brokerOptions([]), ...given } }
 }
 
-/** Parses `ottla run [OPTIONS] -- PROGRAM [ARGUMENTS]`. Everything after the dashes belongs to the program. */
+/**
+ * Parses `ottla run [OPTIONS] -- PROGRAM [ARGUMENTS]`. Everything after the dashes belongs to the
+ * program.
+ */
 function parseRun(argv: readonly string[]): Command {
   const dashes = argv.indexOf('--')
   const own = dashes === -1 ? argv : argv.slice(0, dashes)
@@ -194,7 +197,10 @@ function wantsHelp(argv: readonly string[]): boolean {
   return argv.includes('--help') || argv.includes('-h')
 }
 
-/** Returns each string option as a list of all its occurrences. For most options only the last one counts. */
+/**
+ * Returns each string option as a list of all its occurrences. For most options only the last one
+ * counts.
+ */
 function readOptions(argv: readonly string[]) {
   const options: NonNullable<ParseArgsConfig['options']> = {}
   for (const [name, row] of Object.entries<OptionRow>(serveOptions)) {

@@ -34,8 +34,8 @@ const MADE_FOR_PEOPLE = [
 ]
 
 /**
- * Returns a one-line explanation of an error that the user can fix, or undefined for all others. Those are bugs, for
- * which the stack trace is more useful.
+ * Returns a one-line explanation of an error that the user can fix, or undefined for all others.
+ * Those are bugs, for which the stack trace is more useful.
  */
 export function explain(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined
@@ -46,8 +46,8 @@ export function explain(error: unknown): string | undefined {
     return reason === undefined ? error.message : `cannot use ${error.path}: ${reason}`
   }
   if (error instanceof NetworkError) {
-    // The HTTP ports have their own options. `--port` only moves the client listener, and the port in use may be the
-    // controller's.
+    // The HTTP ports have their own options. `--port` only moves the client listener, and the port
+    // in use may be the controller's.
     const isOfKafka = error.code === 'EADDRINUSE' && !error.message.includes('HTTP')
     return isOfKafka
       ? `${error.message}; choose another one with --port or --set listeners=…`

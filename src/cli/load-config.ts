@@ -27,8 +27,8 @@ export interface OwnCertificate {
 }
 
 /**
- * Loads the configuration. Precedence, from lowest to highest: default, files, environment, command line. With
- * `ownCertificate`, all listeners use TLS. Throws errors with one-line messages.
+ * Loads the configuration. Precedence, from lowest to highest: default, files, environment, command
+ * line. With `ownCertificate`, all listeners use TLS. Throws errors with one-line messages.
  */
 export function loadConfig(
   options: ServeOptions,
@@ -89,7 +89,10 @@ function joiningSettings({ join, voter, host, port = CLIENT_PORT }: ServeOptions
   return Object.entries(settings).map(([key, value]) => ({ key, value, source: '--join' }))
 }
 
-/** Enables SASL on the client listeners. Internal listeners are excluded, since other nodes are not among the users. */
+/**
+ * Enables SASL on the client listeners. Internal listeners are excluded, since other nodes are not
+ * among the users.
+ */
 function authenticatedListeners(config: BrokerConfig): Setting[] {
   const protocols = listenersOf(config).map(({ name, securityProtocol, internal }) => {
     const kept = internal || usesSasl(securityProtocol)

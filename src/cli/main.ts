@@ -4,9 +4,10 @@ import { configure, openEarly } from './commands/configuration.ts'
 import { firstStopSignal } from './stop-signals.ts'
 
 /**
- * Threads for files. While a sync waits for the disk it occupies one, and each partition syncs on its own. Node's four would
- * limit a broker with many partitions. With more than eight on two cores, glibc runs out of separate arenas, and compaction
- * threads leave free memory in one after the other.
+ * Threads for files. While a sync waits for the disk it occupies one, and each partition syncs on
+ * its own. Node's four would limit a broker with many partitions. With more than eight on two
+ * cores, glibc runs out of separate arenas, and compaction threads leave free memory in one after
+ * the other.
  */
 const FILE_THREADS = '8'
 
@@ -47,7 +48,10 @@ async function runCommand(words: readonly string[]): Promise<void> {
   }
 }
 
-/** Also imported on demand: explaining errors takes all of the protocol, which would delay opening the port. */
+/**
+ * Also imported on demand: explaining errors takes all of the protocol, which would delay opening
+ * the port.
+ */
 async function fail(error: unknown): Promise<never> {
   const failure = await import('./commands/failure.ts')
   return failure.fail(error)

@@ -2,7 +2,10 @@ import { type ParseArgsConfig, parseArgs } from 'node:util'
 import { didYouMean } from '../base/nearest.ts'
 import { UsageError } from './usage-error.ts'
 
-/** Parses a command line with `node:util`. Throws `UsageError`, which names the help page of the command. */
+/**
+ * Parses a command line with `node:util`. Throws `UsageError`, which names the help page of the
+ * command.
+ */
 export function readArguments<Config extends ParseArgsConfig>(command: string, config: Config) {
   try {
     return parseArgs(config)

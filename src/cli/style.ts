@@ -19,7 +19,10 @@ export function styleFor(hasColour: boolean, terminalWidth?: number): Style {
   return { width, bold: paint(1, 22), dim: paint(2, 22), accent: paint(36, 39) }
 }
 
-/** Reports whether to use colours. The common variables take precedence in this order (no-color.org, force-color.org). */
+/**
+ * Reports whether to use colours. The common variables take precedence in this order (no-color.org,
+ * force-color.org).
+ */
 export function wantsColour(
   isTerminal: boolean,
   variables: Readonly<Record<string, string | undefined>>,

@@ -16,7 +16,10 @@ export interface ActiveProducer extends TopicPartition {
   readonly transactionStartOffset: number | undefined
 }
 
-/** Describes the producers of these partitions, as the leaders know them or the replicas of one broker. */
+/**
+ * Describes the producers of these partitions, as the leaders know them or the replicas of one
+ * broker.
+ */
 export function describeProducers(
   cluster: KafkaClient,
   partitions: readonly TopicPartition[],

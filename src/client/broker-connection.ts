@@ -31,9 +31,15 @@ const MAX_FRAME_BYTES = 1 << 30
 const SOFTWARE_NAME = 'ottla'
 /** Minimum time for connecting, even if the settings allow no retries. */
 const MIN_OPENING_MS = 1_000
-/** Time without a response after which `waiting` is called. New groups wait for 3 s (`group.initial.rebalance.delay.ms`). */
+/**
+ * Time without a response after which `waiting` is called. New groups wait for 3 s
+ * (`group.initial.rebalance.delay.ms`).
+ */
 const SILENT_MS = 4_000
-/** Later versions identify topics by id. Ids do not help users, and would require a lookup before each request. */
+/**
+ * Later versions identify topics by id. Ids do not help users, and would require a lookup before
+ * each request.
+ */
 const NEWEST_WITH_NAMES: { readonly [Name in ApiName]?: number } = {
   Produce: 12,
   Fetch: 12,
@@ -52,9 +58,9 @@ interface Waiting {
 type VersionRange = ApiVersionsResponse['apiKeys'][number]
 
 /**
- * A client connection to one broker, with TLS and SASL according to the settings, and the newest version of each API
- * that both ends support. Requests may overlap, and responses arrive in order. All failures except error codes are
- * `NetworkError`.
+ * A client connection to one broker, with TLS and SASL according to the settings, and the newest
+ * version of each API that both ends support. Requests may overlap, and responses arrive in order.
+ * All failures except error codes are `NetworkError`.
  */
 export class BrokerConnection {
   readonly endpoint: Endpoint
@@ -68,8 +74,8 @@ export class BrokerConnection {
   #broken: NetworkError | undefined
 
   /**
-   * Rejects with `NetworkError`, or with `Refusal` if the broker does not accept the credentials. `waiting` is called
-   * whenever a response takes long, also for later requests.
+   * Rejects with `NetworkError`, or with `Refusal` if the broker does not accept the credentials.
+   * `waiting` is called whenever a response takes long, also for later requests.
    */
   static async open(
     world: ClientWorld,
@@ -191,7 +197,10 @@ export class BrokerConnection {
     }
   }
 
-  /** A broker that does not support the version responds in version 0 and lists the versions that it does support (KIP-511). */
+  /**
+   * A broker that does not support the version responds in version 0 and lists the versions that it
+   * does support (KIP-511).
+   */
   async #requestVersions(version: number): Promise<ApiVersionsResponse> {
     const request = {
       clientSoftwareName: SOFTWARE_NAME,
@@ -296,8 +305,8 @@ function openingMs({ requestTimeoutMs, timeoutMs }: ClientSettings): number {
 }
 
 /**
- * Limits the time for connecting. A machine without power does not refuse connections, and the operating system would
- * retry for minutes.
+ * Limits the time for connecting. A machine without power does not refuse connections, and the
+ * operating system would retry for minutes.
  */
 function connected(
   { clock, network }: ClientWorld,
@@ -325,7 +334,10 @@ function connected(
   })
 }
 
-/** ApiVersions responses always have the old header, since the client does not know the broker's versions yet (KIP-511). */
+/**
+ * ApiVersions responses always have the old header, since the client does not know the broker's
+ * versions yet (KIP-511).
+ */
 function readResponse<Name extends ApiName>(
   { flexibleSince, readResponse: read }: ClientCodec<Name>,
   name: Name,

@@ -16,7 +16,10 @@ export class BrokerError extends Error {
   }
 }
 
-/** Messages of Java's client for errors that brokers usually send without one. Scripts may search for them. */
+/**
+ * Messages of Java's client for errors that brokers usually send without one. Scripts may search
+ * for them.
+ */
 const REASONS: ReadonlyMap<number, string> = new Map([
   [ErrorCode.INVALID_GROUP_ID, 'The group id is invalid.'],
   [ErrorCode.GROUP_ID_NOT_FOUND, 'The group id does not exist.'],
@@ -28,7 +31,9 @@ const REASONS: ReadonlyMap<number, string> = new Map([
   ],
 ])
 
-/** Errors that Kafka also declares retriable, for clients that look up what they have just created. */
+/**
+ * Errors that Kafka also declares retriable, for clients that look up what they have just created.
+ */
 const STAYS: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.UNKNOWN_TOPIC_ID,
@@ -38,8 +43,8 @@ const STAYS: ReadonlySet<number> = new Set([
 ])
 
 /**
- * Returns the error of a partition leader. UNKNOWN_TOPIC_OR_PARTITION becomes retriable, since a new leader may not
- * have received the metadata yet.
+ * Returns the error of a partition leader. UNKNOWN_TOPIC_OR_PARTITION becomes retriable, since a
+ * new leader may not have received the metadata yet.
  */
 export function errorOfLeader(errorCode: number, message?: string | null): BrokerError {
   const isNew = errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION

@@ -12,7 +12,10 @@ export interface ClientSettings {
   readonly clientId: string
   readonly softwareVersion: string
   readonly requestTimeoutMs: number
-  /** How long temporary errors are retried, such as a broker that starts or a partition without a leader. */
+  /**
+   * How long temporary errors are retried, such as a broker that starts or a partition without a
+   * leader.
+   */
   readonly timeoutMs: number
   readonly tls: TlsClientSettings | undefined
   readonly verifiesHostName: boolean
@@ -24,14 +27,20 @@ export class ClientSettingsError extends Error {
   override readonly name = 'ClientSettingsError'
 }
 
-/** Properties of Java clients and of librdkafka, by name. Those for other parts of a client are ignored. */
+/**
+ * Properties of Java clients and of librdkafka, by name. Those for other parts of a client are
+ * ignored.
+ */
 export type ClientProperties = ReadonlyMap<string, string>
 
 export interface SettingsDefaults {
   readonly clientId: string
   readonly softwareVersion: string
   readonly timeoutMs: number
-  /** A JAAS file, whose section KafkaClient stands in for sasl.jaas.config if the properties have no credentials. */
+  /**
+   * A JAAS file, whose section KafkaClient stands in for sasl.jaas.config if the properties have no
+   * credentials.
+   */
   readonly jaasFile?: string | undefined
 }
 
@@ -198,7 +207,10 @@ function saslOf(properties: ClientProperties, jaas: ReadonlyMap<string, string>)
   return { mechanism: known, username, password, isToken }
 }
 
-/** Returns the options of the login module in `sasl.jaas.config`, or in the JAAS file if the properties have no credentials. */
+/**
+ * Returns the options of the login module in `sasl.jaas.config`, or in the JAAS file if the
+ * properties have no credentials.
+ */
 function jaasOptions(
   properties: ClientProperties,
   readFile: (path: string) => Buffer,

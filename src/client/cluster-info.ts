@@ -19,7 +19,10 @@ export interface ClusterInfo {
 
 const ENDPOINT_TYPES = { broker: 1, controller: 2 } as const
 
-/** Returns the controllers in place of the brokers if the bootstrap servers are controllers (KIP-919). */
+/**
+ * Returns the controllers in place of the brokers if the bootstrap servers are controllers
+ * (KIP-919).
+ */
 export async function describeCluster(cluster: KafkaClient): Promise<ClusterInfo> {
   return cluster.withRetries(async () => {
     const connection = await cluster.anyBroker()
@@ -38,7 +41,10 @@ export async function describeCluster(cluster: KafkaClient): Promise<ClusterInfo
   })
 }
 
-/** Brokers forward requests to the active controller. Other controllers do not, but know which one it is. */
+/**
+ * Brokers forward requests to the active controller. Other controllers do not, but know which one
+ * it is.
+ */
 export async function activeController(cluster: KafkaClient): Promise<BrokerConnection> {
   const connection = await cluster.anyBroker()
   if (!isController(connection)) return connection
@@ -48,7 +54,10 @@ export async function activeController(cluster: KafkaClient): Promise<BrokerConn
   return cluster.connectTo(active)
 }
 
-/** Connects to the broker with this id, or to the controller if the bootstrap servers are controllers. */
+/**
+ * Connects to the broker with this id, or to the controller if the bootstrap servers are
+ * controllers.
+ */
 export async function nodeWithId(cluster: KafkaClient, nodeId: number): Promise<BrokerConnection> {
   if (!isController(await cluster.anyBroker())) return cluster.broker(nodeId)
   const controller = (await describeCluster(cluster)).brokers.find(({ id }) => id === nodeId)

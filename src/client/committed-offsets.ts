@@ -8,7 +8,10 @@ export interface CommittedOffset extends Position {
   readonly leaderEpoch: number
 }
 
-/** Returns the committed offsets of a group for these partitions, or for all. Partitions without a commit are omitted. */
+/**
+ * Returns the committed offsets of a group for these partitions, or for all. Partitions without a
+ * commit are omitted.
+ */
 export async function committedOffsets(
   cluster: KafkaClient,
   groupId: string,

@@ -34,8 +34,8 @@ export const ConfigSource = {
 export type ConfigEntry = DescribeConfigsResponseResourceResult
 
 /**
- * Returns the entries of each resource, in the order of `resources`. The configuration of a single node is
- * requested from that node.
+ * Returns the entries of each resource, in the order of `resources`. The configuration of a single
+ * node is requested from that node.
  */
 export async function describeConfigs(
   cluster: KafkaClient,
@@ -66,8 +66,8 @@ export async function describeConfigs(
 }
 
 /**
- * Returns the names of all resources of this type that have a configuration of their own. Kafka before 4.1 lists only
- * client metrics, and no other type.
+ * Returns the names of all resources of this type that have a configuration of their own. Kafka
+ * before 4.1 lists only client metrics, and no other type.
  */
 export async function listConfigResources(cluster: KafkaClient, type: number): Promise<string[]> {
   return cluster.withRetries(async () => {

@@ -73,8 +73,8 @@ export class Consumer {
   }
 
   /**
-   * Reports whether all records before these offsets have been returned. Partitions that this consumer does not read
-   * are ignored.
+   * Reports whether all records before these offsets have been returned. Partitions that this
+   * consumer does not read are ignored.
    */
   hasPassed(ends: readonly Position[]): boolean {
     const positions = new Map(
@@ -111,7 +111,8 @@ export class Consumer {
     // Partitions that appear later are read from their start.
     const start = isFirst ? this.#options.start : 'earliest'
     const added = await startingPoints(this.#cluster, fresh, start)
-    // A new assignment discards received records that `next` has not returned yet, so these are fetched again.
+    // A new assignment discards received records that `next` has not returned yet, so these are
+    // fetched again.
     this.#assign([...this.#reader.undelivered, ...added])
   }
 
@@ -123,7 +124,8 @@ export class Consumer {
     const fresh = partitions.filter((each) => !known.has(partitionKey(each)))
     const started = await startingPoints(this.#cluster, fresh, this.#options.start)
     this.#assign([...committed, ...started])
-    // Also commits the starting offsets, so that records that arrive while no member is reading are not skipped.
+    // Also commits the starting offsets, so that records that arrive while no member is reading are
+    // not skipped.
     for (const position of started) this.#passed.set(partitionKey(position), position)
   }
 
@@ -153,7 +155,10 @@ export class Consumer {
     )
   }
 
-  /** The coordinator rejects commits of an ended generation. Other members then continue from the last commit. */
+  /**
+   * The coordinator rejects commits of an ended generation. Other members then continue from the
+   * last commit.
+   */
   async #commit(): Promise<void> {
     if (this.#member === undefined) return
     this.#commitAtMs = this.#cluster.world.clock.monotonicMs() + COMMIT_MS

@@ -12,7 +12,10 @@ export interface DelegationToken {
   readonly lastsUntilMs: number
 }
 
-/** Creates a token for the given owner, or else for the user of this connection. A lifetime of -1 is the longest possible. */
+/**
+ * Creates a token for the given owner, or else for the user of this connection. A lifetime of -1 is
+ * the longest possible.
+ */
 export async function createToken(
   cluster: KafkaClient,
   renewers: readonly string[],
@@ -40,7 +43,9 @@ export async function createToken(
   }
 }
 
-/** Returns the tokens of these owners, or all, as far as the user of this connection may see them. */
+/**
+ * Returns the tokens of these owners, or all, as far as the user of this connection may see them.
+ */
 export async function describeTokens(
   cluster: KafkaClient,
   owners: readonly string[],

@@ -13,8 +13,8 @@ export interface Election extends TopicPartition {
 const TIMEOUT_MS = 30_000
 
 /**
- * Elects leaders for these partitions, or for all. In the latter case the result contains only partitions that needed
- * an election.
+ * Elects leaders for these partitions, or for all. In the latter case the result contains only
+ * partitions that needed an election.
  */
 export async function electLeaders(
   cluster: KafkaClient,

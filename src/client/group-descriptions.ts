@@ -15,7 +15,10 @@ export interface MemberDescription {
   readonly assignment: readonly TopicPartition[]
   /** Undefined in groups of the classic protocol. */
   readonly epoch: number | undefined
-  /** What the member will have after the rebalance. Only in groups of the consumer protocol (KIP-848). */
+  /**
+   * What the member will have after the rebalance. Only in groups of the consumer protocol
+   * (KIP-848).
+   */
   readonly target: readonly TopicPartition[] | undefined
 }
 
@@ -31,8 +34,8 @@ export interface GroupDescription {
 }
 
 /**
- * Describes consumer groups in the order of `groupIds`. Rejects with GROUP_ID_NOT_FOUND if one does not exist or is of another
- * kind.
+ * Describes consumer groups in the order of `groupIds`. Rejects with GROUP_ID_NOT_FOUND if one does
+ * not exist or is of another kind.
  */
 export async function describeConsumerGroups(
   cluster: KafkaClient,
@@ -89,13 +92,19 @@ async function describeConsumerGroup(
   }
 }
 
-/** Errors for a group that may still be one of another kind. The cluster may have disabled the kind that was asked for. */
+/**
+ * Errors for a group that may still be one of another kind. The cluster may have disabled the kind
+ * that was asked for.
+ */
 const ELSEWHERE: ReadonlySet<number> = new Set([
   ErrorCode.GROUP_ID_NOT_FOUND,
   ErrorCode.UNSUPPORTED_VERSION,
 ])
 
-/** Describes share groups in the order of `groupIds`. Rejects with GROUP_ID_NOT_FOUND if one is not a share group. */
+/**
+ * Describes share groups in the order of `groupIds`. Rejects with GROUP_ID_NOT_FOUND if one is not
+ * a share group.
+ */
 export function describeShareGroups(
   cluster: KafkaClient,
   groupIds: readonly string[],
@@ -138,7 +147,10 @@ export async function describeStreamsGroup(
   return { ...common, details }
 }
 
-/** Describes groups of any kind in the order of `groupIds`. Rejects with GROUP_ID_NOT_FOUND if one does not exist. */
+/**
+ * Describes groups of any kind in the order of `groupIds`. Rejects with GROUP_ID_NOT_FOUND if one
+ * does not exist.
+ */
 export async function describeAnyGroups(
   cluster: KafkaClient,
   groupIds: readonly string[],
@@ -227,7 +239,9 @@ function described<Member extends DescribedMember>(
   }
 }
 
-/** A task reads the same partition of each topic of its subtopology. Standby tasks read no input. */
+/**
+ * A task reads the same partition of each topic of its subtopology. Standby tasks read no input.
+ */
 function readBy(
   { assignment }: StreamsGroup['members'][number],
   { topology }: StreamsGroup,

@@ -41,7 +41,10 @@ export class GroupMember {
     this.#groupId = groupId
   }
 
-  /** True while the group is rebalancing. The member should commit its offsets and call `join` again. */
+  /**
+   * True while the group is rebalancing. The member should commit its offsets and call `join`
+   * again.
+   */
   get mustJoin(): boolean {
     return this.#mustJoin
   }

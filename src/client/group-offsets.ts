@@ -98,14 +98,17 @@ export type Destination =
   | { readonly shiftBy: number }
   | { readonly timeMs: number }
 
-/** Where a group is in a partition. The offset is undefined if it has not read the partition yet. */
+/**
+ * Where a group is in a partition. The offset is undefined if it has not read the partition yet.
+ */
 export interface GroupPosition extends TopicPartition {
   readonly offset: number | undefined
 }
 
 /**
- * Returns the offsets for a reset, limited to the range of the log. `current` returns where the group is now. Throws
- * `RangeError` if `shiftBy` is applied to a partition without a committed offset.
+ * Returns the offsets for a reset, limited to the range of the log. `current` returns where the
+ * group is now. Throws `RangeError` if `shiftBy` is applied to a partition without a committed
+ * offset.
  */
 export async function plannedOffsets(
   cluster: KafkaClient,

@@ -38,12 +38,18 @@ export async function listGroups(
   })
 }
 
-/** Reports whether a group is a consumer group. Others, such as those of Kafka Connect, use the same coordinators. */
+/**
+ * Reports whether a group is a consumer group. Others, such as those of Kafka Connect, use the same
+ * coordinators.
+ */
 export function consumes({ protocolType }: GroupListing): boolean {
   return protocolType === 'consumer' || protocolType === ''
 }
 
-/** Deletes each group independently. The result is undefined for deleted groups, and the reason for the others. */
+/**
+ * Deletes each group independently. The result is undefined for deleted groups, and the reason for
+ * the others.
+ */
 export async function deleteGroups(
   cluster: KafkaClient,
   groupIds: readonly string[],

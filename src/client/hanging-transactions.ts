@@ -22,8 +22,8 @@ export interface HangingSearch {
 const PARTITIONS_PER_REQUEST = 500
 
 /**
- * Finds transactions that are open in a partition although no coordinator will end them there (KIP-664). Consumers with
- * `read_committed` wait for them forever.
+ * Finds transactions that are open in a partition although no coordinator will end them there
+ * (KIP-664). Consumers with `read_committed` wait for them forever.
  */
 export async function findHangingTransactions(
   cluster: KafkaClient,

@@ -28,9 +28,9 @@ const GROUP = 0
 const TRANSACTION = 1
 
 /**
- * A client's view of a cluster. Connects to brokers on demand, and finds the right broker for each request. Temporary
- * errors, such as a broker that starts or a leader that moves, are retried until the timeout in the settings; then
- * the last `Refusal` or `NetworkError` is thrown.
+ * A client's view of a cluster. Connects to brokers on demand, and finds the right broker for each
+ * request. Temporary errors, such as a broker that starts or a leader that moves, are retried until
+ * the timeout in the settings; then the last `Refusal` or `NetworkError` is thrown.
  */
 export class KafkaClient {
   readonly settings: ClientSettings
@@ -87,7 +87,10 @@ export class KafkaClient {
     return [...this.#nodes.values()].sort((left, right) => left.id - right.id)
   }
 
-  /** Returns the metadata of these topics, or of all. With `creating`, missing topics are created if the cluster allows it. */
+  /**
+   * Returns the metadata of these topics, or of all. With `creating`, missing topics are created if
+   * the cluster allows it.
+   */
   async metadata(
     topics: readonly string[] | undefined,
     { creating = false }: { readonly creating?: boolean } = {},
@@ -200,7 +203,9 @@ function placeOf({ host, port }: Endpoint): string {
   return `${host}:${port}`
 }
 
-/** Reports whether a retry may help. It does not for an unknown host name or an invalid certificate. */
+/**
+ * Reports whether a retry may help. It does not for an unknown host name or an invalid certificate.
+ */
 export function isRetriable(error: Error): boolean {
   if (error instanceof BrokerError) return error.isRetriable
   return error instanceof NetworkError && !(error instanceof TlsError) && error.code !== 'ENOTFOUND'

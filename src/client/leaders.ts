@@ -19,8 +19,8 @@ export class Leaders {
   }
 
   /**
-   * Rejects with a `Refusal` if a topic does not exist. With `creating`, the request may create it, and the error is
-   * retriable.
+   * Rejects with a `Refusal` if a topic does not exist. With `creating`, the request may create it,
+   * and the error is retriable.
    */
   static async of(
     cluster: KafkaClient,
@@ -57,7 +57,9 @@ export class Leaders {
     )
   }
 
-  /** Returns the leader's id. Throws a `Refusal` if the partition does not exist or has no leader. */
+  /**
+   * Returns the leader's id. Throws a `Refusal` if the partition does not exist or has no leader.
+   */
   of(partition: TopicPartition): number {
     const leader = this.#leaders.get(partitionKey(partition))
     const name = partitionKey(partition)

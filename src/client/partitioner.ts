@@ -20,8 +20,8 @@ export function murmur2(bytes: Buffer): number {
 }
 
 /**
- * Bytes of records without a key that go to one partition before the next is chosen, for fewer and larger batches
- * (KIP-480, KIP-794).
+ * Bytes of records without a key that go to one partition before the next is chosen, for fewer and
+ * larger batches (KIP-480, KIP-794).
  */
 const STICKY_BYTES = 16 * 1024
 

@@ -53,7 +53,10 @@ interface Queue extends TopicPartition {
   sequence: number
   /** Limit for the next batch, reduced after the broker found one too large. */
   maxRecords: number
-  /** Set if it is unknown whether the last batch was stored. A new batch with the same sequence could be mistaken for it. */
+  /**
+   * Set if it is unknown whether the last batch was stored. A new batch with the same sequence
+   * could be mistaken for it.
+   */
   broken: Error | undefined
 }
 
@@ -63,8 +66,8 @@ const DEFAULT_LEVEL = -1
 const PAUSE_MS = 100
 
 /**
- * Sends records in batches, each exactly once and in order. There is one request in flight per broker, and a batch
- * whose response was lost is sent again with the same sequence number (KIP-98).
+ * Sends records in batches, each exactly once and in order. There is one request in flight per
+ * broker, and a batch whose response was lost is sent again with the same sequence number (KIP-98).
  */
 export class Producer {
   readonly #cluster: KafkaClient
@@ -89,8 +92,8 @@ export class Producer {
   }
 
   /**
-   * Resolves when there is room for the record. `delivery` settles when the broker has responded. With acks=0, its
-   * offset is -1.
+   * Resolves when there is room for the record. `delivery` settles when the broker has responded.
+   * With acks=0, its offset is -1.
    */
   async send(record: RecordToSend): Promise<{ readonly delivery: Promise<Position> }> {
     const leaders = this.#leaders.get(record.topic) ?? (await this.#leadersOf(record.topic))

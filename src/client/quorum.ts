@@ -5,7 +5,10 @@ import { accepted, BrokerError } from './broker-error.ts'
 import { activeController } from './cluster-info.ts'
 import type { KafkaClient } from './kafka-client.ts'
 
-/** A controller is identified by its metadata directory, too, because one with a new disk has lost its votes. */
+/**
+ * A controller is identified by its metadata directory, too, because one with a new disk has lost
+ * its votes.
+ */
 export interface ReplicaKey {
   readonly id: number
   readonly directoryId: string

@@ -1,8 +1,8 @@
 import type { TopicPartition } from './topic-partition.ts'
 
 /**
- * Assigns partitions like Kafka's `range` assignor: each topic is split into contiguous ranges of nearly equal size,
- * one for each subscribed member, in the order of the member ids.
+ * Assigns partitions like Kafka's `range` assignor: each topic is split into contiguous ranges of
+ * nearly equal size, one for each subscribed member, in the order of the member ids.
  */
 export function assignRanges(
   subscriptions: ReadonlyMap<string, readonly string[]>,

@@ -11,9 +11,15 @@ export interface ReaderOptions {
   readonly isolation?: IsolationLevel
   /** Where to continue if the log no longer contains the position. */
   readonly reset: 'earliest' | 'latest'
-  /** How long a broker waits for new records before it answers. 0 for readers that stop at a known offset. */
+  /**
+   * How long a broker waits for new records before it answers. 0 for readers that stop at a known
+   * offset.
+   */
   readonly maxWaitMs?: number
-  /** Maximum size of what a fetch returns of a partition, unless its first batch is larger. Default: 1 MiB. */
+  /**
+   * Maximum size of what a fetch returns of a partition, unless its first batch is larger. Default:
+   * 1 MiB.
+   */
   readonly partitionMaxBytes?: number
   /** Reading goes on after such a batch. Without this, it fails there. */
   readonly onUnreadable?: ((batch: UnreadableBatch) => void) | undefined
@@ -73,8 +79,8 @@ export class Reader {
   }
 
   /**
-   * Returns records of one partition, in order, or none after `timeoutMs`. Rejects with permanent errors, and with
-   * temporary ones that persist for longer than the retry timeout.
+   * Returns records of one partition, in order, or none after `timeoutMs`. Rejects with permanent
+   * errors, and with temporary ones that persist for longer than the retry timeout.
    */
   async next(timeoutMs: number): Promise<readonly ReceivedRecord[]> {
     const { clock } = this.#cluster.world

@@ -23,7 +23,10 @@ export interface Moved extends TopicPartition {
 
 const TIMEOUT_MS = 30_000
 
-/** Starts reassignments, which then continue by themselves. Each partition is accepted or refused independently. */
+/**
+ * Starts reassignments, which then continue by themselves. Each partition is accepted or refused
+ * independently.
+ */
 export async function reassignPartitions(
   cluster: KafkaClient,
   moves: readonly Move[],

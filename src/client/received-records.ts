@@ -28,7 +28,10 @@ export interface ReceivedRecord {
   readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[]
 }
 
-/** A stored batch with records that cannot be decompressed or are malformed. Those before the fault are delivered. */
+/**
+ * A stored batch with records that cannot be decompressed or are malformed. Those before the fault
+ * are delivered.
+ */
 export interface UnreadableBatch {
   readonly topic: string
   readonly partition: number
@@ -54,8 +57,9 @@ type FetchedPartition = FetchResponse['responses'][number]['partitions'][number]
 const ABORT = 0
 
 /**
- * Returns the records of one partition in a Fetch response, starting at `position`. Omits control records, and
- * records of aborted transactions if the broker lists those. `nextOffset` is the position of the next fetch.
+ * Returns the records of one partition in a Fetch response, starting at `position`. Omits control
+ * records, and records of aborted transactions if the broker lists those. `nextOffset` is the
+ * position of the next fetch.
  */
 export function recordsFrom(
   topic: string,

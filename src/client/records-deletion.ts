@@ -14,8 +14,9 @@ export interface RecordsDeleted extends TopicPartition {
 const TIMEOUT_MS = 30_000
 
 /**
- * Deletes the records before the given offsets; -1 stands for the high watermark. Returns the results in the order of
- * the positions. A partition that does not exist does not affect the others.
+ * Deletes the records before the given offsets; -1 stands for the high watermark. Returns the
+ * results in the order of the positions. A partition that does not exist does not affect the
+ * others.
  */
 export async function deleteRecords(
   cluster: KafkaClient,

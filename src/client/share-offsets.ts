@@ -5,14 +5,20 @@ import { byTopic, type Position, type TopicPartition } from './topic-partition.t
 
 /** The progress of a share group in one partition. */
 export interface ShareProgress extends TopicPartition {
-  /** The first offset that the group has not completed. Undefined if it has not read the partition yet. */
+  /**
+   * The first offset that the group has not completed. Undefined if it has not read the partition
+   * yet.
+   */
   readonly offset: number | undefined
   readonly leaderEpoch: number
   /** Records that wait for delivery. Undefined if the broker does not know. */
   readonly lag: number | undefined
 }
 
-/** Returns the partitions of all topics that a share group has subscribed to. A group that does not exist has none. */
+/**
+ * Returns the partitions of all topics that a share group has subscribed to. A group that does not
+ * exist has none.
+ */
 export async function shareProgress(
   cluster: KafkaClient,
   groupId: string,
@@ -49,8 +55,8 @@ export async function shareOffsets(cluster: KafkaClient, groupId: string) {
 }
 
 /**
- * Sets where a share group without members continues. Rejects with the first `Refusal`. Other partitions may have been
- * changed nevertheless.
+ * Sets where a share group without members continues. Rejects with the first `Refusal`. Other
+ * partitions may have been changed nevertheless.
  */
 export async function moveShareGroup(
   cluster: KafkaClient,
@@ -79,7 +85,10 @@ export interface ForgottenTopic {
   readonly refusal: BrokerError | undefined
 }
 
-/** Deletes the offsets of a share group without members. Rejects with a `Refusal` if the whole request is refused. */
+/**
+ * Deletes the offsets of a share group without members. Rejects with a `Refusal` if the whole
+ * request is refused.
+ */
 export async function forgetShareOffsets(
   cluster: KafkaClient,
   groupId: string,

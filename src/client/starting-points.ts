@@ -10,7 +10,10 @@ export type Start =
   | { readonly timeMs: number }
   | { readonly last: number }
 
-/** Returns the offsets in the order of the partitions. A time after the last record stands for the end. */
+/**
+ * Returns the offsets in the order of the partitions. A time after the last record stands for the
+ * end.
+ */
 export async function startingPoints(
   cluster: KafkaClient,
   partitions: readonly TopicPartition[],

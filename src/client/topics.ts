@@ -60,7 +60,10 @@ export async function listTopics(cluster: KafkaClient): Promise<TopicListing[]> 
     .sort((left, right) => (left.name < right.name ? -1 : 1))
 }
 
-/** Returns the topics in the order of `names`. Rejects with UNKNOWN_TOPIC_OR_PARTITION if one does not exist. */
+/**
+ * Returns the topics in the order of `names`. Rejects with UNKNOWN_TOPIC_OR_PARTITION if one does
+ * not exist.
+ */
 export async function describeTopics(
   cluster: KafkaClient,
   names: readonly string[],

@@ -46,7 +46,10 @@ export interface ScramPassword {
   readonly iterations?: number | undefined
 }
 
-/** Sets and removes credentials of one user, all of them or none. Only salted passwords leave this process. */
+/**
+ * Sets and removes credentials of one user, all of them or none. Only salted passwords leave this
+ * process.
+ */
 export async function alterScramUser(
   cluster: KafkaClient,
   name: string,

@@ -20,9 +20,9 @@ export interface AlterRefusal extends Refusal {
 export type Altered = { readonly configs: ReadonlyMap<string, string> } | AlterRefusal
 
 /**
- * Applies alterations to the configuration of one resource and returns the resulting texts. Checks only the rules of
- * the operations; the caller validates names and values. Append and subtract need a list, and start from its default
- * if the resource has no value of its own.
+ * Applies alterations to the configuration of one resource and returns the resulting texts. Checks
+ * only the rules of the operations; the caller validates names and values. Append and subtract need
+ * a list, and start from its default if the resource has no value of its own.
  */
 export function alterConfigs(
   current: ReadonlyMap<string, string>,

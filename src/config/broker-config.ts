@@ -19,7 +19,10 @@ import { formatValue, parseValue } from './value.ts'
 
 export type { BrokerKey, BrokerValue } from './keys.ts'
 
-/** Whether a dynamic value applies to all brokers of the cluster or to this one. The latter takes precedence. */
+/**
+ * Whether a dynamic value applies to all brokers of the cluster or to this one. The latter takes
+ * precedence.
+ */
 export type DynamicScope = 'cluster' | 'broker'
 
 /** The text that one layer gives a key. `source` is the code of DescribeConfigs. */
@@ -53,9 +56,10 @@ const NO_OVERRIDES: Overrides = new Map()
 type ChangeListener = (changed: ReadonlySet<BrokerKey>) => void
 
 /**
- * The configuration of this broker. Precedence, from lowest to highest: default, file, environment, command line,
- * dynamic for the cluster, dynamic for the broker. The constructor checks the static layers; dynamic values come from
- * the metadata log and were checked before they were written there.
+ * The configuration of this broker. Precedence, from lowest to highest: default, file, environment,
+ * command line, dynamic for the cluster, dynamic for the broker. The constructor checks the static
+ * layers; dynamic values come from the metadata log and were checked before they were written
+ * there.
  */
 export class BrokerConfig {
   readonly notices: Notices
@@ -108,7 +112,10 @@ export class BrokerConfig {
     return new BrokerConfig(settings)
   }
 
-  /** Returns the value in force, following the synonyms of the key. Cheap enough to call for every request. */
+  /**
+   * Returns the value in force, following the synonyms of the key. Cheap enough to call for every
+   * request.
+   */
   get<K extends BrokerKey>(key: K): BrokerValue<K> {
     let value = this.#values.get(key)
     if (value === undefined) {
@@ -120,8 +127,9 @@ export class BrokerConfig {
   }
 
   /**
-   * Returns the value of `listener.name.<listener>.<key>`, or of the key itself if that is not set. SASL keys can
-   * also be set for one mechanism of the listener: `scope` is then the prefix of that mechanism (KIP-103, KIP-85).
+   * Returns the value of `listener.name.<listener>.<key>`, or of the key itself if that is not set.
+   * SASL keys can also be set for one mechanism of the listener: `scope` is then the prefix of that
+   * mechanism (KIP-103, KIP-85).
    */
   getFor<K extends BrokerKey>(listener: string, key: K, scope = ''): BrokerValue<K> {
     const prefix = `listener.name.${listener.toLowerCase()}.`
@@ -183,15 +191,18 @@ export class BrokerConfig {
   }
 
   /**
-   * Calls `listener` after each dynamic change with the keys whose values have changed, as far as they have been
-   * read. Returns a function that removes the listener.
+   * Calls `listener` after each dynamic change with the keys whose values have changed, as far as
+   * they have been read. Returns a function that removes the listener.
    */
   onChange(listener: ChangeListener): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
 
-  /** Returns the effective configuration of a topic. The same overrides yield the same object until a dynamic change. */
+  /**
+   * Returns the effective configuration of a topic. The same overrides yield the same object until
+   * a dynamic change.
+   */
   topicConfig(overrides: Overrides = NO_OVERRIDES): TopicConfig {
     this.#topics ??= new EffectiveConfigs(topicKeyRows, this.#inherited)
     return this.#topics.with(overrides)
@@ -204,8 +215,8 @@ export class BrokerConfig {
   }
 
   /**
-   * The keys of groups, with the bounds that this broker configures for them. A bound that is not set yields to the
-   * broker's own value.
+   * The keys of groups, with the bounds that this broker configures for them. A bound that is not
+   * set yields to the broker's own value.
    */
   get groupRows(): ReadonlyMap<string, OverridingRow> {
     this.#groupRows ??= new Map([...groupKeyRows].map(([name, row]) => [name, this.#bounded(row)]))
@@ -222,8 +233,8 @@ export class BrokerConfig {
   }
 
   /**
-   * Returns all texts that apply to a key, the highest layer first and, within a layer, the key before its synonyms.
-   * The defaults come last.
+   * Returns all texts that apply to a key, the highest layer first and, within a layer, the key
+   * before its synonyms. The defaults come last.
    */
   layersOf(key: BrokerKey): LayeredValue[] {
     const keys = [key, ...synonymsOf(key)]
@@ -244,7 +255,10 @@ export class BrokerConfig {
     return found
   }
 
-  /** An object that is replaced with each dynamic change: a key for caching what is derived from the configuration. */
+  /**
+   * An object that is replaced with each dynamic change: a key for caching what is derived from the
+   * configuration.
+   */
   get state(): object {
     return this.#values
   }
@@ -259,7 +273,10 @@ export class BrokerConfig {
     return new Map([...this.#listenerKeys].map(([key, { value }]) => [key, value]))
   }
 
-  /** Returns the layers of a key by precedence: the key itself in any layer, then its synonyms, then the defaults. */
+  /**
+   * Returns the layers of a key by precedence: the key itself in any layer, then its synonyms, then
+   * the defaults.
+   */
   #chain(key: BrokerKey): LayeredValue[] {
     const layers = this.layersOf(key)
     const order = [key, ...synonymsOf(key)]
@@ -291,7 +308,10 @@ export class BrokerConfig {
   readonly #inherited = (row: OverridingRow): Value =>
     row.brokerKey === undefined ? row.default : this.get(row.brokerKey)
 
-  /** Throws `ConfigError` for a log retention of 0. Units that do not apply are not checked, as in Kafka. */
+  /**
+   * Throws `ConfigError` for a log retention of 0. Units that do not apply are not checked, as in
+   * Kafka.
+   */
   #requireValidRetention(): void {
     const key = 'log.retention.ms'
     const reason = rowOf(key).ownCheck?.(String(this.get(key)))
@@ -344,7 +364,10 @@ function requireValid(key: BrokerKey, { key: written, value, source }: Setting):
   if ('reason' in parsed) throw new ConfigError(written, value, parsed.reason, source)
 }
 
-/** Matches `listener.name.<name>.<key>`, which sets a key for one listener. The module that opens the listener reads these. */
+/**
+ * Matches `listener.name.<name>.<key>`, which sets a key for one listener. The module that opens
+ * the listener reads these.
+ */
 function isListenerKey(key: string): boolean {
   return key.startsWith(LISTENER_PREFIX)
 }
@@ -352,8 +375,9 @@ function isListenerKey(key: string): boolean {
 const LISTENER_PREFIX = 'listener.name.'
 
 /**
- * Returns the broker key in `listener.name.<name>.<key>` or `listener.name.<name>.<mechanism>.<key>`. Listener names
- * may contain dots, so the longest suffix that is a key counts.
+ * Returns the broker key in `listener.name.<name>.<key>` or
+ * `listener.name.<name>.<mechanism>.<key>`. Listener names may contain dots, so the longest suffix
+ * that is a key counts.
  */
 export function keyOfListenerKey(text: string): BrokerKey | undefined {
   if (!isListenerKey(text)) return undefined
@@ -383,8 +407,8 @@ function synonymsOf(key: BrokerKey): string[] {
 }
 
 /**
- * Converts a value from the unit of a synonym, such as hours, to that of the key. Negative values mean "unlimited" in
- * any unit.
+ * Converts a value from the unit of a synonym, such as hours, to that of the key. Negative values
+ * mean "unlimited" in any unit.
  */
 function scaled(key: BrokerKey, from: string, value: Value): Value {
   if (typeof value !== 'number' || value < 0 || from === key) return value

@@ -8,11 +8,17 @@ export type { MatchedAttribute } from './keys/client-metrics.ts'
 export interface ClientMetricsConfig {
   readonly metrics: readonly string[]
   readonly intervalMs: number
-  /** All must match. Undefined stands for a condition that only newer brokers understand; it matches no client. */
+  /**
+   * All must match. Undefined stands for a condition that only newer brokers understand; it matches
+   * no client.
+   */
   readonly match: readonly (Condition | undefined)[]
 }
 
-/** Returns why `name` cannot be set to `value` on a subscription, or undefined if it can. Requires `prepareLinearPatterns`. */
+/**
+ * Returns why `name` cannot be set to `value` on a subscription, or undefined if it can. Requires
+ * `prepareLinearPatterns`.
+ */
 export function validateClientMetrics(name: string, value: string): string | undefined {
   const row = clientMetricsKeyRows.get(name)
   if (row === undefined) return 'is not a client metrics configuration'

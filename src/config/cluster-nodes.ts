@@ -17,7 +17,10 @@ export interface ClusterPlan {
   readonly nodes: readonly ClusterNode[]
 }
 
-/** Returns the nodes of a cluster on these ports: first those for clients, then those for the quorum. They use the racks in turn. */
+/**
+ * Returns the nodes of a cluster on these ports: first those for clients, then those for the
+ * quorum. They use the racks in turn.
+ */
 export function clusterNodes(
   host: string,
   ports: readonly number[],
@@ -40,9 +43,9 @@ export const CONTROLLER_PORT_DISTANCE = 10_000
 const REPLICAS = 3
 
 /**
- * Returns the settings that make a node part of its cluster. Topics get three replicas, two of which must be in sync,
- * or fewer in a smaller cluster. A dead node is noticed after three seconds instead of Kafka's nine, since all nodes
- * run on one machine and answer quickly.
+ * Returns the settings that make a node part of its cluster. Topics get three replicas, two of
+ * which must be in sync, or fewer in a smaller cluster. A dead node is noticed after three seconds
+ * instead of Kafka's nine, since all nodes run on one machine and answer quickly.
  */
 export function clusterSettings({ clusterId, nodes }: ClusterPlan, node: ClusterNode): Setting[] {
   const replicas = String(Math.min(REPLICAS, nodes.length))

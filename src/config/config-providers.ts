@@ -13,8 +13,9 @@ const PROVIDERS = 'config.providers'
 const REFERENCE = /\$\{([^{}:]+):(?:([^{}]*):)?([^{}:]*)\}/g
 
 /**
- * Replaces references such as `${env:PASSWORD}` by what the providers of `config.providers` know (KIP-297). Kafka leaves a
- * reference without a value as it is, which would make the reference itself a password; here it is an error.
+ * Replaces references such as `${env:PASSWORD}` by what the providers of `config.providers` know
+ * (KIP-297). Kafka leaves a reference without a value as it is, which would make the reference
+ * itself a password; here it is an error.
  */
 export function withProvidedValues(
   settings: readonly Setting[],

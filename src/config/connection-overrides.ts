@@ -3,7 +3,9 @@ import type { BrokerConfig } from './broker-config.ts'
 import { ConfigError } from './config-error.ts'
 import { splitList } from './value.ts'
 
-/** Returns the connection limit by address. The text must have passed `refuseConnectionOverrides`. */
+/**
+ * Returns the connection limit by address. The text must have passed `refuseConnectionOverrides`.
+ */
 export function connectionOverrides(text: string): ReadonlyMap<string, number> {
   const overrides = new Map<string, number>()
   for (const { address, count } of pairsOf(text)) {
@@ -13,8 +15,8 @@ export function connectionOverrides(text: string): ReadonlyMap<string, number> {
 }
 
 /**
- * Returns why the text is invalid, or undefined. Kafka also accepts host names, which it resolves once at the start;
- * addresses avoid that.
+ * Returns why the text is invalid, or undefined. Kafka also accepts host names, which it resolves
+ * once at the start; addresses avoid that.
  */
 export function refuseConnectionOverrides(text: string): string | undefined {
   const isGood = pairsOf(text).every(

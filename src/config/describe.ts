@@ -32,7 +32,10 @@ const TYPE_CODES: Readonly<Record<ValueType, number>> = {
   password: 9,
 }
 
-/** One row of a DescribeConfigs response, with all fields. Handlers omit those that the request does not ask for. */
+/**
+ * One row of a DescribeConfigs response, with all fields. Handlers omit those that the request does
+ * not ask for.
+ */
 export interface ConfigEntry {
   readonly name: string
   /** Null if unset or sensitive. */
@@ -98,8 +101,9 @@ export interface ConfigLayer {
 }
 
 /**
- * Returns values that are not in the table of keys: those of single listeners, and unknown names. Like Kafka, it treats the
- * values of unknown names as sensitive, and all of these as read-only. The first layer takes precedence.
+ * Returns values that are not in the table of keys: those of single listeners, and unknown names.
+ * Like Kafka, it treats the values of unknown names as sensitive, and all of these as read-only.
+ * The first layer takes precedence.
  */
 export function describeOthers(layers: readonly ConfigLayer[]): ConfigEntry[] {
   const names = new Set(layers.flatMap(({ values }) => [...values.keys()]))
@@ -162,7 +166,10 @@ interface Inherited {
   readonly listed: readonly ConfigEntry[]
 }
 
-/** Cached entries by the state of the broker's configuration, then by table: one request may ask for thousands of topics. */
+/**
+ * Cached entries by the state of the broker's configuration, then by table: one request may ask for
+ * thousands of topics.
+ */
 const inheritedByState = new WeakMap<object, Map<object, Inherited>>()
 
 function inheritedEntries(
@@ -249,8 +256,9 @@ function entryFacts(name: string, row: KeyRow) {
 }
 
 /**
- * Returns the source and the synonyms of a value. As in Kafka, both begin at the first layer that contains the main key:
- * a broker with nothing but log.retention.hours describes log.retention.ms and retention.ms as defaults.
+ * Returns the source and the synonyms of a value. As in Kafka, both begin at the first layer that
+ * contains the main key: a broker with nothing but log.retention.hours describes log.retention.ms
+ * and retention.ms as defaults.
  */
 function originOf(
   layers: readonly LayeredValue[],

@@ -23,7 +23,10 @@ export interface TopicToCreate {
   readonly configs: readonly { readonly name: string; readonly value: string }[]
 }
 
-/** Variables of the container images that configure the JVM, the start scripts or other products, not the broker. */
+/**
+ * Variables of the container images that configure the JVM, the start scripts or other products,
+ * not the broker.
+ */
 const NOT_PROPERTIES = new Set([
   ...['VERSION', 'HOME', 'BASE_DIR', 'VOLUME_DIR', 'CONF_DIR', 'CONF_FILE', 'MOUNTED_CONF_DIR'],
   ...['HEAP_OPTS', 'OPTS', 'JMX_OPTS', 'JVM_PERFORMANCE_OPTS', 'GC_LOG_OPTS', 'LOG4J_OPTS'],
@@ -38,7 +41,10 @@ const NOT_PROPERTIES = new Set([
   ],
   ...['CONTROLLER_USER', 'CONTROLLER_PASSWORD', 'CERTIFICATE_PASSWORD', 'CLIENT_LISTENER_NAME'],
 ])
-/** In both images these variables name files of one folder. Credentials are files that contain a password. */
+/**
+ * In both images these variables name files of one folder. Credentials are files that contain a
+ * password.
+ */
 const SECRETS_FOLDER = '/etc/kafka/secrets'
 const SECRETS = [
   ['KAFKA_SSL_KEYSTORE_FILENAME', 'ssl.keystore.location'],
@@ -47,7 +53,10 @@ const SECRETS = [
   ['KAFKA_SSL_TRUSTSTORE_FILENAME', 'ssl.truststore.location'],
   ['KAFKA_SSL_TRUSTSTORE_CREDENTIALS', 'ssl.truststore.password'],
 ] as const
-/** Kubernetes sets `KAFKA_PORT=tcp://…` and similar variables for every service that is called kafka. */
+/**
+ * Kubernetes sets `KAFKA_PORT=tcp://…` and similar variables for every service that is called
+ * kafka.
+ */
 const NOT_PROPERTIES_PATTERN =
   /^(CONFLUENT_|REST_|ZOOKEEPER_|TLS_|SSL_(KEYSTORE|TRUSTSTORE|KEY)_(FILENAME|CREDENTIALS)$|SERVICE_(HOST|PORT)|PORT(_|$)|(.+_)?SERVICE_(HOST|PORT))/
 const NAMES: ReadonlyMap<string, string> = new Map([
@@ -66,15 +75,18 @@ const LOG_LEVELS: ReadonlyMap<string, string> = new Map([
   ['TRACE', 'trace'],
   ['ALL', 'trace'],
 ])
-/** Keys for which an empty value counts: Compose files write `X: ""` to disable this one. For all others, empty means unset. */
+/**
+ * Keys for which an empty value counts: Compose files write `X: ""` to disable this one. For all
+ * others, empty means unset.
+ */
 const EMPTY_COUNTS = new Set(['ssl.endpoint.identification.algorithm'])
 const firstWords = new Set([...brokerKeyRows.keys()].map(firstWord))
 
 /**
- * Returns the settings in environment variables, in the spelling of the Apache, Confluent and Bitnami images: KAFKA_…
- * and KAFKA_CFG_…, which takes precedence, with `_` for a dot, `__` for an underscore and `___` for a dash. X_FILE
- * names a file that contains the value of X. Variables that only resemble broker settings are ignored: a shell may
- * hold KAFKA_BROKERS for clients.
+ * Returns the settings in environment variables, in the spelling of the Apache, Confluent and
+ * Bitnami images: KAFKA_… and KAFKA_CFG_…, which takes precedence, with `_` for a dot, `__` for an
+ * underscore and `___` for a dash. X_FILE names a file that contains the value of X. Variables that
+ * only resemble broker settings are ignored: a shell may hold KAFKA_BROKERS for clients.
  */
 export function environmentSettings(
   variables: Variables,
@@ -113,8 +125,8 @@ function secretFiles(variables: Variables, readFile: (path: string) => string): 
 }
 
 /**
- * Parses `name:partitions:replicas:cleanup.policy`, comma separated, as in the wurstmeister image. The replication
- * factor is ignored: such files were written for clusters of any size.
+ * Parses `name:partitions:replicas:cleanup.policy`, comma separated, as in the wurstmeister image.
+ * The replication factor is ignored: such files were written for clusters of any size.
  */
 function topicsToCreate(text: string): TopicToCreate[] {
   const source = 'environment variable KAFKA_CREATE_TOPICS'
@@ -138,8 +150,8 @@ function topicsToCreate(text: string): TopicToCreate[] {
 }
 
 /**
- * Reads the users of Bitnami's variables: lists of names and passwords of the same length, and one user for brokers.
- * The keys that these variables stand for take precedence.
+ * Reads the users of Bitnami's variables: lists of names and passwords of the same length, and one
+ * user for brokers. The keys that these variables stand for take precedence.
  */
 function namedUsers(variables: Variables): Setting[] {
   const list = (text = '') => text.split(/[,;]/).filter((each) => each !== '')
@@ -200,7 +212,10 @@ function toKey(name: string): string {
     .toLowerCase()
 }
 
-/** Reports whether an unknown key starts like an existing one, so that it is probably misspelt and deserves a warning. */
+/**
+ * Reports whether an unknown key starts like an existing one, so that it is probably misspelt and
+ * deserves a warning.
+ */
 function looksLikeKey(key: string): boolean {
   return key.includes('.') && firstWords.has(firstWord(key))
 }

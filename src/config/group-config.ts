@@ -20,8 +20,9 @@ export function validateGroupConfig(
 }
 
 /**
- * Returns the session timeout key whose value is not above the heartbeat interval, so that members would expire
- * between two heartbeats; undefined if there is none. Considers only pairs with a changed key.
+ * Returns the session timeout key whose value is not above the heartbeat interval, so that members
+ * would expire between two heartbeats; undefined if there is none. Considers only pairs with a
+ * changed key.
  */
 export function tooShortSession(
   config: GroupConfig,
@@ -35,9 +36,9 @@ export function tooShortSession(
 }
 
 /**
- * Throws `ConfigError` if the broker's settings for groups contradict each other: a value outside the bounds that are
- * set for it, or a session timeout that is not above the heartbeat interval. Kafka also refuses values outside its
- * default bounds, which yield here.
+ * Throws `ConfigError` if the broker's settings for groups contradict each other: a value outside
+ * the bounds that are set for it, or a session timeout that is not above the heartbeat interval.
+ * Kafka also refuses values outside its default bounds, which yield here.
  */
 export function requireConsistentGroups(config: BrokerConfig): void {
   for (const row of groupKeyRows.values()) {

@@ -1,7 +1,10 @@
 export const OFFSETS_TOPIC = '__consumer_offsets'
 export const TRANSACTIONS_TOPIC = '__transaction_state'
 export const SHARE_STATE_TOPIC = '__share_group_state'
-/** The log of the metadata quorum. It is not a topic of the image: clients can neither see nor create it. */
+/**
+ * The log of the metadata quorum. It is not a topic of the image: clients can neither see nor
+ * create it.
+ */
 export const CLUSTER_METADATA_TOPIC = '__cluster_metadata'
 export const CLUSTER_METADATA_FOLDER = `${CLUSTER_METADATA_TOPIC}-0`
 
@@ -11,7 +14,10 @@ const internalTopics: ReadonlySet<string> = new Set([
   SHARE_STATE_TOPIC,
 ])
 
-/** Reports whether the broker keeps the topic for itself: clients see it as internal, and only coordinators write to it. */
+/**
+ * Reports whether the broker keeps the topic for itself: clients see it as internal, and only
+ * coordinators write to it.
+ */
 export function isInternalTopic(name: string): boolean {
   return internalTopics.has(name)
 }

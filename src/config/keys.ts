@@ -18,8 +18,8 @@ const brokerParts = [
 ] as const
 
 /**
- * Types, parsing, validation, DescribeConfigs, help, KEYS.md and the unusual values for the simulation derive from these
- * rows.
+ * Types, parsing, validation, DescribeConfigs, help, KEYS.md and the unusual values for the
+ * simulation derive from these rows.
  */
 type BrokerRows = typeof brokerOnlyKeys &
   typeof networkKeys &
@@ -102,8 +102,8 @@ export function isBrokerKey(name: string): name is BrokerKey {
 }
 
 /**
- * Returns the broker key that limits the values of a group key. Kafka derives its name from the broker's default, as
- * in group.share.min.session.timeout.ms.
+ * Returns the broker key that limits the values of a group key. Kafka derives its name from the
+ * broker's default, as in group.share.min.session.timeout.ms.
  */
 export function boundOf({ brokerKey }: OverridingRow, which: 'min' | 'max'): BrokerKey | undefined {
   const key = brokerKey?.replace(/^(group\.[a-z]+\.)(num\.)?/, `$1${which}.`) ?? ''

@@ -12,12 +12,17 @@ export interface ListenerConfig {
   readonly port: number
   /** True for controller listeners, which are not advertised to clients. */
   readonly isController: boolean
-  /** Whether other nodes may connect: true for controller listeners and the inter-broker listener. */
+  /**
+   * Whether other nodes may connect: true for controller listeners and the inter-broker listener.
+   */
   readonly acceptsNodes: boolean
   /** Whether only nodes use it, because clients have listeners of their own. */
   readonly internal: boolean
   readonly securityProtocol: SecurityProtocol
-  /** Address for clients; port 0 stands for the port that was bound. Absent: the address that the client connected to. */
+  /**
+   * Address for clients; port 0 stands for the port that was bound. Absent: the address that the
+   * client connected to.
+   */
   readonly advertised?: Endpoint
   /** Address for clients outside the networks of this container. */
   readonly published?: Endpoint
@@ -42,8 +47,9 @@ export interface RegisteredEndpoint extends Endpoint {
 }
 
 /**
- * Returns the endpoints to register with the cluster: the advertised address, or else the one that the listener is
- * bound to. For listeners on all interfaces, `hostname` is the name by which other machines reach this one.
+ * Returns the endpoints to register with the cluster: the advertised address, or else the one that
+ * the listener is bound to. For listeners on all interfaces, `hostname` is the name by which other
+ * machines reach this one.
  */
 export function registeredEndpoints(
   listeners: readonly ListenerConfig[],
@@ -71,9 +77,10 @@ interface NamedEndpoint extends Endpoint {
 type ListenerKey = 'listeners' | 'advertised.listeners' | 'ottla.published.listeners'
 
 /**
- * Returns the listeners to open. More lenient than Kafka where only an address is missing: an empty host means all
- * interfaces, order and trailing commas do not matter, unset listeners follow the advertised ones (as in Kafka's
- * container images), controller listeners may be advertised, and unknown names use plain text.
+ * Returns the listeners to open. More lenient than Kafka where only an address is missing: an empty
+ * host means all interfaces, order and trailing commas do not matter, unset listeners follow the
+ * advertised ones (as in Kafka's container images), controller listeners may be advertised, and
+ * unknown names use plain text.
  */
 export function listenersOf(config: BrokerConfig): ListenerConfig[] {
   const advertised = advertisedEndpoints(config)
@@ -116,8 +123,8 @@ export function listenersOf(config: BrokerConfig): ListenerConfig[] {
 }
 
 /**
- * Finds the inter-broker listener by name, or else by protocol, as in Kafka. If the protocol matches none, it is the
- * first listener.
+ * Finds the inter-broker listener by name, or else by protocol, as in Kafka. If the protocol
+ * matches none, it is the first listener.
  */
 function interBrokerName(config: BrokerConfig, names: readonly string[]): string | undefined {
   const key = 'inter.broker.listener.name'
@@ -136,7 +143,10 @@ export interface NodeListener {
   readonly securityProtocol: SecurityProtocol
 }
 
-/** Returns how this node reaches brokers and controllers. The controller listener need not exist on this node. */
+/**
+ * Returns how this node reaches brokers and controllers. The controller listener need not exist on
+ * this node.
+ */
 export function nodeListeners(config: BrokerConfig): {
   readonly ofBrokers: NodeListener | undefined
   readonly ofControllers: NodeListener | undefined
@@ -152,16 +162,17 @@ export function nodeListeners(config: BrokerConfig): {
 }
 
 /**
- * Reports whether a listener whose host name does not resolve listens on all interfaces. Only containers do: Testcontainers
- * names a network alias that exists once the container is attached. Anywhere else, a typing error would open the broker to others.
+ * Reports whether a listener whose host name does not resolve listens on all interfaces. Only
+ * containers do: Testcontainers names a network alias that exists once the container is attached.
+ * Anywhere else, a typing error would open the broker to others.
  */
 export function acceptsUnknownHosts(config: BrokerConfig): boolean {
   return isAllInterfaces(config.get('ottla.default.host'))
 }
 
 /**
- * Returns `listeners` with the host or port replaced, for --host and --port. Throws `ConfigError` unless there is
- * exactly one client listener.
+ * Returns `listeners` with the host or port replaced, for --host and --port. Throws `ConfigError`
+ * unless there is exactly one client listener.
  */
 export function moveListener(
   config: BrokerConfig,
@@ -184,9 +195,9 @@ export function moveListener(
 }
 
 /**
- * Returns `advertised.listeners` after --port has moved the listener, or undefined if it need not change. If the old
- * port was advertised, the new one replaces it. Otherwise clients would connect to whatever listens on the old port,
- * often an Apache Kafka that uses the same file.
+ * Returns `advertised.listeners` after --port has moved the listener, or undefined if it need not
+ * change. If the old port was advertised, the new one replaces it. Otherwise clients would connect
+ * to whatever listens on the old port, often an Apache Kafka that uses the same file.
  */
 export function moveAdvertised(config: BrokerConfig, port: number): string | undefined {
   const moved = listenersOf(config).find(({ isController }) => !isController)
@@ -227,8 +238,9 @@ function endpoints(config: BrokerConfig, key: ListenerKey): NamedEndpoint[] {
 }
 
 /**
- * Parses `NAME://HOST:PORT`, `NAME://:PORT` and `NAME://[IPv6]:PORT`. The name is required: `sasl_ssl:9092` without its
- * slashes would otherwise be a host name, with an open port in plain text.
+ * Parses `NAME://HOST:PORT`, `NAME://:PORT` and `NAME://[IPv6]:PORT`. The name is required:
+ * `sasl_ssl:9092` without its slashes would otherwise be a host name, with an open port in plain
+ * text.
  */
 function parseEndpoint(text: string): NamedEndpoint | undefined {
   const match = /^([A-Za-z0-9._-]+):\/\/(?:\[([0-9A-Fa-f:.%]+)\]|([^[\]/:\s]*)):(\d{1,5})$/.exec(
@@ -254,7 +266,10 @@ function requireDistinct(
   }
 }
 
-/** Returns the protocol of a listener. Names that are not in the map use plain text, unless they contain SSL or SASL. */
+/**
+ * Returns the protocol of a listener. Names that are not in the map use plain text, unless they
+ * contain SSL or SASL.
+ */
 function securityProtocols(config: BrokerConfig): (name: string) => SecurityProtocol {
   const key = 'listener.security.protocol.map'
   const protocols = new Map<string, string>()

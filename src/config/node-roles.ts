@@ -7,8 +7,8 @@ export function hasRole(config: BrokerConfig, role: 'broker' | 'controller'): bo
 }
 
 /**
- * Returns the listeners for the roles of this node. Those of the other role are ignored, so that all nodes can share
- * one configuration.
+ * Returns the listeners for the roles of this node. Those of the other role are ignored, so that
+ * all nodes can share one configuration.
  */
 export function servedListeners(config: BrokerConfig) {
   const listeners = listenersOf(config)
@@ -25,7 +25,10 @@ export function servedListeners(config: BrokerConfig) {
   }
 }
 
-/** Reports whether this node is a single-node cluster: without a controller listener, no other node could ever join. */
+/**
+ * Reports whether this node is a single-node cluster: without a controller listener, no other node
+ * could ever join.
+ */
 export function isAlone(config: BrokerConfig): boolean {
   if (!hasRole(config, 'broker') || !hasRole(config, 'controller')) return false
   if (config.get('controller.quorum.voters').length > 1) return false

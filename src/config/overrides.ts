@@ -8,8 +8,9 @@ type Rows = ReadonlyMap<string, OverridingRow>
 export type Overrides = ReadonlyMap<string, string>
 
 /**
- * The effective configurations of all topics, or of all groups. `Config` belongs to `rows`: parsed values get the types
- * inferred from the rows, which is sound because `parseValue` returns the type of each row.
+ * The effective configurations of all topics, or of all groups. `Config` belongs to `rows`: parsed
+ * values get the types inferred from the rows, which is sound because `parseValue` returns the type
+ * of each row.
  */
 export class EffectiveConfigs<Config extends object> {
   readonly #rows: Rows
@@ -35,7 +36,10 @@ export class EffectiveConfigs<Config extends object> {
   }
 }
 
-/** Applies overrides to `base`. Texts that do not parse, for example from a newer version, leave the base value in place. */
+/**
+ * Applies overrides to `base`. Texts that do not parse, for example from a newer version, leave the
+ * base value in place.
+ */
 export function overridden<Config extends object>(
   base: Config,
   overrides: Overrides,

@@ -5,7 +5,10 @@ export interface Property {
   readonly line: number
 }
 
-/** Thrown if a text is not a valid Java properties file. The message contains the line, if it is about one. */
+/**
+ * Thrown if a text is not a valid Java properties file. The message contains the line, if it is
+ * about one.
+ */
 export class PropertiesError extends Error {
   override readonly name = 'PropertiesError'
 }
@@ -19,9 +22,10 @@ const ESCAPES: ReadonlyMap<string, string> = new Map([
 ])
 
 /**
- * Parses Java properties like java.util.Properties.load: the separator is `=`, `:` or white space, a backslash at the
- * end of a line continues it, `#` and `!` start comments, `\uXXXX` and the letter escapes are resolved, and any other
- * escaped character stands for itself. Returns repeated keys repeatedly; the last one counts.
+ * Parses Java properties like java.util.Properties.load: the separator is `=`, `:` or white space,
+ * a backslash at the end of a line continues it, `#` and `!` start comments, `\uXXXX` and the
+ * letter escapes are resolved, and any other escaped character stands for itself. Returns repeated
+ * keys repeatedly; the last one counts.
  */
 export function parseProperties(text: string): Property[] {
   // PowerShell writes such files. Every key would be unknown, and thus ignored.

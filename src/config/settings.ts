@@ -24,15 +24,17 @@ export function commandLineSetting(text: string, source = '--set'): Setting {
   return { key, value, source }
 }
 
-/** Removes quotes around a whole value, which remain when a shell or YAML value was quoted twice. */
+/**
+ * Removes quotes around a whole value, which remain when a shell or YAML value was quoted twice.
+ */
 export function unquote(value: string): string {
   const match = /^\s*(?:"([^"]*)"|'([^']*)')\s*$/.exec(value)
   return match === null ? value : (match[1] ?? match[2] ?? '')
 }
 
 /**
- * Translates keys of older releases that many files still contain: separate keys for host and port instead of a
- * listener. The keys that replaced them take precedence.
+ * Translates keys of older releases that many files still contain: separate keys for host and port
+ * instead of a listener. The keys that replaced them take precedence.
  */
 export function withOldNames(settings: readonly Setting[]): Setting[] {
   const last = new Map(settings.map((setting) => [setting.key, setting]))

@@ -8,8 +8,8 @@ export interface UserPassword {
 const MECHANISMS = 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512'
 
 /**
- * Returns the settings for these users, with all mechanisms that accept them. Throws `ConfigError` for names and
- * passwords that a list cannot hold.
+ * Returns the settings for these users, with all mechanisms that accept them. Throws `ConfigError`
+ * for names and passwords that a list cannot hold.
  */
 export function userSettings(users: readonly UserPassword[], source: string): Setting[] {
   const key = 'ottla.sasl.users'

@@ -10,7 +10,10 @@ const INTEGER_RANGES = {
   long: [Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER],
 } as const
 
-/** Parses a value by the rules of Kafka's ConfigDef: trimmed, booleans in any case, lists separated by commas. */
+/**
+ * Parses a value by the rules of Kafka's ConfigDef: trimmed, booleans in any case, lists separated
+ * by commas.
+ */
 export function parseValue(row: KeyRow, text: string): Parsed {
   const parsed = parseByType(row, text.trim())
   if ('reason' in parsed) return parsed
@@ -18,7 +21,10 @@ export function parseValue(row: KeyRow, text: string): Parsed {
   return reason === undefined ? parsed : { reason }
 }
 
-/** Like `parseValue`, but clamps numbers to the bounds, which may have changed since the value was set. */
+/**
+ * Like `parseValue`, but clamps numbers to the bounds, which may have changed since the value was
+ * set.
+ */
 export function parseWithin(row: KeyRow, text: string): Parsed {
   const { min = Number.NEGATIVE_INFINITY, max = Number.POSITIVE_INFINITY, ...boundless } = row
   const parsed = parseValue(boundless, text)
@@ -87,7 +93,10 @@ export function splitList(text: string): readonly string[] {
     .filter((element) => element !== '')
 }
 
-/** Returns a valid text as DescribeConfigs shows it. Clients compare it with the value that they want: " 7000 " is 7000. */
+/**
+ * Returns a valid text as DescribeConfigs shows it. Clients compare it with the value that they
+ * want: " 7000 " is 7000.
+ */
 export function tidyText(row: KeyRow | undefined, text: string): string {
   if (row?.type === 'list') return splitList(text).join(',')
   return row?.type === 'boolean' ? text.trim().toLowerCase() : text.trim()

@@ -30,8 +30,9 @@ interface Send {
 type Route = readonly [method: string, path: RegExp, run: (send: Send) => unknown]
 
 /**
- * The functions of the embedded broker over HTTP, for tests in any language. Below `/v1/test/brokers/ID` they apply
- * to an additional broker in this process, with its own topics, groups and address: one for each test or worker.
+ * The functions of the embedded broker over HTTP, for tests in any language. Below
+ * `/v1/test/brokers/ID` they apply to an additional broker in this process, with its own topics,
+ * groups and address: one for each test or worker.
  */
 export class AdminApi {
   readonly #broker: EmbeddedBroker
@@ -283,7 +284,10 @@ function respond(status: number, body: unknown): HttpResponse {
   return { status, contentType: JSON_TYPE, body: `${JSON.stringify(body)}\n` }
 }
 
-/** Converts errors that the client can cause, such as timeouts, unknown names and invalid options, to a response. */
+/**
+ * Converts errors that the client can cause, such as timeouts, unknown names and invalid options,
+ * to a response.
+ */
 function explained(error: unknown): HttpResponse {
   if (error instanceof BadRequest || error instanceof RangeError) {
     return respond(400, { error: error.message })

@@ -64,7 +64,10 @@ export const LOGGER: Kind = {
     ['trace', 'debug', 'info', 'warn', 'error', 'silent'].some((level) => level === value),
 }
 
-/** Throws a `TypeError` for options that do not exist or have a wrong type: JavaScript callers have no compiler that reports them. */
+/**
+ * Throws a `TypeError` for options that do not exist or have a wrong type: JavaScript callers have
+ * no compiler that reports them.
+ */
 export function checkOptions<Options extends object>(
   caller: string,
   options: Options,

@@ -1,6 +1,9 @@
 /// <reference types="node" preserve="true" />
 
-/** The exported types of the package. This file imports nothing, so that no internal type is published. */
+/**
+ * The exported types of the package. This file imports nothing, so that no internal type is
+ * published.
+ */
 
 /** A broker in this process. Any Kafka client can connect to it. */
 export interface EmbeddedBroker extends AsyncDisposable {
@@ -11,13 +14,16 @@ export interface EmbeddedBroker extends AsyncDisposable {
   readonly host: string
   readonly port: number
   readonly clusterId: string
-  /** With `tls`: the PEM certificate that clients must trust. For kafkajs: `ssl: { ca: broker.ca }`. */
+  /**
+   * With `tls`: the PEM certificate that clients must trust. For kafkajs: `ssl: { ca: broker.ca }`.
+   */
   readonly ca?: string
   /** With `schemaRegistry`: the URL of the Schema Registry. */
   readonly schemaRegistryUrl?: string
   /**
-   * The broker's clock. Retention, compaction, session and transaction timeouts and record timestamps follow it.
-   * Connections do not: long polls end by the machine's clock, and clients have clocks of their own.
+   * The broker's clock. Retention, compaction, session and transaction timeouts and record
+   * timestamps follow it. Connections do not: long polls end by the machine's clock, and clients
+   * have clocks of their own.
    */
   readonly clock: BrokerClock
   /** Makes requests fail on purpose. */
@@ -27,41 +33,48 @@ export interface EmbeddedBroker extends AsyncDisposable {
   /** Creates the topics that do not exist yet. Resolves when clients can use all of them. */
   createTopics(topics: readonly (string | TopicSpec)[]): Promise<void>
   /**
-   * Deletes all topics, records, groups, committed offsets and altered configs. Takes milliseconds; connections stay
-   * open. Group members rejoin, and clients find recreated topics with their next metadata refresh.
+   * Deletes all topics, records, groups, committed offsets and altered configs. Takes milliseconds;
+   * connections stay open. Group members rejoin, and clients find recreated topics with their next
+   * metadata refresh.
    */
   reset(): Promise<void>
   /**
-   * Returns everything that the broker stores: records, offsets, groups, open transactions, configs. Pass it to
-   * `restore`, to another broker (`startBroker({ snapshot })`), or save it to a file. Only for brokers in memory.
+   * Returns everything that the broker stores: records, offsets, groups, open transactions,
+   * configs. Pass it to `restore`, to another broker (`startBroker({ snapshot })`), or save it to a
+   * file. Only for brokers in memory.
    */
   snapshot(): Buffer
   /**
-   * Replaces everything that the broker stores with a snapshot of this or another broker. Takes milliseconds. The
-   * address stays the same; connections close, and clients reconnect by themselves. Does not affect the clock, the
-   * fault rules or the recorder.
+   * Replaces everything that the broker stores with a snapshot of this or another broker. Takes
+   * milliseconds. The address stays the same; connections close, and clients reconnect by
+   * themselves. Does not affect the clock, the fault rules or the recorder.
    */
   restore(snapshot: Buffer): Promise<void>
   /** Returns the current records of a topic, partition by partition, in offset order. */
   records(topic: string, options?: ReadOptions): Promise<StoredRecord[]>
   /**
-   * Resolves with all matching records as soon as there are at least `count`. The error after a timeout shows what
-   * the topic contains instead.
+   * Resolves with all matching records as soon as there are at least `count`. The error after a
+   * timeout shows what the topic contains instead.
    */
   waitForRecords(topic: string, options?: WaitForRecordsOptions): Promise<StoredRecord[]>
   /**
-   * Resolves when the group is in this state; a group that does not exist is 'Dead'. The error after a timeout names
-   * its actual state.
+   * Resolves when the group is in this state; a group that does not exist is 'Dead'. The error
+   * after a timeout names its actual state.
    */
   waitForGroup(groupId: string, state: GroupState, options?: WaitOptions): Promise<GroupSnapshot>
-  /** Resolves when the group has committed the end offsets of all its topics, or of `topic` alone. */
+  /**
+   * Resolves when the group has committed the end offsets of all its topics, or of `topic` alone.
+   */
   caughtUp(groupId: string, options?: WaitOptions & { readonly topic?: string }): Promise<void>
   /** Calls the listener for each event. Returns a function that removes the listener. */
   on<Name extends keyof BrokerEvents>(
     name: Name,
     listener: (event: BrokerEvents[Name]) => void,
   ): () => void
-  /** Stops the broker and closes all its sockets and files. Until then it keeps the process alive. Idempotent. */
+  /**
+   * Stops the broker and closes all its sockets and files. Until then it keeps the process alive.
+   * Idempotent.
+   */
   close(): Promise<void>
 }
 
@@ -70,35 +83,44 @@ export interface StartBrokerOptions {
   readonly port?: number
   /** Address to listen on. Default: 127.0.0.1. */
   readonly host?: string
-  /** Where records are stored. 'memory', the default, leaves nothing behind; a directory is kept when the broker closes. */
+  /**
+   * Where records are stored. 'memory', the default, leaves nothing behind; a directory is kept
+   * when the broker closes.
+   */
   readonly storage?: 'memory' | { readonly dir: string }
   /** Initial content: a snapshot of another broker. Requires memory storage. */
   readonly snapshot?: Buffer
   /**
-   * Encrypts connections, with a certificate created at the start for `host` and localhost. Clients find it in `ca`
-   * of the broker.
+   * Encrypts connections, with a certificate created at the start for `host` and localhost. Clients
+   * find it in `ca` of the broker.
    */
   readonly tls?: boolean
   /**
-   * If given, clients must authenticate as one of these users, with SASL PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.
-   * Usernames must not contain colons. Neither usernames nor passwords may contain commas, or begin or end with white
-   * space.
+   * If given, clients must authenticate as one of these users, with SASL PLAIN, SCRAM-SHA-256 or
+   * SCRAM-SHA-512. Usernames must not contain colons. Neither usernames nor passwords may contain
+   * commas, or begin or end with white space.
    */
   readonly users?: readonly { readonly username: string; readonly password: string }[]
   /**
-   * Also starts a Schema Registry with the HTTP API of Confluent, for Avro, JSON Schema and Protobuf. Its address is in
-   * `schemaRegistryUrl` of the broker.
+   * Also starts a Schema Registry with the HTTP API of Confluent, for Avro, JSON Schema and
+   * Protobuf. Its address is in `schemaRegistryUrl` of the broker.
    */
   readonly schemaRegistry?: boolean
   /** Topics to create before `startBroker` resolves. */
   readonly topics?: readonly (string | TopicSpec)[]
-  /** Groups with committed offsets, created before `startBroker` resolves. Their topics must be among `topics`. */
+  /**
+   * Groups with committed offsets, created before `startBroker` resolves. Their topics must be
+   * among `topics`.
+   */
   readonly groups?: readonly GroupSpec[]
   /** Any keys of a Kafka broker's server.properties. */
   readonly properties?: Readonly<Record<string, string | number | boolean>>
   /** A log level, or a logger with the methods of pino. Default: 'silent'. */
   readonly logger?: LogLevel | BrokerLogger
-  /** Seed of faults with a `probability`: the same seed and the same requests yield the same faults. Default: 1. */
+  /**
+   * Seed of faults with a `probability`: the same seed and the same requests yield the same faults.
+   * Default: 1.
+   */
   readonly seed?: number
   /** Number of requests that the flight recorder keeps. 0 disables it. Default: 1,000. */
   readonly recordedRequests?: number
@@ -142,15 +164,16 @@ export interface BrokerClock {
   /** Lets the broker's time continue from where it stopped. */
   resume(): void
   /**
-   * Moves the broker's time forward, by milliseconds or a text such as '7d', '15m', '30s' or '250ms'. Resolves when
-   * all work that became due is done. Time moves in at most 100 steps, and periodic work runs at most once per step.
+   * Moves the broker's time forward, by milliseconds or a text such as '7d', '15m', '30s' or
+   * '250ms'. Resolves when all work that became due is done. Time moves in at most 100 steps, and
+   * periodic work runs at most once per step.
    */
   advance(duration: number | string): Promise<void>
 }
 
 /**
- * Fault rules. They are checked in the order in which they were added, and the first one that matches a request
- * applies. Omitted fields of a rule match everything.
+ * Fault rules. They are checked in the order in which they were added, and the first one that
+ * matches a request applies. Omitted fields of a rule match everything.
  */
 export interface Faults {
   add(rule: FaultRule): ActiveFault
@@ -180,13 +203,16 @@ export interface FaultRule {
 
 export type FaultAction =
   /**
-   * Does not execute the request, and answers it with this error for everything that it names. The names are those of
-   * Kafka's protocol, such as 'NOT_LEADER_OR_FOLLOWER'.
+   * Does not execute the request, and answers it with this error for everything that it names. The
+   * names are those of Kafka's protocol, such as 'NOT_LEADER_OR_FOLLOWER'.
    */
   | { readonly error: string }
   /** Delays the request. */
   | { readonly delayMs: number }
-  /** Closes the connection: 'before' the request is executed or 'after' it. The client cannot tell which. */
+  /**
+   * Closes the connection: 'before' the request is executed or 'after' it. The client cannot tell
+   * which.
+   */
   | { readonly drop: 'before' | 'after' }
   /** Holds the request, without an answer, until `clear` is called; then executes it. */
   | { readonly hang: true }
@@ -213,8 +239,8 @@ export interface FlightRecorder {
   readonly requests: readonly RecordedRequest[]
   clear(): void
   /**
-   * Returns all requests as lines of JSON: an artefact for a failed test, and the input of `ottla replay`, which
-   * repeats them against another broker.
+   * Returns all requests as lines of JSON: an artefact for a failed test, and the input of `ottla
+   * replay`, which repeats them against another broker.
    */
   toJsonLines(): string
 }
@@ -228,11 +254,14 @@ export interface RecordedRequest {
   readonly clientId: string | null
   readonly api: string
   readonly apiVersion: number
-  /** The decoded request. Bytes appear as `{ base64 }`; for truncated ones, `bytes` is the original length. */
+  /**
+   * The decoded request. Bytes appear as `{ base64 }`; for truncated ones, `bytes` is the original
+   * length.
+   */
   readonly request: unknown
   /**
-   * The decoded response without record batches. Undefined while the request is unanswered; 'none' if it has no
-   * response, 'closed' if the connection was closed instead.
+   * The decoded response without record batches. Undefined while the request is unanswered; 'none'
+   * if it has no response, 'closed' if the connection was closed instead.
    */
   readonly response: unknown
 }
@@ -305,8 +334,8 @@ export interface EmbeddedCluster extends AsyncDisposable {
   /** Indexed by node id. */
   readonly nodes: readonly EmbeddedNode[]
   /**
-   * Creates the topics that do not exist yet, by default with up to three replicas. Resolves when clients can use all
-   * of them.
+   * Creates the topics that do not exist yet, by default with up to three replicas. Resolves when
+   * clients can use all of them.
    */
   createTopics(topics: readonly (string | TopicSpec)[]): Promise<void>
   /** Stops all nodes. Idempotent. */
@@ -335,7 +364,10 @@ export interface StartClusterOptions {
   readonly host?: string
   /** Racks, assigned to the nodes in turn. */
   readonly racks?: readonly string[]
-  /** 'memory', the default, leaves nothing behind. A directory gets a subdirectory for each node, and is kept. */
+  /**
+   * 'memory', the default, leaves nothing behind. A directory gets a subdirectory for each node,
+   * and is kept.
+   */
   readonly storage?: 'memory' | { readonly dir: string }
   readonly topics?: readonly (string | TopicSpec)[]
   /** Broker configuration for all nodes. */

@@ -8,8 +8,8 @@ const UNIT_MS: Readonly<Record<string, number>> = {
 }
 
 /**
- * Converts 1500, '1500ms', '15m', '7d' or '1h30m' to milliseconds. Throws `RangeError` for any other text and for
- * negative numbers.
+ * Converts 1500, '1500ms', '15m', '7d' or '1h30m' to milliseconds. Throws `RangeError` for any
+ * other text and for negative numbers.
  */
 export function durationMs(duration: number | string): number {
   const ms = typeof duration === 'number' ? duration : parsed(duration)

@@ -4,11 +4,14 @@ import type { Clock } from '../env/env.ts'
 import { HEADER_BYTES } from '../records/batch.ts'
 import type { FlightRecorder, RecordedRequest } from './contract.ts'
 
-/** Fields recorded only by size: passwords are secret, and fetched records appear in the requests that produced them. */
+/**
+ * Fields recorded only by size: passwords are secret, and fetched records appear in the requests
+ * that produced them.
+ */
 const SIZES_ONLY = new Set(['records', 'authBytes'])
 /**
- * A reference that `fetch` attaches to a partition and that is not part of the message. It leads to the log and, in
- * cycles, to all requests that wait there.
+ * A reference that `fetch` attaches to a partition and that is not part of the message. It leads to
+ * the log and, in cycles, to all requests that wait there.
  */
 const NEVER_SENT = 'target'
 /** Limit for any other field of bytes, such as assignments and subscriptions. */
@@ -21,7 +24,10 @@ type Entry = { -readonly [Field in keyof RecordedRequest]: RecordedRequest[Field
 /** A ring buffer of the latest requests. */
 export class RequestRing implements FlightRecorder {
   readonly #clock: Clock
-  /** Wall-clock time at monotonic time 0. Start times keep their fractions, which show the order of requests. */
+  /**
+   * Wall-clock time at monotonic time 0. Start times keep their fractions, which show the order of
+   * requests.
+   */
   readonly #epochMs: number
   readonly #size: number
   readonly #entries: Entry[] = []
@@ -76,8 +82,8 @@ export class RequestRing implements FlightRecorder {
 }
 
 /**
- * Copies the record batches of one request. Beyond the limit only the batch header is kept, which includes the record
- * count.
+ * Copies the record batches of one request. Beyond the limit only the batch header is kept, which
+ * includes the record count.
  */
 class KeptBatches {
   #room = KEPT_BATCH_BYTES
@@ -89,7 +95,9 @@ class KeptBatches {
   }
 }
 
-/** Copies a message deeply: requests are views of received frames, which must not stay in memory. */
+/**
+ * Copies a message deeply: requests are views of received frames, which must not stay in memory.
+ */
 function kept(value: unknown, batches?: KeptBatches): unknown {
   if (Buffer.isBuffer(value)) return keptBytes(value, KEPT_BYTES)
   if (Array.isArray(value)) return value.map((each) => kept(each, batches))
@@ -105,7 +113,9 @@ function kept(value: unknown, batches?: KeptBatches): unknown {
   return copy
 }
 
-/** Reports whether this is a config of type password, such as the JAAS configuration with its users. */
+/**
+ * Reports whether this is a config of type password, such as the JAAS configuration with its users.
+ */
 function isSecretConfig(value: object): boolean {
   if (!('value' in value && 'name' in value && typeof value.name === 'string')) return false
   const key = keyOfListenerKey(value.name) ?? value.name

@@ -20,8 +20,8 @@ export interface Launch {
   /** Throws if the broker's storage does not support snapshots. */
   snapshot(): Buffer
   /**
-   * Stops `broker` and starts another one from the snapshot. If it rejects because this is not possible, `broker` is
-   * still running.
+   * Stops `broker` and starts another one from the snapshot. If it rejects because this is not
+   * possible, `broker` is still running.
    */
   restart(broker: Broker, snapshot: Buffer): Promise<Broker>
 }
@@ -115,8 +115,9 @@ export class OwnLaunch implements Launch {
 }
 
 /**
- * Copies the files of a memory disk. Every acknowledged byte has been written, so a copy at any moment is what a
- * broker killed at that moment would find. The paths become those of an embedded broker.
+ * Copies the files of a memory disk. Every acknowledged byte has been written, so a copy at any
+ * moment is what a broker killed at that moment would find. The paths become those of an embedded
+ * broker.
  */
 function snapshotOf(disk: Disk, directory: string): Buffer {
   if (!(disk instanceof MemoryDisk)) throw onlyMemory()

@@ -9,8 +9,8 @@ export function loggerOf({
 }: {
   readonly logger?: LogLevel | BrokerLogger
 }): Logger {
-  // Even a silent pino takes time at the start, and at the end of the process, where each instance flushes the
-  // standard output.
+  // Even a silent pino takes time at the start, and at the end of the process, where each instance
+  // flushes the standard output.
   if (logger === 'silent') return quietLogger
   return typeof logger === 'string' ? pino({ level: logger }) : logger
 }

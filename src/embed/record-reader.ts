@@ -69,8 +69,8 @@ export class RecordReader {
   }
 
   /**
-   * Reports whether a consumer at this offset would receive a record. Transaction markers occupy offsets, but are not
-   * records.
+   * Reports whether a consumer at this offset would receive a record. Transaction markers occupy
+   * offsets, but are not records.
    */
   async hasRecordFrom(topic: string, partition: number, offset: number): Promise<boolean> {
     const found: StoredRecord[] = []
@@ -215,7 +215,10 @@ class DecodedRecord implements StoredRecord {
   }
 }
 
-/** Adds a stack trace, which `KafkaError` lacks by default, to show the line of the test that made the call. */
+/**
+ * Adds a stack trace, which `KafkaError` lacks by default, to show the line of the test that made
+ * the call.
+ */
 function refusal(code: ErrorCode, detail?: string): KafkaError {
   const error = new KafkaError(code, detail)
   Error.captureStackTrace(error, refusal)

@@ -296,7 +296,9 @@ export class RunningBroker implements EmbeddedBroker {
     return lag
   }
 
-  /** Describes a group of the consumer protocol (KIP-848), with the state names of the classic one. */
+  /**
+   * Describes a group of the consumer protocol (KIP-848), with the state names of the classic one.
+   */
   async #consumerGroup(groupId: string): Promise<GroupSnapshot | undefined> {
     const group = await unlessRefused(this.#context.groups.describeConsumer(groupId))
     if (group === undefined) return undefined

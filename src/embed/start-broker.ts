@@ -45,7 +45,10 @@ const OPTIONS: OptionKinds<StartBrokerOptions> = {
   recordedRequests: COUNT,
 }
 
-/** Starts a broker in this process. When the promise resolves, clients can produce and consume immediately. */
+/**
+ * Starts a broker in this process. When the promise resolves, clients can produce and consume
+ * immediately.
+ */
 export const startBroker: StartBroker = async (options = {}) => {
   checkOptions(SOURCE, options, OPTIONS)
   const host = options.host ?? '127.0.0.1'

@@ -57,7 +57,10 @@ const OPTIONS: OptionKinds<StartClusterOptions> = {
   logger: LOGGER,
 }
 
-/** As for `startBroker`, and with short timeouts, so that the cluster notices quickly when a node fails. */
+/**
+ * As for `startBroker`, and with short timeouts, so that the cluster notices quickly when a node
+ * fails.
+ */
 const CLUSTER_DEFAULTS: Readonly<Record<string, string>> = {
   ...TEST_DEFAULTS,
   'offsets.topic.num.partitions': '3',
@@ -92,7 +95,9 @@ export const startCluster: StartCluster = async (options = {}) => {
   }
 }
 
-/** Returns the cluster id in an existing directory, since a broker refuses data of another cluster. */
+/**
+ * Returns the cluster id in an existing directory, since a broker refuses data of another cluster.
+ */
 function keptClusterId({ storage = 'memory' }: StartClusterOptions): string | undefined {
   if (storage === 'memory') return undefined
   return readMetaProperties(new NodeDisk(), directoryOf(storage.dir, 0))?.clusterId

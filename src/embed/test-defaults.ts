@@ -1,6 +1,6 @@
 /**
- * Defaults for tests: few partitions, and no waiting for further members, for members that have disconnected, or for
- * the disk.
+ * Defaults for tests: few partitions, and no waiting for further members, for members that have
+ * disconnected, or for the disk.
  */
 export const TEST_DEFAULTS: Readonly<Record<string, string>> = {
   'group.initial.rebalance.delay.ms': '0',

@@ -6,8 +6,8 @@ import type { TopicSpec } from './contract.ts'
 const TIMEOUT_MS = 30_000
 
 /**
- * Creates the topics that do not exist yet. Resolves when clients can use them, and rejects with the result of `refused` if one cannot
- * be created.
+ * Creates the topics that do not exist yet. Resolves when clients can use them, and rejects with
+ * the result of `refused` if one cannot be created.
  */
 export async function createMissingTopics(
   { controller }: Pick<BrokerContext, 'controller'>,

@@ -12,7 +12,10 @@ export interface Condition<Value> {
   readonly complaint: () => string
 }
 
-/** Polls until the probe finds something, and resolves to that. Rejects with the complaint after the timeout. */
+/**
+ * Polls until the probe finds something, and resolves to that. Rejects with the complaint after the
+ * timeout.
+ */
 export async function until<Value>(
   clock: Clock,
   timeoutMs: number = DEFAULT_TIMEOUT_MS,

@@ -1,8 +1,8 @@
 import type { Chunk } from '#protocol'
 
 /**
- * The outside world, passed in as an argument. No code outside `env/` and `commands/` accesses time, randomness, disk or
- * network directly, so a whole broker can be simulated from a seed.
+ * The outside world, passed in as an argument. No code outside `env/` and `commands/` accesses
+ * time, randomness, disk or network directly, so a whole broker can be simulated from a seed.
  */
 export interface Env {
   readonly clock: Clock
@@ -34,21 +34,24 @@ export interface Random {
 }
 
 /**
- * Synchronous calls are for operations that the page cache serves in microseconds (open, stat, small reads and writes).
- * Asynchronous ones may wait for the device. Errors are `DiskError`.
+ * Synchronous calls are for operations that the page cache serves in microseconds (open, stat,
+ * small reads and writes). Asynchronous ones may wait for the device. Errors are `DiskError`.
  */
 export interface Disk {
   /** Creates the directory and its missing parents. Returns false if it exists. */
   makeDirectory(path: string): boolean
   /** Returns the entries of a directory, sorted by name; none if the directory does not exist. */
   list(path: string): DirectoryEntry[]
-  /** `create` opens for reading and writing and creates missing files; `existing` does not create them; `read` is read-only. */
+  /**
+   * `create` opens for reading and writing and creates missing files; `existing` does not create
+   * them; `read` is read-only.
+   */
   open(path: string, mode: 'create' | 'existing' | 'read'): DiskFile
   /** Returns the content of a small file, or undefined if it does not exist. */
   readWhole(path: string): Buffer | undefined
   /**
-   * Replaces a small file atomically: after a crash it has either the old or the new content. Writes a temporary file,
-   * syncs it, renames it, and syncs the directory.
+   * Replaces a small file atomically: after a crash it has either the old or the new content.
+   * Writes a temporary file, syncs it, renames it, and syncs the directory.
    */
   replaceWhole(path: string, content: Buffer): Promise<void>
   /** Renames within the disk. Durable after `syncDirectory` of the parent directories. */
@@ -60,8 +63,8 @@ export interface Disk {
   /** Returns the free and total space of the file system that contains `path`. */
   space(path: string): { freeBytes: number; totalBytes: number }
   /**
-   * Locks the directory for this process until `release`. Rejects with `DirectoryInUse` if another running process has
-   * locked it; locks of killed processes do not count.
+   * Locks the directory for this process until `release`. Rejects with `DirectoryInUse` if another
+   * running process has locked it; locks of killed processes do not count.
    */
   lockDirectory(path: string): Promise<DirectoryLock>
 }
@@ -83,17 +86,22 @@ export interface DirectoryLock {
 export interface DiskFile {
   readonly path: string
   sizeBytes(): number
-  /** Reads into `target` from `position`. Returns the number of bytes read, which is lower only at the end of the file. */
+  /**
+   * Reads into `target` from `position`. Returns the number of bytes read, which is lower only at
+   * the end of the file.
+   */
   readSync(target: Buffer, position: number): number
   read(target: Buffer, position: number): Promise<number>
   /**
-   * Reports whether a socket that `sendsFiles` can send this part without waiting for the device: whether the page cache has
-   * it.
+   * Reports whether a socket that `sendsFiles` can send this part without waiting for the device:
+   * whether the page cache has it.
    */
   canSend(position: number, length: number): boolean
   /** Writes the whole chunk at `position`, or throws. */
   writeSync(chunk: Buffer, position: number): void
-  /** Writes the chunks in order from `position`, or rejects. They must not change in the meantime. */
+  /**
+   * Writes the chunks in order from `position`, or rejects. They must not change in the meantime.
+   */
   write(chunks: readonly Buffer[], position: number): Promise<void>
   /** Calls fdatasync: resolves when everything written before the call survives a power failure. */
   sync(): Promise<void>
@@ -107,8 +115,9 @@ export type Whereabouts = 'neighbour' | 'gateway' | 'beyond'
 
 export interface Network {
   /**
-   * Resolves when the listener accepts connections. Rejects with `NetworkError`. Port 0 selects a free port. With `tls`,
-   * sockets are passed to `accept` before their handshake, which `start` begins.
+   * Resolves when the listener accepts connections. Rejects with `NetworkError`. Port 0 selects a
+   * free port. With `tls`, sockets are passed to `accept` before their handshake, which `start`
+   * begins.
    */
   listen(
     host: string,
@@ -116,11 +125,15 @@ export interface Network {
     accept: (socket: Socket) => void,
     tls?: TlsServerSettings,
   ): Promise<Listener>
-  /** Resolves when connected; with `tls`, after the handshake and the verification of the server. */
+  /**
+   * Resolves when connected; with `tls`, after the handshake and the verification of the server.
+   */
   connect(host: string, port: number, tls?: TlsClientSettings): Promise<Socket>
 }
 
-/** Settings for one end of a TLS connection. All texts are PEM. Only TLS 1.2 and 1.3 are supported. */
+/**
+ * Settings for one end of a TLS connection. All texts are PEM. Only TLS 1.2 and 1.3 are supported.
+ */
 export interface TlsSettings {
   /** Key and certificate of this end; required for servers. */
   readonly identity?: TlsIdentity
@@ -146,13 +159,19 @@ export interface TlsServerSettings extends TlsSettings {
 }
 
 export interface TlsClientSettings extends TlsSettings {
-  /** Host name or address that the server's certificate must match. Undefined to accept any trusted certificate. */
+  /**
+   * Host name or address that the server's certificate must match. Undefined to accept any trusted
+   * certificate.
+   */
   readonly serverName?: string
 }
 
 export interface Listener {
   readonly port: number
-  /** Applies to new connections; existing ones are not affected. Throws `NetworkError` for invalid settings. */
+  /**
+   * Applies to new connections; existing ones are not affected. Throws `NetworkError` for invalid
+   * settings.
+   */
   renewTls(settings: TlsServerSettings): void
   /** Stops accepting connections. Open sockets are not closed. */
   close(): Promise<void>
@@ -169,16 +188,19 @@ export interface SocketAddresses {
 /** An ordered byte stream. Reading begins with `start`. */
 export interface Socket {
   readonly addresses: SocketAddresses
-  /** Verified certificate of the other end, in DER. With TLS, available from the first received byte on. */
+  /**
+   * Verified certificate of the other end, in DER. With TLS, available from the first received byte
+   * on.
+   */
   readonly peerCertificate: Buffer | undefined
   start(receiver: SocketReceiver): void
   /** Stops and resumes reading. No bytes are delivered from within `resume`. */
   pause(): void
   resume(): void
   /**
-   * Queues the chunks in order, if possible with one system call. They belong to the socket until `taken` is called, when
-   * the kernel has accepted all of them. If the connection ends before that, `taken` is never called. Files may be closed
-   * after the call.
+   * Queues the chunks in order, if possible with one system call. They belong to the socket until
+   * `taken` is called, when the kernel has accepted all of them. If the connection ends before
+   * that, `taken` is never called. Files may be closed after the call.
    */
   write(chunks: readonly Chunk[], taken?: () => void): void
   /** Whether parts of files are sent without reading them into this process. */
@@ -187,7 +209,10 @@ export interface Socket {
   readonly queuedBytes: number
   /** How many of them are in files, and take no memory. */
   readonly queuedFileBytes: number
-  /** Changes whenever the kernel accepts queued bytes, which distinguishes a slow reader from one that does not read. */
+  /**
+   * Changes whenever the kernel accepts queued bytes, which distinguishes a slow reader from one
+   * that does not read.
+   */
   readonly writeProgress: number
   /** Closes the connection after sending the queued bytes. */
   end(): void
@@ -197,18 +222,24 @@ export interface Socket {
 
 export interface SocketReceiver {
   /**
-   * Returns a buffer with free space for the next bytes. Called before every read, so the receiver can have a large frame
-   * read directly into its own buffer.
+   * Returns a buffer with free space for the next bytes. Called before every read, so the receiver
+   * can have a large frame read directly into its own buffer.
    */
   readTarget(): Buffer
-  /** Called when `length` bytes have arrived at the start of the buffer that `readTarget` last returned. */
+  /**
+   * Called when `length` bytes have arrived at the start of the buffer that `readTarget` last
+   * returned.
+   */
   received(length: number): void
   /**
-   * Called when the kernel has accepted all queued bytes. Guaranteed only after `queuedBytes` has exceeded 64 KiB; below
-   * that it depends on the implementation.
+   * Called when the kernel has accepted all queued bytes. Guaranteed only after `queuedBytes` has
+   * exceeded 64 KiB; below that it depends on the implementation.
    */
   drained(): void
-  /** Called once, whichever side closed the connection. A failed TLS handshake is reported as `TlsError`. */
+  /**
+   * Called once, whichever side closed the connection. A failed TLS handshake is reported as
+   * `TlsError`.
+   */
   closed(error: Error | undefined): void
 }
 
@@ -226,7 +257,10 @@ export type StartThread = (
   failed: (error: Error) => void,
 ) => Thread
 
-/** The part of pino's interface in use. Messages are constant; values are passed as fields, with their units. */
+/**
+ * The part of pino's interface in use. Messages are constant; values are passed as fields, with
+ * their units.
+ */
 export interface Logger {
   readonly level: string
   trace(fields: object, message: string): void
@@ -276,7 +310,10 @@ export function isUnknownName(error: unknown): boolean {
   return error instanceof NetworkError && /^(ENOTFOUND|EAI_AGAIN)$/.test(error.code)
 }
 
-/** A TLS error, caused by the settings of this end or during the handshake. Its message is written for users. */
+/**
+ * A TLS error, caused by the settings of this end or during the handshake. Its message is written
+ * for users.
+ */
 export class TlsError extends NetworkError {
   override readonly name = 'TlsError'
 }

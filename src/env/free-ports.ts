@@ -1,6 +1,9 @@
 import type { Network } from './env.ts'
 
-/** Returns different ports that are free now. Another process may take one before it is used, which then fails. */
+/**
+ * Returns different ports that are free now. Another process may take one before it is used, which
+ * then fails.
+ */
 export async function freePorts(network: Network, host: string, count: number): Promise<number[]> {
   const listeners = await Promise.all(
     Array.from({ length: count }, () => network.listen(host, 0, (socket) => socket.destroy())),

@@ -8,9 +8,9 @@ const MAX_STEP_MS = 100
 const EARLY_MS = 1
 
 /**
- * A clock whose monotonic time stops while the process is suspended by a busy machine or a debugger. It is meant for
- * several nodes in one process: they are suspended together, and must not take each other for dead. Time is tracked while
- * a timer is pending.
+ * A clock whose monotonic time stops while the process is suspended by a busy machine or a
+ * debugger. It is meant for several nodes in one process: they are suspended together, and must not
+ * take each other for dead. Time is tracked while a timer is pending.
  */
 export class PauseAwareClock implements Clock {
   readonly #inner: Clock

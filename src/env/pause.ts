@@ -31,6 +31,7 @@ export function endOfTurn(clock: Pick<Clock, 'endOfTick'>): Promise<void> {
 /** Resolves after other requests have had a turn of the event loop. */
 export async function othersTurn(clock: Pick<Clock, 'endOfTick'>): Promise<void> {
   await endOfTurn(clock)
-  // The first may be the middle of a turn (env/node/clock.ts), and no request is read before the next one.
+  // The first may be the middle of a turn (env/node/clock.ts), and no request is read before the
+  // next one.
   await endOfTurn(clock)
 }

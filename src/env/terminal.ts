@@ -17,6 +17,9 @@ export interface Terminal {
   input(): AsyncIterable<Buffer>
   /** Throws the errors of the file system. */
   readFile(path: string): Buffer
-  /** Calls `run` at the first request to stop, such as Ctrl-C. The second one ends the process at once. */
+  /**
+   * Calls `run` at the first request to stop, such as Ctrl-C. The second one ends the process at
+   * once.
+   */
   onStop(run: () => void): void
 }

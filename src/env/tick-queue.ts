@@ -4,8 +4,9 @@ import type { Clock } from './env.ts'
 export const STEP_MS = 10
 
 /**
- * Runs functions at the end of a turn of the event loop, in the order in which they were added. Thousands of them at once would block
- * everything else, so what exceeds the time limit continues in later turns.
+ * Runs functions at the end of a turn of the event loop, in the order in which they were added.
+ * Thousands of them at once would block everything else, so what exceeds the time limit continues
+ * in later turns.
  */
 export class TickQueue {
   readonly #clock: Clock

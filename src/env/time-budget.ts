@@ -6,7 +6,10 @@ const SLICE_MS = 5
 /** Number of elements between two looks at the clock. */
 const SLICE_ELEMENTS = 64
 
-/** The time that a long list takes, in slices with turns for other requests in between. Nested lists share it. */
+/**
+ * The time that a long list takes, in slices with turns for other requests in between. Nested lists
+ * share it.
+ */
 export class TimeBudget {
   readonly #clock: Clock
   #startMs: number
@@ -18,7 +21,10 @@ export class TimeBudget {
     this.#startMs = clock.monotonicMs()
   }
 
-  /** Must be called for each element. Returns true when it is time to `pause`. `mayBeLong` looks at the clock in any case. */
+  /**
+   * Must be called for each element. Returns true when it is time to `pause`. `mayBeLong` looks at
+   * the clock in any case.
+   */
   isOver(mayBeLong = false): boolean {
     if (++this.#elements % SLICE_ELEMENTS !== 0 && !mayBeLong) return false
     return this.#clock.monotonicMs() - this.#startMs > SLICE_MS
@@ -37,10 +43,16 @@ export class TimeBudget {
   }
 }
 
-/** Number of items that `eachInChunks` works on at the same time. Thousands at once would block the event loop for a second. */
+/**
+ * Number of items that `eachInChunks` works on at the same time. Thousands at once would block the
+ * event loop for a second.
+ */
 export const PIECE_SIZE = 250
 
-/** Runs `work` for all items, a piece at a time with turns for other requests in between. Returns the results in order. */
+/**
+ * Runs `work` for all items, a piece at a time with turns for other requests in between. Returns
+ * the results in order.
+ */
 export async function eachInChunks<Item, Result>(
   clock: Clock,
   items: readonly Item[],

@@ -23,7 +23,8 @@ export async function registryFor(
 ): Promise<RegistryPort | undefined> {
   const port = config.get('ottla.schema.registry.port')
   if (port === null) return undefined
-  // It finds other brokers as this one does. In a container, their addresses for clients may lead to the container itself.
+  // It finds other brokers as this one does. In a container, their addresses for clients may lead
+  // to the container itself.
   const { ofBrokers } = nodeListeners(config)
   const { listeners } = broker
   const inner = listeners.find(({ name }) => name === ofBrokers?.name)
@@ -60,7 +61,10 @@ function protectingListener(config: BrokerConfig): ListenerConfig | undefined {
   throw new ConfigError(key, name, 'is not a listener for clients', config.sourceOf(key))
 }
 
-/** Clients of the registry may do with schemas what they may do with the topic `_schemas` through this listener. */
+/**
+ * Clients of the registry may do with schemas what they may do with the topic `_schemas` through
+ * this listener.
+ */
 function accessThrough(
   { name, securityProtocol }: ListenerConfig,
   config: BrokerConfig,

@@ -6,8 +6,8 @@ interface AbortedTransaction {
 }
 
 /**
- * Tells which batches a read_committed consumer skips: markers and the batches of aborted transactions (KIP-98).
- * `leavesOut` must be called for each batch in order.
+ * Tells which batches a read_committed consumer skips: markers and the batches of aborted
+ * transactions (KIP-98). `leavesOut` must be called for each batch in order.
  */
 export class AbortedRanges {
   /** Ordered by first offset. */

@@ -1,8 +1,8 @@
 import { crc32c } from './crc32c.ts'
 
 /**
- * Functions that read and change record batches (magic 2) in place. All take a buffer and the position of the batch in
- * it, and none allocates.
+ * Functions that read and change record batches (magic 2) in place. All take a buffer and the
+ * position of the batch in it, and none allocates.
  *
  *      0  int64   base offset             35  int64  max timestamp
  *      8  int32   length after byte 12    43  int64  producer id (-1: none)
@@ -13,7 +13,8 @@ import { crc32c } from './crc32c.ts'
  *     23  int32   last offset delta
  *     27  int64   base timestamp
  *
- * The checksum does not cover base offset and leader epoch, so the leader can set them without computing a new one.
+ * The checksum does not cover base offset and leader epoch, so the leader can set them without
+ * computing a new one.
  */
 export const HEADER_BYTES = 61
 /** Base offset and length: the bytes needed to determine the size of a batch. */
@@ -47,7 +48,8 @@ export const KNOWN_CLIENT_BITS = 0b111111
 
 const TWO_TO_32 = 4294967296
 
-// Indexed reads are several times faster than Buffer's own methods. The caller must ensure that the header is complete.
+// Indexed reads are several times faster than Buffer's own methods. The caller must ensure that the
+// header is complete.
 
 function int16At(bytes: Buffer, position: number): number {
   return ((bytes[position]! << 24) | (bytes[position + 1]! << 16)) >> 16
@@ -77,7 +79,9 @@ export function baseOffsetOf(bytes: Buffer, position: number): number {
   return int64At(bytes, position)
 }
 
-/** Size of the whole batch, including the length prefix. Can be any number if the bytes are damaged. */
+/**
+ * Size of the whole batch, including the length prefix. Can be any number if the bytes are damaged.
+ */
 export function sizeOf(bytes: Buffer, position: number): number {
   return int32At(bytes, position + LENGTH) + LENGTH_PREFIX_BYTES
 }
@@ -111,8 +115,9 @@ export function isControl(bytes: Buffer, position: number): boolean {
 }
 
 /**
- * Time after which the tombstones or markers of the batch may be removed (KIP-534), or -1 if it is not set yet. It is
- * stored as the base timestamp, so the records' timestamp deltas are relative to it.
+ * Time after which the tombstones or markers of the batch may be removed (KIP-534), or -1 if it is
+ * not set yet. It is stored as the base timestamp, so the records' timestamp deltas are relative to
+ * it.
  */
 export function deleteHorizonOf(bytes: Buffer, position: number): number {
   const isSet = (attributesOf(bytes, position) & DELETE_HORIZON_BIT) !== 0
@@ -136,7 +141,9 @@ export function maxTimestampOf(bytes: Buffer, position: number): number {
   return int64At(bytes, position + MAX_TIMESTAMP)
 }
 
-/** Returns the timestamp of a record. With LogAppendTime, all records of a batch have the same one. */
+/**
+ * Returns the timestamp of a record. With LogAppendTime, all records of a batch have the same one.
+ */
 export function recordTimestampOf(bytes: Buffer, position: number, timestampDelta: number): number {
   return isLogAppendTime(bytes, position)
     ? maxTimestampOf(bytes, position)
@@ -151,7 +158,10 @@ export function producerEpochOf(bytes: Buffer, position: number): number {
   return int16At(bytes, position + PRODUCER_EPOCH)
 }
 
-/** Sequence of the first record; -1 in batches without sequences (markers, offsets committed in a transaction). */
+/**
+ * Sequence of the first record; -1 in batches without sequences (markers, offsets committed in a
+ * transaction).
+ */
 export function baseSequenceOf(bytes: Buffer, position: number): number {
   return int32At(bytes, position + BASE_SEQUENCE)
 }
@@ -204,7 +214,10 @@ export function stampDeleteHorizon(bytes: Buffer, horizonMs: number): void {
   putInt64(bytes, BASE_TIMESTAMP, horizonMs)
 }
 
-/** Sets the record count after records were removed; the offsets do not change. `stampCrc` must follow. */
+/**
+ * Sets the record count after records were removed; the offsets do not change. `stampCrc` must
+ * follow.
+ */
 export function stampRecordCount(bytes: Buffer, count: number): void {
   bytes.writeInt32BE(count, RECORD_COUNT)
 }

@@ -21,7 +21,10 @@ export interface BatchToBuild {
   readonly leaderEpoch?: number
 }
 
-/** Builds an uncompressed batch, for records that the broker itself writes. `repacked` can compress it. */
+/**
+ * Builds an uncompressed batch, for records that the broker itself writes. `repacked` can compress
+ * it.
+ */
 export function buildBatch(batch: BatchToBuild): Buffer {
   const { records, timestampMs } = batch
   const baseTimestampMs = records[0]?.timestampMs ?? timestampMs

@@ -2,7 +2,10 @@ import { requireOptionalPackage } from '../base/packages.ts'
 
 /** For shorter inputs, the call into native code costs more than it saves. */
 const NATIVE_FROM_BYTES = 300
-/** Total bytes after which the native package is loaded. It takes 3 MB, which an idle broker can save. */
+/**
+ * Total bytes after which the native package is loaded. It takes 3 MB, which an idle broker can
+ * save.
+ */
 const NATIVE_WORTH_BYTES = 64 * 1024
 
 /** CRC-32C with the Castagnoli polynomial 0x1EDC6F41, reflected. */
@@ -38,7 +41,8 @@ export function nativeCrc32c(): NativeCrc | undefined {
   const { crc32c: candidate } = loaded
   if (typeof candidate !== 'function') return undefined
   const compute: NativeCrc = (bytes) => candidate(bytes)
-  // With a faulty binary every batch would count as corrupt, so it has to compute a known checksum first.
+  // With a faulty binary every batch would count as corrupt, so it has to compute a known checksum
+  // first.
   return compute(Buffer.from('123456789')) === 0xe3069283 ? compute : undefined
 }
 

@@ -3,7 +3,10 @@ import { CodecError, type DecompressionLimits, decompressedLimit } from './codec
 import { codecById } from './codecs/codecs.ts'
 import { RecordCursor } from './record-cursor.ts'
 
-/** Returns the records of the batch at `position`. Throws `CodecError` if they cannot be decompressed within the limits. */
+/**
+ * Returns the records of the batch at `position`. Throws `CodecError` if they cannot be
+ * decompressed within the limits.
+ */
 export function recordsOf(
   bytes: Buffer,
   position: number,
@@ -18,7 +21,10 @@ export function recordsOf(
   return new RecordCursor(decompressed, 0, decompressed.length, count)
 }
 
-/** As `recordsOf`, but records that cannot be decompressed are a `defect` of the cursor, as malformed ones are. */
+/**
+ * As `recordsOf`, but records that cannot be decompressed are a `defect` of the cursor, as
+ * malformed ones are.
+ */
 export function recordsOrDefect(
   bytes: Buffer,
   position: number,
@@ -34,7 +40,10 @@ export function recordsOrDefect(
   }
 }
 
-/** Throws `CodecError` if the data is invalid or would exceed the limits. For `isStrict`, see `Codec`. */
+/**
+ * Throws `CodecError` if the data is invalid or would exceed the limits. For `isStrict`, see
+ * `Codec`.
+ */
 export function decompressWithin(
   limits: DecompressionLimits,
   packed: Buffer,
@@ -46,7 +55,9 @@ export function decompressWithin(
 
 let decompressedBytes = 0
 
-/** Returns how many bytes this thread has decompressed so far: a measure of the time that it took. */
+/**
+ * Returns how many bytes this thread has decompressed so far: a measure of the time that it took.
+ */
 export function bytesDecompressed(): number {
   return decompressedBytes
 }
@@ -67,7 +78,10 @@ export function decompress(
   return decompressed
 }
 
-/** Returns the batch with its records compressed by another codec (0: none), and with a new checksum. */
+/**
+ * Returns the batch with its records compressed by another codec (0: none), and with a new
+ * checksum.
+ */
 export function recompressed(
   batch: Buffer,
   codecId: number,
@@ -80,7 +94,10 @@ export function recompressed(
   return compressedAs(codecId, plain, batch, level)
 }
 
-/** Returns a batch with the header of `batch` and these uncompressed records, which the codec compresses (0: none). */
+/**
+ * Returns a batch with the header of `batch` and these uncompressed records, which the codec
+ * compresses (0: none).
+ */
 export function compressedAs(codecId: number, plain: Buffer, batch: Buffer, level: number): Buffer {
   const codec = codecById(codecId)
   const records = codec === undefined ? plain : codec.compress(plain, level)

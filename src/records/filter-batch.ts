@@ -19,7 +19,9 @@ const VARINT_BYTES = 5
 /** Maximum size of a timestamp delta. */
 const VARLONG_BYTES = 10
 
-/** The records of a batch to keep, as positions in its uncompressed records. Reused for all batches. */
+/**
+ * The records of a batch to keep, as positions in its uncompressed records. Reused for all batches.
+ */
 export class KeptRecords {
   count = 0
   bytes = 0
@@ -82,9 +84,9 @@ function behindVarint(bytes: Buffer, start: number): number {
 }
 
 /**
- * Returns the batch at `position` with only the kept records. Offsets, producer and sequence do not change. `source` has
- * the uncompressed records, `horizonMs` is the new delete horizon or undefined to keep the old one, and `level` is the
- * compression level.
+ * Returns the batch at `position` with only the kept records. Offsets, producer and sequence do not
+ * change. `source` has the uncompressed records, `horizonMs` is the new delete horizon or undefined
+ * to keep the old one, and `level` is the compression level.
  */
 export function filteredBatch(
   bytes: Buffer,

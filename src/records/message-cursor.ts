@@ -10,8 +10,9 @@ import { int64At } from './batch.ts'
  *     16  int8    magic
  *     17  int8    attributes: codec, in v1 also the timestamp type
  *
- * A compressed message set is the value of a single message, the wrapper. In v0 the inner messages have their final
- * offsets. In v1 their offsets start at 0, and the wrapper has the offset of the last one.
+ * A compressed message set is the value of a single message, the wrapper. In v0 the inner messages
+ * have their final offsets. In v1 their offsets start at 0, and the wrapper has the offset of the
+ * last one.
  */
 export const MESSAGE_PREFIX_BYTES = 12
 export const MESSAGE_HEADER_BYTES: readonly [v0: number, v1: number] = [18, 26]
@@ -26,8 +27,8 @@ const CODEC_BITS = 0b111
 const LENGTHS_BYTES = 8
 
 /**
- * Iterates over the messages of a set without allocating. The public fields describe the message that `next` moved to, as
- * positions in `bytes`.
+ * Iterates over the messages of a set without allocating. The public fields describe the message
+ * that `next` moved to, as positions in `bytes`.
  */
 export class MessageCursor {
   readonly bytes: Buffer

@@ -38,9 +38,9 @@ export interface MessageSetOptions {
 const CHUNK_BYTES = 64 * 1024
 
 /**
- * Converts batches to messages of format v0 or v1, with their original offsets. The messages are not compressed, so the
- * client need not support the codec, and a response can end after any of them. Headers cannot be expressed in these
- * formats and are dropped, as are control batches.
+ * Converts batches to messages of format v0 or v1, with their original offsets. The messages are
+ * not compressed, so the client need not support the codec, and a response can end after any of
+ * them. Headers cannot be expressed in these formats and are dropped, as are control batches.
  */
 export class MessageSetWriter {
   sizeBytes = 0
@@ -56,8 +56,9 @@ export class MessageSetWriter {
   }
 
   /**
-   * Adds messages from the complete batches in `bytes` until the limit is reached. Returns the number of bytes processed,
-   * after decompression. Throws `KafkaError` if a batch cannot be decompressed.
+   * Adds messages from the complete batches in `bytes` until the limit is reached. Returns the
+   * number of bytes processed, after decompression. Throws `KafkaError` if a batch cannot be
+   * decompressed.
    */
   add(bytes: Buffer): number {
     let work = 0
@@ -117,7 +118,10 @@ export class MessageSetWriter {
     this.sizeBytes += kept
   }
 
-  /** Returns a position in the current chunk with this much space, starting a new chunk if necessary. */
+  /**
+   * Returns a position in the current chunk with this much space, starting a new chunk if
+   * necessary.
+   */
   #roomFor(sizeBytes: number): number {
     if (this.#used + sizeBytes > this.#chunk.length) {
       this.#seal()

@@ -15,16 +15,17 @@ export interface MessageSetRules {
 }
 
 /**
- * Limit on the decompressed size of a wrapper, in multiples of the largest batch. Old producers applied their batch size
- * before compression, so valid requests stay far below it. The limit matters because the records must also be
- * recompressed.
+ * Limit on the decompressed size of a wrapper, in multiples of the largest batch. Old producers
+ * applied their batch size before compression, so valid requests stay far below it. The limit
+ * matters because the records must also be recompressed.
  */
 const UNPACKED_BATCHES = 16
 const LZ4 = 3
 
 /**
- * Converts a message set of magic 0 or 1 to a batch of magic 2 with the same codec. Offsets are renumbered, since some
- * old clients set wrong ones inside wrappers. Messages of v0 get the timestamp -1.
+ * Converts a message set of magic 0 or 1 to a batch of magic 2 with the same codec. Offsets are
+ * renumbered, since some old clients set wrong ones inside wrappers. Messages of v0 get the
+ * timestamp -1.
  */
 export function batchOfMessages(set: Buffer, rules: MessageSetRules): Buffer | BatchDefect {
   try {
@@ -65,8 +66,9 @@ function unwrap(wrapper: MessageCursor, rules: MessageSetRules): Buffer | BatchD
 }
 
 /**
- * Builds an uncompressed batch. Iterates over the set twice, to validate and measure and then to copy, because objects
- * for all messages could take many times the memory of the set. `magic` is that of the wrapper, or undefined.
+ * Builds an uncompressed batch. Iterates over the set twice, to validate and measure and then to
+ * copy, because objects for all messages could take many times the memory of the set. `magic` is
+ * that of the wrapper, or undefined.
  */
 function plainBatch(
   set: Buffer,

@@ -2,8 +2,8 @@
 export const MIN_RECORD_BYTES = 7
 
 /**
- * Iterates over the uncompressed records of a batch without allocating. The public fields describe the record that `next`
- * moved to, as positions in `bytes`.
+ * Iterates over the uncompressed records of a batch without allocating. The public fields describe
+ * the record that `next` moved to, as positions in `bytes`.
  */
 export class RecordCursor {
   bytes: Buffer
@@ -21,7 +21,10 @@ export class RecordCursor {
   valueEnd = -1
   headerCount = 0
   headersStart = 0
-  /** The reason why `next` returned false before the last record. `index` is then the invalid record. */
+  /**
+   * The reason why `next` returned false before the last record. `index` is then the invalid
+   * record.
+   */
   defect: string | undefined = undefined
   #first: number
   #end: number

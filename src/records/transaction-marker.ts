@@ -37,7 +37,10 @@ export interface EndTransactionMarker {
   readonly coordinatorEpoch: number
 }
 
-/** Parses the control batch at `position`. Returns undefined for other control records (leader changes, snapshots). */
+/**
+ * Parses the control batch at `position`. Returns undefined for other control records (leader
+ * changes, snapshots).
+ */
 export function readMarker(bytes: Buffer, position: number): EndTransactionMarker | undefined {
   const end = position + sizeOf(bytes, position)
   const count = recordCountOf(bytes, position)

@@ -10,9 +10,9 @@ const lastWalk: { -readonly [K in keyof Walk]: Walk[K] } = {
 }
 
 /**
- * A fast path for `walkRecords` that takes half the time, because it tracks only numbers. Returns undefined for records
- * that are invalid or unusual, which the cursor must check. `bytes` must end with the last record. The result is reused
- * by the next call.
+ * A fast path for `walkRecords` that takes half the time, because it tracks only numbers. Returns
+ * undefined for records that are invalid or unusual, which the cursor must check. `bytes` must end
+ * with the last record. The result is reused by the next call.
  */
 export function walkUsualRecords(
   bytes: Buffer,
@@ -58,7 +58,9 @@ export function walkUsualRecords(
 /** Encoded form of the length -1. */
 const NULL = 1
 
-/** Returns the end of the bytes with this encoded length at `at`; infinity if the length is invalid. */
+/**
+ * Returns the end of the bytes with this encoded length at `at`; infinity if the length is invalid.
+ */
 function behind(at: number, length: number): number {
   if ((length & 1) === 0) return at + widthOf(length) + (length >>> 1)
   return length === NULL ? at + 1 : Number.POSITIVE_INFINITY
@@ -77,8 +79,8 @@ function behindHeaders(bytes: Buffer, start: number, count: number, end: number)
 }
 
 /**
- * Returns a varint in its encoded (zigzag) form: 2n for n >= 0, and -2n - 1 for negative n. Returns a negative number if
- * it takes too many bytes, or more than necessary.
+ * Returns a varint in its encoded (zigzag) form: 2n for n >= 0, and -2n - 1 for negative n. Returns
+ * a negative number if it takes too many bytes, or more than necessary.
  */
 function varintAt(bytes: Buffer, at: number): number {
   const first = bytes[at]!

@@ -25,11 +25,17 @@ import { MIN_RECORD_BYTES, type RecordCursor } from './record-cursor.ts'
 export interface BatchDefect {
   readonly errorCode: ErrorCode
   readonly message: string
-  /** Indexes of the invalid records in the batch; undefined if the defect concerns the batch as a whole. */
+  /**
+   * Indexes of the invalid records in the batch; undefined if the defect concerns the batch as a
+   * whole.
+   */
   readonly batchIndexes?: readonly number[]
 }
 
-/** Limit on the number of invalid records listed, so that a response cannot be much larger than its request. */
+/**
+ * Limit on the number of invalid records listed, so that a response cannot be much larger than its
+ * request.
+ */
 export const MAX_RECORDS_TOLD = 10_000
 
 const MAX_SAFE_PRODUCER_ID = Number.MAX_SAFE_INTEGER
@@ -46,7 +52,10 @@ const wrongLength = defect(ErrorCode.CORRUPT_MESSAGE, 'the length of the batch i
 const secondBatch = defect(ErrorCode.INVALID_RECORD, 'there is more than one batch')
 const wrongCrc = defect(ErrorCode.CORRUPT_MESSAGE, 'the checksum of the batch is wrong')
 
-/** Returns damage from transport or disk. `batch` must contain exactly one batch, whose content is not interpreted. */
+/**
+ * Returns damage from transport or disk. `batch` must contain exactly one batch, whose content is
+ * not interpreted.
+ */
 export function damageOf(batch: Buffer): BatchDefect | undefined {
   if (batch.length === 0) return noBatch
   if (batch.length < HEADER_BYTES) return tooShort
@@ -115,10 +124,11 @@ const lastWalk: { -readonly [K in keyof Walk]: Walk[K] } = {
 }
 
 /**
- * Validates all records: their fields must be well-formed and their offsets consecutive from 0. With `keysRequired`
- * (compacted topics), each needs a key, and the defect lists all records without one: librdkafka and the Java client
- * report to the senders of the other records that theirs were not at fault. Stops at any other defect, such as a record
- * larger than `mostBytes`. The result is reused by the next call.
+ * Validates all records: their fields must be well-formed and their offsets consecutive from 0.
+ * With `keysRequired` (compacted topics), each needs a key, and the defect lists all records
+ * without one: librdkafka and the Java client report to the senders of the other records that
+ * theirs were not at fault. Stops at any other defect, such as a record larger than `mostBytes`.
+ * The result is reused by the next call.
  */
 export function walkRecords(
   cursor: RecordCursor,

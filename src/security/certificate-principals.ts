@@ -21,7 +21,10 @@ export class CertificatePrincipals {
     }
   }
 
-  /** Returns ANONYMOUS without a certificate, and undefined if no rule matches its subject; such a client is rejected. */
+  /**
+   * Returns ANONYMOUS without a certificate, and undefined if no rule matches its subject; such a
+   * client is rejected.
+   */
   principalOf(certificate: Buffer | undefined): Principal | undefined {
     if (certificate === undefined) return ANONYMOUS
     try {

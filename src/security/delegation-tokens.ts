@@ -1,8 +1,8 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 
 /**
- * Returns the HMAC that serves as the password of a delegation token. Computed as in Kafka, so that existing tokens
- * stay valid after a migration.
+ * Returns the HMAC that serves as the password of a delegation token. Computed as in Kafka, so that
+ * existing tokens stay valid after a migration.
  */
 export function tokenHmac(secret: string, tokenId: string): Buffer {
   return createHmac('sha512', secret).update(tokenId).digest()

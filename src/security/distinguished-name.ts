@@ -23,13 +23,15 @@ const TEXT_DECODERS: ReadonlyMap<number, (content: Buffer) => string> = new Map(
 ])
 
 /**
- * Returns the subject of a certificate in the format of Java's X500Principal.getName() (RFC 2253), for which Kafka's
- * mapping rules, super users and ACLs are written: `CN=Ann,OU=Sales,O=Example`. Throws `DerError`.
+ * Returns the subject of a certificate in the format of Java's X500Principal.getName() (RFC 2253),
+ * for which Kafka's mapping rules, super users and ACLs are written: `CN=Ann,OU=Sales,O=Example`.
+ * Throws `DerError`.
  */
 export function subjectOf(certificate: Buffer): string {
   const [toBeSigned] = derElements(derElement(certificate).content)
   const fields = derElements(toBeSigned?.content ?? certificate)
-  // The version field [0] exists from v2 on. It is followed by serial number, signature, issuer, validity and subject.
+  // The version field [0] exists from v2 on. It is followed by serial number, signature, issuer,
+  // validity and subject.
   const subject = fields[fields[0]?.tag === 0xa0 ? 5 : 4]
   if (subject === undefined) throw new DerError('a certificate without a subject')
   return derElements(subject.content).reverse().map(relativeName).join(',')

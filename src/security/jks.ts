@@ -75,8 +75,8 @@ function checkDigest(bytes: Buffer, password: string): void {
 }
 
 /**
- * Decrypts a private key. The format is a salt, the key XORed with a chain of SHA-1 digests that starts with the salt,
- * and a SHA-1 digest that reveals a wrong password.
+ * Decrypts a private key. The format is a salt, the key XORed with a chain of SHA-1 digests that
+ * starts with the salt, and a SHA-1 digest that reveals a wrong password.
  */
 function unprotect(encrypted: Buffer, password: string): string {
   const secret = javaPassword(password)
@@ -97,7 +97,9 @@ function unprotect(encrypted: Buffer, password: string): string {
   return pem('PRIVATE KEY', key)
 }
 
-/** Extracts the key from EncryptedPrivateKeyInfo: SEQUENCE { SEQUENCE { OID, … }, OCTET STRING }. */
+/**
+ * Extracts the key from EncryptedPrivateKeyInfo: SEQUENCE { SEQUENCE { OID, … }, OCTET STRING }.
+ */
 function protectedBytes(encrypted: Buffer): Buffer {
   try {
     const [algorithm, octets] = derElements(derElement(encrypted).content)

@@ -12,8 +12,9 @@ export interface StorePasswords {
 }
 
 /**
- * Reads a key or trust store. The format is detected from the content, not from the configured type or the file name:
- * most files called .jks are PKCS#12, keytool's default since Java 9. Throws `StoreError`.
+ * Reads a key or trust store. The format is detected from the content, not from the configured type
+ * or the file name: most files called .jks are PKCS#12, keytool's default since Java 9. Throws
+ * `StoreError`.
  */
 export async function readStore(bytes: Buffer, passwords: StorePasswords): Promise<StoreContent> {
   if (bytes.length >= 4 && bytes.readUInt32BE(0) === JKS_MAGIC) {
@@ -90,8 +91,9 @@ export function isExpired({ certificateChain }: TlsIdentity, nowMs: number): boo
 }
 
 /**
- * Returns all certificates of a trust store, including those of its private keys, as Java does. Throws `StoreError`. `known` is
- * an earlier result, which is not checked again: a hundred certificates take tenths of a second.
+ * Returns all certificates of a trust store, including those of its private keys, as Java does.
+ * Throws `StoreError`. `known` is an earlier result, which is not checked again: a hundred
+ * certificates take tenths of a second.
  */
 export function trustedOf({ identities, certificates }: StoreContent, known?: string): string {
   const all = [...certificates, ...identities.flatMap((identity) => identity.certificates)]

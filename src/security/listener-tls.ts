@@ -6,7 +6,9 @@ import { identityOf, readPem, readStore, trustedOf } from './key-store.ts'
 import type { StoreContent } from './store-content.ts'
 import { StoreError } from './store-error.ts'
 
-/** Returns the content of a file named in the configuration. Throws the error of the file system. */
+/**
+ * Returns the content of a file named in the configuration. Throws the error of the file system.
+ */
 export type ReadFile = (path: string) => Buffer
 
 const PROTOCOLS: readonly TlsProtocol[] = ['TLSv1.2', 'TLSv1.3']
@@ -25,12 +27,16 @@ export class ListenerTls {
     this.#listener = listener
   }
 
-  /** Returns the settings for accepting connections. Rejects with `ConfigError` if a store cannot be used. */
+  /**
+   * Returns the settings for accepting connections. Rejects with `ConfigError` if a store cannot be
+   * used.
+   */
   async settings(): Promise<TlsServerSettings> {
     const clientAuth = this.#get('ssl.client.auth')
     const trusted = await this.#trusted()
     if (clientAuth !== 'none' && trusted === undefined) {
-      // Java would trust all public certificate authorities, and so accept clients with any certificate.
+      // Java would trust all public certificate authorities, and so accept clients with any
+      // certificate.
       throw this.#refusal('ssl.client.auth', clientAuth, 'needs a trust store (ssl.truststore.…)')
     }
     return {
@@ -43,8 +49,8 @@ export class ListenerTls {
   }
 
   /**
-   * Returns the settings for connections to the same listener on other nodes, with a client certificate if a key store
-   * is configured.
+   * Returns the settings for connections to the same listener on other nodes, with a client
+   * certificate if a key store is configured.
    */
   async clientSettings(): Promise<TlsClientSettings> {
     const hasIdentity =
@@ -110,7 +116,10 @@ export class ListenerTls {
     return readStore(bytes, passwords)
   }
 
-  /** Returns the supported protocols among those configured. Older Kafka configurations also list insecure ones. */
+  /**
+   * Returns the supported protocols among those configured. Older Kafka configurations also list
+   * insecure ones.
+   */
   #protocols(): readonly TlsProtocol[] {
     const key = 'ssl.enabled.protocols'
     const named = this.#get(key)

@@ -21,8 +21,8 @@ export interface NodeLoginOptions {
 const MECHANISMS = ['SCRAM-SHA-512', 'SCRAM-SHA-256', 'PLAIN'] as const
 
 /**
- * Opens connections to a listener on other nodes, with the key store and the credentials of this node's own listener of
- * the same name.
+ * Opens connections to a listener on other nodes, with the key store and the credentials of this
+ * node's own listener of the same name.
  */
 export class NodeLogin {
   /** Undefined if the listener has no SASL. */
@@ -40,7 +40,10 @@ export class NodeLogin {
     this.authenticate = (send) => authenticate(this.#currentCredentials(), send, options.random)
   }
 
-  /** Reads the credentials again, since they may have changed. Those that cannot be used leave the previous ones in effect. */
+  /**
+   * Reads the credentials again, since they may have changed. Those that cannot be used leave the
+   * previous ones in effect.
+   */
   #currentCredentials(): SaslCredentials {
     try {
       this.#credentials = credentialsOf(this.#options)
@@ -51,8 +54,8 @@ export class NodeLogin {
   }
 
   /**
-   * Returns the TLS settings, or undefined for a connection without TLS. Rejects with `ConfigError` if a store cannot
-   * be used.
+   * Returns the TLS settings, or undefined for a connection without TLS. Rejects with `ConfigError`
+   * if a store cannot be used.
    */
   async tlsFor(host: string): Promise<TlsClientSettings | undefined> {
     const { config, listener } = this.#options
@@ -63,8 +66,8 @@ export class NodeLogin {
   }
 
   /**
-   * Reloads the stores when the interval has passed. If a store cannot be used, perhaps because it is being written,
-   * the previous settings stay in effect.
+   * Reloads the stores when the interval has passed. If a store cannot be used, perhaps because it
+   * is being written, the previous settings stay in effect.
    */
   async #currentSettings(): Promise<TlsClientSettings> {
     const { config, clock, readFile, listener } = this.#options

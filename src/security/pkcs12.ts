@@ -3,8 +3,9 @@ import { certificatePem, pem, type StoreContent } from './store-content.ts'
 import { StoreError } from './store-error.ts'
 
 /**
- * Reads a PKCS#12 file with any of the encryption algorithms that keytool and OpenSSL have used. Node's own reader does
- * not support all of them (40-bit RC2, 3DES, files without a key). Throws `StoreError`.
+ * Reads a PKCS#12 file with any of the encryption algorithms that keytool and OpenSSL have used.
+ * Node's own reader does not support all of them (40-bit RC2, 3DES, files without a key). Throws
+ * `StoreError`.
  */
 export function readPkcs12(bytes: Buffer, password: string | null): StoreContent {
   const store = open(bytes, password ?? '')

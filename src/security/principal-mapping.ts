@@ -16,7 +16,10 @@ export class MappingRuleError extends Error {
 export class PrincipalMapping {
   readonly #rules: readonly Rule[]
 
-  /** Parses a comma-separated list of `RULE:pattern/replacement/[LU]` and `DEFAULT`. Throws `MappingRuleError`. */
+  /**
+   * Parses a comma-separated list of `RULE:pattern/replacement/[LU]` and `DEFAULT`. Throws
+   * `MappingRuleError`.
+   */
   constructor(rules: string) {
     this.#rules = parseRules(rules)
   }
@@ -52,7 +55,8 @@ const ANYTHING = /^[\s\S]*$/
 const KEEP: Rule = { pattern: ANYTHING, part: ANYTHING, replacement: '$&', letters: 'as is' }
 
 function rule(pattern: string, replacement: string, letters: string | undefined): Rule {
-  // JavaScript would read \p as the letter p here, and the rule would match other names than intended.
+  // JavaScript would read \p as the letter p here, and the rule would match other names than
+  // intended.
   if (/\\p\{/i.test(pattern)) {
     throw new MappingRuleError(
       `has the pattern ${pattern}; classes like [a-z] take the place of \\p{…}`,
@@ -64,8 +68,8 @@ function rule(pattern: string, replacement: string, letters: string | undefined)
   const flags = ignoresCase ? 'i' : ''
   try {
     return {
-      // Kafka requires a match of the whole name, but then replaces what the pattern finds, which is less if it ends in
-      // (.*?).
+      // Kafka requires a match of the whole name, but then replaces what the pattern finds, which
+      // is less if it ends in (.*?).
       pattern: new RegExp(`^(?:${expression})$`, flags),
       part: new RegExp(expression, `g${flags}`),
       // $1 means the same as in Java. An escaped dollar sign is a literal one.

@@ -2,7 +2,10 @@
 export interface Principal {
   readonly type: string
   readonly name: string
-  /** True if the client authenticated with a delegation token, which may not be used to create further tokens. */
+  /**
+   * True if the client authenticated with a delegation token, which may not be used to create
+   * further tokens.
+   */
   readonly byToken?: boolean
 }
 

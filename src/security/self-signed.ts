@@ -6,8 +6,8 @@ const VALID_DAYS = 365
 const DAY_MS = 86_400_000
 
 /**
- * Creates a private key and a self-signed certificate in PEM, for tests and demonstrations. Clients can trust the
- * certificate as a certificate authority. `names` are host names and IP addresses.
+ * Creates a private key and a self-signed certificate in PEM, for tests and demonstrations. Clients
+ * can trust the certificate as a certificate authority. `names` are host names and IP addresses.
  */
 export function selfSigned(
   names: readonly string[],

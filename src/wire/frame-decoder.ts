@@ -5,17 +5,23 @@ import type { FrameMemory } from './frame-memory.ts'
 /** A larger buffer was slower, because more had to be copied out of it. */
 const SCRATCH_BYTES = 64 * 1024
 /**
- * The beginning of a frame up to this size is set aside and prepended to the next bytes. With a limit of 4 KiB, pipelined
- * requests of 16 KiB took 0.40 reads each instead of 0.25.
+ * The beginning of a frame up to this size is set aside and prepended to the next bytes. With a
+ * limit of 4 KiB, pipelined requests of 16 KiB took 0.40 reads each instead of 0.25.
  */
 const CARRY_BYTES = 32 * 1024
-/** Size of the first read after a frame larger than the scratch: the next one is likely as large, and less of it is copied. */
+/**
+ * Size of the first read after a frame larger than the scratch: the next one is likely as large,
+ * and less of it is copied.
+ */
 const HEAD_BYTES = 4 * 1024
 const LENGTH_BYTES = 4
 /** Least memory of a frame that arrives in pieces. An idle connection costs about as much. */
 const MIN_FRAME_BYTES = 8 * 1024
 
-/** The buffer that all connections read into, one after the other. Its content is valid until the read callback returns. */
+/**
+ * The buffer that all connections read into, one after the other. Its content is valid until the
+ * read callback returns.
+ */
 export class ReadScratch {
   readonly bytes = Buffer.allocUnsafeSlow(CARRY_BYTES + SCRATCH_BYTES)
   readonly readArea = this.bytes.subarray(CARRY_BYTES)
@@ -27,21 +33,27 @@ const NOTHING = Buffer.alloc(0)
 /**
  * Splits the bytes of one connection into frames (int32 length, then that many bytes).
  *
- * Complete frames in the scratch are returned in place, without a copy. A larger frame that arrives in several reads gets its
- * own buffer, into which the socket then reads directly. The buffer grows with the bytes received, so that a length
- * without data allocates at most 8 KiB, or twice the size of recent frames.
+ * Complete frames in the scratch are returned in place, without a copy. A larger frame that arrives
+ * in several reads gets its own buffer, into which the socket then reads directly. The buffer grows
+ * with the bytes received, so that a length without data allocates at most 8 KiB, or twice the size
+ * of recent frames.
  *
- * In each read callback the owner calls `received`, then `next` and `take` for each frame it wants, then `keepRest`. The
- * owner limits how many bytes wait after a frame that is not taken (`waitingBytes`), by pausing the socket.
+ * In each read callback the owner calls `received`, then `next` and `take` for each frame it wants,
+ * then `keepRest`. The owner limits how many bytes wait after a frame that is not taken
+ * (`waitingBytes`), by pausing the socket.
  */
 export class FrameDecoder {
   /** Buffer with the frame found by `next`; `start` and `end` exclude the length field. */
   bytes: Buffer = NOTHING
   start = 0
   end = 0
-  /** True if the frame is in the scratch, and therefore valid only until the read callback returns. */
+  /**
+   * True if the frame is in the scratch, and therefore valid only until the read callback returns.
+   */
   borrowed = false
-  /** True if the frame has its own buffer from `bigBuffers`. After `take` the owner must release it. */
+  /**
+   * True if the frame has its own buffer from `bigBuffers`. After `take` the owner must release it.
+   */
   owned = false
 
   /** Longer frames are rejected. */
@@ -49,18 +61,26 @@ export class FrameDecoder {
 
   readonly #scratch: ReadScratch
   readonly #memory: FrameMemory
-  /** Received bytes that are not yet split into frames: the scratch, or a copy of it (see `#hold`). */
+  /**
+   * Received bytes that are not yet split into frames: the scratch, or a copy of it (see `#hold`).
+   */
   #source: Buffer = NOTHING
   #position = 0
   #limit = 0
   #carry: Buffer | undefined
-  /** Position in the scratch of the frame whose beginning was carried over by the latest read, or -1. */
+  /**
+   * Position in the scratch of the frame whose beginning was carried over by the latest read, or
+   * -1.
+   */
   #carriedTo = -1
   /** A frame with its own buffer. The first `#filled` of its `#frameBytes` bytes have arrived. */
   #frame: Buffer | undefined
   #filled = 0
   #frameBytes = 0
-  /** Size of the previous frame if it had its own buffer, otherwise 0. The next frame is likely as large. */
+  /**
+   * Size of the previous frame if it had its own buffer, otherwise 0. The next frame is likely as
+   * large.
+   */
   #lastBytes = 0
   /** Frames up to this size get all their memory at once: twice the size of recent ones. */
   #trustedBytes = 0
@@ -104,11 +124,15 @@ export class FrameDecoder {
     return this.#lastBytes > SCRATCH_BYTES ? this.#scratch.headArea : this.#scratch.readArea
   }
 
-  /** Accepts `length` bytes, which the socket has read into the buffer that `readTarget` returned last. */
+  /**
+   * Accepts `length` bytes, which the socket has read into the buffer that `readTarget` returned
+   * last.
+   */
   received(length: number): void {
     if (this.#readingFrame) {
       this.#filled += length
-      // Without memory, the frame grows when its client may send more: the next bytes then arrive in the scratch.
+      // Without memory, the frame grows when its client may send more: the next bytes then arrive
+      // in the scratch.
       if (!this.#memory.isExhausted) this.#growFrame()
       return
     }
@@ -133,8 +157,8 @@ export class FrameDecoder {
   }
 
   /**
-   * Finds the next complete frame and reports whether there is one. Repeated calls find the same frame until `take`. Throws
-   * `ProtocolError` if its length is invalid.
+   * Finds the next complete frame and reports whether there is one. Repeated calls find the same
+   * frame until `take`. Throws `ProtocolError` if its length is invalid.
    */
   next(): boolean {
     const frame = this.#frame
@@ -231,7 +255,10 @@ export class FrameDecoder {
     this.#limit = rest
   }
 
-  /** Appends new bytes after frames that still wait. Bytes of frames already returned are never overwritten. */
+  /**
+   * Appends new bytes after frames that still wait. Bytes of frames already returned are never
+   * overwritten.
+   */
   #appendToHeld(length: number): void {
     const rest = this.#limit - this.#position
     const needed = rest + length
@@ -250,7 +277,8 @@ export class FrameDecoder {
 
   #keepPartial(rest: number): void {
     const frameBytes = rest < LENGTH_BYTES ? 0 : this.#lengthAt(this.#position)
-    // A frame that was carried over and is still incomplete arrives in small pieces; carrying it again would copy it each time.
+    // A frame that was carried over and is still incomplete arrives in small pieces; carrying it
+    // again would copy it each time.
     const inChunks = this.#position === this.#carriedTo && frameBytes > 0
     if (LENGTH_BYTES + frameBytes <= CARRY_BYTES && !inChunks) {
       const carry = Buffer.allocUnsafe(rest)
@@ -307,7 +335,10 @@ export class FrameDecoder {
   }
 }
 
-/** Buffer size for a frame of which `receivedBytes` have arrived: it grows in few steps, but only with what has arrived. */
+/**
+ * Buffer size for a frame of which `receivedBytes` have arrived: it grows in few steps, but only
+ * with what has arrived.
+ */
 function capacityFor(frameBytes: number, receivedBytes: number): number {
   return Math.min(frameBytes, Math.max(MIN_FRAME_BYTES, 4 * receivedBytes))
 }

@@ -1,7 +1,8 @@
 /**
- * Counts the request bytes that this process holds outside the shared read scratch: incomplete frames, waiting frames, and
- * frames whose request is still in progress. Bytes that have arrived are always accepted. The owner of the sockets stops
- * reading on `exhausted` and resumes on `relieved`.
+ * Counts the request bytes that this process holds outside the shared read scratch: incomplete
+ * frames, waiting frames, and frames whose request is still in progress. Bytes that have arrived
+ * are always accepted. The owner of the sockets stops reading on `exhausted` and resumes on
+ * `relieved`.
  */
 export class FrameMemory {
   readonly limitBytes: number

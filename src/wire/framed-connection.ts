@@ -13,7 +13,10 @@ export interface FramedConnectionOwner {
 /** Created with the first connection, since a single node never needs it. */
 let scratch: ReadScratch | undefined
 
-/** Sends and receives frames. There is no limit on received memory: only responses to own requests arrive. */
+/**
+ * Sends and receives frames. There is no limit on received memory: only responses to own requests
+ * arrive.
+ */
 export class FramedConnection implements SocketReceiver {
   readonly #socket: Socket
   readonly #owner: FramedConnectionOwner

@@ -5,8 +5,9 @@ const FIXED_BYTES = 8
 /**
  * Reads request headers. The fields hold the values of the latest header.
  *
- * The header has three fixed fields, then (version 1) a nullable client id with an int16 length, then (version 2,
- * for flexible requests) a tagged section; the client id keeps its int16 length there.
+ * The header has three fixed fields, then (version 1) a nullable client id with an int16 length,
+ * then (version 2, for flexible requests) a tagged section; the client id keeps its int16 length
+ * there.
  */
 export class HeaderReader {
   apiKey = 0
@@ -15,10 +16,16 @@ export class HeaderReader {
   clientId: string | null = null
   /** Where the body starts. */
   bodyStart = 0
-  /** Set by the caller to this client's previous id, which is then compared instead of decoded again. */
+  /**
+   * Set by the caller to this client's previous id, which is then compared instead of decoded
+   * again.
+   */
   expectedClientId: string | null = null
 
-  /** Reads the part common to all header versions. The rest can be read only if the API version is supported. */
+  /**
+   * Reads the part common to all header versions. The rest can be read only if the API version is
+   * supported.
+   */
   readFixed(bytes: Buffer, start: number, end: number): void {
     if (end - start < FIXED_BYTES) throw new ProtocolError('request shorter than its header')
     this.apiKey = int16(bytes, start)

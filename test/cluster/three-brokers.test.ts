@@ -92,7 +92,8 @@ class Sender {
           })
           .then(
             () => this.acked[partition]?.push(value),
-            // kafkajs may fail without any I/O while it is disconnected, and could not reconnect if it were called again at once.
+            // kafkajs may fail without any I/O while it is disconnected, and could not reconnect if
+            // it were called again at once.
             () => setImmediate(),
           )
       }

@@ -22,8 +22,9 @@ function fill(path: string): void {
 }
 
 /**
- * Fills the volume in two ways: with records, which the reserve stops, and with a foreign file, which leaves no space at all.
- * Each time, everything except writing must continue, and writing must resume by itself once there is space.
+ * Fills the volume in two ways: with records, which the reserve stops, and with a foreign file,
+ * which leaves no space at all. Each time, everything except writing must continue, and writing
+ * must resume by itself once there is space.
  */
 export async function runFull(): Promise<string[]> {
   const machine = new Machine({ 'log.segment.delete.delay.ms': '100' })

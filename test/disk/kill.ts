@@ -16,8 +16,9 @@ const SHAPES = [
 ] as const
 
 /**
- * Repeatedly kills the broker at random times while it writes, rolls, deletes and compacts segments, and checks that no
- * acknowledged record is lost. The remaining data is copied to `copyTo`, for other tools.
+ * Repeatedly kills the broker at random times while it writes, rolls, deletes and compacts
+ * segments, and checks that no acknowledged record is lost. The remaining data is copied to
+ * `copyTo`, for other tools.
  */
 export async function killAgainAndAgain(seconds: number, copyTo?: string): Promise<string> {
   const machine = new Machine({
@@ -67,8 +68,9 @@ export async function killAgainAndAgain(seconds: number, copyTo?: string): Promi
 }
 
 /**
- * Kills the broker a random time after the first response. Counting from the start, a slow broker would be killed before it
- * acknowledged anything. Returns the time from the first response to the kill, in milliseconds.
+ * Kills the broker a random time after the first response. Counting from the start, a slow broker
+ * would be killed before it acknowledged anything. Returns the time from the first response to the
+ * kill, in milliseconds.
  */
 async function writeUntilKilled(machine: Machine, witnesses: readonly Witness[]): Promise<number> {
   let isAlive = true

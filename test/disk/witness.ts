@@ -27,7 +27,10 @@ export class Witness {
     return this.#acknowledged.size
   }
 
-  /** Writes one batch; calls may overlap. Returns the error code, or undefined if the response was lost. */
+  /**
+   * Writes one batch; calls may overlap. Returns the error code, or undefined if the response was
+   * lost.
+   */
   async write(client: Client): Promise<number | undefined> {
     const values = Array.from({ length: this.#recordsPerBatch }, () => `${this.#count++} `)
     const records = values.map((value) => ({
@@ -55,7 +58,8 @@ export class Witness {
     let offset = this.#checkedOffset
     const found = new Map<number, string>()
     while (offset <= (wanted.at(-1) ?? -1)) {
-      // After a start, the high watermark may take a moment to advance; records above it are only hidden.
+      // After a start, the high watermark may take a moment to advance; records above it are only
+      // hidden.
       const response = await client.fetch({ ...this.#partition, offset }, VISIBLE_WITHIN_MS)
       const { errorCode, highWatermark } = response
       const records = Buffer.concat(response.records ?? [])

@@ -17,7 +17,8 @@ export function codecOf(name: string): Codec {
   if (typeof read !== 'function' || typeof write !== 'function') {
     throw new Error(`no codec called ${name}`)
   }
-  // The compiler does not know functions looked up by name; the generator gives all codecs these types.
+  // The compiler does not know functions looked up by name; the generator gives all codecs these
+  // types.
   return { name, read: read as Read, write: write as Write }
 }
 

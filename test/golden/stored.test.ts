@@ -66,8 +66,8 @@ describe('the folder of a partition that a real broker wrote', () => {
   })
 
   it.each(folders)('$folder keeps every record after a kill', async (stored) => {
-    // Kafka checkpoints recovery points once a minute, but the end of a compaction immediately: the start of the active
-    // segment.
+    // Kafka checkpoints recovery points once a minute, but the end of a compaction immediately: the
+    // start of the active segment.
     const logs = Object.keys(stored.files).filter((name) => name.endsWith('.log'))
     const cleanedOffset = Math.max(...logs.map((name) => Number.parseInt(name, 10)))
     const hints = { recoveryPoint: 0, logStartOffset: 0, clean: false, cleanedOffset }
@@ -106,7 +106,8 @@ describe('__consumer_offsets of a real broker', () => {
     expect(again(`${name}Key`, keyBytes, 0)).toBe(key)
     const valueBytes = Buffer.from(value, 'hex')
     if (/^(Consumer|Share|Streams)GroupMetadata$/.test(name ?? '')) {
-      // Kafka's metadata hash has 64 bits, Ottla's 53. Ottla ignores the hash of another broker, and uses only the epoch.
+      // Kafka's metadata hash has 64 bits, Ottla's 53. Ottla ignores the hash of another broker,
+      // and uses only the epoch.
       const read = codecOf(`${name}Value`).read(valueBytes, 2, valueBytes.length, 0)
       expect(read).toMatchObject({ epoch: valueBytes.readInt32BE(2) })
       return

@@ -67,7 +67,8 @@ describe.each(apiNames)('%s as written by real clients and a real broker', (name
 
   it.each(samples)('response v$version of $broker to $client', (sample) => {
     const bytes = Buffer.from(sample.response, 'hex')
-    // The response header of ApiVersions never has tagged fields, because old clients could not read them (KIP-511).
+    // The response header of ApiVersions never has tagged fields, because old clients could not
+    // read them (KIP-511).
     const headerVersion = isFlexible(name, sample.version) && name !== 'ApiVersions' ? 1 : 0
     const header = readResponseHeader(bytes, 0, bytes.length, headerVersion)
     const { read, write } = codecOf(`${name}Response`)

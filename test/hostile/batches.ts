@@ -27,7 +27,10 @@ export interface RecordFields {
   readonly length?: number
 }
 
-/** Builds a batch from the format specification alone, independently of the broker's own code except for the CRC. */
+/**
+ * Builds a batch from the format specification alone, independently of the broker's own code except
+ * for the CRC.
+ */
 export function batchOf(records: readonly RecordFields[], fields: BatchFields = {}): Buffer {
   const payload = fields.payload ?? Buffer.concat(records.map(recordOf))
   const batch = Buffer.alloc(61 + payload.length)

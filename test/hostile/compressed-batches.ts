@@ -28,7 +28,9 @@ function int32(value: number): Buffer {
   return bytes
 }
 
-/** A frame with one uncompressed block, and with a window (by default of 128 KiB) instead of a size. */
+/**
+ * A frame with one uncompressed block, and with a window (by default of 128 KiB) instead of a size.
+ */
 function zstdFrame(content: Buffer, window = '38'): Buffer {
   const block = Buffer.alloc(3)
   block.writeUIntLE((content.length << 3) | 1, 0, 3)

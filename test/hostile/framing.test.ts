@@ -260,7 +260,8 @@ describe('floods', () => {
     for (let sent = 0; sent < 1500; sent++) client.raw.send(frame)
     const other = await suite.connect()
     await other.send('Metadata', 9, metadataOfAll)
-    // The client only notices the close when it writes, if the kernel's buffers have taken all its data so far.
+    // The client only notices the close when it writes, if the kernel's buffers have taken all its
+    // data so far.
     const writing = setInterval(() => client.raw.send(frame), 20)
     await gone
     clearInterval(writing)

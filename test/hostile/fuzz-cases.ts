@@ -70,8 +70,8 @@ const NUMBERS = [
 ]
 
 /**
- * Requests for all APIs, generated from the definitions or taken from recorded traffic, then damaged: most of them only
- * slightly, so that they get far into the broker.
+ * Requests for all APIs, generated from the definitions or taken from recorded traffic, then
+ * damaged: most of them only slightly, so that they get far into the broker.
  */
 export class FuzzCases {
   readonly #random: SeededRandom

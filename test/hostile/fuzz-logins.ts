@@ -26,8 +26,8 @@ export interface LoginResult {
 }
 
 /**
- * Sends logins with any mechanism, in any order, each of them damaged, to a listener with the settings above. Throws if
- * one of them succeeds.
+ * Sends logins with any mechanism, in any order, each of them damaged, to a listener with the
+ * settings above. Throws if one of them succeeds.
  */
 export async function fuzzLogins(port: number, cases: number, seed: number): Promise<LoginResult> {
   const random = new SeededRandom(seed)
@@ -80,6 +80,7 @@ function damaged(token: Buffer, random: SeededRandom): Buffer {
     Buffer.concat([token, random.bytes(random.between(1, 9))]),
   ]
   const chosen = random.pick(choices)
-  // The mutation may restore the correct token, with or without an authorization id; such a case is skipped.
+  // The mutation may restore the correct token, with or without an authorization id; such a case is
+  // skipped.
   return /^(ann)?\0ann\0secret$/.test(chosen.toString('latin1')) ? before : chosen
 }

@@ -53,7 +53,10 @@ const CONNECTIONS = 16
 const CASES_AT_ONCE = 2
 const PARKED_AFTER_MS = 100
 
-/** Sends the cases over several connections, a few at a time. Each group is followed by a request that must be answered. */
+/**
+ * Sends the cases over several connections, a few at a time. Each group is followed by a request
+ * that must be answered.
+ */
 export async function fuzzBroker(port: number, cases: number, seed: number): Promise<BrokerResult> {
   const source = new FuzzCases(seed, await createTopics(port))
   const counts = { answered: 0, closed: 0, parked: 0 }
@@ -82,8 +85,8 @@ const WITNESS_TOPIC = 'witness'
 const TARGETS = 20
 
 /**
- * Creates the witness before the fuzzing starts, which may reach the limits of the broker, and topics for the cases. Returns
- * the ids of the latter.
+ * Creates the witness before the fuzzing starts, which may reach the limits of the broker, and
+ * topics for the cases. Returns the ids of the latter.
  */
 async function createTopics(port: number): Promise<string[]> {
   const client = await HostileClient.connect(port)

@@ -3,7 +3,10 @@ import { RawClient, requestFrame, responseIn } from '../raw-client.ts'
 
 /** Idle time within which the broker must answer, or close the connection. */
 const PATIENCE_MS = 1000
-/** Processor time within which the broker must answer. The largest request takes less than half of it. */
+/**
+ * Processor time within which the broker must answer. The largest request takes less than half of
+ * it.
+ */
 const MAX_CPU_MS = 3000
 const TICK_MS = 50
 
@@ -36,7 +39,10 @@ export class HostileClient {
     return this.respond(name, version)
   }
 
-  /** Builds a frame with a correct header, and with a correct request or the body that `request` writes. */
+  /**
+   * Builds a frame with a correct header, and with a correct request or the body that `request`
+   * writes.
+   */
   frame<Name extends ApiName>(
     name: Name,
     version: number,
@@ -82,8 +88,8 @@ export class HostileClient {
 }
 
 /**
- * Rejects once the event loop, which the broker shares, has been idle for `PATIENCE_MS` or has used `MAX_CPU_MS`. Neither depends on
- * how busy the machine is.
+ * Rejects once the event loop, which the broker shares, has been idle for `PATIENCE_MS` or has used
+ * `MAX_CPU_MS`. Neither depends on how busy the machine is.
  */
 export async function withinPatience<T>(promise: Promise<T>, what: string): Promise<T> {
   let done = false

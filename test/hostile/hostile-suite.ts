@@ -39,8 +39,9 @@ export interface HostileSuite {
 }
 
 /**
- * Starts a broker for one file of attacks. After each attack, a client connected before must still be served and find
- * its topic intact. All attacks together may retain at most 50 MiB, and none may block the event loop for a second.
+ * Starts a broker for one file of attacks. After each attack, a client connected before must still
+ * be served and find its topic intact. All attacks together may retain at most 50 MiB, and none may
+ * block the event loop for a second.
  */
 export function hostileSuite(overrides: Record<string, string> = {}): HostileSuite {
   let broker: Awaited<ReturnType<typeof startTestBroker>> | undefined
@@ -108,8 +109,8 @@ export function hostileSuite(overrides: Record<string, string> = {}): HostileSui
   }
 
   /**
-   * Memory retained by all attacks so far. Garbage is only collected if the limit may be exceeded, because that takes
-   * longer than most attacks.
+   * Memory retained by all attacks so far. Garbage is only collected if the limit may be exceeded,
+   * because that takes longer than most attacks.
    */
   async function risenBytes(): Promise<number> {
     if (heldBytes() - heldBytesBefore >= MAX_RISE_BYTES) await collectGarbage()

@@ -24,7 +24,10 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: PATIENCE_MS },
     return { ...ready, address: ready.addresses[0], port: Number(ready.addresses[0].split(':')[1]) }
   }
 
-  /** What each file that is loaded on demand is needed for. Those of the codecs and the exports have tests of their own. */
+  /**
+   * What each file that is loaded on demand is needed for. Those of the codecs and the exports have
+   * tests of their own.
+   */
   const onDemand: Record<string, () => Promise<void>> = {
     async 'node-forge.js'() {
       const { address } = await serve('--tls-certificate', 'ca.pem')
@@ -162,7 +165,8 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: PATIENCE_MS },
       expect(decodeURIComponent(purl)).toBe(`pkg:npm/${name}@${version}`)
       expect(licenses).toContain(`${name} ${version}\n`)
     }
-    // Of the main bundle, of one apart, of a package in those, of the page, and the file that is copied.
+    // Of the main bundle, of one apart, of a package in those, of the page, and the file that is
+    // copied.
     const expected = ['pino', 'node-forge', 'fast-uri', 'preact', '@bokuweb/zstd-wasm']
     expect(names).toEqual(expect.arrayContaining(expected))
   })

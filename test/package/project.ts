@@ -30,7 +30,10 @@ export const INSTALLS = [
 export class Project {
   folder = ''
 
-  /** Exists during the tests of the current suite. `tools` are packages of the checkout that the project uses besides. */
+  /**
+   * Exists during the tests of the current suite. `tools` are packages of the checkout that the
+   * project uses besides.
+   */
   constructor(flags: readonly string[] = [], tools: readonly string[] = []) {
     beforeAll(async () => {
       this.folder = mkdtempSync(join(tmpdir(), 'ottla-project-'))
@@ -58,7 +61,10 @@ export class Project {
     return this.path(name)
   }
 
-  /** Resolves to the output. The variables of this process stay here: NODE_PATH would lead into the checkout. */
+  /**
+   * Resolves to the output. The variables of this process stay here: NODE_PATH would lead into the
+   * checkout.
+   */
   async node(args: readonly string[], variables: Record<string, string> = {}): Promise<string> {
     const env = { PATH: process.env['PATH'], ...variables }
     const options = { cwd: this.folder, env, timeout: PATIENCE_MS, maxBuffer: 1 << 26 }
@@ -94,8 +100,8 @@ async function npm(folder: string, ...args: string[]): Promise<string> {
 }
 
 /**
- * Packs a copy of the checkout, and returns the path of the archive. In the checkout itself npm would run `prepare`, which replaces
- * dist/ while other tests use it.
+ * Packs a copy of the checkout, and returns the path of the archive. In the checkout itself npm
+ * would run `prepare`, which replaces dist/ while other tests use it.
  */
 async function pack(destination: string): Promise<string> {
   const copy = join(destination, 'checkout')

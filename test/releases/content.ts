@@ -132,7 +132,9 @@ export async function resume({ brokers }: Deployment): Promise<void> {
   await producer.disconnect()
 }
 
-/** Returns what `fill` has stored, as the commands and the registry show it. Call `resume` first. */
+/**
+ * Returns what `fill` has stored, as the commands and the registry show it. Call `resume` first.
+ */
 export async function contentOf(deployment: Deployment) {
   const ottla = (line: string) => told(deployment, line)
   const json = async (line: string): Promise<unknown> => JSON.parse(await ottla(`${line} -o json`))

@@ -1,5 +1,5 @@
-// npx tsx test/releases/record.ts CHECKOUT
-// Records what the release in that checkout promises, in a folder here. The checkout must be built, with `npm ci`.
+// npx tsx test/releases/record.ts CHECKOUT Records what the release in that checkout promises, in a
+// folder here. The checkout must be built, with `npm ci`.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -29,8 +29,8 @@ export async function keysOf(main: string): Promise<string[]> {
 const UNKNOWN = '--no-such-option'
 
 /**
- * Returns the complaint if the command, or one of its options, is not understood. Commands read their options in order, and do
- * nothing if one is unknown: here that has to be the last one.
+ * Returns the complaint if the command, or one of its options, is not understood. Commands read
+ * their options in order, and do nothing if one is unknown: here that has to be the last one.
  */
 export async function complaintAbout(
   main: string,
@@ -60,7 +60,10 @@ export async function openPorts(main: string) {
     return `${response.status} ${(await response.text()).replaceAll(path, '')}`
   }
   return {
-    /** A route may well refuse the request, but not in the way in which its port refuses an unknown one. */
+    /**
+     * A route may well refuse the request, but not in the way in which its port refuses an unknown
+     * one.
+     */
     async has(port: PortName, route: string): Promise<boolean> {
       const response = await send(port, route)
       return !response.startsWith('405') && response !== (await send(port, 'GET /no/such/route'))

@@ -23,7 +23,9 @@ export function sourcesBelow(folder: string): SourceFile[] {
   return sources
 }
 
-/** Returns the specifiers of all static and dynamic imports and re-exports, including type imports. */
+/**
+ * Returns the specifiers of all static and dynamic imports and re-exports, including type imports.
+ */
 export function importsOf(source: SourceFile): string[] {
   const code = withoutComments(source.text)
   const specifiers: string[] = []

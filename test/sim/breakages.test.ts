@@ -18,7 +18,10 @@ import { everyday } from './workload/everyday.ts'
 import { groups } from './workload/groups.ts'
 import { transactions } from './workload/transactions.ts'
 
-/** Number of seeds within which the checks must detect a breakage, so that `npm test` would detect it too. */
+/**
+ * Number of seeds within which the checks must detect a breakage, so that `npm test` would detect
+ * it too.
+ */
 const FEW_SEEDS = 8
 
 const CUTS: FaultName[] = ['power cut']

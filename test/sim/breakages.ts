@@ -5,7 +5,10 @@ import type { Breakage } from './simulate.ts'
 /** Logs of the workload's topics, without metadata and offsets. */
 const BATCHES = /\/(steady|trimmed|enumerated)-\d+\/\d+\.log$/
 
-/** Breakages inject faults from outside the broker that break a promise. A simulation must detect each of them. */
+/**
+ * Breakages inject faults from outside the broker that break a promise. A simulation must detect
+ * each of them.
+ */
 
 /** fdatasync returns without storing anything, so that acknowledgements precede durability. */
 export const lyingSync = lyingSyncOf(BATCHES)
@@ -13,7 +16,10 @@ export const lyingSync = lyingSyncOf(BATCHES)
 /** Transaction markers are acknowledged before they are durable. */
 export const markersLost = lyingSyncOf(/\/(source|target)-\d+\/\d+\.log$/)
 
-/** Producers receive the outcome, and partitions the markers, before the coordinator's decision is durable. */
+/**
+ * Producers receive the outcome, and partitions the markers, before the coordinator's decision is
+ * durable.
+ */
 export const decisionsLost = lyingSyncOf(/\/__transaction_state-\d+\/\d+\.log$/)
 
 /** Offsets committed in a transaction, and its marker, are lost. */

@@ -131,8 +131,8 @@ export class SimBroker {
   }
 
   /**
-   * Ends the process without a shutdown. `power` also loses data that was not synced. What the process had sent arrives `lateMs`
-   * later, perhaps after its successor has started.
+   * Ends the process without a shutdown. `power` also loses data that was not synced. What the
+   * process had sent arrives `lateMs` later, perhaps after its successor has started.
    */
   crash(kind: CrashKind, lateMs = 0): void {
     this.#options.world.note(`${this.#options.name} crashes: ${kind}`)

@@ -58,7 +58,9 @@ function piece(offset: number, marker?: 'commit' | 'abort', producerEpoch = 0): 
   return { ...plain, producerEpoch, isTransactional: true, marker, isHidden: isMarker }
 }
 
-/** Returns a reading of a whole partition: the transaction that wrote `values`, and its `marker`. */
+/**
+ * Returns a reading of a whole partition: the transaction that wrote `values`, and its `marker`.
+ */
 function log(key: string, values: string[], marker: 'commit' | 'abort' | undefined): Poll {
   const pieces = values.map((_, offset) => piece(offset))
   const ends = marker === undefined ? [] : [piece(values.length, marker)]

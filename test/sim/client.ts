@@ -24,7 +24,10 @@ export interface Address {
   readonly port: number
 }
 
-/** Destination of a request: the leader of a partition or a coordinator. All other requests go to any broker. */
+/**
+ * Destination of a request: the leader of a partition or a coordinator. All other requests go to
+ * any broker.
+ */
 export type Wanted =
   | {
       readonly partition: Partition
@@ -64,7 +67,10 @@ const PARTITION_MAX_BYTES = 16 * 1024
 export interface Partition {
   readonly topic: string
   readonly index: number
-  /** If set, records are produced and fetched by this id, so that they cannot reach another topic of the same name. */
+  /**
+   * If set, records are produced and fetched by this id, so that they cannot reach another topic of
+   * the same name.
+   */
   readonly topicId?: string
 }
 
@@ -87,8 +93,8 @@ const RESOURCE_TYPES = { topic: 2, group: 32 } as const
 const SET = 0
 
 /**
- * A client with one connection to each broker that it uses; lost connections are reopened. Each method sends one request, and
- * throws `AnswerLost` if its outcome is unknown.
+ * A client with one connection to each broker that it uses; lost connections are reopened. Each
+ * method sends one request, and throws `AnswerLost` if its outcome is unknown.
  */
 export class Client {
   readonly options: ClientOptions

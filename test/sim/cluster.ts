@@ -22,7 +22,9 @@ const plan: ClusterPlan = {
 export class SimCluster {
   readonly brokers: readonly SimBroker[]
   readonly #random: SeededRandom
-  /** The newest leader to which each producer has sent records, by producer, topic id and partition. */
+  /**
+   * The newest leader to which each producer has sent records, by producer, topic id and partition.
+   */
   readonly #newestLeaders = new Map<string, PartitionImage>()
 
   constructor(world: World, internet: SimInternet, settings: Settings) {
@@ -56,9 +58,9 @@ export class SimCluster {
   }
 
   /**
-   * Returns the destination of a request according to a random broker. Its metadata may be outdated, so that requests sometimes
-   * reach the wrong broker. Producers never return to an earlier leader, as in Kafka's clients: it would find their next batch
-   * out of order.
+   * Returns the destination of a request according to a random broker. Its metadata may be
+   * outdated, so that requests sometimes reach the wrong broker. Producers never return to an
+   * earlier leader, as in Kafka's clients: it would find their next batch out of order.
    */
   addressOf(wanted: Wanted | undefined): Address {
     const { image } = this.#random.pick(this.brokers)
@@ -84,7 +86,10 @@ export class SimCluster {
     return this.brokers[leaderOf(this.#newestImage(), { partition })]
   }
 
-  /** Returns the log of a partition as each of its replicas has it on disk. They may start at different segments. */
+  /**
+   * Returns the log of a partition as each of its replicas has it on disk. They may start at
+   * different segments.
+   */
   logsOf(partition: Partition): readonly Buffer[] {
     const { topic, index } = partition
     const replicas = this.#newestImage()?.topicsByName.get(topic)?.partitions[index]?.replicas ?? []

@@ -62,7 +62,8 @@ export class Connection implements SocketReceiver {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) return reject(new ResponseLost('the connection is closed'))
       const timer = this.#clock.after(timeoutMs, () => this.close('timeout'))
-      // Flexible response headers have an additional byte for tagged fields. ApiVersions, the exception, is not used here.
+      // Flexible response headers have an additional byte for tagged fields. ApiVersions, the
+      // exception, is not used here.
       const bodyAt = isFlexible ? 5 : 4
       const resolveBody = (response: Buffer) => resolve(response.subarray(bodyAt))
       this.#pending.set(correlationId, { resolve: resolveBody, reject, timer })

@@ -31,7 +31,10 @@ export class Inode {
     }
   }
 
-  /** As in Linux, a failed sync marks the pages clean, so that a later sync succeeds without writing them. */
+  /**
+   * As in Linux, a failed sync marks the pages clean, so that a later sync succeeds without writing
+   * them.
+   */
   failSync(): void {
     this.#settled += this.#unsynced.length
     this.#unsynced = []
@@ -69,7 +72,10 @@ function apply(image: ChunkedBytes, change: Change): void {
   else image.write(change.bytes, change.position)
 }
 
-/** What happens to unsynced writes in a power cut. `random` decides for each write; the others apply to all, for enumeration. */
+/**
+ * What happens to unsynced writes in a power cut. `random` decides for each write; the others apply
+ * to all, for enumeration.
+ */
 export type LostWrite = 'random' | 'kept' | 'lost' | 'torn' | 'zeroed'
 
 export class CrashFates {

@@ -37,13 +37,16 @@ export interface SimulatedDiskOptions {
   readonly seed?: number
   /** Used instead of `seed`. */
   readonly random?: Random
-  /** Schedules the completion of an asynchronous operation. Default: the next turn of the event loop. */
+  /**
+   * Schedules the completion of an asynchronous operation. Default: the next turn of the event
+   * loop.
+   */
   readonly later?: (run: () => void, operation: DiskOperation, path: string) => void
 }
 
 /**
- * Thrown by synchronous calls after the machine has crashed; asynchronous calls never settle. It is a `DiskError`, so that the
- * remaining code of the process stops.
+ * Thrown by synchronous calls after the machine has crashed; asynchronous calls never settle. It is
+ * a `DiskError`, so that the remaining code of the process stops.
  */
 export class MachineIsGone extends DiskError {
   override readonly name = 'MachineIsGone'
@@ -55,11 +58,13 @@ export class MachineIsGone extends DiskError {
 
 /**
  * A disk that tracks which data was synced.
- * - `cutPower`: each unsynced write is kept, lost, zeroed, or torn at 512 bytes, independently of the others. Of the unsynced
+ * - `cutPower`: each unsynced write is kept, lost, zeroed, or torn at 512 bytes, independently of
+ *   the others. Of the unsynced
  * creations, renames and removals in a directory, a prefix survives. Open files and locks are lost.
  * - `killProcess`: open files and locks are lost; written data remains, since the kernel survives.
  * - `inject`, `capacityBytes`, `flipBit`: device errors.
- * - `haltAfter`: halts the machine during the n-th modifying operation, for crash-point enumeration. The operation was issued,
+ * - `haltAfter`: halts the machine during the n-th modifying operation, for crash-point
+ *   enumeration. The operation was issued,
  * but its caller never gets a result.
  */
 export class SimulatedDisk implements Disk {
@@ -96,7 +101,10 @@ export class SimulatedDisk implements Disk {
     this.killProcess()
   }
 
-  /** Returns a copy of the disk in its current state, on which a power cut can be tried while this one continues. */
+  /**
+   * Returns a copy of the disk in its current state, on which a power cut can be tried while this
+   * one continues.
+   */
   copy(seed: number): SimulatedDisk {
     const copy = new SimulatedDisk({ seed })
     copy.#root = this.#root.copy()
@@ -120,7 +128,10 @@ export class SimulatedDisk implements Disk {
     this.#haltAt = this.operations + count
   }
 
-  /** The disk that is mounted at a top-level directory is lost. Must be called while no process runs. */
+  /**
+   * The disk that is mounted at a top-level directory is lost. Must be called while no process
+   * runs.
+   */
   loseMount(name: string): void {
     this.#root.lose(name)
   }

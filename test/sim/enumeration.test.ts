@@ -13,7 +13,10 @@ const points = await logPoints()
 const metadata = await metadataLogPoints()
 const compaction = await compactionPoints()
 
-/** Returns a different sample of the points for each variant. `npm run sim -- --crash-points` tests all of them. */
+/**
+ * Returns a different sample of the points for each variant. `npm run sim -- --crash-points` tests
+ * all of them.
+ */
 function some<Point>(all: readonly Point[], variant: LostWrite, oneIn = 6): Point[] {
   const first = VARIANTS.indexOf(variant)
   return all.filter((_, index) => index % oneIn === first)

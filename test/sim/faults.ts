@@ -32,7 +32,10 @@ const FAULTS: readonly FaultName[] = [
   'derived files damaged',
 ]
 
-/** Injects faults at times drawn from the seed: a random subset per run, and none in a quarter of the runs. */
+/**
+ * Injects faults at times drawn from the seed: a random subset per run, and none in a quarter of
+ * the runs.
+ */
 export class Faults {
   /** Listed in the report of a failing run. */
   readonly injected: string[] = []

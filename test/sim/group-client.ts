@@ -25,12 +25,17 @@ export interface Beat {
   readonly assigned: readonly Partition[] | undefined
 }
 
-/** A client with the requests of consumer group members (KIP-848) and share group members (KIP-932). */
+/**
+ * A client with the requests of consumer group members (KIP-848) and share group members (KIP-932).
+ */
 export class GroupClient extends Client {
   /** Epoch of the next request in each share session, by port of the broker. */
   readonly #sessions = new Map<number, number>()
 
-  /** `owned` is undefined if nothing has changed since the last heartbeat, which is then as short as possible. */
+  /**
+   * `owned` is undefined if nothing has changed since the last heartbeat, which is then as short as
+   * possible.
+   */
   async consumerHeartbeat(
     member: Membership,
     owned: readonly Partition[] | undefined,
@@ -59,7 +64,10 @@ export class GroupClient extends Client {
     return beatOf(response, topic)
   }
 
-  /** Acquires records of all partitions in the member's session with the leader of this one. Adds it to the session. */
+  /**
+   * Acquires records of all partitions in the member's session with the leader of this one. Adds it
+   * to the session.
+   */
   async shareFetch(
     { group, memberId, topicId }: Membership,
     partition: Partition,
@@ -103,7 +111,10 @@ export class GroupClient extends Client {
     return only(only(response.responses).partitions).errorCode
   }
 
-  /** Sends the next request of a share session. After an error or a lost answer, a new session begins. */
+  /**
+   * Sends the next request of a share session. After an error or a lost answer, a new session
+   * begins.
+   */
   async #inSession<A extends { readonly errorCode: number }>(
     partition: Partition,
     send: (address: Address, epoch: number) => Promise<A>,

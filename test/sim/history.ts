@@ -84,7 +84,10 @@ export interface Committed {
   readonly offset: number
 }
 
-/** A member received its assignment. With the consumer protocol (KIP-848), the generation is its member epoch. */
+/**
+ * A member received its assignment. With the consumer protocol (KIP-848), the generation is its
+ * member epoch.
+ */
 export interface Own {
   readonly action: 'own'
   readonly protocol: 'classic' | 'consumer'
@@ -102,7 +105,9 @@ export interface Acquire {
   readonly offsets: readonly number[]
 }
 
-/** A member of a share group acknowledged records: they are done, or released for another delivery. */
+/**
+ * A member of a share group acknowledged records: they are done, or released for another delivery.
+ */
 export interface Settle {
   readonly action: 'settle'
   readonly group: string
@@ -136,8 +141,9 @@ export interface Written {
 }
 
 /**
- * A transaction with everything that happened in it. `ok`: ended as requested; `fail`: certainly not committed. `wasAsked` and
- * `endAskedAtMs` belong to its first EndTxn; they are undefined and Infinity if it was left open.
+ * A transaction with everything that happened in it. `ok`: ended as requested; `fail`: certainly
+ * not committed. `wasAsked` and `endAskedAtMs` belong to its first EndTxn; they are undefined and
+ * Infinity if it was left open.
  */
 export interface Transaction {
   readonly action: 'transaction'
@@ -206,8 +212,8 @@ export type Operation<A extends Action = Action> = A & {
 type ActionNamed<N extends Action['action']> = Extract<Action, { readonly action: N }>
 
 /**
- * What clients did and saw: one entry per operation, in the order in which they ended. Values are unique per key; a client that
- * crashed continues under another process name.
+ * What clients did and saw: one entry per operation, in the order in which they ended. Values are
+ * unique per key; a client that crashed continues under another process name.
  */
 export class History {
   readonly operations: Operation[] = []
@@ -260,7 +266,10 @@ export class History {
   }
 }
 
-/** Names the log of a partition. A declared loss begins a new one, because it may revert what was read. */
+/**
+ * Names the log of a partition. A declared loss begins a new one, because it may revert what was
+ * read.
+ */
 export function logOf({ key, era }: { readonly key: Key; readonly era: number }): string {
   return `${key} in era ${era}`
 }

@@ -33,8 +33,8 @@ interface Ways {
 }
 
 /**
- * A network of TCP-like streams: delayed, split at random positions, in order and without loss while the connection lives. Faults
- * are resets, crashed processes, and blocked directions.
+ * A network of TCP-like streams: delayed, split at random positions, in order and without loss
+ * while the connection lives. Faults are resets, crashed processes, and blocked directions.
  */
 export class SimInternet implements Ways {
   readonly #world: World
@@ -59,13 +59,19 @@ export class SimInternet implements Ways {
     }
   }
 
-  /** Holds back everything sent from `from` to `to`, without an error at either end. The opposite direction is unaffected. */
+  /**
+   * Holds back everything sent from `from` to `to`, without an error at either end. The opposite
+   * direction is unaffected.
+   */
   block(from: string, to: string): void {
     const way = wayOf(from, to)
     if (!this.#blocked.has(way)) this.#blocked.set(way, [])
   }
 
-  /** Holds back everything sent to a process, as the buffers of its machine do while it is suspended. */
+  /**
+   * Holds back everything sent to a process, as the buffers of its machine do while it is
+   * suspended.
+   */
   blockAllTo(to: string): void {
     this.block(ANYBODY, to)
   }
@@ -84,7 +90,10 @@ export class SimInternet implements Ways {
     else held.push(arrive)
   }
 
-  /** Closes the listeners of a crashed process and resets its connections. What it had sent arrives up to `lateMs` later. */
+  /**
+   * Closes the listeners of a crashed process and resets its connections. What it had sent arrives
+   * up to `lateMs` later.
+   */
   kill(owner: string, lateMs = 0): void {
     for (const [address, endpoint] of this.#endpoints) {
       if (endpoint.owner === owner) {

@@ -2,7 +2,9 @@ import { brokerKeyRows } from '../../src/config/keys.ts'
 import type { Settings } from './broker.ts'
 import type { SeededRandom } from './seeded-random.ts'
 
-/** Keys whose odd values would, as documented, delete what the checks rely on or stop the workload. */
+/**
+ * Keys whose odd values would, as documented, delete what the checks rely on or stop the workload.
+ */
 const NOT_DRAWN: ReadonlySet<string> = new Set([
   // Delete records and offsets.
   'log.retention.ms',

@@ -22,7 +22,8 @@ function metadata(leaderId: number, leaderEpoch: number): ClusterImage {
   return store.current
 }
 
-// Found by `--groups --cluster --seed 1004`: the old leader had not yet heard of the new one, and refused a batch as out of order.
+// Found by `--groups --cluster --seed 1004`: the old leader had not yet heard of the new one, and
+// refused a batch as out of order.
 test('a producer never returns to an earlier leader, but readers do', () => {
   const world = new World(1)
   const cluster = new SimCluster(world, new SimInternet(world), {})

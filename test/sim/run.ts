@@ -23,7 +23,10 @@ const { values } = parseArgs({
     records: { type: 'boolean', default: false },
     /** Runs transactions, `--groups` or `--records` on three brokers. */
     cluster: { type: 'boolean', default: false },
-    /** With `--cluster`, also compacts the internal topics all the time, and moves logs between directories. */
+    /**
+     * With `--cluster`, also compacts the internal topics all the time, and moves logs between
+     * directories.
+     */
     upkeep: { type: 'boolean', default: false },
     /** Duration of work and faults per seed, in virtual milliseconds. */
     duration: { type: 'string' },

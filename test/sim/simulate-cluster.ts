@@ -24,9 +24,10 @@ const SETTLE_MS = 5_000
 /** Brokers that a fault affects. With `nobody`, connections are reset instead. */
 const VICTIMS = ['coordinator', 'leader', 'controller', 'two', 'all', 'nobody'] as const
 /**
- * A crash of the process or the machine, also one that damages derived files; a network partition (incoming traffic, outgoing
- * traffic, or both); a full, slow or failing disk, or an empty one in its place; a step of the wall clock, or a process that is
- * suspended (SIGSTOP). Partitions only block traffic between brokers.
+ * A crash of the process or the machine, also one that damages derived files; a network partition
+ * (incoming traffic, outgoing traffic, or both); a full, slow or failing disk, or an empty one in
+ * its place; a step of the wall clock, or a process that is suspended (SIGSTOP). Partitions only
+ * block traffic between brokers.
  */
 const BLOWS = [
   'process',
@@ -46,7 +47,10 @@ const BLOWS = [
 ] as const
 const HOUR_MS = 3_600_000
 
-/** Compacts the internal topics all the time. Tombstones outlast the start of a coordinator, but not the absence of a broker. */
+/**
+ * Compacts the internal topics all the time. Tombstones outlast the start of a coordinator, but not
+ * the absence of a broker.
+ */
 const UPKEEP: Settings = {
   'offsets.topic.segment.bytes': '2000',
   'transaction.state.log.segment.bytes': '2000',
@@ -59,13 +63,17 @@ const UPKEEP: Settings = {
 /** Files of one of the log directories, or of the metadata log. */
 const FAILING = [/^\/data\//, /^\/more\//, /__cluster_metadata/] as const
 
-/** Replicas of a partition after a move; null cancels a move. Two are enough for min.insync.replicas. */
+/**
+ * Replicas of a partition after a move; null cancels a move. Two are enough for
+ * min.insync.replicas.
+ */
 const PLACES = [[0, 1, 2], [2, 0, 1], [0, 1], [1, 2], [2, 0], null] as const
 
 /**
- * A new leader starts with the high watermark that it had as a follower, which may be lower. It may also have records that retention
- * has deleted on the previous one; `deletedStaysDeleted` checks those that DeleteRecords has deleted. The metadata of a broker may be
- * older than a change that another one has answered.
+ * A new leader starts with the high watermark that it had as a follower, which may be lower. It may
+ * also have records that retention has deleted on the previous one; `deletedStaysDeleted` checks
+ * those that DeleteRecords has deleted. The metadata of a broker may be older than a change that
+ * another one has answered.
  */
 const NOT_IN_CLUSTERS: readonly Check[] = [
   highWatermarkNeverBack,
@@ -74,13 +82,19 @@ const NOT_IN_CLUSTERS: readonly Check[] = [
 ]
 const clusterChecks = checks.filter((check) => !NOT_IN_CLUSTERS.includes(check))
 
-/** Runs a workload on three brokers that crash, hang or lose contact, while partitions move between them; then the checks. */
+/**
+ * Runs a workload on three brokers that crash, hang or lose contact, while partitions move between
+ * them; then the checks.
+ */
 export async function simulateCluster(options: {
   readonly seed: number
   /** The workload. Default: transactions. */
   readonly cast?: Cast
   readonly durationMs?: number
-  /** Compacts the internal topics all the time, and moves logs between the directories of their brokers. */
+  /**
+   * Compacts the internal topics all the time, and moves logs between the directories of their
+   * brokers.
+   */
   readonly upkeep?: boolean
 }): Promise<SimulationResult> {
   const { seed, cast = transactions, upkeep = false } = options
@@ -195,7 +209,9 @@ class ClusterSimulation {
     return this.world.runUntil(() => this.#cluster.isWhole, HEAL_LIMIT_MS, `all in sync: ${why}`)
   }
 
-  /** Moves partitions between brokers, also those of the coordinators, while other faults happen. */
+  /**
+   * Moves partitions between brokers, also those of the coordinators, while other faults happen.
+   */
   async #moveAgainAndAgain(): Promise<void> {
     const random = this.world.random.fork()
     const client = this.#scene.client('mover', random)
@@ -269,7 +285,10 @@ class ClusterSimulation {
     }
   }
 
-  /** One operation fails in one directory of each disk. Only a new process uses that directory again. */
+  /**
+   * One operation fails in one directory of each disk. Only a new process uses that directory
+   * again.
+   */
   async #failDisks(victims: readonly SimBroker[], operation: 'sync' | 'write'): Promise<void> {
     const { random } = this.world
     const path = random.pick(FAILING)
@@ -280,7 +299,9 @@ class ClusterSimulation {
     await this.#crash(victims, random.pick(['process', 'power'] as const), 500)
   }
 
-  /** Suspends processes. When they continue, either overdue timers or received data may come first. */
+  /**
+   * Suspends processes. When they continue, either overdue timers or received data may come first.
+   */
   async #suspend(
     victims: readonly SimBroker[],
     durationMs: number,

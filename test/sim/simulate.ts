@@ -50,10 +50,15 @@ export interface SimulationResult {
 const DURATION_MS = 15_000
 const SETTLE_MS = 10_000
 const SETTLE_LIMIT_MS = 300_000
-/** Long enough for all sessions to expire, for retention to run (5 min), and for its files to be deleted (1 min). */
+/**
+ * Long enough for all sessions to expire, for retention to run (5 min), and for its files to be
+ * deleted (1 min).
+ */
 const QUIET_MS = 480_000
 
-/** Runs a simulation: a broker with clients and faults, recovery, a final reading, and the checks. */
+/**
+ * Runs a simulation: a broker with clients and faults, recovery, a final reading, and the checks.
+ */
 export async function simulate(options: SimulationOptions): Promise<SimulationResult> {
   const simulation = new Simulation(options)
   return simulation.world.failingOnRejections(() => simulation.run())
@@ -176,7 +181,10 @@ class Simulation {
     await world.finish(this.#broker.stop(), 60_000, 'the last stop')
   }
 
-  /** Timers of a broker without clients: those it had after the start, and one per coordinator partition. */
+  /**
+   * Timers of a broker without clients: those it had after the start, and one per coordinator
+   * partition.
+   */
   #ownTimers(): number {
     return this.#timersAtStart + this.#cast.coordinatorPartitions(this.#settings)
   }

@@ -8,8 +8,8 @@ export interface ProducerIdentity {
 }
 
 /**
- * Version 1 registers each partition with the coordinator. Version 2 does not, and gets a new epoch for every transaction
- * (KIP-890).
+ * Version 1 registers each partition with the coordinator. Version 2 does not, and gets a new epoch
+ * for every transaction (KIP-890).
  */
 export type TransactionVersion = 1 | 2
 
@@ -105,8 +105,8 @@ export class TransactionClient extends Client {
   }
 
   /**
-   * Ends the transaction and returns the identity for the next one. In version 1 the identity does not change, and the result
-   * contains -1.
+   * Ends the transaction and returns the identity for the next one. In version 1 the identity does
+   * not change, and the result contains -1.
    */
   end(
     transactionalId: string,

@@ -28,8 +28,8 @@ class Event implements Timer {
 }
 
 /**
- * A discrete event simulation with virtual time, determined by one seed. It runs the next event, lets all promises settle, and
- * continues; hours pass in seconds.
+ * A discrete event simulation with virtual time, determined by one seed. It runs the next event,
+ * lets all promises settle, and continues; hours pass in seconds.
  */
 export class World {
   readonly seed: number
@@ -97,7 +97,10 @@ export class World {
     }
   }
 
-  /** Runs until `done` returns true. Rejects if no events are left or `limitMs` of virtual time have passed. */
+  /**
+   * Runs until `done` returns true. Rejects if no events are left or `limitMs` of virtual time have
+   * passed.
+   */
   runUntil(done: () => boolean, limitMs: number, waitingFor: string): Promise<void> {
     const deadlineMs = this.#nowMs + limitMs
     return new Promise((resolve, reject) => {

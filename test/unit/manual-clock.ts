@@ -52,7 +52,10 @@ export class ManualClock implements Clock {
     while (this.runNext(endMs)) {}
   }
 
-  /** Moves to the next timer that is due by `endMs` and runs it. If there is none, moves to `endMs` and returns false. */
+  /**
+   * Moves to the next timer that is due by `endMs` and runs it. If there is none, moves to `endMs`
+   * and returns false.
+   */
   protected runNext(endMs: number): boolean {
     const [next] = this.#timers
     const isDue = next !== undefined && next.dueMs <= endMs
@@ -67,7 +70,9 @@ export class ManualClock implements Clock {
     this.#timers = this.#timers.filter((other) => other !== timer)
   }
 
-  /** Simulates a pause of the process: all timers that became due run in one turn of the event loop. */
+  /**
+   * Simulates a pause of the process: all timers that became due run in one turn of the event loop.
+   */
   pause(ms: number): void {
     this.#monotonicMs += ms
     this.advance(0)

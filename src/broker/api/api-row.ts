@@ -7,7 +7,10 @@ import type { BrokerContext, Handler, RequestContext } from './request-context.t
 export interface Forwarding<Name extends ApiName> {
   /** Reports whether the request changes only this node, which then handles it itself. */
   isLocal?(request: Requests[Name]): boolean
-  /** Resolves to the reason if this node cannot use the configs that the request gives it. The controller then refuses them. */
+  /**
+   * Resolves to the reason if this node cannot use the configs that the request gives it. The
+   * controller then refuses them.
+   */
   refusedConfigs?(
     context: RequestContext,
     request: Requests[Name],
@@ -16,7 +19,10 @@ export interface Forwarding<Name extends ApiName> {
   timeoutMs?(request: Requests[Name]): number
   /** Returns topics that must be open on this node before the client gets its response. */
   topicsToOpen?(request: Requests[Name]): readonly string[]
-  /** Reports whether the response is valid even if the controller has lost its leadership meanwhile. Others are asked for again. */
+  /**
+   * Reports whether the response is valid even if the controller has lost its leadership meanwhile.
+   * Others are asked for again.
+   */
   isFinal?(response: ResponseDrafts[Name]): boolean
 }
 
@@ -24,52 +30,67 @@ export interface Forwarding<Name extends ApiName> {
 export interface ApiRow<Name extends ApiName> {
   readonly versions: readonly [lowest: number, highest: number]
   /**
-   * Lowest version with the same meaning as later ones, if it is not the lowest of all. Versions below it are served,
-   * and advertised, only while `ottla.old.clients.enable` is true; otherwise they close the connection, as in Kafka 4.
+   * Lowest version with the same meaning as later ones, if it is not the lowest of all. Versions
+   * below it are served, and advertised, only while `ottla.old.clients.enable` is true; otherwise
+   * they close the connection, as in Kafka 4.
    */
   readonly modernFrom?: number
   /**
-   * Advertises the lowest version even if it is not served. librdkafka before 2.12 compresses only if the broker
-   * advertises Produce v0, which it never sends (KAFKA-18659).
+   * Advertises the lowest version even if it is not served. librdkafka before 2.12 compresses only
+   * if the broker advertises Produce v0, which it never sends (KAFKA-18659).
    */
   readonly advertisedFromLowest?: boolean
-  /** Config key that enables the API; while it is false, the API is neither served nor advertised. */
+  /**
+   * Config key that enables the API; while it is false, the API is neither served nor advertised.
+   */
   readonly enabledBy?: 'ottla.client.telemetry.enable'
   readonly handle: Handler<Name>
   /**
-   * True for APIs reserved for other nodes of the cluster: not advertised, and served only on listeners for nodes
-   * (`acceptsNodes`).
+   * True for APIs reserved for other nodes of the cluster: not advertised, and served only on
+   * listeners for nodes (`acceptsNodes`).
    */
   readonly nodesOnly?: boolean
-  /** Set for APIs that only the active controller handles. Other nodes forward the request instead of calling the handler. */
+  /**
+   * Set for APIs that only the active controller handles. Other nodes forward the request instead
+   * of calling the handler.
+   */
   readonly forwarding?: Forwarding<Name>
   /**
-   * Set if consecutive requests of this API on a connection may overlap: each starts as soon as the synchronous part
-   * of the previous handler has returned. All others wait until every earlier request is answered. With `if short`, so do
-   * long ones, which are handled in several turns (long-request.ts).
+   * Set if consecutive requests of this API on a connection may overlap: each starts as soon as the
+   * synchronous part of the previous handler has returned. All others wait until every earlier
+   * request is answered. With `if short`, so do long ones, which are handled in several turns
+   * (long-request.ts).
    */
   readonly pipelined?: 'always' | 'if short'
   /**
-   * Frames up to this size may stay in the read buffer that all connections share: `bytes` and `records` fields are
-   * then valid only during the synchronous part of the handler, which must copy what it needs for longer. The memory of
-   * larger frames is reused once the handler has answered, unless it is retained (big-buffers.ts). Frames of APIs
-   * without this field stay valid while they are referenced.
+   * Frames up to this size may stay in the read buffer that all connections share: `bytes` and
+   * `records` fields are then valid only during the synchronous part of the handler, which must
+   * copy what it needs for longer. The memory of larger frames is reused once the handler has
+   * answered, unless it is retained (big-buffers.ts). Frames of APIs without this field stay valid
+   * while they are referenced.
    */
   readonly borrowsUpToBytes?: number
   /**
-   * True if nothing of the request is referenced after the synchronous part of the handler. A request that waits for
-   * other members, perhaps for minutes, then holds no request memory.
+   * True if nothing of the request is referenced after the synchronous part of the handler. A
+   * request that waits for other members, perhaps for minutes, then holds no request memory.
    */
   readonly outlivesFrame?: boolean
   /** Memory that a waiting request takes for each of its bytes, if that is much more than one. */
   readonly heldPerByte?: number
-  /** True if thousands of clients may send it at the same moment. These requests then take turns with all others (server/crowd.ts). */
+  /**
+   * True if thousands of clients may send it at the same moment. These requests then take turns
+   * with all others (server/crowd.ts).
+   */
   readonly bursty?: boolean
-  /** True if many clients may get the same response object, which must never change: its encoding is kept with it. */
+  /**
+   * True if many clients may get the same response object, which must never change: its encoding is
+   * kept with it.
+   */
   readonly repeatsResponses?: boolean
   /**
-   * Back-pressure. While this returns a promise, the request and all later ones of the connection wait; when the
-   * promise resolves, it is called again. The handler has not started by then, so the order is kept.
+   * Back-pressure. While this returns a promise, the request and all later ones of the connection
+   * wait; when the promise resolves, it is called again. The handler has not started by then, so
+   * the order is kept.
    */
   readonly admit?: (broker: BrokerContext) => Promise<void> | undefined
 }
@@ -102,6 +123,7 @@ export function withRows(
     const row: ApiTable[Name] = apis[name]
     return [name, row && change<Name>(name, row)]
   }
-  // TypeScript cannot express that each name keeps its own row. The keys of an API table are API names.
+  // TypeScript cannot express that each name keeps its own row. The keys of an API table are API
+  // names.
   return Object.fromEntries((Object.keys(apis) as ApiName[]).map(changed)) as ApiTable
 }

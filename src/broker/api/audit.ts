@@ -80,8 +80,8 @@ const SILENCE_MS = 10_000
 const MAX_REMEMBERED = 1_000
 
 /**
- * Wraps the APIs so that each requested change and each refusal is logged: the principal, its address, the resources
- * and the errors. A forwarded request is logged by the node that handles it.
+ * Wraps the APIs so that each requested change and each refusal is logged: the principal, its
+ * address, the resources and the errors. A forwarded request is logged by the node that handles it.
  */
 export function auditedApis(apis: ApiTable, logger: Logger, clock: Clock): ApiTable {
   const audit = new Audit(logger, clock)
@@ -146,7 +146,10 @@ class Audit {
     if (suppressed !== undefined) this.#logger.warn({ ...fields, suppressed }, 'refused')
   }
 
-  /** Returns how many repetitions were suppressed since the last line, or undefined if this one is suppressed too. */
+  /**
+   * Returns how many repetitions were suppressed since the last line, or undefined if this one is
+   * suppressed too.
+   */
   #suppressed(refusal: string): number | undefined {
     const nowMs = this.#clock.monotonicMs()
     const before = this.#refusals.get(refusal)

@@ -6,7 +6,10 @@ const bits = (operations: readonly Operation[]) =>
 /** Value of the field when the client did not request the operations (KIP-430). */
 export const OPERATIONS_NOT_REQUESTED = -2147483648
 
-/** All operations that apply to each resource type. Without an authorizer, every client is allowed all of them. */
+/**
+ * All operations that apply to each resource type. Without an authorizer, every client is allowed
+ * all of them.
+ */
 export const TOPIC_OPERATIONS = bits(OPERATIONS_ON[ResourceType.TOPIC])
 export const CLUSTER_OPERATIONS = bits(OPERATIONS_ON[ResourceType.CLUSTER])
 export const GROUP_OPERATIONS = bits(OPERATIONS_ON[ResourceType.GROUP])

@@ -8,8 +8,9 @@ export interface ReachableBroker extends BrokerImage {
 }
 
 /**
- * Returns the address under which the caller reaches a broker, on the same listener as this connection. For this broker
- * it is the address advertised to the caller. Undefined if the broker is unknown or has no such listener.
+ * Returns the address under which the caller reaches a broker, on the same listener as this
+ * connection. For this broker it is the address advertised to the caller. Undefined if the broker
+ * is unknown or has no such listener.
  */
 export function endpointOf(
   { broker, caller }: RequestContext,
@@ -35,8 +36,9 @@ export function reachableBrokers(
 }
 
 /**
- * Returns the broker to name as the controller: the active controller if it is an unfenced broker, otherwise any
- * unfenced broker, since all of them forward admin requests (KIP-590). -1 if there is none.
+ * Returns the broker to name as the controller: the active controller if it is an unfenced broker,
+ * otherwise any unfenced broker, since all of them forward admin requests (KIP-590). -1 if there is
+ * none.
  */
 export function controllerForClients({ brokers, controllerId }: ClusterImage): number {
   if (brokers.get(controllerId)?.fenced === false) return controllerId

@@ -35,7 +35,9 @@ export function describeLoggers({ logger, logLevels }: LoggingContext): ConfigEn
   }))
 }
 
-/** Changes levels until the process ends (KIP-412). Changes either all of the given loggers or none. */
+/**
+ * Changes levels until the process ends (KIP-412). Changes either all of the given loggers or none.
+ */
 export function alterLoggers(
   broker: LoggingContext,
   { resourceName, configs }: AlteredLoggers,

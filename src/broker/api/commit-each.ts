@@ -21,8 +21,9 @@ interface PartitionResponse {
 }
 
 /**
- * Commits the offsets of existing partitions, and returns results for all partitions. `byId` is set for newer versions,
- * which identify topics by id. `commit` resolves to one code per offset, or to a single code for all of them.
+ * Commits the offsets of existing partitions, and returns results for all partitions. `byId` is set
+ * for newer versions, which identify topics by id. `commit` resolves to one code per offset, or to
+ * a single code for all of them.
  */
 export async function commitEach(
   { broker }: RequestContext,

@@ -2,8 +2,8 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import type { ConfigEntry } from '../../config/describe.ts'
 
 /**
- * Converts configs to the form that they have in a response. What several resources have in common becomes one object: single configs,
- * and whole lists. Each is then encoded only once.
+ * Converts configs to the form that they have in a response. What several resources have in common
+ * becomes one object: single configs, and whole lists. Each is then encoded only once.
  */
 export class ConfigDrafts<Draft> {
   readonly #draftOf: (entry: ConfigEntry) => Draft

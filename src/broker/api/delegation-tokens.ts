@@ -3,8 +3,8 @@ import { parsePrincipal, printPrincipal } from '../../security/principal.ts'
 import type { RequestContext } from './request-context.ts'
 
 /**
- * Returns why the caller may not use the token APIs, or NONE: they require a configured secret, and an authenticated
- * client that did not itself log in with a token.
+ * Returns why the caller may not use the token APIs, or NONE: they require a configured secret, and
+ * an authenticated client that did not itself log in with a token.
  */
 export function refuseTokenRequest({ broker, caller }: RequestContext): ErrorCode {
   const { name, byToken } = caller.principal

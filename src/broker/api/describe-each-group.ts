@@ -17,7 +17,10 @@ interface DescribeRequest {
   readonly includeAuthorizedOperations: boolean
 }
 
-/** Describes each group once, one after the other. A group that does not exist or is of another kind gets GROUP_ID_NOT_FOUND. */
+/**
+ * Describes each group once, one after the other. A group that does not exist or is of another kind
+ * gets GROUP_ID_NOT_FOUND.
+ */
 export async function describeEachGroup<Described extends object>(
   context: RequestContext,
   { groupIds, includeAuthorizedOperations }: DescribeRequest,

@@ -4,8 +4,9 @@ import { eachInChunks, TimeBudget } from '../../env/time-budget.ts'
 import type { RequestContext } from './request-context.ts'
 
 /**
- * Calls `work` for each element in turn, and yields to other requests during long lists. A `KafkaError` is passed to
- * `failed` with its code. Any other error is a bug: it is logged, and `failed` gets UNKNOWN_SERVER_ERROR.
+ * Calls `work` for each element in turn, and yields to other requests during long lists. A
+ * `KafkaError` is passed to `failed` with its code. Any other error is a bug: it is logged, and
+ * `failed` gets UNKNOWN_SERVER_ERROR.
  */
 export async function eachElement<Element, Result>(
   context: RequestContext,
@@ -30,8 +31,9 @@ export async function eachElement<Element, Result>(
 }
 
 /**
- * Like `eachElement`, but begins with an element before the earlier ones are done. For work that waits, for a disk or for another
- * broker: the waits of thousands of elements would add up to more than clients are patient.
+ * Like `eachElement`, but begins with an element before the earlier ones are done. For work that
+ * waits, for a disk or for another broker: the waits of thousands of elements would add up to more
+ * than clients are patient.
  */
 export function eachAtOnce<Element, Result>(
   context: RequestContext,
@@ -44,7 +46,10 @@ export function eachAtOnce<Element, Result>(
   )
 }
 
-/** Like `eachElement`, for the partitions of each topic in messages that group partitions by topic name. */
+/**
+ * Like `eachElement`, for the partitions of each topic in messages that group partitions by topic
+ * name.
+ */
 export async function eachPartition<Partition, Result>(
   context: RequestContext,
   topics: readonly { readonly name: string; readonly partitions: readonly Partition[] }[],
@@ -74,7 +79,9 @@ function resultOf<Element, Result>(
   return failed(element, errorCode, message)
 }
 
-/** Returns the error code to answer with. A `BrokenInvariant` is thrown again, and ends the process. */
+/**
+ * Returns the error code to answer with. A `BrokenInvariant` is thrown again, and ends the process.
+ */
 function codeOf(context: RequestContext, error: unknown): ErrorCode {
   if (error instanceof KafkaError) return error.code
   if (error instanceof BrokenInvariant) throw error

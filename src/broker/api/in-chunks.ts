@@ -25,13 +25,16 @@ interface Change {
 }
 
 /**
- * Has the controller decide on a long list of changes in chunks, with turns for other requests in between: thousands of changes take
- * tenths of a second. Their records are one atomic batch, as in Kafka. Otherwise the next controller, which gets the request again if
- * this one fails, would find some of the changes made. Lists that the controller has to see as a whole stay in one chunk: those that
- * name something twice, those with more changes than one request may have, and those that the caller passes as `whole`. Lists with
- * too long configs are refused: replicating them would take longer than the controller may be silent.
+ * Has the controller decide on a long list of changes in chunks, with turns for other requests in
+ * between: thousands of changes take tenths of a second. Their records are one atomic batch, as in
+ * Kafka. Otherwise the next controller, which gets the request again if this one fails, would find
+ * some of the changes made. Lists that the controller has to see as a whole stay in one chunk:
+ * those that name something twice, those with more changes than one request may have, and those
+ * that the caller passes as `whole`. Lists with too long configs are refused: replicating them
+ * would take longer than the controller may be silent.
  *
- * `change` resolves to the results of a chunk. If it rejects with a `KafkaError`, each change of the chunk gets the result of `failed`.
+ * `change` resolves to the results of a chunk. If it rejects with a `KafkaError`, each change of
+ * the chunk gets the result of `failed`.
  */
 export async function inChunks<Changed extends Change, Result>(
   { clock, controller, whole = false, validateOnly = false }: Means,
@@ -60,7 +63,10 @@ export async function inChunks<Changed extends Change, Result>(
   return (await Promise.all(changing)).flat()
 }
 
-/** Reports whether the changes are more than one request may have; the controller then refuses some of them. */
+/**
+ * Reports whether the changes are more than one request may have; the controller then refuses some
+ * of them.
+ */
 export function areTooMany(changes: readonly Change[]): boolean {
   return changes.reduce((sum, change) => sum + sizeOf(change), 0) > MAX_CHANGES_PER_REQUEST
 }

@@ -18,8 +18,8 @@ export interface LeaderEndpoint {
 }
 
 /**
- * Returns the current leader to clients that asked the wrong broker, or with an old epoch, which saves them a Metadata
- * request (KIP-951).
+ * Returns the current leader to clients that asked the wrong broker, or with an old epoch, which
+ * saves them a Metadata request (KIP-951).
  */
 export class LeaderHints {
   readonly #call: RequestContext

@@ -2,13 +2,16 @@ import { KafkaError } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { Caller, RequestContext } from './request-context.ts'
 
-/** Members that joined over each connection, with the function that cancels their removal on disconnect. */
+/**
+ * Members that joined over each connection, with the function that cancels their removal on
+ * disconnect.
+ */
 const watched = new WeakMap<Caller, Map<string, () => void>>()
 
 /**
- * Removes the member from its group when the connection over which it joined closes. Meant for tests, where a killed
- * consumer should not hold its partitions until its session times out. A client that has only lost its connection
- * rejoins.
+ * Removes the member from its group when the connection over which it joined closes. Meant for
+ * tests, where a killed consumer should not hold its partitions until its session times out. A
+ * client that has only lost its connection rejoins.
  */
 export function leaveOnDisconnect(
   context: RequestContext,
@@ -30,7 +33,10 @@ export function leaveOnDisconnect(
   members.set(memberId, forget)
 }
 
-/** Cancels the removal of a member that has left by itself. A connection may serve any number of members. */
+/**
+ * Cancels the removal of a member that has left by itself. A connection may serve any number of
+ * members.
+ */
 export function hasLeft({ caller }: RequestContext, memberId: string): void {
   const members = watched.get(caller)
   members?.get(memberId)?.()

@@ -7,7 +7,10 @@ import { appended } from '../replica/pending-appends.ts'
 import type { ReplicaManager } from '../replica/replica-manager.ts'
 import type { MarkedPartition, MarkerDestination, MarkersToWrite } from '../txn/markers.ts'
 
-/** Number of markers written in one turn of the event loop. Tens of thousands at once would take almost a second. */
+/**
+ * Number of markers written in one turn of the event loop. Tens of thousands at once would take
+ * almost a second.
+ */
 const PIECE_SIZE = 100
 
 /** Writes transaction markers to partitions that this broker leads. */
@@ -55,7 +58,10 @@ export class LocalMarkers implements MarkerDestination {
   }
 }
 
-/** Translates coordinator errors: the sender of markers addresses partition leaders, not group coordinators. */
+/**
+ * Translates coordinator errors: the sender of markers addresses partition leaders, not group
+ * coordinators.
+ */
 function leaderCode(code: ErrorCode): ErrorCode {
   switch (code) {
     case ErrorCode.NOT_COORDINATOR:

@@ -5,9 +5,10 @@ import type { RequestContext } from './request-context.ts'
 const guesses = new WeakMap<ClusterImage, ClusterImage>()
 
 /**
- * Returns the call with the metadata that a broker cut off from the cluster should answer with: the probable current
- * state, in which this broker is fenced and another in-sync replica leads its partitions. Some clients (kafkajs 2.2)
- * request metadata only from brokers they are connected to, and would otherwise keep returning to this one.
+ * Returns the call with the metadata that a broker cut off from the cluster should answer with: the
+ * probable current state, in which this broker is fenced and another in-sync replica leads its
+ * partitions. Some clients (kafkajs 2.2) request metadata only from brokers they are connected to,
+ * and would otherwise keep returning to this one.
  */
 export function withPresumedLeaders(context: RequestContext): RequestContext {
   const { broker } = context

@@ -47,7 +47,10 @@ export interface BrokerContext {
   /** Progress of share groups. */
   readonly shareCoordinator: ShareCoordinator
   readonly partitionLeaders: PartitionLeaders
-  /** Returns a connection to another broker for requests about transactions. Throws `NetworkError` while its address is unknown. */
+  /**
+   * Returns a connection to another broker for requests about transactions. Throws `NetworkError`
+   * while its address is unknown.
+   */
   readonly coordinatorAt: (brokerId: number) => OtherBroker
   /** Adds partitions of this broker to transactions, whichever broker coordinates them. */
   readonly coordinators: Coordinators
@@ -58,18 +61,24 @@ export interface BrokerContext {
   readonly telemetry: ClientTelemetry
   /** Undefined if no authorizer is configured, in which case everything is allowed. */
   readonly authorizer?: Authorizer | undefined
-  /** Returns why this broker could not use the files that the `changed` keys name. Undefined on nodes without a listener for clients. */
+  /**
+   * Returns why this broker could not use the files that the `changed` keys name. Undefined on
+   * nodes without a listener for clients.
+   */
   readonly configProblem?: (
     config: BrokerConfig,
     changed: readonly string[],
   ) => Promise<string | undefined>
-  /** Receivers of control messages from other nodes. The first one that knows a message answers it. */
+  /**
+   * Receivers of control messages from other nodes. The first one that knows a message answers it.
+   */
   readonly control: readonly ControlReceiver[]
 }
 
 /**
- * Answers its own messages of control.proto, and returns undefined for all others. A thrown `KafkaError` becomes the
- * error of the response. The sender belongs to this cluster, but the node id it states is not verified.
+ * Answers its own messages of control.proto, and returns undefined for all others. A thrown
+ * `KafkaError` becomes the error of the response. The sender belongs to this cluster, but the node
+ * id it states is not verified.
  */
 export interface ControlReceiver {
   receive(
@@ -87,15 +96,23 @@ export interface Caller {
   readonly principal: Principal
   /** State of the SASL authentication; undefined on listeners without SASL. */
   readonly sasl: SaslSession | undefined
-  /** Name and version of the client software (KIP-511). Kept only while client telemetry is enabled. */
+  /**
+   * Name and version of the client software (KIP-511). Kept only while client telemetry is enabled.
+   */
   software?: { readonly name: string; readonly version: string }
   /** Version of its ApiVersions request; undefined if it has sent none. */
   apiVersionsVersion?: number
   /** Version of its latest Metadata request; undefined if it has sent none. */
   metadataVersion?: number
-  /** Set for a client that may lose records when a request is not answered: a server that stops ends its connection between requests. */
+  /**
+   * Set for a client that may lose records when a request is not answered: a server that stops ends
+   * its connection between requests.
+   */
   endsBetweenRequests?: boolean
-  /** Set once the connection only awaits its last responses: whatever cannot be done at once should be refused. */
+  /**
+   * Set once the connection only awaits its last responses: whatever cannot be done at once should
+   * be refused.
+   */
   isEnding?: boolean
   /** Closes the connection after the response to this request. `why` is logged. */
   closeBehindResponse(why: string): void
@@ -103,13 +120,19 @@ export interface Caller {
   readonly listenerName: string
   /** True if the connection came through a listener for other nodes. */
   readonly mayBeNode?: boolean
-  /** Address under which this client reaches the broker, for Metadata, FindCoordinator and DescribeCluster answers. */
+  /**
+   * Address under which this client reaches the broker, for Metadata, FindCoordinator and
+   * DescribeCluster answers.
+   */
   readonly advertised: { readonly host: string; readonly port: number }
   /** True once the connection has closed, when a waiting request may give up. */
   readonly closed: boolean
   /** Whether the connection can send parts of files without reading them into this process. */
   readonly sendsFiles: boolean
-  /** Calls `run` when the connection closes, or at once if it already has. Returns a function that removes the callback. */
+  /**
+   * Calls `run` when the connection closes, or at once if it already has. Returns a function that
+   * removes the callback.
+   */
   onClose(run: () => void): () => void
 }
 
@@ -125,13 +148,18 @@ export interface RequestContext {
   readonly isForwarded?: boolean
   /** Set by the node that forwarded the request if it cannot use its new configs. */
   readonly configRefusal?: ConfigRefusal | undefined
-  /** Set by the handler of a pipelined API if the next request has to wait: until the promise resolves, or for the response. */
+  /**
+   * Set by the handler of a pipelined API if the next request has to wait: until the promise
+   * resolves, or for the response.
+   */
   nextWaits?: Promise<void> | 'for the answer'
 }
 
 /** Returned instead of a response for Produce with acks=0: nothing is sent. */
 export const NO_RESPONSE: unique symbol = Symbol('no response')
-/** Returned if the only correct reaction is to close the connection, as for an error with acks=0. */
+/**
+ * Returned if the only correct reaction is to close the connection, as for an error with acks=0.
+ */
 export const CLOSE_CONNECTION: unique symbol = Symbol('close the connection')
 
 /** What a request leads to: a response, or one of the two symbols. */
@@ -139,13 +167,14 @@ export type ResponseOrNone<Response> = Response | typeof NO_RESPONSE | typeof CL
 export type HandlerResult<Name extends ApiName> = ResponseOrNone<ResponseDrafts[Name]>
 
 /**
- * Handles one request: checks it, calls one or two modules, and builds the response. Everything before the first `await`
- * runs in the order in which the requests of a connection arrived. The handler must catch each `KafkaError` and put it
- * into the response's error field. Any other error is a bug: it is logged and closes the connection.
+ * Handles one request: checks it, calls one or two modules, and builds the response. Everything
+ * before the first `await` runs in the order in which the requests of a connection arrived. The
+ * handler must catch each `KafkaError` and put it into the response's error field. Any other error
+ * is a bug: it is logged and closes the connection.
  *
- * `bytes` and `records` fields of the request are views of the received frame. `borrowsUpToBytes` of the API's row
- * (api-row.ts) says how long they are valid. Anything kept for long must be copied, since a view of ten bytes keeps the
- * whole frame in memory.
+ * `bytes` and `records` fields of the request are views of the received frame. `borrowsUpToBytes`
+ * of the API's row (api-row.ts) says how long they are valid. Anything kept for long must be
+ * copied, since a view of ten bytes keeps the whole frame in memory.
  */
 export type Handler<Name extends ApiName> = (
   context: RequestContext,

@@ -93,9 +93,10 @@ const createsTopics = {
 }
 
 /**
- * All APIs of this broker. The lowest version is 0 if old versions are only smaller messages or are still used by
- * clients (`modernFrom`); otherwise, where an old version has a different meaning, it is that of Kafka 4 (KIP-896). The
- * highest version is that of Kafka 4.4, unless it requires a feature that is not supported.
+ * All APIs of this broker. The lowest version is 0 if old versions are only smaller messages or are
+ * still used by clients (`modernFrom`); otherwise, where an old version has a different meaning, it
+ * is that of Kafka 4 (KIP-896). The highest version is that of Kafka 4.4, unless it requires a
+ * feature that is not supported.
  */
 const rows: ApiTable = {
   Produce: {
@@ -104,7 +105,8 @@ const rows: ApiTable = {
     advertisedFromLowest: true,
     handle: followingMoves(produce),
     pipelined: 'always',
-    // Logs copy smaller batches before `append` returns, and retain larger ones until they are written.
+    // Logs copy smaller batches before `append` returns, and retain larger ones until they are
+    // written.
     borrowsUpToBytes: 64 * 1024,
     admit: ({ replicas }) => replicas.whenDisksKeepUp(),
   },
@@ -116,7 +118,8 @@ const rows: ApiTable = {
     versions: [0, 10],
     modernFrom: 2,
     handle: offsetCommit,
-    // Consumers that commit after each record, without waiting, would else wait for a sync each time.
+    // Consumers that commit after each record, without waiting, would else wait for a sync each
+    // time.
     pipelined: 'if short',
   },
   OffsetFetch: { versions: [0, 10], modernFrom: 1, handle: offsetFetch },
@@ -195,7 +198,8 @@ const rows: ApiTable = {
   RemoveRaftVoter: {
     versions: [0, 0],
     handle: removeRaftVoter,
-    // A controller that removes itself is no longer the leader. The next one would not find the voter.
+    // A controller that removes itself is no longer the leader. The next one would not find the
+    // voter.
     forwarding: { isFinal: ({ errorCode }) => errorCode === ErrorCode.NONE },
   },
   ConsumerGroupHeartbeat: { versions: [0, 1], handle: consumerGroupHeartbeat, bursty: true },
@@ -235,7 +239,10 @@ const rows: ApiTable = {
 /** The APIs with authorization. */
 export const apis: ApiTable = authorizedApis(rows, authorizations)
 
-/** The APIs on controller listeners, for nodes and for admin tools that connect to a controller directly (KIP-919). */
+/**
+ * The APIs on controller listeners, for nodes and for admin tools that connect to a controller
+ * directly (KIP-919).
+ */
 export const controllerApis: ApiTable = {
   ...pick(
     'OttlaControl',

@@ -7,8 +7,9 @@ import type { RequestContext } from './request-context.ts'
 const NO_LEADER = -1
 
 /**
- * Returns the state of a partition as Metadata and DescribeTopicPartitions show it to this client. If the client cannot
- * reach the leader through its listener, the partition has no leader; replicas it cannot reach are offline.
+ * Returns the state of a partition as Metadata and DescribeTopicPartitions show it to this client.
+ * If the client cannot reach the leader through its listener, the partition has no leader; replicas
+ * it cannot reach are offline.
  */
 export function partitionState(
   context: RequestContext,

@@ -11,14 +11,16 @@ export interface TransactionalWriter {
 }
 
 /**
- * How partitions are added to a transaction (KIP-890). `add`: by the write itself (transaction version 2). `verify`:
- * the client has added them before, and the coordinator is asked to confirm it.
+ * How partitions are added to a transaction (KIP-890). `add`: by the write itself (transaction
+ * version 2). `verify`: the client has added them before, and the coordinator is asked to confirm
+ * it.
  */
 export type Joining = 'add' | 'verify'
 
 /**
- * Ensures that the partitions belong to the transaction, then calls `run` with one error code per partition. The
- * guarantee covers the synchronous part of `run`. Calls for the same producer and partition run in order.
+ * Ensures that the partitions belong to the transaction, then calls `run` with one error code per
+ * partition. The guarantee covers the synchronous part of `run`. Calls for the same producer and
+ * partition run in order.
  */
 export async function whenInTransaction<Result>(
   context: RequestContext,
@@ -48,7 +50,9 @@ export async function whenInTransaction<Result>(
   }
 }
 
-/** Asks the coordinator about the partitions that need verification. Returns one code per partition. */
+/**
+ * Asks the coordinator about the partitions that need verification. Returns one code per partition.
+ */
 async function send(
   context: RequestContext,
   writer: TransactionalWriter,
@@ -85,9 +89,10 @@ async function responsesOf(
 }
 
 /**
- * Converts a coordinator error to one that is suitable for a client that writes. Clients with `knowsAbortable` abort
- * the transaction on TRANSACTION_ABORTABLE, older ones on INVALID_TXN_STATE. If the coordinator is temporarily
- * unavailable, the error is NOT_ENOUGH_REPLICAS, which older clients retry (KIP-890).
+ * Converts a coordinator error to one that is suitable for a client that writes. Clients with
+ * `knowsAbortable` abort the transaction on TRANSACTION_ABORTABLE, older ones on INVALID_TXN_STATE.
+ * If the coordinator is temporarily unavailable, the error is NOT_ENOUGH_REPLICAS, which older
+ * clients retry (KIP-890).
  */
 export function refusalOfWrite(
   code: ErrorCode,

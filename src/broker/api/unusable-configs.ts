@@ -10,8 +10,9 @@ import { accessOf } from './authorization/authorization.ts'
 import type { RequestContext } from './request-context.ts'
 
 /**
- * Returns why this broker could not use its key stores, trust stores or `cordoned.log.dirs` after the request. Only this broker
- * knows its files, so it checks them before the controller gets the request. Resolves to undefined if nothing is wrong.
+ * Returns why this broker could not use its key stores, trust stores or `cordoned.log.dirs` after
+ * the request. Only this broker knows its files, so it checks them before the controller gets the
+ * request. Resolves to undefined if nothing is wrong.
  */
 export async function unusableConfigs<Config extends { readonly name: string }>(
   context: RequestContext,
@@ -33,7 +34,8 @@ export async function unusableConfigs<Config extends { readonly name: string }>(
   if (accessOf(context)?.mayOnCluster(Operation.ALTER_CONFIGS) === false) return undefined
   const base = replaceAll ? new Map<string, string>() : before
   const altered = alterConfigs(base, own.configs.map(alterationOf), brokerKeyRows)
-  // The controller reports what is wrong with the request itself. Reading thousands of certificates would take seconds.
+  // The controller reports what is wrong with the request itself. Reading thousands of certificates
+  // would take seconds.
   if ('reason' in altered || [...altered.configs.values()].some(isTooLong)) return undefined
   const reason = await configProblem(config.withBrokerValues(altered.configs), changed)
   return reason === undefined ? undefined : { brokerId, reason }

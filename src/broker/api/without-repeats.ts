@@ -1,6 +1,6 @@
 /**
- * Leaves out entries that ask for all offsets of the same group again. A request of 400 KB could otherwise ask 50,000 times for
- * thousands of offsets, and the response would exceed the memory.
+ * Leaves out entries that ask for all offsets of the same group again. A request of 400 KB could
+ * otherwise ask 50,000 times for thousands of offsets, and the response would exceed the memory.
  */
 export function withoutRepeats<
   Group extends { readonly groupId: string; readonly topics: readonly unknown[] | null },

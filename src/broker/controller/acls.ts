@@ -55,7 +55,10 @@ export function decideCreateAcls(
   return { records, response }
 }
 
-/** Deletes the ACLs that match the filters. An ACL that matches several filters appears in the result of each. */
+/**
+ * Deletes the ACLs that match the filters. An ACL that matches several filters appears in the
+ * result of each.
+ */
 export function decideDeleteAcls(
   image: MetadataImage,
   filters: readonly AclFilter[],
@@ -86,7 +89,10 @@ function matchingAcls(acls: Iterable<AclImage>, filter: AclFilter): AclImage[] {
   return matching
 }
 
-/** Throws if a filter has an unknown code. It would match nothing, which is not what the client expects. */
+/**
+ * Throws if a filter has an unknown code. It would match nothing, which is not what the client
+ * expects.
+ */
 export function requireKnown(filter: AclFilter): void {
   const { resourceType, patternType, operation, permissionType } = filter
   const known =

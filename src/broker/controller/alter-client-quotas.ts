@@ -23,7 +23,10 @@ const LONG_MAX = 2 ** 63
 /** Limits on whole numbers may be off by a rounding error, as in Kafka. */
 const ROUNDING = 1e-6
 
-/** Maximum value by quota key, and whether it must be a whole number. Addresses have quotas of their own. */
+/**
+ * Maximum value by quota key, and whether it must be a whole number. Addresses have quotas of their
+ * own.
+ */
 const CLIENT_LIMITS = new Map([
   ['producer_byte_rate', { max: LONG_MAX, isWhole: true }],
   ['consumer_byte_rate', { max: LONG_MAX, isWhole: true }],
@@ -32,7 +35,10 @@ const CLIENT_LIMITS = new Map([
 ])
 const ADDRESS_LIMITS = new Map([['connection_creation_rate', { max: INT_MAX, isWhole: true }]])
 
-/** Alters quotas. Each alteration succeeds or fails as a whole; there is one outcome for each, in order. */
+/**
+ * Alters quotas. Each alteration succeeds or fails as a whole; there is one outcome for each, in
+ * order.
+ */
 export function decideAlterClientQuotas(
   image: MetadataImage,
   alterations: readonly QuotaAlteration[],

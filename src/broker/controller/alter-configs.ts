@@ -22,7 +22,10 @@ import {
   requireFewChanges,
 } from './limits.ts'
 
-/** A topic, group, client metrics subscription or broker. The broker '' stands for the whole cluster. */
+/**
+ * A topic, group, client metrics subscription or broker. The broker '' stands for the whole
+ * cluster.
+ */
 export interface ConfigResource {
   readonly type: number
   readonly name: string
@@ -37,7 +40,10 @@ export interface ResourceAlteration {
   readonly refusal?: string | undefined
 }
 
-/** Changes the configs of resources, each of which can fail separately. Returns one outcome per resource, in order. */
+/**
+ * Changes the configs of resources, each of which can fail separately. Returns one outcome per
+ * resource, in order.
+ */
 export function decideAlterConfigs(
   image: MetadataImage,
   config: BrokerConfig,
@@ -100,7 +106,10 @@ function overridesOf(
   return image.brokerConfigs.get(name) ?? new Map()
 }
 
-/** Returns the configs of a resource that need not exist: a group can have configs before its first member joins. */
+/**
+ * Returns the configs of a resource that need not exist: a group can have configs before its first
+ * member joins.
+ */
 function configsByName(
   all: ReadonlyMap<string, ReadonlyMap<string, string>>,
   name: string,
@@ -142,8 +151,8 @@ function alter(
       throw invalidConfig(name, 'has a value that is too long')
     const reason = refusalOf(config, resource, name, value)
     if (reason === undefined) continue
-    // Kafka uses this code instead of INVALID_CONFIG for brokers, for compatibility (KAFKA-13609), and for client metrics with an
-    // unknown name or an interval out of bounds.
+    // Kafka uses this code instead of INVALID_CONFIG for brokers, for compatibility (KAFKA-13609),
+    // and for client metrics with an unknown name or an interval out of bounds.
     const isOutOfBounds = name === 'interval.ms' && Number.isInteger(Number(value))
     const isRefusedMetric =
       kind === 'client metrics' && (isOutOfBounds || !clientMetricsKeyRows.has(name))
@@ -184,7 +193,10 @@ function kindOf({ type }: ConfigResource): Kind {
 /** Key and trust stores of all listeners. As in Kafka, they can only be set before the start. */
 const STORE_KEY = /^ssl\.(key\.password|keystore\..+|truststore\..+)$/
 
-/** Returns the reason why a value is invalid, or undefined. The configs of a topic are validated together, elsewhere. */
+/**
+ * Returns the reason why a value is invalid, or undefined. The configs of a topic are validated
+ * together, elsewhere.
+ */
 function refusalOf(
   config: BrokerConfig,
   resource: ConfigResource,
@@ -217,7 +229,10 @@ function checkAddresses(config: BrokerConfig, configs: ReadonlyMap<string, strin
   )
 }
 
-/** Limits unknown broker configs. Kafka stores them for plugins (KIP-226), and kafkajs sets cleanup.policy on a broker. */
+/**
+ * Limits unknown broker configs. Kafka stores them for plugins (KIP-226), and kafkajs sets
+ * cleanup.policy on a broker.
+ */
 function checkForeign(configs: ReadonlyMap<string, string>): void {
   const names = [...configs.keys()].filter((name) => !isKnownKey(name))
   const long = names.find((name) => name.length > MAX_FOREIGN_CONFIG_NAME_LENGTH)

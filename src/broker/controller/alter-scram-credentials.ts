@@ -26,7 +26,10 @@ const MAX_NAME_LENGTH = 1024
 const MAX_SALT_BYTES = 1024
 const MAX_SALTED_PASSWORD_BYTES = 1024
 
-/** Changes SCRAM credentials. There is one outcome per user, in the order in which the request names them. */
+/**
+ * Changes SCRAM credentials. There is one outcome per user, in the order in which the request names
+ * them.
+ */
 export function decideAlterScramCredentials(
   image: MetadataImage,
   deletions: readonly ScramDeletion[],
@@ -96,7 +99,8 @@ function credentialRecord(upsertion: ScramUpsertion): MetadataRecord {
   if (upsertion.salt.length === 0 || upsertion.salt.length > MAX_SALT_BYTES) {
     throw unacceptable('the salt is empty or too long')
   }
-  // Nobody can log in with a salted password of the wrong length, but Kafka accepts it, and kafka-go's tests send 18 bytes.
+  // Nobody can log in with a salted password of the wrong length, but Kafka accepts it, and
+  // kafka-go's tests send 18 bytes.
   const { length } = upsertion.saltedPassword
   if (length === 0 || length > MAX_SALTED_PASSWORD_BYTES) {
     throw unacceptable('the salted password is empty or too long')

@@ -56,8 +56,9 @@ export function electWhereNobodyLeads(
 }
 
 /**
- * Updates the ELR of the partitions after a change of `min.insync.replicas`. If it is lowered, records are acknowledged that
- * replicas outside the ISR do not have, so these are no longer eligible, even if it is raised again before they have caught up.
+ * Updates the ELR of the partitions after a change of `min.insync.replicas`. If it is lowered,
+ * records are acknowledged that replicas outside the ISR do not have, so these are no longer
+ * eligible, even if it is raised again before they have caught up.
  */
 export function endEligibility(
   topics: Iterable<TopicImage>,
@@ -106,8 +107,9 @@ export function shutdownRecords(
 }
 
 /**
- * Handles a broker that has run out of disk space, or has space again. Without space it loses its leaderships where possible, and
- * leaves each ISR that has enough other members: otherwise it would block all writes with acks=all.
+ * Handles a broker that has run out of disk space, or has space again. Without space it loses its
+ * leaderships where possible, and leaves each ISR that has enough other members: otherwise it would
+ * block all writes with acks=all.
  */
 export function roomRecords(
   image: MetadataImage,

@@ -25,17 +25,24 @@ export interface BrokerLifecycleOptions {
   readonly heartbeatMs: () => number
   /** `initial.broker.registration.timeout.ms`, after which the start fails. */
   readonly registrationTimeoutMs: number
-  /** Called when another process has registered with this broker's id. This broker must stop, since its requests are rejected. */
+  /**
+   * Called when another process has registered with this broker's id. This broker must stop, since
+   * its requests are rejected.
+   */
   readonly failed: (error: Error) => void
 }
 
 const FIRST_RETRY_MS = 50
 const MAX_RETRY_MS = 1_000
-/** Minimum number of heartbeats per session, so that one or two may be lost, even if a longer interval is configured. */
+/**
+ * Minimum number of heartbeats per session, so that one or two may be lost, even if a longer
+ * interval is configured.
+ */
 const HEARTBEATS_PER_SESSION = 3
 /**
- * Fraction of the session timeout for which this broker considers itself a leader after a heartbeat. The rest allows for clock
- * drift, and for a controller that answers shortly after it has been replaced.
+ * Fraction of the session timeout for which this broker considers itself a leader after a
+ * heartbeat. The rest allows for clock drift, and for a controller that answers shortly after it
+ * has been replaced.
  */
 const SURE_SHARE = 0.8
 /** Heartbeat interval while the broker is about to enter service or to stop. */
@@ -52,7 +59,10 @@ export class RegistrationRefused extends Error {
   }
 }
 
-/** This broker's membership in the cluster: registration, heartbeats while it is in service, and controlled shutdown. */
+/**
+ * This broker's membership in the cluster: registration, heartbeats while it is in service, and
+ * controlled shutdown.
+ */
 export class BrokerLifecycle {
   readonly #options: BrokerLifecycleOptions
   #brokerEpoch = -1
@@ -92,8 +102,8 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Reports whether this broker can be sure that no other broker has been elected leader of its partitions. Becomes false some
-   * time before the controller fences this broker for its silence.
+   * Reports whether this broker can be sure that no other broker has been elected leader of its
+   * partitions. Becomes false some time before the controller fences this broker for its silence.
    */
   get isInTouch(): boolean {
     const { clock, metadata } = this.#options
@@ -111,13 +121,17 @@ export class BrokerLifecycle {
     return this.#isFenced
   }
 
-  /** Reports whether this broker has asked to hand over its leaderships, and does not know the result yet. */
+  /**
+   * Reports whether this broker has asked to hand over its leaderships, and does not know the
+   * result yet.
+   */
   get hasYielded(): boolean {
     return !this.isInTouch && this.#hasYielded
   }
 
   /**
-   * Resolves when the broker is registered. Rejects if the controller refuses it, or if no controller has accepted it in time.
+   * Resolves when the broker is registered. Rejects if the controller refuses it, or if no
+   * controller has accepted it in time.
    */
   async start(): Promise<void> {
     const { brokerId, clock, logger, registrationTimeoutMs } = this.#options
@@ -156,22 +170,29 @@ export class BrokerLifecycle {
     }
   }
 
-  /** Called when the broker can serve clients. Resolves when the controller has taken it into service. */
+  /**
+   * Called when the broker can serve clients. Resolves when the controller has taken it into
+   * service.
+   */
   enterService(): Promise<void> {
     this.#wantFence = false
     this.#beatSoon(0)
     return this.#until(() => !this.#isFenced)
   }
 
-  /** Tells the controller at once that log directories have been cordoned or released: new topics have to respect that. */
+  /**
+   * Tells the controller at once that log directories have been cordoned or released: new topics
+   * have to respect that.
+   */
   reportCordoning(): void {
     if (this.#brokerEpoch !== -1) this.#beatSoon(0)
   }
 
   /**
-   * Requests a controlled shutdown. Resolves to true when nothing depends on this broker any more, because the controller has
-   * agreed or no other broker remains that could take over. Resolves to false after `timeoutMs`, or when there can be no
-   * controller: often the whole cluster is being stopped.
+   * Requests a controlled shutdown. Resolves to true when nothing depends on this broker any more,
+   * because the controller has agreed or no other broker remains that could take over. Resolves to
+   * false after `timeoutMs`, or when there can be no controller: often the whole cluster is being
+   * stopped.
    */
   async shutDown(timeoutMs: number): Promise<boolean> {
     if (this.#brokerEpoch === -1 || this.#stopped) return false
@@ -227,7 +248,8 @@ export class BrokerLifecycle {
     const { channel, clock, metadata, logger, failed } = this.#options
     const sentMs = clock.monotonicMs()
     const lacksRoom = this.#options.lacksRoom()
-    // Others are asked to take over the leaderships, so this broker gives them up at once, before the metadata confirm it.
+    // Others are asked to take over the leaderships, so this broker gives them up at once, before
+    // the metadata confirm it.
     if (lacksRoom && !this.#lackedRoom) this.#yield()
     this.#lackedRoom = lacksRoom
     this.#saidCordoned = this.#options.isCordoned()
@@ -268,7 +290,10 @@ export class BrokerLifecycle {
     }
   }
 
-  /** Gives up all leaderships until the next heartbeat is answered and the metadata up to that point have been applied. */
+  /**
+   * Gives up all leaderships until the next heartbeat is answered and the metadata up to that point
+   * have been applied.
+   */
   #yield(): void {
     this.#hasYielded = true
     this.#leases = []
@@ -276,8 +301,9 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Registers again, after this broker was unregistered while it is alive. Retries repeat the same registration: an earlier
-   * attempt may have succeeded, and with another incarnation id, this broker would conflict with itself.
+   * Registers again, after this broker was unregistered while it is alive. Retries repeat the same
+   * registration: an earlier attempt may have succeeded, and with another incarnation id, this
+   * broker would conflict with itself.
    */
   async #registerAgain(): Promise<void> {
     const { channel, logger } = this.#options

@@ -12,13 +12,17 @@ export interface BrokerPresenceOptions {
   readonly listenerName: string | undefined
 }
 
-/** Pause between the two refusals that prove a process is gone: a restarted one may be listening by then. */
+/**
+ * Pause between the two refusals that prove a process is gone: a restarted one may be listening by
+ * then.
+ */
 const SECOND_LOOK_MS = 100
 
 /**
- * Checks whether the process of a broker still runs, when there is a reason to doubt it. The machine of a dead process refuses
- * connections at once, while a machine that is cut off, paused or overloaded does not answer. A refusal only counts at addresses
- * to which this node has connected before: others may be reachable only for clients, or belong to a proxy.
+ * Checks whether the process of a broker still runs, when there is a reason to doubt it. The
+ * machine of a dead process refuses connections at once, while a machine that is cut off, paused or
+ * overloaded does not answer. A refusal only counts at addresses to which this node has connected
+ * before: others may be reachable only for clients, or belong to a proxy.
  */
 export class BrokerPresence {
   readonly #options: BrokerPresenceOptions
@@ -63,7 +67,10 @@ export class BrokerPresence {
     return (await this.#responseOf(endpoint)) === 'refused'
   }
 
-  /** Called when a broker turns out to be alive after `isGone` returned true. Its address is not trusted again. */
+  /**
+   * Called when a broker turns out to be alive after `isGone` returned true. Its address is not
+   * trusted again.
+   */
   wasWrong(brokerId: number): void {
     const endpoint = this.#endpointOf(brokerId)
     if (endpoint !== undefined) this.#misleading.add(placeOf(endpoint))

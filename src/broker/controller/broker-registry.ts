@@ -37,7 +37,10 @@ export class BrokerRegistry {
   readonly #firstRecords: () => readonly MetadataRecord[]
   readonly #sessions = new BrokerSessions()
   readonly #periodicTasks: PeriodicTasks
-  /** Epochs of brokers that were fenced because their process seemed to be gone, by broker id. Some may turn out to be alive. */
+  /**
+   * Epochs of brokers that were fenced because their process seemed to be gone, by broker id. Some
+   * may turn out to be alive.
+   */
   readonly #takenForGone = new Map<number, number>()
   /** True after `registerAlone`. */
   #isAlone = false
@@ -61,8 +64,9 @@ export class BrokerRegistry {
   }
 
   /**
-   * Registers the only broker of a cluster, and announces the image. Without `cleanShutdown`, records that clients have read may
-   * be lost, so all partitions get a new leader epoch, from which the clients notice it.
+   * Registers the only broker of a cluster, and announces the image. Without `cleanShutdown`,
+   * records that clients have read may be lost, so all partitions get a new leader epoch, from
+   * which the clients notice it.
    */
   async registerAlone(registration: Registration, cleanShutdown: boolean): Promise<void> {
     await this.#writer.write((image) =>
@@ -75,7 +79,10 @@ export class BrokerRegistry {
     this.#store.announce()
   }
 
-  /** Records, now and after each change, whether the only broker is cordoned. Others say so in their heartbeats. */
+  /**
+   * Records, now and after each change, whether the only broker is cordoned. Others say so in their
+   * heartbeats.
+   */
   async followCordoning(isCordoned: () => boolean): Promise<void> {
     const update = () =>
       this.#writer.write((image) => {
@@ -173,9 +180,10 @@ export class BrokerRegistry {
   }
 
   /**
-   * Called when a broker may have died. If its address refuses connections and no heartbeat arrives meanwhile, the broker is
-   * fenced at once, not only when its session expires. If it is alive after all, it returns with its next heartbeat, and its
-   * address is not trusted again. So an unreliable network cannot fence it repeatedly.
+   * Called when a broker may have died. If its address refuses connections and no heartbeat arrives
+   * meanwhile, the broker is fenced at once, not only when its session expires. If it is alive
+   * after all, it returns with its next heartbeat, and its address is not trusted again. So an
+   * unreliable network cannot fence it repeatedly.
    */
   async doubt(brokerId: number): Promise<void> {
     const broker = this.#store.current.brokers.get(brokerId)
@@ -201,7 +209,9 @@ export class BrokerRegistry {
     }
   }
 
-  /** Fences brokers whose session has expired. This broker is excluded, since its process is alive. */
+  /**
+   * Fences brokers whose session has expired. This broker is excluded, since its process is alive.
+   */
   async #fenceSilentBrokers(): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
     const expired = this.#sessions
@@ -230,7 +240,10 @@ export class BrokerRegistry {
   }
 }
 
-/** Ignores that the broker is stopping, or that its disk is full or fails, which affects all other changes as well. */
+/**
+ * Ignores that the broker is stopping, or that its disk is full or fails, which affects all other
+ * changes as well.
+ */
 function unlessStopping(error: unknown): void {
   if (!(error instanceof KafkaError)) throw error
 }

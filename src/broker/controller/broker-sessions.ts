@@ -40,7 +40,10 @@ export class BrokerSessions {
     return (this.#sessions.get(brokerId)?.lastContactMs ?? Number.NEGATIVE_INFINITY) > sinceMs
   }
 
-  /** Returns the brokers in service whose session has expired. Brokers without a session get a new one. */
+  /**
+   * Returns the brokers in service whose session has expired. Brokers without a session get a new
+   * one.
+   */
   expired(image: MetadataImage, nowMs: number, timeoutMs: number): number[] {
     const expired: number[] = []
     for (const { brokerId, brokerEpoch, fenced } of image.brokers.values()) {
@@ -51,12 +54,18 @@ export class BrokerSessions {
     return expired
   }
 
-  /** Extends all sessions after this process was suspended: the brokers could not reach it during that time. */
+  /**
+   * Extends all sessions after this process was suspended: the brokers could not reach it during
+   * that time.
+   */
   forgive(pausedMs: number): void {
     for (const session of this.#sessions.values()) session.lastContactMs += pausedMs
   }
 
-  /** Reports whether all other brokers in service know the new leaders of the partitions that this one has led. */
+  /**
+   * Reports whether all other brokers in service know the new leaders of the partitions that this
+   * one has led.
+   */
   othersHaveSeenShutdown(image: MetadataImage, brokerId: number): boolean {
     const session = this.#sessions.get(brokerId)
     if (session === undefined) return false

@@ -61,8 +61,9 @@ export interface ControllerChannelOptions {
 const RETRY_FOR_MS = 15_000
 const RETRY_PAUSE_MS = 50
 /**
- * Time limit for the controller to carry out a client's request. After it, the connection is closed. The limit is long because
- * that also fails all other requests on the connection, and because the client can stop waiting earlier.
+ * Time limit for the controller to carry out a client's request. After it, the connection is
+ * closed. The limit is long because that also fails all other requests on the connection, and
+ * because the client can stop waiting earlier.
  */
 const FORWARD_ATTEMPT_MS = 10_000
 /**
@@ -82,7 +83,10 @@ export class ControllerChannel implements RemoteController {
   readonly #options: ControllerChannelOptions
   readonly #session: LeaderPeer
   readonly #work: LeaderPeer
-  /** Connections for client requests, which must not delay those of the cluster itself. They are created as needed. */
+  /**
+   * Connections for client requests, which must not delay those of the cluster itself. They are
+   * created as needed.
+   */
   readonly #forwards: LeaderPeer[] = []
 
   constructor(options: ControllerChannelOptions) {
@@ -120,7 +124,10 @@ export class ControllerChannel implements RemoteController {
     return alteredFromWire(await this.#work.send(body, (message) => message.alterPartition))
   }
 
-  /** Allocates a block of producer ids. If the response is lost, so is the block: ids are never used twice. */
+  /**
+   * Allocates a block of producer ids. If the response is lost, so is the block: ids are never used
+   * twice.
+   */
   allocateProducerIds(): Promise<number> {
     return this.#retried(async () => {
       const { brokerId, metadata } = this.#options
@@ -158,9 +165,10 @@ export class ControllerChannel implements RemoteController {
   }
 
   /**
-   * Forwards a client's request to the active controller. Resolves to the encoded response when this broker has applied the
-   * metadata that it is based on, or when `patience` ends; resolves to undefined if this node is the active controller. Retries
-   * while there is no controller, so a request whose response was lost is carried out twice. Rejects if there is no response in time.
+   * Forwards a client's request to the active controller. Resolves to the encoded response when
+   * this broker has applied the metadata that it is based on, or when `patience` ends; resolves to
+   * undefined if this node is the active controller. Retries while there is no controller, so a
+   * request whose response was lost is carried out twice. Rejects if there is no response in time.
    */
   async forward(
     request: ForwardedRequest,
@@ -215,7 +223,10 @@ export class ControllerChannel implements RemoteController {
     }
   }
 
-  /** Waits until this broker has applied the metadata up to the offset, so that clients read their writes. */
+  /**
+   * Waits until this broker has applied the metadata up to the offset, so that clients read their
+   * writes.
+   */
   async #seen(offset: number, isOver: () => boolean): Promise<void> {
     const { clock, metadata } = this.#options
     while (metadata.current.offset < offset && !isOver()) {

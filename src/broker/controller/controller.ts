@@ -60,7 +60,10 @@ export interface ControllerOptions {
   readonly firstRecords?: () => readonly MetadataRecord[]
 }
 
-/** Requests of a broker to the active controller on another node. All reject with `KafkaError` or `NetworkError`. */
+/**
+ * Requests of a broker to the active controller on another node. All reject with `KafkaError` or
+ * `NetworkError`.
+ */
 export interface RemoteController {
   /** Resolves to the first id of a block of `PRODUCER_ID_BLOCK_SIZE`. */
   allocateProducerIds(): Promise<number>
@@ -72,9 +75,10 @@ export interface RemoteController {
 const HIGHEST_NODE_ID = 2 ** 31 - 1
 
 /**
- * The only writer of the cluster's metadata. Each operation decides on the image that results from all pending operations,
- * appends its records as one atomic batch, and responds when that batch is committed and applied. So operations take effect one
- * after the other, and all clients see what has been acknowledged.
+ * The only writer of the cluster's metadata. Each operation decides on the image that results from
+ * all pending operations, appends its records as one atomic batch, and responds when that batch is
+ * committed and applied. So operations take effect one after the other, and all clients see what
+ * has been acknowledged.
  */
 export class Controller {
   readonly brokers: BrokerRegistry
@@ -154,13 +158,17 @@ export class Controller {
     if (!this.isActive) throw notController()
   }
 
-  /** Reads the metadata log and follows it. Subscribers of the image are first called by `store.announce`. */
+  /**
+   * Reads the metadata log and follows it. Subscribers of the image are first called by
+   * `store.announce`.
+   */
   async start(): Promise<void> {
     await this.#metadataLog.start(this.#writer)
   }
 
   /**
-   * Returns an unused id for a new node, and reserves it. Throws NOT_CONTROLLER, or INVALID_REQUEST if the highest id is in use.
+   * Returns an unused id for a new node, and reserves it. Throws NOT_CONTROLLER, or INVALID_REQUEST
+   * if the highest id is in use.
    */
   freeNodeId(): number {
     this.requireActive()
@@ -310,7 +318,10 @@ export class Controller {
     return this.#writer.write((image) => decideDeleteAcls(image, filters))
   }
 
-  /** Ends the eligibility of replicas that the configuration of the last controller required, and that of this one does not. */
+  /**
+   * Ends the eligibility of replicas that the configuration of the last controller required, and
+   * that of this one does not.
+   */
   async #reviewEligibility(): Promise<void> {
     try {
       await this.#writer.write((image) => ({
@@ -339,8 +350,9 @@ export class Controller {
   }
 
   /**
-   * Allocates a producer id, which is never used twice. Rejects only with COORDINATOR_LOAD_IN_PROGRESS: older Java producers
-   * treat the controller's retriable errors as fatal (KAFKA-14417).
+   * Allocates a producer id, which is never used twice. Rejects only with
+   * COORDINATOR_LOAD_IN_PROGRESS: older Java producers treat the controller's retriable errors as
+   * fatal (KAFKA-14417).
    */
   async allocateProducerId(): Promise<number> {
     try {
@@ -358,7 +370,10 @@ export class Controller {
     return { levels: features, epoch: offset }
   }
 
-  /** Allocates a block of `PRODUCER_ID_BLOCK_SIZE` producer ids to the broker. Resolves to the first one. */
+  /**
+   * Allocates a block of `PRODUCER_ID_BLOCK_SIZE` producer ids to the broker. Resolves to the first
+   * one.
+   */
   async allocateProducerIds(owner: ProducerIdOwner): Promise<number> {
     return this.#writer.write((image) => decideProducerIdBlock(image, owner))
   }

@@ -28,7 +28,10 @@ export interface PartitionCreationOptions {
   readonly charge?: ChargePartitions | undefined
 }
 
-/** Adds partitions to topics, each of which can fail separately. There is one outcome per distinct name, with the topic id. */
+/**
+ * Adds partitions to topics, each of which can fail separately. There is one outcome per distinct
+ * name, with the topic id.
+ */
 export function decideCreatePartitions(
   image: MetadataImage,
   config: BrokerConfig,

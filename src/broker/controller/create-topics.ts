@@ -55,12 +55,17 @@ export interface TopicRules {
 
 export interface CreateTopicsOptions {
   readonly validateOnly: boolean
-  /** Allows internal topics. They are created by the broker itself, and by clients if the configuration allows that. */
+  /**
+   * Allows internal topics. They are created by the broker itself, and by clients if the
+   * configuration allows that.
+   */
   readonly internal: boolean
   readonly charge?: ChargePartitions | undefined
 }
 
-/** Creates topics. Each topic is created completely or refused, with one outcome per distinct name. */
+/**
+ * Creates topics. Each topic is created completely or refused, with one outcome per distinct name.
+ */
 export function decideCreateTopics(
   image: MetadataImage,
   rules: TopicRules,

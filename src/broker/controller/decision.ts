@@ -12,7 +12,10 @@ export interface Decision<Response> {
 
 export type Decide<Response> = (image: MetadataImage) => Decision<Response>
 
-/** Charges changed partitions to the quota of the client. Throws THROTTLING_QUOTA_EXCEEDED if it is exhausted. */
+/**
+ * Charges changed partitions to the quota of the client. Throws THROTTLING_QUOTA_EXCEEDED if it is
+ * exhausted.
+ */
 export type ChargePartitions = (partitions: number) => void
 
 /** The result of one item of a request. Each item can fail separately. */

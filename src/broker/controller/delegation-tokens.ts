@@ -26,7 +26,10 @@ export interface TokenChange {
   /** The principal that sends the request. */
   readonly principal: string
   readonly hmac: Buffer
-  /** New remaining lifetime. If negative, a renewal uses the default, and an expiry takes effect at once. */
+  /**
+   * New remaining lifetime. If negative, a renewal uses the default, and an expiry takes effect at
+   * once.
+   */
   readonly periodMs: number
 }
 

@@ -6,7 +6,8 @@ const MAX_NAMES = 1_000
 /**
  * Names of topics that clients have deleted through this broker, and that nobody has requested
  * since. Kafka creates a missing topic only after it has answered Metadata, so a client that checks
- * right after a deletion finds the topic gone. Here the topic would have been created again already.
+ * right after a deletion finds the topic gone. Here the topic would have been created again
+ * already.
  */
 export class DeletedNames {
   readonly #names = new Set<string>()

@@ -23,7 +23,8 @@ export interface Election {
   readonly error: KafkaError | undefined
 }
 
-// One error object per reason: a request may name 100,000 partitions, and creating an error takes longer than the decision.
+// One error object per reason: a request may name 100,000 partitions, and creating an error takes
+// longer than the decision.
 const { UNKNOWN_TOPIC_OR_PARTITION, ELECTION_NOT_NEEDED } = ErrorCode
 const { ELIGIBLE_LEADERS_NOT_AVAILABLE, PREFERRED_LEADER_NOT_AVAILABLE } = ErrorCode
 const NO_SUCH_PARTITION = new KafkaError(UNKNOWN_TOPIC_OR_PARTITION, 'there is no such partition')
@@ -101,8 +102,8 @@ function elected(
 const MOVES_PER_STEP = 1_000
 
 /**
- * Returns leaderships to the preferred replicas of each broker for which other brokers lead more than
- * `leader.imbalance.per.broker.percentage` of its preferred partitions.
+ * Returns leaderships to the preferred replicas of each broker for which other brokers lead more
+ * than `leader.imbalance.per.broker.percentage` of its preferred partitions.
  */
 export function decideBalancing(image: MetadataImage, config: BrokerConfig): Decision<number> {
   const rules = new ElectionRules(image, config)

@@ -16,7 +16,8 @@ export class ElectionRules {
   }
 
   /**
-   * Reports whether the broker is registered, not fenced and not shutting down. Only such brokers can be leaders or in the ISR.
+   * Reports whether the broker is registered, not fenced and not shutting down. Only such brokers
+   * can be leaders or in the ISR.
    */
   inService(brokerId: number): boolean {
     return isInService(this.#image.brokers.get(brokerId))
@@ -54,7 +55,10 @@ function changedImage(image: MetadataImage, change: BrokerChange): MetadataImage
   return { ...image, brokers }
 }
 
-/** The desired changes of a partition. Omitted fields stay as they are, unless other changes affect them. */
+/**
+ * The desired changes of a partition. Omitted fields stay as they are, unless other changes affect
+ * them.
+ */
 export interface PartitionTarget {
   readonly replicas?: readonly number[]
   readonly addingReplicas?: readonly number[]
@@ -62,17 +66,23 @@ export interface PartitionTarget {
   readonly inSyncReplicas?: readonly number[]
   /** A broker that may have lost records, and so is no longer an eligible leader replica. */
   readonly mayHaveLost?: number
-  /** A broker that has certainly lost its replica. As last known leader, it would make the others discard their records. */
+  /**
+   * A broker that has certainly lost its replica. As last known leader, it would make the others
+   * discard their records.
+   */
   readonly hasLost?: number
-  /** `preferred` elects the first replica if possible; `unclean` elects any replica if no complete one is available. */
+  /**
+   * `preferred` elects the first replica if possible; `unclean` elects any replica if no complete
+   * one is available.
+   */
   readonly election?: 'preferred' | 'unclean'
   /** True if the leader has recovered from an unclean election. */
   readonly recovered?: boolean
 }
 
 /**
- * Returns the records that bring the partitions of the topics to their targets. Those for which `targetOf` returns undefined
- * stay as they are.
+ * Returns the records that bring the partitions of the topics to their targets. Those for which
+ * `targetOf` returns undefined stay as they are.
  */
 export function changePartitions(
   topics: Iterable<TopicImage>,
@@ -91,8 +101,9 @@ export function changePartitions(
 }
 
 /**
- * Returns the record that brings a partition to its target, or undefined if nothing changes. Completes a finished reassignment,
- * elects a leader, and maintains the eligible leader replicas (KIP-966).
+ * Returns the record that brings a partition to its target, or undefined if nothing changes.
+ * Completes a finished reassignment, elects a leader, and maintains the eligible leader replicas
+ * (KIP-966).
  */
 export function changePartition(
   topic: TopicImage,
@@ -131,7 +142,8 @@ export function changePartition(
   return recordOf(
     { topicId: topic.topicId, partitionIndex, before },
     { elr, lastKnownElr, leaderId, recovering, ...members, inSyncReplicas },
-    // A new leader epoch tells a removed replica, and everybody who still uses it, that it has been removed.
+    // A new leader epoch tells a removed replica, and everybody who still uses it, that it has been
+    // removed.
     leaderId !== before.leaderId || removed || isUnclean,
   )
 }
@@ -143,7 +155,10 @@ interface Members {
   readonly inSyncReplicas: readonly number[]
 }
 
-/** Completes a reassignment if all added replicas are in sync, and at least one of the remaining ones. */
+/**
+ * Completes a reassignment if all added replicas are in sync, and at least one of the remaining
+ * ones.
+ */
 function reassigned(members: Members): Members {
   const { replicas, addingReplicas, removingReplicas, inSyncReplicas } = members
   if (addingReplicas.length === 0 && removingReplicas.length === 0) return members
@@ -161,8 +176,9 @@ function reassigned(members: Members): Members {
 }
 
 /**
- * Returns the effective `min.insync.replicas`. While the ISR is smaller, no write with acks=all is acknowledged, so replicas that
- * leave it stay complete. Replicas that are being added do not raise the value.
+ * Returns the effective `min.insync.replicas`. While the ISR is smaller, no write with acks=all is
+ * acknowledged, so replicas that leave it stay complete. Replicas that are being added do not raise
+ * the value.
  */
 function enough(
   topic: TopicImage,
@@ -213,7 +229,8 @@ function elect(
   }
   const eligible = replicas.find((brokerId) => elr.includes(brokerId) && inService(brokerId))
   if (eligible !== undefined) return { leaderId: eligible, isUnclean: false }
-  // No replica is known to be complete. The last known leader was, and has reported no loss, so no other replica is better.
+  // No replica is known to be complete. The last known leader was, and has reported no loss, so no
+  // other replica is better.
   const isKnown = elr.length === 0 && inSyncReplicas.length === 0
   const last = isKnown
     ? replicas.find((brokerId) => lastKnownElr.includes(brokerId) && inService(brokerId))

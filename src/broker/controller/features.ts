@@ -5,11 +5,12 @@ import type { Decision } from './decision.ts'
 export type SupportedFeatures = ReadonlyMap<string, readonly [lowest: number, highest: number]>
 
 /**
- * Features of the cluster (KIP-584), with the lowest and highest level that this broker supports. The names are Kafka's. A level
- * above 0 promises clients everything that it stands for in Kafka.
+ * Features of the cluster (KIP-584), with the lowest and highest level that this broker supports.
+ * The names are Kafka's. A level above 0 promises clients everything that it stands for in Kafka.
  */
 export const supportedFeatures: SupportedFeatures = new Map([
-  // Up to 4.4-IV2. `kafka-features.sh upgrade --release-version 4.4` is part of every upgrade, and sets all features or none.
+  // Up to 4.4-IV2. `kafka-features.sh upgrade --release-version 4.4` is part of every upgrade, and
+  // sets all features or none.
   ['metadata.version', [7, 33]],
   // 1: KIP-853, changes of the voters.
   ['kraft.version', [0, 1]],
@@ -26,8 +27,9 @@ export const supportedFeatures: SupportedFeatures = new Map([
 ])
 
 /**
- * Feature levels of a new cluster: none above those of Kafka 4.2, so that its tools can upgrade the cluster to any later release, and
- * none that the former release of Ottla lacks, so that nodes can go back to it.
+ * Feature levels of a new cluster: none above those of Kafka 4.2, so that its tools can upgrade the
+ * cluster to any later release, and none that the former release of Ottla lacks, so that nodes can
+ * go back to it.
  */
 export const initialFeatureLevels: ReadonlyMap<string, number> = new Map([
   // 4.0-IV3: user interfaces derive the Kafka release from it, and all of them know this one.
@@ -38,7 +40,10 @@ export const initialFeatureLevels: ReadonlyMap<string, number> = new Map([
   ['streams.version', 1],
 ])
 
-/** Levels that changed the metadata of Kafka. As there, no downgrade goes below one of them, not even an unsafe one. */
+/**
+ * Levels that changed the metadata of Kafka. As there, no downgrade goes below one of them, not
+ * even an unsafe one.
+ */
 const lastingLevels: ReadonlyMap<string, readonly number[]> = new Map([
   ['metadata.version', [8, 11, 13, 14, 15, 17, 23, 30, 32, 33]],
   ['kraft.version', [1]],

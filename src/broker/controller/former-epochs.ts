@@ -7,7 +7,8 @@ const MAX_TOPICS = 1_000
 /**
  * Remembers the last leader epochs of deleted topics. A new topic with the same name starts above
  * them: consumers of the deleted topic notice the higher epoch, and read the new one from its
- * beginning. In Kafka all topics start at epoch 0, and the Java consumer continues at its old offset.
+ * beginning. In Kafka all topics start at epoch 0, and the Java consumer continues at its old
+ * offset.
  *
  * Every controller learns the epochs from the metadata, even while it is not active.
  * They are kept in memory only, so after a restart new topics start at 0, as in Kafka.
@@ -30,7 +31,8 @@ export class FormerEpochs {
   }
 
   /**
-   * Returns the first leader epoch of a new topic. An old one with this name may still exist while its deletion is in progress.
+   * Returns the first leader epoch of a new topic. An old one with this name may still exist while
+   * its deletion is in progress.
    */
   firstEpoch(name: string): number {
     const leaving = this.#metadata.current.topicsByName.get(name)

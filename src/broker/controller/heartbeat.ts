@@ -61,7 +61,10 @@ export function livingBroker(
   return broker
 }
 
-/** Moves a broker through its states: from fenced to in service, then to controlled shutdown and to its end. */
+/**
+ * Moves a broker through its states: from fenced to in service, then to controlled shutdown and to
+ * its end.
+ */
 export function decideHeartbeat(
   image: MetadataImage,
   config: BrokerConfig,

@@ -17,9 +17,10 @@ export interface ReplicaHolders {
 }
 
 /**
- * Returns the settings with which the broker creates an internal topic. By default, the replication factor is reduced to the
- * number of brokers, so that groups work on a single node without configuration. A configured factor is mandatory, as in Kafka:
- * while a cluster is starting and has fewer brokers, no topic is created that could be lost with one of them.
+ * Returns the settings with which the broker creates an internal topic. By default, the replication
+ * factor is reduced to the number of brokers, so that groups work on a single node without
+ * configuration. A configured factor is mandatory, as in Kafka: while a cluster is starting and has
+ * fewer brokers, no topic is created that could be lost with one of them.
  */
 export function internalTopic(
   name: string,
@@ -45,8 +46,9 @@ export interface TopicSize {
 }
 
 /**
- * Returns the size that this node's configuration sets for a topic. A broker passes it to the controller, as in Kafka, because a
- * controller that is not a broker may have a configuration without settings for topics.
+ * Returns the size that this node's configuration sets for a topic. A broker passes it to the
+ * controller, as in Kafka, because a controller that is not a broker may have a configuration
+ * without settings for topics.
  */
 export function configuredSize(name: string, config: BrokerConfig): TopicSize {
   const { partitionsKey, replicationKey } = isInternalTopic(name)

@@ -11,16 +11,20 @@ export interface MetadataWriterOptions {
   readonly metadataLog: MetadataLog
   readonly store: MetadataStore
   readonly nodeId: number
-  /** Called when this node has become the active controller, and has applied everything committed before. */
+  /**
+   * Called when this node has become the active controller, and has applied everything committed
+   * before.
+   */
   readonly activated: () => void
   /** Called when this node is no longer the active controller. */
   readonly deactivated: () => void
 }
 
 /**
- * Writes the metadata log: it decides on an operation, appends its records, and responds once they are committed. Only the leader
- * of the quorum can do so, after it has applied everything that was committed before its election. When it loses its leadership,
- * pending operations fail with NOT_CONTROLLER, and the speculative image is discarded.
+ * Writes the metadata log: it decides on an operation, appends its records, and responds once they
+ * are committed. Only the leader of the quorum can do so, after it has applied everything that was
+ * committed before its election. When it loses its leadership, pending operations fail with
+ * NOT_CONTROLLER, and the speculative image is discarded.
  */
 export class MetadataWriter implements MetadataListener {
   readonly #options: MetadataWriterOptions
@@ -28,7 +32,9 @@ export class MetadataWriter implements MetadataListener {
   #activeEpoch: number | undefined
   /** Incremented on each change of leadership. An operation that spans such a change has failed. */
   #term = 0
-  /** The latest committed image with everything appended since; undefined while nothing is pending. */
+  /**
+   * The latest committed image with everything appended since; undefined while nothing is pending.
+   */
   #ahead: MetadataImage | undefined
   #lastAppend: Promise<void> = Promise.resolve()
   /** Set while an operation is decided on in several turns of the event loop. */
@@ -48,9 +54,10 @@ export class MetadataWriter implements MetadataListener {
   }
 
   /**
-   * Decides on an operation, and resolves when its result is committed. An operation without records waits for pending ones, too,
-   * since its response, even an error, may depend on them. Rejects with NOT_CONTROLLER if another node is the leader, or if this
-   * one has lost its leadership before the commit, in which case the operation may or may not have been carried out.
+   * Decides on an operation, and resolves when its result is committed. An operation without
+   * records waits for pending ones, too, since its response, even an error, may depend on them.
+   * Rejects with NOT_CONTROLLER if another node is the leader, or if this one has lost its
+   * leadership before the commit, in which case the operation may or may not have been carried out.
    */
   async write<Response>(decide: Decide<Response>): Promise<Response> {
     if (!this.isActive) throw notController()
@@ -64,8 +71,9 @@ export class MetadataWriter implements MetadataListener {
   }
 
   /**
-   * Collects the records of all operations from now on, until the returned function is called. They become one atomic batch. So
-   * thousands of changes can be decided on in several turns of the event loop, and still take effect all at once or not at all.
+   * Collects the records of all operations from now on, until the returned function is called. They
+   * become one atomic batch. So thousands of changes can be decided on in several turns of the
+   * event loop, and still take effect all at once or not at all.
    */
   async openBatch(): Promise<() => void> {
     while (this.#batch !== undefined) await this.#batch.closed
@@ -138,7 +146,10 @@ export class MetadataWriter implements MetadataListener {
       })
   }
 
-  /** Appends a record. Once a record of this epoch is committed and applied, so is everything before it. */
+  /**
+   * Appends a record. Once a record of this epoch is committed and applied, so is everything before
+   * it.
+   */
   #passEverything(): Promise<void> {
     return this.#options.metadataLog.append([{ type: 'NoOpRecord' }]).committed
   }
@@ -171,7 +182,8 @@ export class MetadataWriter implements MetadataListener {
     this.#ahead = ahead
     this.#lastAppend = committed.finally(() => {
       if (batch?.isRefused) return
-      // If the records are committed, the store contains them. If not, all later appends fail as well, so the store is current.
+      // If the records are committed, the store contains them. If not, all later appends fail as
+      // well, so the store is current.
       if (this.#ahead === ahead || store.current.offset < ahead.offset) this.#ahead = undefined
     })
     return this.#lastAppend

@@ -3,9 +3,14 @@ import type { Clock } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import { type MetadataAppend, type MetadataLog, notController } from '../quorum/metadata-log.ts'
 
-/** Collects the records of several operations, which become one atomic batch of the metadata log. */
+/**
+ * Collects the records of several operations, which become one atomic batch of the metadata log.
+ */
 export class OpenBatch {
-  /** Resolves when the batch is closed or discarded, to a function that returns when its records are committed. */
+  /**
+   * Resolves when the batch is closed or discarded, to a function that returns when its records are
+   * committed.
+   */
   readonly closed: Promise<() => Promise<void>>
   /** True if the metadata log has refused the records, so that nothing of them is left. */
   isRefused = false
@@ -37,7 +42,10 @@ export class OpenBatch {
     return { baseOffset, committed: this.#lastResponse }
   }
 
-  /** Each operation is answered in a turn of its own, since its results may take as long as the decision. */
+  /**
+   * Each operation is answered in a turn of its own, since its results may take as long as the
+   * decision.
+   */
   async #committed(responseBefore: Promise<void> | undefined): Promise<void> {
     const whenCommitted = await this.closed
     await whenCommitted()
@@ -47,8 +55,9 @@ export class OpenBatch {
   }
 
   /**
-   * The epoch of a broker is the offset of its registration, unless that says otherwise. It must not change if the quorum appends a
-   * record of its own before this batch, which nothing else depends on.
+   * The epoch of a broker is the offset of its registration, unless that says otherwise. It must
+   * not change if the quorum appends a record of its own before this batch, which nothing else
+   * depends on.
    */
   #withBrokerEpoch(record: MetadataRecord): MetadataRecord {
     if (record.type !== 'RegisterBrokerRecord') return record

@@ -2,18 +2,27 @@ import type { PartitionRecord } from '#protocol'
 import type { BrokerImage } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 
-/** Reports whether the broker is registered, not fenced and not shutting down. Only such brokers can be leaders or in the ISR. */
+/**
+ * Reports whether the broker is registered, not fenced and not shutting down. Only such brokers can
+ * be leaders or in the ISR.
+ */
 export function isInService(broker: BrokerImage | undefined): boolean {
   return broker !== undefined && !broker.fenced && !broker.inControlledShutdown
 }
 
-/** Returns the brokers that have disk space, or all if none has: only those can accept records from producers. */
+/**
+ * Returns the brokers that have disk space, or all if none has: only those can accept records from
+ * producers.
+ */
 export function preferRoom(image: MetadataImage, brokerIds: readonly number[]): readonly number[] {
   const roomy = brokerIds.filter((brokerId) => image.brokers.get(brokerId)?.lacksRoom === false)
   return roomy.length > 0 ? roomy : brokerIds
 }
 
-/** Creates a partition. Its ISR contains all replicas that are in service and have disk space; the first one is the leader. */
+/**
+ * Creates a partition. Its ISR contains all replicas that are in service and have disk space; the
+ * first one is the leader.
+ */
 export function newPartitionRecord(
   image: MetadataImage,
   topicId: string,

@@ -20,7 +20,10 @@ export class PeriodicTasks {
   readonly #work: ControllerTasks
   #timer: Timer | undefined
   #nextBalanceMs = 0
-  /** Incremented at each begin and end, so that a step that was running then does not schedule another one. */
+  /**
+   * Incremented at each begin and end, so that a step that was running then does not schedule
+   * another one.
+   */
   #shift = 0
 
   constructor(clock: Clock, logger: Logger, work: ControllerTasks) {
@@ -49,7 +52,8 @@ export class PeriodicTasks {
     const dueMs = this.#clock.monotonicMs() + pauseMs
     const shift = this.#shift
     this.#timer = this.#clock.after(pauseMs, () => {
-      // After a stall, heartbeats of that time are still unread. They must be processed before any broker counts as silent.
+      // After a stall, heartbeats of that time are still unread. They must be processed before any
+      // broker counts as silent.
       const lateMs = this.#clock.monotonicMs() - dueMs
       if (lateMs > pauseMs) this.#work.paused(lateMs)
       void this.#step().finally(() => {

@@ -3,7 +3,10 @@ import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { Decision } from './decision.ts'
 import { livingBroker } from './heartbeat.ts'
 
-/** Number of producer ids allocated at once. A crash loses the rest of a block, but no id is used twice. */
+/**
+ * Number of producer ids allocated at once. A crash loses the rest of a block, but no id is used
+ * twice.
+ */
 export const PRODUCER_ID_BLOCK_SIZE = 1000
 
 /** The broker that gets a block of producer ids. */
@@ -24,7 +27,10 @@ export function decideProducerIdBlock(
   return { records: [{ type: 'ProducerIdsRecord', ...owner, nextProducerId }], response: first }
 }
 
-/** Allocates producer ids from blocks. A block is committed to this broker before its first id is used. */
+/**
+ * Allocates producer ids from blocks. A block is committed to this broker before its first id is
+ * used.
+ */
 export class ProducerIds {
   #next = 0
   #end = 0

@@ -19,7 +19,10 @@ export interface ReassignmentRules {
   readonly allowReplicationFactorChange: boolean
 }
 
-/** Starts and cancels partition reassignments (KIP-455). Each can fail separately; there is one outcome for each, in order. */
+/**
+ * Starts and cancels partition reassignments (KIP-455). Each can fail separately; there is one
+ * outcome for each, in order.
+ */
 export function decideReassignments(
   image: MetadataImage,
   config: BrokerConfig,

@@ -13,7 +13,10 @@ export interface Registration {
   readonly incarnationId: string
   readonly endpoints: readonly RegisteredEndpoint[]
   readonly supportedFeatures: SupportedFeatures
-  /** Ids of the log directories. They are locked, so a broker with the same directories cannot run twice. */
+  /**
+   * Ids of the log directories. They are locked, so a broker with the same directories cannot run
+   * twice.
+   */
   readonly directoryIds: readonly string[]
   /** True after an unclean shutdown, if the flush policy allows a power failure to lose records. */
   readonly mayHaveLost: boolean
@@ -93,7 +96,8 @@ export function decideRegistration(
   const loss = kept.length === 0 ? 'everything' : isWhole ? 'nothing' : 'some'
   const hasStayed = before === undefined && livesOn === true
   const records = [
-    // A cordoned broker gets no replicas while it restarts. Its heartbeats tell whether it still is one.
+    // A cordoned broker gets no replicas while it restarts. Its heartbeats tell whether it still is
+    // one.
     registration(request, true, before?.isCordoned),
     // A new node with the id of an unregistered one has none of its replicas.
     ...(hasStayed ? [] : brokerLeaves(image, config, brokerId, loss)),
@@ -102,8 +106,9 @@ export function decideRegistration(
 }
 
 /**
- * Registers the only broker of a cluster, which is in service at once. Without `cleanShutdown`, records that clients have read
- * may be lost, so all partitions get a new leader epoch, from which the clients notice it.
+ * Registers the only broker of a cluster, which is in service at once. Without `cleanShutdown`,
+ * records that clients have read may be lost, so all partitions get a new leader epoch, from which
+ * the clients notice it.
  */
 export function decideLoneRegistration(
   image: MetadataImage,
@@ -122,7 +127,10 @@ export function decideLoneRegistration(
   return { records, response: undefined }
 }
 
-/** Removes a broker permanently. It leaves every ISR and ELR, but keeps its replicas until they are reassigned. */
+/**
+ * Removes a broker permanently. It leaves every ISR and ELR, but keeps its replicas until they are
+ * reassigned.
+ */
 export function decideUnregistration(
   image: MetadataImage,
   config: BrokerConfig,
@@ -134,7 +142,8 @@ export function decideUnregistration(
   }
   const { brokerEpoch, fenced } = broker
   const records: MetadataRecord[] = [
-    // Another node may get the same id. If the broker is still alive, it registers again with all its records.
+    // Another node may get the same id. If the broker is still alive, it registers again with all
+    // its records.
     ...brokerLeaves(image, config, brokerId, fenced ? 'everything' : 'some'),
     { type: 'UnregisterBrokerRecord', brokerId, brokerEpoch },
   ]

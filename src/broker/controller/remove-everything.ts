@@ -2,7 +2,10 @@ import type { MetadataRecord } from '#protocol'
 import { ConfigResourceType, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { Decision } from './decision.ts'
 
-/** Removes all topics, configs and quotas, so that the cluster is like new, except for its brokers, features and producer ids. */
+/**
+ * Removes all topics, configs and quotas, so that the cluster is like new, except for its brokers,
+ * features and producer ids.
+ */
 export function decideRemoveEverything(image: MetadataImage): Decision<undefined> {
   const records: MetadataRecord[] = []
   for (const topicId of image.topicsById.keys())

@@ -8,15 +8,17 @@ import { isInService, preferRoom } from './partition-records.ts'
 export type ReplicaAssignment = readonly number[]
 
 /**
- * How many more replicas of a topic a broker may have than another before the others go first. Without this, racks of different
- * sizes fill some brokers faster than others. With 0, most leaderships of a failed broker would move to the same one.
+ * How many more replicas of a topic a broker may have than another before the others go first.
+ * Without this, racks of different sizes fill some brokers faster than others. With 0, most
+ * leaderships of a failed broker would move to the same one.
  */
 const TOLERATED_EXCESS = 2
 
 /**
- * Distributes new partitions over the brokers. Those in service become leaders in turn, and each partition uses as many racks as
- * possible before two of its replicas share one. Brokers that are out of service or disk space get replicas only if there are too
- * few others, and cordoned ones get none. `firstBroker` rotates the start, so that topics with a single partition are spread, too.
+ * Distributes new partitions over the brokers. Those in service become leaders in turn, and each
+ * partition uses as many racks as possible before two of its replicas share one. Brokers that are
+ * out of service or disk space get replicas only if there are too few others, and cordoned ones get
+ * none. `firstBroker` rotates the start, so that topics with a single partition are spread, too.
  */
 export function placeReplicas(
   image: MetadataImage,
@@ -44,7 +46,8 @@ export function placeReplicas(
     const position = firstBroker + partition
     const leader = living[position % living.length]!
     const rest = rotated(living, position + 1).filter((brokerId) => brokerId !== leader)
-    // Each round uses other followers, so that the leaderships of a failed broker are spread over all others.
+    // Each round uses other followers, so that the leaderships of a failed broker are spread over
+    // all others.
     const followers = rotated(rest, Math.floor(position / living.length))
     const held = living.map(countOf)
     const tolerated = Math.min(...held) + TOLERATED_EXCESS
@@ -87,7 +90,8 @@ function candidatesIn(image: MetadataImage): Candidates {
 }
 
 /**
- * Sorts brokers so that neighbours are on different racks where possible. A broker without a rack counts as a rack of its own.
+ * Sorts brokers so that neighbours are on different racks where possible. A broker without a rack
+ * counts as a rack of its own.
  */
 function rackByRack(image: MetadataImage, brokerIds: readonly number[]): number[] {
   const ascending = [...brokerIds].sort((left, right) => left - right)
@@ -159,7 +163,10 @@ export function checkAssignments(
   }
 }
 
-/** Throws if a broker would exceed `maxPerBroker` replicas. `placed` counts those that the request adds. */
+/**
+ * Throws if a broker would exceed `maxPerBroker` replicas. `placed` counts those that the request
+ * adds.
+ */
 export function checkRoom(
   image: MetadataImage,
   assignments: readonly ReplicaAssignment[],

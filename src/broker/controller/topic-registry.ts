@@ -26,7 +26,9 @@ import type { PartitionsReady } from './partitions-ready.ts'
 
 export interface CreateOptions {
   readonly validateOnly: boolean
-  /** Maximum time to wait for the partitions to open on this broker; undefined to not wait for them. */
+  /**
+   * Maximum time to wait for the partitions to open on this broker; undefined to not wait for them.
+   */
   readonly timeoutMs: number | undefined
   readonly charge?: ChargePartitions | undefined
 }
@@ -114,7 +116,10 @@ export class TopicRegistry {
     return results
   }
 
-  /** Creates the internal topic if it does not exist. Resolves to its number of partitions when they are open. */
+  /**
+   * Creates the internal topic if it does not exist. Resolves to its number of partitions when they
+   * are open.
+   */
   async ensureInternalTopic(name: string): Promise<number> {
     assert(isInternalTopic(name), 'only topics of the broker itself are created as internal ones')
     await this.#createOnDemand([name])
@@ -127,8 +132,9 @@ export class TopicRegistry {
   }
 
   /**
-   * Creates topics that a client has requested but that do not exist, with default settings. Resolves when all attempts have
-   * ended, successful or not; the image shows the result. Concurrent requests for the same name share one attempt.
+   * Creates topics that a client has requested but that do not exist, with default settings.
+   * Resolves when all attempts have ended, successful or not; the image shows the result.
+   * Concurrent requests for the same name share one attempt.
    */
   async createTopicsOnDemand(
     names: readonly string[],
@@ -165,8 +171,9 @@ export class TopicRegistry {
   }
 
   /**
-   * Makes one attempt. Only for a running one whose remote controller turns out to be this node: by `createTopicsOnDemand`, it would
-   * wait for itself. `names` must be either all internal topics or none.
+   * Makes one attempt. Only for a running one whose remote controller turns out to be this node: by
+   * `createTopicsOnDemand`, it would wait for itself. `names` must be either all internal topics or
+   * none.
    */
   async createWithDefaults(names: readonly string[], size?: TopicSize): Promise<void> {
     const remote = this.#activeElsewhere
@@ -252,7 +259,10 @@ export class TopicRegistry {
     }
   }
 
-  /** Waits for the partitions of the topics to open. Replaces the outcome of each topic that fails or takes too long. */
+  /**
+   * Waits for the partitions of the topics to open. Replaces the outcome of each topic that fails
+   * or takes too long.
+   */
   async #whenOpen<Value>(
     outcomes: ReadonlyMap<string, Outcome<Value>>,
     topicIdOf: (value: Value) => string,

@@ -1,8 +1,8 @@
 import { ErrorCode, KafkaError } from '#protocol'
 
 /**
- * Returns the error for a client whose records could not be stored. Clients of coordinators expect only a few codes, and the
- * errors of the log would confuse them (librdkafka treats most as fatal).
+ * Returns the error for a client whose records could not be stored. Clients of coordinators expect
+ * only a few codes, and the errors of the log would confuse them (librdkafka treats most as fatal).
  */
 export function responseForFailedAppend(error: unknown): KafkaError {
   return new KafkaError(codeFor(error), error instanceof Error ? error.message : undefined)

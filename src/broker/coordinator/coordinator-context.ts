@@ -15,7 +15,10 @@ import type {
 
 /** Delay before a deadline that waits for replicas is due again. */
 const REPLICAS_RETRY_MS = 1_000
-/** Size of a stored record without its key and value, and of a batch without its records; rounded up. */
+/**
+ * Size of a stored record without its key and value, and of a batch without its records; rounded
+ * up.
+ */
 const RECORD_OVERHEAD_BYTES = 32
 export const BATCH_OVERHEAD_BYTES = 61
 
@@ -32,7 +35,10 @@ export interface ShardOptions<M, R> {
 export interface CoordinatorContextOptions<M, R> extends ShardOptions<M, R> {
   readonly partition: number
   readonly leaderEpoch: number
-  /** Called when the shard must be dropped, because a decision could not be stored or a bug has left it in an unknown state. */
+  /**
+   * Called when the shard must be dropped, because a decision could not be stored or a bug has left
+   * it in an unknown state.
+   */
   readonly failed: (error: unknown) => void
 }
 
@@ -48,8 +54,8 @@ interface Reply {
 }
 
 /**
- * One shard from its load until it is dropped. It belongs to one leader epoch, and a failure starts another one
- * in the same epoch.
+ * One shard from its load until it is dropped. It belongs to one leader epoch, and a failure starts
+ * another one in the same epoch.
  *
  * | state   | meaning                                                 |
  * | ------- | ------------------------------------------------------- |
@@ -65,7 +71,10 @@ export class CoordinatorContext<M extends CoordinatorShard<R>, R> implements Sha
   readonly #options: CoordinatorContextOptions<M, R>
   #state: 'loading' | 'active' | 'dropped' = 'loading'
   readonly #parked = new Set<{ reject(error: KafkaError): void }>()
-  /** Oldest first. The records are replayed already, but no response that depends on them has been sent. */
+  /**
+   * Oldest first. The records are replayed already, but no response that depends on them has been
+   * sent.
+   */
   readonly #appends: PendingAppend[] = []
   /** Answers given by the current decision. They wait for its own records, too. */
   #responses: Reply[] = []
@@ -112,7 +121,10 @@ export class CoordinatorContext<M extends CoordinatorShard<R>, R> implements Sha
     return unreadable
   }
 
-  /** Runs a decision, and appends and replays its records. The response is released when they are committed. */
+  /**
+   * Runs a decision, and appends and replays its records. The response is released when they are
+   * committed.
+   */
   run<Response>(decide: (shard: M) => Decision<R, Response>): Response | Promise<Response> {
     const decision = this.#guarded(() => decide(this.shard))
     const { records, mayBeSplit, response } = decision
@@ -130,8 +142,8 @@ export class CoordinatorContext<M extends CoordinatorShard<R>, R> implements Sha
   }
 
   /**
-   * Like `run`, but the records are one batch of a producer's transaction. Throws if the log refuses it. Nothing may have
-   * changed then, so the decision must not change session state.
+   * Like `run`, but the records are one batch of a producer's transaction. Throws if the log
+   * refuses it. Nothing may have changed then, so the decision must not change session state.
    */
   runTransactional<Response>(
     producer: TransactionalProducer,
@@ -153,14 +165,20 @@ export class CoordinatorContext<M extends CoordinatorShard<R>, R> implements Sha
     return this.#release(response)
   }
 
-  /** Ends a transaction in this partition. Throws if the log refuses the marker; resolves when it is committed. */
+  /**
+   * Ends a transaction in this partition. Throws if the log refuses the marker; resolves when it is
+   * committed.
+   */
   async endTransaction(marker: MarkerToAppend): Promise<void> {
     this.#track(this.#options.store.appendMarker(this.partition, this.leaderEpoch, marker))
     this.#guarded(() => this.shard.replayMarker?.(marker))
     return this.#release(undefined)
   }
 
-  /** Runs `read`, which stores nothing. The response is released when everything that it may depend on is committed. */
+  /**
+   * Runs `read`, which stores nothing. The response is released when everything that it may depend
+   * on is committed.
+   */
   read<Response>(read: (shard: M) => Response): Response | Promise<Response> {
     return this.#release(this.#guarded(() => read(this.shard)))
   }
@@ -201,7 +219,10 @@ export class CoordinatorContext<M extends CoordinatorShard<R>, R> implements Sha
     return batchBytes(records.map((record) => codec.encode(record))) <= maxBatchBytes()
   }
 
-  /** Ends a decision. Returns the response at once, or when everything that it may depend on is committed. */
+  /**
+   * Ends a decision. Returns the response at once, or when everything that it may depend on is
+   * committed.
+   */
   #release<Response>(response: Response): Response | Promise<Response> {
     const reply =
       this.#appends.length === 0
@@ -223,8 +244,8 @@ export class CoordinatorContext<M extends CoordinatorShard<R>, R> implements Sha
   }
 
   /**
-   * Runs a decision. A `KafkaError` is an expected refusal that has changed nothing. Any other error leaves
-   * the state unknown.
+   * Runs a decision. A `KafkaError` is an expected refusal that has changed nothing. Any other
+   * error leaves the state unknown.
    */
   #guarded<T>(decide: () => T): T {
     try {
@@ -236,9 +257,9 @@ export class CoordinatorContext<M extends CoordinatorShard<R>, R> implements Sha
   }
 
   /**
-   * If this throws, part of the decision may have taken effect, and the shard cannot continue. A single record is
-   * stored whatever its size: the limit may have been lowered since a similar one was stored, which must not keep
-   * anything from ending.
+   * If this throws, part of the decision may have taken effect, and the shard cannot continue. A
+   * single record is stored whatever its size: the limit may have been lowered since a similar one
+   * was stored, which must not keep anything from ending.
    */
   #append(records: readonly R[], mayBeSplit: boolean): void {
     const { codec, maxBatchBytes } = this.#options
@@ -308,11 +329,15 @@ export class CoordinatorContext<M extends CoordinatorShard<R>, R> implements Sha
     if (this.isDropped || this.#timerMs === Number.POSITIVE_INFINITY) return
     const { clock } = this.#options
     const delayMs = Math.max(0, Math.ceil(this.#timerMs - clock.monotonicMs()))
-    // After a pause of the process, the heartbeats that arrived in the meantime are read before any session expires.
+    // After a pause of the process, the heartbeats that arrived in the meantime are read before any
+    // session expires.
     this.#timer = clock.after(delayMs, () => clock.endOfTick(() => this.#expire()))
   }
 
-  /** Handles the deadlines that are due. There may be thousands, for instance after a pause of the process. */
+  /**
+   * Handles the deadlines that are due. There may be thousands, for instance after a pause of the
+   * process.
+   */
   #expire(): void {
     if (this.isDropped) return
     const { clock } = this.#options
@@ -347,8 +372,8 @@ function storedBytes({ key, value }: StoredRecord): number {
 }
 
 /**
- * Returns undefined for a record that cannot be read. Such a record is counted and reported, but does not keep the others
- * from being served.
+ * Returns undefined for a record that cannot be read. Such a record is counted and reported, but
+ * does not keep the others from being served.
  */
 function decodeOrUndefined<R>(codec: RecordCodec<R>, stored: StoredRecord): R | undefined {
   try {

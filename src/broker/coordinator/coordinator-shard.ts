@@ -5,19 +5,25 @@ import type { StoredRecord, TransactionalProducer, TransactionMarker } from './p
 /**
  * The state of one partition of a coordinator. It has two parts:
  * - Stored state changes only in `replay`, so that a restart or a failover leads to the same state.
- * - Session state (waiting requests, live members, deadlines) is never stored. Decisions and deadlines may change it
- *   directly: if an append fails, the whole shard is dropped and a new one replays the log.
+ * - Session state (waiting requests, live members, deadlines) is never stored. Decisions and
+ *   deadlines may change it directly: if an append fails, the whole shard is dropped and a new one
+ *   replays the log.
  *
- * A decision that throws `KafkaError` must not have changed either part. If a client controls the size of the records, the
- * decision must call `fits` first, because the shard is dropped when its records cannot be stored.
+ * A decision that throws `KafkaError` must not have changed either part. If a client controls the
+ * size of the records, the decision must call `fits` first, because the shard is dropped when its
+ * records cannot be stored.
  */
 export interface CoordinatorShard<R> {
   /**
-   * Called for each record in order, including those of the shard's own decisions, which are not committed yet. If
-   * `producer` is set, the record takes effect when that producer's transaction is committed.
+   * Called for each record in order, including those of the shard's own decisions, which are not
+   * committed yet. If `producer` is set, the record takes effect when that producer's transaction
+   * is committed.
    */
   replay(record: R, timestampMs: number, producer?: TransactionalProducer): void
-  /** Called when a transaction that may have written here has ended. Only for shards whose records may be transactional. */
+  /**
+   * Called when a transaction that may have written here has ended. Only for shards whose records
+   * may be transactional.
+   */
   replayMarker?(marker: TransactionMarker): void
   /** Called when the whole log has been replayed. Sessions begin now. */
   loaded(): void
@@ -29,11 +35,14 @@ export interface CoordinatorShard<R> {
 export interface Decision<R, Response> {
   /** Stored in this order, as one batch. */
   readonly records: readonly R[]
-  /** True if each record is meaningful without the others, so that they may be split over several batches if one is too small. */
+  /**
+   * True if each record is meaningful without the others, so that they may be split over several
+   * batches if one is too small.
+   */
   readonly mayBeSplit?: boolean
   /**
-   * True if the decision has changed no session state, other than to restart the sender's timeout. It can then be refused,
-   * where otherwise the shard would be dropped.
+   * True if the decision has changed no session state, other than to restart the sender's timeout.
+   * It can then be refused, where otherwise the shard would be dropped.
    */
   readonly canBeRefused?: boolean
   /** Released when the records, and everything stored before them, are committed. */
@@ -45,11 +54,14 @@ export interface ShardHost<R> {
   /** The leader epoch in which this broker leads the partition. */
   readonly leaderEpoch: number
   readonly deadlines: Deadlines<R>
-  /** Returns a placeholder for a response that is given later. If the shard is dropped before, the request gets an error. */
+  /**
+   * Returns a placeholder for a response that is given later. If the shard is dropped before, the
+   * request gets an error.
+   */
   park<Response>(): Parked<Response>
   /**
-   * Calls `run` when everything stored so far is committed, including the records of the current decision. It is never called
-   * if the shard is dropped before.
+   * Calls `run` when everything stored so far is committed, including the records of the current
+   * decision. It is never called if the shard is dropped before.
    */
   whenCommitted(run: () => void): void
   /** Reports whether the records fit into one batch. */
@@ -59,6 +71,9 @@ export interface ShardHost<R> {
 /** Converts between the typed records of a shard and bytes. */
 export interface RecordCodec<R> {
   encode(record: R): StoredRecord
-  /** Returns undefined for a type of record that only newer versions know. Throws if the record cannot be read. */
+  /**
+   * Returns undefined for a type of record that only newer versions know. Throws if the record
+   * cannot be read.
+   */
   decode(stored: StoredRecord): R | undefined
 }

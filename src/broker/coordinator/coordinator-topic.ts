@@ -20,12 +20,16 @@ export interface CoordinatorOptions {
   readonly internalTopics: InternalTopics
 }
 
-/** Maximum time that a client waits for a coordinator that is loading. It saves new clients an error and its back-off. */
+/**
+ * Maximum time that a client waits for a coordinator that is loading. It saves new clients an error
+ * and its back-off.
+ */
 const LOAD_WAIT_MS = 500
 
 /**
- * The internal topic of one kind of coordinator, with a shard for each partition that this broker leads. The coordinator of a
- * key, such as a group id, is the leader of the partition that the key hashes to.
+ * The internal topic of one kind of coordinator, with a shard for each partition that this broker
+ * leads. The coordinator of a key, such as a group id, is the leader of the partition that the key
+ * hashes to.
  */
 export class CoordinatorTopic<M extends CoordinatorShard<R>, R> {
   readonly runtime: CoordinatorRuntime<M, R>
@@ -35,7 +39,10 @@ export class CoordinatorTopic<M extends CoordinatorShard<R>, R> {
   #image: ClusterImage | undefined
   #topic: TopicImage | undefined
 
-  /** Must be called after `replica` has subscribed to the metadata, since that must know a partition before its log can be read. */
+  /**
+   * Must be called after `replica` has subscribed to the metadata, since that must know a partition
+   * before its log can be read.
+   */
   constructor(
     name: string,
     options: CoordinatorOptions,
@@ -51,7 +58,10 @@ export class CoordinatorTopic<M extends CoordinatorShard<R>, R> {
     followLeadership(metadata, name, brokerId, this.runtime)
   }
 
-  /** Runs a decision on the shard of the key, as `CoordinatorRuntime` does. Throws, or rejects with, `KafkaError`. */
+  /**
+   * Runs a decision on the shard of the key, as `CoordinatorRuntime` does. Throws, or rejects with,
+   * `KafkaError`.
+   */
   run<Response>(key: string, decide: (shard: M) => Decision<R, Response>): Promise<Response> {
     return this.runtime.run(this.partitionOf(key), decide)
   }
@@ -62,8 +72,9 @@ export class CoordinatorTopic<M extends CoordinatorShard<R>, R> {
   }
 
   /**
-   * Returns the coordinator of a key; -1 if there is none at the moment. If it is this broker and still loading, waits briefly.
-   * Creates the topic if it does not exist, and throws COORDINATOR_NOT_AVAILABLE if that fails.
+   * Returns the coordinator of a key; -1 if there is none at the moment. If it is this broker and
+   * still loading, waits briefly. Creates the topic if it does not exist, and throws
+   * COORDINATOR_NOT_AVAILABLE if that fails.
    */
   async coordinatorOf(key: string): Promise<number> {
     const count = this.#current?.partitions.length ?? (await this.#create())

@@ -6,9 +6,15 @@ export class Deadline<R> {
   queuedMs = 0
   /** Position in the heap; -1 outside it. */
   index = -1
-  /** Called when the deadline is due. Returns the records to store, which may be split over several batches. */
+  /**
+   * Called when the deadline is due. Returns the records to store, which may be split over several
+   * batches.
+   */
   readonly expire: () => readonly R[]
-  /** True for chores. While the partition lacks replicas, their records would be refused, and the shard dropped. */
+  /**
+   * True for chores. While the partition lacks replicas, their records would be refused, and the
+   * shard dropped.
+   */
   readonly waitsForReplicas: boolean
 
   constructor(expire: () => readonly R[], { waitsForReplicas = false } = {}) {
@@ -22,9 +28,9 @@ export class Deadline<R> {
 }
 
 /**
- * A binary heap of deadlines. Moving one to a later time, as every heartbeat does, is a single assignment: the heap keeps
- * the old key and checks again when that is due. So a hundred thousand sessions need only one timer, and hardly any
- * changes of the heap.
+ * A binary heap of deadlines. Moving one to a later time, as every heartbeat does, is a single
+ * assignment: the heap keeps the old key and checks again when that is due. So a hundred thousand
+ * sessions need only one timer, and hardly any changes of the heap.
  */
 export class Deadlines<R> {
   readonly #heap: Deadline<R>[] = []

@@ -1,13 +1,17 @@
 /** Implemented by `controller`. Declared here, since coordinators only need the topic to exist. */
 export interface InternalTopics {
   /**
-   * Creates the internal topic unless it exists. Resolves to the number of its partitions once it is in this broker's
-   * metadata; rejects with `KafkaError` if it cannot be created now. Idempotent.
+   * Creates the internal topic unless it exists. Resolves to the number of its partitions once it
+   * is in this broker's metadata; rejects with `KafkaError` if it cannot be created now.
+   * Idempotent.
    */
   ensureInternalTopic(name: string): Promise<number>
 }
 
-/** A topic that a coordinator creates for its clients: one that a streams application works with, or one for dead letters. */
+/**
+ * A topic that a coordinator creates for its clients: one that a streams application works with, or
+ * one for dead letters.
+ */
 export interface OwnTopic {
   readonly name: string
   /** -1 for the broker's default, as for the replication factor. */
@@ -16,5 +20,7 @@ export interface OwnTopic {
   readonly configs: readonly { readonly name: string; readonly value: string }[]
 }
 
-/** Creates topics. Resolves to the reasons of failures, by topic name. Implemented by `controller`. */
+/**
+ * Creates topics. Resolves to the reasons of failures, by topic name. Implemented by `controller`.
+ */
 export type CreateOwnTopics = (topics: readonly OwnTopic[]) => Promise<ReadonlyMap<string, string>>

@@ -8,8 +8,9 @@ export function javaHash(text: string): number {
 }
 
 /**
- * Returns the partition of an internal topic that holds the state of a group id or transactional id. Every broker must find
- * the same one as Kafka, which takes the absolute value of the hash (and 0 for the one int32 that has none).
+ * Returns the partition of an internal topic that holds the state of a group id or transactional
+ * id. Every broker must find the same one as Kafka, which takes the absolute value of the hash (and
+ * 0 for the one int32 that has none).
  */
 export function coordinatorPartition(key: string, partitionCount: number): number {
   const hash = javaHash(key)

@@ -1,6 +1,9 @@
 import type { KafkaError } from '#protocol'
 
-/** A request that is answered later. It waits for other members, for a deadline, or for records to be committed. */
+/**
+ * A request that is answered later. It waits for other members, for a deadline, or for records to
+ * be committed.
+ */
 export class Parked<Response> {
   readonly #release: (parked: Parked<Response>, response: Response) => void
   #resolve: ((response: Response) => void) | undefined
@@ -11,8 +14,8 @@ export class Parked<Response> {
   }
 
   /**
-   * Answers the request when everything stored so far is committed, including the records of the current decision. Further
-   * calls have no effect.
+   * Answers the request when everything stored so far is committed, including the records of the
+   * current decision. Further calls have no effect.
    */
   respond(response: Response): void {
     this.#release(this, response)

@@ -13,7 +13,10 @@ export interface TransactionalProducer {
 /** The end of a transaction in one partition (KIP-98). */
 export interface TransactionMarker extends TransactionalProducer {
   readonly committed: boolean
-  /** Leader epoch of the transaction coordinator's partition. Markers of an older coordinator are refused. */
+  /**
+   * Leader epoch of the transaction coordinator's partition. Markers of an older coordinator are
+   * refused.
+   */
   readonly coordinatorEpoch: number
 }
 
@@ -30,26 +33,27 @@ export type VisitRecord = (
 ) => void
 
 /**
- * Stores the records of a coordinator in the partitions of one internal topic that this broker leads. Implemented by
- * `replica`. Declared here, since coordinators know nothing of logs.
+ * Stores the records of a coordinator in the partitions of one internal topic that this broker
+ * leads. Implemented by `replica`. Declared here, since coordinators know nothing of logs.
  */
 export interface PartitionStore {
   /**
-   * Reports whether this broker leads the partition in this epoch. Also false if it did, but cannot be sure
-   * that it still does.
+   * Reports whether this broker leads the partition in this epoch. Also false if it did, but cannot
+   * be sure that it still does.
    */
   leads(partition: number, leaderEpoch: number): boolean
   /** Reports whether the partition has at least `min.insync.replicas`. If not, appends fail. */
   hasEnoughReplicas(partition: number): boolean
   /**
-   * Appends the records as one batch, synchronously and in the order of the calls. Resolves when the batch is below the
-   * high watermark; rejects with `KafkaError` (NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS, KAFKA_STORAGE_ERROR, …) if that
-   * cannot be achieved.
+   * Appends the records as one batch, synchronously and in the order of the calls. Resolves when
+   * the batch is below the high watermark; rejects with `KafkaError` (NOT_LEADER_OR_FOLLOWER,
+   * NOT_ENOUGH_REPLICAS, KAFKA_STORAGE_ERROR, …) if that cannot be achieved.
    */
   append(partition: number, leaderEpoch: number, records: readonly StoredRecord[]): Promise<void>
   /**
-   * Appends the records as part of a producer's transaction. Throws `KafkaError` synchronously, with nothing appended, if the
-   * partition cannot accept them or the producer may not write (INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE).
+   * Appends the records as part of a producer's transaction. Throws `KafkaError` synchronously,
+   * with nothing appended, if the partition cannot accept them or the producer may not write
+   * (INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE).
    */
   appendTransactional(
     partition: number,
@@ -57,9 +61,15 @@ export interface PartitionStore {
     producer: TransactionalProducer,
     records: readonly StoredRecord[],
   ): Promise<void>
-  /** Ends a transaction in the partition. Throws like `appendTransactional`, and also TRANSACTION_COORDINATOR_FENCED. */
+  /**
+   * Ends a transaction in the partition. Throws like `appendTransactional`, and also
+   * TRANSACTION_COORDINATOR_FENCED.
+   */
   appendMarker(partition: number, leaderEpoch: number, marker: MarkerToAppend): Promise<void>
-  /** Passes on all records and markers of the partition in order, in slices. Resolves when all of them are committed. */
+  /**
+   * Passes on all records and markers of the partition in order, in slices. Resolves when all of
+   * them are committed.
+   */
   load(
     partition: number,
     leaderEpoch: number,

@@ -3,7 +3,10 @@ import { Writer } from '#protocol'
 /** The only version of all types of keys in internal topics. */
 export const KEY_VERSION = 0
 
-/** Encodes a key or value with its prefix: the type of the record for keys, the version of the format for values. */
+/**
+ * Encodes a key or value with its prefix: the type of the record for keys, the version of the
+ * format for values.
+ */
 export function withPrefix(prefix: number, write: (writer: Writer) => void): Buffer {
   const writer = new Writer()
   writer.int16(prefix)

@@ -8,8 +8,9 @@ const REMIND_MS = 60_000
 const MAX_NAMED = 20
 
 /**
- * Logs partitions whose state was lost and is being loaded again. When a log directory fails, all its partitions lose their
- * state at once, and each retries every second. They share one log message, and one more each minute.
+ * Logs partitions whose state was lost and is being loaded again. When a log directory fails, all
+ * its partitions lose their state at once, and each retries every second. They share one log
+ * message, and one more each minute.
  */
 export class ReloadLog {
   readonly #clock: Clock
@@ -21,7 +22,9 @@ export class ReloadLog {
   /** True if the last message reported partitions that had not recovered. */
   #told = false
   #timer: Timer | undefined
-  /** Requests that cannot be stored may cause one reload after another, and share a message, too. */
+  /**
+   * Requests that cannot be stored may cause one reload after another, and share a message, too.
+   */
   #quietUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(clock: Clock, logger: Logger) {

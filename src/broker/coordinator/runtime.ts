@@ -31,7 +31,8 @@ interface Waiter {
 }
 
 /**
- * Runs the shards of one internal topic, one for each partition that this broker leads: decide, append, replay, answer.
+ * Runs the shards of one internal topic, one for each partition that this broker leads: decide,
+ * append, replay, answer.
  *
  * | event            | effect                                                           |
  * | ---------------- | ---------------------------------------------------------------- |
@@ -68,7 +69,9 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
     this.#reloads.forget(partition)
   }
 
-  /** Called when the topic has been deleted. A new one with the same name starts at epoch 0 again. */
+  /**
+   * Called when the topic has been deleted. A new one with the same name starts at epoch 0 again.
+   */
   forget(partition: number): void {
     const seat = this.#seats.get(partition)
     if (seat === undefined) return
@@ -77,7 +80,10 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
     this.#seats.delete(partition)
   }
 
-  /** Runs a decision on the shard of the partition. Rejects with `KafkaError` if there is none that can answer. */
+  /**
+   * Runs a decision on the shard of the partition. Rejects with `KafkaError` if there is none that
+   * can answer.
+   */
   async run<Response>(
     partition: number,
     decide: (shard: M) => Decision<R, Response>,
@@ -86,8 +92,8 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
   }
 
   /**
-   * Like `run`, but the records are one batch of a producer's transaction. Also rejects if the log refuses it, in which case
-   * nothing has changed.
+   * Like `run`, but the records are one batch of a producer's transaction. Also rejects if the log
+   * refuses it, in which case nothing has changed.
    */
   async runTransactional<Response>(
     partition: number,
@@ -102,12 +108,18 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
     return this.#active(partition).endTransaction(marker)
   }
 
-  /** Like `run`, but stores nothing. While no append is pending it returns, or throws, synchronously. */
+  /**
+   * Like `run`, but stores nothing. While no append is pending it returns, or throws,
+   * synchronously.
+   */
   read<Response>(partition: number, read: (shard: M) => Response): Response | Promise<Response> {
     return this.#active(partition).read(read)
   }
 
-  /** Like `read`, for each partition that this broker coordinates. One that moves away meanwhile is left to its new leader. */
+  /**
+   * Like `read`, for each partition that this broker coordinates. One that moves away meanwhile is
+   * left to its new leader.
+   */
   async readEach<Response>(read: (shard: M) => Response): Promise<Response[]> {
     const responses: Response[] = []
     for (const partition of this.ledPartitions()) {
@@ -120,7 +132,9 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
     return responses
   }
 
-  /** Returns the partitions that this broker coordinates, including those that are still loading. */
+  /**
+   * Returns the partitions that this broker coordinates, including those that are still loading.
+   */
   ledPartitions(): number[] {
     return [...this.#seats]
       .filter(([, seat]) => seat.context !== undefined)
@@ -128,7 +142,10 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
       .sort((a, b) => a - b)
   }
 
-  /** Waits until the partition is loaded, for at most `timeoutMs`. Resolves to whether it can answer. */
+  /**
+   * Waits until the partition is loaded, for at most `timeoutMs`. Resolves to whether it can
+   * answer.
+   */
   async whenActive(partition: number, timeoutMs: number): Promise<boolean> {
     if (this.#seats.get(partition)?.context?.isActive) return true
     if (this.#stopped) return false
@@ -142,7 +159,10 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
     })
   }
 
-  /** Drops all shards. Waiting requests get COORDINATOR_NOT_AVAILABLE, so that their clients look for another coordinator. */
+  /**
+   * Drops all shards. Waiting requests get COORDINATOR_NOT_AVAILABLE, so that their clients look
+   * for another coordinator.
+   */
   stop(): void {
     this.#stopped = true
     this.#reloads.stop()
@@ -222,7 +242,10 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
     )
   }
 
-  /** Replaces a shard whose records could not be stored, or that could not be loaded, with a new one that replays the log. */
+  /**
+   * Replaces a shard whose records could not be stored, or that could not be loaded, with a new one
+   * that replays the log.
+   */
   #replace(
     partition: number,
     seat: Seat<M, R>,

@@ -42,7 +42,9 @@ export function isSame(left: Assignment, right: Assignment): boolean {
   return true
 }
 
-/** Returns the partitions of `left` that are in `right`, or with `isIn` false, those that are not. */
+/**
+ * Returns the partitions of `left` that are in `right`, or with `isIn` false, those that are not.
+ */
 function filtered(left: Assignment, right: Assignment, isIn: boolean): Assignment {
   const result = new Map<string, readonly number[]>()
   for (const [topicId, partitions] of left) {
@@ -80,7 +82,10 @@ export function union(left: Assignment, right: Assignment): Assignment {
   return result
 }
 
-/** Returns all partitions of a member, including those it has yet to revoke: until then they cannot be assigned to others. */
+/**
+ * Returns all partitions of a member, including those it has yet to revoke: until then they cannot
+ * be assigned to others.
+ */
 export function heldBy(current: {
   readonly assigned: Assignment
   readonly pendingRevocation: Assignment

@@ -11,7 +11,10 @@ export interface AssignorMember {
   readonly assigned: Assignment
 }
 
-/** Target assignment by member id. A member whose target has not changed gets the same object as before. */
+/**
+ * Target assignment by member id. A member whose target has not changed gets the same object as
+ * before.
+ */
 export type Targets = Map<string, Assignment>
 
 /** Computes the targets. `partitionCounts` holds every subscribed topic, by topic id. */

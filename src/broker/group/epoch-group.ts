@@ -18,12 +18,18 @@ export abstract class EpochMember<Facts, Current> {
   }
 }
 
-/** Common state of consumer, share and streams groups: epochs, and the metadata, target and current assignment of each member. */
+/**
+ * Common state of consumer, share and streams groups: epochs, and the metadata, target and current
+ * assignment of each member.
+ */
 export abstract class EpochGroup<Facts, Current, Member extends EpochMember<Facts, Current>> {
   readonly groupId: string
   /** Incremented when anything changes that the targets depend on. 0 for a new group. */
   epoch = 0
-  /** Wall-clock time of the latest epoch, -1 while the epoch is 0. For an empty group, this is when the last member left. */
+  /**
+   * Wall-clock time of the latest epoch, -1 while the epoch is 0. For an empty group, this is when
+   * the last member left.
+   */
   epochTimestampMs = -1
   /** The group epoch for which the targets were computed. */
   assignmentEpoch = 0

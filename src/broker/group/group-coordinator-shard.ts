@@ -98,7 +98,10 @@ interface EpochProtocol<OfType extends EpochGroups, OwnRecord extends EpochRecor
   replay(group: OfType, record: OwnRecord, isLoading: boolean): void
 }
 
-/** The records that contain the epoch of a group. Their tombstones are the last ones of a deleted group. */
+/**
+ * The records that contain the epoch of a group. Their tombstones are the last ones of a deleted
+ * group.
+ */
 const GROUP_EPOCHS: ReadonlySet<string> = new Set<EpochRecord['type']>([
   'group epoch',
   'share epoch',
@@ -209,14 +212,18 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   }
 
   /**
-   * Removes a group. If it still has offsets, a simple group remains: compaction may have changed the order of the tombstones.
+   * Removes a group. If it still has offsets, a simple group remains: compaction may have changed
+   * the order of the tombstones.
    */
   #removeGroup(groupId: string): void {
     if (this.offsets.hasAny(groupId)) this.#groups.set(groupId, this.#classic.newGroup(groupId))
     else this.#groups.delete(groupId)
   }
 
-  /** Applies a record to a group with epochs, or to a new one. Removes the group if nothing is left of it. */
+  /**
+   * Applies a record to a group with epochs, or to a new one. Removes the group if nothing is left
+   * of it.
+   */
   #replayEpochs<OfType extends EpochGroups, OwnRecord extends EpochRecord>(
     protocol: EpochProtocol<OfType, OwnRecord>,
     existing: OfType | undefined,
@@ -320,7 +327,10 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     return this.#share.newGroup(groupId)
   }
 
-  /** Returns partitions that the member would read and that may have no state. Throws if the member would be refused. */
+  /**
+   * Returns partitions that the member would read and that may have no state. Throws if the member
+   * would be refused.
+   */
   unpreparedShares(request: ShareHeartbeatRequest): StartingTopic[] {
     return this.#share.unprepared(this.#shareGroupFor(request), request)
   }
@@ -348,7 +358,9 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     return group && this.#share.describe(group)
   }
 
-  /** Returns the partitions for which a share group has state. Throws if the group does not exist. */
+  /**
+   * Returns the partitions for which a share group has state. Throws if the group does not exist.
+   */
   shareTopics(groupId: string): readonly StatefulTopic[] {
     return [...this.#requireShareGroup(groupId).stateful.values()]
   }
@@ -359,7 +371,10 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} not found.`)
   }
 
-  /** Same as `shareTopics`, for callers that are about to change them: also throws while the group has members. */
+  /**
+   * Same as `shareTopics`, for callers that are about to change them: also throws while the group
+   * has members.
+   */
   idleShareTopics(groupId: string): readonly StatefulTopic[] {
     return [...this.#requireIdleShareGroup(groupId).stateful.values()]
   }
@@ -371,8 +386,9 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   }
 
   /**
-   * Changes the topics that the group reads. Responds with the epoch of the change, which no earlier state has.
-   * Throws while the group has members. Creates a group that does not exist if `creator` is set, the host of the client.
+   * Changes the topics that the group reads. Responds with the epoch of the change, which no
+   * earlier state has. Throws while the group has members. Creates a group that does not exist if
+   * `creator` is set, the host of the client.
    */
   changeShareTopics(
     groupId: string,
@@ -398,7 +414,8 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     if (existing?.type === 'consumer') {
       if (memberEpoch < 0) return this.#consumer.leave(existing, request)
       const decision = this.#consumer.heartbeat(existing, request, pattern)
-      // Topics may have been created before the group was loaded, and only members determine which of them it may see.
+      // Topics may have been created before the group was loaded, and only members determine which
+      // of them it may see.
       if (existing.maySee === undefined && existing.patterns.size > 0) this.#refreshPatterns()
       existing.maySee = request.maySee
       return decision
@@ -416,7 +433,10 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a consumer group.`)
   }
 
-  /** Replaces a classic group by a consumer group, when the first member with the consumer protocol joins. */
+  /**
+   * Replaces a classic group by a consumer group, when the first member with the consumer protocol
+   * joins.
+   */
   #upgrade(
     classic: ClassicGroup,
     request: ConsumerHeartbeatRequest,
@@ -445,7 +465,9 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     return group && this.#consumer.describe(group)
   }
 
-  /** Throws unless the client may read the group's offsets. Members must send their current epoch. */
+  /**
+   * Throws unless the client may read the group's offsets. Members must send their current epoch.
+   */
   requireReadAllowed(groupId: string, memberId: string | null, memberEpoch: number): void {
     const group = this.#groups.get(groupId)
     if (group?.type === 'consumer' || group?.type === 'streams') {
@@ -453,7 +475,9 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     }
   }
 
-  /** Returns the patterns of all groups, except groups without a heartbeat since they were loaded. */
+  /**
+   * Returns the patterns of all groups, except groups without a heartbeat since they were loaded.
+   */
   patterns(): SubscribedPattern[] {
     return [...this.#groups.values()].flatMap((group) => {
       if (group.type !== 'consumer' || group.maySee === undefined) return []
@@ -494,7 +518,8 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     const decision = this.#classic.join(group, request)
     this.#forgetUnused(group)
     if (existing === undefined) return decision
-    // Until the first generation is stored, the offsets expire as if the group had been a classic one when it became empty.
+    // Until the first generation is stored, the offsets expire as if the group had been a classic
+    // one when it became empty.
     const empty = {
       ...group.toStoredEmpty(existing.epochTimestampMs),
       protocolType: existing.protocolType,
@@ -543,7 +568,10 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
 
   // Offsets
 
-  /** Returns undefined if the group does not exist. Throws for a share group, whose positions are stored by `share`. */
+  /**
+   * Returns undefined if the group does not exist. Throws for a share group, whose positions are
+   * stored by `share`.
+   */
   #offsetGroup(groupId: string): OffsetGroup | undefined {
     const group = this.#groups.get(groupId)
     if (group?.type !== 'share') return group
@@ -642,7 +670,9 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     this.#host.deadlines.set(this.#sweepDeadline, this.#clock.monotonicMs() + delayMs)
   }
 
-  /** Runs one slice of the expiry. The next one follows at once, until all groups have been checked. */
+  /**
+   * Runs one slice of the expiry. The next one follows at once, until all groups have been checked.
+   */
   #sweep(): readonly GroupRecord[] {
     this.#sweepRest ??= this.#groups.values()
     const nowMs = this.#clock.now()
@@ -673,7 +703,10 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     return records
   }
 
-  /** Removes a group that has no members and nothing stored, as a refused or abandoned join leaves it. */
+  /**
+   * Removes a group that has no members and nothing stored, as a refused or abandoned join leaves
+   * it.
+   */
   #forgetUnused(group: ClassicGroup): void {
     const { groupId } = group
     if (group.isStored || group.members.size > 0 || group.pendingCount > 0) return
@@ -683,7 +716,9 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   }
 }
 
-/** Reports whether a group of another type may take this id. Unused member ids do not prevent that. */
+/**
+ * Reports whether a group of another type may take this id. Unused member ids do not prevent that.
+ */
 function isVacant(group: Group | undefined): group is ClassicGroup | undefined {
   return group === undefined || (group.type === 'classic' && group.state === 'Empty')
 }

@@ -130,7 +130,8 @@ export class GroupCoordinator {
       if (!isStorableText(name)) return ErrorCode.INVALID_REQUEST
       metadataBytes += metadata.length
     }
-    // Metadata larger than a batch could never be stored. Refusing it here is better than failing when the leader assigns.
+    // Metadata larger than a batch could never be stored. Refusing it here is better than failing
+    // when the leader assigns.
     return metadataBytes > this.#topic.maxBatchBytes ? ErrorCode.INVALID_REQUEST : undefined
   }
 
@@ -153,7 +154,8 @@ export class GroupCoordinator {
         shard.heartbeat(groupId, memberId, groupInstanceId, generation),
       )
     } catch (error) {
-      // Sessions start after the load, so the member risks nothing, and old clients do not know the loading error here.
+      // Sessions start after the load, so the member risks nothing, and old clients do not know the
+      // loading error here.
       if (isLoading(error)) return ErrorCode.NONE
       throw error
     }
@@ -191,7 +193,10 @@ export class GroupCoordinator {
     return this.#topic.read(groupId, (shard) => shard.describeConsumer(groupId))
   }
 
-  /** Throws unless the client may read the group's offsets. Only requests that name a member can be refused. */
+  /**
+   * Throws unless the client may read the group's offsets. Only requests that name a member can be
+   * refused.
+   */
   async requireReadAllowed(
     groupId: string,
     memberId: string | null,
@@ -203,11 +208,12 @@ export class GroupCoordinator {
     )
   }
 
-  // Offsets. Clients have always been able to commit with an empty group id, so such a group can also be described and deleted.
+  // Offsets. Clients have always been able to commit with an empty group id, so such a group can
+  // also be described and deleted.
 
   /**
-   * Returns one error code per offset. If they need several batches, other requests are served in between, and `beforeTurns` is
-   * called first: a later commit of the same client has to wait.
+   * Returns one error code per offset. If they need several batches, other requests are served in
+   * between, and `beforeTurns` is called first: a later commit of the same client has to wait.
    */
   async commitOffsets(
     request: CommitRequest,
@@ -223,8 +229,9 @@ export class GroupCoordinator {
   }
 
   /**
-   * Appends each piece in its own turn, without waiting until earlier ones are committed. If that took long, the client could
-   * have given up and committed newer offsets, which the rest of these would overwrite.
+   * Appends each piece in its own turn, without waiting until earlier ones are committed. If that
+   * took long, the client could have given up and committed newer offsets, which the rest of these
+   * would overwrite.
    */
   async #commitEach(
     request: CommitRequest,
@@ -233,14 +240,16 @@ export class GroupCoordinator {
     const codes = this.#topic.run(request.groupId, (shard) => shard.commit({ ...request, offsets }))
     if (others.length === 0) return codes
     const rest = endOfTurn(this.#options.clock).then(() => this.#commitEach(request, others))
-    // An earlier answer, even a refusal, would let the client commit newer offsets, which the rest would overwrite.
+    // An earlier answer, even a refusal, would let the client commit newer offsets, which the rest
+    // would overwrite.
     await Promise.allSettled([codes, rest])
     return (await Promise.all([codes, rest])).flat()
   }
 
   /**
-   * Returns one error code per offset. The offsets take effect when the producer's transaction is committed. The caller has to
-   * ensure that the group's partition is part of that transaction. Also rejects with the errors of the log.
+   * Returns one error code per offset. The offsets take effect when the producer's transaction is
+   * committed. The caller has to ensure that the group's partition is part of that transaction.
+   * Also rejects with the errors of the log.
    */
   async commitTransactionalOffsets(
     request: CommitRequest,
@@ -256,14 +265,17 @@ export class GroupCoordinator {
     )
   }
 
-  /** Ends a transaction in one partition of `__consumer_offsets`. Resolves when its marker is committed. */
+  /**
+   * Ends a transaction in one partition of `__consumer_offsets`. Resolves when its marker is
+   * committed.
+   */
   async endTransaction(partition: number, marker: MarkerToAppend): Promise<void> {
     return this.#topic.runtime.endTransaction(partition, marker)
   }
 
   /**
-   * Returns the committed offset of each partition in order, undefined where there is none. With `requireStable`, returns
-   * `UNSTABLE_OFFSET` where an open transaction may replace the offset.
+   * Returns the committed offset of each partition in order, undefined where there is none. With
+   * `requireStable`, returns `UNSTABLE_OFFSET` where an open transaction may replace the offset.
    */
   async committedOffsets(
     groupId: string,
@@ -320,7 +332,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Returns the partition of `__consumer_offsets` that stores the group. Throws NOT_COORDINATOR while the topic does not exist.
+   * Returns the partition of `__consumer_offsets` that stores the group. Throws NOT_COORDINATOR
+   * while the topic does not exist.
    */
   partitionOf(groupId: string): number {
     return this.#topic.partitionOf(groupId)
@@ -332,7 +345,8 @@ export class GroupCoordinator {
     const topics = new Set(names)
     for (const partition of this.#topic.runtime.ledPartitions()) {
       this.#forgetTopics(partition, topics).catch((error: unknown) => {
-        // The offsets that remain are removed by the next expiry, wherever the coordinator is by then.
+        // The offsets that remain are removed by the next expiry, wherever the coordinator is by
+        // then.
         if (error instanceof KafkaError && error.code === ErrorCode.NOT_COORDINATOR) return
         this.#options.logger.warn(
           { err: error, partition, topics: names.length },
@@ -375,7 +389,10 @@ function requireStorableGroupId(groupId: string): void {
   if (!isStorableText(groupId)) throw new KafkaError(ErrorCode.INVALID_GROUP_ID)
 }
 
-/** Removes repeated protocols, which would be counted twice. The first occurrence determines the preference. */
+/**
+ * Removes repeated protocols, which would be counted twice. The first occurrence determines the
+ * preference.
+ */
 function distinctProtocols(protocols: readonly MemberProtocol[]): readonly MemberProtocol[] {
   const names = new Set(protocols.map(({ name }) => name))
   if (names.size === protocols.length) return protocols

@@ -11,9 +11,9 @@ import { MAX_NEW_GROUP_ID_LENGTH } from './limits.ts'
 const REMIND_MS = 60_000
 
 /**
- * The groups of one host, and the memory of their members, may take up to this many times what they leave free for others. New
- * members may only take as much as is left free: a rebalance often needs more memory than the last one, and must not fail
- * because others have joined.
+ * The groups of one host, and the memory of their members, may take up to this many times what they
+ * leave free for others. New members may only take as much as is left free: a rebalance often needs
+ * more memory than the last one, and must not fail because others have joined.
  */
 const HOST_FACTOR = 7
 
@@ -79,8 +79,9 @@ export class GroupCount {
   }
 
   /**
-   * Reports whether clients on that host may use more memory, either for a new member or for existing ones (`isMember`). No new
-   * member may take its host above what is left free, so there is always some left for other hosts.
+   * Reports whether clients on that host may use more memory, either for a new member or for
+   * existing ones (`isMember`). No new member may take its host above what is left free, so there
+   * is always some left for other hosts.
    */
   hasRoomFor(clientHost: string, growthBytes: number, isMember: boolean): boolean {
     if (growthBytes <= 0) return true
@@ -146,7 +147,10 @@ export class CountedGroups<Group extends { readonly kept: KeptMemory }> extends 
     this.#count = count
   }
 
-  /** Throws if clients on that host may not create another group. Called by the decision that creates it. */
+  /**
+   * Throws if clients on that host may not create another group. Called by the decision that
+   * creates it.
+   */
   requireRoom(groupId: string, clientHost: string): void {
     if (groupId.length > MAX_NEW_GROUP_ID_LENGTH) {
       throw new KafkaError(ErrorCode.INVALID_GROUP_ID, 'The group id is too long.')

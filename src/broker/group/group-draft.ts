@@ -89,7 +89,10 @@ export class GroupDraft {
     )
   }
 
-  /** Returns the assignor that most members prefer, or the first configured one if there are no preferences. */
+  /**
+   * Returns the assignor that most members prefer, or the first configured one if there are no
+   * preferences.
+   */
   #assignorName(offered: readonly AssignorName[]): AssignorName {
     return preferredAssignor(
       this.#members.map(({ facts }) => facts),

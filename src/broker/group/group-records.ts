@@ -94,8 +94,8 @@ const OFFSET_KEY = 1
 const GROUP_KEY = 2
 
 /**
- * Value versions. Each value starts with its version. For offsets, all tools that read this topic know version 3; 1 is the only
- * version with an expiry time, and 4 the first one with a topic id.
+ * Value versions. Each value starts with its version. For offsets, all tools that read this topic
+ * know version 3; 1 is the only version with an expiry time, and 4 the first one with a topic id.
  */
 const OFFSET_VALUE_WITH_EXPIRY = 1
 const OFFSET_VALUE = 3

@@ -9,8 +9,9 @@ interface Beating {
 
 /**
  * Computes heartbeat intervals. The broker cannot push assignments: members receive them with their
- * next heartbeat. Members that wait for partitions therefore get a shorter interval, and so does every
- * member while the group changes. Consumers that start together share the partitions within a second.
+ * next heartbeat. Members that wait for partitions therefore get a shorter interval, and so does
+ * every member while the group changes. Consumers that start together share the partitions within a
+ * second.
  */
 export class HeartbeatPace {
   readonly #clock: Clock
@@ -25,7 +26,10 @@ export class HeartbeatPace {
     this.#changedMs.set(group, this.#clock.monotonicMs())
   }
 
-  /** Returns the heartbeat interval in milliseconds. `state` and `memberEpoch` are the member's values after this heartbeat. */
+  /**
+   * Returns the heartbeat interval in milliseconds. `state` and `memberEpoch` are the member's
+   * values after this heartbeat.
+   */
   of(
     group: Beating,
     { state, memberEpoch }: Pick<CurrentAssignment, 'state' | 'memberEpoch'>,

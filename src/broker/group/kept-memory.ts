@@ -7,7 +7,10 @@ import type { StreamsRecord } from './streams/streams-records.ts'
 /** Records of groups with epochs. */
 export type EpochRecord = ConsumerRecord | ShareRecord | StreamsRecord
 
-/** Record types whose size clients control, followed by those that list partitions for them. All others are small. */
+/**
+ * Record types whose size clients control, followed by those that list partitions for them. All
+ * others are small.
+ */
 const CLIENT_SIZED: ReadonlySet<string> = new Set<EpochRecord['type']>([
   'member',
   'pattern',
@@ -27,7 +30,10 @@ interface Piece {
   readonly bytes: number
 }
 
-/** Tracks the memory that one group uses, per entry. Each entry is charged to the host of the client that caused it. */
+/**
+ * Tracks the memory that one group uses, per entry. Each entry is charged to the host of the client
+ * that caused it.
+ */
 export class KeptMemory {
   readonly #count: GroupCount
   /** Created on first use: 100,000 groups that only commit offsets need none. */
@@ -108,7 +114,8 @@ function weightOf(record: EpochRecord): number {
 }
 
 /**
- * Estimates the memory of a value including derived data: subscriptions are also map keys, and partitions appear in three lists.
+ * Estimates the memory of a value including derived data: subscriptions are also map keys, and
+ * partitions appear in three lists.
  */
 function bytesIn(value: unknown): number {
   if (typeof value === 'string') return 32 + 2 * value.length

@@ -1,4 +1,7 @@
-/** Maximum length of the id of a new group. A broker has up to `ottla.groups.max` in memory. Kafka has no limit. */
+/**
+ * Maximum length of the id of a new group. A broker has up to `ottla.groups.max` in memory. Kafka
+ * has no limit.
+ */
 export const MAX_NEW_GROUP_ID_LENGTH = 1_024
 
 /**
@@ -7,7 +10,10 @@ export const MAX_NEW_GROUP_ID_LENGTH = 1_024
  */
 export const MAX_CLIENT_ID_IN_MEMBER_ID = 255
 
-/** Same limit as for topic names. Together with the random part, the member id must still be storable. */
+/**
+ * Same limit as for topic names. Together with the random part, the member id must still be
+ * storable.
+ */
 export const MAX_INSTANCE_ID_BYTES = 249
 
 /** Maximum number of protocols per member. Real clients offer one to three. */
@@ -25,30 +31,44 @@ export const MAX_OFFSETS_PER_COMMIT = 100_000
  */
 export const NEW_MEMBER_JOIN_TIMEOUT_MS = 300_000
 
-/** Limits for one slice of the offset expiry: the number of groups, and the approximate number of tombstones. */
+/**
+ * Limits for one slice of the offset expiry: the number of groups, and the approximate number of
+ * tombstones.
+ */
 export const GROUPS_PER_SWEEP = 500
 export const RECORDS_PER_SWEEP = 1_000
 
-/** Limits for a client's regular expression: its length in UTF-16 code units, and the time to match all topics. */
+/**
+ * Limits for a client's regular expression: its length in UTF-16 code units, and the time to match
+ * all topics.
+ */
 export const MAX_PATTERN_LENGTH = 4_096
 export const PATTERN_BUDGET_MS = 2_000
 
 /**
- * Maximum number of cached compiled patterns, and of the instructions of each, which take 70 bytes. Most patterns for names of topics
- * have a few dozen. Long lists of names have thousands, and are compiled again for each change of topics.
+ * Maximum number of cached compiled patterns, and of the instructions of each, which take 70 bytes.
+ * Most patterns for names of topics have a few dozen. Long lists of names have thousands, and are
+ * compiled again for each change of topics.
  */
 export const MAX_PATTERNS_KEPT = 1_000
 export const MAX_INSTRUCTIONS_KEPT = 1_000
 
-/** Delay before patterns are resolved again after a topic change, so that topics created in succession are handled together. */
+/**
+ * Delay before patterns are resolved again after a topic change, so that topics created in
+ * succession are handled together.
+ */
 export const PATTERN_REFRESH_DELAY_MS = 1_000
 
-/** Limits for one streams application. Real ones have tens of subtopologies. Beyond that: STREAMS_INVALID_TOPOLOGY. */
+/**
+ * Limits for one streams application. Real ones have tens of subtopologies. Beyond that:
+ * STREAMS_INVALID_TOPOLOGY.
+ */
 export const MAX_SUBTOPOLOGIES = 1_000
 export const MAX_TASKS = 100_000
 
 /**
- * Maximum time that a member of a streams group waits for the creation of internal topics before it is answered without tasks.
+ * Maximum time that a member of a streams group waits for the creation of internal topics before it
+ * is answered without tasks.
  */
 export const TOPIC_CREATION_WAIT_MS = 2_000
 

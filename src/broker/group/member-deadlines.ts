@@ -8,7 +8,10 @@ interface RevokingMember {
   readonly facts: { readonly rebalanceTimeoutMs: number }
 }
 
-/** The deadlines of a member of a consumer, share or streams group. A member that misses one is removed. */
+/**
+ * The deadlines of a member of a consumer, share or streams group. A member that misses one is
+ * removed.
+ */
 export class MemberDeadlines {
   readonly #options: Pick<ProtocolOptions, 'host' | 'clock'>
   readonly #session: Deadline<GroupRecord>
@@ -35,7 +38,10 @@ export class MemberDeadlines {
     this.#set(this.#session, timeoutMs)
   }
 
-  /** Limits the time for the next step: to revoke partitions or, with the classic protocol, to join and sync. */
+  /**
+   * Limits the time for the next step: to revoke partitions or, with the classic protocol, to join
+   * and sync.
+   */
   limitStep({ rebalanceTimeoutMs }: RevokingMember['facts']): void {
     this.#set(this.#step, rebalanceTimeoutMs)
   }

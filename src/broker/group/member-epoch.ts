@@ -4,7 +4,10 @@ import { type Assignment, difference, isEmpty } from './assignment.ts'
 import type { CurrentAssignment } from './consumer/reconciliation.ts'
 import type { GroupRecord } from './group-records.ts'
 
-/** Epoch of members that join before the first assignment of their group: 0 would mean that they join again. */
+/**
+ * Epoch of members that join before the first assignment of their group: 0 would mean that they
+ * join again.
+ */
 export const FIRST_EPOCH = 1
 
 /** Returns the group epoch after this one. As in Kafka, that of a new group is 2. */
@@ -58,8 +61,9 @@ export function unreleasedInstance(
 }
 
 /**
- * The error for an unknown member, also used for groups that do not exist: the member then rejoins. Kafka returns
- * GROUP_ID_NOT_FOUND for those, which terminates Java consumers, and which librdkafka before 2.14.3 retries forever.
+ * The error for an unknown member, also used for groups that do not exist: the member then rejoins.
+ * Kafka returns GROUP_ID_NOT_FOUND for those, which terminates Java consumers, and which librdkafka
+ * before 2.14.3 retries forever.
  */
 export function unknownMember(groupId: string, memberId: string): KafkaError {
   return new KafkaError(
@@ -80,7 +84,10 @@ export function requirePlace(
   )
 }
 
-/** Throws if a record does not fit into a batch. `what` names the part of the request that makes records large. */
+/**
+ * Throws if a record does not fit into a batch. `what` names the part of the request that makes
+ * records large.
+ */
 export function requireStorable(
   host: ShardHost<GroupRecord>,
   records: readonly GroupRecord[],

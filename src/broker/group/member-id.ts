@@ -1,7 +1,10 @@
 import type { Random } from '../../env/env.ts'
 import { MAX_CLIENT_ID_IN_MEMBER_ID } from './limits.ts'
 
-/** Creates a member id in Kafka's format, which people read: the instance id or client id, followed by a UUID. */
+/**
+ * Creates a member id in Kafka's format, which people read: the instance id or client id, followed
+ * by a UUID.
+ */
 export function newMemberId(
   client: { readonly groupInstanceId: string | null; readonly clientId: string },
   random: Random,
@@ -9,7 +12,10 @@ export function newMemberId(
   return `${client.groupInstanceId ?? shortened(client.clientId)}-${uuid(random)}`
 }
 
-/** Truncates the client id, but never inside a surrogate pair: the client would send back a different string. */
+/**
+ * Truncates the client id, but never inside a surrogate pair: the client would send back a
+ * different string.
+ */
 function shortened(clientId: string): string {
   const cut = clientId.slice(0, MAX_CLIENT_ID_IN_MEMBER_ID)
   const last = cut.charCodeAt(cut.length - 1)

@@ -11,7 +11,10 @@ export interface MemberProtocol {
 
 export const NO_BYTES = Buffer.alloc(0)
 
-/** Copies bytes to a buffer of their own. A slice would keep the request frame or the buffer pool alive. */
+/**
+ * Copies bytes to a buffer of their own. A slice would keep the request frame or the buffer pool
+ * alive.
+ */
 export function ownBytes(bytes: Buffer): Buffer {
   const copy = Buffer.allocUnsafeSlow(bytes.length)
   bytes.copy(copy)
@@ -50,7 +53,10 @@ export interface MemberProfile {
   readonly protocols: readonly MemberProtocol[]
 }
 
-/** Memory reserved for each member, whatever others use. Members that need less are counted with this much. */
+/**
+ * Memory reserved for each member, whatever others use. Members that need less are counted with
+ * this much.
+ */
 export const MIN_MEMBER_BYTES = 4 * 1024
 
 /** Overhead of a protocol besides its name and metadata, mostly the `Buffer` object. */
@@ -78,7 +84,10 @@ export class Member implements MemberProfile {
   rebalanceTimeoutMs: number
   protocols: readonly MemberProtocol[]
   assignment: Buffer = NO_BYTES
-  /** True until the first JoinGroup is answered. Until then the client does not know its member id and cannot send heartbeats. */
+  /**
+   * True until the first JoinGroup is answered. Until then the client does not know its member id
+   * and cannot send heartbeats.
+   */
   isNew = true
   /** True if the member has joined the current generation but not yet sent SyncGroup. */
   owesSync = false

@@ -6,8 +6,8 @@ const OTHER_START = 0x3c6ef372
 const HIGH_BITS = 21
 
 /**
- * Returns a hash over the names, ids and partition counts of topics. It has 53 bits, which a number can represent exactly. It is
- * stored, so all nodes must compute the same value.
+ * Returns a hash over the names, ids and partition counts of topics. It has 53 bits, which a number
+ * can represent exactly. It is stored, so all nodes must compute the same value.
  */
 export function metadataHashOf(
   names: readonly string[],

@@ -6,7 +6,10 @@ export type TopicSet = Pick<ReadonlySet<string>, 'has'>
 export const NO_TOPICS: TopicSet = new Set()
 export const ANY_TOPIC: TopicSet = { has: () => true }
 
-/** Returns the topics that the members of a group subscribe to, or undefined if a subscription cannot be parsed. */
+/**
+ * Returns the topics that the members of a group subscribe to, or undefined if a subscription
+ * cannot be parsed.
+ */
 export function subscribedTopics(group: {
   readonly members: ReadonlyMap<string, Member>
   readonly protocolName: string | null

@@ -1,7 +1,10 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { AssignorMember } from './assignor.ts'
 
-/** Returns the subscribers of each topic, in member order. When all members share one subscription, it is read only once. */
+/**
+ * Returns the subscribers of each topic, in member order. When all members share one subscription,
+ * it is read only once.
+ */
 export function subscribersByTopic<M extends Pick<AssignorMember, 'topicIds'>>(
   members: readonly M[],
 ): Map<string, M[]> {

@@ -1,6 +1,9 @@
 import { KafkaError } from '#protocol'
 
-/** Awaits a response of `Groups`. Resolves to undefined if the coordinator refuses, for example because it is loading. */
+/**
+ * Awaits a response of `Groups`. Resolves to undefined if the coordinator refuses, for example
+ * because it is loading.
+ */
 export async function unlessRefused<Value>(response: Promise<Value>): Promise<Value | undefined> {
   try {
     return await response

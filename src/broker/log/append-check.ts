@@ -50,8 +50,8 @@ export interface AppendRules {
 }
 
 /**
- * Validates a batch from a client. Returns the defect, or the batch as it is to be stored: the same memory, unless the
- * topic requires another compression type.
+ * Validates a batch from a client. Returns the defect, or the batch as it is to be stored: the same
+ * memory, unless the topic requires another compression type.
  */
 export function admit(batch: Buffer, rules: AppendRules): Buffer | BatchDefect {
   const defect = oversizeOf(batch, rules.config) ?? damageOf(batch) ?? clientDefectOf(batch)
@@ -70,7 +70,10 @@ function oversizeOf(batch: Buffer, config: TopicConfig): BatchDefect | undefined
   return batch.length > config['segment.bytes'] ? largerThanSegment : undefined
 }
 
-/** Checks the records, and decompresses them for that. A batch that keeps its codec keeps the bytes of its producer. */
+/**
+ * Checks the records, and decompresses them for that. A batch that keeps its codec keeps the bytes
+ * of its producer.
+ */
 function admitRecords(batch: Buffer, rules: AppendRules): Buffer | BatchDefect {
   const { config, limits, validatesCompressed } = rules
   const codec = codecOf(batch, 0)
@@ -156,7 +159,9 @@ export function levelOf(codec: string, config: TopicConfig): number {
   return config['compression.zstd.level']
 }
 
-/** Checks or sets the timestamps of a batch whose records lie between `earliestMs` and `latestMs`. */
+/**
+ * Checks or sets the timestamps of a batch whose records lie between `earliestMs` and `latestMs`.
+ */
 function admitTimestamps(
   batch: Buffer,
   earliestMs: number,
@@ -179,7 +184,8 @@ function admitTimestamps(
       return { errorCode: ErrorCode.INVALID_TIMESTAMP, message, batchIndexes }
     }
   }
-  // The time index and retention rely on the largest timestamp in the header, which some producers set wrongly.
+  // The time index and retention rely on the largest timestamp in the header, which some producers
+  // set wrongly.
   if (latestMs !== maxTimestampOf(batch, 0) && Number.isSafeInteger(latestMs)) {
     stampMaxTimestamp(batch, latestMs)
     stampCrc(batch)

@@ -6,8 +6,8 @@ import type { LogContext } from './log-context.ts'
 import type { Segment } from './segment.ts'
 
 /**
- * Size from which batches are written from the caller's memory, which must not change until `writtenOffset` has passed
- * them. Smaller batches are copied before `append` returns.
+ * Size from which batches are written from the caller's memory, which must not change until
+ * `writtenOffset` has passed them. Smaller batches are copied before `append` returns.
  */
 export const ADOPTED_FROM_BYTES = MAX_BLOCK_BYTES
 
@@ -47,8 +47,9 @@ class WriteGroup {
 }
 
 /**
- * Collects the batches of one log and writes them once per turn of the event loop: synchronously if there is little to
- * write, otherwise asynchronously with one write in flight. Batches that arrive in the meantime join the next write.
+ * Collects the batches of one log and writes them once per turn of the event loop: synchronously if
+ * there is little to write, otherwise asynchronously with one write in flight. Batches that arrive
+ * in the meantime join the next write.
  */
 export class Appender {
   readonly #context: LogContext
@@ -79,7 +80,9 @@ export class Appender {
     return this.#inFlight === undefined && (isHeld || this.#groups.length === 0)
   }
 
-  /** Adds a batch at position `segment.sizeBytes`. `endOffset` is the offset after its last record. */
+  /**
+   * Adds a batch at position `segment.sizeBytes`. `endOffset` is the offset after its last record.
+   */
   add(segment: Segment, batch: Buffer, endOffset: number): void {
     let group = this.#groups.at(-1)
     if (group === undefined || group.segment !== segment) {
@@ -241,7 +244,10 @@ export class Appender {
     this.#host.writeFailed(error)
   }
 
-  /** Returns the batches not yet written, in order, as chunks of whole batches. They are valid until the end of this turn. */
+  /**
+   * Returns the batches not yet written, in order, as chunks of whole batches. They are valid until
+   * the end of this turn.
+   */
   unwritten(): Buffer[] {
     const groups = this.#inFlight === undefined ? this.#groups : [this.#inFlight, ...this.#groups]
     for (const group of groups) sealBlock(group)

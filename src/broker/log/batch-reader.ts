@@ -13,7 +13,10 @@ import { isPlausibleHeader } from './batch-scan.ts'
 import type { LogContext } from './log-context.ts'
 import type { Segment } from './segment.ts'
 
-/** Whole batches as stored in the log. The chunks can be released to their pool after use (see big-buffers.ts). */
+/**
+ * Whole batches as stored in the log. The chunks can be released to their pool after use (see
+ * big-buffers.ts).
+ */
 export interface LogSlice {
   readonly chunks: readonly Buffer[]
   readonly sizeBytes: number
@@ -53,7 +56,10 @@ const HOT_BYTES = 64 * 1024 * 1024
 
 /** Fewer bytes cost less if they are read. */
 const LOCATED_FROM_BYTES = 128 * 1024
-/** The same for responses that already have much in memory, which a slow client would make the broker keep. */
+/**
+ * The same for responses that already have much in memory, which a slow client would make the
+ * broker keep.
+ */
 const LOCATED_FROM_BYTES_OF_MANY = 16 * 1024
 
 /** Shared buffer for synchronous reads; its content is copied before the call returns. */
@@ -72,7 +78,10 @@ interface Source {
   readonly file: DiskFile
   readonly limit: number
   readonly request: ReadRequest
-  /** The hints at the start of the read. A truncation replaces them, so that late results do not count. */
+  /**
+   * The hints at the start of the read. A truncation replaces them, so that late results do not
+   * count.
+   */
   readonly hints: (Hint | undefined)[]
 }
 
@@ -88,10 +97,15 @@ interface Found {
   moreToCome: boolean
 }
 
-/** Reads batches of one segment. Batch boundaries come from the headers; records are never parsed. */
+/**
+ * Reads batches of one segment. Batch boundaries come from the headers; records are never parsed.
+ */
 export class BatchReader {
   readonly #context: LogContext
-  /** Positions where recent reads ended and where the last write started: the next read probably starts there. */
+  /**
+   * Positions where recent reads ended and where the last write started: the next read probably
+   * starts there.
+   */
   #hints: (Hint | undefined)[] = []
 
   constructor(context: LogContext) {
@@ -123,15 +137,17 @@ export class BatchReader {
     const ceiling = Math.min(end, segment.ceilingPosition(request.upperOffset))
     const slice = this.#readUpTo(segment, request, ceiling)
     if (ceiling === end) return slice
-    // The ceiling only limits how much is read. If its index entry is damaged, it may be before the wanted batch.
+    // The ceiling only limits how much is read. If its index entry is damaged, it may be before the
+    // wanted batch.
     const orAgain = (found: LogSlice | undefined) =>
       found === undefined || found.sizeBytes === 0 ? this.#readUpTo(segment, request, end) : found
     return slice instanceof Promise ? slice.then(orAgain) : orAgain(slice)
   }
 
   /**
-   * Finds the requested batches for a socket that sends them from the file. They must be in the page cache, with checksums that
-   * are known to be valid. Returns undefined if they have to be read instead.
+   * Finds the requested batches for a socket that sends them from the file. They must be in the
+   * page cache, with checksums that are known to be valid. Returns undefined if they have to be
+   * read instead.
    */
   locate(segment: Segment, request: ReadRequest, isOneOfMany: boolean): SendableSlice | undefined {
     const { offset, upperOffset, maxBytes } = request
@@ -314,8 +330,8 @@ function nothing(found: Found, { segment, limit, request }: Source): LogSlice | 
 }
 
 /**
- * Examines the batches in `bytes`, which start at `position` of the segment. Skips those that end below the requested
- * offset, and takes as many of the others as the request allows.
+ * Examines the batches in `bytes`, which start at `position` of the segment. Skips those that end
+ * below the requested offset, and takes as many of the others as the request allows.
  */
 function walk(
   segment: Segment,
@@ -380,8 +396,8 @@ function walk(
 }
 
 /**
- * Counts the bytes of the batches whose headers are in `bytes`, up to `maxBytes` and `upperOffset`. Only the headers have to
- * be there.
+ * Counts the bytes of the batches whose headers are in `bytes`, up to `maxBytes` and `upperOffset`.
+ * Only the headers have to be there.
  */
 function batchesIn(
   bytes: Buffer,
@@ -400,14 +416,17 @@ function batchesIn(
   return { sizeBytes, nextOffset }
 }
 
-/** Reports whether all checksums between two positions were verified, by reading the batches or when they were written. */
+/**
+ * Reports whether all checksums between two positions were verified, by reading the batches or when
+ * they were written.
+ */
 function isVerified({ verifiedBytes, ownFromBytes }: Segment, start: number, end: number): boolean {
   return start >= ownFromBytes || end <= verifiedBytes || verifiedBytes >= ownFromBytes
 }
 
 /**
- * Verifies the checksum of a batch that this process did not write itself, since disks lose bits. For sequential reads
- * this happens once per process.
+ * Verifies the checksum of a batch that this process did not write itself, since disks lose bits.
+ * For sequential reads this happens once per process.
  */
 function isIntact(segment: Segment, bytes: Buffer, at: number, position: number): boolean {
   if (position < segment.verifiedBytes || position >= segment.ownFromBytes) return true
@@ -416,7 +435,10 @@ function isIntact(segment: Segment, bytes: Buffer, at: number, position: number)
   return true
 }
 
-/** Reports whether a batch can be skipped: it may be damaged, but its length must be right, or others would be skipped too. */
+/**
+ * Reports whether a batch can be skipped: it may be damaged, but its length must be right, or
+ * others would be skipped too.
+ */
 function isCrossable(segment: Segment, bytes: Buffer, at: number, position: number): boolean {
   const behind = at + sizeOf(bytes, at)
   if (behind + HEADER_BYTES > bytes.length || isIntact(segment, bytes, at, position)) return true

@@ -11,8 +11,8 @@ import {
 } from '../../records/batch.ts'
 
 /**
- * Called with a batch at index `at` of `bytes`, which is what was read of the file, and at `position` of the file. Returning
- * false stops the scan before it.
+ * Called with a batch at index `at` of `bytes`, which is what was read of the file, and at
+ * `position` of the file. Returning false stops the scan before it.
  */
 export type VisitBatch = (bytes: Buffer, at: number, position: number) => boolean
 
@@ -21,8 +21,8 @@ const FIRST_WINDOW_BYTES = 64 * 1024
 const WINDOW_BYTES = 256 * 1024
 
 /**
- * Reports whether a batch may start here, judging by its header, which must be completely in `bytes`. Zeros, which a
- * power failure may leave at the end of a file, are never plausible.
+ * Reports whether a batch may start here, judging by its header, which must be completely in
+ * `bytes`. Zeros, which a power failure may leave at the end of a file, are never plausible.
  */
 export function isPlausibleHeader(bytes: Buffer, at: number): boolean {
   return (
@@ -34,9 +34,10 @@ export function isPlausibleHeader(bytes: Buffer, at: number): boolean {
 }
 
 /**
- * Visits the batches in [start, end) of a segment. Stops at the first position without a complete batch, at a wrong
- * checksum (with `checkCrc`), or when `visit` returns false, and returns that position. Without `checkCrc`, `bytes` is
- * only guaranteed to contain the header, and the whole of control batches.
+ * Visits the batches in [start, end) of a segment. Stops at the first position without a complete
+ * batch, at a wrong checksum (with `checkCrc`), or when `visit` returns false, and returns that
+ * position. Without `checkCrc`, `bytes` is only guaranteed to contain the header, and the whole of
+ * control batches.
  */
 export async function scanBatches(
   file: Pick<DiskFile, 'read'>,
@@ -63,7 +64,8 @@ export async function scanBatches(
       at += size
       needed = HEADER_BYTES
     }
-    // There is no complete batch here: either enough bytes were read to tell, or the file has no more.
+    // There is no complete batch here: either enough bytes were read to tell, or the file has no
+    // more.
     if (at === 0 && (needed <= filled || filled < wanted)) return position
     position += at
     const nextBytes = Math.max(needed, Math.min(WINDOW_BYTES, end - position))

@@ -1,4 +1,7 @@
-/** Up to this size, data is written with one synchronous call; larger amounts are written asynchronously. */
+/**
+ * Up to this size, data is written with one synchronous call; larger amounts are written
+ * asynchronously.
+ */
 export const MAX_BLOCK_BYTES = 64 * 1024
 
 const SIZES = [4 * 1024, 16 * 1024, MAX_BLOCK_BYTES]
@@ -6,8 +9,8 @@ const SIZES = [4 * 1024, 16 * 1024, MAX_BLOCK_BYTES]
 const KEPT_BYTES = 4 * 1024 * 1024
 
 /**
- * Memory in which logs collect small batches until the end of the turn. Blocks start small, so that a thousand partitions
- * with one batch each do not need 64 KiB each.
+ * Memory in which logs collect small batches until the end of the turn. Blocks start small, so that
+ * a thousand partitions with one batch each do not need 64 KiB each.
  */
 export class BlockPool {
   readonly #free: Buffer[][] = SIZES.map(() => [])

@@ -1,5 +1,6 @@
 /**
- * Kafka's small text files: a line with the version, one with the number of entries, then one entry per line:
+ * Kafka's small text files: a line with the version, one with the number of entries, then one entry
+ * per line:
  *
  *     <log dir>/recovery-point-offset-checkpoint     <topic> <partition> <offset>
  *     <log dir>/log-start-offset-checkpoint          <topic> <partition> <offset>

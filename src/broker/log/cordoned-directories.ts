@@ -1,6 +1,9 @@
 import type { BrokerConfig } from '../../config/broker-config.ts'
 
-/** Returns what is wrong with `cordoned.log.dirs` on a broker with these log directories, or undefined. */
+/**
+ * Returns what is wrong with `cordoned.log.dirs` on a broker with these log directories, or
+ * undefined.
+ */
 export function cordonedProblem(
   config: BrokerConfig,
   directories: readonly string[],

@@ -8,8 +8,8 @@ interface OffsetRange {
 }
 
 /**
- * Offsets of records that were stored and are lost to damage. They are neither served nor reused. They are kept in a
- * file, because after a restart a gap in the log would not tell why it is there.
+ * Offsets of records that were stored and are lost to damage. They are neither served nor reused.
+ * They are kept in a file, because after a restart a gap in the log would not tell why it is there.
  */
 export class DamagedOffsets {
   #ranges: OffsetRange[] = []

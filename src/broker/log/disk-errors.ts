@@ -4,12 +4,18 @@ import { DiskError } from '../../env/env.ts'
 const NO_DESCRIPTOR = ['EMFILE', 'ENFILE']
 const PASSING = ['ENOSPC', 'EDQUOT', ...NO_DESCRIPTOR]
 
-/** Reports a lack of space, quota or file descriptors: it may end at any time, and does not mean that the device has failed. */
+/**
+ * Reports a lack of space, quota or file descriptors: it may end at any time, and does not mean
+ * that the device has failed.
+ */
 export function isPassing(error: unknown): boolean {
   return error instanceof DiskError && PASSING.includes(error.code)
 }
 
-/** Reports a lack of file descriptors: the file could not be opened, so nothing was written or synced. */
+/**
+ * Reports a lack of file descriptors: the file could not be opened, so nothing was written or
+ * synced.
+ */
 export function lacksDescriptor(error: unknown): boolean {
   return error instanceof DiskError && NO_DESCRIPTOR.includes(error.code)
 }

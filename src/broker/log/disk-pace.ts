@@ -1,18 +1,23 @@
 import type { Clock } from '../../env/env.ts'
 
-/** The page cache is always faster: either the device was accessed, or the process was preempted. */
+/**
+ * The page cache is always faster: either the device was accessed, or the process was preempted.
+ */
 const SLOW_WRITE_MS = 20
 const SLOW_READ_MS = 5
-/** This many slow calls within so short a time mean a slow device. On shared processors, pauses are rarer. */
+/**
+ * This many slow calls within so short a time mean a slow device. On shared processors, pauses are
+ * rarer.
+ */
 const SLOW_CALLS = 3
 const SLOW_CALLS_WITHIN_MS = 5_000
 const FIRST_BACK_OFF_MS = 1_000
 const MAX_BACK_OFF_MS = 32_000
 
 /**
- * Decides between synchronous and asynchronous calls. Synchronous ones are faster while the page cache serves them. After
- * several slow ones, all calls are asynchronous for a while. If the first synchronous call after that is slow too, the
- * time doubles.
+ * Decides between synchronous and asynchronous calls. Synchronous ones are faster while the page
+ * cache serves them. After several slow ones, all calls are asynchronous for a while. If the first
+ * synchronous call after that is slow too, the time doubles.
  */
 class Pace {
   readonly #clock: Clock

@@ -13,7 +13,10 @@ export const SEGMENT_SUFFIXES: readonly SegmentSuffix[] = [
 export const DELETED_SUFFIX = '.deleted'
 /** Unfinished output of the cleaner, removed after a crash. */
 export const CLEANED_SUFFIX = '.cleaned'
-/** Finished output of the cleaner, about to replace the segments it was made from. After a crash, recovery completes this. */
+/**
+ * Finished output of the cleaner, about to replace the segments it was made from. After a crash,
+ * recovery completes this.
+ */
 export const SWAP_SUFFIX = '.swap'
 
 /** `.1.deleted`, `.2.deleted` and so on */
@@ -53,10 +56,16 @@ export function partitionOfFolder(name: string): PartitionName | undefined {
   return { topic, partition: Number(digits) }
 }
 
-/** File names have at most 255 bytes. A temporary folder adds 40 to the name of the partition's folder. */
+/**
+ * File names have at most 255 bytes. A temporary folder adds 40 to the name of the partition's
+ * folder.
+ */
 const MAX_BEFORE_UNIQUE = 215
 
-/** Returns the folder name as it begins the names of temporary folders: a long topic name is cut off, as in Kafka. */
+/**
+ * Returns the folder name as it begins the names of temporary folders: a long topic name is cut
+ * off, as in Kafka.
+ */
 export function shortened(folder: string): string {
   const dash = folder.lastIndexOf('-')
   const partition = folder.slice(dash)
@@ -82,7 +91,10 @@ export function futureFolderName(folder: string, unique: string): string {
   return `${shortened(folder)}.${unique}-future`
 }
 
-/** Returns the shortened name of the folder that was being copied, or undefined if the name is not that of a copy. */
+/**
+ * Returns the shortened name of the folder that was being copied, or undefined if the name is not
+ * that of a copy.
+ */
 export function folderOfFuture(name: string): string | undefined {
   return /^(.+)\.[0-9a-f]+-future$/.exec(name)?.[1]
 }

@@ -8,7 +8,10 @@ import type { Segment } from './segment.ts'
 export interface FlusherHost {
   /** Returns the offset below which everything is written, in sealed segments or in all. */
   writtenUpTo(what: 'sealed' | 'all'): number
-  /** Stores the index files of a sealed segment, before the recovery point passes it. Returns false if that must be retried. */
+  /**
+   * Stores the index files of a sealed segment, before the recovery point passes it. Returns false
+   * if that must be retried.
+   */
   persistSealed(segment: Segment): Promise<boolean>
   /** Called when all batches below `offset` survive a power failure. */
   synced(offset: number): void
@@ -18,8 +21,9 @@ export interface FlusherHost {
 }
 
 /**
- * Syncs written segments, one round at a time. Requests during a round share the next one (group commit). A failed sync
- * is never repeated: the kernel may have dropped the pages, and a second sync would succeed without writing them.
+ * Syncs written segments, one round at a time. Requests during a round share the next one (group
+ * commit). A failed sync is never repeated: the kernel may have dropped the pages, and a second
+ * sync would succeed without writing them.
  */
 export class Flusher {
   readonly #context: LogContext
@@ -32,7 +36,10 @@ export class Flusher {
   #wanted: 'nothing' | 'sealed' | 'all' = 'nothing'
   #target = 0
   #stopped = false
-  /** Ends with the latest round. Rejects only because of a bug, which ends the process unless somebody is waiting. */
+  /**
+   * Ends with the latest round. Rejects only because of a bug, which ends the process unless
+   * somebody is waiting.
+   */
   #rounds: Promise<void> = Promise.resolve()
 
   constructor(context: LogContext, files: LogFiles, host: FlusherHost) {
@@ -103,8 +110,8 @@ export class Flusher {
       const sync = async () => {
         if (!segment.removed) await this.#sync(segment)
       }
-      // Nothing waits for the sync of sealed segments. Logs that fill at the same rate also roll at the same time, and
-      // their syncs would occupy all threads for file I/O and stall every log.
+      // Nothing waits for the sync of sealed segments. Logs that fill at the same rate also roll at
+      // the same time, and their syncs would occupy all threads for file I/O and stall every log.
       await (all ? sync() : this.#context.sealedSyncs.run(sync))
     }
     if (this.#directoriesChanged) {
@@ -126,7 +133,10 @@ export class Flusher {
     if (!isPersisted) this.#target = Math.min(this.#target, segment.baseOffset)
   }
 
-  /** Called when the log has been truncated, possibly during a round, which then covers offsets up to `offset` only. */
+  /**
+   * Called when the log has been truncated, possibly during a round, which then covers offsets up
+   * to `offset` only.
+   */
   truncated(offset: number): void {
     this.#target = Math.min(this.#target, offset)
     this.#segments = this.#segments.filter((segment) => !segment.removed)

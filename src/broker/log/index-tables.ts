@@ -8,7 +8,8 @@ export const NO_ENTRIES = Buffer.alloc(0)
  *     .index      entries of 8 bytes: int32 last offset of a batch - base offset, int32 position of that batch
  *     .timeindex  entries of 12 bytes: int64 largest timestamp so far, int32 last offset of its batch - base offset
  *
- * The values increase from entry to entry. An index that is missing or out of order is rebuilt from the batches.
+ * The values increase from entry to entry. An index that is missing or out of order is rebuilt from
+ * the batches.
  */
 export abstract class IndexTable {
   readonly baseOffset: number
@@ -17,7 +18,10 @@ export abstract class IndexTable {
   #count: number
   /** Number of entries that are in the file. */
   #flushedCount: number
-  /** Number of entries that have stayed since `unflushed`. After a truncation, the others may have been replaced. */
+  /**
+   * Number of entries that have stayed since `unflushed`. After a truncation, the others may have
+   * been replaced.
+   */
   #keptCount: number
 
   constructor(baseOffset: number, entryBytes: number, bytes: Buffer) {
@@ -57,7 +61,9 @@ export abstract class IndexTable {
     this.#flushedCount = this.#keptCount
   }
 
-  /** Takes over the counts of the index that this one is a copy of; the buffer may have spare room. */
+  /**
+   * Takes over the counts of the index that this one is a copy of; the buffer may have spare room.
+   */
   protected adoptCounts(of: IndexTable): void {
     this.#count = of.#count
     this.#flushedCount = of.#flushedCount
@@ -180,7 +186,8 @@ export class TimeIndex extends IndexTable {
       const nextTimestampMs = int64At(content, at)
       const nextOffset = content.readInt32BE(at + 8)
       if (nextTimestampMs <= timestampMs || nextOffset <= offset) return undefined
-      // Zeros are what a power failure may leave. For a single record from 1970, rebuilding the index does no harm.
+      // Zeros are what a power failure may leave. For a single record from 1970, rebuilding the
+      // index does no harm.
       if (nextTimestampMs === 0 && nextOffset === 0) return undefined
       timestampMs = nextTimestampMs
       offset = nextOffset

@@ -13,8 +13,9 @@ export interface KnownDirectory {
 }
 
 /**
- * Records the log directories of a broker, and returns the paths of those that it had before and that are missing now. An empty
- * mount point looks like a new directory, but the records of its partitions are on the disk that is not mounted.
+ * Records the log directories of a broker, and returns the paths of those that it had before and
+ * that are missing now. An empty mount point looks like a new directory, but the records of its
+ * partitions are on the disk that is not mounted.
  */
 export async function findMissingDirectories(
   env: LogEnv,

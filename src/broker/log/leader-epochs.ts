@@ -14,8 +14,8 @@ export interface EpochEnd {
 const UNKNOWN_EPOCH_END: EpochEnd = { epoch: -1, endOffset: -1 }
 
 /**
- * The start offset of each leader epoch. Epochs and offsets increase from entry to entry: an epoch without records is
- * removed when a later one starts at the same offset.
+ * The start offset of each leader epoch. Epochs and offsets increase from entry to entry: an epoch
+ * without records is removed when a later one starts at the same offset.
  */
 export class LeaderEpochs {
   #entries: EpochStart[] = []
@@ -47,7 +47,9 @@ export class LeaderEpochs {
     return -1
   }
 
-  /** Returns the largest known epoch that is at most `epoch`, and its end offset (KIP-101, KIP-279). */
+  /**
+   * Returns the largest known epoch that is at most `epoch`, and its end offset (KIP-101, KIP-279).
+   */
   endOffsetFor(epoch: number, logEndOffset: number): EpochEnd {
     const { latest } = this
     if (latest === undefined || epoch < 0 || epoch > latest.epoch) return UNKNOWN_EPOCH_END
@@ -62,7 +64,10 @@ export class LeaderEpochs {
     this.#keep((entry) => entry.startOffset < endOffset)
   }
 
-  /** Removes epochs that end below the new start of the log. The one that contains it now starts there. */
+  /**
+   * Removes epochs that end below the new start of the log. The one that contains it now starts
+   * there.
+   */
   truncateFromStart(startOffset: number): void {
     const first = this.#entries.findLastIndex((entry) => entry.startOffset <= startOffset)
     const entry = this.#entries[first]

@@ -24,10 +24,16 @@ export interface LogContext {
   /** Bytes accepted by all logs and not yet given to the operating system. */
   unwrittenBytes: number
   readonly decompressionLimits: DecompressionLimits
-  /** Whether all compressed batches of clients are checked, or only those whose records the topic needs. */
+  /**
+   * Whether all compressed batches of clients are checked, or only those whose records the topic
+   * needs.
+   */
   readonly validatesCompressed: boolean
   readonly producerIds: ProducerIds
-  /** Called during recovery with the number of bytes checked since the last call. After a crash there may be gigabytes. */
+  /**
+   * Called during recovery with the number of bytes checked since the last call. After a crash
+   * there may be gigabytes.
+   */
   readonly onChecked: (sizeBytes: number) => void
 }
 

@@ -26,12 +26,18 @@ export const CLEANED = 'cleaner-offset-checkpoint'
 /** Files with an offset for each partition. */
 export const CHECKPOINTS = [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS, CLEANED] as const
 export const CLEAN_SHUTDOWN = '.kafka_cleanshutdown'
-/** Present since a start with flush policy `os`, until a start with `sync` that follows a clean shutdown. */
+/**
+ * Present since a start with flush policy `os`, until a start with `sync` that follows a clean
+ * shutdown.
+ */
 const UNSYNCED = '.ottla-unsynced'
 
 /** Turns of the event loop in which removed logs gather for one write of the checkpoints. */
 const TURNS_PER_REMOVAL = 4
-/** Folders removed at the same time. If thousands were, all other work on the disk would wait for them. */
+/**
+ * Folders removed at the same time. If thousands were, all other work on the disk would wait for
+ * them.
+ */
 const MAX_REMOVERS = 2
 
 export interface SpaceReserve {
@@ -42,8 +48,9 @@ export interface SpaceReserve {
 }
 
 /**
- * One log directory: its logs, their checkpoints, and the state of its device. After a failure the directory stays
- * offline until the next start, because what the kernel reports about it can no longer be trusted.
+ * One log directory: its logs, their checkpoints, and the state of its device. After a failure the
+ * directory stays offline until the next start, because what the kernel reports about it can no
+ * longer be trusted.
  */
 export class LogDirectory implements LogHome {
   readonly path: string
@@ -54,7 +61,10 @@ export class LogDirectory implements LogHome {
   refusesProducers = false
   /** Number of logs being created here. */
   expectedLogs = 0
-  /** Bytes that producers may write before free space is checked again: a small volume can fill up between two timers. */
+  /**
+   * Bytes that producers may write before free space is checked again: a small volume can fill up
+   * between two timers.
+   */
   #allowanceBytes = Number.POSITIVE_INFINITY
   #reserve: SpaceReserve | undefined
   readonly #env: LogEnv
@@ -64,7 +74,9 @@ export class LogDirectory implements LogHome {
   #logStarts: OffsetsByFolder = new Map()
   #highWatermarks: OffsetsByFolder = new Map()
   #cleaned: OffsetsByFolder = new Map()
-  /** What the checkpoint files on disk contain, as far as that is known to survive a power failure. */
+  /**
+   * What the checkpoint files on disk contain, as far as that is known to survive a power failure.
+   */
   readonly #stored = new Map<string, Buffer>()
   /** Folders without a log that the checkpoints on disk may still list. */
   readonly #gone = new Set<string>()
@@ -121,11 +133,14 @@ export class LogDirectory implements LogHome {
     this.directoryId = await claimDirectory(this.#env, this.path, clusterId, nodeId)
   }
 
-  /** Reads the checkpoints, removes the clean-shutdown marker, and returns the names of the folders. */
+  /**
+   * Reads the checkpoints, removes the clean-shutdown marker, and returns the names of the folders.
+   */
   async readState(flushPolicy: FlushPolicy): Promise<string[]> {
     const read = (name: string) => {
       const content = this.#disk.readWhole(`${this.path}/${name}`)
-      // A missing file means the same as one without entries, except that the recovery points are missing after no clean stop.
+      // A missing file means the same as one without entries, except that the recovery points are
+      // missing after no clean stop.
       if (content !== undefined) this.#stored.set(name, content)
       else if (name !== RECOVERY_POINTS) this.#stored.set(name, formatCheckpoint([]))
       return parseOffsets(content)
@@ -176,7 +191,8 @@ export class LogDirectory implements LogHome {
     const recoveryPoint = this.#recoveryPoints.get(folder)
     const logStartOffset = this.#logStarts.get(folder) ?? 0
     const noted = {
-      // Never noted: whether any of it is committed will be told by the leader, or by the followers.
+      // Never noted: whether any of it is committed will be told by the leader, or by the
+      // followers.
       highWatermark: this.#highWatermarks.get(folder) ?? 0,
       cleanedOffset: this.#cleaned.get(folder),
       doubtful: this.#hasSyncFailure,
@@ -184,8 +200,8 @@ export class LogDirectory implements LogHome {
     if (recoveryPoint !== undefined) {
       return { recoveryPoint, logStartOffset, clean: this.wasClean, ...noted }
     }
-    // The folder may have come from another directory just before a crash. For a new log, only the start offset may be
-    // recorded here.
+    // The folder may have come from another directory just before a crash. For a new log, only the
+    // start offset may be recorded here.
     const own = new OwnCheckpoints(this.#env, `${this.path}/${folder}`).read()
     const startOffset = Math.max(own.logStartOffset, logStartOffset)
     // The next checkpoint lists the recovery point, so it must list this offset, too.
@@ -198,8 +214,8 @@ export class LogDirectory implements LogHome {
   }
 
   /**
-   * Resolves once the checkpoints on disk have no offsets of an earlier log in this folder, which would hide records of a
-   * new one after a crash. Rejects if the disk is full.
+   * Resolves once the checkpoints on disk have no offsets of an earlier log in this folder, which
+   * would hide records of a new one after a crash. Rejects if the disk is full.
    */
   async forgetOffsets(folder: string): Promise<void> {
     if (this.#gone.has(folder)) await this.#writeCheckpoints()
@@ -213,7 +229,8 @@ export class LogDirectory implements LogHome {
     try {
       await this.#writeCheckpoints()
     } catch (error) {
-      // The log keeps its start. A later checkpoint would hide new records below this offset, which may follow a truncation.
+      // The log keeps its start. A later checkpoint would hide new records below this offset, which
+      // may follow a truncation.
       if (this.logs.get(folder) === log) this.#logStarts.set(folder, log.logStartOffset)
       throw error
     }
@@ -261,7 +278,8 @@ export class LogDirectory implements LogHome {
 
   /** Called when all logs are open and what recovery found is durable. */
   async opened(): Promise<void> {
-    // Without a log there is nothing to note, unless the checkpoints on disk may differ from those that were read.
+    // Without a log there is nothing to note, unless the checkpoints on disk may differ from those
+    // that were read.
     if (this.logs.size > 0 || this.#hasSyncFailure) await this.checkpoint()
     if (!this.#hasSyncFailure || this.offline !== undefined) return
     try {
@@ -342,9 +360,9 @@ export class LogDirectory implements LogHome {
   }
 
   /**
-   * Writes the offsets of each file, unless it has them already: most starts change none, and each write takes two syncs.
-   * Those of a log are read at the same moment: its start from before a restart must not be stored with the recovery point
-   * from after it.
+   * Writes the offsets of each file, unless it has them already: most starts change none, and each
+   * write takes two syncs. Those of a log are read at the same moment: its start from before a
+   * restart must not be stored with the recovery point from after it.
    */
   async #write(offsetsByFile: Readonly<Record<string, OffsetsByFolder>>): Promise<void> {
     const files = Object.entries(offsetsByFile).map(([name, offsets]) => {
@@ -394,7 +412,10 @@ export class LogDirectory implements LogHome {
     return !this.refusesProducers
   }
 
-  /** Refuses records from producers while free space is below the reserve, which the broker itself needs to keep working. */
+  /**
+   * Refuses records from producers while free space is below the reserve, which the broker itself
+   * needs to keep working.
+   */
   checkSpace(reserve: SpaceReserve): void {
     this.#reserve = reserve
     if (this.offline !== undefined) return
@@ -418,7 +439,9 @@ export class LogDirectory implements LogHome {
 
   // Folders.
 
-  /** Renames the folder at once and removes it after `delayMs`, since its files may still be read. */
+  /**
+   * Renames the folder at once and removes it after `delayMs`, since its files may still be read.
+   */
   async delete(log: Log, delayMs: number, onRenamed?: () => void): Promise<void> {
     const unique = this.#env.random.bytes(16).toString('hex')
     const folder = folderName(log.topic, log.partition)
@@ -453,13 +476,15 @@ export class LogDirectory implements LogHome {
   }
 
   /**
-   * Makes renames durable and drops the logs from the checkpoints. Each write lists all logs, so thousands of removals
-   * must share a few syncs and writes. On an idle broker the turns that this takes are short.
+   * Makes renames durable and drops the logs from the checkpoints. Each write lists all logs, so
+   * thousands of removals must share a few syncs and writes. On an idle broker the turns that this
+   * takes are short.
    */
   async #noteRemovals(): Promise<void> {
     for (let turn = 0; turn < TURNS_PER_REMOVAL; turn++) await endOfTurn(this.#env.clock)
     this.#notingRemovals = undefined
-    // The last checkpoints are written before the directory is closed. It may belong to another broker by now.
+    // The last checkpoints are written before the directory is closed. It may belong to another
+    // broker by now.
     if (this.#isClosed) return
     await this.#disk.syncDirectory(this.path)
     await this.#writeCheckpoints()
@@ -494,7 +519,10 @@ export class LogDirectory implements LogHome {
     await this.#removeFolder(name, () => this.#disk.syncDirectory(this.path))
   }
 
-  /** Removes the folder of a deleted log. If a power cut brings it back, the next start removes it again. */
+  /**
+   * Removes the folder of a deleted log. If a power cut brings it back, the next start removes it
+   * again.
+   */
   #removeDeleted(name: string): void {
     this.#removable.add(name)
     if (this.#removers < MAX_REMOVERS) void this.#removeInTurn()
@@ -503,7 +531,8 @@ export class LogDirectory implements LogHome {
   async #removeInTurn(): Promise<void> {
     this.#removers++
     for (const name of this.#removable) {
-      // After a shutdown the next start removes the rest. By then the directory may be gone or belong to another broker.
+      // After a shutdown the next start removes the rest. By then the directory may be gone or
+      // belong to another broker.
       if (this.#isClosed) break
       this.#removable.delete(name)
       await this.#removeFolder(name)
@@ -531,7 +560,9 @@ export class LogDirectory implements LogHome {
     this.unlock()
   }
 
-  /** Writes the final checkpoints, and the clean-shutdown marker unless `brokerEpoch` is undefined. */
+  /**
+   * Writes the final checkpoints, and the clean-shutdown marker unless `brokerEpoch` is undefined.
+   */
   async #noteStop(
     logs: readonly (readonly [string, Log])[],
     brokerEpoch: number | undefined,
@@ -554,8 +585,9 @@ export class LogDirectory implements LogHome {
 }
 
 /**
- * Creates a directory if it is missing, one level at a time, and syncs the parent: a log is lost if the name of its directory is.
- * A directory that exists may have been created by a process that was killed before the sync.
+ * Creates a directory if it is missing, one level at a time, and syncs the parent: a log is lost if
+ * the name of its directory is. A directory that exists may have been created by a process that was
+ * killed before the sync.
  */
 async function makeDurableDirectory(disk: Disk, path: string): Promise<void> {
   const parent = dirname(path)

@@ -25,11 +25,14 @@ import { storeIfRoom } from './store-later.ts'
 const RETIRED_AT_ONCE = 50
 
 /**
- * The files of one partition other than the batches: indexes, snapshots and epochs. Also removes the files of old
- * segments. Asynchronous operations run one at a time.
+ * The files of one partition other than the batches: indexes, snapshots and epochs. Also removes
+ * the files of old segments. Asynchronous operations run one at a time.
  */
 export class LogFiles {
-  /** True if the log has changed since the last clean shutdown, so that closing it has files to write. */
+  /**
+   * True if the log has changed since the last clean shutdown, so that closing it has files to
+   * write.
+   */
   areOutdated: boolean
   readonly snapshots: SnapshotFiles
   readonly #context: LogContext
@@ -61,7 +64,10 @@ export class LogFiles {
     this.#isFolderDurable = this.#hadSegments && !this.areOutdated
   }
 
-  /** Stores the id in `partition.metadata`: at once if the log has segments, otherwise before the first one. */
+  /**
+   * Stores the id in `partition.metadata`: at once if the log has segments, otherwise before the
+   * first one.
+   */
   async assignTopicId(topicId: string): Promise<void> {
     // After a failed sync, the file has the right content too.
     const mayBeStored = this.#hadSegments && this.#unstoredTopicId === undefined
@@ -79,7 +85,10 @@ export class LogFiles {
     return topicId === undefined ? undefined : this.#storeTopicId(topicId)
   }
 
-  /** If a power cut left records without their topic id, a later topic of the same name would adopt them. */
+  /**
+   * If a power cut left records without their topic id, a later topic of the same name would adopt
+   * them.
+   */
   async #storeTopicId(topicId: string): Promise<void> {
     const file = this.#context.env.disk.open(`${this.#directory}/${PARTITION_METADATA}`, 'create')
     try {
@@ -96,15 +105,16 @@ export class LogFiles {
   async syncDirectories(): Promise<void> {
     const { disk } = this.#context.env
     const syncs = [disk.syncDirectory(this.#directory)]
-    // The first record of a partition waits for both, and file systems store what is synced together at once.
+    // The first record of a partition waits for both, and file systems store what is synced
+    // together at once.
     if (!this.#isFolderDurable) syncs.push(disk.syncDirectory(dirname(this.#directory)))
     await Promise.all(syncs)
     this.#isFolderDurable = true
   }
 
   /**
-   * Runs operations one at a time, whether or not earlier ones fail. After `close` none run, as the folder may be in use
-   * again.
+   * Runs operations one at a time, whether or not earlier ones fail. After `close` none run, as the
+   * folder may be in use again.
    */
   #serially(work: () => Promise<void>): Promise<void> {
     return this.#isClosed ? Promise.resolve() : this.#turns.run(work)
@@ -117,7 +127,10 @@ export class LogFiles {
     })
   }
 
-  /** Stores rebuilt indexes. If they do not fit on the disk, they stay in memory, and `storeRest` stores them later. */
+  /**
+   * Stores rebuilt indexes. If they do not fit on the disk, they stay in memory, and `storeRest`
+   * stores them later.
+   */
   async storeIndexes(segment: Segment): Promise<void> {
     const write = () => this.flushIndexes(segment, true)
     const isStored = await storeIfRoom(this.#context.env, this.#directory, write)
@@ -128,7 +141,10 @@ export class LogFiles {
     return this.#unstored.size > 0
   }
 
-  /** Stores what a checkpointed recovery point relies on, apart from the indexes of the active segment. */
+  /**
+   * Stores what a checkpointed recovery point relies on, apart from the indexes of the active
+   * segment.
+   */
   async storeRest(): Promise<void> {
     for (const segment of [...this.#unstored]) {
       await this.flushIndexes(segment, true)
@@ -142,8 +158,9 @@ export class LogFiles {
   }
 
   /**
-   * Writes the snapshot for a log that is about to start with the segment at `baseOffset`. Older new snapshots are
-   * dropped and later ones wait: writing all of them would make retention fall behind the producers on a busy disk.
+   * Writes the snapshot for a log that is about to start with the segment at `baseOffset`. Older
+   * new snapshots are dropped and later ones wait: writing all of them would make retention fall
+   * behind the producers on a busy disk.
    */
   writeFirstSnapshot(baseOffset: number): Promise<void> {
     this.snapshots.dropUnwrittenBelow(baseOffset)
@@ -178,8 +195,8 @@ export class LogFiles {
   }
 
   /**
-   * Marks the files of segments as deleted, and removes them after `delayMs`, since they may still be read.
-   * `keptSnapshot` is the offset of a snapshot that stays.
+   * Marks the files of segments as deleted, and removes them after `delayMs`, since they may still
+   * be read. `keptSnapshot` is the offset of a snapshot that stays.
    */
   retire(segments: readonly Segment[], delayMs: number, keptSnapshot = -1): Promise<void> {
     return this.#serially(async () => {
@@ -190,7 +207,8 @@ export class LogFiles {
         if ((index + 1) % RETIRED_AT_ONCE === 0) await endOfTurn(this.#context.env.clock)
         const { baseOffset } = segment
         if (baseOffset !== keptSnapshot) this.snapshots.forget(baseOffset)
-        // Each has its own names: an earlier segment with this offset may still be open, and Windows replaces no open files.
+        // Each has its own names: an earlier segment with this offset may still be open, and
+        // Windows replaces no open files.
         segment.deletedStage ??= `.${++this.#retired}${DELETED_SUFFIX}`
         for (const suffix of SEGMENT_SUFFIXES) {
           if (suffix === '.snapshot' && baseOffset === keptSnapshot) continue
@@ -236,7 +254,10 @@ export class LogFiles {
     }
   }
 
-  /** Resolves when no operation is in progress. Files that are still to be removed are left to the next start. */
+  /**
+   * Resolves when no operation is in progress. Files that are still to be removed are left to the
+   * next start.
+   */
   async close(): Promise<void> {
     this.#isClosed = true
     await this.#turns.idle()

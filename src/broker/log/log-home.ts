@@ -3,11 +3,17 @@ import type { Log } from './log.ts'
 
 /** What a log needs from the directory that contains it. */
 export interface LogHome {
-  /** Returns false if this many bytes from a producer would use space that is reserved for the broker itself. */
+  /**
+   * Returns false if this many bytes from a producer would use space that is reserved for the
+   * broker itself.
+   */
   admits(sizeBytes: number): boolean
   /** Resolves once `offset` is durable as the log start offset. */
   persistLogStart(log: Log, offset: number): Promise<void>
-  /** Resolves once the recovery point is durable. After a restart, no batches are expected at or above it. */
+  /**
+   * Resolves once the recovery point is durable. After a restart, no batches are expected at or
+   * above it.
+   */
   persistRecoveryPoint(log: Log, offset: number): Promise<void>
   /** Called when the recovered content of the log is durable. */
   settled?(): Promise<void>
@@ -17,6 +23,9 @@ export interface LogHome {
   synced?(log: Log): void
   /** Records the offsets of a closed log. Missing if the home does so for all logs together. */
   closed?(log: Log): Promise<void>
-  /** Called when the device has failed under a log. Reports it once for all logs, and takes the other logs on it offline. */
+  /**
+   * Called when the device has failed under a log. Reports it once for all logs, and takes the
+   * other logs on it offline.
+   */
   fail(error: DiskError): void
 }

@@ -23,7 +23,10 @@ export interface LogManagerOptions {
   readonly config: BrokerConfig
   readonly directories: readonly string[]
   readonly nodeId: number
-  /** Directories of another cluster are refused. Default: the cluster id found in the directories, else a new one. */
+  /**
+   * Directories of another cluster are refused. Default: the cluster id found in the directories,
+   * else a new one.
+   */
   readonly clusterId?: string | undefined
   /** Cluster id to use when the directories have none. */
   readonly newClusterId?: string | undefined
@@ -38,24 +41,35 @@ export interface LogManagerOptions {
    */
   readonly isAlone?: boolean
   /**
-   * Called before anything in the directories changes, with the path of the first one. May reject with the reason why nothing
-   * should. `isNew` is true if none of them belongs to a cluster yet.
+   * Called before anything in the directories changes, with the path of the first one. May reject
+   * with the reason why nothing should. `isNew` is true if none of them belongs to a cluster yet.
    */
   readonly inspect?: (directory: string, isNew: boolean) => Promise<void>
-  /** Called as logs are opened at startup. `checkedBytes` is the amount of data that recovery has read so far. */
+  /**
+   * Called as logs are opened at startup. `checkedBytes` is the amount of data that recovery has
+   * read so far.
+   */
   readonly onProgress?: (opened: number, total: number, checkedBytes: number) => void
   readonly onDirectoryFailed?: (directory: LogDirectory) => void
-  /** Starts the compaction thread. Undefined if other threads cannot access the disk, as with `--memory`. */
+  /**
+   * Starts the compaction thread. Undefined if other threads cannot access the disk, as with
+   * `--memory`.
+   */
   readonly startCleaner?: StartThread | undefined
 }
 
 /** Number of logs opened concurrently at startup: enough to keep the disk busy. */
 const OPEN_AT_ONCE = 16
-/** Limit on preferred directories for partitions that do not exist yet; the oldest entry is dropped. */
+/**
+ * Limit on preferred directories for partitions that do not exist yet; the oldest entry is dropped.
+ */
 const MAX_WISHES = 10_000
 const SPACE_CHECK_MS = 2_000
 const MIN_INTERVAL_MS = 100
-/** After this time, retention continues with the next log. Each log that takes longer halves it: a disk that hangs may have thousands. */
+/**
+ * After this time, retention continues with the next log. Each log that takes longer halves it: a
+ * disk that hangs may have thousands.
+ */
 const MAX_RETENTION_MS = 10_000
 /** Maximum share of a volume that is kept free, unless the reserve is configured explicitly. */
 const DEFAULT_RESERVE_MAX_SHARE = 0.1
@@ -122,9 +136,10 @@ export class LogManager {
   }
 
   /**
-   * Locks the directories and opens all logs in them. A directory that cannot be used is offline from the start, except for
-   * the first, which has the metadata log: then this rejects with `DiskError`. Rejects with `DirectoryInUse` or
-   * `ForeignDirectory` if any directory belongs to another broker.
+   * Locks the directories and opens all logs in them. A directory that cannot be used is offline
+   * from the start, except for the first, which has the metadata log: then this rejects with
+   * `DiskError`. Rejects with `DirectoryInUse` or `ForeignDirectory` if any directory belongs to
+   * another broker.
    */
   static async open(options: LogManagerOptions): Promise<LogManager> {
     const { env, nodeId } = options
@@ -172,7 +187,8 @@ export class LogManager {
     this.#start.total = found.length
     const next = found.values()
     const budget = new TimeBudget(this.#options.env.clock)
-    // Everyone awaits the same pause: timers and signals have their turn only if none of them continues.
+    // Everyone awaits the same pause: timers and signals have their turn only if none of them
+    // continues.
     let pause: Promise<void> | undefined
     const work = async () => {
       for (const { directory, folder } of next) {
@@ -224,9 +240,10 @@ export class LogManager {
   }
 
   /**
-   * Handles partitions that exist in two directories. After a crash at the end of a move, both logs have the same
-   * content. Otherwise the one with the later leader epoch, and then the longer one, is kept. The other is set aside, not
-   * deleted. Logs of different topics of the same name are left to `create`, which knows the current topic.
+   * Handles partitions that exist in two directories. After a crash at the end of a move, both logs
+   * have the same content. Otherwise the one with the later leader epoch, and then the longer one,
+   * is kept. The other is set aside, not deleted. Logs of different topics of the same name are
+   * left to `create`, which knows the current topic.
    */
   async #settleDoubles(): Promise<void> {
     const kept = new Map<string, Log>()
@@ -277,10 +294,11 @@ export class LogManager {
   }
 
   /**
-   * Returns the log of a partition, owned by `owner`. It is created if necessary; the log of an earlier topic with the
-   * same name is set aside. Rejects with KAFKA_STORAGE_ERROR if no directory can take the log, or if it may be in a
-   * directory that was offline or missing at the start. In the latter case, `mayBeLost` permits an empty log, because other
-   * replicas have the records or they are not needed.
+   * Returns the log of a partition, owned by `owner`. It is created if necessary; the log of an
+   * earlier topic with the same name is set aside. Rejects with KAFKA_STORAGE_ERROR if no directory
+   * can take the log, or if it may be in a directory that was offline or missing at the start. In
+   * the latter case, `mayBeLost` permits an empty log, because other replicas have the records or
+   * they are not needed.
    */
   async create(
     topic: string,
@@ -307,7 +325,10 @@ export class LogManager {
     return log
   }
 
-  /** Must be called when a partition leaves this broker whose log is out of reach. If it returns, it starts empty. */
+  /**
+   * Must be called when a partition leaves this broker whose log is out of reach. If it returns, it
+   * starts empty.
+   */
   giveUp(topic: string, partition: number): void {
     this.#missing.giveUp(folderName(topic, partition))
   }
@@ -382,8 +403,8 @@ export class LogManager {
   }
 
   /**
-   * Returns the online directory with the fewest partitions, as Kafka does, preferring those that are not cordoned, and
-   * then those with free space.
+   * Returns the online directory with the fewest partitions, as Kafka does, preferring those that
+   * are not cordoned, and then those with free space.
    */
   #emptiest(): LogDirectory {
     const online = this.directories.filter(({ offline }) => offline === undefined)
@@ -394,8 +415,9 @@ export class LogManager {
   }
 
   /**
-   * Deletes the log of a deleted partition; its files are removed after `log.segment.delete.delay.ms`. `onRenamed` is
-   * called when only the checkpoints remain to be written, which many deletions can share.
+   * Deletes the log of a deleted partition; its files are removed after
+   * `log.segment.delete.delay.ms`. `onRenamed` is called when only the checkpoints remain to be
+   * written, which many deletions can share.
    */
   async delete(log: Log, onRenamed?: () => void): Promise<void> {
     const delayMs = this.#options.config.get('log.segment.delete.delay.ms')
@@ -404,8 +426,8 @@ export class LogManager {
   }
 
   /**
-   * Must be called after `create` for all partitions that this broker had at its start. Restarts the moves that the last
-   * shutdown interrupted.
+   * Must be called after `create` for all partitions that this broker had at its start. Restarts
+   * the moves that the last shutdown interrupted.
    */
   async allHaveOwners(): Promise<void> {
     await this.#missing.started()
@@ -414,8 +436,8 @@ export class LogManager {
   }
 
   /**
-   * Renames the folder of a log whose topic is gone or whose replica was moved. The operator decides about its files.
-   * `onRenamed` is the same as for `delete`.
+   * Renames the folder of a log whose topic is gone or whose replica was moved. The operator
+   * decides about its files. `onRenamed` is the same as for `delete`.
    */
   async setAside(
     log: Log,
@@ -438,7 +460,8 @@ export class LogManager {
       () => SPACE_CHECK_MS,
       () => this.#checkSpace(),
     )
-    // Each directory has its own timers, so that a disk that hangs does not keep the others waiting.
+    // Each directory has its own timers, so that a disk that hangs does not keep the others
+    // waiting.
     for (const directory of this.directories) {
       const checkpointMs = () => config.get('log.flush.offset.checkpoint.interval.ms')
       this.#every(checkpointMs, () => directory.checkpoint())
@@ -480,7 +503,9 @@ export class LogManager {
     if (this.#lacksSpace && !lackedSpace) void this.applyRetention()
   }
 
-  /** Checkpoints the recovery points of all logs, which limits the work of recovery after a crash. */
+  /**
+   * Checkpoints the recovery points of all logs, which limits the work of recovery after a crash.
+   */
   async checkpoint(): Promise<void> {
     for (const directory of this.directories) {
       await directory.checkpoint()
@@ -495,7 +520,8 @@ export class LogManager {
     const budget = new TimeBudget(clock)
     for (const log of [...this.all()]) {
       if (budget.isOver()) await budget.pause()
-      // Without an owner the topic's own retention is unknown, and the defaults might delete too much.
+      // Without an owner the topic's own retention is unknown, and the defaults might delete too
+      // much.
       if (!this.#owned.has(log) || this.#inRetention.has(log)) continue
       this.#inRetention.add(log)
       const done = log.applyRetention(clock.now()).finally(() => this.#inRetention.delete(log))
@@ -524,10 +550,11 @@ export class LogManager {
   }
 
   /**
-   * Writes everything to disk and unlocks the directories. `brokerEpoch` is recorded in the clean-shutdown marker. If
-   * `wasInService` is false, the controller has not yet learned of an unclean shutdown before this start, so the marker
-   * is written only if that shutdown was clean. The marker also vouches for the foreign folders, so it is not written unless
-   * they are `foreignClean`.
+   * Writes everything to disk and unlocks the directories. `brokerEpoch` is recorded in the
+   * clean-shutdown marker. If `wasInService` is false, the controller has not yet learned of an
+   * unclean shutdown before this start, so the marker is written only if that shutdown was clean.
+   * The marker also vouches for the foreign folders, so it is not written unless they are
+   * `foreignClean`.
    */
   async close(brokerEpoch = -1, wasInService = true, foreignClean = true): Promise<void> {
     this.#closed = true
@@ -576,7 +603,10 @@ function mainFirst({
   }
 }
 
-/** Runs `work` for each directory that is online. If one fails, it goes offline, except for the first, which is essential. */
+/**
+ * Runs `work` for each directory that is online. If one fails, it goes offline, except for the
+ * first, which is essential.
+ */
 async function forEachUsable(
   directories: readonly LogDirectory[],
   work: (directory: LogDirectory) => Promise<void>,
@@ -592,18 +622,25 @@ async function forEachUsable(
   }
 }
 
-/** Returns the error for the caller. Any `DiskError` other than a lack of space or descriptors takes the directory offline. */
+/**
+ * Returns the error for the caller. Any `DiskError` other than a lack of space or descriptors takes
+ * the directory offline.
+ */
 function refusalOf(error: unknown, directory: LogDirectory | undefined): unknown {
   if (!(error instanceof DiskError)) return error
   if (!isPassing(error)) directory?.fail(error)
   return storageError()
 }
 
-/** Decides between two logs of the same partition. If they have the same, the one in which more records are deleted is newer. */
+/**
+ * Decides between two logs of the same partition. If they have the same, the one in which more
+ * records are deleted is newer.
+ */
 function hasMore(log: Log, other: Log): boolean {
   const longerBy = log.logEndOffset - other.logEndOffset
   const isEmpty = [log, other].some((each) => each.logStartOffset === each.logEndOffset)
-  // An empty log has no epoch. If it ends where the other one does, the records of the other one were deleted.
+  // An empty log has no epoch. If it ends where the other one does, the records of the other one
+  // were deleted.
   const isSame = longerBy === 0 && (isEmpty || log.latestEpoch === other.latestEpoch)
   if (isSame) return log.logStartOffset > other.logStartOffset
   return (log.latestEpoch - other.latestEpoch || longerBy) > 0

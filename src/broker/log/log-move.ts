@@ -24,7 +24,10 @@ export interface LogMoveOptions {
 }
 
 const COPY_BYTES = 1024 * 1024
-/** When a round copies less than this, the log is paused for the rest. Waiting for zero might take forever on a busy log. */
+/**
+ * When a round copies less than this, the log is paused for the rest. Waiting for zero might take
+ * forever on a busy log.
+ */
 const NEARLY_BYTES = COPY_BYTES / 4
 /** Polling interval while the source is being truncated. */
 const WAIT_MS = 10
@@ -35,11 +38,12 @@ class MoveEnded extends Error {
 }
 
 /**
- * Moves a log to another directory while it is in use (KIP-113). A copy follows the log like a replica. When little is
- * missing, the log is paused, the copy gets the rest and takes the log's name, and the old folder is deleted.
+ * Moves a log to another directory while it is in use (KIP-113). A copy follows the log like a
+ * replica. When little is missing, the log is paused, the copy gets the rest and takes the log's
+ * name, and the old folder is deleted.
  *
- * A crash leaves, depending on its moment, a partial copy, which is restarted; two folders with the same name and
- * content, of which the next start keeps either; or the new folder alone.
+ * A crash leaves, depending on its moment, a partial copy, which is restarted; two folders with the
+ * same name and content, of which the next start keeps either; or the new folder alone.
  */
 export class LogMove {
   readonly to: LogDirectory
@@ -127,7 +131,8 @@ export class LogMove {
     const { source } = this.#options
     const future = this.#requireFuture()
     for (;;) {
-      // During a truncation, reads still return records that are about to be removed. A paused log is not truncated.
+      // During a truncation, reads still return records that are about to be removed. A paused log
+      // is not truncated.
       while (enoughBytes > 0 && !source.isOpen) await this.#wait()
       this.#mustGoOn()
       const isElsewhere = future.logEndOffset < source.logStartOffset
@@ -264,7 +269,8 @@ export class LogMove {
       log.takeOver(source)
       log.pause()
       await to.welcome(log, from.cleanedOffset(source))
-      // DeleteRecords may have advanced the log start in the meantime. Later requests are repeated on the new log.
+      // DeleteRecords may have advanced the log start in the meantime. Later requests are repeated
+      // on the new log.
       while (log.logStartOffset < source.logStartOffset) {
         await log.advanceLogStart(source.logStartOffset)
       }

@@ -37,8 +37,8 @@ export class LogMoves {
   }
 
   /**
-   * Moves a log while it is in use. A move already in progress to a different directory is abandoned. Throws `KafkaError` if
-   * the directory cannot take the log.
+   * Moves a log while it is in use. A move already in progress to a different directory is
+   * abandoned. Throws `KafkaError` if the directory cannot take the log.
    */
   async begin(log: Log, to: LogDirectory): Promise<void> {
     if (this.of(log)?.to === to) return
@@ -94,7 +94,10 @@ export class LogMoves {
     this.#moves.set(source, { move, ended: this.#turns.run(run) })
   }
 
-  /** Abandons the move of a log, if there is one, and resolves with the log that then holds the partition. */
+  /**
+   * Abandons the move of a log, if there is one, and resolves with the log that then holds the
+   * partition.
+   */
   async giveUp(log: Log): Promise<Log> {
     let last = log
     while (this.#moves.has(last)) last = await this.#end(last, 'give up')
@@ -118,8 +121,8 @@ export class LogMoves {
   }
 
   /**
-   * True if a move has paused a log for less than `longestMs`, so that clients can be made to wait instead of getting an
-   * error.
+   * True if a move has paused a log for less than `longestMs`, so that clients can be made to wait
+   * instead of getting an error.
    */
   isPausing(longestMs: number): boolean {
     const nowMs = this.#options.context.env.clock.monotonicMs()

@@ -76,7 +76,10 @@ export class LogReader {
       : this.#withRecords(found, request)
   }
 
-  /** Finds batches in one segment that a socket can send from the file. Returns undefined if they have to be read instead. */
+  /**
+   * Finds batches in one segment that a socket can send from the file. Returns undefined if they
+   * have to be read instead.
+   */
   locate(request: ReadRequest, isOneOfMany: boolean): SendableSlice | undefined {
     const segment = this.#segments.at(this.#segments.floorIndex(request.offset))
     try {
@@ -92,13 +95,15 @@ export class LogReader {
   }
 
   /**
-   * Extends a slice that has only empty batches, as compaction may leave them, with the batches that follow: kafkajs
-   * (2.2) takes a response without records for the end of the log and would skip the rest.
+   * Extends a slice that has only empty batches, as compaction may leave them, with the batches
+   * that follow: kafkajs (2.2) takes a response without records for the end of the log and would
+   * skip the rest.
    */
   #withRecords(headers: LogSlice, request: ReadRequest): LogSlice | Promise<LogSlice> {
     if (hasRecords(headers) || headers.nextOffset >= request.upperOffset) return headers
     const room = request.maxBytes - headers.sizeBytes
-    // There may be tens of thousands of empty batches. Reading them one by one would nest as many calls.
+    // There may be tens of thousands of empty batches. Reading them one by one would nest as many
+    // calls.
     const maxBytes = Math.max(room, request.oversizeFirst ? HEADERS_AT_ONCE_BYTES : 1)
     const found = this.read({ ...request, offset: headers.nextOffset, maxBytes })
     const join = (read: LogSlice): LogSlice => {
@@ -112,7 +117,10 @@ export class LogReader {
     return found instanceof Promise ? found.then(join) : join(found)
   }
 
-  /** Continues with the next segment where one ends before the offset, which compaction makes possible. */
+  /**
+   * Continues with the next segment where one ends before the offset, which compaction makes
+   * possible.
+   */
   #readFrom(first: Segment | undefined, request: ReadRequest): LogSlice | Promise<LogSlice> {
     let segment = first
     while (segment !== undefined && segment.baseOffset < request.upperOffset) {
@@ -146,7 +154,8 @@ export class LogReader {
       if (error instanceof IndexDamage) return this.#readAnew(segment, request)
       throw this.translate(error)
     }
-    // The segment was compacted in the meantime, and the cleaned one may also contain the following batches.
+    // The segment was compacted in the meantime, and the cleaned one may also contain the following
+    // batches.
     if (segment.removed) return this.read(request)
     return this.#readFrom(this.#segments.behind(segment), request)
   }
@@ -156,7 +165,10 @@ export class LogReader {
     return segment.removed ? this.read(request) : this.#readFrom(segment, request)
   }
 
-  /** `forTimes`: the time index has no valid last entry, which is no damage if the records have no timestamps. */
+  /**
+   * `forTimes`: the time index has no valid last entry, which is no damage if the records have no
+   * timestamps.
+   */
   async #rebuildIndexes(segment: Segment, forTimes = false): Promise<void> {
     await this.#hold(segment, async (file) => {
       await segment.rebuildIndexes(file, this.#host.indexIntervalBytes())
@@ -179,7 +191,10 @@ export class LogReader {
     }
   }
 
-  /** Returns the error to report to clients. A `DiskError` that does not pass by itself takes the log offline. */
+  /**
+   * Returns the error to report to clients. A `DiskError` that does not pass by itself takes the
+   * log offline.
+   */
   translate(error: unknown): unknown {
     if (!(error instanceof DiskError)) return error
     if (!isPassing(error)) this.#host.diskFailed(error)
@@ -187,8 +202,8 @@ export class LogReader {
   }
 
   /**
-   * Returns aborted transactions with records in the range, ordered by first offset. Asynchronous only if an index is
-   * rebuilt.
+   * Returns aborted transactions with records in the range, ordered by first offset. Asynchronous
+   * only if an index is rebuilt.
    */
   abortedTransactions(
     range: OffsetRange,
@@ -223,7 +238,8 @@ export class LogReader {
     const segments = this.#segments.toArray()
     const replayed = segments.slice(0, segments.indexOf(segment) + 1)
     try {
-      // The snapshot taken when the segment was created. Without it, all earlier segments are replayed.
+      // The snapshot taken when the segment was created. Without it, all earlier segments are
+      // replayed.
       const [start] = this.#files.snapshots.upTo(segment.baseOffset)
       const usable = start?.offset === segment.baseOffset ? start : undefined
       await replayProducers(replayed, usable, this.#context)
@@ -269,8 +285,8 @@ export class LogReader {
   }
 
   /**
-   * Reads the largest timestamps from the batches where only an index provided them. Returns true if there were such
-   * segments.
+   * Reads the largest timestamps from the batches where only an index provided them. Returns true
+   * if there were such segments.
    */
   async countTimes(segments: readonly Segment[]): Promise<boolean> {
     const believing = segments.filter(
@@ -321,8 +337,9 @@ export class LogReader {
   }
 
   /**
-   * The first read is synchronous while the page cache serves it, which is faster than a thread (see `disk-pace.ts`). Most lookups
-   * need no other. Some need thousands, and others must be served in between.
+   * The first read is synchronous while the page cache serves it, which is faster than a thread
+   * (see `disk-pace.ts`). Most lookups need no other. Some need thousands, and others must be
+   * served in between.
    */
   #withQuickStart(file: DiskFile): Pick<DiskFile, 'read'> {
     const { env, pace } = this.#context

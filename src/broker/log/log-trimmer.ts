@@ -20,7 +20,10 @@ import { swapSegments } from './segment-swap.ts'
 import { SerialQueue } from './serial-queue.ts'
 import { cutSegments, endAfterCut } from './truncation.ts'
 
-/** Kafka Streams deletes the records that it has read every 30 seconds. A new segment takes files and syncs. */
+/**
+ * Kafka Streams deletes the records that it has read every 30 seconds. A new segment takes files
+ * and syncs.
+ */
 const WORTH_ROLLING_BYTES = 1024 * 1024
 
 /** The parts of a log that must agree about the offsets it contains. */
@@ -48,8 +51,9 @@ export interface Replacement {
 }
 
 /**
- * Removes records from a log: old ones (retention, DeleteRecords), those that the leader does not have (truncation), all
- * of them (restart), and those that compaction leaves out. A crash at any point leaves a log that recovery accepts.
+ * Removes records from a log: old ones (retention, DeleteRecords), those that the leader does not
+ * have (truncation), all of them (restart), and those that compaction leaves out. A crash at any
+ * point leaves a log that recovery accepts.
  */
 export class LogTrimmer {
   startOffset: number
@@ -97,7 +101,8 @@ export class LogTrimmer {
     return this.#turns.run(async () => {
       if (offset <= this.startOffset) return
       if (offset > writer.endOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
-      // Recovery removes segments below the log start; after that, only a snapshot has the state of their producers.
+      // Recovery removes segments below the log start; after that, only a snapshot has the state of
+      // their producers.
       await files.writeFirstSnapshot(this.#firstBaseOffset(offset))
       // The folder, or the whole log directory, may already be in use again.
       if (this.#log.isAbandoned || this.#log.isClosed)
@@ -107,7 +112,10 @@ export class LogTrimmer {
     })
   }
 
-  /** If no records are left, the active segment can go too: deleting all records must free space on a full disk. */
+  /**
+   * If no records are left, the active segment can go too: deleting all records must free space on
+   * a full disk.
+   */
   async #rollEmptied(): Promise<void> {
     const { segments, writer } = this.#parts
     const isEmptied = writer.endOffset === this.startOffset && this.#log.isOpen
@@ -160,7 +168,8 @@ export class LogTrimmer {
     try {
       await reader.learnTimes()
       let surplus = this.#surplus(nowMs)
-      // Indexes can be wrong, so nothing is deleted before the timestamps of the batches confirm it.
+      // Indexes can be wrong, so nothing is deleted before the timestamps of the batches confirm
+      // it.
       if (await reader.countTimes(surplus)) surplus = this.#surplus(nowMs)
       const count = surplus.length
       if (count === 0) return 0
@@ -201,9 +210,9 @@ export class LogTrimmer {
   }
 
   /**
-   * Deletes the first segment, without recording the new log start, which needs space that a full disk does not have. The
-   * log then starts with its second segment whatever the checkpoint says, and there is room to delete further segments as
-   * usual.
+   * Deletes the first segment, without recording the new log start, which needs space that a full
+   * disk does not have. The log then starts with its second segment whatever the checkpoint says,
+   * and there is room to delete further segments as usual.
    */
   async #deleteFirst([first]: readonly Segment[]): Promise<number> {
     const { segments, files } = this.#parts
@@ -225,7 +234,8 @@ export class LogTrimmer {
     const { writer, epochs } = this.#parts
     if (offset < this.startOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
     if (offset >= writer.endOffset) {
-      // An epoch without records starts at the log end. The next leader does not know it, so it must not stay.
+      // An epoch without records starts at the log end. The next leader does not know it, so it
+      // must not stay.
       epochs.truncateFromEnd(offset)
       return
     }
@@ -236,7 +246,10 @@ export class LogTrimmer {
     return this.#cut(Math.min(offset, this.startOffset), () => this.#removeAll(offset))
   }
 
-  /** Runs `work`, which removes the records from `cutOffset` on. The log refuses appends until it is done. */
+  /**
+   * Runs `work`, which removes the records from `cutOffset` on. The log refuses appends until it is
+   * done.
+   */
   async #cut(cutOffset: number, work: () => Promise<void>): Promise<void> {
     const { files, writer, reader } = this.#parts
     this.#log.pause()
@@ -264,7 +277,10 @@ export class LogTrimmer {
     this.#log.resume()
   }
 
-  /** Records the new recovery point before anything is removed. If a full disk prevents that, the log stays as it is. */
+  /**
+   * Records the new recovery point before anything is removed. If a full disk prevents that, the
+   * log stays as it is.
+   */
   async #prepareCut(recoveryPoint: number): Promise<void> {
     const { files, home, writer } = this.#parts
     try {
@@ -281,7 +297,8 @@ export class LogTrimmer {
     const { context, home, segments, epochs, damaged, files, writer, reader } = this.#parts
     const indexIntervalBytes = this.#log.config['index.interval.bytes']
     const cut = { segments, context, files, indexIntervalBytes, insist: this.#insist }
-    // Recovery takes missing records below the recovery point for damage, so it must not be inside the batch that goes.
+    // Recovery takes missing records below the recovery point for damage, so it must not be inside
+    // the batch that goes.
     this.cutOffset = await endAfterCut(cut, Math.min(offset, writer.writtenOffset))
     await this.#prepareCut(Math.min(this.cutOffset, writer.recoveryPoint))
     // Batches that were never written have been dropped already.
@@ -294,7 +311,8 @@ export class LogTrimmer {
     await this.#insist(() => this.#reloadProducers(endOffset))
     await writer.attempt(() => files.persistSmallFiles())
     if (endOffset >= this.startOffset) return
-    // The log start was inside a batch that is gone. Recovery accepts the gap before the next one only below the recovery point.
+    // The log start was inside a batch that is gone. Recovery accepts the gap before the next one
+    // only below the recovery point.
     this.cutOffset = this.startOffset
     await this.#insist(() => home.persistRecoveryPoint(this.#log, this.startOffset))
   }
@@ -368,8 +386,8 @@ export class LogTrimmer {
   }
 
   /**
-   * Retries `work` while it fails for lack of space or file descriptors, until the log is closed or about to be. Used
-   * inside a truncation or a swap of segments, which cannot be undone halfway.
+   * Retries `work` while it fails for lack of space or file descriptors, until the log is closed or
+   * about to be. Used inside a truncation or a swap of segments, which cannot be undone halfway.
    */
   readonly #insist = async <T>(work: () => Promise<T>, isStopping = () => false): Promise<T> => {
     const { clock, logger } = this.#parts.context.env

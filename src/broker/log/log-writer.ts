@@ -27,7 +27,10 @@ export interface WriterHost {
 
 /** Time between attempts when there is no space or no file descriptor. */
 export const RETRY_MS = 1_000
-/** Index entries are written in bulk: they can be rebuilt, and a system call for each would cost more than it saves. */
+/**
+ * Index entries are written in bulk: they can be rebuilt, and a system call for each would cost
+ * more than it saves.
+ */
 const INDEX_FLUSH_ENTRIES = 512
 
 interface FlushWaiter {
@@ -37,7 +40,8 @@ interface FlushWaiter {
 }
 
 /**
- * The write side of a log: appends batches to the active segment, rolls segments, and writes and syncs what was accepted.
+ * The write side of a log: appends batches to the active segment, rolls segments, and writes and
+ * syncs what was accepted.
  */
 export class LogWriter {
   recoveryPoint: number
@@ -108,8 +112,8 @@ export class LogWriter {
   put(batch: Buffer, nowMs: number): Segment {
     const config = this.#host.config()
     const lastOffset = lastOffsetOf(batch, 0)
-    // A gap before the batch is inside the segment: recovery takes one between segments for a lost end, and one before the first
-    // segment for deleted records.
+    // A gap before the batch is inside the segment: recovery takes one between segments for a lost
+    // end, and one before the first segment for deleted records.
     const baseOffset = Math.max(this.endOffset, lastOffset + 1 - MAX_OFFSETS)
     let segment = this.#segments.active
     if (segment === undefined) segment = this.#begin(baseOffset, config)
@@ -176,8 +180,8 @@ export class LogWriter {
   }
 
   /**
-   * Flush policy `os`: sealed segments are synced in the background, the active one as `flush.messages` and `flush.ms`
-   * demand.
+   * Flush policy `os`: sealed segments are synced in the background, the active one as
+   * `flush.messages` and `flush.ms` demand.
    */
   #syncWhenDue(): void {
     const config = this.#host.config()
@@ -243,8 +247,8 @@ export class LogWriter {
   }
 
   /**
-   * Schedules the next attempt, and fails all pending flushes, since the disk may stay full for long and the caller may
-   * be the one that is about to free space.
+   * Schedules the next attempt, and fails all pending flushes, since the disk may stay full for
+   * long and the caller may be the one that is about to free space.
    */
   #retryLater(): void {
     for (const { reject } of this.#flushWaiters.splice(0)) reject(noRoomError())
@@ -264,7 +268,10 @@ export class LogWriter {
     }
   }
 
-  /** Handles an error of optional work: logged if it is a lack of space or descriptors, otherwise a failure of the device. */
+  /**
+   * Handles an error of optional work: logged if it is a lack of space or descriptors, otherwise a
+   * failure of the device.
+   */
   tolerate(error: unknown): void {
     if (!(error instanceof DiskError)) throw error
     if (!isPassing(error)) {
@@ -275,7 +282,10 @@ export class LogWriter {
     this.#context.env.logger.warn(fields, 'a file that can be rebuilt was not written')
   }
 
-  /** Resolves when everything accepted so far survives a power failure. Rejects while the disk is full. */
+  /**
+   * Resolves when everything accepted so far survives a power failure. Rejects while the disk is
+   * full.
+   */
   flush(): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(storageError())
     if (this.recoveryPoint >= this.endOffset) return Promise.resolve()
@@ -288,13 +298,19 @@ export class LogWriter {
     })
   }
 
-  /** Resolves when no write or sync is in flight or pending, except those that cannot succeed at present. */
+  /**
+   * Resolves when no write or sync is in flight or pending, except those that cannot succeed at
+   * present.
+   */
   async settled(): Promise<void> {
     await this.#appender.settled()
     await this.#flusher.settled()
   }
 
-  /** Like `settled`, but also drops the batches that a full disk did not take. Called before a truncation. */
+  /**
+   * Like `settled`, but also drops the batches that a full disk did not take. Called before a
+   * truncation.
+   */
   async comeToRest(): Promise<void> {
     await this.#appender.settled()
     this.#appender.drop()
@@ -318,7 +334,10 @@ export class LogWriter {
     this.#endsAt(offset)
   }
 
-  /** Lowers the target of pending flushes: they would otherwise wait for new records in place of the truncated ones. */
+  /**
+   * Lowers the target of pending flushes: they would otherwise wait for new records in place of the
+   * truncated ones.
+   */
   #endsAt(offset: number): void {
     this.#flusher.truncated(offset)
     if (this.#flushWaiters.length === 0) return

@@ -50,21 +50,24 @@ export interface LogOwner {
   readonly config: () => TopicConfig
   readonly flushPolicy: () => FlushPolicy
   /**
-   * Called after `writtenOffset` or `recoveryPoint` has advanced, and when the log has failed; never from inside
-   * `append`. All batches of one turn of the event loop share one call.
+   * Called after `writtenOffset` or `recoveryPoint` has advanced, and when the log has failed;
+   * never from inside `append`. All batches of one turn of the event loop share one call.
    */
   readonly onProgress: () => void
   /**
-   * Retention deletes nothing above it. Default: that of the last checkpoint; for a new log, the written offset with flush policy
-   * `os`, else the recovery point.
+   * Retention deletes nothing above it. Default: that of the last checkpoint; for a new log, the
+   * written offset with flush policy `os`, else the recovery point.
    */
   readonly highWatermark?: () => number
   /**
-   * False while a replica is not in sync. Compaction then keeps all tombstones and markers: without them, records that they end
-   * would return when that replica becomes leader. Default: true.
+   * False while a replica is not in sync. Compaction then keeps all tombstones and markers: without
+   * them, records that they end would return when that replica becomes leader. Default: true.
    */
   readonly areAllInSync?: () => boolean
-  /** The log is about to move to another directory. Until `done` resolves, it refuses appends and must not be truncated. */
+  /**
+   * The log is about to move to another directory. Until `done` resolves, it refuses appends and
+   * must not be truncated.
+   */
   readonly onPause?: (done: Promise<void>) => void
   /** The move is complete: `log` has the same content and replaces this one. */
   readonly onMoved?: (log: Log) => void
@@ -82,7 +85,10 @@ export interface LogOptions extends LogOwner {
   readonly topicId: string | undefined
 }
 
-/** `client`: fully validated; `coordinator`: written by this broker; `replication`: fetched from the leader. */
+/**
+ * `client`: fully validated; `coordinator`: written by this broker; `replication`: fetched from the
+ * leader.
+ */
 export type AppendOrigin = 'client' | 'coordinator' | 'replication'
 
 const isClosed = refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'the log is closed')
@@ -99,8 +105,8 @@ const isReserved = refused(
  *
  *     logStartOffset <= recoveryPoint <= writtenOffset <= logEndOffset
  *
- * Records below `logEndOffset` have been accepted, those below `writtenOffset` are in the page cache or on disk, and
- * those below `recoveryPoint` survive a power failure.
+ * Records below `logEndOffset` have been accepted, those below `writtenOffset` are in the page
+ * cache or on disk, and those below `recoveryPoint` survive a power failure.
  */
 export class Log {
   readonly directory: string
@@ -114,7 +120,10 @@ export class Log {
   isClean = false
   /** True once the folder is being deleted, set aside, or replaced by another log. */
   isAbandoned = false
-  /** True while the log is being copied. Compaction is suspended then: it could remove a tombstone that the copy needs. */
+  /**
+   * True while the log is being copied. Compaction is suspended then: it could remove a tombstone
+   * that the copy needs.
+   */
   isBeingCopied = false
   readonly #context: LogContext
   readonly #home: LogHome
@@ -130,8 +139,9 @@ export class Log {
   #hintedHighWatermark: number | undefined
   #owner: LogOwner
   /**
-   * Offset after the first gap that a crash would turn into the end of the log, or infinity. Recovery accepts the gaps that a
-   * compacted leader sends only below the checkpointed recovery point.
+   * Offset after the first gap that a crash would turn into the end of the log, or infinity.
+   * Recovery accepts the gaps that a compacted leader sends only below the checkpointed recovery
+   * point.
    */
   firstOpenGap = Number.POSITIVE_INFINITY
   #gapCount = 0
@@ -179,8 +189,8 @@ export class Log {
   }
 
   /**
-   * Opens the log in `directory`, which is created if it is missing, and recovers its content. `isNew` is true if the caller has
-   * just created the directory.
+   * Opens the log in `directory`, which is created if it is missing, and recovers its content.
+   * `isNew` is true if the caller has just created the directory.
    */
   static async open(
     options: LogOptions,
@@ -197,8 +207,8 @@ export class Log {
   }
 
   /**
-   * Makes the recovered content durable before it is used. After a crash of the process alone, what recovery reads may be
-   * in the page cache only.
+   * Makes the recovered content durable before it is used. After a crash of the process alone, what
+   * recovery reads may be in the page cache only.
    */
   async #settleRecovered(found: RecoveredLog): Promise<void> {
     if (this.topicId !== undefined) await this.#files.assignTopicId(this.topicId)
@@ -214,7 +224,10 @@ export class Log {
     await this.#home.settled?.()
   }
 
-  /** Sets the topic id of a folder without one: it is taken to belong to the current topic of its name. */
+  /**
+   * Sets the topic id of a folder without one: it is taken to belong to the current topic of its
+   * name.
+   */
   async assignTopicId(topicId: string): Promise<void> {
     assert(this.topicId === undefined, 'a topic id never changes')
     await this.#files.assignTopicId(topicId)
@@ -266,8 +279,8 @@ export class Log {
   }
 
   /**
-   * Offset of the first record of the earliest transaction that is open or whose marker is at or above the high
-   * watermark; the high watermark if there is none.
+   * Offset of the first record of the earliest transaction that is open or whose marker is at or
+   * above the high watermark; the high watermark if there is none.
    */
   lastStableOffset(highWatermark: number): number {
     const unstable = this.#producers.firstUnstableOffset(highWatermark)
@@ -309,9 +322,9 @@ export class Log {
   // Appends.
 
   /**
-   * Appends a batch, synchronously, after writing offset and leader epoch into it. Invalid batches are refused, never
-   * thrown. Batches of `ADOPTED_FROM_BYTES` or more are not copied: their memory belongs to the log until `writtenOffset`
-   * has passed them.
+   * Appends a batch, synchronously, after writing offset and leader epoch into it. Invalid batches
+   * are refused, never thrown. Batches of `ADOPTED_FROM_BYTES` or more are not copied: their memory
+   * belongs to the log until `writtenOffset` has passed them.
    */
   append(batch: Buffer, origin: AppendOrigin, leaderEpoch: number): AppendResult {
     if (this.#refusal !== undefined) return this.#refusal
@@ -358,7 +371,10 @@ export class Log {
     return this.#accept(batch, this.#context.env.clock.now(), -1)
   }
 
-  /** Keeps offsets and epoch of the leader. The caller has fenced the epoch; the order of the batches is checked here. */
+  /**
+   * Keeps offsets and epoch of the leader. The caller has fenced the epoch; the order of the
+   * batches is checked here.
+   */
   #appendReplicated(batch: Buffer): AppendResult {
     const defect = damageOf(batch)
     if (defect !== undefined) return refusedFor(defect)
@@ -425,9 +441,10 @@ export class Log {
   // Reads.
 
   /**
-   * Returns whole batches, starting with the one that contains `offset` and ending below `upperOffset`, as far as they
-   * are written. They take at most `maxBytes`, except that `oversizeFirst` always includes the first batch. Synchronous
-   * unless it may have to wait for the disk. Throws, or rejects with, `KafkaError`: OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE,
+   * Returns whole batches, starting with the one that contains `offset` and ending below
+   * `upperOffset`, as far as they are written. They take at most `maxBytes`, except that
+   * `oversizeFirst` always includes the first batch. Synchronous unless it may have to wait for the
+   * disk. Throws, or rejects with, `KafkaError`: OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE,
    * KAFKA_STORAGE_ERROR.
    */
   read(
@@ -440,8 +457,9 @@ export class Log {
   }
 
   /**
-   * Like `read`, for a socket that can send parts of files. Returns undefined if the batches are not in the page cache, were
-   * never verified, or are few: they must be read then. `isOneOfMany` lowers that limit.
+   * Like `read`, for a socket that can send parts of files. Returns undefined if the batches are
+   * not in the page cache, were never verified, or are few: they must be read then. `isOneOfMany`
+   * lowers that limit.
    */
   locate(
     offset: number,
@@ -476,7 +494,9 @@ export class Log {
     return { offset, maxBytes, upperOffset: upper, endOffset, oversizeFirst }
   }
 
-  /** Returns aborted transactions with records in [fromOffset, toOffset), ordered by first offset. */
+  /**
+   * Returns aborted transactions with records in [fromOffset, toOffset), ordered by first offset.
+   */
   abortedTransactions(
     fromOffset: number,
     toOffset: number,
@@ -502,7 +522,10 @@ export class Log {
     return { from: this.#trimmer.startOffset, to }
   }
 
-  /** Returns the largest known epoch that is at most `epoch`, and its end offset; -1 for both if there is none. */
+  /**
+   * Returns the largest known epoch that is at most `epoch`, and its end offset; -1 for both if
+   * there is none.
+   */
   endOffsetForEpoch(epoch: number): EpochEnd {
     return this.#epochs.endOffsetFor(epoch, this.#writer.endOffset)
   }
@@ -517,8 +540,8 @@ export class Log {
   }
 
   /**
-   * Called when this broker stops leading: drops an epoch without records, so that the latest epoch is that of the last
-   * record, by which other replicas compare logs.
+   * Called when this broker stops leading: drops an epoch without records, so that the latest epoch
+   * is that of the last record, by which other replicas compare logs.
    */
   forgetEmptyEpoch(): void {
     this.#epochs.truncateFromEnd(this.#writer.endOffset)
@@ -546,17 +569,17 @@ export class Log {
   }
 
   /**
-   * Returns the batches from `writtenOffset` on, which may stay unwritten for long on a full disk. The chunks are valid
-   * until the end of this turn of the event loop.
+   * Returns the batches from `writtenOffset` on, which may stay unwritten for long on a full disk.
+   * The chunks are valid until the end of this turn of the event loop.
    */
   unwritten(): Buffer[] {
     return this.#writer.unwritten()
   }
 
   /**
-   * Takes over from `source`, of whose batches this log is a complete copy, the state that cannot be rebuilt from
-   * batches: epochs without records, and producers whose batches have been deleted. `source` must not accept appends any
-   * more.
+   * Takes over from `source`, of whose batches this log is a complete copy, the state that cannot
+   * be rebuilt from batches: epochs without records, and producers whose batches have been deleted.
+   * `source` must not accept appends any more.
    */
   takeOver(source: Log): void {
     assert(source.logEndOffset === this.logEndOffset, 'the copy is complete')
@@ -567,14 +590,16 @@ export class Log {
 
   // Removing records.
 
-  /** Deletes all records below `offset`. Once this resolves, they stay deleted even after a crash. */
+  /**
+   * Deletes all records below `offset`. Once this resolves, they stay deleted even after a crash.
+   */
   advanceLogStart(offset: number): Promise<void> {
     return this.#trimmer.advanceStart(offset)
   }
 
   /**
-   * Deletes the segments that exceed the topic's retention; never records at or above the high watermark. Returns the
-   * number of bytes freed.
+   * Deletes the segments that exceed the topic's retention; never records at or above the high
+   * watermark. Returns the number of bytes freed.
    */
   applyRetention(nowMs: number): Promise<number> {
     return this.#trimmer.applyRetention(nowMs)
@@ -587,17 +612,17 @@ export class Log {
   }
 
   /**
-   * Truncates the log to `offset`, or to the start of the batch that contains it. Batches, indexes, epochs and producer
-   * state change together; appends are refused until it is done.
+   * Truncates the log to `offset`, or to the start of the batch that contains it. Batches, indexes,
+   * epochs and producer state change together; appends are refused until it is done.
    */
   truncateTo(offset: number): Promise<void> {
     return this.#trimmer.truncateTo(offset)
   }
 
   /**
-   * Deletes all records and continues, empty, at `offset`, which may be below or above the old records. Used by a
-   * follower whose leader no longer has the next record. Appends are refused until it is done. A crash in between leaves
-   * a shorter or empty log.
+   * Deletes all records and continues, empty, at `offset`, which may be below or above the old
+   * records. Used by a follower whose leader no longer has the next record. Appends are refused
+   * until it is done. A crash in between leaves a shorter or empty log.
    */
   restartAt(offset: number): Promise<void> {
     return this.#trimmer.restartAt(offset)
@@ -622,7 +647,10 @@ export class Log {
     return this.#segments.toArray()
   }
 
-  /** Returns the base offsets of the segments created up to `untilMs`, in order; of all segments if it is negative. */
+  /**
+   * Returns the base offsets of the segments created up to `untilMs`, in order; of all segments if
+   * it is negative.
+   */
   segmentStarts(untilMs: number): number[] {
     const segments = this.#segments.toArray()
     const wanted = untilMs < 0 ? segments : segments.filter(({ createdMs }) => createdMs <= untilMs)
@@ -657,9 +685,10 @@ export class Log {
   }
 
   /**
-   * Replaces segments with the cleaned one that was made from them. They must be below the checkpointed recovery point.
-   * Returns false, without any change, if they are not part of the log any more, or if the log was truncated since: the
-   * cleaned segment lacks records whose successors may be gone.
+   * Replaces segments with the cleaned one that was made from them. They must be below the
+   * checkpointed recovery point. Returns false, without any change, if they are not part of the log
+   * any more, or if the log was truncated since: the cleaned segment lacks records whose successors
+   * may be gone.
    */
   replaceSegments(replacement: Replacement): Promise<boolean> {
     return this.#trimmer.replaceSegments(replacement)
@@ -667,14 +696,17 @@ export class Log {
 
   // Flushing and closing.
 
-  /** Resolves when everything accepted so far survives a power failure. Rejects while the disk is full. */
+  /**
+   * Resolves when everything accepted so far survives a power failure. Rejects while the disk is
+   * full.
+   */
   flush(): Promise<void> {
     return this.#writer.flush()
   }
 
   /**
-   * Makes everything durable that a checkpointed recovery point relies on, and returns the offset to checkpoint, or
-   * undefined if that was not possible.
+   * Makes everything durable that a checkpointed recovery point relies on, and returns the offset
+   * to checkpoint, or undefined if that was not possible.
    */
   async prepareCheckpoint(): Promise<number | undefined> {
     if (this.failed !== undefined || this.isAbandoned) return undefined
@@ -682,7 +714,8 @@ export class Log {
     try {
       const { active } = this.#segments
       if (active !== undefined) await this.#files.flushIndexes(active, true)
-      // A log without records needs no leader epochs, and thousands of logs may have been created at once.
+      // A log without records needs no leader epochs, and thousands of logs may have been created
+      // at once.
       if (active !== undefined || !this.#damaged.isEmpty) await this.#files.storeRest()
       if (this.isAbandoned) return undefined
       return Math.min(recoveryPoint, this.recoveryPoint, this.#trimmer.cutOffset)
@@ -704,7 +737,10 @@ export class Log {
     await this.#writer.attempt(() => this.#home.persistRecoveryPoint(this, offset))
   }
 
-  /** Takes the log out of service and leaves its files as they are: they are about to be deleted or set aside. */
+  /**
+   * Takes the log out of service and leaves its files as they are: they are about to be deleted or
+   * set aside.
+   */
   async abandon(): Promise<void> {
     this.isAbandoned = true
     this.#refuseForGood()
@@ -715,7 +751,10 @@ export class Log {
     this.#closeFiles()
   }
 
-  /** Writes everything to disk and closes the log. If it has failed or the disk is full, its files stay as after a crash. */
+  /**
+   * Writes everything to disk and closes the log. If it has failed or the disk is full, its files
+   * stay as after a crash.
+   */
   async close(): Promise<void> {
     if (this.#refusal === isClosed) return
     this.#refuseForGood()

@@ -13,7 +13,10 @@ export interface MetaProperties {
   readonly directoryId: string
 }
 
-/** Thrown when a directory belongs to another cluster or node, or its `meta.properties` cannot be read. */
+/**
+ * Thrown when a directory belongs to another cluster or node, or its `meta.properties` cannot be
+ * read.
+ */
 export class ForeignDirectory extends Error {
   override readonly name = 'ForeignDirectory'
 
@@ -58,7 +61,10 @@ export async function writeMetaProperties(
   await disk.replaceWhole(`${directory}/${META_PROPERTIES}`, formatProperties(properties))
 }
 
-/** Checks that the directory belongs to this node, and claims an unused one. Resolves to the id of the directory. */
+/**
+ * Checks that the directory belongs to this node, and claims an unused one. Resolves to the id of
+ * the directory.
+ */
 export async function claimDirectory(
   { disk, random }: Pick<LogEnv, 'disk' | 'random'>,
   path: string,

@@ -3,13 +3,16 @@ import type { LogEnv } from './log-context.ts'
 import type { LogDirectory } from './log-directory.ts'
 
 /**
- * Logs that were missing at a start without all log directories. Their records may be in a directory that was lacking: they
- * are out of reach, not gone.
+ * Logs that were missing at a start without all log directories. Their records may be in a
+ * directory that was lacking: they are out of reach, not gone.
  */
 export class MissingLogs {
   readonly #env: LogEnv
   readonly #directories: readonly LogDirectory[]
-  /** A configured directory is `offline`, or one of an earlier start is `missing` or empty. Undefined if all are there. */
+  /**
+   * A configured directory is `offline`, or one of an earlier start is `missing` or empty.
+   * Undefined if all are there.
+   */
   #lackedDirectory: 'offline' | 'missing' | undefined
   #isStarting = true
   /** Topic ids by folder name. */
@@ -34,8 +37,8 @@ export class MissingLogs {
   }
 
   /**
-   * Reports whether a log that does not exist may be in a lacking directory. A later topic of the same name cannot have
-   * records there. `mayBeLost`: as in `Logs.create`.
+   * Reports whether a log that does not exist may be in a lacking directory. A later topic of the
+   * same name cannot have records there. `mayBeLost`: as in `Logs.create`.
    */
   isOutOfReach(folder: string, topicId: string, mayBeLost: boolean): boolean {
     const lacked = this.#lackedDirectory
@@ -48,7 +51,10 @@ export class MissingLogs {
     this.#outOfReach.delete(folder)
   }
 
-  /** Called when `isOutOfReach` has been asked about all partitions that this broker had at its start. */
+  /**
+   * Called when `isOutOfReach` has been asked about all partitions that this broker had at its
+   * start.
+   */
   async started(): Promise<void> {
     this.#isStarting = false
     if (this.#lackedDirectory === 'missing' && this.#outOfReach.size === 0) {

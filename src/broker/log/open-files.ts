@@ -3,13 +3,15 @@ import type { Segment } from './segment.ts'
 
 export interface OpenFilesLimits {
   readonly count: number
-  /** Limit on the memory for the indexes of these segments. A segment of 1 GiB has 5 MiB of indexes. */
+  /**
+   * Limit on the memory for the indexes of these segments. A segment of 1 GiB has 5 MiB of indexes.
+   */
   readonly indexBytes: number
 }
 
 /**
- * Keeps the most recently used sealed segments open, with their indexes in memory. Active segments always stay open and
- * do not count.
+ * Keeps the most recently used sealed segments open, with their indexes in memory. Active segments
+ * always stay open and do not count.
  */
 export class OpenFiles {
   readonly #disk: Disk
@@ -26,7 +28,10 @@ export class OpenFiles {
     this.#limits = limits
   }
 
-  /** Returns the segment's file. It stays open until the next call, or as long as the segment is pinned. */
+  /**
+   * Returns the segment's file. It stays open until the next call, or as long as the segment is
+   * pinned.
+   */
   use(segment: Segment): DiskFile {
     if (segment.file === undefined) segment.file = this.#disk.open(segment.path('.log'), 'existing')
     if (segment.sealed && segment !== this.#last) this.#touch(segment)

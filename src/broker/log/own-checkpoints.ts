@@ -10,12 +10,16 @@ import { clearSyncFailure, hasSyncFailure, markSyncFailure } from './sync-failur
 /** File in the log's folder with the recovery point and the log start offset. */
 export const OWN_CHECKPOINT = 'own-offsets-checkpoint'
 
-/** Bytes synced between two checkpoints of the recovery point, and thus the amount to check after a crash. */
+/**
+ * Bytes synced between two checkpoints of the recovery point, and thus the amount to check after a
+ * crash.
+ */
 const BYTES_BETWEEN_NOTES = 256 * 1024
 
 /**
- * The home of a standalone log, such as the metadata log: keeps the checkpoint in the log's own folder. Without one,
- * recovery could not tell damage, which must be reported, from an incomplete write, which is above the recovery point.
+ * The home of a standalone log, such as the metadata log: keeps the checkpoint in the log's own
+ * folder. Without one, recovery could not tell damage, which must be reported, from an incomplete
+ * write, which is above the recovery point.
  */
 export class OwnCheckpoints implements LogHome {
   readonly #env: LogEnv

@@ -1,8 +1,8 @@
 import type { ProducerState } from './producer-state.ts'
 
 /**
- * Limits the producer ids that the logs of a broker keep: each log, and all of them together, since clients choose the ids.
- * If there are too many, the logs with the most lose some.
+ * Limits the producer ids that the logs of a broker keep: each log, and all of them together, since
+ * clients choose the ids. If there are too many, the logs with the most lose some.
  */
 export class ProducerIds {
   readonly #maxPerLog: number
@@ -18,7 +18,10 @@ export class ProducerIds {
     this.#limit = max
   }
 
-  /** Must be called when the producers of a log may have changed. Drops those that were inactive longest if there are too many. */
+  /**
+   * Must be called when the producers of a log may have changed. Drops those that were inactive
+   * longest if there are too many.
+   */
   limit(producers: ProducerState): void {
     const { size, countedSize } = producers
     if (countedSize === undefined || size === countedSize) return

@@ -12,8 +12,8 @@ export interface ProducersAt {
 }
 
 /**
- * Reports whether a replay can start at `offset`. It cannot if the transaction index of that segment is damaged, since
- * the entries below `offset` would be lost.
+ * Reports whether a replay can start at `offset`. It cannot if the transaction index of that
+ * segment is damaged, since the entries below `offset` would be lost.
  */
 export function canReplayFrom(segments: readonly Segment[], offset: number, disk: Disk): boolean {
   const segment = segments.findLast(({ baseOffset }) => baseOffset <= offset)
@@ -22,8 +22,9 @@ export function canReplayFrom(segments: readonly Segment[], offset: number, disk
 }
 
 /**
- * Replays the batches of the segments from `start` on, or from the first batch. Returns the producer state, and rebuilds
- * the transaction indexes of these segments; entries below `start` are kept (see `canReplayFrom`).
+ * Replays the batches of the segments from `start` on, or from the first batch. Returns the
+ * producer state, and rebuilds the transaction indexes of these segments; entries below `start` are
+ * kept (see `canReplayFrom`).
  */
 export async function replayProducers(
   segments: readonly Segment[],

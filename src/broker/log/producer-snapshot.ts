@@ -9,10 +9,10 @@ import { ProducerState } from './producer-state.ts'
  *     int64 producer id, int16 epoch, int32 last sequence, int64 last offset, int32 offset delta, int64 timestamp,
  *     int32 coordinator epoch, int64 first offset of the open transaction (-1: none)
  *
- * Kafka stores the last batch of each producer. This broker stores all remembered batches, as entries of the same
- * producer, oldest first: Kafka uses the last entry, while this broker uses all and so recognises retries after a restart
- * too. The last timestamp, by which producers expire, is that of the records in Kafka; here it is the time of arrival if
- * that is later.
+ * Kafka stores the last batch of each producer. This broker stores all remembered batches, as
+ * entries of the same producer, oldest first: Kafka uses the last entry, while this broker uses all
+ * and so recognises retries after a restart too. The last timestamp, by which producers expire, is
+ * that of the records in Kafka; here it is the time of arrival if that is later.
  */
 const VERSION = 1
 const HEADER_BYTES = 10

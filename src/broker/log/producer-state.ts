@@ -14,7 +14,9 @@ import {
 } from '../../records/batch.ts'
 import { type EndTransactionMarker, readMarker } from '../../records/transaction-marker.ts'
 
-/** Clients have at most five requests in flight, so a retry is among the last five batches (KIP-98). */
+/**
+ * Clients have at most five requests in flight, so a retry is among the last five batches (KIP-98).
+ */
 const REMEMBERED_BATCHES = 5
 const NO_EPOCH = -1
 const NO_SEQUENCE = -1
@@ -37,7 +39,10 @@ export class ProducerEntry {
   transactionStart = NO_OFFSET
   /** Largest timestamp of the last batch or marker. */
   lastTimestampMs = -1
-  /** When the broker last received or replayed a batch of this producer. Unlike timestamps, it is not up to the client. */
+  /**
+   * When the broker last received or replayed a batch of this producer. Unlike timestamps, it is
+   * not up to the client.
+   */
   seenMs = -1
   /** The last batches of `epoch`, oldest first. */
   batches: BatchTrace[] = []
@@ -86,7 +91,10 @@ export interface EndedTransaction {
   /** Offset of the marker. */
   readonly lastOffset: number
   readonly committed: boolean
-  /** Start of the earliest transaction that was still open; the offset after the marker if there was none. */
+  /**
+   * Start of the earliest transaction that was still open; the offset after the marker if there was
+   * none.
+   */
   readonly lastStableOffset: number
 }
 
@@ -109,14 +117,18 @@ export interface ProducerSnapshot {
 }
 
 /**
- * The producer state of one partition (KIP-98, KIP-360). It is derived from the log alone, and is therefore the same on
- * all replicas: `check` validates new batches, `update` applies every batch of the log.
+ * The producer state of one partition (KIP-98, KIP-360). It is derived from the log alone, and is
+ * therefore the same on all replicas: `check` validates new batches, `update` applies every batch
+ * of the log.
  */
 export class ProducerState {
   #entries = new Map<number, ProducerEntry>()
   /** Open transactions by first offset. Offsets only increase, so the first key is the earliest. */
   #openTransactions = new Map<number, ProducerEntry>()
-  /** Ended transactions whose markers may still be above the high watermark, in order of the markers. */
+  /**
+   * Ended transactions whose markers may still be above the high watermark, in order of the
+   * markers.
+   */
   #ended: EndedTransaction[] = []
   /** Number of producers that `ProducerIds` has counted; undefined once the log has closed. */
   countedSize: number | undefined = 0
@@ -143,8 +155,8 @@ export class ProducerState {
   }
 
   /**
-   * First offset of the earliest transaction that is open or whose marker is at or above the high watermark. Records from
-   * there on are not stable.
+   * First offset of the earliest transaction that is open or whose marker is at or above the high
+   * watermark. Records from there on are not stable.
    */
   firstUnstableOffset(highWatermark: number): number | undefined {
     let first = this.firstOpenTransactionOffset
@@ -184,8 +196,8 @@ export class ProducerState {
   }
 
   /**
-   * Checks epoch, transaction state and sequence of a new batch. `checkSequence` is false for batches that coordinators
-   * write on behalf of producers.
+   * Checks epoch, transaction state and sequence of a new batch. `checkSequence` is false for
+   * batches that coordinators write on behalf of producers.
    */
   check(batch: Buffer, checkSequence: boolean): ErrorCode {
     const entry = this.#entries.get(producerIdOf(batch, 0))
@@ -210,7 +222,10 @@ export class ProducerState {
       : ErrorCode.NONE
   }
 
-  /** Applies a batch, which has its final offsets. If it is a marker, returns the transaction that it ends. */
+  /**
+   * Applies a batch, which has its final offsets. If it is a marker, returns the transaction that
+   * it ends.
+   */
   update(bytes: Buffer, position: number, seenMs: number): EndedTransaction | undefined {
     const producerId = producerIdOf(bytes, position)
     if (producerId === NO_PRODUCER_ID) return undefined
@@ -225,8 +240,9 @@ export class ProducerState {
   }
 
   #write(entry: ProducerEntry, bytes: Buffer, position: number): void {
-    // Batches that coordinators write for a producer have no sequence. Like Kafka, remember the last of them: otherwise
-    // compaction would regard the markers as the last trace of the producer, and keep all of them.
+    // Batches that coordinators write for a producer have no sequence. Like Kafka, remember the
+    // last of them: otherwise compaction would regard the markers as the last trace of the
+    // producer, and keep all of them.
     const hasSequence = baseSequenceOf(bytes, position) !== NO_SEQUENCE
     if (!hasSequence) entry.batches.length = 0
     entry.remember(
@@ -260,7 +276,10 @@ export class ProducerState {
     return ended
   }
 
-  /** Returns the entry to fill from a snapshot, which lists the entries of one producer oldest first. */
+  /**
+   * Returns the entry to fill from a snapshot, which lists the entries of one producer oldest
+   * first.
+   */
   load(producerId: number, epoch: number): ProducerEntry {
     const entry = this.#entryOf(producerId)
     if (entry.epoch !== epoch) entry.begin(epoch)
@@ -290,7 +309,10 @@ export class ProducerState {
     }
   }
 
-  /** Removes the producers that have been inactive longest, some at a time, if there are more than `maxCount`. */
+  /**
+   * Removes the producers that have been inactive longest, some at a time, if there are more than
+   * `maxCount`.
+   */
   limit(maxCount: number): void {
     if (this.#entries.size <= maxCount) return
     const idle = [...this.#entries.values()]
@@ -325,7 +347,10 @@ export class ProducerState {
   }
 }
 
-/** Returns the next sequence: 0 after 2147483647, and after -1, which stands for no batch in this epoch. */
+/**
+ * Returns the next sequence: 0 after 2147483647, and after -1, which stands for no batch in this
+ * epoch.
+ */
 function nextSequence(lastSequence: number): number {
   return lastSequence === 2147483647 ? 0 : lastSequence + 1
 }

@@ -34,13 +34,16 @@ export interface LogHints {
   /** Undefined if there was no checkpoint of it. */
   readonly highWatermark?: number | undefined
   /**
-   * Below it, compaction may have left gaps even above the recovery point: a Kafka broker that was killed leaves such
-   * checkpoints.
+   * Below it, compaction may have left gaps even above the recovery point: a Kafka broker that was
+   * killed leaves such checkpoints.
    */
   readonly cleanedOffset?: number | undefined
   /** True after a clean shutdown: the log ends where its files end. */
   readonly clean: boolean
-  /** True after a failed sync: what is read above the recovery point may never have reached the disk (see `doubt.ts`). */
+  /**
+   * True after a failed sync: what is read above the recovery point may never have reached the disk
+   * (see `doubt.ts`).
+   */
   readonly doubtful?: boolean
 }
 
@@ -56,9 +59,15 @@ export interface RecoveredLog {
   readonly damaged: DamagedOffsets
   /** True if the last segment ends with damage, so that new batches need a new segment. */
   readonly tailIsDamaged: boolean
-  /** Segments from this base offset on were checked and must be synced; infinity after a clean shutdown. */
+  /**
+   * Segments from this base offset on were checked and must be synced; infinity after a clean
+   * shutdown.
+   */
   readonly checkedFrom: number
-  /** If a full disk did not take one of them, the segments it was made from are kept, below the log start. */
+  /**
+   * If a full disk did not take one of them, the segments it was made from are kept, below the log
+   * start.
+   */
   readonly snapshots: SnapshotFiles
 }
 
@@ -72,11 +81,13 @@ export interface RecoveryOptions {
 }
 
 /**
- * Recovers the content of a partition's folder. After a clean shutdown the files are taken as they are. Otherwise all
- * batches from the recovery point on are read and checked:
+ * Recovers the content of a partition's folder. After a clean shutdown the files are taken as they
+ * are. Otherwise all batches from the recovery point on are read and checked:
  *
- * - at or above the recovery point, an invalid batch is an incomplete write: the log ends before it;
- * - below the recovery point, it is damage: the batch stays in place, is never served, and its offsets are never reused.
+ * - at or above the recovery point, an invalid batch is an incomplete write: the log ends before
+ *   it;
+ * - below the recovery point, it is damage: the batch stays in place, is never served, and its
+ *   offsets are never reused.
  */
 export async function recoverLog(options: RecoveryOptions): Promise<RecoveredLog> {
   return new Recovery(options).run()
@@ -191,7 +202,8 @@ class Recovery {
 
   #readSmallFiles(entries: readonly DirectoryEntry[]): void {
     const { context, directory } = this.#options
-    // A new partition has neither file, and opening a missing file costs more than reading an existing one.
+    // A new partition has neither file, and opening a missing file costs more than reading an
+    // existing one.
     const read = (wanted: string) =>
       entries.some(({ name }) => name === wanted)
         ? context.env.disk.readWhole(`${directory}/${wanted}`)
@@ -213,8 +225,8 @@ class Recovery {
   }
 
   /**
-   * After a clean shutdown: reads only the headers after the last index entry. Returns false if they contradict the
-   * checkpoint.
+   * After a clean shutdown: reads only the headers after the last index entry. Returns false if
+   * they contradict the checkpoint.
    */
   async #readTail(): Promise<boolean> {
     const active = this.#active
@@ -233,7 +245,10 @@ class Recovery {
     return isWhole
   }
 
-  /** Resets the segment to its last index entry below `offset`, from where batches are counted again. */
+  /**
+   * Resets the segment to its last index entry below `offset`, from where batches are counted
+   * again.
+   */
   #rewind(segment: Segment, offset: number): void {
     this.#endOffset = Math.max(this.#endOffset, segment.baseOffset)
     const { offsetIndex } = segment
@@ -264,12 +279,15 @@ class Recovery {
     }
   }
 
-  /** Accounts for the batches in [start, end), up to the first that is invalid or out of order. Returns its position. */
+  /**
+   * Accounts for the batches in [start, end), up to the first that is invalid or out of order.
+   * Returns its position.
+   */
   async #scan(segment: Segment, start: number, end: number, checkCrc: boolean): Promise<number> {
     const { indexIntervalBytes } = this.#options
     const limit = this.#offsetLimitOf(segment)
-    // Somebody may have removed the checkpoints, or restored the folder without them. Then every gap counts: a lost write would
-    // not leave a valid batch right behind the previous one.
+    // Somebody may have removed the checkpoints, or restored the folder without them. Then every
+    // gap counts: a lost write would not leave a valid batch right behind the previous one.
     const gapsUpTo =
       this.#options.hints.recoveryPoint === 0 ? Number.POSITIVE_INFINITY : this.#gapsUpTo
     let expected = this.#endOffset
@@ -277,8 +295,8 @@ class Recovery {
     const file = end - start <= SMALL_BYTES ? atOnce(opened) : opened
     return scanBatches(file, start, end, checkCrc, (bytes, at, position) => {
       const baseOffset = baseOffsetOf(bytes, at)
-      // Compaction leaves gaps, but only in records that have long been durable. Another one may end at the log start, if the
-      // deleted records before it were incomplete.
+      // Compaction leaves gaps, but only in records that have long been durable. Another one may
+      // end at the log start, if the deleted records before it were incomplete.
       const isGap = baseOffset > expected && baseOffset <= gapsUpTo
       // Offsets are not checksummed: a wrong one shows only by comparison with its neighbours.
       if (baseOffset !== expected && !isGap) return false
@@ -325,12 +343,14 @@ class Recovery {
     for (let index = Math.max(0, behind - 1); index < this.#segments.length; index++) {
       const segment = this.#segments[index]!
       if (index > 0 && segment.baseOffset > this.#endOffset && index >= behind) {
-        // The end of the previous segment is lost, so the following records were never acknowledged.
+        // The end of the previous segment is lost, so the following records were never
+        // acknowledged.
         const isLost = this.#endOffset >= hints.recoveryPoint && segment.baseOffset > this.#gapsUpTo
         if (isLost) return this.#dropFrom(index)
       }
       if (await segment.hold(() => this.#checkSegment(segment))) {
-        // Stored here and not after the loop, when more segments might be open than the process may have files.
+        // Stored here and not after the loop, when more segments might be open than the process may
+        // have files.
         if (segment.sealed) await this.#storeIndexes(segment)
         continue
       }
@@ -340,15 +360,18 @@ class Recovery {
     this.#requireRecoveryPoint()
   }
 
-  /** Indexes that a full disk does not take are stored later by the log; see `LogFiles.storeIndexes`. */
+  /**
+   * Indexes that a full disk does not take are stored later by the log; see
+   * `LogFiles.storeIndexes`.
+   */
   async #storeIndexes(segment: Segment): Promise<void> {
     const { env } = this.#options.context
     await storeIfRoom(env, this.#options.directory, () => segment.flushIndexes(env.disk, true))
   }
 
   /**
-   * Removes segments below the log start. They may never have been synced, and a torn one would look like the end of the
-   * log.
+   * Removes segments below the log start. They may never have been synced, and a torn one would
+   * look like the end of the log.
    */
   async #dropBelowStart(): Promise<void> {
     const { logStartOffset } = this.#options.hints
@@ -368,8 +391,8 @@ class Recovery {
   }
 
   /**
-   * Stores a snapshot of the producers at `offset`, replayed from the batches below. It is missing if the process crashed
-   * before writing it. Returns false if the disk is full.
+   * Stores a snapshot of the producers at `offset`, replayed from the batches below. It is missing
+   * if the process crashed before writing it. Returns false if the disk is full.
    */
   async #storeProducers(
     below: readonly Segment[],
@@ -442,8 +465,8 @@ class Recovery {
   }
 
   /**
-   * Returns where a valid batch may follow: after the damaged one, if its length is plausible, and at all later index
-   * entries.
+   * Returns where a valid batch may follow: after the damaged one, if its length is plausible, and
+   * at all later index entries.
    */
   async #resyncCandidates(
     segment: Segment,
@@ -456,7 +479,10 @@ class Recovery {
     return [...behind, ...resyncPositions.filter((candidate) => candidate > position)]
   }
 
-  /** Marks records that were durable and are missing as damaged, so that the log never reuses their offsets. */
+  /**
+   * Marks records that were durable and are missing as damaged, so that the log never reuses their
+   * offsets.
+   */
   #requireRecoveryPoint(): void {
     const { recoveryPoint } = this.#options.hints
     if (this.#endOffset >= recoveryPoint) return
@@ -472,7 +498,8 @@ class Recovery {
       await this.#remove(segment)
       await disk.syncDirectory(this.#options.directory)
     }
-    // Now the active segment. If it counted as sealed, index entries would be lost when its log closes.
+    // Now the active segment. If it counted as sealed, index entries would be lost when its log
+    // closes.
     this.#active.sealed = false
     this.#requireRecoveryPoint()
   }
@@ -498,8 +525,9 @@ class Recovery {
   }
 
   /**
-   * Loads the latest valid snapshot and replays the batches after it. Segments that had to be checked are replayed in
-   * full, since a crash may have come before their transaction indexes were stored.
+   * Loads the latest valid snapshot and replays the batches after it. Segments that had to be
+   * checked are replayed in full, since a crash may have come before their transaction indexes were
+   * stored.
    */
   async #loadProducers(logEndOffset: number): Promise<ProducerState> {
     const { context } = this.#options
@@ -530,14 +558,20 @@ class Recovery {
 
 const SMALL_BYTES = 64 * 1024
 
-/** Reads synchronously: for so few bytes that is faster than a thread, which matters with thousands of partitions. */
+/**
+ * Reads synchronously: for so few bytes that is faster than a thread, which matters with thousands
+ * of partitions.
+ */
 function atOnce(file: DiskFile): Pick<DiskFile, 'read'> {
   return { read: async (buffer, position) => file.readSync(buffer, position) }
 }
 
 const REWRITE_BYTES = 1024 * 1024
 
-/** Writes [start, end) again with the same content, so that the pages are dirty and the next sync has to store them. */
+/**
+ * Writes [start, end) again with the same content, so that the pages are dirty and the next sync
+ * has to store them.
+ */
 async function rewrite(file: DiskFile, start: number, end: number): Promise<void> {
   const window = Buffer.allocUnsafe(Math.min(REWRITE_BYTES, Math.max(0, end - start)))
   for (let position = start; position < end; ) {

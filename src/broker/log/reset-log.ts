@@ -3,8 +3,9 @@ import type { LogEnv } from './log-context.ts'
 import { OWN_CHECKPOINT } from './own-checkpoints.ts'
 
 /**
- * Replaces a standalone log that is not open with an empty one that starts at `offset`. After a crash in between, the
- * remaining old segments are below the new start, or have leader epochs that show that they are old.
+ * Replaces a standalone log that is not open with an empty one that starts at `offset`. After a
+ * crash in between, the remaining old segments are below the new start, or have leader epochs that
+ * show that they are old.
  */
 export async function resetLog(
   { disk }: Pick<LogEnv, 'disk'>,

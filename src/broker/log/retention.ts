@@ -14,8 +14,9 @@ export interface RetentionQuestion {
 }
 
 /**
- * Returns how many of the oldest segments to delete: those below the log start and, with cleanup policy `delete`, those
- * that are too old or exceed the size limit. The active segment may be among them, unless it is empty.
+ * Returns how many of the oldest segments to delete: those below the log start and, with cleanup
+ * policy `delete`, those that are too old or exceed the size limit. The active segment may be among
+ * them, unless it is empty.
  */
 export function segmentsToDelete(question: RetentionQuestion): number {
   const { segments, config, logStartOffset, upperOffset, logEndOffset } = question
@@ -47,7 +48,10 @@ function isTooMuch(segment: Segment, sizeBytes: number, config: TopicConfig): bo
   return retentionBytes >= 0 && sizeBytes - segment.sizeBytes >= retentionBytes
 }
 
-/** The active segment is not compacted, so it must roll before the maximum compaction lag has passed (KIP-354). */
+/**
+ * The active segment is not compacted, so it must roll before the maximum compaction lag has passed
+ * (KIP-354).
+ */
 function rollMsOf(config: TopicConfig): number {
   const isCompacted = config['cleanup.policy'].includes('compact')
   return isCompacted

@@ -3,7 +3,9 @@ import { scanBatches } from './batch-scan.ts'
 import type { LogContext } from './log-context.ts'
 import type { Segment } from './segment.ts'
 
-/** Visits batch headers from `offset` on. After a damaged batch, continues at the next index entry. */
+/**
+ * Visits batch headers from `offset` on. After a damaged batch, continues at the next index entry.
+ */
 export async function forEachBatchOf(
   segment: Segment,
   context: LogContext,

@@ -33,7 +33,10 @@ export class SegmentList {
     this.#segments.push(segment)
   }
 
-  /** Returns the index of the segment that contains `offset`, or of the first segment if the offset is before it. */
+  /**
+   * Returns the index of the segment that contains `offset`, or of the first segment if the offset
+   * is before it.
+   */
   floorIndex(offset: number): number {
     const last = this.#segments.length - 1
     // Most reads are near the end.

@@ -18,20 +18,22 @@ export interface Swap {
   readonly segments: SegmentList
   readonly files: LogFiles
   readonly deleteDelayMs: number
-  /** Runs work that can be repeated, and retries it for as long as space or descriptors are lacking. */
+  /**
+   * Runs work that can be repeated, and retries it for as long as space or descriptors are lacking.
+   */
   readonly insist: (work: () => Promise<void>) => Promise<void>
 }
 
 /**
- * Replaces old segments with a cleaned one, whose files are durable. Steps and file names are Kafka's; each step is durable
- * before the next one starts:
+ * Replaces old segments with a cleaned one, whose files are durable. Steps and file names are
+ * Kafka's; each step is durable before the next one starts:
  *
  *     .cleaned -> .swap      from here on, a restart completes the swap
  *     old -> .deleted
  *     .swap -> no suffix
  *
- * The cleaned segment ends with the last batch of the old ones, or at least its header, so that recovery knows which
- * segments it replaces.
+ * The cleaned segment ends with the last batch of the old ones, or at least its header, so that
+ * recovery knows which segments it replaces.
  */
 export async function swapSegments(
   swap: Swap,
@@ -61,8 +63,9 @@ export async function swapSegments(
 }
 
 /**
- * Completes swaps that a crash interrupted, and removes other leftovers of the cleaner. Returns the content of the
- * directory, which is usually listed only once, since a broker may have ten thousand of them.
+ * Completes swaps that a crash interrupted, and removes other leftovers of the cleaner. Returns the
+ * content of the directory, which is usually listed only once, since a broker may have ten thousand
+ * of them.
  */
 export async function finishSwaps(
   disk: Disk,

@@ -21,7 +21,8 @@ import { TransactionIndex } from './transaction-index.ts'
 export const MAX_OFFSETS = 2 ** 31
 
 /**
- * A file of batches with its indexes. The last segment of a log is active and takes appends; all others are sealed.
+ * A file of batches with its indexes. The last segment of a log is active and takes appends; all
+ * others are sealed.
  *
  *     writtenBytes <= sizeBytes
  */
@@ -86,7 +87,10 @@ export class Segment {
     this.transactionIndex = new TransactionIndex(baseOffset)
   }
 
-  /** Time of the newest record. Old clients send no timestamps, so their records age from the last append. */
+  /**
+   * Time of the newest record. Old clients send no timestamps, so their records age from the last
+   * append.
+   */
   get newestMs(): number {
     return this.maxTimestampMs >= 0 ? this.maxTimestampMs : this.appendedMs
   }
@@ -109,7 +113,9 @@ export class Segment {
     }
   }
 
-  /** Accounts for a batch about to be written at `sizeBytes`, and adds an index entry if one is due. */
+  /**
+   * Accounts for a batch about to be written at `sizeBytes`, and adds an index entry if one is due.
+   */
   enter(bytes: Buffer, at: number, intervalBytes: number): void {
     const timestampMs = maxTimestampOf(bytes, at)
     const lastOffset = lastOffsetOf(bytes, at)
@@ -133,7 +139,9 @@ export class Segment {
     if (this.knowsMaxTimestamp) this.timeIndex?.append(this.maxTimestampMs, this.maxTimestampOffset)
   }
 
-  /** Returns the start of a batch at or before the one with `offset`, as close as the index allows. */
+  /**
+   * Returns the start of a batch at or before the one with `offset`, as close as the index allows.
+   */
   floorPosition(offset: number): number {
     const index = this.offsetIndex
     if (index === undefined) return 0
@@ -149,7 +157,10 @@ export class Segment {
     return count === index.count ? this.sizeBytes : index.positionAt(count)
   }
 
-  /** Loads the index files unless they are in memory. Returns false if they are missing or damaged; see `rebuildIndexes`. */
+  /**
+   * Loads the index files unless they are in memory. Returns false if they are missing or damaged;
+   * see `rebuildIndexes`.
+   */
   loadIndexes(disk: Disk): boolean {
     if (this.offsetIndex !== undefined && this.timeIndex !== undefined) return true
     if (this.sizeBytes === 0) {
@@ -173,8 +184,8 @@ export class Segment {
   }
 
   /**
-   * Loads the transaction index unless it is in memory; undefined if it is damaged. Without a file, no transaction was
-   * aborted.
+   * Loads the transaction index unless it is in memory; undefined if it is damaged. Without a file,
+   * no transaction was aborted.
    */
   loadTransactionIndex(disk: Disk): TransactionIndex | undefined {
     if (this.transactionIndex !== undefined) return this.transactionIndex
@@ -183,14 +194,18 @@ export class Segment {
     return this.transactionIndex
   }
 
-  /** Rebuilds the indexes from the headers of all batches. More batches may be appended in the meantime. */
+  /**
+   * Rebuilds the indexes from the headers of all batches. More batches may be appended in the
+   * meantime.
+   */
   async rebuildIndexes(file: DiskFile, intervalBytes: number): Promise<void> {
     const rebuilt = new Segment(this.directory, this.baseOffset, this.createdMs)
     const endBytes = this.writtenBytes
     let lastOffset = this.baseOffset - 1
     await scanBatches(file, 0, endBytes, false, (bytes, at, position) => {
       const next = lastOffsetOf(bytes, at)
-      // Offsets are not checksummed. A batch with a wrong one is skipped, the batches after it are not.
+      // Offsets are not checksummed. A batch with a wrong one is skipped, the batches after it are
+      // not.
       if (next <= lastOffset || next - this.baseOffset >= MAX_OFFSETS) return true
       lastOffset = next
       rebuilt.sizeBytes = position
@@ -212,8 +227,8 @@ export class Segment {
   }
 
   /**
-   * Recounts size, timestamps and index entries from the last index entry to `endBytes`, after the indexes were
-   * truncated. Returns the position after the last complete batch.
+   * Recounts size, timestamps and index entries from the last index entry to `endBytes`, after the
+   * indexes were truncated. Returns the position after the last complete batch.
    */
   async recount(file: DiskFile, endBytes: number, intervalBytes: number): Promise<number> {
     const start = this.rewind()
@@ -229,7 +244,8 @@ export class Segment {
     const { offsetIndex, timeIndex } = this
     const last = (offsetIndex?.count ?? 0) - 1
     const lastOffset = last < 0 ? this.baseOffset - 1 : (offsetIndex?.offsetAt(last) ?? 0)
-    // Each offset entry is written together with a time entry that covers all batches up to that one.
+    // Each offset entry is written together with a time entry that covers all batches up to that
+    // one.
     timeIndex?.truncateTo(lastOffset + 1)
     this.maxTimestampMs = timeIndex?.lastTimestampMs ?? NO_TIMESTAMP
     this.maxTimestampOffset = timeIndex?.lastOffset ?? -1
@@ -241,12 +257,13 @@ export class Segment {
   }
 
   /**
-   * Loads the largest timestamp from the last entry of a sealed segment's time index. Returns false if there is no valid
-   * one.
+   * Loads the largest timestamp from the last entry of a sealed segment's time index. Returns false
+   * if there is no valid one.
    */
   loadMaxTimestamp(disk: Disk): boolean {
     if (this.knowsMaxTimestamp) return true
-    // Retention asks every segment, so only the last entry is read: whole indexes would fill the memory.
+    // Retention asks every segment, so only the last entry is read: whole indexes would fill the
+    // memory.
     const last = readLastEntry(disk, this.path('.timeindex'))
     const timeIndex = last === undefined ? undefined : TimeIndex.load(last, this.baseOffset)
     if (timeIndex === undefined || timeIndex.count === 0) return false
@@ -277,7 +294,9 @@ export class Segment {
     this.knowsMaxTimestamp = true
   }
 
-  /** Reports whether `bytes`, found at `position`, begin with the batch that the index has there. */
+  /**
+   * Reports whether `bytes`, found at `position`, begin with the batch that the index has there.
+   */
   agreesWithIndex(bytes: Buffer, position: number): boolean {
     if (position === 0 || this.offsetIndex === undefined) return true
     if (bytes.length < HEADER_BYTES || !isPlausibleHeader(bytes, 0)) return false
@@ -300,7 +319,10 @@ export class Segment {
     }
   }
 
-  /** Writes new entries to the index files, and syncs them if `durably`. Must not run twice at once for one segment. */
+  /**
+   * Writes new entries to the index files, and syncs them if `durably`. Must not run twice at once
+   * for one segment.
+   */
   async flushIndexes(disk: Disk, durably: boolean): Promise<void> {
     await flushTable(disk, this.path('.index'), this.offsetIndex, durably)
     await flushTable(disk, this.path('.timeindex'), this.timeIndex, durably)
@@ -364,8 +386,8 @@ async function flushTable(
 }
 
 /**
- * Writes all entries or none. A time index that was cut short by a full disk would pass for complete, and lookups by
- * timestamp would miss the newest records.
+ * Writes all entries or none. A time index that was cut short by a full disk would pass for
+ * complete, and lookups by timestamp would miss the newest records.
  */
 async function writeWhole(file: DiskFile, entries: Buffer, position: number): Promise<void> {
   try {

@@ -3,7 +3,10 @@ import { fileName, offsetOfName } from './file-names.ts'
 import type { ProducersAt } from './producer-replay.ts'
 import { decodeProducers } from './producer-snapshot.ts'
 
-/** The producer snapshots of one partition: those in its folder, and those that are still to be written. */
+/**
+ * The producer snapshots of one partition: those in its folder, and those that are still to be
+ * written.
+ */
 export class SnapshotFiles {
   readonly #disk: Disk
   readonly #directory: string
@@ -52,7 +55,10 @@ export class SnapshotFiles {
     }
   }
 
-  /** Stores new snapshots durably: for deleted segments, they are the only source of the producer state. */
+  /**
+   * Stores new snapshots durably: for deleted segments, they are the only source of the producer
+   * state.
+   */
   async write(upTo = Number.POSITIVE_INFINITY): Promise<void> {
     for (const [offset, content] of this.#unwritten) {
       if (offset > upTo) continue

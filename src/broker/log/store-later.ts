@@ -1,7 +1,10 @@
 import { isPassing } from './disk-errors.ts'
 import type { LogEnv } from './log-context.ts'
 
-/** Writes a file that can be rebuilt or written later. Returns false if there is no space or descriptor for it at present. */
+/**
+ * Writes a file that can be rebuilt or written later. Returns false if there is no space or
+ * descriptor for it at present.
+ */
 export async function storeIfRoom(
   { logger }: LogEnv,
   directory: string,

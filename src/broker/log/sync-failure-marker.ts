@@ -3,10 +3,10 @@ import { type Disk, DiskError } from '../../env/env.ts'
 const MARKER = '.ottla-doubtful'
 
 /**
- * Records that a sync has failed. The kernel may then keep pages in its cache that it will never write. This process
- * stops using the directory, but the next one would read these pages, and a sync of its own would succeed without writing
- * them. The marker file needs no sync, since it matters only as long as the page cache exists: after a reboot, what is
- * read is what is stored.
+ * Records that a sync has failed. The kernel may then keep pages in its cache that it will never
+ * write. This process stops using the directory, but the next one would read these pages, and a
+ * sync of its own would succeed without writing them. The marker file needs no sync, since it
+ * matters only as long as the page cache exists: after a reboot, what is read is what is stored.
  */
 export function markSyncFailure(disk: Disk, directory: string): void {
   placeMarker(disk, `${directory}/${MARKER}`)
@@ -22,7 +22,10 @@ export function placeMarker(disk: Disk, path: string): void {
   }
 }
 
-/** Reports whether data above the recovery point may not be on disk. If so, it must be written again before it is used. */
+/**
+ * Reports whether data above the recovery point may not be on disk. If so, it must be written again
+ * before it is used.
+ */
 export function hasSyncFailure(disk: Disk, directory: string): boolean {
   return disk.readWhole(`${directory}/${MARKER}`) !== undefined
 }

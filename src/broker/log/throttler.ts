@@ -7,8 +7,8 @@ const SLICE_MS = 4
 const LIMIT_CHECK_MS = 1_000
 
 /**
- * Throttles long work to a number of bytes per second, and divides it into slices of a few milliseconds, between which the
- * event loop runs other tasks.
+ * Throttles long work to a number of bytes per second, and divides it into slices of a few
+ * milliseconds, between which the event loop runs other tasks.
  */
 export class Throttler {
   readonly #clock: Clock
@@ -26,7 +26,9 @@ export class Throttler {
     this.#sliceStartMs = this.#startMs
   }
 
-  /** Must be called between steps, with the number of bytes read and written since the last call. */
+  /**
+   * Must be called between steps, with the number of bytes read and written since the last call.
+   */
   async pause(bytes: number): Promise<void> {
     this.#bytes += bytes
     const nowMs = this.#clock.monotonicMs()

@@ -2,7 +2,9 @@ import { int64At, putInt64 } from '../../records/batch.ts'
 import { IndexTable, NO_ENTRIES } from './index-tables.ts'
 import type { EndedTransaction } from './producer-state.ts'
 
-/** An aborted transaction, whose records consumers with isolation level read_committed must skip. */
+/**
+ * An aborted transaction, whose records consumers with isolation level read_committed must skip.
+ */
 export interface AbortedTransaction {
   readonly producerId: number
   readonly firstOffset: number
@@ -17,7 +19,8 @@ const VERSION = 0
  *     .txnindex   int16 version (0), int64 producer id, int64 first offset, int64 last offset (of the marker),
  *                 int64 last stable offset when the marker was written
  *
- * Unlike the other indexes, it cannot be rebuilt from the segment alone, since transactions may start in earlier segments.
+ * Unlike the other indexes, it cannot be rebuilt from the segment alone, since transactions may
+ * start in earlier segments.
  */
 export class TransactionIndex extends IndexTable {
   /** Whether there was a file when the index was loaded. */
@@ -50,7 +53,10 @@ export class TransactionIndex extends IndexTable {
     return new TransactionIndex(baseOffset, content, true)
   }
 
-  /** Returns a copy with the entries of markers below `offset`. The next flush removes the others from the file. */
+  /**
+   * Returns a copy with the entries of markers below `offset`. The next flush removes the others
+   * from the file.
+   */
   copyBelow(offset: number): TransactionIndex {
     const copy = new TransactionIndex(this.baseOffset, Buffer.from(this.bytes), this.needsFile)
     copy.adoptCounts(this)
@@ -88,8 +94,9 @@ export class TransactionIndex extends IndexTable {
   }
 
   /**
-   * Adds the transactions that overlap [fromOffset, toOffset) to `found`. Returns true if no later entry, in this or a
-   * later segment, can overlap: all transactions below `toOffset` had been decided by then.
+   * Adds the transactions that overlap [fromOffset, toOffset) to `found`. Returns true if no later
+   * entry, in this or a later segment, can overlap: all transactions below `toOffset` had been
+   * decided by then.
    */
   collect(fromOffset: number, toOffset: number, found: AbortedTransaction[]): boolean {
     for (let entry = this.countBelow(fromOffset); entry < this.count; entry++) {

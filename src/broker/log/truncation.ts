@@ -10,25 +10,29 @@ export interface Cut {
   readonly context: LogContext
   readonly files: LogFiles
   readonly indexIntervalBytes: number
-  /** Runs work that can be repeated, and retries it for as long as space or descriptors are lacking. */
+  /**
+   * Runs work that can be repeated, and retries it for as long as space or descriptors are lacking.
+   */
   readonly insist: <T>(work: () => Promise<T>) => Promise<T>
 }
 
 /**
- * Removes the batches that end above `offset` from the files, and returns the new log end offset. Segments are removed
- * last first, so that a crash in between leaves no gap.
+ * Removes the batches that end above `offset` from the files, and returns the new log end offset.
+ * Segments are removed last first, so that a crash in between leaves no gap.
  */
 export async function cutSegments(cut: Cut, offset: number): Promise<number> {
   const { segments, files, insist } = cut
   const first = segments.at(0)
   if (first === undefined) return offset
-  // The first segment stays, even if it is empty: a log without files would start again at offset 0.
+  // The first segment stays, even if it is empty: a log without files would start again at offset
+  // 0.
   const givenUp = segments.popFrom(Math.max(offset, first.baseOffset + 1))
   for (const segment of givenUp) {
     if (segment.exists) await insist(() => files.retire([segment], 0))
     else segment.removed = true
   }
-  // If a power failure brought them back, recovery would take their base offset for the end of the previous segment.
+  // If a power failure brought them back, recovery would take their base offset for the end of the
+  // previous segment.
   if (givenUp.length > 0) await insist(() => files.syncDirectories())
   const last = segments.active ?? first
   last.sealed = false
@@ -38,11 +42,15 @@ export async function cutSegments(cut: Cut, offset: number): Promise<number> {
     last.expectNoTransactions()
     return last.baseOffset
   }
-  // The segment may have been sealed, and files of sealed segments are closed when others are needed.
+  // The segment may have been sealed, and files of sealed segments are closed when others are
+  // needed.
   return last.hold(() => cutSegment(cut, last, offset))
 }
 
-/** Returns the end of the last written batch that ends at or below `offset`: where a log ends that is truncated to it. */
+/**
+ * Returns the end of the last written batch that ends at or below `offset`: where a log ends that
+ * is truncated to it.
+ */
 export async function endAfterCut(cut: Cut, offset: number): Promise<number> {
   const segment = cut.segments.at(cut.segments.floorIndex(offset - 1))
   if (segment === undefined || segment.baseOffset >= offset) return offset
@@ -50,7 +58,10 @@ export async function endAfterCut(cut: Cut, offset: number): Promise<number> {
   return segment.hold(async () => (await findEnd(cut, segment, offset)).endOffset)
 }
 
-/** Finds the first batch of a segment that ends above `offset`, and the end of the batches before it. */
+/**
+ * Finds the first batch of a segment that ends above `offset`, and the end of the batches before
+ * it.
+ */
 async function findEnd(cut: Cut, segment: Segment, offset: number) {
   const { context, indexIntervalBytes } = cut
   const file = await cut.insist(async () => {

@@ -7,7 +7,10 @@ interface ConfiguredBroker {
   readonly logger: Logger
 }
 
-/** Applies the dynamic broker configs of the metadata log to this broker, once they are known and after each change. */
+/**
+ * Applies the dynamic broker configs of the metadata log to this broker, once they are known and
+ * after each change.
+ */
 export function followBrokerConfigs(
   view: MetadataView,
   config: BrokerConfig,
@@ -18,7 +21,10 @@ export function followBrokerConfigs(
   })
 }
 
-/** Values that this version refuses, for instance because a newer one wrote them, are skipped with a warning. */
+/**
+ * Values that this version refuses, for instance because a newer one wrote them, are skipped with a
+ * warning.
+ */
 export function applyBrokerConfigs(
   { brokerConfigs }: Pick<ClusterImage, 'brokerConfigs'>,
   config: BrokerConfig,

@@ -2,7 +2,10 @@ import type { MetadataRecord } from '#protocol'
 import { ConfigResourceType, type MetadataImage, type RegisteredBroker } from './metadata-image.ts'
 import { recordKey } from './unknown-fields.ts'
 
-/** Yields the image as the records of a snapshot. Replayed onto an empty image they give an equal one. */
+/**
+ * Yields the image as the records of a snapshot. Replayed onto an empty image they give an equal
+ * one.
+ */
 export function* imageRecords(image: MetadataImage): Generator<MetadataRecord, undefined> {
   for (const record of stateRecords(image)) {
     const unknownFields =

@@ -1,6 +1,9 @@
 import type { QuotaEntityPart } from '#protocol'
 
-/** The cluster as described by the committed metadata log up to `offset`. Immutable: each change creates a new image. */
+/**
+ * The cluster as described by the committed metadata log up to `offset`. Immutable: each change
+ * creates a new image.
+ */
 export interface ClusterImage {
   readonly clusterId: string
   /** End of the metadata log in this image (exclusive). */
@@ -74,7 +77,10 @@ export interface BrokerImage {
   readonly fenced: boolean
   /** True while the broker is shutting down: it gets no new partitions to lead. */
   readonly inControlledShutdown: boolean
-  /** True if the broker's volumes are full, or nearly so: others lead if they can, and do not wait for it. */
+  /**
+   * True if the broker's volumes are full, or nearly so: others lead if they can, and do not wait
+   * for it.
+   */
   readonly lacksRoom: boolean
   /** True if all log directories of the broker are cordoned: it gets no new replicas (KIP-1066). */
   readonly isCordoned: boolean
@@ -108,14 +114,14 @@ export interface PartitionImage {
   readonly replicas: readonly number[]
   readonly inSyncReplicas: readonly number[]
   /**
-   * Replicas that a reassignment adds and removes. Both are in `replicas` until it is complete, and empty
-   * without a reassignment.
+   * Replicas that a reassignment adds and removes. Both are in `replicas` until it is complete, and
+   * empty without a reassignment.
    */
   readonly addingReplicas: readonly number[]
   readonly removingReplicas: readonly number[]
   /**
-   * Eligible leader replicas: outside the ISR, but with all acknowledged records, so that they may lead if no in-sync
-   * replica can (KIP-966).
+   * Eligible leader replicas: outside the ISR, but with all acknowledged records, so that they may
+   * lead if no in-sync replica can (KIP-966).
    */
   readonly elr: readonly number[]
   /** The last leader, kept while neither the ISR nor the ELR has a replica to elect. */
@@ -135,7 +141,10 @@ export interface ImageDelta {
   readonly brokersChanged: boolean
 }
 
-/** Read access to the cluster's metadata. Listeners are called synchronously, in the order of subscription. */
+/**
+ * Read access to the cluster's metadata. Listeners are called synchronously, in the order of
+ * subscription.
+ */
 export interface MetadataView {
   readonly current: ClusterImage
   subscribe(listener: (image: ClusterImage, delta: ImageDelta) => void): void

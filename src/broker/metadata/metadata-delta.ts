@@ -39,8 +39,9 @@ interface ChangingTopic {
 }
 
 /**
- * Applies records to an image; the only place where cluster metadata changes. The same records on the same image give the
- * same result on every broker. A record that contradicts the image means that the log is broken, and stops the process.
+ * Applies records to an image; the only place where cluster metadata changes. The same records on
+ * the same image give the same result on every broker. A record that contradicts the image means
+ * that the log is broken, and stops the process.
  */
 export class MetadataDelta {
   readonly #base: MetadataImage

@@ -18,15 +18,18 @@ export interface MetadataImage extends ClusterImage {
   /** All lower producer ids are allocated. */
   readonly nextProducerId: number
   /**
-   * Topic names that contain `.` or `_`, by `collisionKey`. Each key has at most one name, since a second topic with the same
-   * key cannot be created.
+   * Topic names that contain `.` or `_`, by `collisionKey`. Each key has at most one name, since a
+   * second topic with the same key cannot be created.
    */
   readonly collidingNames: PersistentMap<string>
   readonly topicsByName: PersistentMap<TopicImage>
   readonly topicsById: PersistentMap<TopicImage>
   /** Number of replicas on each broker, by broker id. */
   readonly replicaCounts: ReadonlyMap<number, number>
-  /** Fields that newer brokers wrote and this version does not know, by `recordKey`. Almost always empty. */
+  /**
+   * Fields that newer brokers wrote and this version does not know, by `recordKey`. Almost always
+   * empty.
+   */
   readonly unknownFields: ReadonlyMap<string, readonly Uint8Array[]>
 }
 
@@ -61,7 +64,10 @@ export function emptyImage(clusterId: string): MetadataImage {
   }
 }
 
-/** Returns the name as in Kafka's metrics, where `.` becomes `_`. Two topics with the same key would share their metrics. */
+/**
+ * Returns the name as in Kafka's metrics, where `.` becomes `_`. Two topics with the same key would
+ * share their metrics.
+ */
 export function collisionKey(topicName: string): string {
   return topicName.replaceAll('.', '_')
 }

@@ -6,15 +6,20 @@ import { MetadataDelta } from './metadata-delta.ts'
 import { emptyImage, type MetadataImage } from './metadata-image.ts'
 
 /**
- * Holds the latest committed image of the cluster and tells listeners what has changed. Only the metadata log changes it.
+ * Holds the latest committed image of the cluster and tells listeners what has changed. Only the
+ * metadata log changes it.
  *
- * Listeners are not called before `announce`, because a start replays the whole log, and they must not create what a later
- * record deletes. `announce` reports everything that exists as created; from then on every batch is reported.
+ * Listeners are not called before `announce`, because a start replays the whole log, and they must
+ * not create what a later record deletes. `announce` reports everything that exists as created;
+ * from then on every batch is reported.
  */
 export class MetadataStore implements MetadataView {
   #image: MetadataImage
   #announced = false
-  /** What has been replayed since `#image`. A start replays thousands of batches, and an image after each would take most of its time. */
+  /**
+   * What has been replayed since `#image`. A start replays thousands of batches, and an image after
+   * each would take most of its time.
+   */
   #replayed: { readonly delta: MetadataDelta; endOffset: number } | undefined
   readonly #listeners: ((image: ClusterImage, delta: ImageDelta) => void)[] = []
 
@@ -47,7 +52,10 @@ export class MetadataStore implements MetadataView {
     this.#publish({ image, delta })
   }
 
-  /** Applies one committed batch, whose first record has `baseOffset`. Listeners see all of it at once. */
+  /**
+   * Applies one committed batch, whose first record has `baseOffset`. Listeners see all of it at
+   * once.
+   */
   committed(records: readonly MetadataRecord[], baseOffset: number): void {
     if (this.#announced) {
       this.#publish(applied(this.current, records, baseOffset))
@@ -99,7 +107,10 @@ export class MetadataStore implements MetadataView {
   }
 }
 
-/** Returns the image after a batch of records. The controller also uses this to look ahead of what is committed. */
+/**
+ * Returns the image after a batch of records. The controller also uses this to look ahead of what
+ * is committed.
+ */
 export function applied(
   image: MetadataImage,
   records: readonly MetadataRecord[],

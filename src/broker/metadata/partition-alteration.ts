@@ -1,6 +1,9 @@
 import type { ErrorCode } from '#protocol'
 
-/** Recovery state of a leader (KIP-704): it has all committed records, or may lack some after an unclean election. */
+/**
+ * Recovery state of a leader (KIP-704): it has all committed records, or may lack some after an
+ * unclean election.
+ */
 export const RECOVERED = 0
 export const RECOVERING = 1
 
@@ -10,10 +13,16 @@ export interface PartitionAlteration {
   readonly index: number
   readonly leaderEpoch: number
   readonly partitionEpoch: number
-  /** `brokerEpoch` is -1 for a member that has not fetched from this leader yet. It stays if it was in the ISR before. */
+  /**
+   * `brokerEpoch` is -1 for a member that has not fetched from this leader yet. It stays if it was
+   * in the ISR before.
+   */
   readonly newIsr: readonly { readonly brokerId: number; readonly brokerEpoch: number }[]
   readonly recoveryState: number
-  /** A replica that has lost committed records and must not lead. It may be the leader itself, after its disk has failed. */
+  /**
+   * A replica that has lost committed records and must not lead. It may be the leader itself, after
+   * its disk has failed.
+   */
   readonly lacking?: number | undefined
 }
 
@@ -24,7 +33,10 @@ export interface AlterPartitionRequest {
   readonly partitions: readonly PartitionAlteration[]
 }
 
-/** The controller's answer for one partition. The other fields are meaningful for NONE and NEW_LEADER_ELECTED only. */
+/**
+ * The controller's answer for one partition. The other fields are meaningful for NONE and
+ * NEW_LEADER_ELECTED only.
+ */
 export interface PartitionAltered {
   readonly errorCode: ErrorCode
   readonly leaderId: number

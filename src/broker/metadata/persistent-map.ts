@@ -1,13 +1,18 @@
 /**
- * An immutable map with string keys, whose changed copies share almost everything with the original. Changing a few entries
- * copies one small bucket for each, and one array of references to the buckets. The topics are kept in it, so that creating
- * the 10,000th takes microseconds and old images remain valid.
+ * An immutable map with string keys, whose changed copies share almost everything with the
+ * original. Changing a few entries copies one small bucket for each, and one array of references to
+ * the buckets. The topics are kept in it, so that creating the 10,000th takes microseconds and old
+ * images remain valid.
  *
- * Iterates in insertion order while it is small (one bucket), and after that in an order that depends only on the keys.
+ * Iterates in insertion order while it is small (one bucket), and after that in an order that
+ * depends only on the keys.
  */
 export class PersistentMap<Value> implements ReadonlyMap<string, Value> {
   readonly size: number
-  /** The number of buckets is a power of two. A bucket is never changed once another map may share it. */
+  /**
+   * The number of buckets is a power of two. A bucket is never changed once another map may share
+   * it.
+   */
   readonly #buckets: readonly ReadonlyMap<string, Value>[]
 
   private constructor(buckets: readonly ReadonlyMap<string, Value>[], size: number) {
@@ -78,8 +83,8 @@ export class PersistentMap<Value> implements ReadonlyMap<string, Value> {
 const FULL_BUCKET = 32
 const GOOD_BUCKET = 16
 /**
- * Entries per bucket below which the number of buckets shrinks. Far from full, so that small changes do not cause
- * repeated rehashing.
+ * Entries per bucket below which the number of buckets shrinks. Far from full, so that small
+ * changes do not cause repeated rehashing.
  */
 const SPARSE_BUCKET = 4
 
@@ -103,7 +108,10 @@ function rehash<Value>(
   return target
 }
 
-/** FNV-1a over the UTF-16 code units, with the high bits folded into the low ones that choose the bucket. */
+/**
+ * FNV-1a over the UTF-16 code units, with the high bits folded into the low ones that choose the
+ * bucket.
+ */
 function hash(key: string): number {
   let value = 0x811c9dc5
   for (let index = 0; index < key.length; index++) {

@@ -12,9 +12,9 @@ const REMOVALS: ReadonlySet<MetadataRecord['type']> = new Set([
 ])
 
 /**
- * The unknown fields of an image while records are applied to it. They are kept for snapshots, but only those of records that
- * describe a state. Snapshots contain the result of changes, not the changes, so a new meaning of a change record needs a
- * feature level.
+ * The unknown fields of an image while records are applied to it. They are kept for snapshots, but
+ * only those of records that describe a state. Snapshots contain the result of changes, not the
+ * changes, so a new meaning of a change record needs a feature level.
  */
 export class UnknownFields {
   readonly #base: Fields
@@ -52,7 +52,10 @@ export class UnknownFields {
   }
 }
 
-/** Returns the name of the state that the record describes completely, or removes; undefined for records that describe a change. */
+/**
+ * Returns the name of the state that the record describes completely, or removes; undefined for
+ * records that describe a change.
+ */
 export function recordKey(record: MetadataRecord): string | undefined {
   switch (record.type) {
     case 'RegisterBrokerRecord':

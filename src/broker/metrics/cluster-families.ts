@@ -5,7 +5,10 @@ import { type Family, gauge, type Sample } from './exposition.ts'
 
 const one = (value: number): readonly Sample[] => [{ value }]
 
-/** Metrics of the whole cluster. Only the active controller reports them, so that sums over all brokers are right. */
+/**
+ * Metrics of the whole cluster. Only the active controller reports them, so that sums over all
+ * brokers are right.
+ */
 export function clusterFamilies({ metadata, controller }: BrokerContext): readonly Family[] {
   const { brokers, topicsByName } = metadata.current
   const partitions = [...topicsByName.values()].flatMap((topic) => topic.partitions)

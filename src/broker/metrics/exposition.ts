@@ -24,8 +24,8 @@ export function gauge(name: string, help: string, samples: Iterable<Sample>): Fa
 export const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
 /**
- * Formats metrics in Prometheus' text format, version 0.0.4. Families without samples are omitted. Clients are served in
- * between, since thousands of partitions have a hundred thousand samples.
+ * Formats metrics in Prometheus' text format, version 0.0.4. Families without samples are omitted.
+ * Clients are served in between, since thousands of partitions have a hundred thousand samples.
  */
 export async function exposition(clock: Clock, families: readonly Family[]): Promise<string> {
   const budget = new TimeBudget(clock)

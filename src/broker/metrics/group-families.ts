@@ -4,7 +4,10 @@ import type { GroupListing } from '../group/group-coordinator-shard.ts'
 import { unlessRefused } from '../group/unless-refused.ts'
 import { type Family, gauge, type Sample } from './exposition.ts'
 
-/** Metrics of the groups that this broker coordinates; none while a coordinator is loading, as in ListGroups. */
+/**
+ * Metrics of the groups that this broker coordinates; none while a coordinator is loading, as in
+ * ListGroups.
+ */
 export async function groupFamilies(broker: BrokerContext): Promise<readonly Family[]> {
   const offsets: Sample[] = []
   const lags: Sample[] = []

@@ -33,7 +33,9 @@ export class MetricsPort {
     return this.#times.around(table)
   }
 
-  /** Resolves to the URL of the metrics. Rejects with `NetworkError` if the port is not available. */
+  /**
+   * Resolves to the URL of the metrics. Rejects with `NetworkError` if the port is not available.
+   */
   async open(host: string, whyNotReady: WhyNotReady, logger: Logger): Promise<string> {
     const measured = { whyNotReady, times: this.#times, figures: this.#figures }
     this.#http = await serveHttp(

@@ -9,7 +9,10 @@ import type { RequestTimes } from './request-times.ts'
 
 /** Process metrics, with the names and units of Prometheus' client libraries. */
 export interface ProcessFigures {
-  /** Share of the time since the figures were last read that the event loop had nothing to do, from 0 to 1. */
+  /**
+   * Share of the time since the figures were last read that the event loop had nothing to do, from
+   * 0 to 1.
+   */
   readonly idleShare: number
   readonly cpuSeconds: number
   readonly residentBytes: number

@@ -11,7 +11,10 @@ export function notReadyResponse(reasons: readonly string[]): HttpResponse {
   return textResponse(503, reasons.map((reason) => `not ready: ${reason}\n`).join(''))
 }
 
-/** Answers the probes of an orchestrator or a load balancer. Returns undefined for any other request. */
+/**
+ * Answers the probes of an orchestrator or a load balancer. Returns undefined for any other
+ * request.
+ */
 export function respondToProbe(
   { method, path }: HttpRequest,
   whyNotReady: WhyNotReady,

@@ -20,7 +20,10 @@ class ApiTimes {
   }
 }
 
-/** Counts and times the requests of each API. Requests whose connection closes before the response are not counted. */
+/**
+ * Counts and times the requests of each API. Requests whose connection closes before the response
+ * are not counted.
+ */
 export class RequestTimes {
   readonly #clock: Clock
   readonly #byApi = new Map<string, ApiTimes>()

@@ -2,7 +2,10 @@ import type { Endpoint } from '../../base/host-port.ts'
 import { NetworkError } from '../../env/env.ts'
 import type { Peer } from './peer.ts'
 
-/** A peer that follows its node: it looks up the address before each request, and reconnects when the address has changed. */
+/**
+ * A peer that follows its node: it looks up the address before each request, and reconnects when
+ * the address has changed.
+ */
 export class MovingPeer {
   readonly #peers: { to(endpoint: Endpoint): Peer }
   readonly #endpoint: () => Endpoint | undefined

@@ -37,7 +37,10 @@ export type PeerApiName =
   | 'SaslAuthenticate'
   | 'TxnOffsetCommit'
 
-/** The APIs that nodes call on each other. Only the client codecs listed here are part of the bundle. */
+/**
+ * The APIs that nodes call on each other. Only the client codecs listed here are part of the
+ * bundle.
+ */
 export const peerCodecs: {
   readonly [Name in PeerApiName]: Pick<ClientCodec<Name>, 'writeRequest' | 'readResponse'>
 } = {
@@ -68,7 +71,10 @@ export const peerCodecs: {
   },
 }
 
-/** Reports whether messages of this version have tagged fields, which determines the header versions. */
+/**
+ * Reports whether messages of this version have tagged fields, which determines the header
+ * versions.
+ */
 export function isFlexible(name: ApiName, apiVersion: number): boolean {
   return apiVersion >= (serverCodecs.get(ApiKey[name])?.flexibleSince ?? Infinity)
 }

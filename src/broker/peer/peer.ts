@@ -24,16 +24,19 @@ import { framedRequest } from '../../wire/request-frame.ts'
 import { isFlexible, type PeerApiName, peerCodecs } from './peer-apis.ts'
 
 /**
- * Sends requests to another node over a single connection, which opens with the first request and reopens after a failure.
- * The other node answers in order, so a request that may wait there for long, such as a fetch, needs its own peer.
+ * Sends requests to another node over a single connection, which opens with the first request and
+ * reopens after a failure. The other node answers in order, so a request that may wait there for
+ * long, such as a fetch, needs its own peer.
  *
- * All rejections are `NetworkError`, after which it is unknown whether the other node has carried out the request.
+ * All rejections are `NetworkError`, after which it is unknown whether the other node has carried
+ * out the request.
  */
 export interface Peer extends ControlPeer {
   readonly endpoint: Endpoint
   /**
-   * The deadline counts from the call. When it passes, the connection closes and all requests in flight fail, since responses come
-   * in order. `records` and `bytes` of the response are views of the received frame.
+   * The deadline counts from the call. When it passes, the connection closes and all requests in
+   * flight fail, since responses come in order. `records` and `bytes` of the response are views of
+   * the received frame.
    */
   request<Name extends PeerApiName>(
     name: Name,
@@ -49,7 +52,10 @@ export interface Peer extends ControlPeer {
 export interface PeerLogin {
   /** Resolves to undefined for a connection without TLS. */
   tlsFor(host: string): Promise<TlsClientSettings | undefined>
-  /** Authenticates, and resolves to the lifetime of the session in ms, or 0 if it is unlimited. Undefined without SASL. */
+  /**
+   * Authenticates, and resolves to the lifetime of the session in ms, or 0 if it is unlimited.
+   * Undefined without SASL.
+   */
   readonly authenticate: ((send: PeerSaslRequests) => Promise<number>) | undefined
 }
 
@@ -300,7 +306,10 @@ function decode<Name extends PeerApiName>(
   return peerCodecs[name].readResponse(frame, bodyStart, frame.length, apiVersion)
 }
 
-/** Returns the end of the response header: the correlation id, and for flexible versions an empty tagged section. */
+/**
+ * Returns the end of the response header: the correlation id, and for flexible versions an empty
+ * tagged section.
+ */
 function headerEnd(frame: Buffer, flexible: boolean): number {
   if (!flexible) return 4
   if (frame[4] !== 0) throw new ProtocolError('response header with tagged fields')

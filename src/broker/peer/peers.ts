@@ -26,7 +26,10 @@ export class Peers {
     this.#options = options
   }
 
-  /** Returns a new peer with a connection of its own, which opens with the first request. The caller must close the peer. */
+  /**
+   * Returns a new peer with a connection of its own, which opens with the first request. The caller
+   * must close the peer.
+   */
   to(endpoint: Endpoint): Peer {
     const { clock, network, logger, config, clusterId, nodeId, login } = this.#options
     const peer = new ReconnectingPeer({
@@ -52,7 +55,10 @@ export class Peers {
   }
 }
 
-/** The limit of requests does not apply to responses: they contain as much as this node has asked for, or one batch. */
+/**
+ * The limit of requests does not apply to responses: they contain as much as this node has asked
+ * for, or one batch.
+ */
 function largestResponseBytes(config: BrokerConfig): number {
   const fetchedBytes = config.get('replica.fetch.response.max.bytes')
   return config.get('socket.request.max.bytes') + Math.max(fetchedBytes, MAX_CONTROL_BYTES)

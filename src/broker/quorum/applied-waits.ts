@@ -1,7 +1,10 @@
 import type { Clock, Timer } from '../../env/env.ts'
 import type { LeaderState } from './leader-state.ts'
 
-/** A node that has been silent for this long is not waited for. This is the time of two fetches without news. */
+/**
+ * A node that has been silent for this long is not waited for. This is the time of two fetches
+ * without news.
+ */
 const SILENT_MS = 1_000
 /** Limit on each wait. */
 const PATIENCE_MS = 500
@@ -24,7 +27,10 @@ export class AppliedWaits {
     this.#leader = leader
   }
 
-  /** Resolves when all nodes have applied everything below `offset`, or when the wait has taken too long. */
+  /**
+   * Resolves when all nodes have applied everything below `offset`, or when the wait has taken too
+   * long.
+   */
   async until(offset: number): Promise<void> {
     if (this.#isDone(offset)) return
     await new Promise<void>((resolve) => {

@@ -2,12 +2,15 @@ import { KafkaError } from '#protocol'
 import { type Clock, type Logger, NetworkError, type Timer } from '../../env/env.ts'
 import type { RaftDriver } from './raft-driver.ts'
 
-/** Short, because a failure of another node may leave the quorum without a leader until this node votes. */
+/**
+ * Short, because a failure of another node may leave the quorum without a leader until this node
+ * votes.
+ */
 const PAUSE_MS = 200
 
 /**
- * Requests a vote for a controller that has none, until it has one (KIP-1186). After that it never asks again until the next
- * start, since a vote is only removed deliberately.
+ * Requests a vote for a controller that has none, until it has one (KIP-1186). After that it never
+ * asks again until the next start, since a vote is only removed deliberately.
  */
 export class AutoJoin {
   readonly #clock: Clock

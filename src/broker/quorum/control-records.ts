@@ -30,7 +30,10 @@ const VOTERS_VERSION = 0
 /** Versions of the KRaft protocol (KIP-853) that a voter supports. */
 const KRAFT_VERSIONS = { minSupportedVersion: 0, maxSupportedVersion: 1 }
 
-/** Builds the batch that a new leader or a change of voters writes. It gets its offsets when it is appended. */
+/**
+ * Builds the batch that a new leader or a change of voters writes. It gets its offsets when it is
+ * appended.
+ */
 export function controlBatch(
   { leaderChange, voters }: ControlRecords,
   known: VoterSet,
@@ -63,7 +66,10 @@ export function votersRecord(set: VoterSet): RecordToBuild {
   return { key: keyOf(ControlType.voters), value }
 }
 
-/** Returns the voters that a control record names; undefined for other types. Throws `ProtocolError`. */
+/**
+ * Returns the voters that a control record names; undefined for other types. Throws
+ * `ProtocolError`.
+ */
 export function votersOf({ type, value }: ControlRecord): VoterSet | undefined {
   if (type !== ControlType.voters) return undefined
   const { voters } = readVotersRecord(value, 2, value.length, value.readInt16BE(0))

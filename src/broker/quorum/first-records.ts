@@ -7,10 +7,16 @@ import { metadataBatch, metadataBatches } from './record-batches.ts'
 import { SnapshotFiles } from './snapshot-files.ts'
 import type { VoterSet } from './voter-set.ts'
 
-/** Not Kafka's bootstrap.checkpoint, which has Kafka's own records. So a directory formatted by Kafka can be used, too. */
+/**
+ * Not Kafka's bootstrap.checkpoint, which has Kafka's own records. So a directory formatted by
+ * Kafka can be used, too.
+ */
 const FILE_NAME = 'bootstrap.ottla'
 
-/** Writes the first records of a new cluster to an unused log directory. Resolves when they are durable. */
+/**
+ * Writes the first records of a new cluster to an unused log directory. Resolves when they are
+ * durable.
+ */
 export async function writeFirstRecords(
   disk: Disk,
   directory: string,
@@ -27,7 +33,10 @@ export function readFirstRecords(disk: Disk, directory: string): readonly Metada
   return [...metadataBatches(bytes, path)].flatMap((batch) => batch.records())
 }
 
-/** Writes the first voters of a new cluster to an unused log directory, as the snapshot of an empty log (KIP-853). */
+/**
+ * Writes the first voters of a new cluster to an unused log directory, as the snapshot of an empty
+ * log (KIP-853).
+ */
 export async function writeFirstVoters(
   env: { readonly disk: Disk; readonly clock: Clock },
   logDirectory: string,

@@ -13,7 +13,10 @@ export interface ReplicaProgress {
   caughtUpAtMs: number
 }
 
-/** Limit on the replicas remembered, since observers come and go. The observer that has been silent for longest is dropped. */
+/**
+ * Limit on the replicas remembered, since observers come and go. The observer that has been silent
+ * for longest is dropped.
+ */
 const MAX_REPLICAS = 1_000
 
 /** Tracks the progress of all replicas for a leader. */
@@ -40,8 +43,8 @@ export class LeaderState {
   }
 
   /**
-   * Records a valid fetch. On the replica, everything below `offset` is durable, and everything below
-   * `appliedOffset` is applied.
+   * Records a valid fetch. On the replica, everything below `offset` is durable, and everything
+   * below `appliedOffset` is applied.
    */
   fetched(
     key: ReplicaKey,
@@ -57,12 +60,17 @@ export class LeaderState {
     if (offset >= leaderEndOffset) progress.caughtUpAtMs = nowMs
   }
 
-  /** Records a sign of life of a replica whose position is unknown, because its log diverges or it is loading a snapshot. */
+  /**
+   * Records a sign of life of a replica whose position is unknown, because its log diverges or it
+   * is loading a snapshot.
+   */
   heard(key: ReplicaKey, nowMs: number): void {
     this.#replica(key).heardAtMs = nowMs
   }
 
-  /** Reports whether all replicas heard from since `sinceMs` have applied everything below `offset`. */
+  /**
+   * Reports whether all replicas heard from since `sinceMs` have applied everything below `offset`.
+   */
   isAppliedEverywhere(offset: number, sinceMs: number): boolean {
     for (const { appliedOffset, heardAtMs } of this.#replicas.values()) {
       if (appliedOffset < offset && heardAtMs >= sinceMs) return false
@@ -80,7 +88,10 @@ export class LeaderState {
     return offsets.sort((left, right) => right - left)[voters.majority - 1] ?? -1
   }
 
-  /** Returns the latest time since which a majority has been heard from. The leader counts if it votes. */
+  /**
+   * Returns the latest time since which a majority has been heard from. The leader counts if it
+   * votes.
+   */
   majorityHeardAtMs(nowMs: number): number {
     const voters = this.#voters()
     const times = voters.voters.map((voter) => {
@@ -90,7 +101,10 @@ export class LeaderState {
     return times.sort((left, right) => right - left)[voters.majority - 1] ?? this.#startedAtMs
   }
 
-  /** Returns the progress of a voter. A configured voter may fetch with a directory id that is not in the voter set yet. */
+  /**
+   * Returns the progress of a voter. A configured voter may fetch with a directory id that is not
+   * in the voter set yet.
+   */
   progressOfVoter(voter: ReplicaKey): ReplicaProgress | undefined {
     const known = this.progressOf(voter)
     if (known !== undefined || voter.directoryId !== '') return known

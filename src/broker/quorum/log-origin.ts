@@ -6,8 +6,9 @@ const FILE = 'log-origin'
 const FORM = /^[0-9a-f]{8}$/
 
 /**
- * Tells a metadata log from one that was begun anew under the same cluster id, by controllers whose disks are not mounted. Epochs
- * and offsets do not: they start over. The origin is the checksum of the first batch, which has the time and the first voters.
+ * Tells a metadata log from one that was begun anew under the same cluster id, by controllers whose
+ * disks are not mounted. Epochs and offsets do not: they start over. The origin is the checksum of
+ * the first batch, which has the time and the first voters.
  */
 export class LogOrigin {
   readonly #disk: Disk
@@ -23,7 +24,10 @@ export class LogOrigin {
     this.#path = join(directory, FILE)
   }
 
-  /** Undefined for an empty log, and for one whose first snapshot was written by a release without origins. */
+  /**
+   * Undefined for an empty log, and for one whose first snapshot was written by a release without
+   * origins.
+   */
   get id(): string | undefined {
     return this.#committed ?? this.#ofFirstBatch
   }
@@ -41,12 +45,18 @@ export class LogOrigin {
     this.#ofFirstBatch = batch && crcOf(batch, 0).toString(16).padStart(8, '0')
   }
 
-  /** Reports whether a node with this origin has another log than the one that this node has seen committed. */
+  /**
+   * Reports whether a node with this origin has another log than the one that this node has seen
+   * committed.
+   */
   isForeign(id: string): boolean {
     return this.#committed !== undefined && id !== this.#committed
   }
 
-  /** Stores the origin of a log whose first batch is committed. Rejects with `DiskError`, and may then be called again. */
+  /**
+   * Stores the origin of a log whose first batch is committed. Rejects with `DiskError`, and may
+   * then be called again.
+   */
   async commit(id = this.id): Promise<void> {
     if (id === undefined) return
     this.#committed ??= id
@@ -59,7 +69,9 @@ export class LogOrigin {
     }
   }
 
-  /** Stores a random origin, for a new log that begins with a snapshot and so has no first batch. */
+  /**
+   * Stores a random origin, for a new log that begins with a snapshot and so has no first batch.
+   */
   invent(random: Random): Promise<void> {
     return this.commit(random.bytes(4).toString('hex'))
   }

@@ -13,7 +13,8 @@ export type Standing =
   | { readonly kind: 'snapshot'; readonly id: SnapshotId }
 
 /**
- * What Raft needs to know about a log: where it starts and ends, how far it is durable, and which epoch wrote what.
+ * What Raft needs to know about a log: where it starts and ends, how far it is durable, and which
+ * epoch wrote what.
  *
  *     startOffset <= durableOffset <= endOffset
  */

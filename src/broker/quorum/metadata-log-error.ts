@@ -1,6 +1,6 @@
 /**
- * Thrown when the metadata of this node is damaged or belongs to another cluster. The broker must not start with it, and
- * nothing is deleted because of it.
+ * Thrown when the metadata of this node is damaged or belongs to another cluster. The broker must
+ * not start with it, and nothing is deleted because of it.
  */
 export class MetadataLogError extends Error {
   override readonly name = 'MetadataLogError'

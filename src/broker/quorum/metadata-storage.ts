@@ -15,7 +15,9 @@ import type { DurableVote } from './raft-actions.ts'
 import { type MetadataBatch, metadataBatches } from './record-batches.ts'
 import { type SnapshotContent, SnapshotFiles, type SnapshotId } from './snapshot-files.ts'
 
-/** Topic id of the metadata log in every cluster, as in Kafka: the reserved UUID with the value 1. */
+/**
+ * Topic id of the metadata log in every cluster, as in Kafka: the reserved UUID with the value 1.
+ */
 const METADATA_TOPIC_ID = Buffer.from('00000000000000000000000000000001', 'hex').toString(
   'base64url',
 )
@@ -67,7 +69,10 @@ export class MetadataStorage {
     return this.#log !== undefined
   }
 
-  /** Creates the directory and returns the persisted vote, if any. Throws `MetadataLogError` if it belongs to another cluster. */
+  /**
+   * Creates the directory and returns the persisted vote, if any. Throws `MetadataLogError` if it
+   * belongs to another cluster.
+   */
   async prepare(): Promise<DurableVote | undefined> {
     const { env, directory, clusterId } = this.#options
     const state = readQuorumState(env.disk, this.#path)
@@ -99,9 +104,9 @@ export class MetadataStorage {
   }
 
   /**
-   * Opens the log and reads the latest snapshot. After a crash while a snapshot replaced the log, the log may not continue
-   * where the snapshot ends. If `isReplaceable` is true, other nodes have all of it, and it is then restarted. Throws
-   * `MetadataLogError` if the log is damaged.
+   * Opens the log and reads the latest snapshot. After a crash while a snapshot replaced the log,
+   * the log may not continue where the snapshot ends. If `isReplaceable` is true, other nodes have
+   * all of it, and it is then restarted. Throws `MetadataLogError` if the log is damaged.
    */
   async open(isReplaceable: boolean): Promise<StoredMetadata> {
     let log = await this.#openLog()
@@ -156,8 +161,8 @@ export class MetadataStorage {
   }
 
   /**
-   * Drops the part of the log that the older snapshot covers. Returns that snapshot, at whose end the log now starts, or
-   * undefined if nothing was dropped.
+   * Drops the part of the log that the older snapshot covers. Returns that snapshot, at whose end
+   * the log now starts, or undefined if nothing was dropped.
    */
   async dropPrefix(): Promise<SnapshotId | undefined> {
     const neededFrom = await this.snapshots.prune()
@@ -166,7 +171,8 @@ export class MetadataStorage {
     try {
       await this.log.advanceLogStart(neededFrom)
     } catch (error) {
-      // The snapshot may have used up the disk space. The next one allows more of the log to be dropped.
+      // The snapshot may have used up the disk space. The next one allows more of the log to be
+      // dropped.
       if (this.log.failed !== undefined) throw error
       if (this.log.logStartOffset < neededFrom) return undefined
     }
@@ -192,7 +198,8 @@ export class MetadataStorage {
     const home = new OwnCheckpoints(env, this.#path)
     const hints = home.read(this.#isClean)
     this.#isClean = false
-    // What `Log.open` recovers is durable when it returns, even if it was not when the process died.
+    // What `Log.open` recovers is durable when it returns, even if it was not when the process
+    // died.
     return Log.open({
       context: makeContext(env),
       home,
@@ -214,7 +221,8 @@ export class MetadataStorage {
     // Without that snapshot the epoch of the first record serves as well.
     const epoch = first?.epoch ?? Math.max(0, log.epochAt(offset))
     shape.beginsAt({ endOffset: offset, epoch })
-    // The snapshot of an empty log only names the first voters. New replicas get all records instead.
+    // The snapshot of an empty log only names the first voters. New replicas get all records
+    // instead.
     if (newest !== undefined && newest.endOffset > 0) shape.snapshot = newest
     while (offset < log.logEndOffset) {
       const epoch = log.epochAt(offset)
@@ -242,7 +250,10 @@ export class MetadataStorage {
   }
 }
 
-/** Segments are no larger than the bytes between two snapshots, so that the log before a snapshot can be dropped. */
+/**
+ * Segments are no larger than the bytes between two snapshots, so that the log before a snapshot
+ * can be dropped.
+ */
 function logConfigs(config: BrokerConfig): ReadonlyMap<string, string> {
   const segmentBytes = Math.min(
     config.get('metadata.log.segment.bytes'),
@@ -259,7 +270,10 @@ function logConfigs(config: BrokerConfig): ReadonlyMap<string, string> {
   ])
 }
 
-/** Reports whether the log continues the snapshot: it starts after the snapshot's last record, or contains the same one. */
+/**
+ * Reports whether the log continues the snapshot: it starts after the snapshot's last record, or
+ * contains the same one.
+ */
 function continues(log: Log, { endOffset, epoch }: SnapshotId): boolean {
   if (log.logEndOffset < endOffset) return false
   return log.logStartOffset >= endOffset || log.epochAt(endOffset - 1) === epoch

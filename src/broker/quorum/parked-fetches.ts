@@ -11,7 +11,9 @@ export interface ParkedFetch {
   readonly refuse: () => void
 }
 
-/** Each replica waits for one response at a time. Beyond this limit the oldest fetch is answered. */
+/**
+ * Each replica waits for one response at a time. Beyond this limit the oldest fetch is answered.
+ */
 const MAX_PARKED = 1_000
 
 export class ParkedFetches {

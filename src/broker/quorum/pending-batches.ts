@@ -18,7 +18,10 @@ interface Waiting {
 
 /** Batches that are appended but not committed, in order, and the callers that wait for them. */
 export class PendingBatches {
-  /** A set: a start adds the whole log, and removing the first element of a long array moves all others. */
+  /**
+   * A set: a start adds the whole log, and removing the first element of a long array moves all
+   * others.
+   */
   readonly #batches = new Set<PendingBatch>()
   #waiting: Waiting[] = []
 
@@ -49,8 +52,8 @@ export class PendingBatches {
   }
 
   /**
-   * Rejects all callers, since this node can no longer tell what will happen to their batches. The batches stay, because
-   * another leader may commit them.
+   * Rejects all callers, since this node can no longer tell what will happen to their batches. The
+   * batches stay, because another leader may commit them.
    */
   rejectAll(error: KafkaError): void {
     for (const { reject } of this.#waiting.splice(0)) reject(error)

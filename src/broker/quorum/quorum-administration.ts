@@ -28,8 +28,8 @@ const OBSERVER_SESSION_MS = 300_000
 const JOIN_TIMEOUT_MS = 10_000
 
 /**
- * Describes the quorum and changes its voters (KIP-642, KIP-853). Only the leader can: on all other nodes these methods
- * throw, or reject with, NOT_LEADER_OR_FOLLOWER.
+ * Describes the quorum and changes its voters (KIP-642, KIP-853). Only the leader can: on all other
+ * nodes these methods throw, or reject with, NOT_LEADER_OR_FOLLOWER.
  */
 export class QuorumAdministration {
   readonly #metadataLog: RaftDriver
@@ -71,7 +71,10 @@ export class QuorumAdministration {
     }
   }
 
-  /** How far this node has followed the quorum, in Kafka's words. Available on every replica of the metadata log. */
+  /**
+   * How far this node has followed the quorum, in Kafka's words. Available on every replica of the
+   * metadata log.
+   */
   get progress() {
     const { raft, endOffset } = this.#metadataLog
     const isObserver = raft.role === 'follower' && !raft.isVoter
@@ -85,8 +88,8 @@ export class QuorumAdministration {
   }
 
   /**
-   * Resolves when the change is committed. The new voter must already follow the leader and have caught up, since a voter
-   * with an empty log could keep the others from committing.
+   * Resolves when the change is committed. The new voter must already follow the leader and have
+   * caught up, since a voter with an empty log could keep the others from committing.
    */
   async addVoter(voter: Voter, timeoutMs: number): Promise<void> {
     const { raft } = this.#metadataLog
@@ -120,8 +123,8 @@ export class QuorumAdministration {
   }
 
   /**
-   * Gives a controller a vote. If it has lost the disk it voted with before, that vote is removed first, as in Kafka. The
-   * disk counts as lost if its address does not answer with it any more.
+   * Gives a controller a vote. If it has lost the disk it voted with before, that vote is removed
+   * first, as in Kafka. The disk counts as lost if its address does not answer with it any more.
    */
   async #join(voter: Voter): Promise<void> {
     const { raft } = this.#metadataLog
@@ -136,7 +139,10 @@ export class QuorumAdministration {
     await this.addVoter(voter, JOIN_TIMEOUT_MS)
   }
 
-  /** Resolves when the change is committed. The leader can be removed, too, and steps down after that. */
+  /**
+   * Resolves when the change is committed. The leader can be removed, too, and steps down after
+   * that.
+   */
   async removeVoter(key: ReplicaKey, timeoutMs: number): Promise<void> {
     const { raft } = this.#metadataLog
     if (raft.leaderState === undefined) throw notLeader()

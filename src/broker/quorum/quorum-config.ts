@@ -9,7 +9,10 @@ import { type NodeEndpoint, type Voter, VoterSet } from './voter-set.ts'
 
 /** This node's place in the quorum, according to the configuration. */
 export interface QuorumPlace {
-  /** Address of this node for other nodes; undefined without the controller role, in which case the node never votes. */
+  /**
+   * Address of this node for other nodes; undefined without the controller role, in which case the
+   * node never votes.
+   */
   readonly endpoint: NodeEndpoint | undefined
   /** The voters until the log names others. */
   readonly voters: VoterSet
@@ -24,8 +27,9 @@ const NOWHERE: NodeEndpoint = { name: CONTROLLER_NAME, host: 'localhost', port: 
 const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 
 /**
- * Without any key the node is a quorum of its own. `controller.quorum.voters` names the first voters, while
- * `controller.quorum.bootstrap.servers` only tells where to ask for them. Throws `ConfigError`.
+ * Without any key the node is a quorum of its own. `controller.quorum.voters` names the first
+ * voters, while `controller.quorum.bootstrap.servers` only tells where to ask for them. Throws
+ * `ConfigError`.
  */
 export function quorumPlace(
   config: BrokerConfig,
@@ -66,8 +70,9 @@ export function isOnlyVoter(config: BrokerConfig): boolean {
 }
 
 /**
- * Returns the id of a new cluster with the configured controllers; undefined if none are configured. All nodes find the same one,
- * so that they can begin a cluster without a given id, as in Kafka's container images.
+ * Returns the id of a new cluster with the configured controllers; undefined if none are
+ * configured. All nodes find the same one, so that they can begin a cluster without a given id, as
+ * in Kafka's container images.
  */
 export function newClusterIdOf(config: BrokerConfig): string | undefined {
   const voters = config.get('controller.quorum.voters')
@@ -81,7 +86,10 @@ export function newClusterIdOf(config: BrokerConfig): string | undefined {
   return randomUuid({ bytes })
 }
 
-/** Kafka's example configuration names the node itself as the place to ask. That is still a single node. */
+/**
+ * Kafka's example configuration names the node itself as the place to ask. That is still a single
+ * node.
+ */
 function isOwnQuorum(
   config: BrokerConfig,
   bootstrap: readonly NodeEndpoint[],
@@ -94,11 +102,14 @@ function isOwnQuorum(
   const host = server.host.toLowerCase()
   const ownHosts = own.map(({ host }) => host.toLowerCase())
   if ([...LOOPBACK, hostname.toLowerCase(), ...ownHosts].includes(host)) return true
-  // A node that only knows that it listens on all interfaces may have any name. One that wants to join means another node.
+  // A node that only knows that it listens on all interfaces may have any name. One that wants to
+  // join means another node.
   return ownHosts.every(isAllInterfaces) && !config.get('controller.quorum.auto.join.enable')
 }
 
-/** Returns the address of a listener in `advertised.listeners`, or else the one that it is bound to. */
+/**
+ * Returns the address of a listener in `advertised.listeners`, or else the one that it is bound to.
+ */
 function advertised(config: BrokerConfig, bound: NodeEndpoint): NodeEndpoint {
   const told = listenersOf(config).find(({ name }) => name === bound.name)?.advertised
   return { name: bound.name, host: told?.host ?? bound.host, port: told?.port || bound.port }

@@ -3,8 +3,8 @@ import type { Disk } from '../../env/env.ts'
 import { MetadataLogError } from './metadata-log-error.ts'
 
 /**
- * What a voter must not forget, in the file `quorum-state` next to the metadata log. It is JSON with Kafka's field names, and
- * is replaced as a whole before any record of its epoch is written.
+ * What a voter must not forget, in the file `quorum-state` next to the metadata log. It is JSON
+ * with Kafka's field names, and is replaced as a whole before any record of its epoch is written.
  */
 export interface QuorumState {
   readonly clusterId: string
@@ -29,13 +29,17 @@ export function readQuorumState(disk: Disk, directory: string): QuorumState | un
     throw new MetadataLogError(`${path} is damaged: it is not JSON`, { cause: error })
   }
   if (isQuorumState(content)) return content
-  // Ottla replaces the file as a whole, so it never lacks fields. Kafka's does: it has no cluster id, or no directory id.
+  // Ottla replaces the file as a whole, so it never lacks fields. Kafka's does: it has no cluster
+  // id, or no directory id.
   throw new MetadataLogError(
     `${directory} belongs to an Apache Kafka, or to an import that was not finished. Use ottla import with an empty data directory`,
   )
 }
 
-/** Marks a new metadata log as unfinished: until `writeQuorumState` is called, no broker starts on it. */
+/**
+ * Marks a new metadata log as unfinished: until `writeQuorumState` is called, no broker starts on
+ * it.
+ */
 export async function noteUnfinished(disk: Disk, directory: string): Promise<void> {
   await disk.replaceWhole(join(directory, FILE), UNFINISHED)
 }

@@ -23,14 +23,16 @@ export interface ControlRecords {
 }
 
 /**
- * Instructions for the driver, to be carried out strictly in order: everything before a message must be on disk
- * when it is sent.
+ * Instructions for the driver, to be carried out strictly in order: everything before a message
+ * must be on disk when it is sent.
  */
 export type RaftAction =
   | { readonly type: 'persist'; readonly state: DurableVote }
   | { readonly type: 'send'; readonly to: Destination; readonly request: RaftRequest }
   | { readonly type: 'respond'; readonly token: number; readonly response: RaftResponse }
-  /** Answer with records and the high watermark as soon as there is news, or when the wait is over. */
+  /**
+   * Answer with records and the high watermark as soon as there is news, or when the wait is over.
+   */
   | { readonly type: 'serve'; readonly token: number; readonly request: FetchRequest }
   | {
       readonly type: 'appendControl'

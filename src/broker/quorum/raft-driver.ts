@@ -88,8 +88,9 @@ const BEGUN_ANEW =
   'the controller has begun a new metadata log, which this node does not follow; restart it with its former data directory'
 
 /**
- * The metadata log as one replica of a quorum, which may have a single voter. It drives `Raft` and carries out its actions
- * one after another, so that nothing leaves this node before the state it depends on is on disk.
+ * The metadata log as one replica of a quorum, which may have a single voter. It drives `Raft` and
+ * carries out its actions one after another, so that nothing leaves this node before the state it
+ * depends on is on disk.
  */
 export class RaftDriver implements MetadataLog {
   readonly #options: RaftDriverOptions
@@ -160,8 +161,8 @@ export class RaftDriver implements MetadataLog {
   }
 
   /**
-   * This replica's view of the quorum. Throws NOT_CONTROLLER while this node reads its log: other nodes may still take it
-   * for the controller that it was before its restart.
+   * This replica's view of the quorum. Throws NOT_CONTROLLER while this node reads its log: other
+   * nodes may still take it for the controller that it was before its restart.
    */
   get raft(): Raft {
     if (this.#raft === undefined) throw notController()
@@ -239,7 +240,8 @@ export class RaftDriver implements MetadataLog {
     if (this.#failure !== undefined) throw this.#failure
     if (!raft.isActive || this.#stopped) throw notController()
     const batch = metadataBatch(records, this.#options.env.clock.now(), encoded)
-    // The queue of a leader is empty, unless a change of voters is waiting for disk space. That must be written first.
+    // The queue of a leader is empty, unless a change of voters is waiting for disk space. That
+    // must be written first.
     const { errorCode, baseOffset, message } =
       this.#queue.length > 0
         ? refused(ErrorCode.KAFKA_STORAGE_ERROR)
@@ -262,7 +264,10 @@ export class RaftDriver implements MetadataLog {
     return this.#appliedWaits.until(this.raft.highWatermark)
   }
 
-  /** Changes the voters. Resolves when the change is committed. Throws, or rejects with, `KafkaError`. */
+  /**
+   * Changes the voters. Resolves when the change is committed. Throws, or rejects with,
+   * `KafkaError`.
+   */
   changeVoters(voters: VoterSet): Promise<void> {
     const { offset, actions } = this.raft.changeVoters(voters, this.#nowMs)
     const committed = this.#pending.committed(offset + 1)
@@ -292,8 +297,8 @@ export class RaftDriver implements MetadataLog {
   }
 
   /**
-   * Asks the leader for a vote for this node (KIP-1186). Rejects with `NetworkError`, or with `KafkaError` if
-   * the leader refuses.
+   * Asks the leader for a vote for this node (KIP-1186). Rejects with `NetworkError`, or with
+   * `KafkaError` if the leader refuses.
    */
   async requestVote(): Promise<'given' | 'voted already' | 'nobody to ask'> {
     const { self, endpoint, isVoter, leader } = this.#started()
@@ -329,8 +334,9 @@ export class RaftDriver implements MetadataLog {
   }
 
   /**
-   * Reports whether this node may hear from a leader of the quorum. Asks the other voters whether they run: without a majority
-   * there is none. A node whose log has failed does not learn of a new one.
+   * Reports whether this node may hear from a leader of the quorum. Asks the other voters whether
+   * they run: without a majority there is none. A node whose log has failed does not learn of a new
+   * one.
    */
   async mayHaveLeader(): Promise<boolean> {
     if (this.#failure !== undefined) return false
@@ -377,7 +383,10 @@ export class RaftDriver implements MetadataLog {
     return this.#storage.close()
   }
 
-  /** Waits briefly for urgent requests in flight, so that the next leader learns that it should stand. */
+  /**
+   * Waits briefly for urgent requests in flight, so that the next leader learns that it should
+   * stand.
+   */
   async #urgentRequestsEnded(): Promise<void> {
     if (this.#underWay.size === 0) return
     const { clock } = this.#options.env
@@ -490,7 +499,10 @@ export class RaftDriver implements MetadataLog {
     if (!isFetch) this.#underWay.add(exchange)
   }
 
-  /** Throws if the sender has another log, which would replace the only true metadata. Otherwise learns the origin from a leader. */
+  /**
+   * Throws if the sender has another log, which would replace the only true metadata. Otherwise
+   * learns the origin from a leader.
+   */
   #checkOrigin({ quorumFetch }: ControlResponse, { endpoint }: Destination): void {
     const id = quorumFetch?.logOrigin
     if (!id || this.#stopped) return
@@ -511,7 +523,8 @@ export class RaftDriver implements MetadataLog {
   }
 
   #respond(token: number, response: ControlResponseBody): void {
-    // Followers tell it, too: their epoch may be one that the controllers of the true log have not reached.
+    // Followers tell it, too: their epoch may be one that the controllers of the true log have not
+    // reached.
     if (response.quorumFetch) response.quorumFetch.logOrigin = this.#storage.origin.id ?? null
     this.#requested.get(token)?.respond(response)
     this.#requested.delete(token)
@@ -568,8 +581,8 @@ export class RaftDriver implements MetadataLog {
   }
 
   /**
-   * Steps down if there is no disk space for the first record of the epoch. Such a leader would never become active, and its
-   * followers would stay with it.
+   * Steps down if there is no disk space for the first record of the epoch. Such a leader would
+   * never become active, and its followers would stay with it.
    */
   #resignIfFull(error: unknown, epoch: number): void {
     const isFull = error instanceof KafkaError && error.code === ErrorCode.KAFKA_STORAGE_ERROR
@@ -579,8 +592,9 @@ export class RaftDriver implements MetadataLog {
 
   #appendFetched(batches: readonly BatchShape[]): Promise<void> | undefined {
     for (const [index, { bytes }] of batches.entries()) {
-      // Decoded before they are stored, since a majority that has stored records which it cannot read would never start again,
-      // and not when they are committed, since applying thousands of them occupies that turn long enough.
+      // Decoded before they are stored, since a majority that has stored records which it cannot
+      // read would never start again, and not when they are committed, since applying thousands of
+      // them occupies that turn long enough.
       const decoded = [...metadataBatches(bytes, 'a fetched batch')].map((batch) => {
         const records = batch.records()
         return { ...batch, sizeBytes: bytes.length, records: () => records }
@@ -648,8 +662,8 @@ export class RaftDriver implements MetadataLog {
   }
 
   /**
-   * Replaces the log with a snapshot of the leader. No other action is carried out in the meantime. Rejects if the snapshot
-   * could not be stored.
+   * Replaces the log with a snapshot of the leader. No other action is carried out in the meantime.
+   * Rejects if the snapshot could not be stored.
    */
   async #takeSnapshotOver(id: SnapshotId, bytes: Buffer): Promise<void> {
     const { snapshots } = this.#storage
@@ -692,7 +706,10 @@ export class RaftDriver implements MetadataLog {
     else this.#work()
   }
 
-  /** Called when all actions have been carried out. Reports to `Raft` what is durable, and answers fetches that wait for news. */
+  /**
+   * Called when all actions have been carried out. Reports to `Raft` what is durable, and answers
+   * fetches that wait for news.
+   */
   #settled(): void {
     const { raft } = this
     const { log } = this.#storage
@@ -733,8 +750,9 @@ export class RaftDriver implements MetadataLog {
   }
 
   /**
-   * Announces a change of leader. This node counts as leader only once it has committed a record of its own epoch, and another
-   * one once it has answered: without a majority, a node returns to its last leader after each election.
+   * Announces a change of leader. This node counts as leader only once it has committed a record of
+   * its own epoch, and another one once it has answered: without a majority, a node returns to its
+   * last leader after each election.
    */
   #announceLeader(): void {
     if (this.#stopped) return

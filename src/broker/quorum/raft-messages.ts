@@ -45,7 +45,10 @@ export interface FetchRequest {
   readonly epoch: number
   readonly offset: number
   readonly lastEpoch: number
-  /** High watermark known to the replica. A higher one is reported at once, without waiting for records. */
+  /**
+   * High watermark known to the replica. A higher one is reported at once, without waiting for
+   * records.
+   */
   readonly highWatermark: number
   /** Address of the replica, if it is a voter. */
   readonly endpoint?: NodeEndpoint | undefined

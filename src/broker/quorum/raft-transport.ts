@@ -6,7 +6,10 @@ import type { NodeEndpoint } from './voter-set.ts'
 /** Fetches wait at the leader, so urgent requests have a connection of their own. */
 export type Lane = 'fetch' | 'urgent'
 
-/** Limit on the open connections, larger than any quorum. Beyond it, the least recently used one is closed. */
+/**
+ * Limit on the open connections, larger than any quorum. Beyond it, the least recently used one is
+ * closed.
+ */
 const MAX_PEERS = 64
 
 /** Connections to the nodes of the quorum, opened on demand. */

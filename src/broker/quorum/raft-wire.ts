@@ -77,7 +77,9 @@ export function requestToWire(request: RaftRequest, limits: FetchLimits): Contro
   }
 }
 
-/** Returns undefined if this is not a Raft message. Throws `ProtocolError` if a field is missing. */
+/**
+ * Returns undefined if this is not a Raft message. Throws `ProtocolError` if a field is missing.
+ */
 export function requestFromWire(
   message: ControlRequest,
 ): { request: RaftRequest; limits: FetchLimits } | undefined {
@@ -163,7 +165,10 @@ export function responseToWire(response: RaftResponse, records?: Buffer): Contro
   }
 }
 
-/** Throws `KafkaError` if the request was refused as a whole, and `ProtocolError` if the response does not match it. */
+/**
+ * Throws `KafkaError` if the request was refused as a whole, and `ProtocolError` if the response
+ * does not match it.
+ */
 export function responseFromWire(request: RaftRequest, message: ControlResponse): RaftResponse {
   requireAccepted(message)
   const { type } = request
@@ -225,7 +230,10 @@ export function offsetFromWire(offset: Maybe<WireOffset>): OffsetAndEpoch | unde
   return { endOffset: natural(offset.endOffset), epoch: natural(offset.epoch) }
 }
 
-/** Converts an offset, epoch, id or size. Throws `ProtocolError` if it is negative or too large for a number. */
+/**
+ * Converts an offset, epoch, id or size. Throws `ProtocolError` if it is negative or too large for
+ * a number.
+ */
 export function natural(value: Maybe<number>): number {
   const number = toNumber(value ?? 0)
   if (!Number.isSafeInteger(number) || number < 0) {

@@ -60,18 +60,21 @@ export type RaftRole =
   | 'resigned'
 
 const NOBODY = -1
-/** Limit of the random delay before an election, which keeps the voters that miss a leader from standing all at once. */
+/**
+ * Limit of the random delay before an election, which keeps the voters that miss a leader from
+ * standing all at once.
+ */
 const MAX_PAUSE_BEFORE_STANDING_MS = 100
 /**
- * Limit on how far the epoch of a message may be ahead. A real candidate is at most a few elections ahead, and a
- * single forged message must not use up the epochs. A node that was away for longer learns the epoch from the responses
- * to its own requests.
+ * Limit on how far the epoch of a message may be ahead. A real candidate is at most a few elections
+ * ahead, and a single forged message must not use up the epochs. A node that was away for longer
+ * learns the epoch from the responses to its own requests.
  */
 const MAX_EPOCHS_AHEAD = 1_000
 
 /**
- * One replica of the metadata log, as a pure state machine (KIP-595, KIP-853, KIP-996): events in, actions out, with the
- * time as a parameter.
+ * One replica of the metadata log, as a pure state machine (KIP-595, KIP-853, KIP-996): events in,
+ * actions out, with the time as a parameter.
  *
  * | role | meaning | ends |
  * | --- | --- | --- |
@@ -82,9 +85,10 @@ const MAX_EPOCHS_AHEAD = 1_000
  * | follower | fetches from the leader | after a fetch timeout without a response -> prospective (observers: unattached) |
  * | resigned | has led this epoch and must not do so again | after an election timeout -> prospective, in the next epoch |
  *
- * A node that learns of a higher epoch becomes unattached in it, whatever its role; only fetch requests are not trusted in
- * this. An observer is a replica outside the voter set, and only ever unattached or follower. A leader that is removed from
- * the voters leads until its removal is committed.
+ * A node that learns of a higher epoch becomes unattached in it, whatever its role; only fetch
+ * requests are not trusted in this. An observer is a replica outside the voter set, and only ever
+ * unattached or follower. A leader that is removed from the voters leads until its removal is
+ * committed.
  */
 export class Raft {
   readonly log: LogShape
@@ -108,18 +112,27 @@ export class Raft {
   #tally: Tally | undefined
   /** End of the election timeout, the fetch timeout or a pause, depending on the role. */
   #deadlineMs = 0
-  /** When a follower fetches again, an unattached node asks for the leader, or a leader announces itself. */
+  /**
+   * When a follower fetches again, an unattached node asks for the leader, or a leader announces
+   * itself.
+   */
   #nextSendMs = 0
   /** The only fetch in flight. Answers to earlier ones are ignored. */
   #fetching: FetchRequest | undefined
   #loadingSnapshot: SnapshotId | undefined
-  /** True while a snapshot replaces the log. Until that is done the node does not fetch, stand for election or append. */
+  /**
+   * True while a snapshot replaces the log. Until that is done the node does not fetch, stand for
+   * election or append.
+   */
   #replacingLog = false
   /** When the leader of this epoch last answered; undefined before that. */
   #leaderHeardAtMs: number | undefined
   /** High watermark last reported by the leader of this epoch; -1 before that. */
   #leaderHighWatermark = -1
-  /** True if this node was the only voter when it became leader, so that no other can have committed anything. */
+  /**
+   * True if this node was the only voter when it became leader, so that no other can have committed
+   * anything.
+   */
   #wasAlone = false
   #probed = 0
   #stopped = false
@@ -183,8 +196,9 @@ export class Raft {
   }
 
   /**
-   * True until the removal of this node from the voters is committed. Of two voters, the one that has the record of its own
-   * removal may be the only one that can win an election, and the removal needs a leader to be committed.
+   * True until the removal of this node from the voters is committed. Of two voters, the one that
+   * has the record of its own removal may be the only one that can win an election, and the removal
+   * needs a leader to be committed.
    */
   get isVoter(): boolean {
     return this.endpoint !== undefined && this.#mayVote(this.self)
@@ -195,8 +209,8 @@ export class Raft {
   }
 
   /**
-   * True if this node leads and has committed a record of its own epoch, and with it everything before. A single voter
-   * is active at once.
+   * True if this node leads and has committed a record of its own epoch, and with it everything
+   * before. A single voter is active at once.
    */
   get isActive(): boolean {
     if (this.#leader === undefined) return false
@@ -208,7 +222,10 @@ export class Raft {
     return this.#highWatermark > epochStartOffset
   }
 
-  /** True if this node is the active leader, or has everything that its leader last reported as committed. */
+  /**
+   * True if this node is the active leader, or has everything that its leader last reported as
+   * committed.
+   */
   get isCaughtUp(): boolean {
     if (this.#role !== 'follower') return this.isActive
     return this.#leaderHighWatermark >= 0 && this.#highWatermark >= this.#leaderHighWatermark
@@ -221,7 +238,9 @@ export class Raft {
     return sends ? Math.min(this.#deadlineMs, this.#nextSendMs) : this.#deadlineMs
   }
 
-  /** Must be called first. A node that led the current epoch before its restart has resigned in it. */
+  /**
+   * Must be called first. A node that led the current epoch before its restart has resigned in it.
+   */
   start(nowMs: number): RaftAction[] {
     this.#nextSendMs = nowMs
     this.#deadlineMs = nowMs + this.#electionTimeoutMs()
@@ -235,7 +254,8 @@ export class Raft {
       if (endpoint !== undefined) this.#follow(this.#leaderId, endpoint, nowMs)
     }
     if (this.#role === 'unattached') {
-      // No leader is known, and there is no need to wait for one: if there is one, the others refuse the pre-votes.
+      // No leader is known, and there is no need to wait for one: if there is one, the others
+      // refuse the pre-votes.
       const pauseMs = this.#random.below(MAX_PAUSE_BEFORE_STANDING_MS)
       this.#deadlineMs = this.isVoter ? nowMs + pauseMs : Number.POSITIVE_INFINITY
     }
@@ -273,7 +293,8 @@ export class Raft {
 
   /** Returns undefined if the driver has to answer, with records from the log. */
   #respond(request: RaftRequest, token: number, nowMs: number): RaftResponse | undefined {
-    // If this process was suspended, the request may have waited for it since the sender still followed this leader.
+    // If this process was suspended, the request may have waited for it since the sender still
+    // followed this leader.
     if (this.#role === 'leader' && nowMs >= this.#resignAtMs(nowMs)) this.#resign(nowMs)
     switch (request.type) {
       case 'vote':
@@ -309,15 +330,16 @@ export class Raft {
   }
 
   /**
-   * Called when a request has failed. `isGone` means that the leader's address refuses connections, or answers with another
-   * log, so its process has ended. There is no need to wait for the fetch timeout then. If others still hear from the leader,
-   * they refuse the pre-votes.
+   * Called when a request has failed. `isGone` means that the leader's address refuses connections,
+   * or answers with another log, so its process has ended. There is no need to wait for the fetch
+   * timeout then. If others still hear from the leader, they refuse the pre-votes.
    */
   failed(request: RaftRequest, nowMs: number, isGone = false): RaftAction[] {
     if (request === this.#fetching) {
       this.#fetching = undefined
       this.#nextSendMs = Math.max(this.#nextSendMs, nowMs + this.#times().retryBackoffMs)
-      // Observers lose touch, too: brokers must not register with the next process there before they know its log.
+      // Observers lose touch, too: brokers must not register with the next process there before
+      // they know its log.
       if (isGone) this.#leaderHeardAtMs = undefined
       if (isGone && this.#role === 'follower' && this.isVoter) {
         const pauseMs = this.#random.below(MAX_PAUSE_BEFORE_STANDING_MS)
@@ -333,7 +355,10 @@ export class Raft {
     this.#heardLeader(nowMs)
   }
 
-  /** Called when a snapshot is complete. Returns true if it must replace the log now, false if it came too late. */
+  /**
+   * Called when a snapshot is complete. Returns true if it must replace the log now, false if it
+   * came too late.
+   */
   snapshotArrived(id: SnapshotId): boolean {
     if (this.#loadingSnapshot !== id || id.endOffset <= this.#highWatermark) return false
     this.#replacingLog = true
@@ -372,8 +397,8 @@ export class Raft {
   }
 
   /**
-   * Changes the voters. The change takes effect at once, and is committed when `highWatermark` passes the returned offset.
-   * Throws `KafkaError`.
+   * Changes the voters. The change takes effect at once, and is committed when `highWatermark`
+   * passes the returned offset. Throws `KafkaError`.
    */
   changeVoters(voters: VoterSet, nowMs: number): { offset: number; actions: RaftAction[] } {
     if (!this.#hasCommittedInEpoch) throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -393,7 +418,10 @@ export class Raft {
     return this.#take()
   }
 
-  /** Stops this replica. A leader steps down and names its preferred successors. No more actions follow the returned ones. */
+  /**
+   * Stops this replica. A leader steps down and names its preferred successors. No more actions
+   * follow the returned ones.
+   */
   stop(): RaftAction[] {
     if (this.#role === 'leader') this.#sendEndEpoch()
     this.#stopped = true
@@ -463,8 +491,8 @@ export class Raft {
   }
 
   /**
-   * A voter with an empty log asks all others whether they know more. A majority is not enough: its disks may be new, while
-   * the remaining voters have the metadata of an existing cluster.
+   * A voter with an empty log asks all others whether they know more. A majority is not enough: its
+   * disks may be new, while the remaining voters have the metadata of an existing cluster.
    */
   #isWon(tally: Tally): boolean {
     const isNew = tally.isPreVote && this.log.endOffset === 0
@@ -538,7 +566,8 @@ export class Raft {
     if (!fits(request.voter, this.self)) return respond(ErrorCode.INVALID_VOTER_KEY)
     if (request.epoch < this.#epoch) return respond(ErrorCode.FENCED_LEADER_EPOCH)
     if (request.epoch > this.#epoch + MAX_EPOCHS_AHEAD) return respond(ErrorCode.INVALID_REQUEST)
-    // The candidate may have become a voter in the meantime, but it must not replace a leader that is alive.
+    // The candidate may have become a voter in the meantime, but it must not replace a leader that
+    // is alive.
     const isStranger = !this.#mayVote(request.candidate)
     if (isStranger && this.#hasLeader(nowMs)) return respond(ErrorCode.INCONSISTENT_VOTER_SET)
     if (request.epoch > this.#epoch) this.#becomeUnattached(request.epoch, nowMs)
@@ -576,7 +605,8 @@ export class Raft {
     this.#persist()
     this.#enter('leader')
     this.#leader = new LeaderState(this.self, () => this.voters, this.log.endOffset, nowMs)
-    // The log of the only voter is the log of the quorum: everything durable in it is committed, whatever its epoch.
+    // The log of the only voter is the log of the quorum: everything durable in it is committed,
+    // whatever its epoch.
     if (this.#wasAlone) this.#commit(this.log.durableOffset)
     const isFirst = this.voterHistory.latestOffset === -1
     const voters = isFirst
@@ -646,11 +676,15 @@ export class Raft {
     }
   }
 
-  /** Answers a fetch. A valid one acknowledges that everything below its offset is durable on the replica. */
+  /**
+   * Answers a fetch. A valid one acknowledges that everything below its offset is durable on the
+   * replica.
+   */
   #handleFetch(request: FetchRequest, token: number, nowMs: number): FetchResponse | undefined {
     const { replica, epoch, offset, highWatermark } = request
     const leader = this.#leader
-    // No reason to step down, since the sender may have made up the epoch. A real leader would announce itself.
+    // No reason to step down, since the sender may have made up the epoch. A real leader would
+    // announce itself.
     if (epoch > this.#epoch) return this.emptyFetch(ErrorCode.UNKNOWN_LEADER_EPOCH)
     if (epoch < this.#epoch) return this.emptyFetch(ErrorCode.FENCED_LEADER_EPOCH)
     if (leader === undefined) return this.emptyFetch(ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -695,8 +729,8 @@ export class Raft {
   }
 
   /**
-   * Adds the directory id of a configured voter to the voter set when it first fetches, and that of this leader if an earlier one
-   * has never met it. From then on only that disk votes.
+   * Adds the directory id of a configured voter to the voter set when it first fetches, and that of
+   * this leader if an earlier one has never met it. From then on only that disk votes.
    */
   #pinWhenMet(replica: ReplicaKey): void {
     if (!this.isActive || this.#changeUnderWay) return
@@ -705,7 +739,10 @@ export class Raft {
     if (met !== undefined) this.#appendControl({ voters: this.voters.pinned(met) })
   }
 
-  /** Stores the new address of a voter that has moved, so that the others can ask for its vote (KIP-853's UpdateRaftVoter). */
+  /**
+   * Stores the new address of a voter that has moved, so that the others can ask for its vote
+   * (KIP-853's UpdateRaftVoter).
+   */
   #noteAddress({ replica, endpoint }: FetchRequest): void {
     if (!this.isActive || this.#changeUnderWay) return
     const voters = this.voterHistory.afterMove(replica, endpoint)
@@ -734,7 +771,8 @@ export class Raft {
     if (leaderId === NOBODY || leaderId === this.self.id) return
     assert(this.#role !== 'leader', 'one epoch has one leader')
     if (this.#role === 'follower' && this.#leaderId === leaderId) return
-    // This node asked for votes because that leader was silent. Only the leader's own message ends that.
+    // This node asked for votes because that leader was silent. Only the leader's own message ends
+    // that.
     if (this.#role === 'prospective' && this.#leaderId === leaderId) return
     const place = endpoint ?? this.voters.byId(leaderId)?.endpoint
     if (place !== undefined) this.#follow(leaderId, place, nowMs)
@@ -782,7 +820,9 @@ export class Raft {
     return request.epoch === this.#epoch && isOther ? ErrorCode.INVALID_REQUEST : ErrorCode.NONE
   }
 
-  /** Sends the next fetch: followers ask the leader, unattached nodes ask one node after another. */
+  /**
+   * Sends the next fetch: followers ask the leader, unattached nodes ask one node after another.
+   */
   #fetchOrProbe(nowMs: number): void {
     if (!this.#maySend) return
     const to = this.#role === 'follower' ? this.#leaderDestination : this.#nextToProbe()
@@ -803,7 +843,10 @@ export class Raft {
     this.#actions.push({ type: 'send', to, request })
   }
 
-  /** A fetch acknowledges that everything below its offset is durable here. So it waits for the disk, and `flushed` sends it. */
+  /**
+   * A fetch acknowledges that everything below its offset is durable here. So it waits for the
+   * disk, and `flushed` sends it.
+   */
   get #maySend(): boolean {
     if (this.#stopped) return false
     if (this.#role !== 'follower' && this.#role !== 'unattached') return false

@@ -23,7 +23,10 @@ import { RecordCursor } from '../../records/record-cursor.ts'
 import type { ControlRecord } from './control-records.ts'
 import { MetadataLogError } from './metadata-log-error.ts'
 
-/** Builds one atomic batch of the metadata log: a Kafka record batch in which each value is a framed protobuf record. */
+/**
+ * Builds one atomic batch of the metadata log: a Kafka record batch in which each value is a framed
+ * protobuf record.
+ */
 export function metadataBatch(
   records: readonly MetadataRecord[],
   timestampMs: number,

@@ -16,7 +16,10 @@ export interface SnapshotId {
 
 /** The latest snapshot, and the one before in case the latest cannot be read. */
 const KEPT = 2
-/** Records are encoded in slices of this many, so that a large snapshot does not block the event loop. */
+/**
+ * Records are encoded in slices of this many, so that a large snapshot does not block the event
+ * loop.
+ */
 const SLICE_RECORDS = 500
 
 /** Content of a snapshot. */
@@ -34,9 +37,9 @@ export interface SnapshotFilesOptions {
 }
 
 /**
- * Snapshots next to the metadata log, with Kafka's file names (`<endOffset>-<epoch>.checkpoint`) and format:
- * batches of records with their own offsets, between a header and a footer control batch. A file without the footer
- * is not a valid snapshot.
+ * Snapshots next to the metadata log, with Kafka's file names (`<endOffset>-<epoch>.checkpoint`)
+ * and format: batches of records with their own offsets, between a header and a footer control
+ * batch. A file without the footer is not a valid snapshot.
  */
 export class SnapshotFiles {
   readonly #disk: Disk
@@ -62,7 +65,10 @@ export class SnapshotFiles {
       .sort((left, right) => right.endOffset - left.endOffset)
   }
 
-  /** Returns the latest valid snapshot. Damaged ones are left in place, so that they can be examined. */
+  /**
+   * Returns the latest valid snapshot. Damaged ones are left in place, so that they can be
+   * examined.
+   */
   readNewest(): ({ id: SnapshotId } & SnapshotContent) | undefined {
     for (const id of this.list()) {
       try {
@@ -105,8 +111,9 @@ export class SnapshotFiles {
   }
 
   /**
-   * Removes all but the latest two snapshots. Returns the offset from which the log is still needed: the end of the older
-   * snapshot, so that damage to the latest one loses nothing, or 0 while there is only one.
+   * Removes all but the latest two snapshots. Returns the offset from which the log is still
+   * needed: the end of the older snapshot, so that damage to the latest one loses nothing, or 0
+   * while there is only one.
    */
   async prune(): Promise<number> {
     const ids = this.list()
@@ -114,7 +121,10 @@ export class SnapshotFiles {
     return ids[KEPT - 1]?.endOffset ?? 0
   }
 
-  /** Returns bytes of the snapshot from `position` on, and its total size; undefined if there is no such snapshot. */
+  /**
+   * Returns bytes of the snapshot from `position` on, and its total size; undefined if there is no
+   * such snapshot.
+   */
   readPart(
     id: SnapshotId,
     position: number,
@@ -132,7 +142,10 @@ export class SnapshotFiles {
     }
   }
 
-  /** Stores a snapshot of another node. Throws `MetadataLogError`, and stores nothing, if it is not complete. */
+  /**
+   * Stores a snapshot of another node. Throws `MetadataLogError`, and stores nothing, if it is not
+   * complete.
+   */
   async adopt(id: SnapshotId, bytes: Buffer): Promise<SnapshotContent> {
     const content = contentOf(bytes, id)
     await this.#disk.replaceWhole(join(this.#directory, fileName(id)), bytes)
@@ -160,7 +173,8 @@ function contentOf(bytes: Buffer, id: SnapshotId): SnapshotContent {
     for (const record of batch.control) voters = votersOf(record) ?? voters
     isWhole = types.includes(ControlType.snapshotFooter)
     nextOffset = batch.endOffset
-    // If Kafka formatted the directory, the snapshot of the empty log has records in its own format.
+    // If Kafka formatted the directory, the snapshot of the empty log has records in its own
+    // format.
     if (id.endOffset > 0) all.push(...batch.records())
   }
   if (!isWhole) throw new MetadataLogError(`${name} is damaged: its end is missing`)

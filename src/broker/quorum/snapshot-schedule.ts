@@ -6,7 +6,10 @@ import type { MetadataListener } from './metadata-log.ts'
 import type { MetadataStorage } from './metadata-storage.ts'
 import type { Raft } from './raft.ts'
 
-/** Writes a snapshot whenever enough metadata has been committed, and drops the part of the log that it replaces. */
+/**
+ * Writes a snapshot whenever enough metadata has been committed, and drops the part of the log that
+ * it replaces.
+ */
 export class SnapshotSchedule {
   /** Bytes committed since the last snapshot. */
   newBytes = 0
@@ -21,7 +24,10 @@ export class SnapshotSchedule {
     this.#storage = storage
   }
 
-  /** Starts a snapshot if one is due. `failed` is called if the metadata log cannot be used any more. */
+  /**
+   * Starts a snapshot if one is due. `failed` is called if the metadata log cannot be used any
+   * more.
+   */
   writeWhenDue(raft: Raft, listener: MetadataListener, failed: (error: unknown) => void): void {
     const dueBytes = this.#config.get('metadata.log.max.record.bytes.between.snapshots')
     if (this.newBytes < dueBytes || this.#writing !== undefined) return
@@ -45,8 +51,8 @@ export class SnapshotSchedule {
     const id = { endOffset, epoch: raft.log.epochAt(endOffset - 1) }
     const { log, origin, snapshots } = this.#storage
     try {
-      // The others may have committed records that are not on this disk yet, and a log that ends before its snapshot
-      // counts as damaged.
+      // The others may have committed records that are not on this disk yet, and a log that ends
+      // before its snapshot counts as damaged.
       if (log.recoveryPoint < endOffset) await log.flush()
       // No later start reads the first batch.
       await origin.commit()

@@ -40,7 +40,10 @@ const NO_CLUSTER =
 const FIRST_REPORT_MS = 3_000
 const REPORT_INTERVAL_MS = 10_000
 
-/** While a start waits for the quorum, reports which controllers do not answer, or have lost their disks. */
+/**
+ * While a start waits for the quorum, reports which controllers do not answer, or have lost their
+ * disks.
+ */
 export class StartWatch {
   readonly #options: StartWatchOptions
   #timer: Timer | undefined
@@ -121,7 +124,9 @@ export class StartWatch {
   }
 }
 
-/** Reports whether no node of this cluster has answered, or not in a way that this one understands. */
+/**
+ * Reports whether no node of this cluster has answered, or not in a way that this one understands.
+ */
 export function isNoResponse(error: unknown): error is Error {
   return (
     error instanceof NetworkError || error instanceof KafkaError || error instanceof ProtocolError

@@ -1,4 +1,7 @@
-/** A node and its disk. With another disk the node no longer knows its votes, so it counts as a different replica. */
+/**
+ * A node and its disk. With another disk the node no longer knows its votes, so it counts as a
+ * different replica.
+ */
 export interface ReplicaKey {
   readonly id: number
   /** 16 bytes as 22 characters of base64url; empty if unknown. */
@@ -17,7 +20,10 @@ export interface Voter extends ReplicaKey {
   readonly endpoint: NodeEndpoint
 }
 
-/** Reports whether both may be the same replica. An unknown directory matches any directory of the node. */
+/**
+ * Reports whether both may be the same replica. An unknown directory matches any directory of the
+ * node.
+ */
 export function fits(one: ReplicaKey, other: ReplicaKey): boolean {
   if (one.id !== other.id) return false
   return one.directoryId === '' || other.directoryId === '' || one.directoryId === other.directoryId
@@ -83,15 +89,18 @@ export class VoterSet {
   }
 }
 
-/** The voter sets in the log, with their offsets. The latest is in force as soon as it is appended, unless it is truncated. */
+/**
+ * The voter sets in the log, with their offsets. The latest is in force as soon as it is appended,
+ * unless it is truncated.
+ */
 export class VoterHistory {
   /** `logged` has the addresses as they are in the log, `voters` those that this node uses. */
   #sets: { readonly offset: number; readonly voters: VoterSet; readonly logged: VoterSet }[]
   readonly #configured: VoterSet
 
   /**
-   * `configured` is in force until the log names voters. After that the log determines who votes, while the configuration
-   * still determines the addresses of the voters it names.
+   * `configured` is in force until the log names voters. After that the log determines who votes,
+   * while the configuration still determines the addresses of the voters it names.
    */
   constructor(configured: VoterSet) {
     this.#configured = configured
@@ -107,13 +116,19 @@ export class VoterHistory {
     return this.#last.offset
   }
 
-  /** Returns the set that a snapshot up to `endOffset` must contain; undefined if the log below it names none. */
+  /**
+   * Returns the set that a snapshot up to `endOffset` must contain; undefined if the log below it
+   * names none.
+   */
   below(endOffset: number): VoterSet | undefined {
     const set = this.#sets.findLast(({ offset }) => offset < endOffset)
     return set === undefined || set.offset === -1 ? undefined : set.voters
   }
 
-  /** Returns the set in force at the high watermark and all later ones, which may still be truncated. */
+  /**
+   * Returns the set in force at the high watermark and all later ones, which may still be
+   * truncated.
+   */
   mayCount(highWatermark: number): readonly VoterSet[] {
     const first = this.#sets.findLastIndex(({ offset }) => offset < highWatermark)
     return this.#sets.slice(Math.max(first, 0)).map(({ voters }) => voters)
@@ -123,7 +138,10 @@ export class VoterHistory {
     this.#sets.push({ offset, voters: voters.placedAs(this.#configured), logged: voters })
   }
 
-  /** Returns the latest set with the new address of a voter; undefined if the log has that address, or no such voter. */
+  /**
+   * Returns the latest set with the new address of a voter; undefined if the log has that address,
+   * or no such voter.
+   */
   afterMove(key: ReplicaKey, told: NodeEndpoint | undefined): VoterSet | undefined {
     const { voters, logged } = this.#last
     const voter = logged.byId(key.id)
@@ -139,8 +157,8 @@ export class VoterHistory {
   }
 
   /**
-   * Drops sets that cannot be in force again. Everything below `offset` is committed, so of the sets there only the
-   * last one is needed.
+   * Drops sets that cannot be in force again. Everything below `offset` is committed, so of the
+   * sets there only the last one is needed.
    */
   forget(offset: number): void {
     const first = this.#sets.findLastIndex((set) => set.offset < offset)

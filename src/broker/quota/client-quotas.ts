@@ -12,8 +12,9 @@ import { type ClientLimits, Usage } from './usage.ts'
 const MAX_LOOKUPS = 10_000
 
 /**
- * The quotas of users and client ids on this broker (KIP-13, KIP-55, KIP-124, KIP-599). As in Kafka, each broker grants the full quota: a
- * client that uses three brokers gets three times as much.
+ * The quotas of users and client ids on this broker (KIP-13, KIP-55, KIP-124, KIP-599). As in
+ * Kafka, each broker grants the full quota: a client that uses three brokers gets three times as
+ * much.
  */
 export class ClientQuotas {
   readonly #clock: Clock

@@ -8,11 +8,17 @@ import { SampledRate } from './sampled-rate.ts'
 export interface NewConnection {
   readonly listener: string
   readonly address: string
-  /** True on a listener that only nodes use: clients must not be able to block the traffic between nodes. */
+  /**
+   * True on a listener that only nodes use: clients must not be able to block the traffic between
+   * nodes.
+   */
   readonly internal: boolean
 }
 
-/** Whether to accept or refuse a new connection, and after which delay. A delayed refusal keeps the client from reconnecting at once. */
+/**
+ * Whether to accept or refuse a new connection, and after which delay. A delayed refusal keeps the
+ * client from reconnecting at once.
+ */
 export interface Admission {
   readonly isRefused: boolean
   readonly afterMs: number
@@ -28,7 +34,10 @@ export class ConnectionRates {
   readonly #clock: Clock
   readonly #byPlace: Counters<SampledRate>
   #quotas: ReadonlyMap<string, ClientQuotaImage> = new Map()
-  /** By address; null is the default for all others. Only addresses with a limit are counted, since attackers choose theirs. */
+  /**
+   * By address; null is the default for all others. Only addresses with a limit are counted, since
+   * attackers choose theirs.
+   */
   #limits = new Map<string | null, number>()
 
   constructor(config: BrokerConfig, clock: Clock, metadata: MetadataView) {
@@ -65,7 +74,10 @@ export class ConnectionRates {
     return { isRefused: false, afterMs }
   }
 
-  /** With `onlyAdmitted`, refused connections do not count; otherwise a client that keeps retrying would never get in. */
+  /**
+   * With `onlyAdmitted`, refused connections do not count; otherwise a client that keeps retrying
+   * would never get in.
+   */
   #record(kind: string, name: string, limit: number, { onlyAdmitted = false } = {}): number {
     if (limit === NO_LIMIT) return 0
     const nowMs = this.#clock.monotonicMs()

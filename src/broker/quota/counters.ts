@@ -6,7 +6,10 @@ interface Counter {
   isIdle(nowMs: number): boolean
 }
 
-/** Bounds the memory used by clients that keep changing their client id: the oldest counters are forgotten. */
+/**
+ * Bounds the memory used by clients that keep changing their client id: the oldest counters are
+ * forgotten.
+ */
 const MAX_COUNTERS_BY_CLIENT = 10_000
 /** Client ids that agree in this many characters share a counter. */
 const MAX_KEY_LENGTH = 128
@@ -31,7 +34,10 @@ export class Counters<Kind extends Counter> {
     return this.#byClient.size >= 2 * MAX_COUNTERS_BY_CLIENT
   }
 
-  /** Returns the counter for a user and client id. null for either means that the counter covers all of them. */
+  /**
+   * Returns the counter for a user and client id. null for either means that the counter covers all
+   * of them.
+   */
   of(key: string, user: string | null, clientId: string | null): Kind {
     const counters = clientId === null ? this.#byUser : this.#byClient
     const name = JSON.stringify([key, user, clientId?.slice(0, MAX_KEY_LENGTH)])

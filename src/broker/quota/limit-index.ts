@@ -1,7 +1,10 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { ClientQuotaImage } from '../metadata/image.ts'
 
-/** null: the default for everybody without a limit of their own. undefined: the limit applies whatever the name is. */
+/**
+ * null: the default for everybody without a limit of their own. undefined: the limit applies
+ * whatever the name is.
+ */
 type Name = string | null | undefined
 
 export interface FoundLimit {

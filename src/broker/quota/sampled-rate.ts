@@ -10,8 +10,9 @@ interface Sample {
 }
 
 /**
- * Measures a rate exactly as Kafka does for quotas, so that the same settings allow the same bursts: the sum of the latest samples, divided
- * by the time since the oldest one began. That time counts as at least `count - 1` windows.
+ * Measures a rate exactly as Kafka does for quotas, so that the same settings allow the same
+ * bursts: the sum of the latest samples, divided by the time since the oldest one began. That time
+ * counts as at least `count - 1` windows.
  */
 export class SampledRate {
   readonly #sampling: Sampling

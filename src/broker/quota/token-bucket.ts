@@ -1,8 +1,9 @@
 import type { Sampling } from './sampled-rate.ts'
 
 /**
- * Limits operations that come in bursts (KIP-599). Tokens are added at the rate of the limit, up to the capacity of all windows. While any
- * are left, a request may take more than there are; the next one then waits until the debt is paid off.
+ * Limits operations that come in bursts (KIP-599). Tokens are added at the rate of the limit, up to
+ * the capacity of all windows. While any are left, a request may take more than there are; the next
+ * one then waits until the debt is paid off.
  */
 export class TokenBucket {
   readonly #seconds: number

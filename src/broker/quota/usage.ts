@@ -18,7 +18,10 @@ export interface ClientLimits {
   readonly mutation: Allowance<TokenBucket> | undefined
 }
 
-/** Charges one request to the quotas of its client, and computes how long that client must pause (KIP-219). */
+/**
+ * Charges one request to the quotas of its client, and computes how long that client must pause
+ * (KIP-219).
+ */
 export class Usage {
   readonly #limits: ClientLimits
   readonly #sampling: Sampling
@@ -56,8 +59,9 @@ export class Usage {
   }
 
   /**
-   * Returns false if the response exceeds the quota: it must not be sent now, and is not counted. A response larger than the whole window,
-   * such as a single large batch, passes if nothing else was sent; in Kafka its consumer waits forever.
+   * Returns false if the response exceeds the quota: it must not be sent now, and is not counted. A
+   * response larger than the whole window, such as a single large batch, passes if nothing else was
+   * sent; in Kafka its consumer waits forever.
    */
   fetched(bytes: number): boolean {
     const { fetch } = this.#limits
@@ -68,15 +72,19 @@ export class Usage {
     return false
   }
 
-  /** Charges the time that the request took on the event loop. The resulting pause is at most one window, as in Kafka. */
+  /**
+   * Charges the time that the request took on the event loop. The resulting pause is at most one
+   * window, as in Kafka.
+   */
   worked(ms: number): void {
     const { request } = this.#limits
     if (request !== undefined) this.#record(request, ms / 10, this.#sampling.windowMs)
   }
 
   /**
-   * Charges partitions that were created or deleted. With `strict`, throws THROTTLING_QUOTA_EXCEEDED while there is a debt. Without it,
-   * for clients that do not know that error, only the pause gets longer.
+   * Charges partitions that were created or deleted. With `strict`, throws
+   * THROTTLING_QUOTA_EXCEEDED while there is a debt. Without it, for clients that do not know that
+   * error, only the pause gets longer.
    */
   changed(partitions: number, strict: boolean): void {
     const { mutation } = this.#limits
@@ -92,8 +100,8 @@ export class Usage {
   }
 
   /**
-   * Charges partitions that a request creates implicitly; returns false while there is a debt. The connection does not pause for them, since it
-   * may also carry records and heartbeats.
+   * Charges partitions that a request creates implicitly; returns false while there is a debt. The
+   * connection does not pause for them, since it may also carry records and heartbeats.
    */
   mayCreate(partitions: number): boolean {
     const { mutation } = this.#limits

@@ -11,8 +11,9 @@ export interface RecordError {
 const NO_RECORD_ERRORS: readonly RecordError[] = []
 
 /**
- * One partition's part of a Produce request and of its response, in the shape of the protocol's message, so that it can be
- * encoded as it is. While it waits it is also the link in the partition's queue, so that each batch costs one object.
+ * One partition's part of a Produce request and of its response, in the shape of the protocol's
+ * message, so that it can be encoded as it is. While it waits it is also the link in the
+ * partition's queue, so that each batch costs one object.
  */
 export class PartitionAppend extends PendingAppend {
   readonly index: number
@@ -81,7 +82,10 @@ export class AppendRequest {
     return append
   }
 
-  /** Reserves a place for a batch that cannot be appended yet. The request waits until `resume` or `refuseDeferred` is called. */
+  /**
+   * Reserves a place for a batch that cannot be appended yet. The request waits until `resume` or
+   * `refuseDeferred` is called.
+   */
   defer(index: number): PartitionAppend {
     this.#waiting += 1
     return new PartitionAppend(this, index)
@@ -132,7 +136,8 @@ export class AppendRequest {
     if (this.#waiting === 0) return undefined
     return new Promise((resolve) => {
       this.#resolve = resolve
-      // Only acks=all has a timeout. Most responses are ready at the end of this turn, so the timer is created after that.
+      // Only acks=all has a timeout. Most responses are ready at the end of this turn, so the timer
+      // is created after that.
       if (this.#acks === ACKS_ALL) this.#clock.endOfTick(() => this.#startTimer())
     })
   }

@@ -3,7 +3,10 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 /** From here on, further answers should stay in the files of the log as far as they can. */
 const MUCH_BYTES = 64 * 1024 * 1024
 
-/** Counts the bytes that fetches have read and not yet answered with. Each may ask for 55 MiB, and hundreds may read at once. */
+/**
+ * Counts the bytes that fetches have read and not yet answered with. Each may ask for 55 MiB, and
+ * hundreds may read at once.
+ */
 export class FetchMemory {
   readonly #limitBytes: number
   #usedBytes = 0
@@ -23,7 +26,9 @@ export class FetchMemory {
     return this.#usedBytes + this.unsentBytes >= this.#limitBytes
   }
 
-  /** Reports whether fetches and clients that do not read their responses hold much memory together. */
+  /**
+   * Reports whether fetches and clients that do not read their responses hold much memory together.
+   */
   get isMuch(): boolean {
     return this.#usedBytes + this.unsentBytes >= MUCH_BYTES
   }

@@ -3,7 +3,9 @@ import { ErrorCode } from '#protocol'
 import type { PartitionFetched } from './fetch.ts'
 import { PartitionFetch } from './partition-fetch.ts'
 
-/** Returns the partitions of a full request, in order. If there are many, repetitions are removed. */
+/**
+ * Returns the partitions of a full request, in order. If there are many, repetitions are removed.
+ */
 export function targetsOf(topics: readonly FetchRequestTopic[], byId: boolean): PartitionFetch[] {
   const targets: PartitionFetch[] = []
   for (const topic of topics) {
@@ -17,9 +19,9 @@ export function targetsOf(topics: readonly FetchRequestTopic[], byId: boolean): 
 const FEW_TARGETS = 64
 
 /**
- * Keeps the last position of each partition. Every entry of a parked fetch costs a check whenever one of them gets records.
- * Clients without sessions name all their partitions in each request, and keys of topic and index would cost more than reading
- * the partitions.
+ * Keeps the last position of each partition. Every entry of a parked fetch costs a check whenever
+ * one of them gets records. Clients without sessions name all their partitions in each request, and
+ * keys of topic and index would cost more than reading the partitions.
  */
 function withoutRepetitions(targets: readonly PartitionFetch[]): PartitionFetch[] {
   const topics = new Map<string, Map<number, PartitionFetch>>()
@@ -41,8 +43,8 @@ export interface FetchSessionKind {
 }
 
 /**
- * The partitions that one client has asked for, so that it need only name what changes (KIP-227). They are read in order, and
- * those that returned records move to the end, so that none starves.
+ * The partitions that one client has asked for, so that it need only name what changes (KIP-227).
+ * They are read in order, and those that returned records move to the end, so that none starves.
  */
 export class FetchSession {
   readonly id: number
@@ -78,7 +80,10 @@ export class FetchSession {
     return [...this.#targets.values()]
   }
 
-  /** Applies an incremental request. Returns how many partitions the session has gained (negative if it has lost some). */
+  /**
+   * Applies an incremental request. Returns how many partitions the session has gained (negative if
+   * it has lost some).
+   */
   update(
     topics: readonly FetchRequestTopic[],
     forgotten: readonly FetchRequestForgottenTopic[],
@@ -106,12 +111,14 @@ export class FetchSession {
   /** Records what the response tells the client. */
   answered(fetched: readonly PartitionFetched[]): void {
     for (const { target, errorCode, highWatermark, logStartOffset, records } of fetched) {
-      // After an error, the next successful response must name the partition, even if its bounds have not changed.
+      // After an error, the next successful response must name the partition, even if its bounds
+      // have not changed.
       target.sentHighWatermark = errorCode === ErrorCode.NONE ? highWatermark : -1
       target.sentLogStartOffset = logStartOffset
       if (records.length === 0) continue
       const key = keyOf(target.topic, target.index)
-      // A later request of the session has forgotten or replaced the partition while this one was waiting.
+      // A later request of the session has forgotten or replaced the partition while this one was
+      // waiting.
       if (this.#targets.get(key) !== target) continue
       this.#targets.delete(key)
       this.#targets.set(key, target)

@@ -12,7 +12,9 @@ export interface FetchContext {
   readonly incremental: boolean
   /** Records the response in the session. Returns the session id to send, 0 for none. */
   answered(fetched: readonly PartitionFetched[]): number
-  /** Session id to send in a response without the fetched records, which then still count as news. */
+  /**
+   * Session id to send in a response without the fetched records, which then still count as news.
+   */
   readonly postponed: number
 }
 
@@ -20,21 +22,22 @@ const INITIAL_EPOCH = 0
 const FINAL_EPOCH = -1
 const IDLE_MS = 120_000
 /**
- * The client of a session that has been idle for so long has probably vanished. Its session would keep the state of all its
- * partitions in memory, even of those that have been deleted since.
+ * The client of a session that has been idle for so long has probably vanished. Its session would
+ * keep the state of all its partitions in memory, even of those that have been deleted since.
  */
 const ABANDONED_MS = 600_000
 /**
- * Limit on the partitions in all sessions together. A request that would exceed it gets no session, or loses the one it had,
- * and its client sends full requests.
+ * Limit on the partitions in all sessions together. A request that would exceed it gets no session,
+ * or loses the one it had, and its client sends full requests.
  */
 const MAX_TARGETS = 200_000
 
 /**
- * The fetch sessions of all clients (KIP-227), at most `max.incremental.fetch.session.cache.slots`. If all slots are taken, a
- * new session replaces one that has been idle for two minutes, or one that is older than that and has fewer partitions.
- * Otherwise the client gets no session and sends full requests. Other brokers take precedence over consumers.
- * Each new session also replaces all that nobody has used for ten minutes.
+ * The fetch sessions of all clients (KIP-227), at most `max.incremental.fetch.session.cache.slots`.
+ * If all slots are taken, a new session replaces one that has been idle for two minutes, or one
+ * that is older than that and has fewer partitions. Otherwise the client gets no session and sends
+ * full requests. Other brokers take precedence over consumers. Each new session also replaces all
+ * that nobody has used for ten minutes.
  */
 export class FetchSessions {
   readonly #config: BrokerConfig
@@ -118,7 +121,10 @@ export class FetchSessions {
     return session.id
   }
 
-  /** Random, so that a client that returns after a restart does not continue another client's session. */
+  /**
+   * Random, so that a client that returns after a restart does not continue another client's
+   * session.
+   */
   #newId(): number {
     for (;;) {
       const id = 1 + this.#random.below(2_147_483_647)
@@ -140,8 +146,8 @@ export class FetchSessions {
   }
 
   /**
-   * Closes consumers' sessions until another broker has room for `targets` more partitions. The largest go first, so
-   * that few are closed.
+   * Closes consumers' sessions until another broker has room for `targets` more partitions. The
+   * largest go first, so that few are closed.
    */
   #pushOutConsumers(targets: number): void {
     while (this.#targetCount + targets > MAX_TARGETS) {

@@ -3,8 +3,8 @@ import type { Fetch } from './fetch.ts'
 import type { Partition } from './partition.ts'
 
 /**
- * Wakes parked fetches once per turn of the event loop. Partitions are only marked while their logs report progress, so that
- * a fetch on many partitions reads once and finds the new records of all.
+ * Wakes parked fetches once per turn of the event loop. Partitions are only marked while their logs
+ * report progress, so that a fetch on many partitions reads once and finds the new records of all.
  */
 export class FetchWakeups {
   readonly #clock: Clock

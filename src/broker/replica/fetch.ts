@@ -28,9 +28,15 @@ export interface FetchOptions {
   readonly minBytes: number
   readonly maxBytes: number
   readonly readCommitted: boolean
-  /** Set if a follower fetches. It reads the whole log, and its offsets acknowledge what it has stored. */
+  /**
+   * Set if a follower fetches. It reads the whole log, and its offsets acknowledge what it has
+   * stored.
+   */
   readonly follower?: FollowerIdentity | undefined
-  /** Rack that a consumer has named, or empty. Such a consumer may be sent to a follower, or have been sent here (KIP-392). */
+  /**
+   * Rack that a consumer has named, or empty. Such a consumer may be sent to a follower, or have
+   * been sent here (KIP-392).
+   */
   readonly rackId: string
   /** Omit partitions without news (incremental fetch sessions, KIP-227). */
   readonly onlyNews: boolean
@@ -44,8 +50,9 @@ export interface FetchOptions {
 export interface MessageFormat {
   readonly magic: 0 | 1
   /**
-   * True for versions 0 to 2: a partition's records are cut at its byte limit, even if that is in the middle of the first
-   * message. Otherwise the first message of the response is always complete, and only complete ones follow it.
+   * True for versions 0 to 2: a partition's records are cut at its byte limit, even if that is in
+   * the middle of the first message. Otherwise the first message of the response is always
+   * complete, and only complete ones follow it.
    */
   readonly cuts: boolean
   readonly limits: DecompressionLimits
@@ -62,7 +69,10 @@ export interface EpochEndOffset {
   readonly endOffset: number
 }
 
-/** One partition's part of the response, in the shape of the protocol's message, so that it can be encoded as it is. */
+/**
+ * One partition's part of the response, in the shape of the protocol's message, so that it can be
+ * encoded as it is.
+ */
 export interface PartitionFetched {
   readonly target: PartitionFetch
   readonly partitionIndex: number
@@ -74,7 +84,10 @@ export interface PartitionFetched {
   currentLeader: { readonly leaderId: number; readonly leaderEpoch: number } | undefined
   /** Broker nearer to the consumer, from which it should read instead, or `HERE`. */
   readonly preferredReadReplica: number
-  /** Null for read_uncommitted. Otherwise the aborted transactions that have records in `records`, by first offset. */
+  /**
+   * Null for read_uncommitted. Otherwise the aborted transactions that have records in `records`,
+   * by first offset.
+   */
   abortedTransactions: readonly AbortedTransaction[] | null
   records: readonly Chunk[]
 }
@@ -83,10 +96,16 @@ export interface PartitionFetched {
 const TURN_BYTES = 1024 * 1024
 /** The same for batches that must be converted, which costs more. Also the size of each read. */
 const MESSAGES_TURN_BYTES = 128 * 1024
-/** What each partition with records counts in addition: finding and reading a few takes as long as copying this much. */
+/**
+ * What each partition with records counts in addition: finding and reading a few takes as long as
+ * copying this much.
+ */
 const BYTES_PER_READ = 4 * 1024
 
-/** From here on, a response takes also small parts from files, so that a client that does not read it costs little memory. */
+/**
+ * From here on, a response takes also small parts from files, so that a client that does not read
+ * it costs little memory.
+ */
 const MUCH_BYTES = 1024 * 1024
 
 /** Limit for one fetch while all of them together hold too much memory. */
@@ -96,8 +115,9 @@ const NO_RECORDS: readonly Chunk[] = []
 const NONE_ABORTED: readonly AbortedTransaction[] = []
 
 /**
- * One Fetch request. It reads in rounds until it has `minBytes`, has something to report, or `maxWaitMs` has passed. Between
- * rounds it is parked on all its partitions, with a single timer. It is answered once.
+ * One Fetch request. It reads in rounds until it has `minBytes`, has something to report, or
+ * `maxWaitMs` has passed. Between rounds it is parked on all its partitions, with a single timer.
+ * It is answered once.
  */
 export class Fetch {
   readonly #directory: PartitionDirectory
@@ -106,14 +126,23 @@ export class Fetch {
   readonly #options: FetchOptions
   #fetched: PartitionFetched[] = []
   #bytes = 0
-  /** What counts towards `minBytes`: the limit of a partition if it has more than fits, otherwise what was read. */
+  /**
+   * What counts towards `minBytes`: the limit of a partition if it has more than fits, otherwise
+   * what was read.
+   */
   #availableBytes = 0
   #turnBytes = 0
   /** Bytes counted in the memory limit that all fetches share. */
   #heldBytes = 0
-  /** True if this round was cut short because all fetches together held too much memory: there may be more to read. */
+  /**
+   * True if this round was cut short because all fetches together held too much memory: there may
+   * be more to read.
+   */
   #gaveWay = false
-  /** True if the client should get its response at once: there is an error, a diverging epoch or a nearer broker to report. */
+  /**
+   * True if the client should get its response at once: there is an error, a diverging epoch or a
+   * nearer broker to report.
+   */
   #urgent = false
   #expired = false
   #parked = false
@@ -156,8 +185,8 @@ export class Fetch {
   }
 
   /**
-   * Called for a parked fetch when the partition of `target` may have more to read or has changed its role. Reports whether
-   * another round is worthwhile.
+   * Called for a parked fetch when the partition of `target` may have more to read or has changed
+   * its role. Reports whether another round is worthwhile.
    */
   hasNews(target: PartitionFetch, partition: Partition): boolean {
     if (this.#refusal(target, partition) !== ErrorCode.NONE) return true
@@ -241,7 +270,8 @@ export class Fetch {
   #discard(): void {
     for (const response of this.#fetched) {
       bigBuffers.releaseAll(response.records)
-      // If its list of aborted transactions is still being read and fails, they must not be released again.
+      // If its list of aborted transactions is still being read and fails, they must not be
+      // released again.
       response.records = NO_RECORDS
     }
     this.#fetched = []
@@ -254,15 +284,18 @@ export class Fetch {
     this.#directory.fetchMemory.take(bytes)
   }
 
-  /** Called when the response is complete or discarded; either way it no longer counts as memory of the fetches. */
+  /**
+   * Called when the response is complete or discarded; either way it no longer counts as memory of
+   * the fetches.
+   */
   #giveBackMemory(): void {
     this.#directory.fetchMemory.release(this.#heldBytes)
     this.#heldBytes = 0
   }
 
   /**
-   * Reports whether this fetch must make do with what it has, because all together hold too much memory. Followers are
-   * exempt: they are few, and must keep up whatever clients fetch.
+   * Reports whether this fetch must make do with what it has, because all together hold too much
+   * memory. Followers are exempt: they are few, and must keep up whatever clients fetch.
    */
   #mustGiveWay(): boolean {
     if (this.#options.follower !== undefined || !this.#directory.fetchMemory.isFull) return false
@@ -296,8 +329,8 @@ export class Fetch {
   }
 
   /**
-   * Reports whether the high watermark or the log start offset has changed, which followers learn at once, not with
-   * the next record.
+   * Reports whether the high watermark or the log start offset has changed, which followers learn
+   * at once, not with the next record.
    */
   #hasNewBound(target: PartitionFetch, partition: Partition): boolean {
     return (
@@ -322,7 +355,8 @@ export class Fetch {
     this.#parked = true
     this.#readyBytes = this.#bytes
     for (const target of this.#targets) {
-      // A fetch session has one request at a time. If its client has sent another, it no longer waits for the older one.
+      // A fetch session has one request at a time. If its client has sent another, it no longer
+      // waits for the older one.
       if (target.waiter !== undefined) target.waiter.expire()
       target.waiter = this
       target.partition!.waiting.add(target)
@@ -393,7 +427,8 @@ export class Fetch {
     }
     if (this.#diverges(target, partition)) return undefined
     const { log } = partition
-    // Before the range check, since an in-sync replica that asks for too low an offset has lost records.
+    // Before the range check, since an in-sync replica that asks for too low an offset has lost
+    // records.
     if (follower !== undefined && this.#isFirstRound && fetchOffset <= log.logEndOffset) {
       partition.fetchedBy(follower, fetchOffset, target.logStartOffset)
     }
@@ -422,8 +457,8 @@ export class Fetch {
   }
 
   /**
-   * Reports whether the client's history differs from this log, or cannot be compared with it (KIP-320), after adding that
-   * to the response.
+   * Reports whether the client's history differs from this log, or cannot be compared with it
+   * (KIP-320), after adding that to the response.
    */
   #diverges(target: PartitionFetch, partition: Partition): boolean {
     if (target.lastFetchedEpoch < 0) return false
@@ -438,7 +473,10 @@ export class Fetch {
     return true
   }
 
-  /** Reports whether the throttle withholds records from a follower outside the ISR for the moment (KIP-73). */
+  /**
+   * Reports whether the throttle withholds records from a follower outside the ISR for the moment
+   * (KIP-73).
+   */
   #isHeldBack(partition: Partition): boolean {
     const { follower } = this.#options
     if (follower === undefined || partition.inSyncReplicas.includes(follower.brokerId)) return false
@@ -477,7 +515,8 @@ export class Fetch {
     if (this.#turnBytes >= TURN_BYTES) return this.#yield().then(() => this.#readPartition(target))
     this.#turnBytes += BYTES_PER_READ
     if (messages !== undefined) {
-      // Not reduced when memory is short: a client that receives part of a message takes it for too large.
+      // Not reduced when memory is short: a client that receives part of a message takes it for too
+      // large.
       const setBytes = Math.max(Math.min(target.maxBytes, maxBytes - this.#bytes), 0)
       return this.#readMessages(target, partition, setBytes, messages)
     }
@@ -501,7 +540,10 @@ export class Fetch {
     return undefined
   }
 
-  /** Continues a read that does not fit into this turn, because it waits for the disk or exceeds a turn's limit. */
+  /**
+   * Continues a read that does not fit into this turn, because it waits for the disk or exceeds a
+   * turn's limit.
+   */
   async #readOn(
     target: PartitionFetch,
     partition: Partition,
@@ -523,7 +565,8 @@ export class Fetch {
         if (!isCutShort(slice, left + slice.sizeBytes, upTo)) break
         if (this.#turnBytes >= TURN_BYTES) await this.#yield()
         if (sizeBytes > 0 && this.#mustGiveWay()) break
-        // An empty slice although there is space left: the next batch is larger than a turn's limit.
+        // An empty slice although there is space left: the next batch is larger than a turn's
+        // limit.
         const nextLimit = slice.sizeBytes === 0 ? left : Math.min(left, TURN_BYTES)
         const isFirst = this.#bytes + sizeBytes === 0
         slice = await partition.reads.read(slice.nextOffset, nextLimit, upTo, isFirst)
@@ -531,7 +574,8 @@ export class Fetch {
       }
     } catch (error) {
       const errorCode = readFailure(error)
-      // What was read before the failure is good. The client gets the error when it fetches the rest.
+      // What was read before the failure is good. The client gets the error when it fetches the
+      // rest.
       if (sizeBytes === 0) {
         this.#report(target, errorCode)
         return
@@ -541,8 +585,8 @@ export class Fetch {
   }
 
   /**
-   * Reads records and converts them for old clients. Markers cannot be converted and are skipped, so that they do not count
-   * as something to answer with.
+   * Reads records and converts them for old clients. Markers cannot be converted and are skipped,
+   * so that they do not count as something to answer with.
    */
   async #readMessages(
     target: PartitionFetch,
@@ -586,7 +630,8 @@ export class Fetch {
     slice: SendableSlice,
   ): Promise<void> | undefined {
     const limit = Math.min(target.maxBytes, this.#options.maxBytes - this.#bytes)
-    // The first batch is always returned. If there is none, compaction has removed the records up to `readUpTo`.
+    // The first batch is always returned. If there is none, compaction has removed the records up
+    // to `readUpTo`.
     const hasMore = slice.nextOffset < target.readUpTo && this.#bytes + slice.sizeBytes > 0
     this.#availableBytes += hasMore ? Math.max(slice.sizeBytes, limit) : slice.sizeBytes
     if (slice.sizeBytes === 0) {
@@ -606,8 +651,8 @@ export class Fetch {
   }
 
   /**
-   * Adds the list of aborted transactions. If it cannot be read, the records are withheld, since the client would take
-   * aborted ones for committed.
+   * Adds the list of aborted transactions. If it cannot be read, the records are withheld, since
+   * the client would take aborted ones for committed.
    */
   async #completeAborted(
     response: PartitionFetched,
@@ -623,20 +668,24 @@ export class Fetch {
     }
   }
 
-  /** Adds a partition without records if its bounds have changed. Otherwise only a full response includes it, in the end. */
+  /**
+   * Adds a partition without records if its bounds have changed. Otherwise only a full response
+   * includes it, in the end.
+   */
   #offer(target: PartitionFetch, partition: Partition): void {
     const { follower, onlyNews } = this.#options
     const hasNewBound = this.#hasNewBound(target, partition)
     if (follower !== undefined && hasNewBound) this.#urgent = true
-    // By the end, this broker may no longer be the leader from which a follower must learn the high watermark.
+    // By the end, this broker may no longer be the leader from which a follower must learn the high
+    // watermark.
     const isForFollower = follower !== undefined && !onlyNews
     if (hasNewBound || isForFollower)
       this.#fetched.push(this.#respond(target, partition, undefined))
   }
 
   /**
-   * Returns the response, a full one with all partitions. Those without records are added only now, since most rounds of a
-   * consumer of many partitions find nothing and end in waiting.
+   * Returns the response, a full one with all partitions. Those without records are added only now,
+   * since most rounds of a consumer of many partitions find nothing and end in waiting.
    */
   #response(): PartitionFetched[] {
     const fetched = this.#fetched
@@ -669,7 +718,10 @@ export class Fetch {
     }
   }
 
-  /** Also tells a follower where this log starts. If this replica is a follower that lags, it may have the offset soon. */
+  /**
+   * Also tells a follower where this log starts. If this replica is a follower that lags, it may
+   * have the offset soon.
+   */
   #reportOutOfRange(target: PartitionFetch, partition: Partition): void {
     const { log, isLeader } = partition
     const isBehind = !isLeader && target.fetchOffset > log.logEndOffset
@@ -686,7 +738,10 @@ export class Fetch {
   }
 }
 
-/** Reports whether more records may follow within `limit`, because the slice was limited to one turn. */
+/**
+ * Reports whether more records may follow within `limit`, because the slice was limited to one
+ * turn.
+ */
 function isCutShort(slice: LogSlice, limit: number, upTo: number): boolean {
   return limit > TURN_BYTES && slice.sizeBytes < limit && slice.nextOffset < upTo
 }

@@ -2,17 +2,26 @@ import type { Clock } from '../../env/env.ts'
 import { othersTurn } from '../../env/pause.ts'
 
 type Job = () => Promise<void>
-/** Calls `leave` when the rest only waits for something shared with other folders, so that those get their turn. */
+/**
+ * Calls `leave` when the rest only waits for something shared with other folders, so that those get
+ * their turn.
+ */
 type Work = (leave: () => void) => Promise<void>
 
-/** Enough to overlap waiting. The synchronous part of the work is not parallel, so more workers would not help. */
+/**
+ * Enough to overlap waiting. The synchronous part of the work is not parallel, so more workers
+ * would not help.
+ */
 const WORKERS = 4
-/** A record that is produced in the meantime waits for two or three slices until it is stored and answered. */
+/**
+ * A record that is produced in the meantime waits for two or three slices until it is stored and
+ * answered.
+ */
 const SLICE_MS = 2
 
 /**
- * Runs work on partition folders: in order within a folder, since a topic may be deleted and created again at any time, and
- * in slices overall, since a topic may have thousands of partitions.
+ * Runs work on partition folders: in order within a folder, since a topic may be deleted and
+ * created again at any time, and in slices overall, since a topic may have thousands of partitions.
  */
 export class FolderQueue {
   readonly #clock: Clock
@@ -30,8 +39,8 @@ export class FolderQueue {
   }
 
   /**
-   * Runs `work` after the earlier work on the folder, and settles as it does. If the earlier work fails, `work` is not run
-   * and the promise rejects, too.
+   * Runs `work` after the earlier work on the folder, and settles as it does. If the earlier work
+   * fails, `work` is not run and the promise rejects, too.
    */
   run(folder: string, work: Work): Promise<void> {
     const before = this.#newest.get(folder)
@@ -39,7 +48,8 @@ export class FolderQueue {
       const ended = () => {
         if (this.#newest.get(folder) === done) this.#newest.delete(folder)
       }
-      // Jobs start in order, so the previous one has started: no worker waits for a job that has not.
+      // Jobs start in order, so the previous one has started: no worker waits for a job that has
+      // not.
       const begin = (leave: () => void) =>
         Promise.resolve(before)
           .then(() => work(leave))

@@ -2,7 +2,10 @@ import type { FetchRequestPartitionDraft } from '#protocol'
 import type { Partition } from './partition.ts'
 
 const FIRST_RETRY_MS = 20
-/** Fetch offset of a follower whose log has failed. The leader treats it as one that has lost all its records. */
+/**
+ * Fetch offset of a follower whose log has failed. The leader treats it as one that has lost all
+ * its records.
+ */
 const LOST = -1
 
 /** What the leader was last told about a partition, which a fetch session need not repeat. */
@@ -36,8 +39,8 @@ export class FollowedPartition {
   }
 
   /**
-   * Delays the next fetch after an error. The first delays are short, since leader and follower get new metadata at
-   * different times.
+   * Delays the next fetch after an error. The first delays are short, since leader and follower get
+   * new metadata at different times.
    */
   postpone(nowMs: number, longestMs: number): void {
     this.resumeMs = nowMs + Math.min(this.#retryMs, longestMs)
@@ -77,8 +80,8 @@ export class FollowedPartition {
   }
 
   /**
-   * Returns the request for this partition. The leader relies on everything before `fetchOffset` being durable here by
-   * the flush policy.
+   * Returns the request for this partition. The leader relies on everything before `fetchOffset`
+   * being durable here by the flush policy.
    */
   tell(maxBytes: number): FetchRequestPartitionDraft {
     const { index, highWatermark } = this.partition

@@ -34,26 +34,32 @@ const MAX_EPOCH = 2_147_483_647
 const FIRST_RETRY_MS = 20
 /** A log that takes longer to store its records, or to be truncated, does not delay the others. */
 const MAX_WAIT_MS = 500
-/** After a partition has been added, others may follow. During this time fetches wait only briefly. */
+/**
+ * After a partition has been added, others may follow. During this time fetches wait only briefly.
+ */
 const GATHERING_MS = 500
 const BRIEF_WAIT_MS = 50
-/** A fetch costs the leader a look at each partition of the session, so large sessions wait longer. */
+/**
+ * A fetch costs the leader a look at each partition of the session, so large sessions wait longer.
+ */
 const BRIEF_WAIT_MS_PER_PARTITION = 0.05
 /**
- * Limit on the partitions that one request adds to the session. Other requests wait while the leader reads them, and it
- * refuses longer lists.
+ * Limit on the partitions that one request adds to the session. Other requests wait while the
+ * leader reads them, and it refuses longer lists.
  */
 const MAX_NAMED = 1_000
 /** Limit on a single wait, since the rate may be raised in the meantime. */
 const MAX_THROTTLE_MS = 1_000
 
 /**
- * Copies partitions from one leader: it fetches, appends the batches unchanged, waits until they are durable, and fetches
- * again. The offset of a fetch therefore tells the leader what it can rely on, and at most one response is held in memory.
+ * Copies partitions from one leader: it fetches, appends the batches unchanged, waits until they
+ * are durable, and fetches again. The offset of a fetch therefore tells the leader what it can rely
+ * on, and at most one response is held in memory.
  *
- * One fetch is in flight at a time, in an incremental session (KIP-227). A partition that is added while the fetch waits for
- * records interrupts it, because after a failover nothing is committed before the followers have fetched. This costs the
- * session, and requests that name every partition. So the fetches after it wait only briefly, in case more partitions follow.
+ * One fetch is in flight at a time, in an incremental session (KIP-227). A partition that is added
+ * while the fetch waits for records interrupts it, because after a failover nothing is committed
+ * before the followers have fetched. This costs the session, and requests that name every
+ * partition. So the fetches after it wait only briefly, in case more partitions follow.
  */
 export class FollowerFetcher {
   readonly #options: FollowerFetcherOptions
@@ -194,7 +200,8 @@ export class FollowerFetcher {
       if (this.#stopped) wake()
       else {
         this.#wake = wake
-        // Rounded up: clocks are inexact, and waiting for something that is almost due would repeat many times.
+        // Rounded up: clocks are inexact, and waiting for something that is almost due would repeat
+        // many times.
         if (delayMs < Number.POSITIVE_INFINITY) timer = clock.after(Math.ceil(delayMs) + 1, wake)
       }
     })
@@ -249,7 +256,8 @@ export class FollowerFetcher {
     const isFull = this.#sessionEpoch === INITIAL_EPOCH
     const news = due.filter((followed) => isFull || followed.isNews)
     let named = 0
-    // A partition of the session is named whenever its offset has changed, or the leader would send the same records again.
+    // A partition of the session is named whenever its offset has changed, or the leader would send
+    // the same records again.
     const told = news.filter((followed) => {
       const isHeld = !isFull && followed.told !== undefined
       return isHeld || ++named <= MAX_NAMED
@@ -274,7 +282,10 @@ export class FollowerFetcher {
     }
   }
 
-  /** Moves the partitions that were named to the end, so that the next request starts with the others, even without a session. */
+  /**
+   * Moves the partitions that were named to the end, so that the next request starts with the
+   * others, even without a session.
+   */
   #putLast(told: readonly FollowedPartition[]): void {
     for (const followed of told) {
       const key = keyOf(followed.partition.topicId, followed.partition.index)
@@ -295,7 +306,10 @@ export class FollowerFetcher {
     else this.#sessionEpoch = this.#sessionEpoch === MAX_EPOCH ? 1 : this.#sessionEpoch + 1
   }
 
-  /** Makes the next request a full one. It still carries the session id, so that the leader closes the old session. */
+  /**
+   * Makes the next request a full one. It still carries the session id, so that the leader closes
+   * the old session.
+   */
   #forgetSession(): void {
     this.#sessionEpoch = INITIAL_EPOCH
     this.#forgotten = []
@@ -312,7 +326,8 @@ export class FollowerFetcher {
         // Skip answers to requests from before this partition's role changed.
         if (followed === undefined || followed.told === undefined || !followed.isCurrent) continue
         if (followed.isLost) {
-          // Once told, the leader removes this replica from the ISR, so that it neither delays commits nor gets elected.
+          // Once told, the leader removes this replica from the ISR, so that it neither delays
+          // commits nor gets elected.
           if (followed.isToldLost) this.unfollow(followed.partition)
           continue
         }
@@ -382,8 +397,8 @@ export class FollowerFetcher {
   }
 
   /**
-   * Reports whether the leader's log starts in the middle of this batch. The empty log here starts at the same offset, but
-   * batches are sent whole.
+   * Reports whether the leader's log starts in the middle of this batch. The empty log here starts
+   * at the same offset, but batches are sent whole.
    */
   #beginsBefore({ log }: Partition, batch: Buffer): boolean {
     return (
@@ -420,7 +435,10 @@ export class FollowerFetcher {
 
   // Bringing the log in line with the leader's.
 
-  /** Runs a change of the log that takes time. After a failure either the log has failed, or the change is retried. */
+  /**
+   * Runs a change of the log that takes time. After a failure either the log has failed, or the
+   * change is retried.
+   */
   async #change(followed: FollowedPartition, work: () => Promise<void>): Promise<void> {
     try {
       await work()
@@ -437,9 +455,9 @@ export class FollowerFetcher {
   }
 
   /**
-   * Truncates the log to the end of the history it shares with the leader (KIP-101, KIP-595). That is the end of the leader's
-   * largest epoch at or below the latest epoch here, unless that epoch ends earlier here. If neither log knows the other's
-   * epoch, the next fetch narrows it down.
+   * Truncates the log to the end of the history it shares with the leader (KIP-101, KIP-595). That
+   * is the end of the leader's largest epoch at or below the latest epoch here, unless that epoch
+   * ends earlier here. If neither log knows the other's epoch, the next fetch narrows it down.
    */
   async #truncate(
     { partition, leaderEpoch }: FollowedPartition,
@@ -455,7 +473,10 @@ export class FollowerFetcher {
     else await partition.truncateTo(offset)
   }
 
-  /** Truncates the log at a damaged batch, to fetch it again. This replica leaves the ISR until it has caught up. */
+  /**
+   * Truncates the log at a damaged batch, to fetch it again. This replica leaves the ISR until it
+   * has caught up.
+   */
   async #refetch({ partition }: FollowedPartition, offset: number): Promise<void> {
     const { topic, index, log } = partition
     const fields = { topic, partition: index, offset, logEndOffset: log.logEndOffset }
@@ -463,7 +484,10 @@ export class FollowerFetcher {
     await partition.truncateTo(offset)
   }
 
-  /** Restarts the log where the leader's log starts, because the leader does not have the next offset. */
+  /**
+   * Restarts the log where the leader's log starts, because the leader does not have the next
+   * offset.
+   */
   async #startOver({ partition }: FollowedPartition, offset: number): Promise<void> {
     const { topic, index, log } = partition
     const fields = { topic, partition: index, offset, logEndOffset: log.logEndOffset }
@@ -473,8 +497,8 @@ export class FollowerFetcher {
 }
 
 /**
- * Gives back the memory of a response: the logs have copied the records, or hold references of their own. All records of a
- * response are parts of one frame, so one release is enough.
+ * Gives back the memory of a response: the logs have copied the records, or hold references of
+ * their own. All records of a response are parts of one frame, so one release is enough.
  */
 function releaseFrame({ responses }: FetchResponse): void {
   for (const { partitions } of responses) {

@@ -15,12 +15,15 @@ export interface FollowerFetchersOptions {
   readonly brokerEpoch: () => number
 }
 
-/** Kafka does not limit `num.replica.fetchers`, but more connections than this make nothing faster. */
+/**
+ * Kafka does not limit `num.replica.fetchers`, but more connections than this make nothing faster.
+ */
 const MAX_FETCHERS = 64
 
 /**
- * Fetches everything this broker follows, with up to `num.replica.fetchers` fetchers per leader, each with its own
- * connection. A change of that number applies to partitions that get a new leader.
+ * Fetches everything this broker follows, with up to `num.replica.fetchers` fetchers per leader,
+ * each with its own connection. A change of that number applies to partitions that get a new
+ * leader.
  */
 export class FollowerFetchers {
   readonly #options: FollowerFetchersOptions

@@ -1,7 +1,10 @@
 /** What a leader knows about one follower, all of it from the follower's fetches. */
 export class FollowerState {
   readonly brokerId: number
-  /** Everything below is durable on the follower, by its own flush policy. -1 until it has fetched from this leader. */
+  /**
+   * Everything below is durable on the follower, by its own flush policy. -1 until it has fetched
+   * from this leader.
+   */
   logEndOffset = -1
   logStartOffset = -1
   /** Broker epoch of the last fetch; -1 until then. */
@@ -21,8 +24,9 @@ export class FollowerState {
   }
 
   /**
-   * Records a fetch. Under constant load a follower never has the whole log, since new records arrive between its fetches. It
-   * therefore counts as caught up at the time of its previous fetch if it has reached the end that the log had then.
+   * Records a fetch. Under constant load a follower never has the whole log, since new records
+   * arrive between its fetches. It therefore counts as caught up at the time of its previous fetch
+   * if it has reached the end that the log had then.
    */
   fetched(fetchOffset: number, leaderEndOffset: number, nowMs: number): void {
     if (fetchOffset >= leaderEndOffset) this.#caughtUpMs = nowMs
@@ -35,14 +39,18 @@ export class FollowerState {
     this.#fetchedMs = nowMs
   }
 
-  /** Called when the follower has lost records: it does not count as caught up until it has the whole log again. */
+  /**
+   * Called when the follower has lost records: it does not count as caught up until it has the
+   * whole log again.
+   */
   fellBack(): void {
     this.#caughtUpMs = Number.NEGATIVE_INFINITY
   }
 
   /**
-   * Reports whether the follower has followed this leader since `ms`. The last fetch alone does not prove it, because a
-   * broken network may have delayed it. But it was sent after the response to the fetch before.
+   * Reports whether the follower has followed this leader since `ms`. The last fetch alone does not
+   * prove it, because a broken network may have delayed it. But it was sent after the response to
+   * the fetch before.
    */
   hasFollowedSince(ms: number): boolean {
     return this.#fetchedBeforeMs >= ms

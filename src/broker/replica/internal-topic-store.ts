@@ -109,7 +109,8 @@ export class InternalTopicStore implements PartitionStore {
   ): Promise<void> {
     const partition = await this.#partitions.whenOpen(this.#topic, index)
     const { log } = partition
-    // Records from the previous leader may not be written yet, and only written records can be read.
+    // Records from the previous leader may not be written yet, and only written records can be
+    // read.
     await log.flush()
     const reader = new SlicedReader(this.#clock, visit, visitMarker)
     let offset = log.logStartOffset
@@ -139,7 +140,9 @@ class SlicedReader {
     this.#visitMarker = visitMarker
   }
 
-  /** `chunk` contains whole batches. Records before `fromOffset` have been deleted, and are skipped. */
+  /**
+   * `chunk` contains whole batches. Records before `fromOffset` have been deleted, and are skipped.
+   */
   async read(chunk: Buffer, fromOffset: number): Promise<void> {
     for (let at = 0; at < chunk.length; at += sizeOf(chunk, at)) {
       if (isControl(chunk, at)) this.#readMarker(chunk, at)

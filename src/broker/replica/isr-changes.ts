@@ -14,7 +14,10 @@ export interface IsrChangesOptions {
 
 interface Change {
   readonly alteration: PartitionAlteration
-  /** Returns false once the change is obsolete, for instance because the partition has another leader. It is then not sent. */
+  /**
+   * Returns false once the change is obsolete, for instance because the partition has another
+   * leader. It is then not sent.
+   */
   readonly isWanted: () => boolean
   readonly answered: (altered: PartitionAltered) => void
 }
@@ -25,8 +28,8 @@ const MAX_RETRY_MS = 1_000
 const MAX_PER_REQUEST = 2_000
 
 /**
- * Sends ISR changes to the controller, batched, with one request in flight. Unanswered changes are sent again while they are
- * still wanted; the epochs in them make that harmless.
+ * Sends ISR changes to the controller, batched, with one request in flight. Unanswered changes are
+ * sent again while they are still wanted; the epochs in them make that harmless.
  */
 export class IsrChanges {
   readonly #options: IsrChangesOptions

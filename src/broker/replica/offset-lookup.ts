@@ -18,12 +18,15 @@ export interface FoundOffset {
 
 const NOTHING: FoundOffset = { offset: -1, timestampMs: -1, leaderEpoch: -1 }
 
-/** Consumers see what their isolation level may read; replicas and debugging tools see the whole log. */
+/**
+ * Consumers see what their isolation level may read; replicas and debugging tools see the whole
+ * log.
+ */
 export type Reader = 'read_uncommitted' | 'read_committed' | 'replica'
 
 /**
- * Answers one ListOffsets query. Finding nothing is not an error. There is no tiered storage, so the whole log is local, and
- * nothing is tiered or pending upload.
+ * Answers one ListOffsets query. Finding nothing is not an error. There is no tiered storage, so
+ * the whole log is local, and nothing is tiered or pending upload.
  */
 export function lookUpOffset(
   partition: Partition,
@@ -64,14 +67,16 @@ async function lookUpTimestamp(
   const behind = isBehindItsEpoch(partition, reader)
   const found = await partition.log.offsetForTimestamp(timestampMs, endFor(partition, reader))
   if (found !== undefined) return found
-  // The record may lie between the high watermark and the end of what the previous leader had committed.
+  // The record may lie between the high watermark and the end of what the previous leader had
+  // committed.
   if (behind) throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE)
   return NOTHING
 }
 
 /**
- * Answers a query of ListOffsets v0: start offsets of the segments older than `timestamp`, latest first, at most `count`.
- * LATEST adds the end of the log, and EARLIEST stands for its start alone. These clients cannot search within segments.
+ * Answers a query of ListOffsets v0: start offsets of the segments older than `timestamp`, latest
+ * first, at most `count`. LATEST adds the end of the log, and EARLIEST stands for its start alone.
+ * These clients cannot search within segments.
  */
 export function startsBefore(
   partition: Partition,
@@ -95,8 +100,8 @@ function endFor(partition: Partition, reader: Reader): number {
 }
 
 /**
- * Reports whether the high watermark of a new leader has yet to reach the end that its log had at the election. Until then
- * the leader does not know what is committed (KIP-207).
+ * Reports whether the high watermark of a new leader has yet to reach the end that its log had at
+ * the election. Until then the leader does not know what is committed (KIP-207).
  */
 function isBehindItsEpoch(partition: Partition, reader: Reader): boolean {
   return reader !== 'replica' && partition.highWatermark < partition.leaderEpochStartOffset

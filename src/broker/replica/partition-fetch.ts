@@ -9,14 +9,18 @@ export interface FetchPosition {
   readonly lastFetchedEpoch: number
   /** Start of the follower's log; -1 for consumers. */
   readonly logStartOffset: number
-  /** High watermark known to the follower (KIP-1166). The largest possible value if the request does not contain it. */
+  /**
+   * High watermark known to the follower (KIP-1166). The largest possible value if the request does
+   * not contain it.
+   */
   readonly highWatermark: number
   readonly partitionMaxBytes: number
 }
 
 /**
- * One partition as requested by one client or follower. It lives as long as its request or, in a fetch session, as long as
- * the session. While the request is parked it is also the link in the partition's list of waiting fetches.
+ * One partition as requested by one client or follower. It lives as long as its request or, in a
+ * fetch session, as long as the session. While the request is parked it is also the link in the
+ * partition's list of waiting fetches.
  */
 export class PartitionFetch {
   /** Name or id of the topic, depending on `byId`. */
@@ -29,7 +33,10 @@ export class PartitionFetch {
   lastFetchedEpoch = -1
   logStartOffset = -1
 
-  /** Values last sent to the client of the session. Incremental responses omit what has not changed (KIP-227). */
+  /**
+   * Values last sent to the client of the session. Incremental responses omit what has not changed
+   * (KIP-227).
+   */
   sentHighWatermark = -1
   sentLogStartOffset = -1
 
@@ -37,7 +44,10 @@ export class PartitionFetch {
   partition: Partition | undefined = undefined
   /** Upper bound of the last read. Records above it are news. */
   readUpTo = -1
-  /** True if an open transaction limited the read. The committed records after it become readable when it ends. */
+  /**
+   * True if an open transaction limited the read. The committed records after it become readable
+   * when it ends.
+   */
   isHeldUp = false
   /** Upper estimate of the bytes that can be read; not updated while `isHeldUp` is true. */
   readyBytes = 0
@@ -61,7 +71,8 @@ export class PartitionFetch {
     this.currentLeaderEpoch = position.currentLeaderEpoch
     this.lastFetchedEpoch = position.lastFetchedEpoch
     this.logStartOffset = position.logStartOffset
-    // The follower could not use the values it was sent: its log was not in line yet, or it had another leader epoch.
+    // The follower could not use the values it was sent: its log was not in line yet, or it had
+    // another leader epoch.
     if (position.highWatermark < this.sentHighWatermark) this.sentHighWatermark = -1
     const isFollower = position.logStartOffset >= 0
     if (isFollower && position.logStartOffset < this.sentLogStartOffset) {

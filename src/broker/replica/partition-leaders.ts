@@ -15,7 +15,10 @@ export interface PartitionLeadersOptions {
   readonly brokerId: number
   readonly metadata: MetadataView
   readonly replicas: ReplicaManager
-  /** Returns a connection to another broker, reserved for these requests. They reject with `NetworkError`. */
+  /**
+   * Returns a connection to another broker, reserved for these requests. They reject with
+   * `NetworkError`.
+   */
   readonly peer: (brokerId: number) => OtherBroker
 }
 
@@ -35,7 +38,9 @@ const LIST_OFFSETS_VERSION = 6
 const CONSUMER = -1
 const READ_UNCOMMITTED = 0
 
-/** Reports whether a request with this client id comes from `PartitionLeaders` of another broker. */
+/**
+ * Reports whether a request with this client id comes from `PartitionLeaders` of another broker.
+ */
 export function isSentByNode(clientId: string | null): boolean {
   return clientId?.startsWith(NODE_CLIENT_ID) === true
 }
@@ -48,7 +53,10 @@ export class PartitionLeaders {
     this.#options = options
   }
 
-  /** Resolves when the batch is committed. Rejects with `KafkaError`, or with `NetworkError` if the result is unknown. */
+  /**
+   * Resolves when the batch is committed. Rejects with `KafkaError`, or with `NetworkError` if the
+   * result is unknown.
+   */
   async append(topic: string, index: number, batch: Buffer): Promise<void> {
     const { replicas, brokerId, clock } = this.#options
     if (this.#leaderOf(topic, index) !== brokerId) {
@@ -63,8 +71,9 @@ export class PartitionLeaders {
   }
 
   /**
-   * Sends a batch to the leader of its partition, over the network even if that is this broker. Resolves to the leader's answer.
-   * Rejects with `KafkaError` if no leader is known, and with `NetworkError` if the result is unknown.
+   * Sends a batch to the leader of its partition, over the network even if that is this broker.
+   * Resolves to the leader's answer. Rejects with `KafkaError` if no leader is known, and with
+   * `NetworkError` if the result is unknown.
    */
   async deliver({
     topic: name,
@@ -91,7 +100,10 @@ export class PartitionLeaders {
     return response
   }
 
-  /** Returns the offset up to which the partition can be read, or undefined while its leader cannot be asked. */
+  /**
+   * Returns the offset up to which the partition can be read, or undefined while its leader cannot
+   * be asked.
+   */
   async endOffsetOf(topicId: string, index: number): Promise<number | undefined> {
     const { replicas, brokerId, metadata, peer } = this.#options
     const topic = metadata.current.topicsById.get(topicId)

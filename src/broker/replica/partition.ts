@@ -27,7 +27,9 @@ export const ACKS_NONE = 0
 export const ACKS_LEADER = 1
 export const ACKS_ALL = -1
 
-/** Who sends a request. A near consumer has named its rack, so a follower may serve it (KIP-392). */
+/**
+ * Who sends a request. A near consumer has named its rack, so a follower may serve it (KIP-392).
+ */
 export type Requester = 'client' | 'near consumer' | 'follower'
 
 export interface PartitionOptions {
@@ -41,7 +43,10 @@ export interface PartitionOptions {
   /** Reports whether all replicas are in the ISR. */
   readonly areAllInSync: () => boolean
   readonly replication: Replication
-  /** Called when the high watermark has advanced, or when parked fetches must check the partition again for another reason. */
+  /**
+   * Called when the high watermark has advanced, or when parked fetches must check the partition
+   * again for another reason.
+   */
   readonly onProgress: (partition: Partition) => void
 }
 
@@ -72,20 +77,32 @@ export class Partition {
   isLeader = false
   /** Broker id of the leader, which may be this broker; -1 if there is none. */
   leaderId = -1
-  /** Permanently true once this replica is deleted or the broker stops. Callers must then look the partition up again. */
+  /**
+   * Permanently true once this replica is deleted or the broker stops. Callers must then look the
+   * partition up again.
+   */
   closed = false
   leaderEpoch = -1
-  /** Log end offset when this broker became leader. Until the high watermark reaches it, the latest offset is unknown. */
+  /**
+   * Log end offset when this broker became leader. Until the high watermark reaches it, the latest
+   * offset is unknown.
+   */
   leaderEpochStartOffset = 0
-  /** Never decreases, unless a follower has to discard committed records, which is logged as an error. */
+  /**
+   * Never decreases, unless a follower has to discard committed records, which is logged as an
+   * error.
+   */
   highWatermark: number
   /**
-   * Bytes accepted since the partition was opened, and how many of them are certainly below the high watermark. Parked
-   * fetches use both only to estimate whether another read is worthwhile.
+   * Bytes accepted since the partition was opened, and how many of them are certainly below the
+   * high watermark. Parked fetches use both only to estimate whether another read is worthwhile.
    */
   acceptedBytes = 0
   committedBytes = 0
-  /** For the metrics: what was written to this leader, without what it replicated as a follower, and what consumers have read. */
+  /**
+   * For the metrics: what was written to this leader, without what it replicated as a follower, and
+   * what consumers have read.
+   */
   producedBytes = 0
   producedRecords = 0
   consumedBytes = 0
@@ -96,7 +113,10 @@ export class Partition {
   changing: Promise<void> | undefined = undefined
   #replicas = 0
   #inSyncReplicas = 0
-  /** Undefined unless this replica leads and has followers, so that partitions with one replica pay nothing for replication. */
+  /**
+   * Undefined unless this replica leads and has followers, so that partitions with one replica pay
+   * nothing for replication.
+   */
   #remote: RemoteReplicas | undefined
   #markOffset: number
   #markBytes = 0
@@ -146,12 +166,13 @@ export class Partition {
   }
 
   /**
-   * Makes this replica the leader, or updates its followers if it already leads in this epoch. The log and the high watermark
-   * stay as they are, and appends are stamped with the new epoch.
+   * Makes this replica the leader, or updates its followers if it already leads in this epoch. The
+   * log and the high watermark stay as they are, and appends are stamped with the new epoch.
    */
   lead(image: PartitionImage): void {
     const { leaderEpoch, replicas, addingReplicas } = image
-    // Replicas that a reassignment is adding do not count, or producers would have to wait for them.
+    // Replicas that a reassignment is adding do not count, or producers would have to wait for
+    // them.
     this.#replicas = replicas.length - addingReplicas.length
     if (this.isLeader && this.leaderEpoch === leaderEpoch) {
       if (this.#remote === undefined || replicas.length === 1) this.#meetFollowers(image)
@@ -176,7 +197,10 @@ export class Partition {
       image.replicas.length === 1 ? undefined : new RemoteReplicas(this.#replication, this, image)
   }
 
-  /** Called when the ISR has changed, or when the high watermark may have to wait for other replicas. */
+  /**
+   * Called when the ISR has changed, or when the high watermark may have to wait for other
+   * replicas.
+   */
   inSyncChanged(): void {
     if (this.#remote !== undefined) this.#inSyncReplicas = this.#remote.inSync.length
     this.#settleDeletions()
@@ -184,8 +208,8 @@ export class Partition {
   }
 
   /**
-   * Makes this replica a follower. Waiting appends fail, so that clients turn to the new leader. The log is truncated only
-   * when that leader requires it.
+   * Makes this replica a follower. Waiting appends fail, so that clients turn to the new leader.
+   * The log is truncated only when that leader requires it.
    */
   follow({ leaderId, leaderEpoch }: PartitionImage): void {
     if (this.leaderId === leaderId && this.leaderEpoch === leaderEpoch) return
@@ -194,7 +218,10 @@ export class Partition {
     this.log.forgetEmptyEpoch()
   }
 
-  /** Leaves the replica without a role, because the partition has no leader or the log cannot be used at the moment. */
+  /**
+   * Leaves the replica without a role, because the partition has no leader or the log cannot be
+   * used at the moment.
+   */
   resign(leaderEpoch: number): void {
     this.isLeader = false
     this.leaderId = -1
@@ -204,7 +231,10 @@ export class Partition {
     this.#giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
-  /** Closes the replica for good. Waiting appends fail with `errorCode`, and parked fetches look the partition up again. */
+  /**
+   * Closes the replica for good. Waiting appends fail with `errorCode`, and parked fetches look the
+   * partition up again.
+   */
   close(errorCode: ErrorCode): void {
     this.isLeader = false
     this.leaderId = -1
@@ -259,9 +289,10 @@ export class Partition {
   }
 
   /**
-   * Reports whether no other broker can have become leader. While this broker is cut off from the controller, a new leader
-   * may exist whose records and commits are unknown here. As long as the followers keep fetching from this leader there is
-   * none, so the cluster serves clients without a controller, too.
+   * Reports whether no other broker can have become leader. While this broker is cut off from the
+   * controller, a new leader may exist whose records and commits are unknown here. As long as the
+   * followers keep fetching from this leader there is none, so the cluster serves clients without a
+   * controller, too.
    */
   #isSureToLead(): boolean {
     const { isInTouch, hasYielded } = this.#replication
@@ -278,8 +309,8 @@ export class Partition {
   }
 
   /**
-   * Appends one batch from a client. If the caller has to wait for the acknowledgement, this sets `pending.endOffset` and
-   * settles `pending` later; otherwise `endOffset` stays -1.
+   * Appends one batch from a client. If the caller has to wait for the acknowledgement, this sets
+   * `pending.endOffset` and settles `pending` later; otherwise `endOffset` stays -1.
    */
   append(batch: Buffer, acks: number, pending: PendingAppend): AppendResult {
     const refusal = this.refusal(-1)
@@ -303,7 +334,10 @@ export class Partition {
     return result
   }
 
-  /** Reports whether the batch is transactional and its transaction has not written to this partition yet. */
+  /**
+   * Reports whether the batch is transactional and its transaction has not written to this
+   * partition yet.
+   */
   needsVerification(batch: Buffer): boolean {
     return (
       isTransactional(batch, 0) &&
@@ -311,7 +345,10 @@ export class Partition {
     )
   }
 
-  /** Reports whether the log remembers the producer of the batch, and thus the sequence number it must continue with. */
+  /**
+   * Reports whether the log remembers the producer of the batch, and thus the sequence number it
+   * must continue with.
+   */
   knowsProducerOf(batch: Buffer): boolean {
     return this.log.producerEpochOf(producerIdOf(batch, 0)) !== -1
   }
@@ -345,7 +382,10 @@ export class Partition {
 
   // The leader's side of replication.
 
-  /** Returns UNKNOWN_LEADER_EPOCH for a broker that is not a replica, since newer metadata may make it one. */
+  /**
+   * Returns UNKNOWN_LEADER_EPOCH for a broker that is not a replica, since newer metadata may make
+   * it one.
+   */
   refusalOf(follower: FollowerIdentity): ErrorCode {
     return this.#remote?.find(follower.brokerId) === undefined
       ? ErrorCode.UNKNOWN_LEADER_EPOCH
@@ -353,8 +393,9 @@ export class Partition {
   }
 
   /**
-   * After an unclean election, reports whether the follower should lead instead, because its records are of a later epoch or
-   * it has more of the same epoch. Until it does, it is sent no records and truncates nothing.
+   * After an unclean election, reports whether the follower should lead instead, because its
+   * records are of a later epoch or it has more of the same epoch. Until it does, it is sent no
+   * records and truncates nothing.
    */
   yieldsTo(follower: FollowerIdentity, fetchOffset: number, lastFetchedEpoch: number): boolean {
     const remote = this.#remote
@@ -370,7 +411,10 @@ export class Partition {
     return hasMore && remote.yieldsTo(follower)
   }
 
-  /** Records a follower's fetch, which acknowledges that everything before `fetchOffset` is durable there. */
+  /**
+   * Records a follower's fetch, which acknowledges that everything before `fetchOffset` is durable
+   * there.
+   */
   fetchedBy(identity: FollowerIdentity, fetchOffset: number, logStartOffset: number): void {
     const remote = this.#remote
     const follower = remote?.find(identity.brokerId)
@@ -382,8 +426,8 @@ export class Partition {
   }
 
   /**
-   * Checks for followers that lag, and for lost contact with the controller. Must be called periodically: no event
-   * announces either.
+   * Checks for followers that lag, and for lost contact with the controller. Must be called
+   * periodically: no event announces either.
    */
   lookAfterFollowers(): void {
     if (!this.isLeader) return
@@ -427,14 +471,20 @@ export class Partition {
     return this.#durableOffset() >= this.log.logEndOffset
   }
 
-  /** Resolves when everything fetched so far is durable, or never will be; undefined if it already is. */
+  /**
+   * Resolves when everything fetched so far is durable, or never will be; undefined if it already
+   * is.
+   */
   whenDurable(): Promise<void> | undefined {
     return this.isDurable
       ? undefined
       : this.#awaitingLeader.until(this.log.logEndOffset).catch(goOn)
   }
 
-  /** Waits while the log is moving to another directory. Throws if the replica has another role or epoch by then. */
+  /**
+   * Waits while the log is moving to another directory. Throws if the replica has another role or
+   * epoch by then.
+   */
   async #mayChange(): Promise<void> {
     const { leaderEpoch } = this
     while (this.changing !== undefined) await this.changing
@@ -443,7 +493,10 @@ export class Partition {
     }
   }
 
-  /** Truncates the log to `offset`, removing what the leader does not have. Rejects with the errors of the log. */
+  /**
+   * Truncates the log to `offset`, removing what the leader does not have. Rejects with the errors
+   * of the log.
+   */
   async truncateTo(offset: number): Promise<void> {
     if (this.changing !== undefined) await this.#mayChange()
     if (offset < this.highWatermark) this.#giveUpCommitted(offset)
@@ -489,7 +542,9 @@ export class Partition {
     this.#markOffset = offset
   }
 
-  /** Resolves when everything below `offset` is committed; rejects when this replica stops leading. */
+  /**
+   * Resolves when everything below `offset` is committed; rejects when this replica stops leading.
+   */
   async whenCommitted(offset: number): Promise<void> {
     if (this.highWatermark < offset) await this.#awaitingCommit.until(offset)
   }
@@ -502,20 +557,24 @@ export class Partition {
     pending: PendingAppend,
   ): ErrorCode {
     const { producerId, producerEpoch, transactionVersion } = marker
-    // In version 2 a marker has a later epoch than the transaction it ends. With the epoch of the open transaction it is late
-    // or a duplicate, and would end the next transaction.
+    // In version 2 a marker has a later epoch than the transaction it ends. With the epoch of the
+    // open transaction it is late or a duplicate, and would end the next transaction.
     if (transactionVersion >= 2 && this.log.hasOpenTransaction(producerId, producerEpoch)) {
       return ErrorCode.INVALID_PRODUCER_EPOCH
     }
     const errorCode = this.appendInternal(buildMarker(marker, nowMs), leaderEpoch, pending)
     if (errorCode !== ErrorCode.NONE) return errorCode
-    // In version 2 the marker has the epoch of the next transaction, whose first batch may be waiting for it here.
+    // In version 2 the marker has the epoch of the next transaction, whose first batch may be
+    // waiting for it here.
     const nextEpoch = transactionVersion >= 2 ? producerEpoch : Number.POSITIVE_INFINITY
     this.verifications.void(producerId, nextEpoch)
     return ErrorCode.NONE
   }
 
-  /** Returns the largest epoch in the log that is not above `epoch`, and its end offset; -1 and -1 if there is none. */
+  /**
+   * Returns the largest epoch in the log that is not above `epoch`, and its end offset; -1 and -1
+   * if there is none.
+   */
   endOffsetForEpoch(epoch: number): EpochEnd {
     return this.log.endOffsetForEpoch(epoch)
   }
@@ -525,7 +584,10 @@ export class Partition {
     return this.log.producers()
   }
 
-  /** Deletes the records before `offset`; -1 stands for the high watermark (KIP-107). Returns the new log start offset. */
+  /**
+   * Deletes the records before `offset`; -1 stands for the high watermark (KIP-107). Returns the
+   * new log start offset.
+   */
   async deleteRecordsBefore(offset: number): Promise<number> {
     this.requireLeader()
     const policy = this.config['cleanup.policy']
@@ -542,8 +604,8 @@ export class Partition {
   }
 
   /**
-   * Resolves when the records below `offset` are deleted on all in-sync replicas, since the next leader could otherwise bring
-   * them back. Rejects with REQUEST_TIMED_OUT after `timeoutMs`.
+   * Resolves when the records below `offset` are deleted on all in-sync replicas, since the next
+   * leader could otherwise bring them back. Rejects with REQUEST_TIMED_OUT after `timeoutMs`.
    */
   async whenDeletedBelow(offset: number, timeoutMs: number): Promise<void> {
     this.requireLeader()
@@ -570,12 +632,15 @@ export class Partition {
     if (this.isLeader) this.#advanceHighWatermark()
     // Followers read everything that is written, committed or not.
     if (this.#remote !== undefined) this.#onProgress(this)
-    // After the high watermark has moved: with one in-sync replica, the end offset must at once include what
-    // acks=1 acknowledges.
+    // After the high watermark has moved: with one in-sync replica, the end offset must at once
+    // include what acks=1 acknowledges.
     this.#awaitingLeader.settleUpTo(this.#durableOffset(), ErrorCode.NONE)
   }
 
-  /** The only place where a leader's high watermark advances: to the lowest durable end offset of the replicas that count. */
+  /**
+   * The only place where a leader's high watermark advances: to the lowest durable end offset of
+   * the replicas that count.
+   */
   #advanceHighWatermark(): void {
     let offset = this.#durableOffset()
     if (this.#remote !== undefined) {
@@ -604,8 +669,8 @@ export class Partition {
   }
 
   /**
-   * End of the records that this replica has stored, which is also what acks=1 waits for. Stored means synced, or written
-   * with flush policy `os`.
+   * End of the records that this replica has stored, which is also what acks=1 waits for. Stored
+   * means synced, or written with flush policy `os`.
    */
   #durableOffset(): number {
     const { log } = this

@@ -28,8 +28,8 @@ export class PromisedAppend extends PendingAppend {
 }
 
 /**
- * A first-in, first-out queue. An idempotent duplicate may have a lower offset than the appends before it. It then waits for
- * them, so it is answered late, but never too early.
+ * A first-in, first-out queue. An idempotent duplicate may have a lower offset than the appends
+ * before it. It then waits for them, so it is answered late, but never too early.
  */
 export class PendingAppends {
   #first: PendingAppend | undefined
@@ -41,7 +41,10 @@ export class PendingAppends {
     this.#last = pending
   }
 
-  /** Resolves when the records before `endOffset` are stored or committed. Rejects if this is no longer known. */
+  /**
+   * Resolves when the records before `endOffset` are stored or committed. Rejects if this is no
+   * longer known.
+   */
   until(endOffset: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const pending = new PromisedAppend(resolve, reject)

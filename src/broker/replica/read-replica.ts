@@ -10,9 +10,9 @@ const RACK_AWARE_SELECTOR = 'org.apache.kafka.common.replica.RackAwareReplicaSel
 export const HERE = -1
 
 /**
- * Returns the broker from which a consumer in that rack should read a partition led by this broker (KIP-392). That is the
- * in-sync follower in the same rack that has the offset and most records. It is `HERE` if there is none, or if this broker is
- * in that rack, too.
+ * Returns the broker from which a consumer in that rack should read a partition led by this broker
+ * (KIP-392). That is the in-sync follower in the same rack that has the offset and most records. It
+ * is `HERE` if there is none, or if this broker is in that rack, too.
  */
 export function readReplicaFor(
   {

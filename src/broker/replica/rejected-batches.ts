@@ -9,7 +9,9 @@ import {
 
 /** Limit on the batches remembered. */
 const MAX_BATCHES = 1_000
-/** How long a batch is remembered. By then, everything its producer had sent after it has arrived. */
+/**
+ * How long a batch is remembered. By then, everything its producer had sent after it has arrived.
+ */
 const REMEMBERED_MS = 10_000
 
 interface FirstBatch {
@@ -19,7 +21,10 @@ interface FirstBatch {
   readonly atMs: number
 }
 
-/** Remembers batches that were refused for now and will be retried, so that batches sent after them are refused, too. */
+/**
+ * Remembers batches that were refused for now and will be retried, so that batches sent after them
+ * are refused, too.
+ */
 export class RejectedBatches {
   readonly #clock: Clock
   /** The earliest refused batch of each partition and producer, oldest first. */
@@ -33,7 +38,10 @@ export class RejectedBatches {
     return this.#batches.size === 0
   }
 
-  /** Remembers a refused batch. `topic` is the name or id that the producer uses. `batch` must have a complete header. */
+  /**
+   * Remembers a refused batch. `topic` is the name or id that the producer uses. `batch` must have
+   * a complete header.
+   */
   add(topic: string, index: number, batch: Buffer, errorCode: ErrorCode): void {
     if (producerIdOf(batch, 0) === NO_PRODUCER_ID) return
     if (this.refusalAhead(topic, index, batch) !== ErrorCode.NONE) return
@@ -47,7 +55,10 @@ export class RejectedBatches {
     if (this.#batches.size > MAX_BATCHES) this.#forgetOldest()
   }
 
-  /** Returns why an earlier batch of the producer was refused that has yet to be retried; NONE if there is none. */
+  /**
+   * Returns why an earlier batch of the producer was refused that has yet to be retried; NONE if
+   * there is none.
+   */
   refusalAhead(topic: string, index: number, batch: Buffer): ErrorCode {
     if (this.isEmpty || producerIdOf(batch, 0) === NO_PRODUCER_ID) return ErrorCode.NONE
     const endMs = this.#clock.monotonicMs() - REMEMBERED_MS

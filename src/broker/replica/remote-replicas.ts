@@ -8,31 +8,45 @@ import type { FollowerIdentity, Replication } from './replication.ts'
 const SILENCE_MS = 500
 
 /**
- * The followers of a partition that this broker leads, for one leader epoch: their progress, and which of them are in sync.
+ * The followers of a partition that this broker leads, for one leader epoch: their progress, and
+ * which of them are in sync.
  *
  * | in-sync replicas | meaning                                                                                  |
  * | ---------------- | ---------------------------------------------------------------------------------------- |
  * | `committed`      | confirmed by the metadata or by a response of the controller                              |
  * | `proposed`       | sent to the controller, one proposal at a time. The high watermark waits for the members of both sets |
  *
- * The controller may have applied a proposal whose response was lost. So a proposal is withdrawn only if the response says that
- * it was not applied; after any other error it stands until the metadata settles it.
+ * The controller may have applied a proposal whose response was lost. So a proposal is withdrawn
+ * only if the response says that it was not applied; after any other error it stands until the
+ * metadata settles it.
  */
 export class RemoteReplicas {
   #followers: FollowerState[] = []
   #committed: readonly number[]
-  /** Eligible leader replicas: replicas outside the ISR that the controller may still elect (KIP-966). */
+  /**
+   * Eligible leader replicas: replicas outside the ISR that the controller may still elect
+   * (KIP-966).
+   */
   #elr: readonly number[]
-  /** False between a response of the controller, which does not contain the ELR, and the metadata that follows it. */
+  /**
+   * False between a response of the controller, which does not contain the ELR, and the metadata
+   * that follows it.
+   */
   isElrKnown = true
   #partitionEpoch: number
   /** True after an unclean election: this leader may lack committed records. */
   #isRecovering: boolean
   readonly #startedMs: number
   #proposed: readonly number[] | undefined
-  /** True once another replica is to lead, or already does. It would never receive what clients write here from then on. */
+  /**
+   * True once another replica is to lead, or already does. It would never receive what clients
+   * write here from then on.
+   */
   hasYielded = false
-  /** No proposals before this time. After a refusal, its cause may take a moment to reach this broker. */
+  /**
+   * No proposals before this time. After a refusal, its cause may take a moment to reach this
+   * broker.
+   */
   #silentUntilMs = Number.NEGATIVE_INFINITY
   readonly #replication: Replication
   readonly #partition: Partition
@@ -54,8 +68,9 @@ export class RemoteReplicas {
   }
 
   /**
-   * True while the controller could elect replicas outside the ISR. It takes them for complete, so nothing may be acknowledged
-   * without them, even if the configuration of this broker has a lower `min.insync.replicas` than that of the controller.
+   * True while the controller could elect replicas outside the ISR. It takes them for complete, so
+   * nothing may be acknowledged without them, even if the configuration of this broker has a lower
+   * `min.insync.replicas` than that of the controller.
    */
   get hasEligibleOutsiders(): boolean {
     return this.#elr.length > 0
@@ -65,7 +80,10 @@ export class RemoteReplicas {
     return this.#followers
   }
 
-  /** Applies metadata of the same leader epoch, which may be older than the controller's last response. */
+  /**
+   * Applies metadata of the same leader epoch, which may be older than the controller's last
+   * response.
+   */
   update(image: PartitionImage): void {
     if (image.partitionEpoch < this.#partitionEpoch) return
     // The controller's answer may have arrived first, but does not contain the ELR.
@@ -91,7 +109,10 @@ export class RemoteReplicas {
       )
   }
 
-  /** True if every replica that could be elected instead of this leader has fetched from it recently, so that none has been. */
+  /**
+   * True if every replica that could be elected instead of this leader has fetched from it
+   * recently, so that none has been.
+   */
   get isFollowed(): boolean {
     const { clock, longestFetchPauseMs } = this.#replication
     const sinceMs = clock.monotonicMs() - longestFetchPauseMs()
@@ -110,8 +131,9 @@ export class RemoteReplicas {
   }
 
   /**
-   * Returns the offset below which everything is durable on all replicas that count: the ISR, those about to join it, and
-   * those that could join. Otherwise the high watermark would keep moving away from a follower that has almost caught up.
+   * Returns the offset below which everything is durable on all replicas that count: the ISR, those
+   * about to join it, and those that could join. Otherwise the high watermark would keep moving
+   * away from a follower that has almost caught up.
    */
   committedUpTo(ownDurableOffset: number): number {
     let offset = ownDurableOffset
@@ -121,7 +143,10 @@ export class RemoteReplicas {
     return offset
   }
 
-  /** Lowest log start offset of the followers that are in the ISR or about to join it. One of them will be the next leader. */
+  /**
+   * Lowest log start offset of the followers that are in the ISR or about to join it. One of them
+   * will be the next leader.
+   */
   get deletedUpTo(): number {
     let offset = Number.POSITIVE_INFINITY
     for (const { brokerId, logStartOffset } of this.#followers) {
@@ -144,14 +169,17 @@ export class RemoteReplicas {
   }
 
   /**
-   * Reports whether the follower may join the ISR: the broker epoch that fetched is the registered one, and is neither fenced
-   * nor shutting down.
+   * Reports whether the follower may join the ISR: the broker epoch that fetched is the registered
+   * one, and is neither fenced nor shutting down.
    */
   #isEligible({ brokerId, brokerEpoch }: FollowerState): boolean {
     return brokerEpoch !== -1 && this.#replication.eligibleEpoch(brokerId) === brokerEpoch
   }
 
-  /** Records a fetch, which acknowledges everything below `fetchOffset`, and proposes a change of the ISR if one is due. */
+  /**
+   * Records a fetch, which acknowledges everything below `fetchOffset`, and proposes a change of
+   * the ISR if one is due.
+   */
   fetched(follower: FollowerState, identity: FollowerIdentity, fetchOffset: number): void {
     const { highWatermark, log } = this.#partition
     const nowMs = this.#replication.clock.monotonicMs()
@@ -166,16 +194,22 @@ export class RemoteReplicas {
     }
   }
 
-  // After an unclean election, in which the controller does not know which records the replicas have.
+  // After an unclean election, in which the controller does not know which records the replicas
+  // have.
 
-  /** True while another replica could lead instead without losing anything written in this epoch. */
+  /**
+   * True while another replica could lead instead without losing anything written in this epoch.
+   */
   get mayYield(): boolean {
     if (!this.#isRecovering) return false
     const { log, leaderEpochStartOffset } = this.#partition
     return log.writtenOffset <= leaderEpochStartOffset
   }
 
-  /** True while clients must wait for a follower that has yet to report its records, and will lead if it has more. */
+  /**
+   * True while clients must wait for a follower that has yet to report its records, and will lead
+   * if it has more.
+   */
   get isAskingFollowers(): boolean {
     if (!this.mayYield) return false
     const { clock, eligibleEpoch, longestFetchPauseMs } = this.#replication
@@ -186,7 +220,10 @@ export class RemoteReplicas {
     )
   }
 
-  /** Proposes that the follower, which has more records, leads instead. Returns false if it is not a replica. */
+  /**
+   * Proposes that the follower, which has more records, leads instead. Returns false if it is not a
+   * replica.
+   */
   yieldsTo({ brokerId, brokerEpoch }: FollowerIdentity): boolean {
     const follower = this.find(brokerId)
     if (follower === undefined) return false
@@ -200,8 +237,8 @@ export class RemoteReplicas {
   }
 
   /**
-   * Proposes to remove a replica that has lost records it had acknowledged. If it stayed while it catches up, it
-   * could be elected.
+   * Proposes to remove a replica that has lost records it had acknowledged. If it stayed while it
+   * catches up, it could be elected.
    */
   #expel(follower: FollowerState): void {
     const { topic, index, highWatermark } = this.#partition
@@ -223,7 +260,10 @@ export class RemoteReplicas {
     )
   }
 
-  /** Proposes to remove followers that have lagged for too long, so that the others need not wait for them. */
+  /**
+   * Proposes to remove followers that have lagged for too long, so that the others need not wait
+   * for them.
+   */
   expireLagging(): void {
     if (this.#proposed !== undefined || this.#committed.length === 1) return
     const { clock, lagTimeMaxMs } = this.#replication
@@ -238,7 +278,10 @@ export class RemoteReplicas {
     if (staying.length < this.#committed.length) this.#propose(staying)
   }
 
-  /** Proposes that another replica with all committed records leads, because the log of this leader has failed. */
+  /**
+   * Proposes that another replica with all committed records leads, because the log of this leader
+   * has failed.
+   */
   leave(): void {
     if (this.#proposed !== undefined) return
     const { brokerId, clock, eligibleEpoch } = this.#replication
@@ -300,7 +343,8 @@ export class RemoteReplicas {
     }
     const { logger, brokerId } = this.#replication
     if (errorCode === ErrorCode.NEW_LEADER_ELECTED) {
-      // The change was made, and has completed a reassignment, for instance. The metadata will follow.
+      // The change was made, and has completed a reassignment, for instance. The metadata will
+      // follow.
       this.hasYielded = altered.leaderId !== brokerId
       const fields = { topic, partition: index, leaderId: altered.leaderId }
       logger.info(fields, 'an ISR change has led to a new leader')
@@ -328,8 +372,8 @@ function isDefinite(errorCode: ErrorCode): boolean {
 }
 
 /**
- * Reports whether the error means that the partition has changed, so that new metadata will follow. After any other error the
- * proposal is sent again.
+ * Reports whether the error means that the partition has changed, so that new metadata will follow.
+ * After any other error the proposal is sent again.
  */
 function isToldByMetadata(errorCode: ErrorCode): boolean {
   return (

@@ -19,16 +19,30 @@ import { RejectedBatches } from './rejected-batches.ts'
 import type { FollowerIdentity, PartitionAlterations, Replication } from './replication.ts'
 import { ReplicationThrottle } from './replication-throttle.ts'
 
-/** Interval at which waiting producers check the disks again. Unwritten bytes at the limit take a disk longer than this. */
+/**
+ * Interval at which waiting producers check the disks again. Unwritten bytes at the limit take a
+ * disk longer than this.
+ */
 const DISK_LAG_CHECK_MS = 10
-/** How long producers wait for a log that pauses. After that they are refused, since other requests wait behind theirs. */
+/**
+ * How long producers wait for a log that pauses. After that they are refused, since other requests
+ * wait behind theirs.
+ */
 const MAX_PAUSE_MS = 250
-/** Delay before a log that could not be opened is retried: the volume was full, or the process had too many open files. */
+/**
+ * Delay before a log that could not be opened is retried: the volume was full, or the process had
+ * too many open files.
+ */
 const OPEN_AGAIN_MS = 10_000
-/** Interval of the check for lagging followers, unless half of `replica.lag.time.max.ms` is shorter. */
+/**
+ * Interval of the check for lagging followers, unless half of `replica.lag.time.max.ms` is shorter.
+ */
 const LAG_CHECK_MS = 1_000
 const MIN_LAG_CHECK_MS = 10
-/** Multiple of `replica.fetch.wait.max.ms`. A follower that is silent for longer may have stopped following. */
+/**
+ * Multiple of `replica.fetch.wait.max.ms`. A follower that is silent for longer may have stopped
+ * following.
+ */
 const FETCH_PAUSES = 3
 
 export interface ReplicaManagerOptions {
@@ -84,14 +98,15 @@ class HostedTopic {
   constructor(image: TopicImage, config: BrokerConfig) {
     this.image = image
     this.config = () => config.topicConfig(this.image.configs)
-    // Internal topics hold the state of the coordinators, which must survive a power cut once they have answered.
+    // Internal topics hold the state of the coordinators, which must survive a power cut once they
+    // have answered.
     this.flushPolicy = image.internal ? () => 'sync' : () => config.get('ottla.flush.policy')
   }
 }
 
 /**
- * All partitions of which this broker has a replica. Follows the metadata: changes of leaders take effect at once, while logs
- * are opened, created and deleted in the background.
+ * All partitions of which this broker has a replica. Follows the metadata: changes of leaders take
+ * effect at once, while logs are opened, created and deleted in the background.
  */
 export class ReplicaManager {
   readonly #options: ReplicaManagerOptions
@@ -152,8 +167,8 @@ export class ReplicaManager {
   }
 
   /**
-   * Resolves when all partitions known so far are ready. Must be called once the metadata has caught up, since it sets aside
-   * the logs that no replica of this node uses.
+   * Resolves when all partitions known so far are ready. Must be called once the metadata has
+   * caught up, since it sets aside the logs that no replica of this node uses.
    */
   async caughtUp(): Promise<void> {
     for (const topic of this.#byId.values()) await Promise.all(topic.opening.values())
@@ -163,7 +178,10 @@ export class ReplicaManager {
     if (!this.#stopped) await logs.allHaveOwners()
   }
 
-  /** There may be thousands, if topics were deleted while this broker was down, and clients wait for it to start. */
+  /**
+   * There may be thousands, if topics were deleted while this broker was down, and clients wait for
+   * it to start.
+   */
   #setAside(log: Log): Promise<void> {
     const { logs } = this.#options
     // The topic may be created again at any moment, in the same folder.
@@ -178,21 +196,28 @@ export class ReplicaManager {
     return this.#byName.get(log.topic)?.partitions[log.partition]?.log === log
   }
 
-  /** Answers all parked fetches, because the broker is stopping. Appends in progress still finish. */
+  /**
+   * Answers all parked fetches, because the broker is stopping. Appends in progress still finish.
+   */
   completeParkedFetches(): void {
     for (const { waiting } of this.partitions()) {
       while (waiting.first !== undefined) waiting.first.waiter?.expire()
     }
   }
 
-  /** Fails the appends that wait for followers, because the broker is stopping, and followers can no longer fetch from it. */
+  /**
+   * Fails the appends that wait for followers, because the broker is stopping, and followers can no
+   * longer fetch from it.
+   */
   leaveFollowers(): void {
     for (const partition of this.partitions()) {
       if (partition.inSyncFollowers.length > 0) partition.resign(partition.leaderEpoch)
     }
   }
 
-  /** Closes all partitions and answers everything that waits. The logs are closed by their owner. */
+  /**
+   * Closes all partitions and answers everything that waits. The logs are closed by their owner.
+   */
   stop(): void {
     this.#stopped = true
     this.#lagCheck?.cancel()
@@ -204,7 +229,10 @@ export class ReplicaManager {
     this.#byId.clear()
   }
 
-  /** Returns undefined if this broker has no open replica; see `absence`. `nameOrId` is a topic id if `byId` is true. */
+  /**
+   * Returns undefined if this broker has no open replica; see `absence`. `nameOrId` is a topic id
+   * if `byId` is true.
+   */
   find(nameOrId: string, byId: boolean, index: number): Partition | undefined {
     const topic = byId ? this.#byId.get(nameOrId) : this.#byName.get(nameOrId)
     return topic?.partitions[index]
@@ -223,8 +251,8 @@ export class ReplicaManager {
   }
 
   /**
-   * Returns the reason why a broker may not fetch as a follower, or NONE. It must be registered, and its epoch must not be
-   * outdated: since a restart it may have lost what it had before.
+   * Returns the reason why a broker may not fetch as a follower, or NONE. It must be registered,
+   * and its epoch must not be outdated: since a restart it may have lost what it had before.
    */
   refusalOf({ brokerId, brokerEpoch }: FollowerIdentity): ErrorCode {
     const broker = this.#registered(brokerId)
@@ -239,7 +267,10 @@ export class ReplicaManager {
     return readReplicaFor(this.#options, partition, fetchOffset, rackId)
   }
 
-  /** Returns the partition if this broker leads it in `currentLeaderEpoch` (-1 for any). Throws the reason otherwise. */
+  /**
+   * Returns the partition if this broker leads it in `currentLeaderEpoch` (-1 for any). Throws the
+   * reason otherwise.
+   */
   leaderOf(topic: string, index: number, currentLeaderEpoch = -1): Partition {
     const partition = this.find(topic, false, index)
     if (partition === undefined) throw new KafkaError(this.absence(topic, false, index))
@@ -248,13 +279,14 @@ export class ReplicaManager {
   }
 
   /**
-   * Applies back-pressure to producers. Returns undefined while the disks keep up, otherwise a promise after which to check
-   * again. The limit is `ottla.log.unwritten.max.bytes`.
+   * Applies back-pressure to producers. Returns undefined while the disks keep up, otherwise a
+   * promise after which to check again. The limit is `ottla.log.unwritten.max.bytes`.
    */
   whenDisksKeepUp(): Promise<void> | undefined {
     const { clock, config, logs } = this.#options
     const keepUp = logs.unwrittenBytes <= config.get('ottla.log.unwritten.max.bytes')
-    // A log that is moving to another directory pauses briefly. Waiting is better than refusing its producers.
+    // A log that is moving to another directory pauses briefly. Waiting is better than refusing its
+    // producers.
     if (keepUp && !logs.moves.isPausing(MAX_PAUSE_MS)) return undefined
     return pause(clock, DISK_LAG_CHECK_MS)
   }
@@ -295,8 +327,8 @@ export class ReplicaManager {
   }
 
   /**
-   * Moves this broker's replica to another of its log directories. If the replica does not exist yet, it will be created
-   * there (KIP-113): a reassignment chooses the directory first.
+   * Moves this broker's replica to another of its log directories. If the replica does not exist
+   * yet, it will be created there (KIP-113): a reassignment chooses the directory first.
    */
   async moveReplica(topic: string, index: number, path: string): Promise<ErrorCode> {
     const { logs } = this.#options
@@ -346,7 +378,9 @@ export class ReplicaManager {
     }
   }
 
-  /** Applies a new or changed topic: open partitions get their role, and missing ones are opened. */
+  /**
+   * Applies a new or changed topic: open partitions get their role, and missing ones are opened.
+   */
   #host(image: TopicImage): void {
     let topic = this.#byId.get(image.topicId)
     if (topic === undefined) {
@@ -370,7 +404,10 @@ export class ReplicaManager {
     }
   }
 
-  /** Gives the partition its role from the latest metadata. It has none while its log is being truncated or moved. */
+  /**
+   * Gives the partition its role from the latest metadata. It has none while its log is being
+   * truncated or moved.
+   */
   #giveRole(topic: HostedTopic, partition: Partition): void {
     const image = topic.image.partitions[partition.index]
     if (image === undefined || partition.closed) return
@@ -412,7 +449,10 @@ export class ReplicaManager {
     })
   }
 
-  /** Removes a replica that a reassignment has taken from this broker. By then the other replicas have caught up. */
+  /**
+   * Removes a replica that a reassignment has taken from this broker. By then the other replicas
+   * have caught up.
+   */
   #leave(topic: HostedTopic, partition: Partition): void {
     topic.partitions[partition.index] = undefined
     this.#close(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER)

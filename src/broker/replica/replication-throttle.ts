@@ -11,9 +11,10 @@ const RATES = {
 } as const
 
 /**
- * Limits the rate at which replicas are copied during a reassignment (KIP-73). The topic configuration names the replicas,
- * and `SIDE.replication.throttled.rate` limits all of them together, in bytes per second. In-sync replicas are never
- * throttled, since that would delay producers.
+ * Limits the rate at which replicas are copied during a reassignment (KIP-73). The topic
+ * configuration names the replicas, and `SIDE.replication.throttled.rate` limits all of them
+ * together, in bytes per second. In-sync replicas are never throttled, since that would delay
+ * producers.
  */
 export class ReplicationThrottle {
   readonly #side: 'leader' | 'follower'

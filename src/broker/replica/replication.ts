@@ -17,14 +17,19 @@ export interface Replication {
   /** `replica.lag.time.max.ms`. */
   readonly lagTimeMaxMs: () => number
   /**
-   * Returns the epoch of a broker that may join the ISR; undefined if it is unknown, fenced, shutting down or
-   * short of disk space.
+   * Returns the epoch of a broker that may join the ISR; undefined if it is unknown, fenced,
+   * shutting down or short of disk space.
    */
   readonly eligibleEpoch: (brokerId: number) => number | undefined
   readonly isrChanges: IsrChanges
-  /** Reports whether no other broker can have replaced this one as a leader without its knowledge. */
+  /**
+   * Reports whether no other broker can have replaced this one as a leader without its knowledge.
+   */
   readonly isInTouch: () => boolean
-  /** Reports whether this broker has asked for its leaderships to be moved and does not know the result yet. */
+  /**
+   * Reports whether this broker has asked for its leaderships to be moved and does not know the
+   * result yet.
+   */
   readonly hasYielded: () => boolean
   /** A working follower fetches at least once in this time. */
   readonly longestFetchPauseMs: () => number
@@ -33,8 +38,9 @@ export interface Replication {
 /** Sends changes of the ISR to the active controller (AlterPartition, KIP-497). */
 export interface PartitionAlterations {
   /**
-   * Returns one result per partition, in order. Rejects with `KafkaError` if the controller refuses the whole request, and
-   * with `NetworkError` if it is unknown whether the request was carried out.
+   * Returns one result per partition, in order. Rejects with `KafkaError` if the controller refuses
+   * the whole request, and with `NetworkError` if it is unknown whether the request was carried
+   * out.
    */
   alterPartition(
     request: Omit<AlterPartitionRequest, 'brokerId'>,

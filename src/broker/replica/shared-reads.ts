@@ -2,8 +2,8 @@ import { bigBuffers } from '../../base/big-buffers.ts'
 import type { Log, LogSlice } from '../log/log.ts'
 
 /**
- * Reads of one log. Between `begin` and `end`, identical reads in a row share one slice: thousands of parked fetches may wait
- * for the same record, and wake together.
+ * Reads of one log. Between `begin` and `end`, identical reads in a row share one slice: thousands
+ * of parked fetches may wait for the same record, and wake together.
  */
 export class SharedReads {
   readonly #log: Log

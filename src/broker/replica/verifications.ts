@@ -2,15 +2,24 @@ import { ErrorCode } from '#protocol'
 import { assert } from '../../base/assert.ts'
 import { baseSequenceOf, producerEpochOf, producerIdOf } from '../../records/batch.ts'
 
-/** A query to the coordinator: does the partition belong to the transaction whose first batch has arrived here (KIP-890)? */
+/**
+ * A query to the coordinator: does the partition belong to the transaction whose first batch has
+ * arrived here (KIP-890)?
+ */
 export class Verification {
   readonly producerId: number
   readonly producerEpoch: number
-  /** True if each transaction has its own epoch (KIP-890), so that its first batch here must have sequence 0. */
+  /**
+   * True if each transaction has its own epoch (KIP-890), so that its first batch here must have
+   * sequence 0.
+   */
   readonly beginsAtZero: boolean
   /** True once the coordinator has confirmed that the partition belongs to the transaction. */
   verified = false
-  /** True if the partition has had another leader since, which may have written the marker of the transaction. */
+  /**
+   * True if the partition has had another leader since, which may have written the marker of the
+   * transaction.
+   */
   outdated = false
 
   constructor(producerId: number, producerEpoch: number, beginsAtZero: boolean) {
@@ -28,9 +37,10 @@ export interface Turn {
 }
 
 /**
- * Admits transactional batches to a log only while their transaction is open there, or if the coordinator has just confirmed
- * that the partition belongs to it. Each query has its own object, which the marker of its transaction voids: a late answer
- * about an earlier transaction admits nothing.
+ * Admits transactional batches to a log only while their transaction is open there, or if the
+ * coordinator has just confirmed that the partition belongs to it. Each query has its own object,
+ * which the marker of its transaction voids: a late answer about an earlier transaction admits
+ * nothing.
  */
 export class Verifications {
   readonly #current = new Map<number, Verification>()
@@ -71,8 +81,8 @@ export class Verifications {
   }
 
   /**
-   * Returns the reason to refuse the first batch that a transaction writes here, or NONE. `knownEpoch` is the latest epoch of
-   * the producer in the log, or -1.
+   * Returns the reason to refuse the first batch that a transaction writes here, or NONE.
+   * `knownEpoch` is the latest epoch of the producer in the log, or -1.
    */
   refusalOf(batch: Buffer, knownEpoch: number): ErrorCode {
     const producerEpoch = producerEpochOf(batch, 0)
@@ -83,12 +93,16 @@ export class Verifications {
     if (!verification?.verified || verification.producerEpoch !== producerEpoch) {
       return ErrorCode.INVALID_TXN_STATE
     }
-    // The log accepts any sequence from an unknown producer, even if an earlier batch was refused and is still to be retried.
+    // The log accepts any sequence from an unknown producer, even if an earlier batch was refused
+    // and is still to be retried.
     const isAhead = knownEpoch === -1 && verification.beginsAtZero && baseSequenceOf(batch, 0) > 0
     return isAhead ? ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER : ErrorCode.NONE
   }
 
-  /** Called when a marker of the producer is appended. Verifications of transactions from `nextEpoch` on remain valid. */
+  /**
+   * Called when a marker of the producer is appended. Verifications of transactions from
+   * `nextEpoch` on remain valid.
+   */
   void(producerId: number, nextEpoch: number): void {
     const verification = this.#current.get(producerId)
     if (verification !== undefined && verification.producerEpoch < nextEpoch) this.end(verification)

@@ -1,7 +1,10 @@
 import { assert } from '../../base/assert.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
 
-/** The parked fetches of one partition, oldest first. A linked list, so that adding and removing take constant time. */
+/**
+ * The parked fetches of one partition, oldest first. A linked list, so that adding and removing
+ * take constant time.
+ */
 export class WaitingFetches {
   first: PartitionFetch | undefined = undefined
   #last: PartitionFetch | undefined = undefined

@@ -9,10 +9,11 @@ export interface Address {
 /**
  * Returns the address under which a client can reach this broker.
  *
- * `advertised.listeners` takes precedence, then the host name the listener is bound to. Otherwise the client gets the
- * address that it has just connected to. A client that comes from the default gateway is an exception: inside a
- * container that is the host, which came through a published port and reaches the broker as localhost. If the port is
- * published under a different number, `published` says so, and applies to all clients outside the container's networks.
+ * `advertised.listeners` takes precedence, then the host name the listener is bound to. Otherwise
+ * the client gets the address that it has just connected to. A client that comes from the default
+ * gateway is an exception: inside a container that is the host, which came through a published port
+ * and reaches the broker as localhost. If the port is published under a different number,
+ * `published` says so, and applies to all clients outside the container's networks.
  */
 export function advertisedAddress(
   listener: ListenerOptions,
@@ -32,8 +33,8 @@ export function advertisedAddress(
 }
 
 /**
- * Reports whether the host is a name: not an IP address, a wildcard, or `localhost`, which a client may resolve to ::1
- * although the listener is on 127.0.0.1.
+ * Reports whether the host is a name: not an IP address, a wildcard, or `localhost`, which a client
+ * may resolve to ::1 although the listener is on 127.0.0.1.
  */
 function isName(host: string): boolean {
   return host !== '' && host !== 'localhost' && !host.includes(':') && !/^[\d.]+$/.test(host)

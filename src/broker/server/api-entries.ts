@@ -27,8 +27,8 @@ export interface ApiEntry {
   readonly bursty: boolean
   readonly repeatsResponses: boolean
   readonly admit: ((broker: BrokerContext) => Promise<void> | undefined) | undefined
-  // Methods rather than properties, so that an entry of one API is assignable to this type. An entry only ever handles
-  // requests that its own codec has read.
+  // Methods rather than properties, so that an entry of one API is assignable to this type. An
+  // entry only ever handles requests that its own codec has read.
   readRequest(bytes: Buffer, start: number, end: number, version: number): Requests[ApiName]
   handle(
     context: RequestContext,

@@ -3,9 +3,10 @@ import { STEP_MS, TickQueue } from '../../env/tick-queue.ts'
 import type { Usage } from '../quota/usage.ts'
 
 /**
- * Handles requests that thousands of clients send at the same moment. All members of a group join when it starts, for example, and each
- * join costs more the more members there are. The event loop reads all sockets before it does anything else, so other clients would wait
- * for the last of them. A few are handled at once, and the rest take turns with other requests.
+ * Handles requests that thousands of clients send at the same moment. All members of a group join
+ * when it starts, for example, and each join costs more the more members there are. The event loop
+ * reads all sockets before it does anything else, so other clients would wait for the last of them.
+ * A few are handled at once, and the rest take turns with other requests.
  */
 export class BurstQueue {
   readonly #clock: Clock
@@ -19,7 +20,10 @@ export class BurstQueue {
     this.#steps = new TickQueue(clock)
   }
 
-  /** Runs a handler, now or later. `usage` is charged for work that is done later; undefined if the client has no quota. */
+  /**
+   * Runs a handler, now or later. `usage` is charged for work that is done later; undefined if the
+   * client has no quota.
+   */
   run<Result>(
     work: () => Result | Promise<Result>,
     usage: Usage | undefined,

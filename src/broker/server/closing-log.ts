@@ -33,7 +33,10 @@ const ORDINARY: ReadonlySet<CloseReason> = new Set([
 ])
 const SILENCE_MS = 10_000
 
-/** Logs closed connections, with at most one line per reason in ten seconds, however many clients misbehave. */
+/**
+ * Logs closed connections, with at most one line per reason in ten seconds, however many clients
+ * misbehave.
+ */
 export class ClosingLog {
   readonly #lines = new Map<CloseReason, { writtenAtMs: number; suppressed: number }>()
   readonly #clock: Clock

@@ -11,8 +11,8 @@ export interface Origin {
   readonly sendsFiles: boolean
   readonly sasl?: SaslSession
   /**
-   * Returns the principal of the client's certificate; called after the TLS handshake. Undefined if no rule maps the
-   * certificate.
+   * Returns the principal of the client's certificate; called after the TLS handshake. Undefined if
+   * no rule maps the certificate.
    */
   readonly principal?: () => Principal | undefined
 }
@@ -60,8 +60,8 @@ export class ConnectedClient implements Caller {
   }
 
   /**
-   * Determines the principal from the client certificate, if there is one. Returns false if the certificate maps to no
-   * principal.
+   * Determines the principal from the client certificate, if there is one. Returns false if the
+   * certificate maps to no principal.
    */
   identify(): boolean {
     if (this.#findPrincipal === undefined) return true

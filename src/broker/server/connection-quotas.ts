@@ -21,8 +21,8 @@ export interface ConnectionQuotasOptions {
 }
 
 /**
- * Applies the limits on connections and connection rates. A connection that has to wait costs only a descriptor:
- * nothing is read from it.
+ * Applies the limits on connections and connection rates. A connection that has to wait costs only
+ * a descriptor: nothing is read from it.
  */
 export class ConnectionQuotas {
   readonly #options: ConnectionQuotasOptions

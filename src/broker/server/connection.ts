@@ -65,7 +65,10 @@ export interface ConnectionHost {
   readonly memory: FrameMemory
   readonly maxFrameBytes: number
   readonly limits: ServerLimits
-  /** Monotonic time of the last sweep. Precise enough for deadlines of seconds, and costs no clock call. */
+  /**
+   * Monotonic time of the last sweep. Precise enough for deadlines of seconds, and costs no clock
+   * call.
+   */
   readonly nowMs: number
   /** Number of the current turn; only turns of the event loop with something to send count. */
   readonly turn: number
@@ -75,7 +78,10 @@ export interface ConnectionHost {
   workLater(connection: Connection): void
   /** Called when a connection has received a complete frame. */
   frameCompleted(connection: Connection): void
-  /** Called when the memory of responses not yet accepted by the kernel changes; `bytes` is the difference. */
+  /**
+   * Called when the memory of responses not yet accepted by the kernel changes; `bytes` is the
+   * difference.
+   */
   unsentChanged(bytes: number): void
   /** Called when the broker decides to close a connection. Answers may still have to be sent. */
   closing(connection: Connection, reason: CloseReason, fields: object): void
@@ -87,13 +93,19 @@ export interface ConnectionHost {
 /** Longer client ids are decoded with each request instead of being cached. */
 const REMEMBERED_CLIENT_ID_LENGTH = 128
 /**
- * Bytes read ahead while a request waits. Reading on lets the broker notice a client that disconnects while its Fetch
- * waits, even if the client has already sent the next request.
+ * Bytes read ahead while a request waits. Reading on lets the broker notice a client that
+ * disconnects while its Fetch waits, even if the client has already sent the next request.
  */
 const MAX_WAITING_BYTES = 64 * 1024
-/** Share of the frame timeout that applies once request memory stays exhausted: a stalled client then stops all others. */
+/**
+ * Share of the frame timeout that applies once request memory stays exhausted: a stalled client
+ * then stops all others.
+ */
 const SHARE_WITHOUT_MEMORY = 0.1
-/** Minimum for the response limit: below this size the network does not reliably report when everything has been sent. */
+/**
+ * Minimum for the response limit: below this size the network does not reliably report when
+ * everything has been sent.
+ */
 const MIN_RESPONSE_BYTES = 64 * 1024
 
 /** A request whose handler returned a promise. */
@@ -110,8 +122,8 @@ interface PendingRequest {
 }
 
 /**
- * One client connection. Requests start in the order of arrival, and answers leave in that order. `pipelined`
- * (api-row.ts) says which requests may overlap.
+ * One client connection. Requests start in the order of arrival, and answers leave in that order.
+ * `pipelined` (api-row.ts) says which requests may overlap.
  *
  * | state | reads | starts requests | ends when |
  * | --- | --- | --- | --- |
@@ -119,8 +131,8 @@ interface PendingRequest {
  * | finishing | to notice the end of the stream | no | the last running request is answered and sent |
  * | closed | no | no | – |
  *
- * Until a connection that requires authentication is authenticated, all other requests are rejected before their body
- * is read.
+ * Until a connection that requires authentication is authenticated, all other requests are rejected
+ * before their body is read.
  */
 export class Connection implements SocketReceiver {
   readonly client: ConnectedClient
@@ -134,7 +146,10 @@ export class Connection implements SocketReceiver {
   #clientId: string | null = null
 
   readonly #pending: PendingRequest[] = []
-  /** True if no other request may start before the latest one is answered, although its API is pipelined. */
+  /**
+   * True if no other request may start before the latest one is answered, although its API is
+   * pipelined.
+   */
   #isAlone = false
   /** True if a complete frame has arrived that may not start yet. */
   #frameWaiting = false
@@ -197,7 +212,9 @@ export class Connection implements SocketReceiver {
     this.#release()
   }
 
-  /** Starts the requests that may start, keeps the rest, and pauses or resumes reading accordingly. */
+  /**
+   * Starts the requests that may start, keeps the rest, and pauses or resumes reading accordingly.
+   */
   work(): void {
     if (this.#state !== 'ready') return
     let started = 0
@@ -237,8 +254,9 @@ export class Connection implements SocketReceiver {
     this.client.isEnding = true
     this.#decoder.close()
     this.#frameWaiting = false
-    // Reading continues, and the data is dropped: otherwise a disconnecting client would go unnoticed, and a process
-    // that only waits for its last responses would have nothing to keep it alive.
+    // Reading continues, and the data is dropped: otherwise a disconnecting client would go
+    // unnoticed, and a process that only waits for its last responses would have nothing to keep it
+    // alive.
     this.#readAgain()
     this.#endIfDone()
   }
@@ -265,8 +283,8 @@ export class Connection implements SocketReceiver {
   }
 
   /**
-   * Stops reading because all connections together hold too many request bytes. A frame is still read until it has
-   * filled the memory that it has.
+   * Stops reading because all connections together hold too many request bytes. A frame is still
+   * read until it has filled the memory that it has.
    */
   pauseForMemory(): void {
     this.#memoryPaused = true
@@ -293,15 +311,18 @@ export class Connection implements SocketReceiver {
   }
 
   /**
-   * Memory held by a request that may be waiting for data, for as long as its client wants. Pipelined requests do not
-   * count.
+   * Memory held by a request that may be waiting for data, for as long as its client wants.
+   * Pipelined requests do not count.
    */
   get waitingRequestBytes(): number {
     const [first] = this.#pending
     return first === undefined || first.entry.pipelined ? 0 : first.chargedBytes
   }
 
-  /** Enforces the deadlines of this connection. `lacksMemory`: request memory has been exhausted for some time. */
+  /**
+   * Enforces the deadlines of this connection. `lacksMemory`: request memory has been exhausted for
+   * some time.
+   */
   sweep(lacksMemory: boolean): void {
     const { nowMs, limits } = this.#host
     const { unsent } = this
@@ -313,7 +334,8 @@ export class Connection implements SocketReceiver {
       }
     }
     const { partialBytes } = this.#decoder
-    // Frames that wait for memory count, too: together they may hold all of it, and nobody knows whose clients are gone.
+    // Frames that wait for memory count, too: together they may hold all of it, and nobody knows
+    // whose clients are gone.
     const behindMs =
       this.#reading || this.#memoryPaused
         ? this.#pace.behindMs(nowMs, partialBytes, limits.frameMinBytesPerSecond)
@@ -364,13 +386,18 @@ export class Connection implements SocketReceiver {
     return true
   }
 
-  /** Returns the entry of an API, or undefined if it is unknown. APIs for nodes are unknown to clients. */
+  /**
+   * Returns the entry of an API, or undefined if it is unknown. APIs for nodes are unknown to
+   * clients.
+   */
   #entryOf(apiKey: number): ApiEntry | undefined {
     const entry = this.#host.entries[apiKey]
     return entry?.nodesOnly === true && !this.client.mayBeNode ? undefined : entry
   }
 
-  /** Starts closing the connection if its client may not send this request. Returns whether it did. */
+  /**
+   * Starts closing the connection if its client may not send this request. Returns whether it did.
+   */
   #turnAway(apiKey: number): boolean {
     const sasl = this.#sasl
     if (sasl?.isOpen === false && !authenticates(apiKey)) {
@@ -383,7 +410,10 @@ export class Connection implements SocketReceiver {
     return true
   }
 
-  /** Handles a frame that is a bare SASL token without a request header. Its response has no header either. */
+  /**
+   * Handles a frame that is a bare SASL token without a request header. Its response has no header
+   * either.
+   */
   #takeRawToken(sasl: SaslSession): boolean {
     const decoder = this.#decoder
     if (this.#pending.length > 0) return false
@@ -422,7 +452,10 @@ export class Connection implements SocketReceiver {
     return false
   }
 
-  /** Reports whether other connections are next. Not asked about the first request of a turn, usually the only one. */
+  /**
+   * Reports whether other connections are next. Not asked about the first request of a turn,
+   * usually the only one.
+   */
   #hadItsTurn(): boolean {
     const nowMs = this.#host.clock.monotonicMs()
     if (this.#startedInTurn === 1) this.#wentOnAtMs = nowMs
@@ -461,9 +494,9 @@ export class Connection implements SocketReceiver {
   }
 
   /**
-   * Rejects an unknown API or version. No client could parse an error response, so the connection closes. ApiVersions
-   * is the exception, since clients use it to discover versions: it is answered in version 0, which all clients
-   * understand, without reading its body.
+   * Rejects an unknown API or version. No client could parse an error response, so the connection
+   * closes. ApiVersions is the exception, since clients use it to discover versions: it is answered
+   * in version 0, which all clients understand, without reading its body.
    */
   #refuse(entry: ApiEntry | undefined): void {
     const { apiKey, apiVersion, correlationId } = this.#host.header
@@ -572,8 +605,8 @@ export class Connection implements SocketReceiver {
   }
 
   /**
-   * Encodes the response. A throttled answer says how long its client has to wait and is sent at once; then the
-   * connection pauses for that time (KIP-219).
+   * Encodes the response. A throttled answer says how long its client has to wait and is sent at
+   * once; then the connection pauses for that time (KIP-219).
    */
   #encode(
     entry: ApiEntry,
@@ -659,8 +692,8 @@ export class Connection implements SocketReceiver {
   }
 
   /**
-   * Closes the connection after the responses already given have been sent. Requests in progress get none, and later ones
-   * are dropped.
+   * Closes the connection after the responses already given have been sent. Requests in progress
+   * get none, and later ones are dropped.
    */
   #closeBehindResponses(reason: CloseReason, fields: object): void {
     if (this.#state !== 'ready') return
@@ -693,8 +726,9 @@ export class Connection implements SocketReceiver {
   }
 
   /**
-   * True if a client that has nothing in progress may send a request although memory is exhausted. Most are small enough to need
-   * none. Otherwise a single client with a few incomplete frames, which reconnects whenever it is disconnected, could stop all others.
+   * True if a client that has nothing in progress may send a request although memory is exhausted.
+   * Most are small enough to need none. Otherwise a single client with a few incomplete frames,
+   * which reconnects whenever it is disconnected, could stop all others.
    */
   get #mayBeginRequest(): boolean {
     const isIdle = this.#pending.length === 0 && this.#decoder.partialBytes === 0
@@ -727,8 +761,8 @@ export class Connection implements SocketReceiver {
 }
 
 /**
- * Recognizes TLS and HTTP by the first bytes of a client that does not speak Kafka's protocol; undefined for anything
- * else.
+ * Recognizes TLS and HTTP by the first bytes of a client that does not speak Kafka's protocol;
+ * undefined for anything else.
  */
 function otherProtocol(bytes: Buffer): string | undefined {
   if (bytes[0] === 0x16 && bytes[1] === 0x03)

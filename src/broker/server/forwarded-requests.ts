@@ -19,9 +19,9 @@ import { handleLong, isLong } from './long-request.ts'
 import { throttled } from './response-encoding.ts'
 
 /**
- * Handles requests that other nodes forward while this one is the active controller, with the same handlers as for its
- * own clients and on behalf of the client's principal. Only nodes can send such requests: the API exists only on
- * listeners for nodes.
+ * Handles requests that other nodes forward while this one is the active controller, with the same
+ * handlers as for its own clients and on behalf of the client's principal. Only nodes can send such
+ * requests: the API exists only on listeners for nodes.
  */
 export class ForwardedRequests implements ControlReceiver {
   readonly #entries: readonly (ApiEntry | undefined)[]
@@ -70,7 +70,8 @@ export class ForwardedRequests implements ControlReceiver {
       broker.logger.error({ err: error, api: entry.name, apiVersion }, 'a forwarded request failed')
       throw new KafkaError(ErrorCode.UNKNOWN_SERVER_ERROR, 'the controller failed to carry it out')
     }
-    // After losing leadership, the outcome is unknown; the forwarding node asks the next controller.
+    // After losing leadership, the outcome is unknown; the forwarding node asks the next
+    // controller.
     if (!isFinal) controller.requireActive()
     const throttleMs = usage?.throttleMs ?? 0
     return { forward: { body, metadataOffset: metadata.current.offset, throttleMs } }
@@ -98,7 +99,10 @@ function read(entry: ApiEntry, { apiVersion, body }: ForwardedRequest): Requests
   }
 }
 
-/** A client connected to another node. Handlers of forwarded requests use nothing that only that node knows. */
+/**
+ * A client connected to another node. Handlers of forwarded requests use nothing that only that
+ * node knows.
+ */
 class ForwardedCaller implements Caller {
   readonly sendsFiles = false
   readonly connectionId = -1

@@ -20,7 +20,10 @@ export interface ForwarderOptions {
   readonly partitions: PartitionsReady
 }
 
-/** Limits on the time to wait for a controller. Some clients send a timeout of 0, others one that never ends. */
+/**
+ * Limits on the time to wait for a controller. Some clients send a timeout of 0, others one that
+ * never ends.
+ */
 const MIN_TIMEOUT_MS = 1_000
 const MAX_TIMEOUT_MS = 60_000
 /** Upper limit for the size of a forwarded request without its body: a few names. */
@@ -35,9 +38,10 @@ export class Forwarder {
   }
 
   /**
-   * Returns the active controller's answer, once all brokers have applied the metadata it depends on and created topics
-   * are open on this node, or the client's timeout is over. If no controller is found in time, returns the API's own
-   * NOT_CONTROLLER answer, which clients retry. Rejects for errors that the response cannot express.
+   * Returns the active controller's answer, once all brokers have applied the metadata it depends
+   * on and created topics are open on this node, or the client's timeout is over. If no controller
+   * is found in time, returns the API's own NOT_CONTROLLER answer, which clients retry. Rejects for
+   * errors that the response cannot express.
    */
   async forward(
     entry: ApiEntry,
@@ -50,7 +54,8 @@ export class Forwarder {
     if (controller.isActive) {
       const response = await entry.handle(context, request)
       await controller.appliedEverywhere()
-      // Few clients retry NOT_CONTROLLER by themselves, so the request goes to the next controller like any other.
+      // Few clients retry NOT_CONTROLLER by themselves, so the request goes to the next controller
+      // like any other.
       if (controller.isActive || !saysNotController(response)) return response
     }
     const configRefusal = await entry.forwarding?.refusedConfigs?.(context, request)
@@ -83,7 +88,10 @@ export class Forwarder {
     return Math.min(Math.max(ms, MIN_TIMEOUT_MS), MAX_TIMEOUT_MS)
   }
 
-  /** Waits until the topics are open on this node. Topics that were not created are skipped: the response has their errors. */
+  /**
+   * Waits until the topics are open on this node. Topics that were not created are skipped: the
+   * response has their errors.
+   */
   async #opened(names: readonly string[], ms: number): Promise<void> {
     const { clock, metadata, partitions } = this.#options
     const { topicsByName } = metadata.current
@@ -96,14 +104,17 @@ export class Forwarder {
   }
 }
 
-/** Ignores a topic deleted in the meantime or a failing disk: the next request to the partition reports it. */
+/**
+ * Ignores a topic deleted in the meantime or a failing disk: the next request to the partition
+ * reports it.
+ */
 function unlessExpected(error: unknown): void {
   if (!(error instanceof KafkaError)) throw error
 }
 
 /**
- * Reports whether the response contains NOT_CONTROLLER at any level: a controller that loses leadership sets it for each
- * item.
+ * Reports whether the response contains NOT_CONTROLLER at any level: a controller that loses
+ * leadership sets it for each item.
  */
 function saysNotController(response: unknown): boolean {
   if (typeof response !== 'object' || response === null) return false

@@ -8,20 +8,24 @@ import type { ApiEntry } from './api-entries.ts'
 const LONG_REQUEST_BYTES = 64 * 1024
 
 /**
- * Ticks to wait so that other requests can be read, handled and answered. A turn of the event loop ends in up to three
- * steps (env/node/clock.ts).
+ * Ticks to wait so that other requests can be read, handled and answered. A turn of the event loop
+ * ends in up to three steps (env/node/clock.ts).
  */
 const TICKS_FOR_OTHERS = 4
 
-/** Reports whether a request is handled in several turns. The next request would overtake it, and has to wait. */
+/**
+ * Reports whether a request is handled in several turns. The next request would overtake it, and
+ * has to wait.
+ */
 export function isLong({ pipelined }: ApiEntry, frameBytes: number): boolean {
   return pipelined !== 'always' && frameBytes > LONG_REQUEST_BYTES
 }
 
 /**
- * Yields to other requests before the handler and before the response is written. With tens of thousands of items,
- * reading the request, handling it and writing the response take about the same time, together tenths of a second.
- * `handled` is called after the synchronous part of the handler; from then on nothing here references the request.
+ * Yields to other requests before the handler and before the response is written. With tens of
+ * thousands of items, reading the request, handling it and writing the response take about the same
+ * time, together tenths of a second. `handled` is called after the synchronous part of the handler;
+ * from then on nothing here references the request.
  */
 export function handleLong(
   entry: ApiEntry,

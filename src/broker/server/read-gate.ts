@@ -7,12 +7,13 @@ const RESUMED_PER_TURN = 16
 const SWEEPS_OF_HIGH_LOAD = 3
 
 /**
- * Stops reading from all sockets while the request bytes held exceed their limit, and resumes them oldest first. Clients that have
- * nothing in progress may go on, until twice the limit is held.
+ * Stops reading from all sockets while the request bytes held exceed their limit, and resumes them
+ * oldest first. Clients that have nothing in progress may go on, until twice the limit is held.
  *
- * If incomplete frames alone filled the memory, none of it would ever be released. So while reading is stopped,
- * connections whose frame has memory left continue, and so does the one whose frame began first, until that frame is
- * complete or its deadline closes the connection. The limit is therefore exceeded by one frame at most.
+ * If incomplete frames alone filled the memory, none of it would ever be released. So while reading
+ * is stopped, connections whose frame has memory left continue, and so does the one whose frame
+ * began first, until that frame is complete or its deadline closes the connection. The limit is
+ * therefore exceeded by one frame at most.
  */
 export class ReadGate {
   readonly memory: FrameMemory
@@ -73,8 +74,8 @@ export class ReadGate {
   }
 
   /**
-   * Must be called regularly. When reading stopped there may have been no incomplete frame that could continue, and the
-   * connection chosen to continue may have stopped for other reasons.
+   * Must be called regularly. When reading stopped there may have been no incomplete frame that
+   * could continue, and the connection chosen to continue may have stopped for other reasons.
    */
   sweep(): void {
     if (this.memory.isExhausted && this.#sweepsSinceStop++ > 0) this.#closeLongestWaiting()
@@ -85,8 +86,8 @@ export class ReadGate {
   }
 
   /**
-   * Closes the connections with the largest waiting requests until such requests hold at most half of the memory, since
-   * they may wait forever.
+   * Closes the connections with the largest waiting requests until such requests hold at most half
+   * of the memory, since they may wait forever.
    */
   #closeLongestWaiting(): void {
     const longestFirst = [...this.#connections]

@@ -1,6 +1,7 @@
 /**
- * Checks that a client sends the frame it has begun at the minimum rate, because an incomplete frame holds memory that
- * others need. Time in which the broker did not read is forgiven when it reads again.
+ * Checks that a client sends the frame it has begun at the minimum rate, because an incomplete
+ * frame holds memory that others need. Time in which the broker did not read is forgiven when it
+ * reads again.
  */
 export class ReceiveDeadline {
   /** When the frame began, or -1 without one. */
@@ -35,8 +36,8 @@ export class ReceiveDeadline {
   }
 
   /**
-   * Returns how far the client is behind the minimum rate, in ms; 0 if it is on pace. Sending faster earns no credit
-   * for a later pause, which would hold the memory just as long.
+   * Returns how far the client is behind the minimum rate, in ms; 0 if it is on pace. Sending
+   * faster earns no credit for a later pause, which would hold the memory just as long.
    */
   behindMs(nowMs: number, receivedBytes: number, minBytesPerSecond: number): number {
     if (this.#sinceMs === -1) return 0

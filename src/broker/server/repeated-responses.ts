@@ -10,8 +10,9 @@ interface Encoded {
 const known = new WeakMap<ResponseDrafts[ApiName], Encoded>()
 
 /**
- * Returns the encoding of a response without its header. Hundreds of clients may get the same response in one turn, and one about
- * thousands of topics takes milliseconds to encode. Only the latest version is kept, since clients of a cluster vary little.
+ * Returns the encoding of a response without its header. Hundreds of clients may get the same
+ * response in one turn, and one about thousands of topics takes milliseconds to encode. Only the
+ * latest version is kept, since clients of a cluster vary little.
  */
 export function encodedOnce(
   entry: Pick<ApiEntry, 'writeResponse'>,

@@ -46,14 +46,17 @@ export function encodeResponse(
 }
 
 /**
- * Returns the version of the response header. ApiVersions keeps version 0, because its client may not know yet which
- * versions the broker supports (KIP-511).
+ * Returns the version of the response header. ApiVersions keeps version 0, because its client may
+ * not know yet which versions the broker supports (KIP-511).
  */
 function responseHeaderVersion(entry: ApiEntry, version: number): ResponseHeaderVersion {
   return version >= entry.flexibleSince && entry.apiKey !== ApiKey.ApiVersions ? 1 : 0
 }
 
-/** Returns the response with the throttle time set. Nearly every API has the field; for the others the writer ignores it. */
+/**
+ * Returns the response with the throttle time set. Nearly every API has the field; for the others
+ * the writer ignores it.
+ */
 export function throttled(
   response: ResponseDrafts[ApiName],
   throttleTimeMs: number,

@@ -11,8 +11,8 @@ export interface SaslListenersOptions {
 }
 
 /**
- * The SASL mechanisms and users of the listeners. Changes apply to new connections. Settings that cannot be used are
- * logged, and the previous ones stay in effect.
+ * The SASL mechanisms and users of the listeners. Changes apply to new connections. Settings that
+ * cannot be used are logged, and the previous ones stay in effect.
  */
 export class SaslListeners {
   readonly #options: SaslListenersOptions
@@ -27,8 +27,8 @@ export class SaslListeners {
   }
 
   /**
-   * Reads the settings of a listener. If dynamic values make them invalid, uses those without dynamic values: a broker
-   * that did not start could not be corrected. Throws `ConfigError`.
+   * Reads the settings of a listener. If dynamic values make them invalid, uses those without
+   * dynamic values: a broker that did not start could not be corrected. Throws `ConfigError`.
    */
   open(name: string): void {
     const { config, logger, saslOf } = this.#options

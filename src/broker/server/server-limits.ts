@@ -25,24 +25,28 @@ const CONNECTION_SHARE_OF_FILES = 0.6
 /** Default share of all connections that one address may use. */
 const SHARE_OF_ADDRESS = 0.9
 /**
- * Maximum number of connections delayed by the creation rate; further ones are refused. Equal to the kernel's default
- * backlog.
+ * Maximum number of connections delayed by the creation rate; further ones are refused. Equal to
+ * the kernel's default backlog.
  */
 export const MAX_WAITING_CONNECTIONS = 4096
 /** Connections reserved for internal listeners, so that clients cannot lock out other brokers. */
 export const RESERVED_CONNECTIONS = 32
-/** Maximum number of Produce requests of one connection in progress. Java clients send 5; librdkafka has no limit. */
+/**
+ * Maximum number of Produce requests of one connection in progress. Java clients send 5; librdkafka
+ * has no limit.
+ */
 export const MAX_PIPELINED_REQUESTS = 64
 /**
- * Maximum number of requests of one connection started per turn, so that a flood of tiny ones does not block the event
- * loop.
+ * Maximum number of requests of one connection started per turn, so that a flood of tiny ones does
+ * not block the event loop.
  */
 export const MAX_REQUESTS_PER_TURN = 64
 /** The same for requests that take long, such as those about hundreds of partitions. */
 export const MAX_MS_PER_TURN = 3
 /**
- * Limit on the memory for unread answers of all clients together. Above it, the connections that have not read for longest
- * are closed; holding back requests instead would let a few slow readers stop everyone.
+ * Limit on the memory for unread answers of all clients together. Above it, the connections that
+ * have not read for longest are closed; holding back requests instead would let a few slow readers
+ * stop everyone.
  */
 export const MAX_RESPONSE_BYTES = 512 * 1024 * 1024
 
@@ -69,7 +73,10 @@ export function serverLimits(config: BrokerConfig, openFiles: number | undefined
   }
 }
 
-/** Returns an interval short enough for all deadlines, and long enough to cost nothing with 10,000 connections. */
+/**
+ * Returns an interval short enough for all deadlines, and long enough to cost nothing with 10,000
+ * connections.
+ */
 export function sweepIntervalMs(limits: ServerLimits): number {
   const deadlines = [limits.handshakeMs, limits.frameMs, limits.writeStallMs]
   if (limits.idleMs >= 0) deadlines.push(limits.idleMs)

@@ -35,7 +35,10 @@ export interface ServerOptions {
   readonly config: BrokerConfig
   readonly apis: ApiTable
   readonly context: BrokerContext
-  /** Forwards requests that only the active controller handles. Omitted if this node is the only possible controller. */
+  /**
+   * Forwards requests that only the active controller handles. Omitted if this node is the only
+   * possible controller.
+   */
   readonly forwarder?: Forwarder | undefined
   /** Without it, clients are not throttled. */
   readonly quotas?: ClientQuotas
@@ -44,15 +47,24 @@ export interface ServerOptions {
   readonly listeners: readonly ListenerOptions[]
   /** Maximum number of open files of this process, if known; limits the connections. */
   readonly openFiles?: number | undefined
-  /** Called once per connection that needs it. Without it, no client is taken for the host of this container. */
+  /**
+   * Called once per connection that needs it. Without it, no client is taken for the host of this
+   * container.
+   */
   readonly whereaboutsOf?: ((address: string) => Whereabouts | undefined) | undefined
-  /** Returns the SASL mechanisms of a listener; called at startup and after changes. May throw `ConfigError`. */
+  /**
+   * Returns the SASL mechanisms of a listener; called at startup and after changes. May throw
+   * `ConfigError`.
+   */
   readonly saslOf?: (listenerName: string, config: BrokerConfig) => SaslMechanisms
   /** Reads key and trust stores. Without it, only stores written into the configuration work. */
   readonly readFile?: ReadFile | undefined
   /** Called when the memory of all responses that clients have not received yet has changed. */
   readonly onUnsentChanged?: (bytes: number) => void
-  /** Called when a handler fails with `BrokenInvariant`: a bug after which the state cannot be trusted. */
+  /**
+   * Called when a handler fails with `BrokenInvariant`: a bug after which the state cannot be
+   * trusted.
+   */
   readonly onBrokenInvariant: (error: Error) => void
 }
 

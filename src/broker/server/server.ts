@@ -36,7 +36,10 @@ import {
 import { ListenerError, type ListenerOptions, type ServerOptions } from './server-options.ts'
 import { TlsListeners } from './tls-listeners.ts'
 
-/** How long a server that stops waits for pauses of clients, and how long a pause must be, as a share of the time that is left. */
+/**
+ * How long a server that stops waits for pauses of clients, and how long a pause must be, as a
+ * share of the time that is left.
+ */
 const PAUSE_PATIENCE_MS = 2_000
 const PAUSE_SHARE = 0.01
 
@@ -46,7 +49,10 @@ export interface OpenListener {
   readonly port: number
 }
 
-/** The listeners and connections of this broker: reads requests, calls their handlers, sends the responses. */
+/**
+ * The listeners and connections of this broker: reads requests, calls their handlers, sends the
+ * responses.
+ */
 export class Server implements ConnectionHost {
   readonly entries: readonly (ApiEntry | undefined)[]
   readonly context: BrokerContext
@@ -126,7 +132,10 @@ export class Server implements ConnectionHost {
     return this.#sasl?.of(listener)
   }
 
-  /** Opens another port with the TLS settings of a listener, and renews them, too. Rejects like `TlsListeners.open`. */
+  /**
+   * Opens another port with the TLS settings of a listener, and renews them, too. Rejects like
+   * `TlsListeners.open`.
+   */
   openWithTlsOf<Opened extends Listener>(
     listener: string,
     open: (settings: TlsServerSettings) => Promise<Opened>,
@@ -139,9 +148,10 @@ export class Server implements ConnectionHost {
   }
 
   /**
-   * Opens the listeners whose ports the system chooses, and returns them. They refuse connections until `start`. All others stay
-   * closed until then, as in Kafka: clients go elsewhere when a port refuses them, and franz-go gives up records when an open one
-   * closes its connection. Throws `ListenerError` or `NetworkError`.
+   * Opens the listeners whose ports the system chooses, and returns them. They refuse connections
+   * until `start`. All others stay closed until then, as in Kafka: clients go elsewhere when a port
+   * refuses them, and franz-go gives up records when an open one closes its connection. Throws
+   * `ListenerError` or `NetworkError`.
    */
   async listen(): Promise<readonly OpenListener[]> {
     assert(this.#state === 'new', 'a server opens its listeners once')
@@ -174,7 +184,8 @@ export class Server implements ConnectionHost {
     if (this.#state === 'new') {
       this.#prepareAll()
     } else {
-      // The cluster's metadata may have changed the settings since, for instance to demand client certificates.
+      // The cluster's metadata may have changed the settings since, for instance to demand client
+      // certificates.
       await this.#tls.update()
       assert(this.#state === 'listening', 'a server starts once')
     }
@@ -193,9 +204,9 @@ export class Server implements ConnectionHost {
   }
 
   /**
-   * Stops accepting and reading, lets requests in progress finish and sends their responses. Closes the remaining
-   * connections after the deadline. `releaseParked` is called once no further request can start, to end requests that
-   * would wait for data in vain.
+   * Stops accepting and reading, lets requests in progress finish and sends their responses. Closes
+   * the remaining connections after the deadline. `releaseParked` is called once no further request
+   * can start, to end requests that would wait for data in vain.
    */
   async stop(deadlineMs: number, releaseParked?: () => void): Promise<void> {
     if (this.#state === 'stopped') return
@@ -217,8 +228,8 @@ export class Server implements ConnectionHost {
   }
 
   /**
-   * Ends connections that should end between requests, each in a pause of its client. The longer this takes, the shorter a pause
-   * is enough.
+   * Ends connections that should end between requests, each in a pause of its client. The longer
+   * this takes, the shorter a pause is enough.
    */
   async #endBetweenRequests(): Promise<void> {
     const endMs = this.clock.monotonicMs() + PAUSE_PATIENCE_MS
@@ -361,7 +372,8 @@ export class Server implements ConnectionHost {
   }
 
   #addressFor(ends: SocketAddresses, listener: ListenerOptions): Address {
-    // Reading the routing table takes as long as answering several requests, and these clients do not need it.
+    // Reading the routing table takes as long as answering several requests, and these clients do
+    // not need it.
     const isKnown = listener.advertised !== undefined || ends.remoteAddress === ends.localAddress
     const remoteIs = isKnown ? undefined : this.#options.whereaboutsOf?.(ends.remoteAddress)
     const address = advertisedAddress(

@@ -24,8 +24,8 @@ interface TlsListener {
 }
 
 /**
- * Manages the TLS settings of the listeners, and renews them for new connections when keys or files change. Settings
- * that cannot be used are logged, and the previous ones stay in effect.
+ * Manages the TLS settings of the listeners, and renews them for new connections when keys or files
+ * change. Settings that cannot be used are logged, and the previous ones stay in effect.
  */
 export class TlsListeners {
   readonly #options: TlsListenersOptions
@@ -44,8 +44,9 @@ export class TlsListeners {
   }
 
   /**
-   * Opens a listener. If dynamic values make its settings invalid, uses those without dynamic values: a broker that did
-   * not start could not be corrected. Rejects with `ConfigError`, `TlsError`, or the error of `listen`.
+   * Opens a listener. If dynamic values make its settings invalid, uses those without dynamic
+   * values: a broker that did not start could not be corrected. Rejects with `ConfigError`,
+   * `TlsError`, or the error of `listen`.
    */
   async open<Opened extends Listener>(
     name: string,

@@ -3,7 +3,10 @@ import { bigBuffers, POOLED_FROM_BYTES } from '../../base/big-buffers.ts'
 import type { Socket } from '../../env/env.ts'
 import type { ConnectionHost } from './connection.ts'
 
-/** The responses of one connection that the kernel has not accepted yet: first those of this turn, then what the socket queues. */
+/**
+ * The responses of one connection that the kernel has not accepted yet: first those of this turn,
+ * then what the socket queues.
+ */
 export class UnsentResponses {
   /** Bytes that the socket queues. */
   queuedBytes = 0
@@ -40,7 +43,9 @@ export class UnsentResponses {
     }
   }
 
-  /** Gives the responses of this turn to the socket in one write. Returns false if there are none. */
+  /**
+   * Gives the responses of this turn to the socket in one write. Returns false if there are none.
+   */
   write(): boolean {
     if (this.#chunkBytes === 0) return false
     const chunks = this.#chunks

@@ -2,7 +2,10 @@ import { bigBuffers } from '../../base/big-buffers.ts'
 import type { AcquiredRange } from './delivery.ts'
 import type { Acquisition } from './in-flight.ts'
 
-/** The records that a member gets from one partition: whole batches of the log, and the ranges that the member has acquired. */
+/**
+ * The records that a member gets from one partition: whole batches of the log, and the ranges that
+ * the member has acquired.
+ */
 export interface Taken {
   readonly records: readonly Buffer[]
   readonly acquired: readonly AcquiredRange[]
@@ -43,7 +46,10 @@ export class AcquiredRecordsBuilder implements Taken {
     this.#to = end
   }
 
-  /** Adjusts the reference count of the chunk: it was retained once, and each part is released after it is sent. */
+  /**
+   * Adjusts the reference count of the chunk: it was retained once, and each part is released after
+   * it is sent.
+   */
   end(): void {
     this.#cut()
     const chunk = this.#chunk!

@@ -16,7 +16,10 @@ import type { SharedLog } from './shared-log.ts'
 
 /** Writes dead letters to a partition, on whichever broker leads it. */
 export interface RecordSink {
-  /** Resolves when the batch is committed. Rejects with `KafkaError`, or with `NetworkError` if the outcome is unknown. */
+  /**
+   * Resolves when the batch is committed. Rejects with `KafkaError`, or with `NetworkError` if the
+   * outcome is unknown.
+   */
   append(topic: string, partition: number, batch: Buffer): Promise<void>
 }
 
@@ -48,8 +51,9 @@ const HEADER = '__dlq.errors.'
 const ENABLE = 'errors.deadletterqueue.group.enable'
 
 /**
- * Writes the records that a share group has given up to its dead letter topic. The topic must allow this
- * (`errors.deadletterqueue.group.enable`): the right to configure a group must not imply the right to write to any topic.
+ * Writes the records that a share group has given up to its dead letter topic. The topic must allow
+ * this (`errors.deadletterqueue.group.enable`): the right to configure a group must not imply the
+ * right to write to any topic.
  */
 export class DeadLetters {
   readonly #options: DeadLettersOptions
@@ -63,8 +67,9 @@ export class DeadLetters {
   }
 
   /**
-   * Resolves when all dead letters are written, or have failed permanently, which is logged. Other errors are retried, while the
-   * records stay in flight. `isAbandoned` returns true when another leader has taken over.
+   * Resolves when all dead letters are written, or have failed permanently, which is logged. Other
+   * errors are retried, while the records stay in flight. `isAbandoned` returns true when another
+   * leader has taken over.
    */
   async write(
     dead: DeadRecords,

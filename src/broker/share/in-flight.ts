@@ -20,7 +20,10 @@ interface Run {
   last: number
   state: Delivery
   deliveryCount: number
-  /** The member that has acquired the records; undefined if there is none, or while their dead letters are being written. */
+  /**
+   * The member that has acquired the records; undefined if there is none, or while their dead
+   * letters are being written.
+   */
   memberId: string | undefined
   /** Monotonic time at which the acquisition lock expires. */
   lockedUntilMs: number
@@ -34,7 +37,9 @@ export interface DeadRange extends AcquiredRange {
 export interface InFlightOptions {
   /** Maximum number of deliveries of a record. */
   readonly deliveryLimit: () => number
-  /** Reports whether records that are given up are returned by `takeDead` before they count as done. */
+  /**
+   * Reports whether records that are given up are returned by `takeDead` before they count as done.
+   */
   readonly buriesDead: () => boolean
 }
 
@@ -43,11 +48,17 @@ export interface Acquisition {
   readonly memberId: string
   readonly lockedUntilMs: number
   readonly maxRecords: number
-  /** KIP-1206: if true, `maxRecords` is a strict limit, even within a batch; otherwise the last batch is acquired completely. */
+  /**
+   * KIP-1206: if true, `maxRecords` is a strict limit, even within a batch; otherwise the last
+   * batch is acquired completely.
+   */
   readonly isStrict: boolean
   /** Number of records acquired so far. */
   count: number
-  /** The number of earlier deliveries that all records must have, if few of them may be delivered at once. */
+  /**
+   * The number of earlier deliveries that all records must have, if few of them may be delivered at
+   * once.
+   */
   onlyDelivered?: number | undefined
   /** True if the request must not acquire any more records. */
   isOver: boolean
@@ -59,8 +70,9 @@ export interface Acquisition {
  *     all done | runs: available, acquired, acknowledged, archived | not read yet
  *              startOffset                                         endOffset
  *
- * The runs cover the middle part in ascending order and without gaps; the first one is never done. Adjacent records in the same
- * state form one run, so there are at most twice as many runs as records that are not done.
+ * The runs cover the middle part in ascending order and without gaps; the first one is never done.
+ * Adjacent records in the same state form one run, so there are at most twice as many runs as
+ * records that are not done.
  */
 export class InFlight {
   #startOffset: number
@@ -107,7 +119,10 @@ export class InFlight {
     return this.#endOffset - this.#startOffset - this.#openCount
   }
 
-  /** Returns the first available offset at or after `from`, or `endOffset` if there is none in flight. */
+  /**
+   * Returns the first available offset at or after `from`, or `endOffset` if there is none in
+   * flight.
+   */
   nextAvailable(from: number): number {
     for (let index = this.#find(from); index < this.#runs.length; index++) {
       const run = this.#runs[index]!
@@ -158,9 +173,13 @@ export class InFlight {
     return acquired
   }
 
-  /** Archives offsets that have nothing for members: control batches, aborted records, and gaps in the log. */
+  /**
+   * Archives offsets that have nothing for members: control batches, aborted records, and gaps in
+   * the log.
+   */
   skip(firstOffset: number, lastOffset: number): void {
-    // Earlier offsets are not in flight yet, because of the limit. They have to be read first, and these again after them.
+    // Earlier offsets are not in flight yet, because of the limit. They have to be read first, and
+    // these again after them.
     if (firstOffset > this.#endOffset) return
     if (lastOffset < this.#endOffset && this.nextAvailable(firstOffset) > lastOffset) return
     this.#lookAt({ firstOffset, lastOffset }, MAX_OFFSET)
@@ -170,7 +189,10 @@ export class InFlight {
     this.#advance()
   }
 
-  /** Applies all acknowledgements or none. Throws `KafkaError` if the member has not acquired all of the records. */
+  /**
+   * Applies all acknowledgements or none. Throws `KafkaError` if the member has not acquired all of
+   * the records.
+   */
   acknowledge(
     memberId: string,
     batches: readonly AcknowledgedBatch[],
@@ -192,7 +214,10 @@ export class InFlight {
     this.#advance()
   }
 
-  /** Releases the records of a member that has left. The delivery still counts. Returns true if there were any. */
+  /**
+   * Releases the records of a member that has left. The delivery still counts. Returns true if
+   * there were any.
+   */
   release(memberId: string): boolean {
     let isAny = false
     for (const run of this.#runs) {
@@ -279,8 +304,9 @@ export class InFlight {
   }
 
   /**
-   * Returns how many records may be delivered at once with one that was delivered before, or undefined for no limit. The number
-   * falls with each delivery, to 1 for the last one, so that a bad record does not affect others.
+   * Returns how many records may be delivered at once with one that was delivered before, or
+   * undefined for no limit. The number falls with each delivery, to 1 for the last one, so that a
+   * bad record does not affect others.
    */
   #companyOf(deliveryCount: number, maxRecords: number): number | undefined {
     const limit = this.#options.deliveryLimit()
@@ -299,7 +325,9 @@ export class InFlight {
     if (!isDone(state)) this.#openCount += last - first + 1
   }
 
-  /** Adds records to those in flight, at most `room`. Offsets skipped in between are not in the log. */
+  /**
+   * Adds records to those in flight, at most `room`. Offsets skipped in between are not in the log.
+   */
   #lookAt(batch: OffsetRange, room: number): void {
     if (room <= 0 || batch.lastOffset < this.#endOffset) return
     if (batch.firstOffset > this.#endOffset) {
@@ -382,7 +410,10 @@ export class InFlight {
     }
   }
 
-  /** Splits runs so that one begins at the first offset and one ends at the last. Returns the index of the former. */
+  /**
+   * Splits runs so that one begins at the first offset and one ends at the last. Returns the index
+   * of the former.
+   */
   #cut(firstOffset: number, lastOffset: number): number {
     this.#cutBefore(lastOffset + 1)
     return this.#cutBefore(firstOffset)

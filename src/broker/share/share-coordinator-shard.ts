@@ -78,7 +78,10 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareStateRecord>
     this.#options.states.count -= this.#states.size
   }
 
-  /** Performs an action. Responds with the resulting state. Throws `KafkaError` if an epoch is outdated. */
+  /**
+   * Performs an action. Responds with the resulting state. Throws `KafkaError` if an epoch is
+   * outdated.
+   */
   carryOut(key: ShareKey, action: StateAction): Decision<ShareStateRecord, ShareState> {
     const known = this.#states.get(keyText(key))?.value ?? undefined
     switch (action.do) {
@@ -141,12 +144,14 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareStateRecord>
     if (state.stateEpoch !== before.stateEpoch) {
       throw fenced(ErrorCode.FENCED_STATE_EPOCH, state.stateEpoch, before.stateEpoch)
     }
-    // A higher leader epoch is refused, too: this state has replaced the one that the leader has read.
+    // A higher leader epoch is refused, too: this state has replaced the one that the leader has
+    // read.
     if (state.leaderEpoch !== before.leaderEpoch) {
       throw fenced(ErrorCode.FENCED_LEADER_EPOCH, state.leaderEpoch, before.leaderEpoch)
     }
     if (state.snapshotEpoch > before.snapshotEpoch) return this.#store(key, known, state)
-    // Repeated after a lost answer, or outdated: then members must not learn that their acknowledgements are stored.
+    // Repeated after a lost answer, or outdated: then members must not learn that their
+    // acknowledgements are stored.
     const isStored =
       state.startOffset === before.startOffset && isDeepStrictEqual(state.batches, before.batches)
     if (isStored) return { records: [], response: before }
@@ -175,8 +180,8 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareStateRecord>
   }
 
   /**
-   * Removes the states of deleted topics, and stores those that Kafka has updated as a whole. Groups remove the states of topics that
-   * they no longer read.
+   * Removes the states of deleted topics, and stores those that Kafka has updated as a whole.
+   * Groups remove the states of topics that they no longer read.
    */
   #tidy(): readonly ShareStateRecord[] {
     const { topicsById } = this.#options.metadata.current

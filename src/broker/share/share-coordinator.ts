@@ -23,7 +23,10 @@ export interface ShareCoordinatorOptions extends CoordinatorOptions {
   readonly persister: (brokerId: number) => ControlPeer
 }
 
-/** Maximum time for retries while the state's partition has no leader, or has moved to another broker. */
+/**
+ * Maximum time for retries while the state's partition has no leader, or has moved to another
+ * broker.
+ */
 const RETRY_FOR_MS = 10_000
 const FIRST_RETRY_PAUSE_MS = 10
 const MAX_RETRY_PAUSE_MS = 500
@@ -67,7 +70,10 @@ export class ShareCoordinator {
     await this.#carryOut(key, { do: 'initialize', stateEpoch, startOffset })
   }
 
-  /** Reads the state for the partition leader with this epoch, which then is the only one that can write it. -1 only reads. */
+  /**
+   * Reads the state for the partition leader with this epoch, which then is the only one that can
+   * write it. -1 only reads.
+   */
   read(key: ShareKey, leaderEpoch: number): Promise<ShareState> {
     return this.#carryOut(key, { do: 'read', leaderEpoch })
   }

@@ -23,7 +23,10 @@ export interface ShareFetchOptions {
   readonly maxWaitMs: number
   readonly maxBytes: number
   readonly maxRecords: number
-  /** KIP-1206: if true, `maxRecords` is a strict limit; otherwise the last batch is acquired completely. */
+  /**
+   * KIP-1206: if true, `maxRecords` is a strict limit; otherwise the last batch is acquired
+   * completely.
+   */
   readonly isStrict: boolean
 }
 
@@ -88,12 +91,16 @@ export class ShareFetch {
       timer?.cancel()
       forgetCaller()
       this.#options.memory.release(this.#heldBytes)
-      // If this request was woken but did not visit all its partitions, other requests have to be woken in its place.
+      // If this request was woken but did not visit all its partitions, other requests have to be
+      // woken in its place.
       this.#each(keys.slice(0, this.#openedCount), (partition) => partition.wakeNext())
     }
   }
 
-  /** Calls `run` for each partition. Partitions that this broker does not lead are skipped here, and reported by `#round`. */
+  /**
+   * Calls `run` for each partition. Partitions that this broker does not lead are skipped here, and
+   * reported by `#round`.
+   */
   #each(keys: readonly ShareKey[], run: (partition: SharePartition) => void): void {
     for (const key of keys) {
       try {
@@ -104,7 +111,10 @@ export class ShareFetch {
     }
   }
 
-  /** Ends the request with what it has. It acquires nothing more, since the connection may be closed. */
+  /**
+   * Ends the request with what it has. It acquires nothing more, since the connection may be
+   * closed.
+   */
   expire(): void {
     this.#isOver = true
     if (this.#acquisition !== undefined) this.#acquisition.isOver = true

@@ -63,7 +63,10 @@ export interface FetchResponse {
   readonly taken: readonly PartitionTaken[]
 }
 
-/** Handles the requests that members of share groups send to partition leaders: ShareFetch and ShareAcknowledge (KIP-932). */
+/**
+ * Handles the requests that members of share groups send to partition leaders: ShareFetch and
+ * ShareAcknowledge (KIP-932).
+ */
 export class SharePartitionManager {
   readonly #options: SharePartitionManagerOptions
   readonly #sessions: ShareSessions
@@ -86,7 +89,8 @@ export class SharePartitionManager {
   }
 
   /**
-   * Handles a ShareFetch. Throws `KafkaError` if the session does not exist. Resolves to undefined if the connection has closed.
+   * Handles a ShareFetch. Throws `KafkaError` if the session does not exist. Resolves to undefined
+   * if the connection has closed.
    */
   async fetch(request: FetchRequest, caller: ShareFetchCaller): Promise<FetchResponse | undefined> {
     const acknowledgements = request.partitions.filter(({ batches }) => batches.length > 0)
@@ -116,7 +120,10 @@ export class SharePartitionManager {
     return taken === undefined ? undefined : { acknowledged, taken }
   }
 
-  /** Handles a ShareAcknowledge for topics that the member may read. Throws `KafkaError` if the session does not exist. */
+  /**
+   * Handles a ShareAcknowledge for topics that the member may read. Throws `KafkaError` if the
+   * session does not exist.
+   */
   async acknowledge(request: AcknowledgeRequest): Promise<readonly PartitionAcknowledged[]> {
     if (request.epoch === OPENING) throw new KafkaError(ErrorCode.INVALID_SHARE_SESSION_EPOCH)
     this.#sessions.next(request)
@@ -204,7 +211,10 @@ function requireNoRenewal(batches: readonly AcknowledgedBatch[]): void {
   }
 }
 
-/** Throws unless the batches ascend without overlap, with either one type for all offsets of a batch or one for each. */
+/**
+ * Throws unless the batches ascend without overlap, with either one type for all offsets of a batch
+ * or one for each.
+ */
 function requireWellFormed(batches: readonly AcknowledgedBatch[]): void {
   let from = 0
   for (const { firstOffset, lastOffset, acknowledgeTypes } of batches) {

@@ -23,7 +23,10 @@ export interface SharePartitionOptions {
   readonly logger: Logger
 }
 
-/** Maximum size of one read: enough for a typical request, but little is wasted if other members have the records already. */
+/**
+ * Maximum size of one read: enough for a typical request, but little is wasted if other members
+ * have the records already.
+ */
 const READ_BYTES = 128 * 1024
 /**
  * After a pause this long, the group's state is checked: its members
@@ -34,9 +37,10 @@ const UNWATCHED_MS = 1_000
 const RANGES_PER_BURIAL = 100
 
 /**
- * One partition as read by one share group, on the broker that leads it (KIP-932). `InFlight` tracks
- * the records; this class reads the log, stores the state and handles timeouts. After a failed write
- * or a change of leader, the object is closed, and replaced by a new one that reads the stored state.
+ * One partition as read by one share group, on the broker that leads it (KIP-932). `InFlight`
+ * tracks the records; this class reads the log, stores the state and handles timeouts. After a
+ * failed write or a change of leader, the object is closed, and replaced by a new one that reads
+ * the stored state.
  */
 export class SharePartition {
   readonly key: ShareKey
@@ -80,9 +84,9 @@ export class SharePartition {
   }
 
   /**
-   * Acquires records for a member, until the request has enough, the log ends, or the next batch exceeds
-   * `maxBytes`, which only the first batch of a request may do. `hold` is called with the size of each
-   * read, and returns whether there is memory for more. Rejects with `KafkaError`.
+   * Acquires records for a member, until the request has enough, the log ends, or the next batch
+   * exceeds `maxBytes`, which only the first batch of a request may do. `hold` is called with the
+   * size of each read, and returns whether there is memory for more. Rejects with `KafkaError`.
    */
   async take(
     acquisition: Acquisition,
@@ -166,7 +170,10 @@ export class SharePartition {
     return { aborted: new AbortedRanges(aborted), ...slice }
   }
 
-  /** Acquires records from one piece of the log, in which `position` is the next expected offset. Returns the offset after it. */
+  /**
+   * Acquires records from one piece of the log, in which `position` is the next expected offset.
+   * Returns the offset after it.
+   */
   #takeFrom(
     chunk: Buffer,
     aborted: AbortedRanges,
@@ -224,7 +231,9 @@ export class SharePartition {
     this.#afterChange(records)
   }
 
-  /** Calls `run` once when there may be records to acquire. Returns a function that cancels this. */
+  /**
+   * Calls `run` once when there may be records to acquire. Returns a function that cancels this.
+   */
   whenMore(run: () => void): () => void {
     const { watchers } = this.#options.source
     this.#waiting.add(run)
@@ -245,7 +254,8 @@ export class SharePartition {
       if (!this.isClosed && !this.#hasMore) return
       this.#forget(run)
       run()
-      // The request acquires records, and wakes the next one. If this object is closed, all requests have to learn of it.
+      // The request acquires records, and wakes the next one. If this object is closed, all
+      // requests have to learn of it.
       if (!this.isClosed) return
     }
   }
@@ -358,7 +368,10 @@ export class SharePartition {
     this.wakeNext()
   }
 
-  /** Writes dead letters for records that were given up. Those of nearby records share a read of the log, and a write. */
+  /**
+   * Writes dead letters for records that were given up. Those of nearby records share a read of the
+   * log, and a write.
+   */
   #bury(records: InFlight): void {
     this.#dead.push(...records.takeDead())
     if (this.#burial !== undefined || this.#dead.length === 0) return

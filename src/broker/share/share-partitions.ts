@@ -25,10 +25,16 @@ interface Entry {
   partition: SharePartition | undefined
 }
 
-/** Maximum number of partitions in all sessions, existing or not. Consumers' fetch sessions have the same limit. */
+/**
+ * Maximum number of partitions in all sessions, existing or not. Consumers' fetch sessions have the
+ * same limit.
+ */
 const MAX_PARTITIONS = 200_000
 
-/** The partitions that share groups read from this broker. Each one exists while a session contains it. */
+/**
+ * The partitions that share groups read from this broker. Each one exists while a session contains
+ * it.
+ */
 export class SharePartitions {
   readonly #options: SharePartitionsOptions
   readonly #entries = new Map<string, Entry>()
@@ -57,7 +63,8 @@ export class SharePartitions {
     if (entry === undefined) return
     entry.holders--
     if (entry.holders > 0) return
-    // Two writers at a time would not know of each other, so a session that starts meanwhile uses the same object.
+    // Two writers at a time would not know of each other, so a session that starts meanwhile uses
+    // the same object.
     void Promise.resolve(entry.partition?.whenIdle()).then(() => {
       if (entry.holders > 0 || this.#entries.get(text) !== entry) return
       this.#entries.delete(text)
@@ -70,7 +77,10 @@ export class SharePartitions {
     return this.#entries.get(keyText(key))?.partition
   }
 
-  /** Returns a partition that the caller's session contains. Throws `KafkaError` if this broker is not its leader. */
+  /**
+   * Returns a partition that the caller's session contains. Throws `KafkaError` if this broker is
+   * not its leader.
+   */
   get(key: ShareKey): SharePartition {
     const entry = this.#entries.get(keyText(key))
     if (entry === undefined) throw new KafkaError(ErrorCode.SHARE_SESSION_NOT_FOUND)

@@ -60,7 +60,10 @@ export class ShareSession {
     if (isGone && this.#held.delete(text)) this.#partitions.drop(key)
   }
 
-  /** Returns the partitions with a different one first for each request, so that a busy partition does not starve the others. */
+  /**
+   * Returns the partitions with a different one first for each request, so that a busy partition
+   * does not starve the others.
+   */
   get inTurn(): readonly ShareKey[] {
     const all = [...this.#read.values()]
     const first = all.length === 0 ? 0 : this.epoch % all.length

@@ -21,7 +21,10 @@ export interface ShareKey {
 export interface ShareState {
   /** Incremented when the first member of the group or an administrator sets the start offset. */
   readonly stateEpoch: number
-  /** Leader epoch of the partition leader that has read the state last, and may write it. `NOT_READ` before that. */
+  /**
+   * Leader epoch of the partition leader that has read the state last, and may write it. `NOT_READ`
+   * before that.
+   */
   readonly leaderEpoch: number
   /** Incremented with each write, so that late or repeated writes are ignored. */
   readonly snapshotEpoch: number
@@ -47,7 +50,10 @@ export interface StoredShareState extends ShareState {
   readonly writtenMs: number
 }
 
-/** Record types at the start of each key. Only Kafka writes updates; here the whole state is stored each time. */
+/**
+ * Record types at the start of each key. Only Kafka writes updates; here the whole state is stored
+ * each time.
+ */
 const SNAPSHOT_KEY = 0
 const UPDATE_KEY = 1
 const VALUE_VERSION = 0
@@ -139,7 +145,10 @@ function without(batches: readonly StateBatch[], first: number, last: number): S
     .filter(({ firstOffset, lastOffset }) => firstOffset <= lastOffset)
 }
 
-/** Converts a stored batch. Unknown states of newer versions become available: one delivery too many is better than none. */
+/**
+ * Converts a stored batch. Unknown states of newer versions become available: one delivery too many
+ * is better than none.
+ */
 export function stateBatchOf(batch: {
   readonly firstOffset: number
   readonly lastOffset: number

@@ -12,8 +12,8 @@ interface Waiter {
 }
 
 /**
- * Stores the state of one partition, with one write at a time. Changes during a write are combined in the next one. After a
- * failure, the stored state is unknown, and nothing more is written.
+ * Stores the state of one partition, with one write at a time. Changes during a write are combined
+ * in the next one. After a failure, the stored state is unknown, and nothing more is written.
  */
 export class StateWriter {
   readonly #write: () => Promise<void>

@@ -20,7 +20,10 @@ import { type Subscription, Subscriptions, type TelemetryClient } from './subscr
 
 /** Characters of the name and labels of one series. */
 const MAX_SERIES_TEXT = 500
-/** A client is forgotten after this many silent intervals, but not before the minimum below, as in Kafka. */
+/**
+ * A client is forgotten after this many silent intervals, but not before the minimum below, as in
+ * Kafka.
+ */
 const INTERVALS_UNTIL_GONE = 3
 const MIN_MS_UNTIL_GONE = 60_000
 
@@ -40,7 +43,10 @@ interface PushingClient {
   series: ReadonlyMap<string, PushedSeries>
 }
 
-/** Metrics that clients push to this broker (KIP-714). Keeps the latest values of each client for monitoring. */
+/**
+ * Metrics that clients push to this broker (KIP-714). Keeps the latest values of each client for
+ * monitoring.
+ */
 export class ClientTelemetry {
   readonly #clock: Clock
   readonly #random: Random
@@ -64,7 +70,10 @@ export class ClientTelemetry {
     return this.#subscriptions.of(client)
   }
 
-  /** Stores a push. Throws `KafkaError`; its code tells the client whether to fetch its subscription again. */
+  /**
+   * Stores a push. Throws `KafkaError`; its code tells the client whether to fetch its subscription
+   * again.
+   */
   async push(client: TelemetryClient, push: Push, limits: DecompressionLimits): Promise<void> {
     if (client.client_instance_id === ZERO_UUID) throw new KafkaError(ErrorCode.INVALID_REQUEST)
     const subscription = await this.#subscriptions.of(client)
@@ -125,7 +134,10 @@ export class ClientTelemetry {
     return series
   }
 
-  /** The size limit applies to the decompressed push as well, because decoding creates an object for every few bytes. */
+  /**
+   * The size limit applies to the decompressed push as well, because decoding creates an object for
+   * every few bytes.
+   */
   #decompressed({ compressionType, metrics }: Push, limits: DecompressionLimits): Buffer {
     const most = this.#config.get('telemetry.max.bytes')
     if (metrics.length > most) throw new KafkaError(ErrorCode.TELEMETRY_TOO_LARGE)

@@ -13,7 +13,10 @@ export type TelemetryClient = Readonly<Record<MatchedAttribute, string>>
 
 /** What one client is asked to push. */
 export interface Subscription {
-  /** Derived from the content, so that all brokers compute the same id: a client may push to any of them. */
+  /**
+   * Derived from the content, so that all brokers compute the same id: a client may push to any of
+   * them.
+   */
   readonly id: number
   /** Prefixes of metric names. A single `*` selects all metrics, an empty list none. */
   readonly metrics: readonly string[]

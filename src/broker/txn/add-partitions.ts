@@ -2,12 +2,15 @@ import type { ErrorCode } from '#protocol'
 import type { ProducerIdentity } from './epochs.ts'
 import type { MarkedPartition } from './markers.ts'
 
-/** The question that the leader of partitions asks before it accepts the first write of a transaction in them. */
+/**
+ * The question that the leader of partitions asks before it accepts the first write of a
+ * transaction in them.
+ */
 export interface JoinRequest extends ProducerIdentity {
   readonly transactionalId: string
   /**
-   * True if the client has already added the partitions, which the coordinator then confirms. False if the write itself adds
-   * the partitions to the transaction (KIP-890).
+   * True if the client has already added the partitions, which the coordinator then confirms. False
+   * if the write itself adds the partitions to the transaction (KIP-890).
    */
   readonly verifyOnly: boolean
   readonly partitions: readonly MarkedPartition[]

@@ -13,7 +13,10 @@ export interface ClusterCoordinatorsOptions {
   readonly others: OtherBrokers
 }
 
-/** Delay before a coordinator that is still completing the previous transaction is asked again. It doubles with each attempt. */
+/**
+ * Delay before a coordinator that is still completing the previous transaction is asked again. It
+ * doubles with each attempt.
+ */
 const FIRST_PAUSE_MS = 5
 
 /** Asks the coordinator of a transactional id, on this broker or another. */
@@ -39,8 +42,8 @@ export class ClusterCoordinators implements Coordinators {
   }
 
   /**
-   * Asks another broker. The wait for the previous transaction to complete happens here, because there it would delay the
-   * answers to later requests.
+   * Asks another broker. The wait for the previous transaction to complete happens here, because
+   * there it would delay the answers to later requests.
    */
   async #joinElsewhere(coordinatorId: number, request: JoinRequest): Promise<readonly ErrorCode[]> {
     const { clock, others } = this.#options

@@ -2,8 +2,8 @@ import { type controlWire, toNumber } from '#protocol'
 import type { JoinRequest } from './add-partitions.ts'
 import type { MarkedPartition, MarkersToWrite } from './markers.ts'
 
-// Converts between the transaction messages of control.proto and the types of this room. Absent fields have
-// proto3's defaults.
+// Converts between the transaction messages of control.proto and the types of this room. Absent
+// fields have proto3's defaults.
 
 type TransactionEnd = controlWire.control.TransactionEnd.$Properties
 type Joining = controlWire.control.JoiningPartitions.$Properties

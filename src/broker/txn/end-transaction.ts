@@ -7,7 +7,10 @@ import {
   type TransactionState,
 } from './transaction.ts'
 
-/** An EndTxn request. `bumpsEpoch` is true for version 5, where each end gives the producer its next epoch (KIP-890). */
+/**
+ * An EndTxn request. `bumpsEpoch` is true for version 5, where each end gives the producer its next
+ * epoch (KIP-890).
+ */
 export interface EndRequest {
   readonly transactionalId: string
   readonly producerId: number
@@ -51,8 +54,9 @@ function judgeRepeated(state: TransactionState, committed: boolean): EndVerdict 
 }
 
 /**
- * No client asks for a commit after an abort. So the transaction has timed out, and the commit comes too late. Kafka Streams
- * recovers from being fenced, but dies of INVALID_TXN_STATE (KAFKA-20785).
+ * No client asks for a commit after an abort. So the transaction has timed out, and the commit
+ * comes too late. Kafka Streams recovers from being fenced, but dies of INVALID_TXN_STATE
+ * (KAFKA-20785).
  */
 function judgeRetry(state: TransactionState, committed: boolean): EndVerdict {
   if (committed && (state === 'PrepareAbort' || state === 'CompleteAbort')) throw fenced
@@ -60,8 +64,8 @@ function judgeRetry(state: TransactionState, committed: boolean): EndVerdict {
 }
 
 /**
- * If each end bumps the epoch, a request with the current epoch is about the next transaction. One with the epoch below is
- * the retry of an end whose response was lost.
+ * If each end bumps the epoch, a request with the current epoch is about the next transaction. One
+ * with the epoch below is the retry of an end whose response was lost.
  */
 function judgeBumping(current: Transaction, request: EndRequest): EndVerdict {
   const { producerId, producerEpoch, state } = current
@@ -79,8 +83,9 @@ function judgeBumping(current: Transaction, request: EndRequest): EndVerdict {
       return 'prepare'
     case 'PrepareCommit':
     case 'PrepareAbort':
-      // The next transaction ends before the markers of this one are written, so it has not written anything. Kafka fences
-      // such a producer, but its markers are rarely slow enough for this to happen.
+      // The next transaction ends before the markers of this one are written, so it has not written
+      // anything. Kafka fences such a producer, but its markers are rarely slow enough for this to
+      // happen.
       if (isCurrent) return 'being done'
       if (!isRetryOfBump) throw fenced
       return judgeRetry(state, request.committed)
@@ -88,8 +93,8 @@ function judgeBumping(current: Transaction, request: EndRequest): EndVerdict {
     case 'CompleteAbort': {
       if (!isRetryOfBump && !isRetryOfMove) break
       const verdict = judgeRetry(state, request.committed)
-      // The transaction timed out in its last epoch. No producer has the epoch that fenced it, so only another end
-      // leads to a new id.
+      // The transaction timed out in its last epoch. No producer has the epoch that fenced it, so
+      // only another end leads to a new id.
       return producerEpoch === LAST_EPOCH ? 'prepare empty' : verdict
     }
     case 'Empty':
@@ -102,8 +107,8 @@ function judgeBumping(current: Transaction, request: EndRequest): EndVerdict {
 }
 
 /**
- * Returns the transaction with its decision, which is final. `newProducerId` replaces the current id after completion if the
- * epochs of that are used up.
+ * Returns the transaction with its decision, which is final. `newProducerId` replaces the current
+ * id after completion if the epochs of that are used up.
  */
 export function prepared(
   current: Transaction,

@@ -18,8 +18,8 @@ export interface ProducerIdentity {
 type Epochs = Pick<Transaction, 'producerId' | 'producerEpoch' | 'lastProducerEpoch'>
 
 /**
- * Reports whether the producer has used up its epochs and already uses the id that takes effect when its last
- * transaction is complete.
+ * Reports whether the producer has used up its epochs and already uses the id that takes effect
+ * when its last transaction is complete.
  */
 export function isNext({ nextProducerId }: Transaction, { producerId }: ProducerIdentity): boolean {
   return producerId !== NO_PRODUCER_ID && producerId === nextProducerId
@@ -34,7 +34,9 @@ export function requireNotReplaced(current: Transaction, requested: ProducerIden
   throw new KafkaError(ErrorCode.PRODUCER_FENCED)
 }
 
-/** Reports whether the producer needs a new id, because the epochs of the current one are used up. */
+/**
+ * Reports whether the producer needs a new id, because the epochs of the current one are used up.
+ */
 export function needsNewProducerId(current: Transaction, requested: ProducerIdentity): boolean {
   const { producerEpoch, lastProducerEpoch } = current
   if (!isEpochUsedUp(producerEpoch)) return false
@@ -44,7 +46,10 @@ export function needsNewProducerId(current: Transaction, requested: ProducerIden
   return producerEpoch === LAST_EPOCH && requested.producerEpoch === lastProducerEpoch
 }
 
-/** Returns the next id and epochs. Undefined for the retry of a request whose response was lost, which gets the current ones. */
+/**
+ * Returns the next id and epochs. Undefined for the retry of a request whose response was lost,
+ * which gets the current ones.
+ */
 export function nextEpochs(
   current: Transaction,
   requested: ProducerIdentity,
@@ -91,8 +96,9 @@ export function ready(
 }
 
 /**
- * Returns the transaction with its producer fenced by a higher epoch, and about to be aborted. As the epoch is bumped, it ends as
- * with client version 2, whichever the client has: the producer can ask for that epoch and continue (KIP-588).
+ * Returns the transaction with its producer fenced by a higher epoch, and about to be aborted. As
+ * the epoch is bumped, it ends as with client version 2, whichever the client has: the producer can
+ * ask for that epoch and continue (KIP-588).
  */
 export function fenced(current: Transaction, nowMs: number): Transaction {
   return {
@@ -107,8 +113,8 @@ export function fenced(current: Transaction, nowMs: number): Transaction {
 }
 
 /**
- * Returns the transaction after all markers are written. If the epochs of the producer are used up, it continues
- * with its next id.
+ * Returns the transaction after all markers are written. If the epochs of the producer are used up,
+ * it continues with its next id.
  */
 export function completed(current: Transaction, nowMs: number): Transaction {
   const moved =

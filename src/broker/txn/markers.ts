@@ -22,7 +22,10 @@ export interface MarkersToWrite extends MarkerToAppend {
 
 /** Writes markers to the leaders of the partitions, wherever they are. */
 export interface MarkerDestination {
-  /** Resolves to one code per partition, in order, once the markers are committed or refused. Never rejects. */
+  /**
+   * Resolves to one code per partition, in order, once the markers are committed or refused. Never
+   * rejects.
+   */
   write(markers: MarkersToWrite): Promise<readonly ErrorCode[]>
 }
 
@@ -34,8 +37,8 @@ export interface MarkerSenderOptions {
 }
 
 /**
- * Delay before partitions that have not accepted their marker are tried again. It doubles with each attempt,
- * up to the longest.
+ * Delay before partitions that have not accepted their marker are tried again. It doubles with each
+ * attempt, up to the longest.
  */
 const FIRST_RETRY_DELAY_MS = 10
 const MAX_RETRY_DELAY_MS = 1_000
@@ -48,7 +51,10 @@ export class MarkerSender {
     this.#options = options
   }
 
-  /** Resolves to true when every partition has its marker, and to false when this coordinator is no longer responsible for it. */
+  /**
+   * Resolves to true when every partition has its marker, and to false when this coordinator is no
+   * longer responsible for it.
+   */
   async send(prepared: PreparedTransaction): Promise<boolean> {
     const { transaction, isAbandoned } = prepared
     let partitions = partitionsOf(transaction)
@@ -72,7 +78,8 @@ export class MarkerSender {
   }
 
   #isDone(transaction: Transaction, code: ErrorCode): boolean {
-    // The partition knows a later epoch of the producer, so the transaction has already ended there.
+    // The partition knows a later epoch of the producer, so the transaction has already ended
+    // there.
     if (code === ErrorCode.INVALID_PRODUCER_EPOCH) {
       this.#warn(transaction, 'a partition refused the marker of an earlier epoch')
       return true

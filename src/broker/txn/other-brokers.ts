@@ -24,7 +24,10 @@ export class OtherBrokers {
   readonly #outboxes = new Map<number, Outboxes>()
   #messages = 0
 
-  /** `connect` returns a connection reserved for the caller. `ownEpoch` returns the broker epoch of this broker. */
+  /**
+   * `connect` returns a connection reserved for the caller. `ownEpoch` returns the broker epoch of
+   * this broker.
+   */
   constructor(connect: (brokerId: number) => ControlPeer, ownEpoch: () => number) {
     this.#connect = connect
     this.#ownEpoch = ownEpoch

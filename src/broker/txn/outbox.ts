@@ -9,8 +9,9 @@ interface Waiting<Item> {
 }
 
 /**
- * Batches the requests of many transactions to one broker. While enough messages are in flight, new requests are collected
- * for the next one, so a busier broker receives larger messages, not more of them.
+ * Batches the requests of many transactions to one broker. While enough messages are in flight, new
+ * requests are collected for the next one, so a busier broker receives larger messages, not more of
+ * them.
  */
 export class Outbox<Item extends { readonly partitions: readonly MarkedPartition[] }> {
   readonly #send: (items: readonly Item[]) => Promise<readonly ErrorCode[]>
@@ -22,7 +23,10 @@ export class Outbox<Item extends { readonly partitions: readonly MarkedPartition
     this.#send = send
   }
 
-  /** Resolves to one code per partition of the item. NETWORK_EXCEPTION means that the outcome is unknown. Never rejects. */
+  /**
+   * Resolves to one code per partition of the item. NETWORK_EXCEPTION means that the outcome is
+   * unknown. Never rejects.
+   */
   send(item: Item): Promise<readonly ErrorCode[]> {
     return new Promise((resolve) => {
       this.#waiting.push({ item, resolve })

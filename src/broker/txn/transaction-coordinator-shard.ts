@@ -35,7 +35,10 @@ import {
 } from './transaction.ts'
 import type { TransactionRecord } from './transaction-records.ts'
 
-/** A transaction that is decided. Every partition must get its marker, after which `complete` is called. */
+/**
+ * A transaction that is decided. Every partition must get its marker, after which `complete` is
+ * called.
+ */
 export interface PreparedTransaction {
   readonly transaction: Transaction
   /** Leader epoch of this coordinator's partition. */
@@ -168,8 +171,8 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
   }
 
   /**
-   * Calls `wake` when the transaction is no longer being completed, which may be at once. Returns a function
-   * that cancels this.
+   * Calls `wake` when the transaction is no longer being completed, which may be at once. Returns a
+   * function that cancels this.
    */
   whenCompleted(transactionalId: string, wake: () => void): () => void {
     const transaction = this.#transactions.get(transactionalId)
@@ -208,7 +211,8 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
       if (request.producerId !== NO_PRODUCER_ID && isFenced) {
         throw new KafkaError(ErrorCode.PRODUCER_FENCED)
       }
-      // The markers with this epoch fence the previous producer. The new one gets a higher epoch when it tries again.
+      // The markers with this epoch fence the previous producer. The new one gets a higher epoch
+      // when it tries again.
       const record = recordOf(fenced(current, nowMs))
       return { records: [record], response: 'being completed' }
     }
@@ -273,7 +277,10 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     return { records: [record], response: { response: undefined } }
   }
 
-  /** Checks whether partitions belong to the transaction (KIP-890). Returns one code for each of `partitions`, in order. */
+  /**
+   * Checks whether partitions belong to the transaction (KIP-890). Returns one code for each of
+   * `partitions`, in order.
+   */
   verify(
     request: ProducerIdentity & { readonly transactionalId: string },
     partitions: readonly { readonly topic: string; readonly partition: number }[],
@@ -324,7 +331,10 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     return current
   }
 
-  /** Throws if the transaction has too many partitions to be stored. One that has been stored can always be ended. */
+  /**
+   * Throws if the transaction has too many partitions to be stored. One that has been stored can
+   * always be ended.
+   */
   #growing(transaction: Transaction): TransactionRecord {
     const record = recordOf(transaction)
     if (!this.#host.fits([record])) {

@@ -37,8 +37,8 @@ export interface TransactionCoordinatorOptions extends CoordinatorOptions {
 }
 
 /**
- * The transaction coordinator of this broker, for every transactional id whose partition of `__transaction_state` it leads.
- * Methods throw `KafkaError`.
+ * The transaction coordinator of this broker, for every transactional id whose partition of
+ * `__transaction_state` it leads. Methods throw `KafkaError`.
  *
  * Must be constructed after `replica` has subscribed to the metadata.
  */
@@ -70,7 +70,10 @@ export class TransactionCoordinator {
     return this.#topic.coordinatorOf(transactionalId)
   }
 
-  /** Returns the coordinator of the id as far as this broker knows; -1 if there is none at the moment. Throws `KafkaError`. */
+  /**
+   * Returns the coordinator of the id as far as this broker knows; -1 if there is none at the
+   * moment. Throws `KafkaError`.
+   */
   leaderOf(transactionalId: string): number {
     requireTransactionalId(transactionalId)
     return this.#topic.leaderOf(transactionalId)
@@ -78,7 +81,10 @@ export class TransactionCoordinator {
 
   // Producers
 
-  /** Returns the id and epoch for a producer that takes over a transactional id, or continues with it. */
+  /**
+   * Returns the id and epoch for a producer that takes over a transactional id, or continues with
+   * it.
+   */
   async init(request: InitRequest): Promise<ProducerIdentity> {
     const { transactionalId, timeoutMs } = request
     requireTransactionalId(transactionalId)
@@ -93,13 +99,14 @@ export class TransactionCoordinator {
   }
 
   /**
-   * Called for the leader of the partitions before it accepts the first write. `waitMs` limits the wait for the
-   * previous transaction.
+   * Called for the leader of the partitions before it accepts the first write. `waitMs` limits the
+   * wait for the previous transaction.
    */
   async join(request: JoinRequest, waitMs: number): Promise<readonly ErrorCode[]> {
     const { partitions } = request
     try {
-      // Markers are sent only to partitions known here, and this broker may not know a new topic yet.
+      // Markers are sent only to partitions known here, and this broker may not know a new topic
+      // yet.
       if (!partitions.every((partition) => exists(this.#options.metadata.current, partition))) {
         throw new KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
       }
@@ -116,7 +123,10 @@ export class TransactionCoordinator {
     }
   }
 
-  /** Returns one code per partition: NONE, or TRANSACTION_ABORTABLE if it does not belong to the transaction (KIP-890). */
+  /**
+   * Returns one code per partition: NONE, or TRANSACTION_ABORTABLE if it does not belong to the
+   * transaction (KIP-890).
+   */
   async verify(
     request: ProducerIdentity & { readonly transactionalId: string },
     partitions: readonly MarkedPartition[],
@@ -126,16 +136,16 @@ export class TransactionCoordinator {
   }
 
   /**
-   * Ends a transaction. Resolves to the id and epoch with which the producer continues, once the decision is committed. The
-   * markers are written after that.
+   * Ends a transaction. Resolves to the id and epoch with which the producer continues, once the
+   * decision is committed. The markers are written after that.
    */
   async end(request: EndRequest): Promise<ProducerIdentity> {
     return this.#attempt(request.transactionalId, (shard, id) => shard.end(request, id))
   }
 
   /**
-   * Runs a decision, and repeats it with whatever the previous attempt lacked. While a transaction is being completed this
-   * waits for up to `waitMs`, and then throws CONCURRENT_TRANSACTIONS.
+   * Runs a decision, and repeats it with whatever the previous attempt lacked. While a transaction
+   * is being completed this waits for up to `waitMs`, and then throws CONCURRENT_TRANSACTIONS.
    */
   async #attempt<Response>(
     transactionalId: string,
@@ -183,8 +193,8 @@ export class TransactionCoordinator {
   }
 
   /**
-   * Writes the markers to all partitions, and then the record that completes the transaction. If this is interrupted, the
-   * next coordinator does it again.
+   * Writes the markers to all partitions, and then the record that completes the transaction. If
+   * this is interrupted, the next coordinator does it again.
    */
   async #finish(prepared: PreparedTransaction): Promise<void> {
     if (!(await this.#markers.send(prepared))) return
@@ -207,7 +217,8 @@ export class TransactionCoordinator {
           return
         }
       }
-      // A broker that was cut off for a while may still be the leader, and then there is no next coordinator.
+      // A broker that was cut off for a while may still be the leader, and then there is no next
+      // coordinator.
       await pause(this.#options.clock, COMPLETE_AGAIN_MS)
     }
   }

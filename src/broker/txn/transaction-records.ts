@@ -91,8 +91,8 @@ function taggedFields(transaction: Transaction) {
 }
 
 /**
- * Returns the last epoch, which is stored only if it does not follow from the rest: with client version 2, the end of a
- * transaction always bumps the epoch by one.
+ * Returns the last epoch, which is stored only if it does not follow from the rest: with client
+ * version 2, the end of a transaction always bumps the epoch by one.
  */
 function lastEpochOf(state: TransactionState, stored: TransactionLogValue): number {
   const wasBumped = state !== 'Empty' && state !== 'Ongoing' && stored.clientTransactionVersion >= 2

@@ -86,8 +86,8 @@ export class TransactionService {
   }
 
   /**
-   * Waits for the codes for a limited time. What takes longer continues, but is answered with REQUEST_TIMED_OUT, so that it
-   * does not delay later answers.
+   * Waits for the codes for a limited time. What takes longer continues, but is answered with
+   * REQUEST_TIMED_OUT, so that it does not delay later answers.
    */
   async #inTime(responses: readonly Response[]): Promise<ErrorCode[]> {
     const codes: (readonly ErrorCode[])[] = responses.map(({ count }) =>

@@ -8,7 +8,8 @@
  * | CompleteCommit | all commit markers are written                                               |
  * | CompleteAbort  | all abort markers are written                                                |
  *
- * Kafka's Dead and PrepareEpochFence exist only in the memory of its coordinator. Their names are accepted in filters.
+ * Kafka's Dead and PrepareEpochFence exist only in the memory of its coordinator. Their names are
+ * accepted in filters.
  */
 export type TransactionState =
   | 'Empty'
@@ -36,10 +37,16 @@ export type TopicPartitions = ReadonlyMap<string, ReadonlySet<number>>
 export const NO_PARTITIONS: TopicPartitions = new Map()
 export const NO_PRODUCER_ID = -1
 export const NO_PRODUCER_EPOCH = -1
-/** Never given to a producer, so that a producer with 32766, the last usable epoch, can still be fenced. */
+/**
+ * Never given to a producer, so that a producer with 32766, the last usable epoch, can still be
+ * fenced.
+ */
 export const LAST_EPOCH = 32_767
 
-/** Version of the transaction protocol that a client uses. In version 2 EndTxn bumps the epoch (KIP-890). */
+/**
+ * Version of the transaction protocol that a client uses. In version 2 EndTxn bumps the epoch
+ * (KIP-890).
+ */
 export type ClientVersion = 0 | 2
 
 /** The stored state of a transactional id. Immutable: each change creates a new object. */
@@ -48,13 +55,19 @@ export interface Transaction {
   readonly state: TransactionState
   readonly producerId: number
   readonly producerEpoch: number
-  /** Epoch of the producer that received `producerEpoch`, and may repeat its request (KIP-360); -1 if there is none. */
+  /**
+   * Epoch of the producer that received `producerEpoch`, and may repeat its request (KIP-360); -1
+   * if there is none.
+   */
   readonly lastProducerEpoch: number
-  /** Producer id before the last change. It differs from `producerId` if the epochs of that id were used up. */
+  /**
+   * Producer id before the last change. It differs from `producerId` if the epochs of that id were
+   * used up.
+   */
   readonly previousProducerId: number
   /**
-   * Producer id that takes effect when the current transaction is complete, because the epochs of `producerId` are used up;
-   * -1 if there is none.
+   * Producer id that takes effect when the current transaction is complete, because the epochs of
+   * `producerId` are used up; -1 if there is none.
    */
   readonly nextProducerId: number
   readonly timeoutMs: number
@@ -78,7 +91,10 @@ export function holds(partitions: TopicPartitions, topic: string, index: number)
   return partitions.get(topic)?.has(index) ?? false
 }
 
-/** Returns all partitions of both arguments, or undefined if `partitions` already contains all of `more`. */
+/**
+ * Returns all partitions of both arguments, or undefined if `partitions` already contains all of
+ * `more`.
+ */
 export function withPartitions(
   partitions: TopicPartitions,
   more: TopicPartitions,

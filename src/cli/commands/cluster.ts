@@ -62,7 +62,10 @@ export async function cluster(command: ClusterCommand): Promise<void> {
   process.exit(code)
 }
 
-/** Starts a node in this process, with the arguments and variables that a separate process would get. */
+/**
+ * Starts a node in this process, with the arguments and variables that a separate process would
+ * get.
+ */
 async function startNode(
   { args, env, logFile, heard }: ChildOptions,
   network: Network,

@@ -30,7 +30,10 @@ export async function configure(
   return { ...load(), options, withMembership: (membership) => load(membership).config }
 }
 
-/** Opens the ports of a single-node cluster. In a larger one, clients are refused so that they try another node. */
+/**
+ * Opens the ports of a single-node cluster. In a larger one, clients are refused so that they try
+ * another node.
+ */
 export async function openEarly({
   options,
   config,

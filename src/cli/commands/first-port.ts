@@ -9,8 +9,8 @@ const CONFIGURING_VARIABLE = /^(KAFKA|OTTLA)_/
 export const earlyPorts = new EarlyPorts()
 
 /**
- * Opens the port for clients if the command line alone determines it. `dist/main.js` calls this before it loads anything
- * else. Other ports are opened once the configuration is known.
+ * Opens the port for clients if the command line alone determines it. `dist/main.js` calls this
+ * before it loads anything else. Other ports are opened once the configuration is known.
  */
 export async function openFirstPort(
   words: readonly string[],
@@ -20,7 +20,10 @@ export async function openFirstPort(
   if (endpoint !== undefined) await earlyPorts.open(endpoint.host, endpoint.port)
 }
 
-/** Returns undefined if a file, a variable or another option could decide where `ottla serve` listens. */
+/**
+ * Returns undefined if a file, a variable or another option could decide where `ottla serve`
+ * listens.
+ */
 export function endpointIn(
   words: readonly string[],
   variables: Readonly<Record<string, string | undefined>>,

@@ -9,7 +9,10 @@ import type { AdministeredBroker, AdminPort } from '../../embed/admin-port.ts'
 import { isUnknownName, type Logger } from '../../env/env.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 
-/** The ports for metrics and for tests. They answer probes from before the broker starts until it has stopped. */
+/**
+ * The ports for metrics and for tests. They answer probes from before the broker starts until it
+ * has stopped.
+ */
 export class HttpPorts {
   readonly admin: AdminPort | undefined
   readonly #metrics: MetricsPort | undefined
@@ -36,7 +39,10 @@ export class HttpPorts {
     return this.#metrics?.timed(watched) ?? watched
   }
 
-  /** Listens on the address of the first listener. Rejects with `NetworkError` if a port is not available. */
+  /**
+   * Listens on the address of the first listener. Rejects with `NetworkError` if a port is not
+   * available.
+   */
   async open(config: BrokerConfig, logger: Logger): Promise<void> {
     const { ofClients, ofController } = servedListeners(config)
     const { host } = ofClients[0] ?? ofController[0] ?? { host: '127.0.0.1' }

@@ -12,7 +12,8 @@ export async function logs(command: LogsCommand): Promise<void> {
   const code = await logsCommand(command, {
     disk: new NodeDisk(),
     style: styleFor(wantsColour(isatty(STDOUT), process.env)),
-    // On an error the promise stays pending: the reader has gone or the disk is full, and the process ends.
+    // On an error the promise stays pending: the reader has gone or the disk is full, and the
+    // process ends.
     write: (text) =>
       new Promise((resolve) => process.stdout.write(text, (error) => error || resolve())),
   })

@@ -9,11 +9,17 @@ import { start } from './start.ts'
 
 /** Added by shells to the number of the signal that ended a program. */
 const EXIT_BY_SIGNAL = 128
-/** The exit codes of shells for programs that cannot be started. `git bisect run` stops at them, and not at a failed test. */
+/**
+ * The exit codes of shells for programs that cannot be started. `git bisect run` stops at them, and
+ * not at a failed test.
+ */
 const NOT_FOUND = 127
 const NOT_RUNNABLE = 126
 
-/** Runs a program with a broker. Signals are passed on to the program, and the broker stops when the program ends. */
+/**
+ * Runs a program with a broker. Signals are passed on to the program, and the broker stops when the
+ * program ends.
+ */
 export async function run(configuration: Configuration, program: Program): Promise<void> {
   const started = await start(configuration)
   const { broker, log, addresses, adminUrl, registryUrl, stop, readyFile } = started
@@ -37,7 +43,10 @@ export async function run(configuration: Configuration, program: Program): Promi
   process.exit(code)
 }
 
-/** Resolves with the exit code of the program, or with that of a shell that cannot start it. Ends the program on a `failure`. */
+/**
+ * Resolves with the exit code of the program, or with that of a shell that cannot start it. Ends
+ * the program on a `failure`.
+ */
 async function runProgram(
   { file, args }: Program,
   env: Readonly<Record<string, string | undefined>>,

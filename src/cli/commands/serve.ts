@@ -31,7 +31,10 @@ export async function serve(
   process.exit(end instanceof Error ? 1 : 0)
 }
 
-/** Resolves some time after the stop signal, so that a start that is nearly complete can be followed by a clean stop. */
+/**
+ * Resolves some time after the stop signal, so that a start that is nearly complete can be followed
+ * by a clean stop.
+ */
 function givenUp(): Promise<undefined> {
   return new Promise((resolve) => setTimeout(resolve, START_AFTER_SIGNAL_MS, undefined))
 }
@@ -41,7 +44,10 @@ interface Supervision {
   readonly begin: (broker: Broker) => void
 }
 
-/** Returns undefined unless `ottla cluster` started this process, which must then stop when its parent ends. */
+/**
+ * Returns undefined unless `ottla cluster` started this process, which must then stop when its
+ * parent ends.
+ */
 async function supervisionOf(): Promise<Supervision | undefined> {
   if (process.send === undefined || process.env['OTTLA_SUPERVISED'] === undefined) return undefined
   const { Supervised } = await import('../local-cluster/supervised.ts')

@@ -64,7 +64,10 @@ export interface StartOptions {
   readonly onWaiting?: OnWaiting | undefined
 }
 
-/** Starts a broker. Resolves when it serves clients and the declared topics exist. If that fails, nothing is left running. */
+/**
+ * Starts a broker. Resolves when it serves clients and the declared topics exist. If that fails,
+ * nothing is left running.
+ */
 export async function start(
   { options, config: given, logLevel, topics, withMembership }: Configuration,
   { logTo = STDOUT, earlyPorts, wrapNetwork = (network) => network, onWaiting }: StartOptions = {},
@@ -155,8 +158,8 @@ export async function start(
 }
 
 /**
- * Rejects with `NetworkError` if a listener cannot be opened. Otherwise that would only be noticed after the logs are repaired, and
- * the ready file of the broker that uses the port would be gone.
+ * Rejects with `NetworkError` if a listener cannot be opened. Otherwise that would only be noticed
+ * after the logs are repaired, and the ready file of the broker that uses the port would be gone.
  */
 async function checkPorts(config: BrokerConfig, earlyPorts?: EarlyPorts): Promise<void> {
   const { ofController, ofClients } = servedListeners(config)
@@ -191,7 +194,9 @@ function machineFor(config: BrokerConfig) {
   } satisfies Partial<BrokerOptions>
 }
 
-/** Returns undefined when running from source, since the script of the thread is part of the bundle. */
+/**
+ * Returns undefined when running from source, since the script of the thread is part of the bundle.
+ */
 function cleanerThreads(): StartThread | undefined {
   const script = join(dirname(realpathSync(process.argv[1] ?? '.')), 'cleaner-thread.js')
   return existsSync(script) ? threadsOf(script) : undefined

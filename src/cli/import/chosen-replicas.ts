@@ -13,8 +13,8 @@ export interface ChosenReplica {
 const MAX_NAMED = 5
 
 /**
- * Chooses the replica of each partition that Kafka would elect: the leader, or else another one that has all acknowledged records.
- * Throws `ImportError` if no directory has one of them.
+ * Chooses the replica of each partition that Kafka would elect: the leader, or else another one
+ * that has all acknowledged records. Throws `ImportError` if no directory has one of them.
  */
 export function chooseReplicas(
   { topics }: KafkaMetadata,

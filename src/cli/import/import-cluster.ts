@@ -37,12 +37,16 @@ export interface Imported {
   readonly leftOut: readonly string[]
 }
 
-/** An idle controller writes to the metadata log every 500 ms, and a broker stores its high watermarks every 5 s. */
+/**
+ * An idle controller writes to the metadata log every 500 ms, and a broker stores its high
+ * watermarks every 5 s.
+ */
 const LIFE_SIGN_MS = 6_000
 
 /**
- * Creates the data directory of a single node that continues a cluster of Apache Kafka. If that fails, the directory is empty again.
- * If the process was killed, the next import begins again. Rejects with `ImportError`, `DiskError` or `DirectoryInUse`.
+ * Creates the data directory of a single node that continues a cluster of Apache Kafka. If that
+ * fails, the directory is empty again. If the process was killed, the next import begins again.
+ * Rejects with `ImportError`, `DiskError` or `DirectoryInUse`.
  */
 export async function importCluster(options: ImportOptions): Promise<Imported> {
   const { env, from, to } = options
@@ -99,7 +103,10 @@ function requireSame(before: string, now: string): void {
   if (before !== now) throw new ImportError('the cluster is running: stop all of its brokers first')
 }
 
-/** Ottla cannot read what was written before Kafka 0.11. Such records can only be the first ones of a partition. */
+/**
+ * Ottla cannot read what was written before Kafka 0.11. Such records can only be the first ones of
+ * a partition.
+ */
 function requireKnownFormat(disk: Disk, { folder, directory }: ChosenReplica): void {
   const path = `${directory.path}/${folder}`
   const isFilled = ({ name, sizeBytes }: DirectoryEntry) =>

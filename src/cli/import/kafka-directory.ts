@@ -19,7 +19,10 @@ export interface KafkaDirectory {
   readonly wasClean: boolean
   /** Kafka runs, or was killed. */
   readonly isLocked: boolean
-  /** The topic ids of its partitions by folder name; undefined if the broker died before it wrote the id. */
+  /**
+   * The topic ids of its partitions by folder name; undefined if the broker died before it wrote
+   * the id.
+   */
   readonly topicIds: ReadonlyMap<string, string | undefined>
   /** By the name of the checkpoint file. */
   readonly offsets: ReadonlyMap<string, OffsetsByFolder>

@@ -16,8 +16,8 @@ import { ImportError } from './import-error.ts'
 import { KafkaMetadata } from './kafka-metadata.ts'
 
 /**
- * Reads the newest snapshot in the folder `__cluster_metadata-0`, and the log after it. If Kafka was killed, the log may end with an
- * incomplete batch, which was never committed.
+ * Reads the newest snapshot in the folder `__cluster_metadata-0`, and the log after it. If Kafka
+ * was killed, the log may end with an incomplete batch, which was never committed.
  */
 export async function readKafkaMetadata(
   env: { readonly disk: Disk; readonly clock: Clock; readonly logger: Logger },
@@ -45,7 +45,10 @@ export async function readKafkaMetadata(
   return metadata
 }
 
-/** Replays the records from `start` on. Returns false if the file ends with an incomplete or damaged batch. */
+/**
+ * Replays the records from `start` on. Returns false if the file ends with an incomplete or damaged
+ * batch.
+ */
 async function replayFile(
   disk: Disk,
   path: string,

@@ -46,7 +46,10 @@ export class KafkaMetadata {
   /** The records of an unfinished transaction (KIP-868). */
   #transaction: Buffer[] | undefined
 
-  /** Applies one record. Throws `ImportError` if its type is unknown, and `ProtocolError` if it is damaged. */
+  /**
+   * Applies one record. Throws `ImportError` if its type is unknown, and `ProtocolError` if it is
+   * damaged.
+   */
   replay(value: Buffer): void {
     const [frameVersion, type] = value
     if (frameVersion !== FRAME_VERSION || !KNOWN_TYPES.has(type)) {
@@ -69,7 +72,10 @@ export class KafkaMetadata {
     return this.#topicConfigs.get(topicName) ?? new Map()
   }
 
-  /** Returns features, ACLs, quotas, users, tokens, producer ids, and the configs of everything but topics. */
+  /**
+   * Returns features, ACLs, quotas, users, tokens, producer ids, and the configs of everything but
+   * topics.
+   */
   others(): Iterable<MetadataRecord> {
     return imageRecords(this.#others.finish(this.endOffset).image)
   }

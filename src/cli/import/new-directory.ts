@@ -105,8 +105,8 @@ function* filesToCopy(
 }
 
 /**
- * Omits what a broker removes at its next start. After a crash that includes the indexes of the last segment: Kafka reserves 10 MiB
- * for each.
+ * Omits what a broker removes at its next start. After a crash that includes the indexes of the
+ * last segment: Kafka reserves 10 MiB for each.
  */
 function filesOf(names: readonly string[], wasClean: boolean): string[] {
   const last = names.findLast((name) => offsetOfName(name, '.log') !== undefined)?.slice(0, -4)

@@ -2,9 +2,15 @@ import { counted } from '../logs/words.ts'
 import type { NodeView } from './node-process.ts'
 import type { ClusterStatus, NodeState, NodeStatus } from './supervisor.ts'
 
-/** What `ottla cluster status` reports. With `-o json` it is printed as it is, so fields may be added but not changed. */
+/**
+ * What `ottla cluster status` reports. With `-o json` it is printed as it is, so fields may be
+ * added but not changed.
+ */
 export interface ClusterHealth {
-  /** `degraded`: every partition has a leader, but a node or a replica is missing. `unavailable`: clients get errors. */
+  /**
+   * `degraded`: every partition has a leader, but a node or a replica is missing. `unavailable`:
+   * clients get errors.
+   */
   readonly health: 'healthy' | 'degraded' | 'unavailable'
   /** Why it is not healthy, the gravest first. */
   readonly reasons: readonly string[]
@@ -35,8 +41,8 @@ export interface NodeHealth {
 }
 
 /**
- * The metadata of a cluster change only while it has a controller, and some time after a failure. So what the supervisor knows
- * of its nodes overrules them.
+ * The metadata of a cluster change only while it has a controller, and some time after a failure.
+ * So what the supervisor knows of its nodes overrules them.
  */
 export function healthOf(status: ClusterStatus): ClusterHealth {
   const { view } = status
@@ -78,7 +84,10 @@ function whyNoQuorum(status: ClusterStatus): string | undefined {
   return `no quorum: ${up} of ${counted(voters.length, 'controller')} up, ${majority} needed`
 }
 
-/** Reports whether a node may take part in the quorum. Of one that has joined, only the others can tell. */
+/**
+ * Reports whether a node may take part in the quorum. Of one that has joined, only the others can
+ * tell.
+ */
 function isUp({ nodes }: ClusterStatus, id: number): boolean {
   const { state = 'running', isSilent = false } = nodes.find((node) => node.id === id) ?? {}
   return (state === 'running' && !isSilent) || state === 'starting'

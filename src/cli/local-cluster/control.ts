@@ -2,7 +2,10 @@ import type { HttpRequest, HttpResponse } from '../../env/node/http-server.ts'
 import { CLUSTER_ACTIONS } from '../cluster-options.ts'
 import { ActionRefused, type ClusterSupervisor } from './supervisor.ts'
 
-/** The file in the data directory of a cluster. While the cluster runs, it tells how to reach the supervisor. */
+/**
+ * The file in the data directory of a cluster. While the cluster runs, it tells how to reach the
+ * supervisor.
+ */
 export interface ClusterFile {
   readonly clusterId: string
   /** Absent while the cluster is not running. */
@@ -12,8 +15,9 @@ export interface ClusterFile {
 export const CLUSTER_FILE = 'cluster.json'
 
 /**
- * Handles `POST /nodes/ID/ACTION` and `GET /status`, the requests of `ottla cluster ACTION ID` and `ottla cluster
- * status` in another terminal. The token proves that the client can read the data directory.
+ * Handles `POST /nodes/ID/ACTION` and `GET /status`, the requests of `ottla cluster ACTION ID` and
+ * `ottla cluster status` in another terminal. The token proves that the client can read the data
+ * directory.
  */
 export async function respondToControl(
   supervisor: ClusterSupervisor,

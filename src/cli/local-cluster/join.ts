@@ -33,9 +33,9 @@ const NEW_NODE = -1
 const RETRY_MS = 200
 
 /**
- * Returns the settings with which this process joins a running cluster: the cluster id, the addresses of the
- * controllers, and an unused node id. A node with existing data keeps its identity, even if no other node answers.
- * Rejects with `UsageError`.
+ * Returns the settings with which this process joins a running cluster: the cluster id, the
+ * addresses of the controllers, and an unused node id. A node with existing data keeps its
+ * identity, even if no other node answers. Rejects with `UsageError`.
  */
 export async function settingsToJoin(options: JoinOptions): Promise<Setting[]> {
   const { config, env, dataDirs, addresses } = options

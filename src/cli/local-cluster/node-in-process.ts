@@ -15,7 +15,10 @@ export interface NodeInProcessOptions {
   readonly failed: (error: unknown) => void
 }
 
-/** A node inside the process of its supervisor. Signals are translated to the corresponding actions on the broker. */
+/**
+ * A node inside the process of its supervisor. Signals are translated to the corresponding actions
+ * on the broker.
+ */
 export class NodeInProcess implements NodeProcess {
   readonly pid: number
   readonly exited: Promise<NodeExit>

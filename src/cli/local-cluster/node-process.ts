@@ -4,8 +4,8 @@ import type { Obstacle } from '../../broker/quorum/start-watch.ts'
 export type ToNode = { readonly type: 'isolate' } | { readonly type: 'heal' }
 
 /**
- * Messages from a node to its supervisor: during the start which controllers it waits for, once when clients can connect, and
- * then every half second its view of the cluster.
+ * Messages from a node to its supervisor: during the start which controllers it waits for, once
+ * when clients can connect, and then every half second its view of the cluster.
  */
 export type FromNode =
   | { readonly type: 'waiting'; readonly obstacles: readonly Obstacle[] }

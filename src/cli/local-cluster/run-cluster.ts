@@ -45,7 +45,10 @@ export interface RunningCluster {
   stop(): Promise<void>
 }
 
-/** Starts the nodes and the control port. Throws `UsageError` if a port is in use, and `ConfigError` for an invalid setting. */
+/**
+ * Starts the nodes and the control port. Throws `UsageError` if a port is in use, and `ConfigError`
+ * for an invalid setting.
+ */
 export async function runCluster(
   options: ClusterOptions,
   world: ClusterWorld,
@@ -144,7 +147,10 @@ async function planOf(
   return { clusterId, nodes: clusterNodes(host, ports, racks) }
 }
 
-/** Checks the ports before the nodes start, since they would only report a conflict in their own logs. Throws `UsageError`. */
+/**
+ * Checks the ports before the nodes start, since they would only report a conflict in their own
+ * logs. Throws `UsageError`.
+ */
 async function requirePorts({ nodes }: ClusterPlan, host: string, network: Network): Promise<void> {
   const ports = nodes.flatMap(({ port, controllerPort }) => [port, controllerPort])
   try {

@@ -13,7 +13,10 @@ export interface SupervisedOptions {
   readonly tell: (message: FromNode) => void
 }
 
-/** The node's side of the supervision. Reports this node's view of the cluster, and isolates the node on request. */
+/**
+ * The node's side of the supervision. Reports this node's view of the cluster, and isolates the
+ * node on request.
+ */
 export class Supervised {
   readonly #options: SupervisedOptions
   #timer: Timer | undefined

@@ -28,7 +28,9 @@ export interface ClusterStatus {
   readonly view: NodeView | undefined
 }
 
-/** The action is not possible in the current state of the node. The message is meant for the user. */
+/**
+ * The action is not possible in the current state of the node. The message is meant for the user.
+ */
 export class ActionRefused extends Error {
   override readonly name = 'ActionRefused'
 }
@@ -184,7 +186,8 @@ export class ClusterSupervisor {
     }
     // Another command may have restarted the node in the meantime.
     if (!this.#stopping && node.child === undefined) this.#run(node)
-    // While others are down, the node may be unable to serve clients before they are restarted, too.
+    // While others are down, the node may be unable to serve clients before they are restarted,
+    // too.
     const others = this.#nodes.filter((one) => one !== node)
     if (others.every(({ state }) => state === 'running')) await node.started
   }

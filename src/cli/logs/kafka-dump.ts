@@ -38,8 +38,9 @@ import type { KafkaDumpOptions } from './options.ts'
 import type { Output } from './output.ts'
 
 /**
- * Prints exactly what kafka-dump-log.sh of Apache Kafka 4.4 prints, because scripts parse it. Where that tool fails
- * with a stack trace (a batch of zeros, an invalid index entry), this one prints a message.
+ * Prints exactly what kafka-dump-log.sh of Apache Kafka 4.4 prints, because scripts parse it. Where
+ * that tool fails with a stack trace (a batch of zeros, an invalid index entry), this one prints a
+ * message.
  */
 export class KafkaDump {
   readonly #disk: Disk

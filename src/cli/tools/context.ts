@@ -50,7 +50,10 @@ export class ToolContext {
     }
   }
 
-  /** Reads a properties file, if there is one. `words` such as `key=value` take precedence. Throws `UsageError`. */
+  /**
+   * Reads a properties file, if there is one. `words` such as `key=value` take precedence. Throws
+   * `UsageError`.
+   */
   properties(path: string | undefined, words: readonly string[] = []): Map<string, string> {
     if (path === undefined) return keyValues(words)
     try {
@@ -65,7 +68,10 @@ export class ToolContext {
     }
   }
 
-  /** Connects to the given servers, or else to those in the properties, or else to those in the environment. */
+  /**
+   * Connects to the given servers, or else to those in the properties, or else to those in the
+   * environment.
+   */
   async connect(
     servers: string | undefined,
     properties: ReadonlyMap<string, string> = new Map(),

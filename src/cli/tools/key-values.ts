@@ -1,4 +1,6 @@
-/** Parses `key=value` words like Kafka's tools: the value may contain equals signs, or be missing. */
+/**
+ * Parses `key=value` words like Kafka's tools: the value may contain equals signs, or be missing.
+ */
 export function keyValues(words: readonly string[]): Map<string, string> {
   return new Map(
     words.map((word) => {

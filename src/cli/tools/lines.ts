@@ -1,6 +1,6 @@
 /**
- * Returns the lines of a stream without their line ends. Each character stands for one byte (latin1), so that bytes
- * that are not valid UTF-8 are preserved.
+ * Returns the lines of a stream without their line ends. Each character stands for one byte
+ * (latin1), so that bytes that are not valid UTF-8 are preserved.
  */
 export async function* linesOf(input: AsyncIterable<Buffer>): AsyncGenerator<string[]> {
   let rest = ''

@@ -7,8 +7,8 @@ const ZONE = String.raw`Z|[+-]\d\d(?::?\d\d)?`
 const MOMENT = new RegExp(`^(${DATE})(?:(${TIME})(${ZONE})?)?$`)
 
 /**
- * Parses `2026-12-24T18:00:00.000`, with an optional time zone, or only a date. The default is UTC, as in Kafka's tools.
- * Throws `UsageError`.
+ * Parses `2026-12-24T18:00:00.000`, with an optional time zone, or only a date. The default is UTC,
+ * as in Kafka's tools. Throws `UsageError`.
  */
 export function momentOf(text: string): number {
   const [, date = '', time = 'T00:00', zone = 'Z'] = MOMENT.exec(text) ?? []

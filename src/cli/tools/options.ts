@@ -43,7 +43,10 @@ export class ParsedOptions {
     return this.#values.has(name)
   }
 
-  /** Returns the last value of an option. Throws `UsageError` if there are several and that was not allowed. */
+  /**
+   * Returns the last value of an option. Throws `UsageError` if there are several and that was not
+   * allowed.
+   */
   one(name: string): string | undefined {
     const values = this.all(name)
     if (values.length > 1 && this.#refusesSeveral) {
@@ -81,8 +84,9 @@ export class ParsedOptions {
 }
 
 /**
- * Parses `--name value`, `--name=value`, `-n value` and `-nvalue`. As in Kafka's tools, names may be abbreviated if
- * that is unambiguous. Throws `UsageError`. With `refusesSeveral`, an option that has one value cannot be repeated.
+ * Parses `--name value`, `--name=value`, `-n value` and `-nvalue`. As in Kafka's tools, names may
+ * be abbreviated if that is unambiguous. Throws `UsageError`. With `refusesSeveral`, an option that
+ * has one value cannot be repeated.
  */
 export function parseOptions(
   table: ToolOptions,
@@ -129,8 +133,8 @@ function isOption(word: string): boolean {
 }
 
 /**
- * Reports whether a word is an existing option: `--throughput -1` and `--property -x` have a value, `--group
- * --describe` does not.
+ * Reports whether a word is an existing option: `--throughput -1` and `--property -x` have a value,
+ * `--group --describe` does not.
  */
 function looksKnown(table: ToolOptions, word: string): boolean {
   try {

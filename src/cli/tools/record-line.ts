@@ -28,8 +28,8 @@ export const DEFAULT_LINE_FORMAT: LineFormat = {
 }
 
 /**
- * Returns a function that converts lines such as `h1:v1,h2:v2⇥key⇥value` to records. It throws `ToolFailure` for
- * invalid lines.
+ * Returns a function that converts lines such as `h1:v1,h2:v2⇥key⇥value` to records. It throws
+ * `ToolFailure` for invalid lines.
  */
 export function recordParser(format: LineFormat): (line: string, number: number) => RecordToBuild {
   const keySeparator = asBytes(format.keySeparator)

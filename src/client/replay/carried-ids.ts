@@ -9,7 +9,10 @@ const NO_ID: ReadonlySet<unknown> = new Set(['', ZERO_UUID, -1, null, undefined]
 export class CarriedIds {
   readonly #present = new Map<string, unknown>()
 
-  /** Records a pair of ids. Returns false if the field does not contain such an id in both responses. */
+  /**
+   * Records a pair of ids. Returns false if the field does not contain such an id in both
+   * responses.
+   */
   learn(field: string, recorded: unknown, present: unknown): boolean {
     if (!GIVEN_OUT.has(field) || isNone(field, recorded) || isNone(field, present)) return false
     this.#present.set(keyOf(field, recorded), present)
@@ -43,8 +46,8 @@ function isNone(field: string, id: unknown): boolean {
 }
 
 /**
- * Text ids are unique, and also appear in fields of other names. The producer id has several names too
- * (`v3AndBelowProducerId`).
+ * Text ids are unique, and also appear in fields of other names. The producer id has several names
+ * too (`v3AndBelowProducerId`).
  */
 function keyOf(field: string, id: unknown): string {
   if (typeof id === 'string') return id

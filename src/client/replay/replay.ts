@@ -24,9 +24,10 @@ interface UnderWay {
 }
 
 /**
- * Repeats all requests, over the same number of connections, and returns the responses that differ. A request is sent
- * once all requests that were answered before it in the recording are answered again. Clients therefore know what
- * they knew then, and requests that depended on each other still do.
+ * Repeats all requests, over the same number of connections, and returns the responses that differ.
+ * A request is sent once all requests that were answered before it in the recording are answered
+ * again. Clients therefore know what they knew then, and requests that depended on each other still
+ * do.
  */
 export async function replayed(
   cluster: KafkaClient,

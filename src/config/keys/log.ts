@@ -613,7 +613,10 @@ export const topicOnlyKeys = {
   },
 } as const satisfies KeyRows
 
-/** Without this, all records would be deleted at once by a 0 that was meant as "no limit". Kafka does not start with it either. */
+/**
+ * Without this, all records would be deleted at once by a 0 that was meant as "no limit". Kafka
+ * does not start with it either.
+ */
 function refuseNoRetention(value: string): string | undefined {
   return Number(value) === 0 ? 'must be above 0, or -1 for no limit' : undefined
 }

@@ -1,4 +1,7 @@
-/** Kafka's type names. They determine parsing, the TypeScript type, and the type code of DescribeConfigs. */
+/**
+ * Kafka's type names. They determine parsing, the TypeScript type, and the type code of
+ * DescribeConfigs.
+ */
 export type ValueType =
   | 'boolean'
   | 'string'
@@ -12,7 +15,10 @@ export type ValueType =
 
 export type Value = string | number | boolean | readonly string[] | null
 
-/** A key that applies if the row's own key is not set. `factor` converts its unit to that of the row. */
+/**
+ * A key that applies if the row's own key is not set. `factor` converts its unit to that of the
+ * row.
+ */
 export interface Synonym {
   readonly key: string
   readonly factor: number
@@ -22,25 +28,36 @@ export interface Synonym {
 export interface KeyRow {
   readonly type: ValueType
   readonly default: Value
-  /** Replaces `default` if `ottla.storage` is `memory`: start and rebalance at once, since there is nothing to protect. */
+  /**
+   * Replaces `default` if `ottla.storage` is `memory`: start and rebalance at once, since there is
+   * nothing to protect.
+   */
   readonly ephemeralDefault?: Value
   readonly min?: number
   readonly max?: number
-  /** Replaces `min` while the broker runs, where a lower value would lock out all clients, even those that could undo it. */
+  /**
+   * Replaces `min` while the broker runs, where a lower value would lock out all clients, even
+   * those that could undo it.
+   */
   readonly dynamicMin?: number
   /** The only valid values; for lists, the only valid elements. */
   readonly values?: readonly string[]
-  /** Converts other accepted spellings of a value, or of an element of a list, to those in `values`. */
+  /**
+   * Converts other accepted spellings of a value, or of an element of a list, to those in `values`.
+   */
   readonly spelledAs?: (text: string) => string
   /** For lists with `values`: whether the list may be empty. */
   readonly mayBeEmpty?: boolean
   /** Checks what min, max and values cannot express. Returns the reason for a refusal. */
   readonly check?: (value: string) => string | undefined
-  /** Like `check`, for the broker's key only, not for the key of topics or groups that inherits its value. */
+  /**
+   * Like `check`, for the broker's key only, not for the key of topics or groups that inherits its
+   * value.
+   */
   readonly ownCheck?: (value: string) => string | undefined
   /**
-   * Set if the key can change while the broker runs: `cluster` for all brokers or single ones, `broker` for single
-   * ones only.
+   * Set if the key can change while the broker runs: `cluster` for all brokers or single ones,
+   * `broker` for single ones only.
    */
   readonly dynamic?: 'cluster' | 'broker'
   /** The topic key that inherits this key's value. */
@@ -49,11 +66,14 @@ export interface KeyRow {
   readonly groupKey?: string
   readonly synonyms?: readonly Synonym[]
   /**
-   * `none`: accepted but not implemented, which the log says. `moot`: there is nothing here that the key could
-   * affect, such as threads or JVM buffers, so that ignoring it breaks no promise.
+   * `none`: accepted but not implemented, which the log says. `moot`: there is nothing here that
+   * the key could affect, such as threads or JVM buffers, so that ignoring it breaks no promise.
    */
   readonly effect?: 'none' | 'moot'
-  /** True for keys that DescribeConfigs returns only while they are set: Kafka does the same, or does not have them. */
+  /**
+   * True for keys that DescribeConfigs returns only while they are set: Kafka does the same, or
+   * does not have them.
+   */
   readonly listedIfSet?: true
   /** Valid edge values for the simulation. */
   readonly odd?: readonly (string | number | boolean)[]
@@ -62,7 +82,10 @@ export interface KeyRow {
 
 export type KeyRows = Readonly<Record<string, KeyRow>>
 
-/** The TypeScript type of a row's values, derived from its type, its valid values and whether it can be unset. */
+/**
+ * The TypeScript type of a row's values, derived from its type, its valid values and whether it can
+ * be unset.
+ */
 export type ValueOf<R extends KeyRow> =
   | (R['type'] extends 'boolean'
       ? boolean
@@ -79,7 +102,10 @@ type ValidText<R extends KeyRow> = R extends {
   ? V
   : string
 
-/** Kafka's "no limit", Java's Long.MAX_VALUE, as closely as a number can represent it. Formatted as Long.MAX_VALUE. */
+/**
+ * Kafka's "no limit", Java's Long.MAX_VALUE, as closely as a number can represent it. Formatted as
+ * Long.MAX_VALUE.
+ */
 export const NO_LIMIT = Number.MAX_SAFE_INTEGER
 export const INT_MAX = 2_147_483_647
 /** Longest array of the JVM. Kafka uses it as the maximum record size when there is no limit. */

@@ -51,8 +51,8 @@ export class FaultRules implements Faults {
   }
 
   /**
-   * Delays a request until `begin`'s argument is called. Resolves to false if the broker stops first: it would wait
-   * for the request, and the client for the response.
+   * Delays a request until `begin`'s argument is called. Resolves to false if the broker stops
+   * first: it would wait for the request, and the client for the response.
    */
   async hold(begin: (release: () => void) => void): Promise<boolean> {
     if (this.#isStopping) return false
@@ -66,7 +66,10 @@ export class FaultRules implements Faults {
     })
   }
 
-  /** Releases all delayed requests, and delays no others until the broker has stopped. The rules stay in place. */
+  /**
+   * Releases all delayed requests, and delays no others until the broker has stopped. The rules
+   * stay in place.
+   */
   async release(stopped: Promise<void>): Promise<void> {
     this.#isStopping = true
     for (const end of [...this.#held]) end(false)
@@ -76,8 +79,8 @@ export class FaultRules implements Faults {
   }
 
   /**
-   * Throws `RangeError` for an unknown field, action, API or error, and for errors of an API that `errorAnswer` does
-   * not support.
+   * Throws `RangeError` for an unknown field, action, API or error, and for errors of an API that
+   * `errorAnswer` does not support.
    */
   add(rule: FaultRule): ActiveFault {
     requireWellFormed(rule)
@@ -158,7 +161,10 @@ const RULE_FIELDS: ReadonlySet<string> = new Set([
   'action',
 ] satisfies (keyof FaultRule)[])
 
-/** Rules also arrive over HTTP, unchecked by a compiler, and a misspelt field would match everything. */
+/**
+ * Rules also arrive over HTTP, unchecked by a compiler, and a misspelt field would match
+ * everything.
+ */
 function requireWellFormed(rule: FaultRule): void {
   const unknown = Object.keys(rule).find((field) => !RULE_FIELDS.has(field))
   if (unknown !== undefined) throw new RangeError(`a fault rule has no field ${unknown}`)

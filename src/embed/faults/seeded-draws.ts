@@ -1,4 +1,6 @@
-/** A reproducible sequence of numbers in [0, 1) from a seed (xorshift32). Good enough for faults. */
+/**
+ * A reproducible sequence of numbers in [0, 1) from a seed (xorshift32). Good enough for faults.
+ */
 export class SeededDraws {
   #state: number
 

@@ -3,22 +3,28 @@ import type { EmbeddedBroker, StoredRecord, WaitOptions } from 'ottla'
 /** The expected fields of a record. Omitted fields match anything. */
 export interface ExpectedRecord {
   readonly key?: string | null
-  /** Text, null, or the value parsed as JSON. `expect.objectContaining` and similar matchers work here. */
+  /**
+   * Text, null, or the value parsed as JSON. `expect.objectContaining` and similar matchers work
+   * here.
+   */
   readonly value?: unknown
   readonly headers?: Readonly<Record<string, string>>
   readonly partition?: number
 }
 
-/** Matchers for an embedded broker: `await expect(broker).toReceiveRecord('orders', { value: { n: 1 } })`. */
+/**
+ * Matchers for an embedded broker: `await expect(broker).toReceiveRecord('orders', { value: { n: 1
+ * } })`.
+ */
 export interface BrokerMatchers {
   /**
-   * Passes if the topic contains such a record or receives one within `timeoutMs` (default: 4 s). The failure message shows the
-   * records in the topic.
+   * Passes if the topic contains such a record or receives one within `timeoutMs` (default: 4 s).
+   * The failure message shows the records in the topic.
    */
   toReceiveRecord(topic: string, expected?: ExpectedRecord, options?: WaitOptions): Promise<void>
   /**
-   * Passes if the group has committed the end of its topics, or does so within `timeoutMs` (default: 4 s). The failure message
-   * shows what is missing.
+   * Passes if the group has committed the end of its topics, or does so within `timeoutMs`
+   * (default: 4 s). The failure message shows what is missing.
    */
   toHaveCaughtUp(
     groupId: string,
@@ -43,7 +49,10 @@ interface Verdict {
   message(): string
 }
 
-/** Below the default test timeout of Vitest and Jest, 5 s, so that a failure can still show its message. */
+/**
+ * Below the default test timeout of Vitest and Jest, 5 s, so that a failure can still show its
+ * message.
+ */
 const TIMEOUT_MS = 4_000
 const ALL = { limit: Number.POSITIVE_INFINITY }
 
@@ -86,9 +95,10 @@ const implementations: Implementations = {
 }
 
 /**
- * For Jest: `expect.extend(matchers)`; `ottla/vitest` does that itself. With `not`, they check once and do not wait. If you import
- * `expect` from `@jest/globals`, declare the types too: `declare module 'expect' { interface Matchers<R extends void |
- * Promise<void>, T = unknown> extends BrokerMatchers {} }`.
+ * For Jest: `expect.extend(matchers)`; `ottla/vitest` does that itself. With `not`, they check once
+ * and do not wait. If you import `expect` from `@jest/globals`, declare the types too: `declare
+ * module 'expect' { interface Matchers<R extends void | Promise<void>, T = unknown> extends
+ * BrokerMatchers {} }`.
  */
 export const matchers = implementations as Record<
   keyof BrokerMatchers,

@@ -14,13 +14,21 @@ import { TEST_DEFAULTS } from '../test-defaults.ts'
 export interface OttlaContainerOptions {
   /** Topics to create before `start()` resolves. */
   readonly topics?: readonly (string | { readonly name: string; readonly partitions?: number })[]
-  /** If given, clients must authenticate as one of these users, with SASL PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. */
+  /**
+   * If given, clients must authenticate as one of these users, with SASL PLAIN, SCRAM-SHA-256 or
+   * SCRAM-SHA-512.
+   */
   readonly users?: readonly { readonly username: string; readonly password: string }[]
   /** Any keys of a Kafka broker's server.properties. */
   readonly properties?: Readonly<Record<string, string | number | boolean>>
-  /** Port on this machine, kept over restarts. Default: any free port. `withReuse()` requires it. */
+  /**
+   * Port on this machine, kept over restarts. Default: any free port. `withReuse()` requires it.
+   */
   readonly port?: number
-  /** Adds a Schema Registry, at `schemaRegistryUrl` for this machine and on port 8081 for other containers. */
+  /**
+   * Adds a Schema Registry, at `schemaRegistryUrl` for this machine and on port 8081 for other
+   * containers.
+   */
   readonly schemaRegistry?: boolean
 }
 
@@ -32,8 +40,8 @@ const PORT_TAKEN = /port is already allocated|address already in use/i
 const LAST_WORDS = 2_000
 
 /**
- * A broker in a container. Its one listener serves tests on this machine, other containers on its networks, and
- * programs inside the container. When `start()` resolves, clients can connect.
+ * A broker in a container. Its one listener serves tests on this machine, other containers on its
+ * networks, and programs inside the container. When `start()` resolves, clients can connect.
  */
 export class OttlaContainer extends GenericContainer {
   readonly #port: number | undefined
@@ -46,7 +54,8 @@ export class OttlaContainer extends GenericContainer {
     this.#port = options.port
     this.withCommand(argumentsOf(options))
     if (options.schemaRegistry === true) this.#addRegistry(options)
-    // Logged once all listeners are open. The published ports themselves accept connections earlier.
+    // Logged once all listeners are open. The published ports themselves accept connections
+    // earlier.
     this.withWaitStrategy(Wait.forLogMessage('Kafka Server started'))
   }
 
@@ -80,7 +89,10 @@ export class OttlaContainer extends GenericContainer {
     }
   }
 
-  /** Chooses the port here, because the container engine would choose a different one at each restart. */
+  /**
+   * Chooses the port here, because the container engine would choose a different one at each
+   * restart.
+   */
   protected override async beforeContainerCreated(): Promise<void> {
     const host = this.#port ?? (await new RandomPortGenerator().generatePort())
     this.exposedPorts = this.exposedPorts.filter((port) => getContainerPort(port) !== PORT)
@@ -94,7 +106,10 @@ export class OttlaContainer extends GenericContainer {
     this.#containerId = containerId
   }
 
-  /** Keeps the end of the log, since Testcontainers removes a container that fails to start together with its log. */
+  /**
+   * Keeps the end of the log, since Testcontainers removes a container that fails to start together
+   * with its log.
+   */
   protected override async containerStarting(): Promise<void> {
     const { container } = await getContainerRuntimeClient()
     this.#log = await container.logs(container.getById(this.#containerId))

@@ -19,8 +19,9 @@ declare module 'vitest' {
 }
 
 /**
- * Creates a global setup that starts one broker for the whole run: `export default brokerForAllTests({ topics:
- * ['orders'] })`. Sets KAFKA_BROKERS and BOOTSTRAP_SERVERS, and provides `ottla`.
+ * Creates a global setup that starts one broker for the whole run: `export default
+ * brokerForAllTests({ topics: ['orders'] })`. Sets KAFKA_BROKERS and BOOTSTRAP_SERVERS, and
+ * provides `ottla`.
  */
 export function brokerForAllTests(
   options: StartBrokerOptions = {},

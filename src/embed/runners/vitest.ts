@@ -12,9 +12,10 @@ expect.extend(matchers)
 type Fixtures = { brokerOptions: StartBrokerOptions; broker: EmbeddedBroker }
 
 /**
- * Vitest's `test` with a broker: `test('…', async ({ broker }) => …)`. Each test that uses it gets its own, so tests
- * can run concurrently. Options for `startBroker` are set with `test.extend({ brokerOptions: { topics: ['orders'] }
- * })`. If OTTLA_RECORDINGS names a folder, failed tests save the requests and responses of their clients there.
+ * Vitest's `test` with a broker: `test('…', async ({ broker }) => …)`. Each test that uses it gets
+ * its own, so tests can run concurrently. Options for `startBroker` are set with `test.extend({
+ * brokerOptions: { topics: ['orders'] } })`. If OTTLA_RECORDINGS names a folder, failed tests save
+ * the requests and responses of their clients there.
  */
 export const test: TestAPI<Fixtures> = base.extend<Fixtures>({
   brokerOptions: {},
@@ -26,7 +27,10 @@ export const test: TestAPI<Fixtures> = base.extend<Fixtures>({
   },
 })
 
-/** Saves the requests and answers of a failed test to a file in the folder OTTLA_RECORDINGS, if that is set. */
+/**
+ * Saves the requests and answers of a failed test to a file in the folder OTTLA_RECORDINGS, if that
+ * is set.
+ */
 function keepRecording({ recorder }: EmbeddedBroker, { id, name }: TestContext['task']): void {
   const folder = process.env['OTTLA_RECORDINGS']
   if (folder === undefined || folder === '') return

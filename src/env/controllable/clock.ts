@@ -16,8 +16,9 @@ interface SetTimer {
 }
 
 /**
- * A clock that can be stopped and moved forward, based on one that runs by itself. Wall-clock and monotonic time move
- * together. Timers that become due in the same step run in the order of their due times.
+ * A clock that can be stopped and moved forward, based on one that runs by itself. Wall-clock and
+ * monotonic time move together. Timers that become due in the same step run in the order of their
+ * due times.
  */
 export class ControllableClock implements Clock {
   readonly #inner: Clock
@@ -74,8 +75,8 @@ export class ControllableClock implements Clock {
   }
 
   /**
-   * Moves the time forward. Calls that overlap run one after the other. Resolves when the work that became due has had
-   * its turns.
+   * Moves the time forward. Calls that overlap run one after the other. Resolves when the work that
+   * became due has had its turns.
    */
   advance(durationMs: number): Promise<void> {
     const move = this.#moving.then(() => this.#move(durationMs))
@@ -87,7 +88,8 @@ export class ControllableClock implements Clock {
     let leftMs = durationMs
     const leapMs = durationMs / MAX_LEAPS
     while (leftMs > 0) {
-      // Moves directly to the next timer if it is more than a step away: nothing happens in between.
+      // Moves directly to the next timer if it is more than a step away: nothing happens in
+      // between.
       const nextMs = (this.#timers[0]?.dueMs ?? Number.POSITIVE_INFINITY) - this.monotonicMs()
       const stepMs = Math.min(leftMs, Math.max(leapMs, nextMs))
       this.#aheadMs += stepMs
@@ -104,7 +106,9 @@ export class ControllableClock implements Clock {
     }
   }
 
-  /** Runs the due timers. Timers created in the meantime run next time, even those without delay. */
+  /**
+   * Runs the due timers. Timers created in the meantime run next time, even those without delay.
+   */
   #runDue(): void {
     const nowMs = this.monotonicMs()
     const last = this.#order

@@ -11,8 +11,8 @@ import {
 } from '../env.ts'
 
 /**
- * A network from which this node can be cut off and reconnected. While it is cut off, its listeners stay open, but all
- * existing and new connections are dropped.
+ * A network from which this node can be cut off and reconnected. While it is cut off, its listeners
+ * stay open, but all existing and new connections are dropped.
  */
 export class ControllableNetwork implements Network {
   readonly #inner: Network

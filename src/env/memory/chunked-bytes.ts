@@ -8,9 +8,9 @@ export interface SharedMemory {
 }
 
 /**
- * A byte array that grows without copying existing content. It consists of chunks of 64 KiB. Only the last one may be
- * smaller, and grows by doubling, so that thousands of nearly empty files take little memory. Bytes never written read as
- * zeros.
+ * A byte array that grows without copying existing content. It consists of chunks of 64 KiB. Only
+ * the last one may be smaller, and grows by doubling, so that thousands of nearly empty files take
+ * little memory. Bytes never written read as zeros.
  */
 export class ChunkedBytes {
   readonly #chunks: Buffer[] = []
@@ -66,7 +66,9 @@ export class ChunkedBytes {
     this.#length = length
   }
 
-  /** Gives the memory back. What still uses the array, such as a read in progress, will soon end. */
+  /**
+   * Gives the memory back. What still uses the array, such as a read in progress, will soon end.
+   */
   release(): void {
     this.#memory?.take(-this.#takenBytes)
     this.#memory = undefined

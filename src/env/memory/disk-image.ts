@@ -7,7 +7,10 @@ export type DiskImage = ReadonlyMap<string, Buffer>
 const HEAD = Buffer.from('ottla image 1\n')
 const FASTEST = 1
 
-/** Serializes an image: a gzip stream with a header, the length of the table of contents, the table as JSON, and the files. */
+/**
+ * Serializes an image: a gzip stream with a header, the length of the table of contents, the table
+ * as JSON, and the files.
+ */
 export function packImage(image: DiskImage): Buffer {
   const contents = Buffer.from(
     JSON.stringify([...image].map(([path, { length }]) => [path, length])),

@@ -16,8 +16,8 @@ class Directory {
 }
 
 /**
- * A disk in memory, for `--memory` and for tests. It behaves like a real one, except that written data counts as synced,
- * and that a removed file no longer takes space even if it is open.
+ * A disk in memory, for `--memory` and for tests. It behaves like a real one, except that written
+ * data counts as synced, and that a removed file no longer takes space even if it is open.
  */
 export class MemoryDisk implements Disk {
   /** Writes that need more fail with ENOSPC. */
@@ -42,7 +42,10 @@ export class MemoryDisk implements Disk {
     }
   }
 
-  /** Returns a copy of all files below `top`, with their paths from there. Empty directories are omitted. */
+  /**
+   * Returns a copy of all files below `top`, with their paths from there. Empty directories are
+   * omitted.
+   */
   image(top = '/'): DiskImage {
     const files = new Map<string, Buffer>()
     const visit = (directory: Directory, prefix: string) => {

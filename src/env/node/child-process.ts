@@ -19,9 +19,12 @@ export interface Child {
   signal(name: NodeJS.Signals): boolean
 }
 
-// To be imported dynamically: loading node:child_process takes a twentieth of a broker's startup time.
+// To be imported dynamically: loading node:child_process takes a twentieth of a broker's startup
+// time.
 
-/** Starts any program, sharing the terminal with this process. May throw, besides emitting errors. */
+/**
+ * Starts any program, sharing the terminal with this process. May throw, besides emitting errors.
+ */
 export function startProgram(
   file: string,
   args: readonly string[],
@@ -35,8 +38,9 @@ export function startProgram(
 }
 
 /**
- * Quotes words like programs for Windows expect it: a doubled quote is a quote, and backslashes before one are doubled too. The
- * shell takes an unquoted slash for the start of an option, even in the path of a program.
+ * Quotes words like programs for Windows expect it: a doubled quote is a quote, and backslashes
+ * before one are doubled too. The shell takes an unquoted slash for the start of an option, even in
+ * the path of a program.
  */
 export function windowsCommand(words: readonly string[]): string {
   return words
@@ -46,12 +50,16 @@ export function windowsCommand(words: readonly string[]): string {
     .join(' ')
 }
 
-/** Starts another process of this program, which can exchange messages with this one and stops when it is disconnected. */
+/**
+ * Starts another process of this program, which can exchange messages with this one and stops when
+ * it is disconnected.
+ */
 export function startChild({ script, args, env, logFile, heard }: ChildOptions): Child {
   const log = openSync(logFile, 'a')
   let child: ChildProcess
   try {
-    // In its own process group, so that Ctrl-C in the terminal reaches only this process, which then stops its children.
+    // In its own process group, so that Ctrl-C in the terminal reaches only this process, which
+    // then stops its children.
     const stdio = ['ignore', log, log, 'ipc'] as const
     child = fork(script, [...args], { env: { ...env }, stdio: [...stdio], detached: true })
   } finally {

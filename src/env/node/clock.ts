@@ -3,8 +3,8 @@ import timers from 'node:timers'
 import type { Clock, Timer } from '../env.ts'
 
 /**
- * Captured when the module loads: test frameworks replace timers (`vi.useFakeTimers()`), which would stop a broker in the
- * process.
+ * Captured when the module loads: test frameworks replace timers (`vi.useFakeTimers()`), which
+ * would stop a broker in the process.
  */
 const { clearTimeout, setImmediate, setTimeout } = timers
 const monotonicMs = performance.now.bind(performance)
@@ -12,10 +12,11 @@ const monotonicMs = performance.now.bind(performance)
 const MAX_TIMEOUT_MS = 2 ** 31 - 1
 
 /**
- * The system clock. All `endOfTick` callbacks of a turn share two setImmediate calls. In the first one, logs write and
- * the fetches that this wakes read. Both produce responses through promises, whose callbacks run between the two calls,
- * and in the second one these responses are sent in the same turn. Callbacks added later run in the next turn, so work
- * that yields through `endOfTick` lets I/O run in between.
+ * The system clock. All `endOfTick` callbacks of a turn share two setImmediate calls. In the first
+ * one, logs write and the fetches that this wakes read. Both produce responses through promises,
+ * whose callbacks run between the two calls, and in the second one these responses are sent in the
+ * same turn. Callbacks added later run in the next turn, so work that yields through `endOfTick`
+ * lets I/O run in between.
  */
 export class NodeClock implements Clock {
   #runs: (() => void)[] = []

@@ -4,8 +4,8 @@ import { readFileSync, statSync } from 'node:fs'
 const MAX_BYTES = 16 * 1024 * 1024
 
 /**
- * Reads a file that the configuration names, such as a key store. Throws for pipes and devices, which could block the process:
- * clients may change such names.
+ * Reads a file that the configuration names, such as a key store. Throws for pipes and devices,
+ * which could block the process: clients may change such names.
  */
 export function readConfigFile(path: string): Buffer {
   const stats = statSync(path)

@@ -4,8 +4,9 @@ import { diskError } from './disk-file.ts'
 const OWNER_MAY_WRITE = 0o200
 
 /**
- * Copies a file with its modification time, without using more space if the file system can share it. The copy can be written, even
- * if the original is read-only. Resolves to the number of bytes when the copy is durable. Rejects with `DiskError`.
+ * Copies a file with its modification time, without using more space if the file system can share
+ * it. The copy can be written, even if the original is read-only. Resolves to the number of bytes
+ * when the copy is durable. Rejects with `DiskError`.
  */
 export async function copyFile(from: string, to: string): Promise<number> {
   try {

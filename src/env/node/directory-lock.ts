@@ -13,18 +13,20 @@ import { diskError, isSystemError } from './disk-file.ts'
  *
  *     .lock.<created>.<pid>.<process start>.<boot>.<pid namespace>.<random>      numbers in base 36
  *
- * Then it checks the other entries, and has the lock if none of them belongs to a running process. Since each process
- * creates its entry first, at least one of two processes that start at the same time sees the other. The entry is a
- * listening unix socket, so the kernel can tell (by connect) whether its owner is running. That works for killed and
- * paused owners and reused pids and, unlike /proc, across containers, in each of which the broker is pid 1. On Windows the
- * entry is an empty file, and the socket a named pipe. Where sockets cannot be created, the entry is an empty file, and pid,
- * process start and boot must match a running process.
+ * Then it checks the other entries, and has the lock if none of them belongs to a running process.
+ * Since each process creates its entry first, at least one of two processes that start at the same
+ * time sees the other. The entry is a listening unix socket, so the kernel can tell (by connect)
+ * whether its owner is running. That works for killed and paused owners and reused pids and, unlike
+ * /proc, across containers, in each of which the broker is pid 1. On Windows the entry is an empty
+ * file, and the socket a named pipe. Where sockets cannot be created, the entry is an empty file,
+ * and pid, process start and boot must match a running process.
  */
 const PREFIX = '.lock.'
 
 /**
- * Number of checks after which a later entry counts as the holder, and not as another process that is starting. This is
- * not a duration, because time also passes while a busy machine keeps all of them from running.
+ * Number of checks after which a later entry counts as the holder, and not as another process that
+ * is starting. This is not a duration, because time also passes while a busy machine keeps all of
+ * them from running.
  */
 const MAX_LOOKS = 50
 const LOOK_AGAIN_MS = 20
@@ -181,7 +183,10 @@ function firstOf(read: () => string): string {
   }
 }
 
-/** Returns the start of a running process in clock ticks since boot, or undefined if there is no such process. */
+/**
+ * Returns the start of a running process in clock ticks since boot, or undefined if there is no
+ * such process.
+ */
 function processStartOf(pid: number): string | undefined {
   let text: string
   try {
@@ -190,7 +195,8 @@ function processStartOf(pid: number): string | undefined {
     if (error instanceof Error && 'code' in error) return undefined
     throw error
   }
-  // The command name may contain spaces and parentheses, so fields are counted from the last closing one.
+  // The command name may contain spaces and parentheses, so fields are counted from the last
+  // closing one.
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
   const state = fields[0]
   if (state === 'Z' || state === 'X') return undefined

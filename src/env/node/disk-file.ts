@@ -165,7 +165,10 @@ export class NodeDiskFile implements DiskFile {
   }
 }
 
-/** Removes the written bytes. The kernel may write less than requested, so the rest can start inside a chunk. */
+/**
+ * Removes the written bytes. The kernel may write less than requested, so the rest can start inside
+ * a chunk.
+ */
 function dropWritten(chunks: Buffer[], count: number): void {
   let whole = 0
   let left = count

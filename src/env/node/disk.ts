@@ -15,7 +15,8 @@ export class NodeDisk implements Disk {
     if (error === undefined) return true
     if (isDirectory(directory)) return false
     const parent = path.dirname(directory)
-    // Not with `recursive`, which never returns for file systems that refuse new directories, such as /proc.
+    // Not with `recursive`, which never returns for file systems that refuse new directories, such
+    // as /proc.
     if (isSystemError(error, 'ENOENT') && parent !== directory) {
       this.makeDirectory(parent)
       const secondError = mkdirFailure(directory)
@@ -114,7 +115,10 @@ export class NodeDisk implements Disk {
   }
 }
 
-/** Size and time are read only on access, since a log with many segments can have hundreds of thousands of files. */
+/**
+ * Size and time are read only on access, since a log with many segments can have hundreds of
+ * thousands of files.
+ */
 function entryOf(directory: string, found: fs.Dirent): DirectoryEntry {
   const { name } = found
   const file = `${directory}/${name}`
@@ -154,8 +158,9 @@ async function writeDurably(file: string, content: Buffer): Promise<void> {
 }
 
 /**
- * On Windows, no file can be replaced and no folder renamed while another program has something open there, as virus scanners
- * have for a moment. The event loop waits, too, since the next step relies on the new name.
+ * On Windows, no file can be replaced and no folder renamed while another program has something
+ * open there, as virus scanners have for a moment. The event loop waits, too, since the next step
+ * relies on the new name.
  */
 function renameWithRetries(from: string, to: string): void {
   for (let attempt = 1; ; attempt++) {

@@ -6,16 +6,17 @@ import { TcpPort } from './tcp-port.ts'
 const MAX_MS = 1_000
 
 /**
- * Ports that are open while the broker is still being loaded. Clients that connect meanwhile are served once it has started. If
- * they were refused, most would pause before they try again.
+ * Ports that are open while the broker is still being loaded. Clients that connect meanwhile are
+ * served once it has started. If they were refused, most would pause before they try again.
  */
 export class EarlyPorts {
   readonly #ports = new Map<string, { readonly opened: TcpPort; readonly limit: NodeJS.Timeout }>()
 
   /**
-   * Opens a port for one second. If it was opened before, that second begins again. Connections wait longer: librdkafka before
-   * 1.0 takes a broker that closes one for Kafka 0.9, and for 20 minutes writes records without headers and timestamps.
-   * Ignores errors, because the start will report them.
+   * Opens a port for one second. If it was opened before, that second begins again. Connections
+   * wait longer: librdkafka before 1.0 takes a broker that closes one for Kafka 0.9, and for 20
+   * minutes writes records without headers and timestamps. Ignores errors, because the start will
+   * report them.
    */
   async open(host: string, port: number): Promise<void> {
     const known = this.#ports.get(key(host, port))
@@ -31,7 +32,8 @@ export class EarlyPorts {
     const refuse = () => {
       if (this.#ports.has(key(host, port))) opened.value.refuse()
     }
-    // Loading blocks the event loop. Clients that connected meanwhile are accepted before the next immediate.
+    // Loading blocks the event loop. Clients that connected meanwhile are accepted before the next
+    // immediate.
     const limit = timers.setTimeout(() => timers.setImmediate(refuse), MAX_MS).unref()
     this.#ports.set(key(host, port), { opened: opened.value, limit })
   }
@@ -40,7 +42,10 @@ export class EarlyPorts {
     return this.#ports.get(key(host, port))?.opened.isOpen === true
   }
 
-  /** Hands over a port, open again, to its listener. Returns undefined if there is none. Rejects with `NetworkError`. */
+  /**
+   * Hands over a port, open again, to its listener. Returns undefined if there is none. Rejects
+   * with `NetworkError`.
+   */
   async take(host: string, port: number): Promise<TcpPort | undefined> {
     const taken = this.#ports.get(key(host, port))
     if (taken === undefined) return undefined

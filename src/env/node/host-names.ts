@@ -9,9 +9,10 @@ const PATIENCE_MS = 500
 const MAX_KNOWN_HOSTS = 1_000
 
 /**
- * Resolves host names. The system's resolver blocks a thread while a name server does not respond, for 20 seconds and
- * more if the name is that of a removed container, and Node has two threads for it. Therefore each name occupies at most
- * one thread, however often it is requested, and names resolved before still resolve while all threads are blocked.
+ * Resolves host names. The system's resolver blocks a thread while a name server does not respond,
+ * for 20 seconds and more if the name is that of a removed container, and Node has two threads for
+ * it. Therefore each name occupies at most one thread, however often it is requested, and names
+ * resolved before still resolve while all threads are blocked.
  */
 export class HostNames {
   readonly #resolve: Resolve
@@ -58,7 +59,10 @@ export class HostNames {
     return response
   }
 
-  /** Remembers the addresses. If there are too many hosts, forgets the one that was resolved longest ago. */
+  /**
+   * Remembers the addresses. If there are too many hosts, forgets the one that was resolved longest
+   * ago.
+   */
   #remember(host: string, addresses: readonly LookupAddress[]): void {
     this.#known.delete(host)
     this.#known.set(host, addresses)

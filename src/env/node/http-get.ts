@@ -3,8 +3,9 @@ import { get as httpsGetOf } from 'node:https'
 import { NetworkError } from '../env.ts'
 
 /**
- * Sends a GET request and returns the body of the response. Redirects are not followed. Rejects with `NetworkError` for
- * any status but 200, for a body larger than `maxBytes`, and when the response is not complete within `timeoutMs`.
+ * Sends a GET request and returns the body of the response. Redirects are not followed. Rejects
+ * with `NetworkError` for any status but 200, for a body larger than `maxBytes`, and when the
+ * response is not complete within `timeoutMs`.
  */
 export function httpGet(
   url: URL,

@@ -61,10 +61,15 @@ const TOO_LARGE: HttpResponse = {
 const MAX_CONNECTIONS = 256
 /** Of one address, so that a single client cannot lock out all others. */
 const MAX_OF_ADDRESS = 192
-/** Together with the interval between two checks, clients hold a connection for less than 10 s without a whole request. */
+/**
+ * Together with the interval between two checks, clients hold a connection for less than 10 s
+ * without a whole request.
+ */
 const REQUEST_TIMEOUT_MS = 8_000
 const CHECK_INTERVAL_MS = 1_000
-/** The address of a page of records names an offset for each partition, and there may be thousands. */
+/**
+ * The address of a page of records names an offset for each partition, and there may be thousands.
+ */
 const MAX_HEADER_BYTES = 256 * 1024
 
 const REASONS: ReadonlyMap<string | undefined, string> = new Map([
@@ -73,8 +78,8 @@ const REASONS: ReadonlyMap<string | undefined, string> = new Map([
 ])
 
 /**
- * Rejects with `NetworkError` if the port is not available, and with `TlsError`. If `respond` rejects, which is a bug, calls
- * `failed` and sends a 500.
+ * Rejects with `NetworkError` if the port is not available, and with `TlsError`. If `respond`
+ * rejects, which is a bug, calls `failed` and sends a 500.
  */
 export async function serveHttp(
   host: string,

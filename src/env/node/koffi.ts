@@ -16,8 +16,9 @@ export interface Koffi {
 type NativeFunction = (...values: unknown[]) => unknown
 
 /**
- * Returns undefined if koffi is not installed. Loading it takes 3 MB of memory and 10 ms. The package `koffi` itself would add
- * only an install script to these binaries, and pnpm ends with an error when a dependency has one.
+ * Returns undefined if koffi is not installed. Loading it takes 3 MB of memory and 10 ms. The
+ * package `koffi` itself would add only an install script to these binaries, and pnpm ends with an
+ * error when a dependency has one.
  */
 export function loadKoffi(): Koffi | undefined {
   const koffi = requireOptionalPackage(`@koromix/koffi-${process.platform}-${process.arch}`)

@@ -1,6 +1,9 @@
 import { write, writeSync } from 'node:fs'
 
-/** Limit on queued text; further lines are dropped, so that a log collector that hangs does not use up the broker's memory. */
+/**
+ * Limit on queued text; further lines are dropped, so that a log collector that hangs does not use
+ * up the broker's memory.
+ */
 const MAX_QUEUED_CHARACTERS = 4 * 1024 * 1024
 const RETRY_MS = 20
 const IN_FLIGHT_MS = 100
@@ -8,9 +11,10 @@ const IN_FLIGHT_MS = 100
 const LAST_LINES_MS = 1_000
 
 /**
- * Writes lines to a file descriptor, in order and without blocking the event loop. One asynchronous write is in flight at
- * a time; lines that arrive in the meantime join the next one. Replaces pino's own stream, which at the end of the
- * process writes the last lines before those still in flight.
+ * Writes lines to a file descriptor, in order and without blocking the event loop. One asynchronous
+ * write is in flight at a time; lines that arrive in the meantime join the next one. Replaces
+ * pino's own stream, which at the end of the process writes the last lines before those still in
+ * flight.
  */
 export class LineWriter {
   readonly #descriptor: number
@@ -53,7 +57,8 @@ export class LineWriter {
       try {
         written += writeSync(this.#descriptor, bytes, written)
       } catch (error) {
-        // The pipe is full. The last lines are not worth waiting for a reader that may never continue.
+        // The pipe is full. The last lines are not worth waiting for a reader that may never
+        // continue.
         if (error instanceof Error && 'code' in error) return
         throw error
       }

@@ -6,21 +6,28 @@ import type { Whereabouts } from '../env.ts'
 export { hostname }
 
 /**
- * Locates another machine by the routing table of Linux. `gateway` is the default gateway, which inside a container is
- * the host, and thus also the address of clients that come through a published port. Undefined on other systems.
+ * Locates another machine by the routing table of Linux. `gateway` is the default gateway, which
+ * inside a container is the host, and thus also the address of clients that come through a
+ * published port. Undefined on other systems.
  */
 export function whereaboutsOf(address: string): Whereabouts | undefined {
   const table = readIfPresent('/proc/net/route')
   return table === undefined ? undefined : whereaboutsIn(table, address)
 }
 
-/** Returns the limit on open files and sockets of this process, or undefined if the system does not provide it. */
+/**
+ * Returns the limit on open files and sockets of this process, or undefined if the system does not
+ * provide it.
+ */
 export function openFileLimit(): number | undefined {
   const limits = readIfPresent('/proc/self/limits')
   return limits === undefined ? undefined : openFileLimitOf(limits)
 }
 
-/** Lines have interface, destination, gateway, …, mask. Numbers are hexadecimal, in the byte order of the machine. */
+/**
+ * Lines have interface, destination, gateway, …, mask. Numbers are hexadecimal, in the byte order
+ * of the machine.
+ */
 export function whereaboutsIn(routeTable: string, address: string): Whereabouts {
   let result: Whereabouts = 'beyond'
   for (const line of routeTable.split('\n').slice(1)) {

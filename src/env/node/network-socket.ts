@@ -5,8 +5,8 @@ import { SendQueue } from './send-queue.ts'
 import { fileSending, maySendFiles } from './sendfile.ts'
 
 /**
- * The parts of node:net's TCP handle used here. They are undocumented, so `detachHandle` checks for each. Without them,
- * sockets are read with 'data' events, which is tested but slower.
+ * The parts of node:net's TCP handle used here. They are undocumented, so `detachHandle` checks for
+ * each. Without them, sockets are read with 'data' events, which is tested but slower.
  */
 interface TcpHandle {
   useUserBuffer(buffer: Uint8Array): void
@@ -42,14 +42,15 @@ export type SocketSource = { readonly addresses: SocketAddresses } & (
 export type ReadingWay = 'user buffer' | 'data'
 
 /**
- * Queue size from which `drained` is guaranteed (see env.ts). Node's default depends on the version: 16 KiB in 20, 64 KiB
- * in 22.
+ * Queue size from which `drained` is guaranteed (see env.ts). Node's default depends on the
+ * version: 16 KiB in 20, 64 KiB in 22.
  */
 const DRAIN_PROMISED_BYTES = 64 * 1024
 
 /**
- * Takes the TCP handle out of a socket that has not read yet, and destroys the socket. To the server that accepted it,
- * the connection is closed. Returns undefined if this runtime lacks the necessary parts.
+ * Takes the TCP handle out of a socket that has not read yet, and destroys the socket. To the
+ * server that accepted it, the connection is closed. Returns undefined if this runtime lacks the
+ * necessary parts.
  */
 export function detachHandle(socket: net.Socket): TcpHandle | undefined {
   const holder = socket as unknown as HandleHolder
@@ -67,8 +68,9 @@ function canUseUserBuffer(handle: Partial<TcpHandle>): handle is TcpHandle {
 }
 
 /**
- * Makes a socket of node:tls read into buffers of the receiver. node:tls offers the `onread` option for clients only.
- * Returns the handle for starting and stopping reads, or undefined if this runtime lacks the necessary parts.
+ * Makes a socket of node:tls read into buffers of the receiver. node:tls offers the `onread` option
+ * for clients only. Returns the handle for starting and stopping reads, or undefined if this
+ * runtime lacks the necessary parts.
  */
 function readInto(socket: net.Socket, onread: OnRead): TcpHandle | undefined {
   const handle = (socket as unknown as HandleHolder)._handle
@@ -86,7 +88,10 @@ function readInto(socket: net.Socket, onread: OnRead): TcpHandle | undefined {
 /** Receives data that TLS had already decrypted when the socket was paused. */
 const overflow = Buffer.allocUnsafeSlow(16 * 1024)
 
-/** A TCP connection. Reads into buffers of the receiver, and writes each list of chunks with one writev. */
+/**
+ * A TCP connection. Reads into buffers of the receiver, and writes each list of chunks with one
+ * writev.
+ */
 export class NodeSocket implements Socket {
   readonly addresses: SocketAddresses
   readonly peerCertificate: Buffer | undefined
@@ -96,7 +101,10 @@ export class NodeSocket implements Socket {
   #handle: TcpHandle | undefined
   #receiver: SocketReceiver | undefined
   #paused = false
-  /** True during `received`, when `pause` only has to set its flag: the result of the callback stops the read. */
+  /**
+   * True during `received`, when `pause` only has to set its flag: the result of the callback stops
+   * the read.
+   */
   #receiving = false
   #writtenBytes = 0
   /** Undefined until a part of a file is to be sent. */
@@ -109,7 +117,8 @@ export class NodeSocket implements Socket {
     this.peerCertificate = peerCertificate
     this.addresses = source.addresses
     this.#source = source
-    // An 'error' event without a listener would end the process, and before `start` there is no other.
+    // An 'error' event without a listener would end the process, and before `start` there is no
+    // other.
     if ('socket' in source) source.socket.on('error', (error) => this.#failed(error))
   }
 
@@ -148,7 +157,8 @@ export class NodeSocket implements Socket {
       this.#setReading(true)
       return
     }
-    // Deferred, since the caller may still be using the buffer into which the next bytes would be read.
+    // Deferred, since the caller may still be using the buffer into which the next bytes would be
+    // read.
     const { socket } = this.#source
     process.nextTick(() => {
       this.#dealOut(socket)
@@ -260,7 +270,10 @@ export class NodeSocket implements Socket {
     else this.#source.socket.destroy()
   }
 
-  /** Starts or stops the handle directly: `resume` of node:net reads one tick later, even if `pause` was called in between. */
+  /**
+   * Starts or stops the handle directly: `resume` of node:net reads one tick later, even if `pause`
+   * was called in between.
+   */
   #setReading(reading: boolean): void {
     const socket = this.#socket
     if (socket === undefined || socket.destroyed) return
@@ -298,7 +311,10 @@ export class NodeSocket implements Socket {
       socket.on('data', (chunk: Buffer) => this.#chunkArrived(socket, chunk))
   }
 
-  /** Delivers what the stream has buffered. Not to be combined with a 'data' listener, which would receive the same bytes. */
+  /**
+   * Delivers what the stream has buffered. Not to be combined with a 'data' listener, which would
+   * receive the same bytes.
+   */
   #dealOut(socket: net.Socket): void {
     while (!this.#paused) {
       const chunk: Buffer | null = socket.read()
@@ -359,7 +375,9 @@ function areInMemory(chunks: readonly Chunk[]): chunks is readonly Buffer[] {
 /** Size of the pieces in which data is passed to TLS. */
 const SLICE_BYTES = 128 * 1024
 
-/** Regroups the bytes into pieces of up to `SLICE_BYTES`: joins small chunks and splits large ones. */
+/**
+ * Regroups the bytes into pieces of up to `SLICE_BYTES`: joins small chunks and splits large ones.
+ */
 function slicesOf(chunks: readonly Buffer[]): Buffer[] {
   const slices: Buffer[] = []
   let parts: Buffer[] = []

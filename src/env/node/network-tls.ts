@@ -16,8 +16,8 @@ import { NodeSocket, type ReadingWay } from './network-socket.ts'
 
 const HANDSHAKE_TIMEOUT_MS = 10_000
 /**
- * Handshakes that begin in one turn of the event loop, each of which takes 1 to 2 ms. When a thousand clients return after a
- * restart, others would otherwise wait for all of them.
+ * Handshakes that begin in one turn of the event loop, each of which takes 1 to 2 ms. When a
+ * thousand clients return after a restart, others would otherwise wait for all of them.
  */
 const HANDSHAKES_PER_TURN = 4
 const NO_HANDSHAKE = 'the client left during the handshake, or its certificate is not trusted'
@@ -31,8 +31,9 @@ const certificateRules = ({ clientAuth }: TlsServerSettings) => ({
 })
 
 /**
- * The server side of TLS for one listener. It owns a tls.Server that does not listen itself: accepted connections are
- * passed to it, so that they are counted and limited before their handshake.
+ * The server side of TLS for one listener. It owns a tls.Server that does not listen itself:
+ * accepted connections are passed to it, so that they are counted and limited before their
+ * handshake.
  */
 export class TlsAcceptor {
   readonly #server: tls.Server
@@ -131,7 +132,10 @@ export function renewServer(server: tls.Server, settings: TlsServerSettings): vo
   Object.assign(server, certificateRules(settings))
 }
 
-/** The client side of TLS. Resolves when the server's certificate has been verified; rejects with `TlsError`. */
+/**
+ * The client side of TLS. Resolves when the server's certificate has been verified; rejects with
+ * `TlsError`.
+ */
 export function secured(
   socket: net.Socket,
   addresses: SocketAddresses,
@@ -163,9 +167,9 @@ export function secured(
 }
 
 /**
- * Disables `_writev`, with which Node encrypts all queued data at once, on the event loop. Without it, each slice (see
- * `NodeSocket.write`) is encrypted in a turn of its own. Other connections are served in between, and the client decrypts
- * one slice while the next is encrypted.
+ * Disables `_writev`, with which Node encrypts all queued data at once, on the event loop. Without
+ * it, each slice (see `NodeSocket.write`) is encrypted in a turn of its own. Other connections are
+ * served in between, and the client decrypts one slice while the next is encrypted.
  */
 function overTls(
   secure: tls.TLSSocket,
@@ -201,7 +205,8 @@ class TlsSocket implements Socket {
     this.#socket = socket
     this.#reading = reading
     this.#handshake = handshake
-    // An 'error' event without a listener would end the process. The error is reported with 'close'.
+    // An 'error' event without a listener would end the process. The error is reported with
+    // 'close'.
     socket.on('error', (error) => {
       this.#error ??= error
     })
@@ -275,7 +280,8 @@ class TlsSocket implements Socket {
   #close(): void {
     if (this.#closed) return
     this.#closed = true
-    // Health checks, and nodes that look whether this one is alive, connect and leave without a word.
+    // Health checks, and nodes that look whether this one is alive, connect and leave without a
+    // word.
     const isProbe = this.#socket.bytesRead === 0
     // If a required certificate is not trusted, tls.Server closes the connection without an error.
     if (!this.#dropped && !isProbe) this.#error ??= new TlsError('NO_HANDSHAKE', NO_HANDSHAKE)
@@ -308,8 +314,8 @@ function contextOptions(settings: TlsSettings): tls.SecureContextOptions {
 }
 
 /**
- * Converts IANA names: TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384 is ECDHE-RSA-AES256-GCM-SHA384. TLS 1.3 names are the same
- * in both.
+ * Converts IANA names: TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384 is ECDHE-RSA-AES256-GCM-SHA384. TLS
+ * 1.3 names are the same in both.
  */
 export function openSslName(suite: string): string {
   const match = /^TLS_(.+)_WITH_(.+)$/.exec(suite)

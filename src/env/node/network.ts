@@ -138,7 +138,10 @@ function addressesOf(socket: net.Socket): SocketAddresses {
   }
 }
 
-/** Removes the prefix ::ffff: of IPv4 addresses, which listeners on `::` report. Users and ACLs have them without it. */
+/**
+ * Removes the prefix ::ffff: of IPv4 addresses, which listeners on `::` report. Users and ACLs have
+ * them without it.
+ */
 export function printedAddress(address = ''): string {
   return address.startsWith('::ffff:') && address.includes('.') ? address.slice(7) : address
 }

@@ -7,8 +7,8 @@ const COLOURS: Readonly<Record<string, number>> = {
 }
 
 /**
- * Formats a JSON line of the logger for people: time, level, message, then the fields as `name=value`. Replaces
- * pino-pretty, which takes longer to load than the broker takes to start.
+ * Formats a JSON line of the logger for people: time, level, message, then the fields as
+ * `name=value`. Replaces pino-pretty, which takes longer to load than the broker takes to start.
  */
 export function prettyLine(json: string, hasColour: boolean): string {
   const paint = (code: number, text: string) =>

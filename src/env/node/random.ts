@@ -1,7 +1,10 @@
 import { randomBytes, randomFillSync } from 'node:crypto'
 import type { Random } from '../env.ts'
 
-/** Random bytes generated at once, enough for 256 ids. Each call of the generator takes several microseconds, whatever its size. */
+/**
+ * Random bytes generated at once, enough for 256 ids. Each call of the generator takes several
+ * microseconds, whatever its size.
+ */
 const SPARE_BYTES = 4096
 const MAX_ID_BYTES = 32
 

@@ -41,9 +41,10 @@ export interface SendTarget {
 }
 
 /**
- * Sends buffers and parts of files over one socket, in order. Parts of files go from the page cache to the socket within the
- * kernel. The stream does not know about them, so they are sent only while it has nothing to send. When the kernel accepts no
- * more, the stream gets the next few bytes: it reports when there is space again.
+ * Sends buffers and parts of files over one socket, in order. Parts of files go from the page cache
+ * to the socket within the kernel. The stream does not know about them, so they are sent only while
+ * it has nothing to send. When the kernel accepts no more, the stream gets the next few bytes: it
+ * reports when there is space again.
  */
 export class SendQueue {
   readonly #target: SendTarget
@@ -190,8 +191,8 @@ export class SendQueue {
   }
 
   /**
-   * Reads the next bytes into the page cache, which may have dropped them while the client was reading slowly. Sending them would
-   * block the event loop until the device has delivered them.
+   * Reads the next bytes into the page cache, which may have dropped them while the client was
+   * reading slowly. Sending them would block the event loop until the device has delivered them.
    */
   #readAhead(part: Part, bytes: number): void {
     this.#paused = true

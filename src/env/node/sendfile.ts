@@ -4,13 +4,13 @@ import { type Koffi, loadKoffi } from './koffi.ts'
 /** System calls that Node does not offer. They are called through koffi, an optional package. */
 export interface FileSending {
   /**
-   * sendfile(2): copies up to `count` bytes from a file to a socket within the kernel. Returns how many the socket has accepted,
-   * or -1 if it accepts none.
+   * sendfile(2): copies up to `count` bytes from a file to a socket within the kernel. Returns how
+   * many the socket has accepted, or -1 if it accepts none.
    */
   sendFile(socket: number, file: number, position: number, count: number): number
   /**
-   * send(2) with MSG_MORE: the kernel keeps the bytes until more follow, instead of sending a small packet. Returns how many the
-   * socket has accepted, or -1 if it accepts none.
+   * send(2) with MSG_MORE: the kernel keeps the bytes until more follow, instead of sending a small
+   * packet. Returns how many the socket has accepted, or -1 if it accepts none.
    */
   sendBefore(socket: number, bytes: Buffer): number
   /** Reports whether the page cache has this part of a file. */
@@ -22,12 +22,18 @@ const RWF_NOWAIT = 8
 const MSG_DONTWAIT = 0x40
 const MSG_NOSIGNAL = 0x4000
 const MSG_MORE = 0x8000
-/** Distance between the bytes that are looked up. The kernel reads and drops neighbouring pages together. */
+/**
+ * Distance between the bytes that are looked up. The kernel reads and drops neighbouring pages
+ * together.
+ */
 const SAMPLE_BYTES = 256 * 1024
 
 let loaded: FileSending | 'unavailable' | undefined
 
-/** Returns false if this system is known to lack the calls. Does not load koffi, which takes 3 MB of memory and 10 ms. */
+/**
+ * Returns false if this system is known to lack the calls. Does not load koffi, which takes 3 MB of
+ * memory and 10 ms.
+ */
 export function maySendFiles(): boolean {
   return process.platform === 'linux' && loaded !== 'unavailable'
 }

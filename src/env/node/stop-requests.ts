@@ -6,7 +6,10 @@ export type StopSignal = (typeof SIGNALS)[number]
 /** npm and `timeout` repeat a signal that their process group has received. */
 const SAME_REQUEST_MS = 300
 
-/** Calls `run` for each request to stop: by Ctrl-C, by SIGTERM, or because the terminal was closed (SIGHUP). */
+/**
+ * Calls `run` for each request to stop: by Ctrl-C, by SIGTERM, or because the terminal was closed
+ * (SIGHUP).
+ */
 export function onStopRequest(
   run: (signal: StopSignal) => void,
   signals: EventEmitter = process,

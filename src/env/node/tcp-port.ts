@@ -2,8 +2,8 @@ import net from 'node:net'
 import timers from 'node:timers'
 import { NetworkError } from '../env.ts'
 
-// 4,000 simultaneous connection attempts were accepted eleven times faster than with Node's default of 511. The kernel
-// limits the value to net.core.somaxconn.
+// 4,000 simultaneous connection attempts were accepted eleven times faster than with Node's default
+// of 511. The kernel limits the value to net.core.somaxconn.
 const LISTEN_BACKLOG = 4096
 // Detects peers that vanished without closing the connection. The system's default is two hours.
 export const KEEP_ALIVE_DELAY_MS = 60_000
@@ -69,8 +69,9 @@ export class TcpPort {
   }
 
   /**
-   * Calls `accepted` for each connection; for those that have been waiting, in the next turn of the event loop. Calls
-   * `failed` if a connection cannot be accepted for lack of a file descriptor. The port stays open.
+   * Calls `accepted` for each connection; for those that have been waiting, in the next turn of the
+   * event loop. Calls `failed` if a connection cannot be accepted for lack of a file descriptor.
+   * The port stays open.
    */
   accept(accepted: (socket: net.Socket) => void, failed: (error: Error) => void): void {
     this.#server.off('connection', this.#wait)
@@ -80,11 +81,15 @@ export class TcpPort {
       timers.setImmediate(() => this.#waiting.splice(0).forEach(accepted))
   }
 
-  /** The port is free when this returns. Accepted connections stay open, and those that still wait are reset. */
+  /**
+   * The port is free when this returns. Accepted connections stay open, and those that still wait
+   * are reset.
+   */
   close(): void {
     // The callback is not used, since it also waits for open sockets.
     this.#server.close()
-    // A regular end could mean that the broker expects TLS. franz-go then gives up records instead of trying again.
+    // A regular end could mean that the broker expects TLS. franz-go then gives up records instead
+    // of trying again.
     for (const socket of this.#waiting.splice(0)) socket.resetAndDestroy()
   }
 }

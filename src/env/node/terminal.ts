@@ -12,8 +12,8 @@ const READER_CHECK_MS = 1_000
 const INTERRUPTED = 130
 
 /**
- * Exits quietly when the reader of the output is gone (`ottla … | head`), and with an error when output is lost, as on a
- * full disk.
+ * Exits quietly when the reader of the output is gone (`ottla … | head`), and with an error when
+ * output is lost, as on a full disk.
  */
 export function endWithReader(): void {
   process.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
@@ -34,7 +34,8 @@ export class NodeTerminal implements Terminal {
   constructor() {
     endWithReader()
     let isUnread: (() => boolean) | undefined
-    // Also keeps the process alive: the clock's timers do not, and a command that retries may wait for nothing else.
+    // Also keeps the process alive: the clock's timers do not, and a command that retries may wait
+    // for nothing else.
     setInterval(() => {
       isUnread ??= brokenPipeCheck(STDOUT)
       if (isUnread()) process.exit(0)
@@ -66,7 +67,10 @@ export class NodeTerminal implements Terminal {
     })
   }
 
-  /** Exits after all output has been written. If it could not be written, `endWithReader` sets the exit code. */
+  /**
+   * Exits after all output has been written. If it could not be written, `endWithReader` sets the
+   * exit code.
+   */
   exit(code: number): void {
     process.stdout.write('', (error) => {
       if (!error) process.exit(code)

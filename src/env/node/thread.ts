@@ -8,7 +8,8 @@ export function threadsOf(script: string): StartThread {
   return (heard, failed) => {
     const worker = new (workerThreads().Worker)(script)
     let isEnded = false
-    // After an error, the end is reported as well. By then the owner may have started another thread.
+    // After an error, the end is reported as well. By then the owner may have started another
+    // thread.
     const fail = (error: Error) => {
       if (!isEnded) failed(error)
       isEnded = true

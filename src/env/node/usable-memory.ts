@@ -1,6 +1,9 @@
 import { freemem, totalmem } from 'node:os'
 
-/** Returns how much memory this process could take now: what is free, or the limit of its container if that is lower. */
+/**
+ * Returns how much memory this process could take now: what is free, or the limit of its container
+ * if that is lower.
+ */
 export function usableMemoryBytes(): number {
   // macOS counts only pages as free that hold nothing at all, which are always few.
   const freeBytes = process.platform === 'darwin' ? totalmem() : freemem()

@@ -10,7 +10,10 @@ export class DecompressionLimitError extends CodecError {
   }
 }
 
-/** Returns the error to throw instead of this one: a read beyond the end of a buffer means that the data is truncated. */
+/**
+ * Returns the error to throw instead of this one: a read beyond the end of a buffer means that the
+ * data is truncated.
+ */
 export function asCodecError(error: unknown, codec: Codec['name']): unknown {
   // In Jest, the errors of Node's modules are not instances of `RangeError`.
   const isTruncated = (error as Error).name === 'RangeError'
@@ -25,8 +28,9 @@ export interface Codec {
   /** `level` is the codec's own compression level. Codecs without levels ignore it. */
   compress(bytes: Buffer, level: number): Buffer
   /**
-   * Throws `CodecError` if the data is invalid or would exceed `maxBytes`. Never allocates much more than that. With `isStrict` it
-   * also throws for data that it could read, but at which stock consumers would stop. The result may be released to `bigBuffers`.
+   * Throws `CodecError` if the data is invalid or would exceed `maxBytes`. Never allocates much
+   * more than that. With `isStrict` it also throws for data that it could read, but at which stock
+   * consumers would stop. The result may be released to `bigBuffers`.
    */
   decompress(bytes: Buffer, maxBytes: number, isStrict?: boolean): Buffer
 }
@@ -48,7 +52,10 @@ export const DEFAULT_DECOMPRESSION_LIMITS: DecompressionLimits = {
   maxRatio: 1000,
 }
 
-/** Returns the limit for a block. The ratio spares 32 MiB: tests send megabytes of one letter, which zstd packs 30,000 to 1. */
+/**
+ * Returns the limit for a block. The ratio spares 32 MiB: tests send megabytes of one letter, which
+ * zstd packs 30,000 to 1.
+ */
 export function decompressedLimit(compressedBytes: number, limits: DecompressionLimits): number {
   return Math.min(limits.maxBytes, limits.maxRatio * compressedBytes + 32 * MIB)
 }

@@ -28,8 +28,8 @@ export const gzip: Codec = {
 }
 
 /**
- * Returns a size that usually holds the whole output, which then need not be copied together. The data ends with the size of its
- * last member, which may be untrue or one of many.
+ * Returns a size that usually holds the whole output, which then need not be copied together. The
+ * data ends with the size of its last member, which may be untrue or one of many.
  */
 function chunkBytesFor(bytes: Buffer, maxBytes: number): number {
   const declared = bytes.length < 4 ? 0 : bytes.readUInt32LE(bytes.length - 4)

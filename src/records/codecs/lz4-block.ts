@@ -1,11 +1,15 @@
 import type { Output } from './output.ts'
 
 /**
- * An LZ4 block consists of sequences: a token (literal length, match length - 4; 15 means that more bytes follow),
- * literals, and a 16-bit little-endian distance back to the match. The last sequence has only literals.
+ * An LZ4 block consists of sequences: a token (literal length, match length - 4; 15 means that more
+ * bytes follow), literals, and a 16-bit little-endian distance back to the match. The last sequence
+ * has only literals.
  */
 const MIN_MATCH = 4
-/** The format requires the last five bytes to be literals, and no match to start within the last twelve. */
+/**
+ * The format requires the last five bytes to be literals, and no match to start within the last
+ * twelve.
+ */
 const LAST_LITERALS = 5
 const MATCH_START_LIMIT = 12
 const FARTHEST = 65535
@@ -14,8 +18,8 @@ const HASH_BITS = 14
 const hashTable = new Int32Array(1 << HASH_BITS)
 
 /**
- * Compresses greedily, with one candidate per hash. Returns the size of the compressed block, or -1 if it would not be
- * smaller than the input; `target` needs no more space than that.
+ * Compresses greedily, with one candidate per hash. Returns the size of the compressed block, or -1
+ * if it would not be smaller than the input; `target` needs no more space than that.
  */
 export function compressBlock(
   source: Buffer,
@@ -61,7 +65,9 @@ function wordAt(bytes: Buffer, at: number): number {
   return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
 }
 
-/** Writes token and literals. Returns -1 if they, the distance and the match length might not fit. */
+/**
+ * Writes token and literals. Returns -1 if they, the distance and the match length might not fit.
+ */
 function putLiterals(
   source: Buffer,
   start: number,
@@ -88,8 +94,9 @@ function putLength(target: Buffer, at: number, length: number): number {
 }
 
 /**
- * Decompresses source[start, end) to the output from `filled` on, up to `limit`. Matches may refer to the output from `earliest` on.
- * Returns the new value of `filled`, or -1 if the block is invalid or too large.
+ * Decompresses source[start, end) to the output from `filled` on, up to `limit`. Matches may refer
+ * to the output from `earliest` on. Returns the new value of `filled`, or -1 if the block is
+ * invalid or too large.
  */
 export function decompressBlock(
   output: Output,

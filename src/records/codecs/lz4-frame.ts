@@ -62,7 +62,10 @@ export function forEachBlock(
   }
 }
 
-/** Throws `CodecError` for a frame with this content that the Java client or librdkafka would not read. */
+/**
+ * Throws `CodecError` for a frame with this content that the Java client or librdkafka would not
+ * read.
+ */
 export function verifyFrame(bytes: Buffer, frame: Lz4Frame, content: Buffer): void {
   const { flags, blocksStart, maxBlockBytes } = frame
   if (((xxhash32(bytes.subarray(4, blocksStart - 1)) >>> 8) & 255) !== bytes[blocksStart - 1]) {

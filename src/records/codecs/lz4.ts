@@ -18,7 +18,10 @@ import {
 } from './lz4-frame.ts'
 import { Output } from './output.ts'
 
-/** The part of lz4-napi used here. Its blocks start with their decompressed size, or more, as a little-endian uint32. */
+/**
+ * The part of lz4-napi used here. Its blocks start with their decompressed size, or more, as a
+ * little-endian uint32.
+ */
 export interface NativeLz4 {
   compressSync(bytes: Buffer): Buffer
   uncompressSync(block: Buffer): Buffer
@@ -30,7 +33,10 @@ const BLOCK_BYTES = 64 * 1024
 /** Highest compression ratio that LZ4 can reach. */
 const BEST_RATIO = 255
 
-/** The native package gets blocks, not frames: it reads frames at a third of the speed, and without a size limit. */
+/**
+ * The native package gets blocks, not frames: it reads frames at a third of the speed, and without
+ * a size limit.
+ */
 export function lz4With(loadNative: () => NativeLz4 | undefined): Codec {
   const nativeFor = (sizeBytes: number) =>
     sizeBytes < NATIVE_FROM_BYTES ? undefined : loadNative()

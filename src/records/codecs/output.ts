@@ -6,9 +6,9 @@ const SLACK_BYTES = 16
 const LONG_BYTES = 128
 
 /**
- * The output of LZ4 and snappy, which both consist of literals and of matches in what came before. Most of those are a few bytes
- * long, so they are copied in steps of 16 bytes, beyond their end, which is faster than byte by byte. The callers check
- * all bounds.
+ * The output of LZ4 and snappy, which both consist of literals and of matches in what came before.
+ * Most of those are a few bytes long, so they are copied in steps of 16 bytes, beyond their end,
+ * which is faster than byte by byte. The callers check all bounds.
  */
 export class Output {
   /** Has spare bytes behind the capacity. */
@@ -31,7 +31,10 @@ export class Output {
     } else copyShort(this.#from, at, this.#to, out, length)
   }
 
-  /** Repeats what lies `distance` bytes before `out`. A match that is longer than its distance repeats itself. */
+  /**
+   * Repeats what lies `distance` bytes before `out`. A match that is longer than its distance
+   * repeats itself.
+   */
   putMatch(distance: number, out: number, length: number): void {
     if (length >= LONG_BYTES) this.#putLongMatch(distance, out, length)
     else if (distance >= 4) copyShort(this.#to, out - distance, this.#to, out, length)

@@ -1,8 +1,9 @@
 import type { Output } from './output.ts'
 
 /**
- * A snappy block is its decompressed length as a varint, followed by elements. The two lowest bits of an element's first byte tell
- * literals from matches with a distance in one, two or four further bytes.
+ * A snappy block is its decompressed length as a varint, followed by elements. The two lowest bits
+ * of an element's first byte tell literals from matches with a distance in one, two or four further
+ * bytes.
  */
 const LITERALS = 0
 const NEAR_MATCH = 1
@@ -10,7 +11,10 @@ const MATCH = 2
 /** Longer literals have their length in the next one to four bytes. */
 const MAX_SHORT_LITERALS = 60
 
-/** Decompresses the elements in source[start, end) to [filled, limit) of the output. Returns false unless they fill it exactly. */
+/**
+ * Decompresses the elements in source[start, end) to [filled, limit) of the output. Returns false
+ * unless they fill it exactly.
+ */
 export function decompressElements(
   output: Output,
   start: number,

@@ -10,13 +10,16 @@ export interface NativeSnappy {
   uncompressSync(block: Buffer, options: typeof COPIED): Buffer
 }
 
-/** Memory of the package's own is freed only after a turn of the event loop, which makes it three times slower. */
+/**
+ * Memory of the package's own is freed only after a turn of the event loop, which makes it three
+ * times slower.
+ */
 const COPIED = { copyOutputData: true }
 
 /**
- * Java clients use the framing of the xerial library: this magic, int32 version, int32 oldest compatible version, then
- * blocks of int32 length and raw snappy. Some other clients send one raw block. Both can be read; the first is written.
- * Neither has a checksum.
+ * Java clients use the framing of the xerial library: this magic, int32 version, int32 oldest
+ * compatible version, then blocks of int32 length and raw snappy. Some other clients send one raw
+ * block. Both can be read; the first is written. Neither has a checksum.
  */
 const XERIAL_MAGIC = Buffer.from([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00])
 const XERIAL_HEADER_BYTES = 16
@@ -25,7 +28,10 @@ const BLOCK_BYTES = 32 * 1024
 /** Three bytes can stand for 64. */
 const BEST_RATIO = 22
 
-/** Only compresses: its decompression takes blocks that are longer or shorter than they say. It has no types. */
+/**
+ * Only compresses: its decompression takes blocks that are longer or shorter than they say. It has
+ * no types.
+ */
 const snappyjs = once(
   () => requireBundledPackage('snappyjs') as { compress(bytes: Buffer): Buffer },
 )

@@ -104,8 +104,8 @@ export function windowBytesOf(bytes: Buffer, { windowAt, contentBytes = 0 }: Zst
 }
 
 /**
- * Returns a copy of the frame with a window no larger than its content can be. The format allows windows of up to 3.75
- * TB, which the decompressor would try to allocate.
+ * Returns a copy of the frame with a window no larger than its content can be. The format allows
+ * windows of up to 3.75 TB, which the decompressor would try to allocate.
  */
 export function withWindow(bytes: Buffer, frame: ZstdFrame, decompressedBound: number): Buffer {
   const copy = Buffer.from(bytes.subarray(frame.start, frame.end))

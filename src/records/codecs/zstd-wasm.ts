@@ -4,9 +4,10 @@ import { readBundledFile } from '../../base/packages.ts'
 import { CodecError } from './codec.ts'
 
 /**
- * The reference implementation of zstd, as the WebAssembly module of @bokuweb/zstd-wasm. The package's own JavaScript loads it
- * asynchronously, cannot limit the output and never frees memory, so the module is used directly. Its names are minified: the
- * package is pinned, and its `zstd.js` tells which is which.
+ * The reference implementation of zstd, as the WebAssembly module of @bokuweb/zstd-wasm. The
+ * package's own JavaScript loads it asynchronously, cannot limit the output and never frees memory,
+ * so the module is used directly. Its names are minified: the package is pinned, and its `zstd.js`
+ * tells which is which.
  */
 interface Exports {
   readonly f: { readonly buffer: ArrayBuffer; grow(pages: number): number }
@@ -49,7 +50,10 @@ const compiled = once(() =>
 export class WasmZstd {
   #exports: Exports
 
-  /** Returns undefined where WebAssembly cannot run: it is switched off, or `ulimit -v` leaves it no address space. */
+  /**
+   * Returns undefined where WebAssembly cannot run: it is switched off, or `ulimit -v` leaves it no
+   * address space.
+   */
   static load(): WasmZstd | undefined {
     if (compiled() === undefined) return undefined
     try {
@@ -74,7 +78,10 @@ export class WasmZstd {
     return result
   }
 
-  /** Decompresses whole frames, and verifies their checksums. Returns undefined if they have more than `capacity` bytes. */
+  /**
+   * Decompresses whole frames, and verifies their checksums. Returns undefined if they have more
+   * than `capacity` bytes.
+   */
   decompress(bytes: Buffer, capacity: number): Buffer | undefined {
     const { r: decompress } = this.#exports
     const result = this.#run(bytes, capacity, (target, source) =>
@@ -87,7 +94,10 @@ export class WasmZstd {
     )
   }
 
-  /** Calls the library with a copy of `bytes` and room for its output. Returns a copy of the output, or the negative result. */
+  /**
+   * Calls the library with a copy of `bytes` and room for its output. Returns a copy of the output,
+   * or the negative result.
+   */
   #run(
     bytes: Buffer,
     capacity: number,

@@ -27,8 +27,9 @@ const nodeZstd = 'zstdCompressSync' in zlib ? (zlib as unknown as NodeZstd) : un
 const fzstd = once(() => requireBundledPackage('fzstd') as FzstdPackage)
 
 /**
- * Decompresses with WebAssembly on every version of Node: `node:zlib` is hardly faster, and its versions disagree on what may
- * follow a frame. Without WebAssembly, fzstd decompresses, which verifies no checksums, and Node 20 writes uncompressed blocks.
+ * Decompresses with WebAssembly on every version of Node: `node:zlib` is hardly faster, and its
+ * versions disagree on what may follow a frame. Without WebAssembly, fzstd decompresses, which
+ * verifies no checksums, and Node 20 writes uncompressed blocks.
  */
 export function zstdWith(loadWasm: () => WasmZstd | undefined): Codec {
   return {

@@ -2,7 +2,10 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import { canonicalAddress } from '../../base/ip-address.ts'
 import { type Acl, PatternType, WILDCARD } from './acl.ts'
 
-/** The ACLs with the same resource pattern, by principal: thousands of users may have one for the same topics. */
+/**
+ * The ACLs with the same resource pattern, by principal: thousands of users may have one for the
+ * same topics.
+ */
 type ByPrincipal = Map<string, Acl[]>
 
 /** The ACLs of one resource type, by resource name. */
@@ -59,7 +62,10 @@ export class AclIndex {
   }
 }
 
-/** Normalizes the host of an ACL. Java prints IPv6 addresses in full, sockets here report the short form. */
+/**
+ * Normalizes the host of an ACL. Java prints IPv6 addresses in full, sockets here report the short
+ * form.
+ */
 function withPrintedHost(acl: Acl): Acl {
   const host = acl.host.includes(':') ? canonicalAddress(acl.host) : undefined
   return host === undefined ? acl : { ...acl, host }

@@ -53,7 +53,10 @@ export const OPERATIONS_ON: Readonly<
   [ResourceType.USER]: [Operation.CREATE_TOKENS, Operation.DESCRIBE_TOKENS],
 }
 
-/** Kafka's PatternType (KIP-290). `MATCH` is only used in filters, and selects every pattern that matches the name. */
+/**
+ * Kafka's PatternType (KIP-290). `MATCH` is only used in filters, and selects every pattern that
+ * matches the name.
+ */
 export const PatternType = { ANY: 1, MATCH: 2, LITERAL: 3, PREFIXED: 4 } as const
 
 /** Kafka's AclPermissionType. */
@@ -126,7 +129,10 @@ const IMPLY_DESCRIBE: ReadonlySet<number> = new Set([
   Operation.ALTER,
 ])
 
-/** Reports whether the ACL applies to an operation. Allowed operations imply others, denied ones do not. */
+/**
+ * Reports whether the ACL applies to an operation. Allowed operations imply others, denied ones do
+ * not.
+ */
 export function speaksOf(acl: Acl, operation: Operation): boolean {
   if (acl.operation === operation || acl.operation === Operation.ALL) return true
   if (acl.permissionType !== Permission.ALLOW) return false

@@ -44,8 +44,8 @@ export class Authorizer {
   }
 
   /**
-   * Returns the permissions of the asker under these ACLs. The result is cached per asker, until the principal or the
-   * map changes.
+   * Returns the permissions of the asker under these ACLs. The result is cached per asker, until
+   * the principal or the map changes.
    */
   accessOf(requester: Requester, acls: ReadonlyMap<string, Acl>): Access {
     const known = this.#accesses.get(requester)
@@ -157,8 +157,8 @@ export class Access {
   }
 
   /**
-   * Decides by the ACLs that match the resource. DENY takes precedence over ALLOW. If no ACL matches the resource,
-   * `allow.everyone.if.no.acl.found` decides.
+   * Decides by the ACLs that match the resource. DENY takes precedence over ALLOW. If no ACL
+   * matches the resource, `allow.everyone.if.no.acl.found` decides.
    */
   #decide(operation: Operation, resourceType: ResourceType, name: string): boolean {
     let covered = false

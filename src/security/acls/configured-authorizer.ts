@@ -7,8 +7,9 @@ import { Operation } from './acl.ts'
 import { Authorizer } from './authorizer.ts'
 
 /**
- * Returns the configured authorizer, or undefined if there is none. Throws `ConfigError` if the controllers would
- * refuse each other and never form a quorum, since a node without metadata knows no ACLs.
+ * Returns the configured authorizer, or undefined if there is none. Throws `ConfigError` if the
+ * controllers would refuse each other and never form a quorum, since a node without metadata knows
+ * no ACLs.
  */
 export function configuredAuthorizer(config: BrokerConfig): Authorizer | undefined {
   if (config.get('authorizer.class.name') === '') return undefined
@@ -24,7 +25,10 @@ export function configuredAuthorizer(config: BrokerConfig): Authorizer | undefin
   return authorizer
 }
 
-/** Reports whether this node is one of several controllers that connect to each other without authentication. */
+/**
+ * Reports whether this node is one of several controllers that connect to each other without
+ * authentication.
+ */
 function comesAsStranger(config: BrokerConfig): boolean {
   if (!hasRole(config, 'controller')) return false
   if (config.get('controller.quorum.voters').length < 2) return false

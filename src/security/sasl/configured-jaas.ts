@@ -11,8 +11,9 @@ interface Place {
 }
 
 /**
- * Returns the login modules for one mechanism of a listener. As in Kafka, the key for this listener and mechanism takes
- * precedence, then the key for all listeners, then the JAAS file. Throws `ConfigError`.
+ * Returns the login modules for one mechanism of a listener. As in Kafka, the key for this listener
+ * and mechanism takes precedence, then the key for all listeners, then the JAAS file. Throws
+ * `ConfigError`.
  */
 export function configuredJaas(place: Place, mechanism: string): readonly JaasEntry[] {
   const { config, listener } = place

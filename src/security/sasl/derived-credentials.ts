@@ -9,8 +9,9 @@ import {
 const MAX_KEPT = 10_000
 
 /**
- * SCRAM credentials of configured users and delegation tokens, whose passwords this broker knows. Computing one blocks the event loop
- * for 1 to 3 ms, and a thousand workers may log in with the same token at once, so they are kept.
+ * SCRAM credentials of configured users and delegation tokens, whose passwords this broker knows.
+ * Computing one blocks the event loop for 1 to 3 ms, and a thousand workers may log in with the
+ * same token at once, so they are kept.
  */
 export class DerivedCredentials {
   readonly #kept = new Map<string, ScramCredential>()

@@ -1,4 +1,7 @@
-/** A single authentication with one SASL mechanism. Without side effects, except through what its creator passed in. */
+/**
+ * A single authentication with one SASL mechanism. Without side effects, except through what its
+ * creator passed in.
+ */
 export interface SaslExchange {
   /** Processes a token from the client. Throws, or rejects with, `SaslFailure`. */
   step(token: Buffer): SaslStep | Promise<SaslStep>
@@ -19,7 +22,10 @@ export interface Authenticated {
   readonly byToken?: boolean
 }
 
-/** Authentication failed. The client receives the message, which must not reveal what was wrong with a secret. */
+/**
+ * Authentication failed. The client receives the message, which must not reveal what was wrong with
+ * a secret.
+ */
 export class SaslFailure extends Error {
   override readonly name = 'SaslFailure'
 }

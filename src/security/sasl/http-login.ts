@@ -15,8 +15,9 @@ export interface HttpClient {
 }
 
 /**
- * Logs clients of an HTTP port in as users of a listener: with basic authentication (RFC 7617), or with a bearer token if the
- * listener accepts OAUTHBEARER. To the listener's mechanisms, it is a client that has this password or token.
+ * Logs clients of an HTTP port in as users of a listener: with basic authentication (RFC 7617), or
+ * with a bearer token if the listener accepts OAUTHBEARER. To the listener's mechanisms, it is a
+ * client that has this password or token.
  */
 export class HttpLogin {
   readonly #clock: Clock
@@ -29,7 +30,10 @@ export class HttpLogin {
     this.#salting = new PasswordSalting(random)
   }
 
-  /** Resolves to the name of the user. Undefined without valid credentials, if there are some after the delay for failures. */
+  /**
+   * Resolves to the name of the user. Undefined without valid credentials, if there are some after
+   * the delay for failures.
+   */
   async userOf(
     { authorization, remoteAddress }: HttpClient,
     mechanisms: SaslMechanisms,

@@ -90,7 +90,10 @@ class Tokens {
   }
 }
 
-/** Splits the text into words, quoted strings (with backslash escapes) and signs. Three kinds of comments are skipped. */
+/**
+ * Splits the text into words, quoted strings (with backslash escapes) and signs. Three kinds of
+ * comments are skipped.
+ */
 function tokensOf(text: string): Token[] {
   if (text.length > MAX_TEXT) throw new JaasError('is too long')
   const pattern =
@@ -108,7 +111,9 @@ function tokensOf(text: string): Token[] {
   return tokens
 }
 
-/** Escape sequences of Java's StreamTokenizer. A backslash before any other character is dropped. */
+/**
+ * Escape sequences of Java's StreamTokenizer. A backslash before any other character is dropped.
+ */
 const ESCAPES: ReadonlyMap<string, string> = new Map([
   ['a', '\x07'],
   ['b', '\b'],

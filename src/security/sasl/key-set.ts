@@ -3,7 +3,10 @@ import { errorText } from '../../base/error-text.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import type { ReadFile } from '../listener-tls.ts'
 
-/** Resolves to the body of a GET response. Rejects on a timeout, if the body is too long, or if the status is not 200. */
+/**
+ * Resolves to the body of a GET response. Rejects on a timeout, if the body is too long, or if the
+ * status is not 200.
+ */
 export type HttpGet = (
   url: URL,
   limits: { readonly timeoutMs: number; readonly maxBytes: number },
@@ -33,12 +36,15 @@ export interface KeySetOptions {
 
 const MAX_BYTES = 1024 * 1024
 const GET_TIMEOUT_MS = 5_000
-/** Minimum age before an unknown key id triggers a refresh, since tokens may name keys that do not exist. */
+/**
+ * Minimum age before an unknown key id triggers a refresh, since tokens may name keys that do not
+ * exist.
+ */
 const MIN_AGE_MS = 10_000
 
 /**
- * The public keys that verify tokens, reloaded on demand when they are older than `refreshMs`. If that fails, the
- * previous keys stay valid, and the delay before the next attempt grows.
+ * The public keys that verify tokens, reloaded on demand when they are older than `refreshMs`. If
+ * that fails, the previous keys stay valid, and the delay before the next attempt grows.
  */
 export class KeySet {
   readonly #options: KeySetOptions
@@ -106,7 +112,9 @@ export class KeySet {
     return httpGet(this.#url, { timeoutMs: GET_TIMEOUT_MS, maxBytes: MAX_BYTES })
   }
 
-  /** Keeps the same object if the keys have not changed, so that values derived from it stay valid. */
+  /**
+   * Keeps the same object if the keys have not changed, so that values derived from it stay valid.
+   */
   #take(content: Buffer): void {
     const keys = parseKeySet(content)
     if (JSON.stringify(keys) !== JSON.stringify(this.#keys)) this.#keys = keys

@@ -26,7 +26,10 @@ import type { SaslMechanisms } from './session.ts'
 /** Credentials stored in the cluster metadata. */
 export interface ScramCredentials {
   credentialOf(mechanism: ScramMechanism, user: string): ScramCredential | undefined
-  /** Returns a text that all nodes know, but no client that may not list the users. Undefined before a broker has registered. */
+  /**
+   * Returns a text that all nodes know, but no client that may not list the users. Undefined before
+   * a broker has registered.
+   */
   saltSecret(): string | undefined
   /** Finds a delegation token by its id. */
   tokenOf(
@@ -51,8 +54,8 @@ type Mechanism = (typeof OFFERABLE)[number]
 const KAFKAS_OWN = 'org.apache.kafka.common.security.'
 
 /**
- * The SASL mechanisms of one listener, from its `sasl.…` keys. The constructor throws `ConfigError` if no client could
- * authenticate.
+ * The SASL mechanisms of one listener, from its `sasl.…` keys. The constructor throws `ConfigError`
+ * if no client could authenticate.
  */
 export class ListenerSasl implements SaslMechanisms {
   readonly names: readonly Mechanism[]
@@ -94,7 +97,10 @@ export class ListenerSasl implements SaslMechanisms {
     this.#reportHandlers()
   }
 
-  /** Kafka's own classes check what this broker does. Whoever names another one relies on its checks. */
+  /**
+   * Kafka's own classes check what this broker does. Whoever names another one relies on its
+   * checks.
+   */
   #reportHandlers(): void {
     const { config, listener, logger } = this.#options
     const key = 'sasl.server.callback.handler.class'
@@ -156,13 +162,19 @@ export class ListenerSasl implements SaslMechanisms {
     return { credential, owner: parsePrincipal(owner)?.name ?? owner, expiresAtMs }
   }
 
-  /** The salts of stored users are the same on all nodes and after a restart, so those of unknown users must be, too. */
+  /**
+   * The salts of stored users are the same on all nodes and after a restart, so those of unknown
+   * users must be, too.
+   */
   #saltFor(user: string): Buffer {
     const secret = this.#options.credentials.saltSecret() ?? this.#saltSecret
     return textSalt(createHmac('sha256', secret).update(user).digest())
   }
 
-  /** Returns the credential of a user whose password is in the configuration. Computed at the first login. */
+  /**
+   * Returns the credential of a user whose password is in the configuration. Computed at the first
+   * login.
+   */
   #configuredCredential(mechanism: ScramMechanism, user: string): ScramCredential | undefined {
     const password = this.#ownUsers.get(user)
     if (password === undefined) return undefined

@@ -8,7 +8,10 @@ import { type HttpGet, KeySet } from './key-set.ts'
 import type { TokenCheck } from './token-check.ts'
 
 const UNSECURED_KEY = 'ottla.sasl.oauthbearer.unsecured'
-/** Kafka's class for unsigned tokens. Its package is `org.apache.kafka.common.security.oauthbearer.internals.unsecured`. */
+/**
+ * Kafka's class for unsigned tokens. Its package is
+ * `org.apache.kafka.common.security.oauthbearer.internals.unsecured`.
+ */
 const UNSECURED_HANDLER = '.OAuthBearerUnsecuredValidatorCallbackHandler'
 
 export interface ListenerTokensOptions {
@@ -21,7 +24,10 @@ export interface ListenerTokensOptions {
   readonly listener: string
 }
 
-/** Verifies tokens according to the `sasl.oauthbearer.…` keys of one listener. The constructor throws `ConfigError`. */
+/**
+ * Verifies tokens according to the `sasl.oauthbearer.…` keys of one listener. The constructor
+ * throws `ConfigError`.
+ */
 export class ListenerTokens {
   readonly #options: ListenerTokensOptions
   readonly #keys: KeySet | undefined

@@ -4,7 +4,10 @@ import { unescaped } from './scram.ts'
 /** Verifies a token. Rejects with `TokenRefused`. */
 export type CheckToken = (token: string) => Promise<Authenticated>
 
-/** The token is invalid. The message is for the broker's log; the client only learns that the token is invalid. */
+/**
+ * The token is invalid. The message is for the broker's log; the client only learns that the token
+ * is invalid.
+ */
 export class TokenRefused extends Error {
   override readonly name = 'TokenRefused'
 }
@@ -20,8 +23,8 @@ const PAIR = /^[A-Za-z]+=[\x21-\x7e \t\r\n]*$/
 const AUTHORIZATION = /^bearer +([-\w.~+/]+=*)$/i
 
 /**
- * The server side of OAUTHBEARER (RFC 7628, KIP-255). If a token is refused, the client gets an error message and
- * acknowledges it with ^A; then the exchange fails.
+ * The server side of OAUTHBEARER (RFC 7628, KIP-255). If a token is refused, the client gets an
+ * error message and acknowledges it with ^A; then the exchange fails.
  */
 export class OauthBearerExchange implements SaslExchange {
   readonly #check: CheckToken

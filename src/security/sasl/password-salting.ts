@@ -14,13 +14,16 @@ const MAX_WAITING = 256
 const MAX_KEPT = 1000
 
 /**
- * Salts passwords for SCRAM in another thread, and one at a time: the disk needs these threads, too. Clients take turns, so
- * that whoever guesses passwords delays nobody else.
+ * Salts passwords for SCRAM in another thread, and one at a time: the disk needs these threads,
+ * too. Clients take turns, so that whoever guesses passwords delays nobody else.
  */
 export class PasswordSalting {
   readonly #waiting = new Map<string, (() => Promise<void>)[]>()
   #isWorking = false
-  /** Salted passwords. To the broker they are as good as the password, so they can only be read with it. */
+  /**
+   * Salted passwords. To the broker they are as good as the password, so they can only be read with
+   * it.
+   */
   readonly #kept = new Map<string, Buffer>()
   readonly #secret: Buffer
 
@@ -28,7 +31,10 @@ export class PasswordSalting {
     this.#secret = random.bytes(32)
   }
 
-  /** For one login of a client. `keep` makes the next one with the same password fast, and is for successful ones. */
+  /**
+   * For one login of a client. `keep` makes the next one with the same password fast, and is for
+   * successful ones.
+   */
   for(client: string): { readonly salt: SaltPassword; keep(): void } {
     const salted: (readonly [Password, Buffer])[] = []
     return {

@@ -4,8 +4,8 @@ import { type SaslExchange, SaslFailure, type SaslStep } from './exchange.ts'
 const WRONG = 'Authentication failed: Invalid username or password'
 
 /**
- * The server side of PLAIN (RFC 4616): one token, `authzid NUL user NUL password`. `passwordOf` returns undefined for
- * unknown users.
+ * The server side of PLAIN (RFC 4616): one token, `authzid NUL user NUL password`. `passwordOf`
+ * returns undefined for unknown users.
  */
 export class PlainExchange implements SaslExchange {
   readonly #passwordOf: (user: string) => string | undefined
@@ -33,7 +33,10 @@ export class PlainExchange implements SaslExchange {
   }
 }
 
-/** Compares digests, which have the same length, so that the time does not reveal the length of the secret. */
+/**
+ * Compares digests, which have the same length, so that the time does not reveal the length of the
+ * secret.
+ */
 function isSame(given: string, expected: string): boolean {
   return timingSafeEqual(digest(given), digest(expected))
 }

@@ -28,8 +28,9 @@ export interface SaslRequests {
 export type SaltPassword = (...given: Parameters<typeof saltedPassword>) => Buffer | Promise<Buffer>
 
 /**
- * Authenticates with a broker. Resolves to the session lifetime in ms, or 0 if it is unlimited. Rejects with
- * `KafkaError` if the broker refuses the credentials, or cannot prove its own identity.
+ * Authenticates with a broker. Resolves to the session lifetime in ms, or 0 if it is unlimited.
+ * Rejects with `KafkaError` if the broker refuses the credentials, or cannot prove its own
+ * identity.
  */
 export async function authenticate(
   sasl: SaslCredentials,

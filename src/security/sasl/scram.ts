@@ -26,8 +26,8 @@ export function mechanismOf(code: number): ScramMechanism | undefined {
 const SALT_LENGTH = 24
 
 /**
- * Returns a salt of letters and digits, like Kafka's. RFC 5802 allows any bytes, but kafka-ts 1.5 decodes a salt as
- * UTF-8, and could not log in with others.
+ * Returns a salt of letters and digits, like Kafka's. RFC 5802 allows any bytes, but kafka-ts 1.5
+ * decodes a salt as UTF-8, and could not log in with others.
  */
 export function textSalt(bytes: Buffer): Buffer {
   return Buffer.from(bytes.toString('base64url').slice(0, SALT_LENGTH))
@@ -83,8 +83,8 @@ export interface ScramUsers {
   /** Finds a delegation token by its id. Undefined if tokens are not supported. */
   tokenOf?(tokenId: string): ScramToken | undefined
   /**
-   * Returns the salt for an unknown user name. It is always the same for the same name, so that repeated attempts do
-   * not reveal that the user is unknown.
+   * Returns the salt for an unknown user name. It is always the same for the same name, so that
+   * repeated attempts do not reveal that the user is unknown.
    */
   saltFor(user: string): Buffer
   nonce(): string
@@ -152,8 +152,9 @@ export class ScramExchange implements SaslExchange {
     const match = /^(c=([A-Za-z0-9+/=]+),r=([^,]+)(?:,[^p][^,]*)*),p=([A-Za-z0-9+/=]+)$/.exec(text)
     if (match === null) throw this.#malformed()
     const [, withoutProof = '', binding = '', nonce = '', proofText = ''] = match
-    // librdkafka before 2.6.1 repeats its own nonce in front (its issue 4895). This allows no replay, since the nonce
-    // still contains the server's part and is signed. Kafka 3.8 and 3.9 accept it, Kafka 4 does not.
+    // librdkafka before 2.6.1 repeats its own nonce in front (its issue 4895). This allows no
+    // replay, since the nonce still contains the server's part and is signed. Kafka 3.8 and 3.9
+    // accept it, Kafka 4 does not.
     const isDoubled = nonce === first.clientNonce + first.nonce
     if (nonce !== first.nonce && !isDoubled) throw this.#refusal()
     if (Buffer.from(binding, 'base64').toString('utf8') !== first.header) throw this.#refusal()
@@ -173,7 +174,9 @@ export class ScramExchange implements SaslExchange {
     return { token: response, authenticated: { name: owner, expiresAtMs, byToken: true } }
   }
 
-  /** Returns a credential for an unknown user that looks like a real one, but that no proof matches. */
+  /**
+   * Returns a credential for an unknown user that looks like a real one, but that no proof matches.
+   */
   #nobody(user: string): ScramCredential {
     const { length } = hashOf(this.#mechanism)
     return {
@@ -195,7 +198,10 @@ export class ScramExchange implements SaslExchange {
   }
 }
 
-/** Decodes a user name of a SASL message, in which a comma is written as =2C and an equals sign as =3D. */
+/**
+ * Decodes a user name of a SASL message, in which a comma is written as =2C and an equals sign as
+ * =3D.
+ */
 export function unescaped(name: string): string {
   return name.replaceAll('=2C', ',').replaceAll('=3D', '=')
 }

@@ -60,12 +60,18 @@ export class SaslSession {
     return this.#state === 'mechanism chosen'
   }
 
-  /** True if the next frame is a bare token, not a request: the client has used SaslHandshake v0 (before KIP-152). */
+  /**
+   * True if the next frame is a bare token, not a request: the client has used SaslHandshake v0
+   * (before KIP-152).
+   */
   get expectsRawToken(): boolean {
     return this.#raw && this.expectsToken
   }
 
-  /** Chooses a mechanism, and returns the names of all enabled ones. If it throws `KafkaError`, the connection must close. */
+  /**
+   * Chooses a mechanism, and returns the names of all enabled ones. If it throws `KafkaError`, the
+   * connection must close.
+   */
   handshake(mechanism: string, raw: boolean): readonly string[] {
     if (this.#state === 'mechanism chosen' || this.#state === 'failed') throw this.#outOfOrder()
     const exchange = this.#mechanisms.begin(mechanism)
@@ -91,8 +97,9 @@ export class SaslSession {
   }
 
   /**
-   * Processes a token from the client. `lifetimeMs` is the session lifetime after a successful authentication; 0 means
-   * unlimited. Rejects with `KafkaError` after the delay for failures; then the connection must close.
+   * Processes a token from the client. `lifetimeMs` is the session lifetime after a successful
+   * authentication; 0 means unlimited. Rejects with `KafkaError` after the delay for failures; then
+   * the connection must close.
    */
   async authenticate(token: Buffer): Promise<{ token: Buffer; lifetimeMs: number }> {
     const exchange = this.#exchange

@@ -25,7 +25,9 @@ export interface TokenRules {
   readonly scopeClaim: string
 }
 
-/** Asymmetric algorithms only. With a symmetric one, tokens could be signed with the published key. */
+/**
+ * Asymmetric algorithms only. With a symmetric one, tokens could be signed with the published key.
+ */
 const ALGORITHMS = [
   ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],
   ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],

@@ -51,7 +51,10 @@ const routes: readonly Route[] = [
   [/^\/api\/groups\/([^/]+)$/, ({ cluster, name }) => groupDetails(cluster, name)],
 ]
 
-/** Serves the console: a page, and what it shows of the cluster, as JSON. It changes nothing in the cluster. */
+/**
+ * Serves the console: a page, and what it shows of the cluster, as JSON. It changes nothing in the
+ * cluster.
+ */
 export class ConsoleServer {
   readonly url: string
   readonly #http: HttpServer
@@ -98,8 +101,8 @@ async function respond(options: ConsoleOptions, request: HttpRequest): Promise<H
 }
 
 /**
- * A page from elsewhere can give its own host name the address 127.0.0.1, and would then read this server as its own (DNS
- * rebinding). A browser still sends that name.
+ * A page from elsewhere can give its own host name the address 127.0.0.1, and would then read this
+ * server as its own (DNS rebinding). A browser still sends that name.
  */
 function isLocal(name: string): boolean {
   return /^(localhost|(.+\.)localhost|127(\.\d+){3}|\[?::1\]?)$/.test(name)

@@ -1,4 +1,5 @@
-// What the page receives from the server, as JSON. Both sides share this file, so it imports nothing.
+// What the page receives from the server, as JSON. Both sides share this file, so it imports
+// nothing.
 
 export interface ClusterData {
   readonly clusterId: string
@@ -82,8 +83,9 @@ export interface RecordData {
   readonly offset: number
   readonly timestampMs: number
   /**
-   * Whether its transaction was aborted or is still open, so that consumers with isolation.level=read_committed do not get it.
-   * A committed record behind an open transaction counts as open, because they wait for that one.
+   * Whether its transaction was aborted or is still open, so that consumers with
+   * isolation.level=read_committed do not get it. A committed record behind an open transaction
+   * counts as open, because they wait for that one.
    */
   readonly transaction?: 'aborted' | 'open'
   readonly key: FieldData | null
@@ -93,7 +95,10 @@ export interface RecordData {
 
 /** A key, a value or the value of a header. */
 export interface FieldData {
-  /** The beginning of a long field. Without text, the number in 4 or 8 bytes, and else dots for bytes that are not text. */
+  /**
+   * The beginning of a long field. Without text, the number in 4 or 8 bytes, and else dots for
+   * bytes that are not text.
+   */
   readonly text: string
   /** Size of the whole field. */
   readonly bytes: number

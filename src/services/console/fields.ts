@@ -44,7 +44,9 @@ async function fieldData(bytes: Buffer | null, toJson: ToJson): Promise<FieldDat
   }
 }
 
-/** Returns what Kafka's serializers of integers have written, such as the counts of Kafka Streams. */
+/**
+ * Returns what Kafka's serializers of integers have written, such as the counts of Kafka Streams.
+ */
 function numberIn(bytes: Buffer): string | undefined {
   if (bytes.length === 4) return String(bytes.readInt32BE())
   return bytes.length === 8 ? String(bytes.readBigInt64BE()) : undefined

@@ -32,7 +32,10 @@ const SEARCH_MS = 3_000
 const MAX_WINDOW = 20_000
 /** When a window has more bytes in its values, the next one is not larger. */
 const WINDOW_BYTES = 256 * 1024
-/** Enough for most records. A small window of each of a hundred partitions must not fetch a megabyte from each. */
+/**
+ * Enough for most records. A small window of each of a hundred partitions must not fetch a megabyte
+ * from each.
+ */
 const FETCHED_BYTES_PER_RECORD = 1024
 const MAX_FETCHED_BYTES = 1024 * 1024
 const WAIT_MS = 20
@@ -47,8 +50,9 @@ interface Strip {
 }
 
 /**
- * Returns the next records of a topic in the order of their timestamps; those of one partition stay in the order of their
- * offsets. Reads small windows of the partitions, since records may be large, and larger ones while few match.
+ * Returns the next records of a topic in the order of their timestamps; those of one partition stay
+ * in the order of their offsets. Reads small windows of the partitions, since records may be large,
+ * and larger ones while few match.
  */
 export async function readPage(cluster: KafkaClient, request: PageRequest): Promise<RecordPage> {
   const { topic, ranges, direction, limit, matches } = request

@@ -18,8 +18,8 @@ const CURSORS: ReadonlySet<string> = new Set(['before', 'after', 'since'])
 /**
  * Returns a page of records of a topic. Parameters of the query:
  *
- * - `from`: `newest` (the default), `oldest`, `offset:N` or `time:MS`; or `before:CURSOR` or `after:CURSOR` to go on; or
- *   `since:CURSOR` for new records, the newest first.
+ * - `from`: `newest` (the default), `oldest`, `offset:N` or `time:MS`; or `before:CURSOR` or
+ *   `after:CURSOR` to go on; or `since:CURSOR` for new records, the newest first.
  * - `partition`: only this one.
  * - `search`: a text in the key, the value or a header, in any case.
  */

@@ -13,7 +13,9 @@ import type { ClusterData, TopicData, TopicDetails } from './data.ts'
 type TopicMetadata = MetadataResponse['topics'][number]
 type PartitionMetadata = TopicMetadata['partitions'][number]
 
-/** Above this number, asking for the offsets of every partition would be a burden on the cluster. */
+/**
+ * Above this number, asking for the offsets of every partition would be a burden on the cluster.
+ */
 const MAX_COUNTED_PARTITIONS = 5_000
 
 export async function clusterData(cluster: KafkaClient): Promise<ClusterData> {

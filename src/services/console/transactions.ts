@@ -11,7 +11,10 @@ type Transaction = NonNullable<RecordData['transaction']>
 const FETCHED_BYTES = 64 * 1024
 const WAIT_MS = 20
 
-/** Returns which records belong to transactions that were aborted or are still open: no others are missing for read_committed. */
+/**
+ * Returns which records belong to transactions that were aborted or are still open: no others are
+ * missing for read_committed.
+ */
 export async function unfinished(
   cluster: KafkaClient,
   records: readonly ReceivedRecord[],
@@ -48,7 +51,10 @@ function firstOfEach(records: readonly ReceivedRecord[]): readonly ReceivedRecor
   return [...first.values()]
 }
 
-/** Reads at least these records. Returns the committed ones, and for each partition the offset up to which it was read. */
+/**
+ * Reads at least these records. Returns the committed ones, and for each partition the offset up to
+ * which it was read.
+ */
 async function readFrom(cluster: KafkaClient, records: readonly ReceivedRecord[]) {
   const reader = new Reader(cluster, {
     isolation: 'read_committed',

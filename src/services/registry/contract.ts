@@ -1,7 +1,10 @@
 import { isObject, type Json, type JsonObject } from './json.ts'
 import { RegistryError, RegistryErrorCode } from './registry-error.ts'
 
-/** What a schema promises beyond its types. Clients enforce it; the registry checks, merges and stores it. */
+/**
+ * What a schema promises beyond its types. Clients enforce it; the registry checks, merges and
+ * stores it.
+ */
 export interface Contract {
   /** Tags of fields, properties of the schema, and which of these are secret. */
   readonly metadata?: JsonObject | undefined
@@ -22,7 +25,10 @@ const OWN_KEYS = ['tags', 'properties', 'params']
 /** The number of the version. Once a schema has it, each later version gets its own. */
 const VERSION = 'confluent:version'
 
-/** Returns metadata with everything in order, so that equal ones have the same JSON. Throws `RegistryError`. */
+/**
+ * Returns metadata with everything in order, so that equal ones have the same JSON. Throws
+ * `RegistryError`.
+ */
 export function metadataIn(value: Json | undefined): JsonObject | undefined {
   if (value === undefined || value === null) return undefined
   const { tags, properties, sensitive } = objectIn(value)
@@ -107,7 +113,10 @@ export function numbered(contract: Contract, version: number): Contract {
   return mergedContracts(contract, { metadata: { properties: { [VERSION]: String(version) } } })
 }
 
-/** Clients look for schemas without the number that the registry has added, so it only counts if both have one. */
+/**
+ * Clients look for schemas without the number that the registry has added, so it only counts if
+ * both have one.
+ */
 export function isSameContract(left: Contract, right: Contract): boolean {
   const countsVersion = [left, right].every((each) => propertyOf(each, VERSION) !== undefined)
   const textOf = ({ metadata = {}, ruleSet = {} }: Contract) => {

@@ -36,8 +36,8 @@ type Route = readonly [method: string, path: RegExp, run: (send: Send) => unknow
 const CONTENT_TYPE = 'application/vnd.schemaregistry.v1+json'
 
 /**
- * Answers a request with the paths, fields and error codes of Confluent's Schema Registry. Rejects only because of a
- * bug.
+ * Answers a request with the paths, fields and error codes of Confluent's Schema Registry. Rejects
+ * only because of a bug.
  */
 export async function respond(
   { method, path, query, body }: HttpRequest,
@@ -64,7 +64,10 @@ function notFound(): RegistryError {
   return new RegistryError(404, 'HTTP 404 Not Found')
 }
 
-/** Whether the request could change schemas or settings. Schemas are looked up and compared with POST. */
+/**
+ * Whether the request could change schemas or settings. Schemas are looked up and compared with
+ * POST.
+ */
 export function isChange({ method, path }: Pick<HttpHead, 'method' | 'path'>): boolean {
   if (method === 'GET' || method === 'HEAD') return false
   return method !== 'POST' || /^\/subjects\/[^/]+\/versions/.test(path)

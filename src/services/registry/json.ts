@@ -2,7 +2,10 @@ export type Json = null | boolean | number | string | readonly Json[] | JsonObje
 
 export type JsonObject = { readonly [key: string]: Json }
 
-/** Deeper values are refused, long before they could exhaust the stack of those who walk through them. */
+/**
+ * Deeper values are refused, long before they could exhaust the stack of those who walk through
+ * them.
+ */
 export const MAX_NESTED = 300
 
 /** Undefined if the text is not valid JSON, or is nested too deeply. */
@@ -19,7 +22,10 @@ export function isObject(value: Json | undefined): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** The value of a key that comes from outside, which may also be the name of a method of all objects. */
+/**
+ * The value of a key that comes from outside, which may also be the name of a method of all
+ * objects.
+ */
 export function ownValue(map: JsonObject, key: string): Json | undefined {
   return Object.hasOwn(map, key) ? map[key] : undefined
 }
@@ -36,7 +42,10 @@ const STRINGS_AND_SPACES = new RegExp(`${STRING.source}|\\s+`, 'g')
 const EXACT = '\0'
 const WRITTEN_EXACT = new RegExp(`"\\\\u0000(${NUMBER.source})"`, 'g')
 
-/** Like `parsedJson`, but keeps numbers that JavaScript would change, such as the largest long, for `exactText`. */
+/**
+ * Like `parsedJson`, but keeps numbers that JavaScript would change, such as the largest long, for
+ * `exactText`.
+ */
 export function parsedExactly(text: string): Json | undefined {
   const marked = text.replace(STRINGS_AND_NUMBERS, (token) =>
     token.startsWith('"') || String(Number(token)) === token
@@ -65,7 +74,10 @@ export function numberText(json: Json): string | undefined {
   return typeof json === 'string' && json.startsWith(EXACT) ? json.slice(1) : undefined
 }
 
-/** Valid JSON without layout, and with the shortest form of each string. Numbers and the order of keys remain. */
+/**
+ * Valid JSON without layout, and with the shortest form of each string. Numbers and the order of
+ * keys remain.
+ */
 export function withoutLayout(text: string): string {
   return text.replace(STRINGS_AND_SPACES, (token) => {
     if (!token.startsWith('"')) return ''

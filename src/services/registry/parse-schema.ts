@@ -11,14 +11,16 @@ import type { Schema, StoredSchemas } from './stored-schemas.ts'
 const MAX_REFERENCES = 200
 const MAX_KEPT = 8
 
-/** Parses a schema together with those that it refers to, also deleted ones. Throws `InvalidSchema`. */
+/**
+ * Parses a schema together with those that it refers to, also deleted ones. Throws `InvalidSchema`.
+ */
 export function parseSchema(stored: StoredSchemas, schema: Schema): ParsedSchema {
   return formatOf(schema.schemaType).parse(schema.schema, resolved(stored, schema.references))
 }
 
 /**
- * Keeps the last schemas that it has parsed. A registration looks at the same ones several times, and again if another registry
- * was faster; large ones block the event loop for 100 ms each time.
+ * Keeps the last schemas that it has parsed. A registration looks at the same ones several times,
+ * and again if another registry was faster; large ones block the event loop for 100 ms each time.
  */
 export class SchemaParser {
   readonly #stored: StoredSchemas
@@ -40,7 +42,10 @@ export class SchemaParser {
   }
 }
 
-/** Finds all schemas that these references lead to, each once, and after those that it refers to itself. */
+/**
+ * Finds all schemas that these references lead to, each once, and after those that it refers to
+ * itself.
+ */
 function resolved(
   stored: StoredSchemas,
   references: readonly Reference[],

@@ -9,14 +9,17 @@ import { type StoredSchema, StoredSchemas } from './stored-schemas.ts'
 /** Confluent's wire format: a zero byte, the id of the schema, the data. */
 const MAGIC = 0
 const DATA_START = 5
-/** After this time, an id may stand for another schema: a cluster in memory begins again with the first one. */
+/**
+ * After this time, an id may stand for another schema: a cluster in memory begins again with the
+ * first one.
+ */
 const STALE_MS = 1_000
 /** How long records stay undecoded after the schemas could not be read. */
 const RETRY_MS = 10_000
 
 /**
- * Converts keys and values in Confluent's wire format to JSON. Reads the schemas from the topic in which a registry keeps them,
- * so that nobody has to name the registry.
+ * Converts keys and values in Confluent's wire format to JSON. Reads the schemas from the topic in
+ * which a registry keeps them, so that nobody has to name the registry.
  */
 export class RecordDecoder {
   readonly #clock: Clock
@@ -32,7 +35,9 @@ export class RecordDecoder {
     this.#log = new SchemaLog({ cluster, topic, state: this.#stored })
   }
 
-  /** Resolves to undefined for bytes in another format, without a known schema, or not fitting it. */
+  /**
+   * Resolves to undefined for bytes in another format, without a known schema, or not fitting it.
+   */
   async toJson(bytes: Buffer): Promise<string | undefined> {
     if (bytes.length < DATA_START || bytes[0] !== MAGIC) return undefined
     const stored = await this.#schemaOf(bytes.readUInt32BE(1))
@@ -55,7 +60,10 @@ export class RecordDecoder {
     return this.#stored.withId(id)[0]
   }
 
-  /** Records are shown without a schema if the cluster does not allow to read it, or does not answer. */
+  /**
+   * Records are shown without a schema if the cluster does not allow to read it, or does not
+   * answer.
+   */
   async #readSchemas(): Promise<void> {
     try {
       await this.#log.catchUp()

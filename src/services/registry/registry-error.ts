@@ -1,6 +1,6 @@
 /**
- * An error that a client of the registry can act on, with the codes of Confluent's Schema Registry. The HTTP status is the
- * first three digits of the code.
+ * An error that a client of the registry can act on, with the codes of Confluent's Schema Registry.
+ * The HTTP status is the first three digits of the code.
  */
 export class RegistryError extends Error {
   override readonly name = 'RegistryError'

@@ -22,7 +22,9 @@ export interface RegistryPortOptions {
   readonly port: number
   /** The broker in this process. */
   readonly broker: Endpoint
-  /** Set if the address that the broker advertises may lead nowhere from here, as in a container. */
+  /**
+   * Set if the address that the broker advertises may lead nowhere from here, as in a container.
+   */
   readonly brokerId?: number
   /** How to connect to the brokers, in the properties of Kafka's clients. */
   readonly client: ClientProperties
@@ -42,7 +44,10 @@ export type RegistryAccess = (
 const TOPIC = '_schemas'
 const PATIENCE_MS = 10_000
 
-/** A Schema Registry over HTTP, on a port of its own, which keeps its schemas in the cluster of a broker. */
+/**
+ * A Schema Registry over HTTP, on a port of its own, which keeps its schemas in the cluster of a
+ * broker.
+ */
 export class RegistryPort implements Listener {
   readonly url: string
   readonly host: string
@@ -50,7 +55,10 @@ export class RegistryPort implements Listener {
   readonly #log: SchemaLog
   readonly #http: HttpServer
 
-  /** Rejects with `NetworkError` if the port is not available, with `TlsError`, and with `ClientSettingsError`. */
+  /**
+   * Rejects with `NetworkError` if the port is not available, with `TlsError`, and with
+   * `ClientSettingsError`.
+   */
   static async open(options: RegistryPortOptions): Promise<RegistryPort> {
     const { host, port, broker, brokerId, client, logger, access, tls } = options
     const address = reachableHostPort(broker.host, broker.port)

@@ -52,8 +52,9 @@ export interface Writing {
 const MAX_SUBJECT = 1_024
 
 /**
- * The rules of the registry. Reads see everything that was stored before they began. All methods reject with
- * `RegistryError` if the client is to blame, and with a `Refusal` or a `NetworkError` if the cluster is.
+ * The rules of the registry. Reads see everything that was stored before they began. All methods
+ * reject with `RegistryError` if the client is to blame, and with a `Refusal` or a `NetworkError`
+ * if the cluster is.
  */
 export class Registry {
   readonly #clock: Clock
@@ -91,7 +92,10 @@ export class Registry {
     return this.#find(subject, name, withDeleted)
   }
 
-  /** Every place where the schema is registered. An id never gets another schema, so known ones need no look at the log. */
+  /**
+   * Every place where the schema is registered. An id never gets another schema, so known ones need
+   * no look at the log.
+   */
   async withId(id: number): Promise<readonly [StoredSchema, ...StoredSchema[]]> {
     if (this.#stored.withId(id).length === 0) await this.#log.catchUp()
     const [first, ...more] = this.#stored.withId(id)
@@ -262,7 +266,10 @@ export class Registry {
     return subject === ALL ? this.#modeFor(ALL) : this.#stored.modeOf(subject)
   }
 
-  /** Undefined removes it. Returns the mode before. With `force`, schemas may be imported beside existing ones. */
+  /**
+   * Undefined removes it. Returns the mode before. With `force`, schemas may be imported beside
+   * existing ones.
+   */
   async setMode(subject: string, mode: Mode | undefined, force = false): Promise<Mode | undefined> {
     return this.#log.change(() => {
       const before = this.#stored.modeOf(subject)
@@ -363,7 +370,10 @@ export class Registry {
     )
   }
 
-  /** A contract that the client leaves out is that of the version before. The settings of the subject add to it. */
+  /**
+   * A contract that the client leaves out is that of the version before. The settings of the
+   * subject add to it.
+   */
   #contract(subject: string, { metadata, ruleSet }: Schema, version?: number): Contract {
     const before = this.#visible(subject).at(-1)
     const own = { metadata: metadata ?? before?.metadata, ruleSet: ruleSet ?? before?.ruleSet }
@@ -412,8 +422,8 @@ export class Registry {
   }
 
   /**
-   * Resolves to the reasons why a schema may not follow earlier ones, by the settings of the subject. Large schemas take 100 ms
-   * to compare, so others get a turn before each version.
+   * Resolves to the reasons why a schema may not follow earlier ones, by the settings of the
+   * subject. Large schemas take 100 ms to compare, so others get a turn before each version.
    */
   async #problems(
     subject: string,
@@ -441,7 +451,10 @@ export class Registry {
     )
   }
 
-  /** Deleted schemas can be read until they are deleted permanently, and need those that they refer to. */
+  /**
+   * Deleted schemas can be read until they are deleted permanently, and need those that they refer
+   * to.
+   */
   #mustBeUnused({ subject, version }: StoredSchema, permanent: boolean): void {
     if (this.#referrers(subject, version, permanent).length === 0) return
     const reason = `One or more references exist to the schema {magic=1,keytype=SCHEMA,subject=${subject},version=${version}}.`

@@ -43,18 +43,23 @@ interface Writer {
 }
 
 const TRANSACTION_TIMEOUT_MS = 10_000
-/** How often and at which intervals to look whether another registry is in the middle of a change. */
+/**
+ * How often and at which intervals to look whether another registry is in the middle of a change.
+ */
 const MAX_LOOKS = 20
 const LOOK_PAUSE_MS = 25
 const PARTITION_MAX_BYTES = 1024 * 1024
-/** The newest versions for clients; later ones are for brokers, or end a transaction in another way (KIP-890). */
+/**
+ * The newest versions for clients; later ones are for brokers, or end a transaction in another way
+ * (KIP-890).
+ */
 const ADD_PARTITIONS_VERSION = 3
 const END_TRANSACTION_VERSION = 3
 
 /**
- * The compacted topic that stores the schemas. Any number of registries may use it at the same time: each change is a
- * transaction with the same transactional id, so whoever writes next shuts out the others (KIP-98). They then read what
- * was written, and decide again.
+ * The compacted topic that stores the schemas. Any number of registries may use it at the same
+ * time: each change is a transaction with the same transactional id, so whoever writes next shuts
+ * out the others (KIP-98). They then read what was written, and decide again.
  */
 export class SchemaLog {
   readonly #options: SchemaLogOptions
@@ -89,8 +94,9 @@ export class SchemaLog {
   }
 
   /**
-   * Stores the records that `decide` returns, all or none, applies them, and resolves to its result. `decide` sees everything
-   * stored so far, and is called again if another registry was faster. What it throws is passed on.
+   * Stores the records that `decide` returns, all or none, applies them, and resolves to its
+   * result. `decide` sees everything stored so far, and is called again if another registry was
+   * faster. What it throws is passed on.
    */
   change<Result>(decide: Decide<Result>): Promise<Result> {
     const run = () => this.#options.cluster.withRetries(() => this.#tryToChange(decide))
@@ -133,7 +139,9 @@ export class SchemaLog {
     }
   }
 
-  /** EndTxn is answered before readers can see the records, and the next decision depends on them. */
+  /**
+   * EndTxn is answered before readers can see the records, and the next decision depends on them.
+   */
   #readUntil(offset: number): Promise<void> {
     return this.#options.cluster.withRetries(async () => {
       await this.catchUp()
@@ -153,7 +161,10 @@ export class SchemaLog {
     }
   }
 
-  /** Whoever reads the topic before there are schemas may create it, and records would then be deleted after a week. */
+  /**
+   * Whoever reads the topic before there are schemas may create it, and records would then be
+   * deleted after a week.
+   */
   async #keepForever(): Promise<void> {
     const { cluster, topic } = this.#options
     const resource = { type: ResourceType.topic, name: topic }
@@ -170,7 +181,8 @@ export class SchemaLog {
     const transactionalId = this.#transactionalId
     const { cluster } = this.#options
     const coordinator = await cluster.transactionCoordinator(transactionalId)
-    // An interrupted registry would only begin again. One that has crashed leaves its transaction behind.
+    // An interrupted registry would only begin again. One that has crashed leaves its transaction
+    // behind.
     for (let looks = 0; looks < MAX_LOOKS; looks++) {
       const { transactionStates } = await coordinator.request('DescribeTransactions', {
         transactionalIds: [transactionalId],
@@ -238,7 +250,10 @@ export class SchemaLog {
     return baseOffset
   }
 
-  /** Reads up to the last stable offset, behind which there may be a transaction that is not yet committed. */
+  /**
+   * Reads up to the last stable offset, behind which there may be a transaction that is not yet
+   * committed.
+   */
   async #read(): Promise<void> {
     let endOffset: number
     do {

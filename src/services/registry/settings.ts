@@ -6,7 +6,10 @@ import { RegistryError, RegistryErrorCode } from './registry-error.ts'
 /** The settings of a subject, or those for all others, as they are stored and returned. */
 export interface Settings {
   readonly compatibilityLevel?: CompatibilityLevel | undefined
-  /** Whether schemas that are only written differently count as the same, also if the client does not ask for it. */
+  /**
+   * Whether schemas that are only written differently count as the same, also if the client does
+   * not ask for it.
+   */
   readonly normalize?: boolean | undefined
   /** A property of schemas. Only those with the same value of it are compared. */
   readonly compatibilityGroup?: string | undefined
@@ -34,7 +37,10 @@ export function changedSettings(before: Settings, change: JsonObject): Settings 
   }
 }
 
-/** What is in force for a subject. Its own metadata and rules take the place of those for all subjects. */
+/**
+ * What is in force for a subject. Its own metadata and rules take the place of those for all
+ * subjects.
+ */
 export function settingsInForce(own: Settings | undefined, ofAll: Settings = {}) {
   const { compatibilityLevel = DEFAULT_LEVEL, normalize, compatibilityGroup } = ofAll
   if (own === undefined) return { ...ofAll, compatibilityLevel }

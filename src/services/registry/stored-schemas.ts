@@ -22,7 +22,10 @@ export interface StoredSchema extends Schema {
   readonly subject: string
   readonly version: number
   readonly id: number
-  /** The same in every registry, for clients that write it into headers of records instead of the id. */
+  /**
+   * The same in every registry, for clients that write it into headers of records instead of the
+   * id.
+   */
   readonly guid: string
   /** Soft-deleted: hidden, but its id can still be looked up. */
   readonly deleted: boolean
@@ -181,7 +184,10 @@ export function isSame(left: Schema, right: Schema): boolean {
 
 const protoHashes = new WeakMap<Schema, string>()
 
-/** Equal for equal schemas. Those of Protobuf are stored with their comments, which do not distinguish them. */
+/**
+ * Equal for equal schemas. Those of Protobuf are stored with their comments, which do not
+ * distinguish them.
+ */
 function contentOf(schema: Schema): string {
   if (schema.schemaType !== 'PROTOBUF') return schema.schema
   const known = protoHashes.get(schema)

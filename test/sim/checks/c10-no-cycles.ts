@@ -13,7 +13,8 @@ export const noCycles: Check = {
       const from = reads.map(({ key, value }) => writers.get(`${key} ${value}`))
       return new Set(from.filter((at) => at !== undefined))
     })
-    // Repeatedly removes transactions that read from none of the remaining ones; what is left forms a cycle.
+    // Repeatedly removes transactions that read from none of the remaining ones; what is left forms
+    // a cycle.
     let left = new Set(transactions.keys())
     for (;;) {
       const stuck = new Set(

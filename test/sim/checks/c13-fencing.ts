@@ -24,7 +24,10 @@ export const fencing: Check = {
   },
 }
 
-/** Returns when another process first completed an InitProducerId that it had started after this one's had completed. */
+/**
+ * Returns when another process first completed an InitProducerId that it had started after this
+ * one's had completed.
+ */
 function takenOverAtMs(
   inits: readonly Operation<Init>[],
   { process, transactionalId, invokedAtMs }: Operation<Transaction>,

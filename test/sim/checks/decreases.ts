@@ -1,6 +1,9 @@
 import type { Operation } from '../history.ts'
 
-/** Returns the operations whose value is below the highest one that was answered before they were sent, and that one. */
+/**
+ * Returns the operations whose value is below the highest one that was answered before they were
+ * sent, and that one.
+ */
 export function decreases<O extends Operation>(
   operations: readonly O[],
   numberIn: (operation: O) => number,

@@ -1,7 +1,9 @@
 import { groupBy } from '../../../src/base/group-by.ts'
 import type { History, SeenBatch } from '../history.ts'
 
-/** Batches of idempotent producers in the final reading, in offset order, by partition and producer. */
+/**
+ * Batches of idempotent producers in the final reading, in offset order, by partition and producer.
+ */
 export function batchesByProducer(history: History): Map<string, SeenBatch[]> {
   const seen = new Map<string, SeenBatch & { readonly key: string }>()
   for (const { key, phase, batches } of history.ok('poll')) {

@@ -16,8 +16,9 @@ export interface RegisterRead {
 }
 
 /**
- * Returns the reads that violate the semantics of a register. Each read must return the value of a write that began before the
- * read ended and that no other write had certainly replaced before the read began.
+ * Returns the reads that violate the semantics of a register. Each read must return the value of a
+ * write that began before the read ended and that no other write had certainly replaced before the
+ * read began.
  */
 export function brokenReads(
   writes: readonly RegisterWrite[],

@@ -32,7 +32,10 @@ function isDoneBefore(other: Operation<Acquire> | Operation<Settle>, settle: Ope
   )
 }
 
-/** Returns another member's acquisition between that of the holder and its successful acknowledgement. */
+/**
+ * Returns another member's acquisition between that of the holder and its successful
+ * acknowledgement.
+ */
 function intruder(
   operations: readonly (Operation<Acquire> | Operation<Settle>)[],
   settle: Operation<Settle>,

@@ -1,6 +1,8 @@
 import type { Acquire, History, Operation, Settle } from '../history.ts'
 
-/** Returns what the members of share groups did with each record, in the order in which it ended. */
+/**
+ * Returns what the members of share groups did with each record, in the order in which it ended.
+ */
 export function byRecord(
   history: History,
 ): ReadonlyMap<string, readonly (Operation<Acquire> | Operation<Settle>)[]> {

@@ -23,8 +23,8 @@ export async function logPoints(seenBy?: (disk: SimulatedDisk) => Disk): Promise
 }
 
 /**
- * Tests every crash point in every variant, and every seventh again with a crash during recovery. Returns true if no promise was
- * broken.
+ * Tests every crash point in every variant, and every seventh again with a crash during recovery.
+ * Returns true if no promise was broken.
  */
 export async function tryAllPoints(report: (line: string) => void): Promise<boolean> {
   let isWhole = true

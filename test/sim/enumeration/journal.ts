@@ -26,7 +26,10 @@ export interface MetadataLogPoint {
   readonly epoch: number
 }
 
-/** Starts and stops a metadata log in the same order as a broker does: the log directory tells whether the last stop was clean. */
+/**
+ * Starts and stops a metadata log in the same order as a broker does: the log directory tells
+ * whether the last stop was clean.
+ */
 async function start(world: World, disk: SimulatedDisk) {
   const store = new MetadataStore(CLUSTER_ID)
   const env = simEnv(world, disk)
@@ -92,8 +95,8 @@ export async function metadataLogPoints(): Promise<MetadataLogPoint[]> {
 }
 
 /**
- * Returns the promises that a crash at this point breaks, followed by a power cut in the next life. After a killed process,
- * that life finds files that are not on disk yet.
+ * Returns the promises that a crash at this point breaks, followed by a power cut in the next life.
+ * After a killed process, that life finds files that are not on disk yet.
  */
 export async function brokenMetadataLogBy(
   point: MetadataLogPoint,
@@ -126,7 +129,8 @@ async function examine(
   const broken = brokenIn(first, point)
   await first.metadataLog.append([topicRecord(1_000)]).committed
   disk.cutPower(variant)
-  // The cut ends only the operations in flight. A snapshot between two of them goes on, and must not reach the next life.
+  // The cut ends only the operations in flight. A snapshot between two of them goes on, and must
+  // not reach the next life.
   const afterCut = worldlyDisk(world)
   afterCut.takeOver(disk)
   const { metadataLog, store, stop } = await start(world, afterCut)

@@ -2,7 +2,10 @@ import type { Log } from '../../../src/broker/log/log.ts'
 import type { SimulatedDisk } from '../disk.ts'
 import { clientBatch, type LogLife, type StoredBatch } from './log-model.ts'
 
-/** The promises about the log at the time of a disk operation, whether or not that operation takes effect. */
+/**
+ * The promises about the log at the time of a disk operation, whether or not that operation takes
+ * effect.
+ */
 export interface Promises {
   readonly doing: string
   /** Offsets below it survive. */
@@ -11,7 +14,10 @@ export interface Promises {
   readonly startOffset: number
   /** The highest log start offset that was requested. */
   readonly wantedStartOffset: number
-  /** Every batch ever accepted at an offset, oldest first: after a truncation, offsets are written again. */
+  /**
+   * Every batch ever accepted at an offset, oldest first: after a truncation, offsets are written
+   * again.
+   */
   readonly accepted: ReadonlyMap<number, readonly StoredBatch[]>
   readonly isDeleted: boolean
 }
@@ -23,8 +29,8 @@ export interface CrashPoint {
 }
 
 /**
- * Applies every kind of operation to a log, and copies the disk at each disk operation. The process continues; crashes are tested
- * on the copies.
+ * Applies every kind of operation to a log, and copies the disk at each disk operation. The process
+ * continues; crashes are tested on the copies.
  */
 export class LogWorkload {
   readonly points: CrashPoint[] = []

@@ -9,7 +9,9 @@ const LIMIT_MS = 60_000
 /** The fates of unsynced writes to test. */
 export const VARIANTS: readonly LostWrite[] = ['kept', 'lost', 'torn', 'zeroed']
 
-/** Returns the promises that a crash at this point breaks, for the given fate of unsynced writes. */
+/**
+ * Returns the promises that a crash at this point breaks, for the given fate of unsynced writes.
+ */
 export function brokenBy(point: CrashPoint, variant: LostWrite): Promise<string[]> {
   const { operation, promises } = point
   const where = `operation ${operation} (${promises.doing}), unsynced writes ${variant}`
@@ -21,7 +23,10 @@ export function brokenBy(point: CrashPoint, variant: LostWrite): Promise<string[
   )
 }
 
-/** Returns the disk at each operation of the recovery from a crash at this point. A second crash must not lose more. */
+/**
+ * Returns the disk at each operation of the recovery from a crash at this point. A second crash
+ * must not lose more.
+ */
 export async function pointsOfRecovery(
   point: CrashPoint,
   variant: LostWrite,
@@ -100,7 +105,9 @@ function lastByProducer(batches: readonly StoredBatch[]): Map<number, StoredBatc
   return last
 }
 
-/** Returns a batch with the same sequences. Duplicates are recognised without comparing the records. */
+/**
+ * Returns a batch with the same sequences. Duplicates are recognised without comparing the records.
+ */
 function repeated({ baseOffset, nextOffset, producerId, baseSequence }: StoredBatch): Buffer {
   return clientBatch('again', nextOffset - baseOffset, producerId, baseSequence)
 }

@@ -12,7 +12,10 @@ export function worldlyDisk(world: World): SimulatedDisk {
   })
 }
 
-/** Crashes a machine with the disk of this point, and returns what `examine` finds after that. `where` describes the crash. */
+/**
+ * Crashes a machine with the disk of this point, and returns what `examine` finds after that.
+ * `where` describes the crash.
+ */
 export async function brokenAfter(
   point: { readonly operation: number; readonly disk: SimulatedDisk },
   where: string,

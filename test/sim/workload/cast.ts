@@ -7,7 +7,10 @@ export interface Cast {
   readonly partitions: readonly Partition[]
   /** Partitions in which records are deleted. */
   readonly trimmed: readonly Partition[]
-  /** Partitions with unclean leader election: they may lose records, but their replicas must not differ in the end. */
+  /**
+   * Partitions with unclean leader election: they may lose records, but their replicas must not
+   * differ in the end.
+   */
   readonly unclean?: readonly Partition[]
   /** Partitions of the internal topics in which a cluster's coordinators keep their state. */
   readonly coordinators: readonly Partition[]

@@ -21,8 +21,9 @@ export interface GroupMemberOptions {
 }
 
 /**
- * A member of a consumer group with the new protocol (KIP-848): reads the partitions that the broker assigns, and commits.
- * Sometimes it leaves, crashes, or hangs and then continues as if nothing had happened.
+ * A member of a consumer group with the new protocol (KIP-848): reads the partitions that the
+ * broker assigns, and commits. Sometimes it leaves, crashes, or hangs and then continues as if
+ * nothing had happened.
  */
 export class ConsumerMember {
   readonly #scene: Scene

@@ -9,7 +9,10 @@ export const COPIERS = 'copiers'
 
 const TIMEOUT_MS = 5_000
 
-/** Copies each record of a partition exactly once: the copies and the committed offset are in the same transaction. */
+/**
+ * Copies each record of a partition exactly once: the copies and the committed offset are in the
+ * same transaction.
+ */
 export class Copier {
   readonly #scene: Scene
   readonly #random: SeededRandom

@@ -21,7 +21,10 @@ const FENCED: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_MEMBER_ID,
 ])
 
-/** A consumer group member: joins, reads its partitions, commits, and sometimes leaves or stops sending heartbeats. */
+/**
+ * A consumer group member: joins, reads its partitions, commits, and sometimes leaves or stops
+ * sending heartbeats.
+ */
 export class Member {
   readonly #scene: Scene
   readonly #name: string
@@ -119,7 +122,10 @@ export class Member {
     await this.#scene.world.sleep(this.#random.between(1, 2 * SESSION_TIMEOUT_MS))
   }
 
-  /** Reads on in a partition, from the committed offset if it has no position yet, and commits the new one. */
+  /**
+   * Reads on in a partition, from the committed offset if it has no position yet, and commits the
+   * new one.
+   */
   async advance(
     committer: Committer,
     partition: Partition,

@@ -3,7 +3,10 @@ import { type Client, keyOf, type Partition } from '../client.ts'
 import { type ReadBatches, readBatches } from './read-batches.ts'
 import type { Scene } from './scene.ts'
 
-/** Fetches with read_committed and records the result under `name`. Returns undefined if the fetch failed. */
+/**
+ * Fetches with read_committed and records the result under `name`. Returns undefined if the fetch
+ * failed.
+ */
 export async function pollCommitted(
   scene: Scene,
   client: Client,

@@ -51,7 +51,9 @@ interface Identity {
   readonly nextSequences: Map<string, number>
 }
 
-/** Sends batches. An idempotent producer retries each batch, in order, until its outcome is known. */
+/**
+ * Sends batches. An idempotent producer retries each batch, in order, until its outcome is known.
+ */
 export class Producer {
   readonly #scene: Scene
   readonly #options: ProducerOptions
@@ -165,7 +167,10 @@ export class Producer {
     }
   }
 
-  /** Handles an error that means that the broker lost the producer's state. If no crash was allowed to lose it, the run fails. */
+  /**
+   * Handles an error that means that the broker lost the producer's state. If no crash was allowed
+   * to lose it, the run fails.
+   */
   #forgotten(partition: Partition, code: number): void {
     const { history, world } = this.#scene
     this.#identity = undefined

@@ -30,8 +30,8 @@ export interface ReadBatches {
 }
 
 /**
- * Returns the fetched records from `position` on, except those of `aborted` transactions. Throws if a batch is incomplete or
- * damaged.
+ * Returns the fetched records from `position` on, except those of `aborted` transactions. Throws if
+ * a batch is incomplete or damaged.
  */
 export function readBatches(
   chunks: readonly Buffer[] | null,
@@ -76,8 +76,8 @@ function seenBatch(bytes: Buffer, at: number, filter: AbortedFilter): SeenBatch 
 }
 
 /**
- * Filters as a read_committed consumer does (KIP-98): skips batches from the first offset of an aborted transaction to its
- * marker.
+ * Filters as a read_committed consumer does (KIP-98): skips batches from the first offset of an
+ * aborted transaction to its marker.
  */
 class AbortedFilter {
   readonly #coming: Aborted[]

@@ -16,8 +16,9 @@ const UNCLEAN: Partition = { topic: 'unclean', index: 0 }
 const PARTITIONS = [STEADY, TRIMMED]
 
 /**
- * The workload for the logs of a cluster: records are deleted while replicas truncate, min.insync.replicas changes, a topic is
- * recreated again and again, and one has unclean leader election.
+ * The workload for the logs of a cluster: records are deleted while replicas truncate,
+ * min.insync.replicas changes, a topic is recreated again and again, and one has unclean leader
+ * election.
  */
 export const records: Cast = {
   partitions: PARTITIONS,
@@ -32,7 +33,8 @@ export const records: Cast = {
 
   async prepare(scene) {
     const client = scene.client('setup', scene.world.random.fork())
-    // Enough for the largest batch of a producer, which would otherwise send it again until the end.
+    // Enough for the largest batch of a producer, which would otherwise send it again until the
+    // end.
     const segments = { name: 'segment.bytes', value: '2000' }
     await client.createTopic(STEADY.topic, 1, [segments])
     await client.createTopic(TRIMMED.topic, 1, [

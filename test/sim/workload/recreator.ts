@@ -9,8 +9,8 @@ const TOPIC = 'recreated'
 const MAX_RECORDS = 30
 
 /**
- * Creates a topic, fills and reads it, deletes it, and starts again with the same name. The run fails if a topic has a record of an
- * earlier one (F68), or misses an acknowledged record (C4).
+ * Creates a topic, fills and reads it, deletes it, and starts again with the same name. The run
+ * fails if a topic has a record of an earlier one (F68), or misses an acknowledged record (C4).
  */
 export class Recreator {
   readonly #scene: Scene

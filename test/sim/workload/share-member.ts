@@ -24,8 +24,8 @@ const FATES = [
 ] as const
 
 /**
- * A member of a share group (KIP-932): acquires records and acknowledges them. Sometimes it forgets some, leaves, crashes, or hangs
- * and then continues as if nothing had happened.
+ * A member of a share group (KIP-932): acquires records and acknowledges them. Sometimes it forgets
+ * some, leaves, crashes, or hangs and then continues as if nothing had happened.
  */
 export class ShareMember {
   readonly #scene: Scene
@@ -53,7 +53,10 @@ export class ShareMember {
     await this.#leave()
   }
 
-  /** Joins the group when all others have left, and accepts records until there were none for `quietMs`. */
+  /**
+   * Joins the group when all others have left, and accepts records until there were none for
+   * `quietMs`.
+   */
   async finish(quietMs: number): Promise<void> {
     const { world } = this.#scene
     this.#lastNewsMs = world.nowMs

@@ -61,8 +61,8 @@ interface Open {
 }
 
 /**
- * A transactional producer that behaves like real clients: it writes in order, and initialises itself again when its state is
- * uncertain.
+ * A transactional producer that behaves like real clients: it writes in order, and initialises
+ * itself again when its state is uncertain.
  */
 export class TransactionalProducer {
   readonly #scene: Scene
@@ -131,7 +131,10 @@ export class TransactionalProducer {
     return isAcked
   }
 
-  /** Adds an offset commit, at most one per transaction. If it returns false, the transaction can only be aborted. */
+  /**
+   * Adds an offset commit, at most one per transaction. If it returns false, the transaction can
+   * only be aborted.
+   */
   async commitOffset(group: string, partition: Partition, offset: number): Promise<boolean> {
     const { transactionalId } = this.#options
     const identity = this.#identity!

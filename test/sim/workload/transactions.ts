@@ -19,8 +19,8 @@ const OFFSETS_PARTITIONS = 2
 const COORDINATOR_PARTITIONS = 2
 
 /**
- * The transactional workload: producers, some of which share a transactional id, exactly-once copiers, and readers of both
- * isolation levels.
+ * The transactional workload: producers, some of which share a transactional id, exactly-once
+ * copiers, and readers of both isolation levels.
  */
 export const transactions: Cast = {
   partitions: PARTITIONS,
@@ -30,7 +30,8 @@ export const transactions: Cast = {
     { topic: OFFSETS_TOPIC, index },
   ]),
   settings: {
-    // Transactions are not atomic across a declared loss, which may revert decisions of the coordinator.
+    // Transactions are not atomic across a declared loss, which may revert decisions of the
+    // coordinator.
     'ottla.flush.policy': 'sync',
     'transaction.abort.timed.out.transaction.cleanup.interval.ms': '500',
     'transaction.state.log.num.partitions': String(COORDINATOR_PARTITIONS),

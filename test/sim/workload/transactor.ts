@@ -10,8 +10,8 @@ const MAX_WRITES = 4
 const MAX_RECORDS = 3
 
 /**
- * Writes to several partitions in each transaction, reads in between, and then ends the transaction, abandons it, or exceeds its
- * timeout.
+ * Writes to several partitions in each transaction, reads in between, and then ends the
+ * transaction, abandons it, or exceeds its timeout.
  */
 export class Transactor {
   readonly #scene: Scene
@@ -39,7 +39,10 @@ export class Transactor {
     })
   }
 
-  /** `isRude` is for producers that share a transactional id: they fence each other, and pause now and then. */
+  /**
+   * `isRude` is for producers that share a transactional id: they fence each other, and pause now
+   * and then.
+   */
   async run(isRude: boolean): Promise<void> {
     while (!this.#scene.isEnding) {
       if (isRude && this.#random.oneIn(8)) await this.#scene.pause(this.#random, 4_000)

@@ -22,7 +22,8 @@ it('stopping a broker answers parked fetches instead of waiting for them', async
       topics: [{ topic: 'orders', partitions: [partition] }],
     }),
   )
-  // Once this is answered, the fetch has arrived as well: both use the same loopback interface, in order.
+  // Once this is answered, the fetch has arrived as well: both use the same loopback interface, in
+  // order.
   const other = await RawClient.connect(broker.port)
   other.send(requestFrame('ApiVersions', 0, 1, {}))
   await other.until(() => other.frames.length === 1)

@@ -47,7 +47,9 @@ export class OttlaProcess {
     return this.#ended
   }
 
-  /** Resolves with the match once standard output contains it. Rejects if the process ends first. */
+  /**
+   * Resolves with the match once standard output contains it. Rejects if the process ends first.
+   */
   async prints(pattern: RegExp): Promise<RegExpExecArray> {
     for (;;) {
       const match = pattern.exec(this.#stdout)

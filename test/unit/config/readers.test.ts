@@ -28,7 +28,8 @@ describe('keys and the rooms that read them', () => {
   })
 
   it('a key with the mark `effect` is read by no room', () => {
-    // kafka-metadata-quorum reads the first one in the files of Apache Kafka; the other goes to the codec, which has only one level.
+    // kafka-metadata-quorum reads the first one in the files of Apache Kafka; the other goes to the
+    // codec, which has only one level.
     const exceptions = ['metadata.log.dir', 'compression.lz4.level']
     const read = [...brokerKeyRows].filter(
       ([key, row]) =>

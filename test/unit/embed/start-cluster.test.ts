@@ -98,7 +98,10 @@ async function sendThirty(producer: Producer, sent: string[]): Promise<void> {
   }
 }
 
-/** Returns all values of the topic, sorted. Lost records are missing, and those stored twice appear twice. */
+/**
+ * Returns all values of the topic, sorted. Lost records are missing, and those stored twice appear
+ * twice.
+ */
 async function readAll(kafka: Kafka, count: number): Promise<string[]> {
   const consumer = kafka.consumer({ groupId: 'readers', maxWaitTimeInMs: 50 })
   // By offset, because a consumer may receive a record again after a rebalance.

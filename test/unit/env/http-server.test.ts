@@ -3,7 +3,10 @@ import net from 'node:net'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { type HttpResponse, serveHttp } from '../../../src/env/node/http-server.ts'
 
-/** A server that repeats the path, with what it told of as failures. `/late` is answered when its entry in `late` is called. */
+/**
+ * A server that repeats the path, with what it told of as failures. `/late` is answered when its
+ * entry in `late` is called.
+ */
 async function echo(host = '127.0.0.1') {
   const failures: unknown[] = []
   const late: (() => void)[] = []

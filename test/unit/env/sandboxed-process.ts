@@ -1,8 +1,8 @@
 import { loadKoffi } from '../../../src/env/node/koffi.ts'
 import { fileSending } from '../../../src/env/node/sendfile.ts'
 
-// A process that may not call sendfile, as in a container with a strict seccomp profile. Reports whether it
-// can send files.
+// A process that may not call sendfile, as in a container with a strict seccomp profile. Reports
+// whether it can send files.
 const SENDFILE = process.arch === 'arm64' ? 71 : 40
 const PR_SET_NO_NEW_PRIVS = 38
 const PR_SET_SECCOMP = 22

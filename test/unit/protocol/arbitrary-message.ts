@@ -12,7 +12,10 @@ import { ZERO_UUID } from '../../../protocol/index.ts'
 
 type Value = unknown
 
-/** Complete messages as a reader returns them at this version: fields that the version lacks have their default. */
+/**
+ * Complete messages as a reader returns them at this version: fields that the version lacks have
+ * their default.
+ */
 export function arbitraryMessage(message: Message, version: number): fc.Arbitrary<object> {
   return arbitraryStruct(message.root, message, version)
 }

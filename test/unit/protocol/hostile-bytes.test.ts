@@ -9,7 +9,8 @@ import {
   readMetadataRequest,
 } from '#protocol'
 
-// Named after the rows of hostile inputs that the decoder answers: every one of them closes the connection.
+// Named after the rows of hostile inputs that the decoder answers: every one of them closes the
+// connection.
 
 type Read = (bytes: Buffer, start: number, end: number, version: number) => unknown
 

@@ -102,7 +102,10 @@ describe('buildBatch', () => {
   })
 })
 
-/** Three records key0 to key2 with the value 'value ' 15 times, 10 ms apart, compressed by kafka-clients 4.1.0. */
+/**
+ * Three records key0 to key2 with the value 'value ' 15 times, 10 ms apart, compressed by
+ * kafka-clients 4.1.0.
+ */
 const PACKED_BY_JAVA = {
   gzip: '00000000000000000000006dffffffff02ec050ead0001000000020000018bcfe568000000018bcfe56814ffffffffffffffffffffffffffff000000031f8b08000000000000ff3bc5c8c0c0c0919d5a69b085b12c31a73455811624c32946061126903586b4b6468305648d114dad0100b35b5c1335010000',
   snappy:

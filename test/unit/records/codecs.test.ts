@@ -217,7 +217,10 @@ describe('lz4', () => {
   })
 })
 
-/** A block of 'a' only: a literal and a match, or just a match into the previous block, then five literals. */
+/**
+ * A block of 'a' only: a literal and a match, or just a match into the previous block, then five
+ * literals.
+ */
 function linkedBlock(length: number, first: boolean): Buffer {
   const literals = first ? [0x61] : []
   let rest = length - literals.length - 5 - 4 - 15
@@ -235,7 +238,8 @@ describe.each([
   ['with', zstd],
   ['without', zstdInScript],
 ])('zstd %s WebAssembly', (_name, { compress, decompress }) => {
-  // 'abcd' 50 times, compressed by zstd 1.5: from a file (with size and checksum), and from a pipe without checksum.
+  // 'abcd' 50 times, compressed by zstd 1.5: from a file (with size and checksum), and from a pipe
+  // without checksum.
   const OF_FILE = '28b52ffd24c85d000020616263640100c12947045762f538'
   const OF_PIPE = '28b52ffd00585d000020616263640100c1294704'
 

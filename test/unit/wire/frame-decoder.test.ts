@@ -64,7 +64,8 @@ test('frames are returned unchanged, however the bytes are split and whenever th
       fc.oneof(fc.integer({ min: 1, max: 9 }), fc.integer({ min: 1, max: 80 * KIB })),
       { minLength: 1, maxLength: 20 },
     ),
-    // How many frames the owner takes when something arrives; the socket is paused while frames are left.
+    // How many frames the owner takes when something arrives; the socket is paused while frames are
+    // left.
     appetites: fc.array(fc.integer({ min: 0, max: 4 }), { minLength: 1, maxLength: 10 }),
     memoryBytes: fc.constantFrom(0, 100 * KIB, Number.MAX_VALUE),
   })
@@ -85,7 +86,8 @@ test('frames are returned unchanged, however the bytes are split and whenever th
         while (decoder.next() && appetite-- > 0) takeOne(decoder, taken)
         decoder.keepRest()
         if (step % 3 > 0) continue
-        // The owner comes back to the frames left over; the socket has asked for its next target before.
+        // The owner comes back to the frames left over; the socket has asked for its next target
+        // before.
         decoder.readTarget()
         while (decoder.next()) takeOne(decoder, taken)
         decoder.keepRest()
@@ -156,7 +158,8 @@ test('a small frame that arrives in many pieces is not copied for each of them',
     broker.push(decoder.readTarget().length)
   })
   expect(taken.map((one) => one.equals(content))).toEqual([true])
-  // From the third piece on each goes to its place, and the frame moves once, to make room for its rest.
+  // From the third piece on each goes to its place, and the frame moves once, to make room for its
+  // rest.
   const moves = broker.slice(3, 15).filter((room, index) => room > broker[index + 2]!)
   expect(moves).toEqual([8 * KIB])
   expect(memory.usedBytes).toBe(0)

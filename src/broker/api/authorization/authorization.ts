@@ -6,8 +6,9 @@ import type { Handler, HandlerResult, RequestContext, ResponseOrNone } from '../
 import { onResponse } from '../responses.ts'
 
 /**
- * Authorizes a request before its handler runs. An authorization removes items that the caller may not access from the request or
- * the response, and adds their errors, so the handler needs no authorization code.
+ * Authorizes a request before its handler runs. An authorization removes items that the caller may
+ * not access from the request or the response, and adds their errors, so the handler needs no
+ * authorization code.
  */
 export type Authorization<Name extends ApiName> = (
   access: Access,
@@ -36,8 +37,8 @@ export function accessOf({ broker, caller }: RequestContext): Access | undefined
 }
 
 /**
- * Returns a filter for topics that the caller may describe. It follows later ACL changes, and does not keep the
- * connection in memory.
+ * Returns a filter for topics that the caller may describe. It follows later ACL changes, and does
+ * not keep the connection in memory.
  */
 export function topicFilter({ broker, caller }: RequestContext): (topic: string) => boolean {
   const { authorizer, metadata } = broker
@@ -73,7 +74,10 @@ function authorizedRow<Name extends ApiName>(
 /** What a handler returns. */
 type Answered<Response> = ResponseOrNone<Response> | Promise<ResponseOrNone<Response>>
 
-/** Applies `change` to a response once it is available. Answers without a response are returned as they are. */
+/**
+ * Applies `change` to a response once it is available. Answers without a response are returned as
+ * they are.
+ */
 export function answered<Response extends object>(
   reply: Answered<Response>,
   change: (response: Response) => ResponseOrNone<Response>,
@@ -81,7 +85,10 @@ export function answered<Response extends object>(
   return onResponse(reply, (given) => (typeof given === 'symbol' ? given : change(given)))
 }
 
-/** Returns an authorization that requires an operation on the cluster, and answers with `refuse` if it is not allowed. */
+/**
+ * Returns an authorization that requires an operation on the cluster, and answers with `refuse` if
+ * it is not allowed.
+ */
 export function clusterAuthorization<Name extends ApiName>(
   operation: Operation,
   refuse: (request: Requests[Name], context: RequestContext) => ResponseDrafts[Name],
@@ -102,8 +109,8 @@ export function divided<Item>(
 }
 
 /**
- * Returns the name of a topic, which its ACLs refer to. Undefined if no topic has this id, in which case there is
- * nothing to protect.
+ * Returns the name of a topic, which its ACLs refer to. Undefined if no topic has this id, in which
+ * case there is nothing to protect.
  */
 export function topicName(context: RequestContext, topicId: string): string | undefined {
   return context.broker.metadata.current.topicsById.get(topicId)?.name
@@ -114,7 +121,10 @@ interface NamedOrId {
   readonly topicId?: string | undefined
 }
 
-/** Returns a filter for topics on which the caller has a permission. Requests contain topic ids from version `firstById` on. */
+/**
+ * Returns a filter for topics on which the caller has a permission. Requests contain topic ids from
+ * version `firstById` on.
+ */
 export function allowedTopics(
   access: Access,
   context: RequestContext,

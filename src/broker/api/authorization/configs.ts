@@ -20,8 +20,8 @@ interface Resource {
 }
 
 /**
- * Reports whether the caller may access the configs of a resource. Topics and groups have their own ACLs; all other
- * resources belong to the cluster.
+ * Reports whether the caller may access the configs of a resource. Topics and groups have their own
+ * ACLs; all other resources belong to the cluster.
  */
 function mayTouch(
   access: Access,

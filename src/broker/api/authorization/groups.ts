@@ -53,7 +53,10 @@ export const syncGroupAuthorization = memberAuthorization<'SyncGroup'>(() => ({
 export const heartbeatAuthorization = memberAuthorization<'Heartbeat'>(() => refused)
 export const leaveGroupAuthorization = memberAuthorization<'LeaveGroup'>(() => refused)
 
-/** Requires Describe on the group or on the transactional id. Coordinators of share group state are only shown to brokers. */
+/**
+ * Requires Describe on the group or on the transactional id. Coordinators of share group state are
+ * only shown to brokers.
+ */
 export const findCoordinatorAuthorization: Authorization<'FindCoordinator'> = (
   access,
   context,
@@ -129,8 +132,8 @@ const refusedHeartbeat = (refusal: Refusal) => ({
 })
 
 /**
- * Requires Read on the group, and Describe on each topic subscribed by name. A regular expression matches only topics
- * that the caller may describe.
+ * Requires Read on the group, and Describe on each topic subscribed by name. A regular expression
+ * matches only topics that the caller may describe.
  */
 function subscriberAuthorization<Name extends 'ConsumerGroupHeartbeat' | 'ShareGroupHeartbeat'>(
   refused: (refusal: Refusal) => ResponseDrafts[Name],
@@ -155,7 +158,10 @@ interface DescribedGroup {
 
 type DescribeApi = 'ConsumerGroupDescribe' | 'ShareGroupDescribe' | 'StreamsGroupDescribe'
 
-/** Requires Describe on the group, and on each topic that `topicsOf` returns; otherwise nothing of the group is shown. */
+/**
+ * Requires Describe on the group, and on each topic that `topicsOf` returns; otherwise nothing of
+ * the group is shown.
+ */
 function describeAuthorization<
   Name extends DescribeApi,
   Group extends DescribedGroup = ResponseDrafts[Name]['groups'][number],
@@ -218,8 +224,8 @@ export const streamsGroupDescribeAuthorization = describeAuthorization<'StreamsG
 )
 
 /**
- * Requires Read on the group, and Describe on each topic of the application. The handler authorizes the creation of
- * internal topics.
+ * Requires Read on the group, and Describe on each topic of the application. The handler authorizes
+ * the creation of internal topics.
  */
 export const streamsGroupHeartbeatAuthorization: Authorization<'StreamsGroupHeartbeat'> = (
   access,
@@ -347,7 +353,10 @@ export const offsetDeleteAuthorization: Authorization<'OffsetDelete'> = (
   })
 }
 
-/** Requires Describe on each group and topic. If all topics are requested, returns those that the caller may describe. */
+/**
+ * Requires Describe on each group and topic. If all topics are requested, returns those that the
+ * caller may describe.
+ */
 export const offsetFetchAuthorization: Authorization<'OffsetFetch'> = (
   access,
   context,

@@ -5,8 +5,9 @@ import type { RequestContext } from '../request-context.ts'
 import { type Authorization, clusterAuthorization, clusterRefused } from './authorization.ts'
 
 /**
- * Authorizes messages between nodes, which arrive only on listeners for nodes. Clients may share these listeners, so
- * ClusterAction is required even without authentication: a node can act on behalf of any principal.
+ * Authorizes messages between nodes, which arrive only on listeners for nodes. Clients may share
+ * these listeners, so ClusterAction is required even without authentication: a node can act on
+ * behalf of any principal.
  */
 export const ottlaControlAuthorization: Authorization<'OttlaControl'> = (
   access,

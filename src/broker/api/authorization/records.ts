@@ -45,7 +45,8 @@ export const produceAuthorization: Authorization<'Produce'> = (
   const { allowed, refused } = divided(request.topicData, mayWrite)
   if (refused.length === 0) return handle(context, request)
   const reply = handle(context, { ...request, topicData: allowed })
-  // With acks=0 there is no response, so an error closes the connection. Batches for allowed topics have been appended.
+  // With acks=0 there is no response, so an error closes the connection. Batches for allowed topics
+  // have been appended.
   if (acks === ACKS_NONE) return onResponse(reply, () => CLOSE_CONNECTION)
   return answered(reply, (response) => ({
     ...response,
@@ -75,7 +76,10 @@ function refusals(
 
 type TopicsApi = 'ListOffsets' | 'OffsetForLeaderEpoch' | 'DeleteRecords' | 'DescribeProducers'
 
-/** Returns an authorization that requires a permission on each topic. `refuse` returns the response for a topic without it. */
+/**
+ * Returns an authorization that requires a permission on each topic. `refuse` returns the response
+ * for a topic without it.
+ */
 function topicsAuthorization<
   Name extends TopicsApi,
   Requested = Requests[Name]['topics'][number],

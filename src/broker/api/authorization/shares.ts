@@ -45,7 +45,10 @@ export const shareAcknowledgeAuthorization: Authorization<'ShareAcknowledge'> = 
   }))
 }
 
-/** Requires Describe on each group and topic. If all topics are requested, returns those that the caller may describe. */
+/**
+ * Requires Describe on each group and topic. If all topics are requested, returns those that the
+ * caller may describe.
+ */
 export const describeShareGroupOffsetsAuthorization: Authorization<'DescribeShareGroupOffsets'> = (
   access,
   context,

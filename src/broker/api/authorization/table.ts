@@ -57,8 +57,8 @@ const { errorCode } = clusterRefused
 const refusal = { throttleTimeMs: 0, ...clusterRefused }
 
 /**
- * The authorization of each API, with the same resources and operations as in Kafka. A new API does not compile until it has an
- * entry here.
+ * The authorization of each API, with the same resources and operations as in Kafka. A new API does
+ * not compile until it has an entry here.
  */
 export const authorizations: Authorizations = {
   Produce: produceAuthorization,
@@ -110,7 +110,8 @@ export const authorizations: Authorizations = {
   })),
   DescribeLogDirs: clusterAuthorization(Operation.DESCRIBE, () => ({ ...refusal, results: [] })),
   CreatePartitions: createPartitionsAuthorization,
-  // Authorization of delegation tokens also depends on how the caller authenticated, and on the owner of the token.
+  // Authorization of delegation tokens also depends on how the caller authenticated, and on the
+  // owner of the token.
   CreateDelegationToken: 'inside',
   RenewDelegationToken: 'inside',
   ExpireDelegationToken: 'inside',

@@ -32,9 +32,9 @@ const FIRST_CREATE_WITH_CONFIGS = 5
 const FIRST_DELETE_BY_ID = 6
 
 /**
- * Requires Describe on each topic; if all topics are requested, returns those that the caller may describe. Creating a
- * topic on demand also requires Create on the topic or on the cluster. The response does not reveal whether a topic
- * exists that the caller may not describe.
+ * Requires Describe on each topic; if all topics are requested, returns those that the caller may
+ * describe. Creating a topic on demand also requires Create on the topic or on the cluster. The
+ * response does not reveal whether a topic exists that the caller may not describe.
  */
 export const metadataAuthorization: Authorization<'Metadata'> = (
   access,
@@ -47,7 +47,8 @@ export const metadataAuthorization: Authorization<'Metadata'> = (
   const requested = divided(topics ?? [], (topic) => mayAskFor(access, context, request, topic))
   const onlyAllowed = isAll ? request : { ...request, topics: requested.allowed }
   return answered(handle(context, onlyAllowed), (response) => {
-    // In v0 an empty list requests all topics, so the handler's answer is dropped if every requested topic was refused.
+    // In v0 an empty list requests all topics, so the handler's answer is dropped if every
+    // requested topic was refused.
     const visible = isAll
       ? response.topics.filter(({ name }) => access.may(Operation.DESCRIBE, TOPIC, name ?? ''))
       : requested.allowed.length === 0
@@ -93,7 +94,10 @@ function withOperations(access: Access, topic: MetadataTopic): MetadataTopic {
   return { ...topic, topicAuthorizedOperations: operations }
 }
 
-/** Returns errors for the refused topics. A topic requested by id does not get its name, which the caller may not know. */
+/**
+ * Returns errors for the refused topics. A topic requested by id does not get its name, which the
+ * caller may not know.
+ */
 function refusedTopics(topics: readonly MetadataRequestTopic[]): MetadataTopic[] {
   const byKey = new Map(
     topics.map((topic) => [topic.topicId === ZERO_UUID ? topic.name : topic.topicId, topic]),
@@ -106,7 +110,9 @@ function refusedTopics(topics: readonly MetadataRequestTopic[]): MetadataTopic[]
   }))
 }
 
-/** Requires the same as `metadataGate`. A page contains only topics that the caller may describe. */
+/**
+ * Requires the same as `metadataGate`. A page contains only topics that the caller may describe.
+ */
 export const describeTopicPartitionsAuthorization: Authorization<'DescribeTopicPartitions'> = (
   access,
   context,
@@ -123,7 +129,8 @@ export const describeTopicPartitionsAuthorization: Authorization<'DescribeTopicP
   if (request.topics.length === 0) {
     const names = [...context.broker.metadata.current.topicsByName.keys()].filter(mayDescribe)
     if (names.length === 0) return { throttleTimeMs: 0, topics: [], nextCursor: null }
-    // The cursor may name a deleted topic, which the handler accepts only if all topics are requested.
+    // The cursor may name a deleted topic, which the handler accepts only if all topics are
+    // requested.
     const start = request.cursor?.topicName ?? ''
     const from = names.filter((name) => name >= start)
     if (from.length === 0) return { throttleTimeMs: 0, topics: [], nextCursor: null }
@@ -150,8 +157,8 @@ export const describeTopicPartitionsAuthorization: Authorization<'DescribeTopicP
 }
 
 /**
- * Requires Create on the topic or on the cluster. The configs of a new topic are only returned with DescribeConfigs on
- * it.
+ * Requires Create on the topic or on the cluster. The configs of a new topic are only returned with
+ * DescribeConfigs on it.
  */
 export const createTopicsAuthorization: Authorization<'CreateTopics'> = (
   access,
@@ -184,8 +191,8 @@ export const createTopicsAuthorization: Authorization<'CreateTopics'> = (
 }
 
 /**
- * Requires Delete on the topic or on the cluster. With Describe, the caller learns that a topic does not exist;
- * otherwise the response reveals nothing about the name.
+ * Requires Delete on the topic or on the cluster. With Describe, the caller learns that a topic
+ * does not exist; otherwise the response reveals nothing about the name.
  */
 export const deleteTopicsAuthorization: Authorization<'DeleteTopics'> = (
   access,

@@ -21,8 +21,9 @@ const FIRST_COMMIT_BY_ID = 6
 type Topics = AddPartitionsToTxnRequest['v3AndBelowTopics']
 
 /**
- * Requires Write on the transactional id and on each topic. For v4+ Kafka requires ClusterAction; here clients
- * (@platformatic/kafka) may use it too, with the same permissions as for older versions.
+ * Requires Write on the transactional id and on each topic. For v4+ Kafka requires ClusterAction;
+ * here clients (@platformatic/kafka) may use it too, with the same permissions as for older
+ * versions.
  */
 export const addPartitionsToTxnAuthorization: Authorization<'AddPartitionsToTxn'> = (
   access,
@@ -55,8 +56,8 @@ export const addPartitionsToTxnAuthorization: Authorization<'AddPartitionsToTxn'
 }
 
 /**
- * Returns the error code by topic, or undefined if the whole transaction is allowed. If one topic is refused, the
- * others are not attempted.
+ * Returns the error code by topic, or undefined if the whole transaction is allowed. If one topic
+ * is refused, the others are not attempted.
  */
 function refusalOf(
   access: Access,
@@ -159,7 +160,9 @@ export const writeTxnMarkersAuthorization: Authorization<'WriteTxnMarkers'> = (
   }
 }
 
-/** Requires Describe on the transactional id. Topics that the caller may not describe are left out. */
+/**
+ * Requires Describe on the transactional id. Topics that the caller may not describe are left out.
+ */
 export const describeTransactionsAuthorization: Authorization<'DescribeTransactions'> = (
   access,
   context,

@@ -12,7 +12,8 @@ export const addOffsetsToTxn: Handler<'AddOffsetsToTxn'> = async (context, reque
   const { groups, transactions } = context.broker
   const { transactionalId, producerId, producerEpoch, groupId } = request
   try {
-    // Creates __consumer_offsets if necessary: the client may not have looked up the group's coordinator yet.
+    // Creates __consumer_offsets if necessary: the client may not have looked up the group's
+    // coordinator yet.
     await groups.coordinatorOf(groupId)
     const partitions = new Map([[OFFSETS_TOPIC, new Set([groups.partitionOf(groupId)])]])
     await transactions.add({

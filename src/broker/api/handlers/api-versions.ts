@@ -10,13 +10,13 @@ import { supportedFeatures } from '../../controller/features.ts'
 import { type ApiTable, enabledApis, servedFrom } from '../api-row.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 
-// ApiVersions v0–5
-// Lists the supported APIs and features (KIP-35). The response is the same for all clients, before and after
-// authentication, but not in place of a SASL token: kafka_ex 1.1 overlooks that its OAUTHBEARER token is refused, and learns it
-// from this response.
-// v3: flexible body, but never a flexible response header; name and version of the client (KIP-511); features
-// (KIP-584). Java clients 3.x fail on a supported feature with minimum 0, so those features are left out below v4.
-// v5: the cluster and node that the client expects. Any other node returns REBOOTSTRAP_REQUIRED (KIP-1242).
+// ApiVersions v0–5 Lists the supported APIs and features (KIP-35). The response is the same for all
+// clients, before and after authentication, but not in place of a SASL token: kafka_ex 1.1
+// overlooks that its OAUTHBEARER token is refused, and learns it from this response. v3: flexible
+// body, but never a flexible response header; name and version of the client (KIP-511); features
+// (KIP-584). Java clients 3.x fail on a supported feature with minimum 0, so those features are
+// left out below v4. v5: the cluster and node that the client expects. Any other node returns
+// REBOOTSTRAP_REQUIRED (KIP-1242).
 export function apiVersionsHandler(table: () => ApiTable): Handler<'ApiVersions'> {
   /** Cached per config, since several brokers may run in one process. */
   const kept = new WeakMap<BrokerConfig, ApiVersionsResponseDraft['apiKeys']>()
@@ -60,7 +60,10 @@ export function apiVersionsHandler(table: () => ApiTable): Handler<'ApiVersions'
   }
 }
 
-/** Checks that the client has reached the node it expects: the address may have passed to another node or cluster since. */
+/**
+ * Checks that the client has reached the node it expects: the address may have passed to another
+ * node or cluster since.
+ */
 function refusalOfTarget(
   { broker }: RequestContext,
   { clusterId, nodeId }: ApiVersionsRequest,
@@ -91,9 +94,9 @@ function features(apiVersion: number): ApiVersionsResponseDraft['supportedFeatur
 }
 
 /**
- * Reports whether the client's name and version are acceptable. Kafka allows only letters, digits, dots and dashes. The
- * texts go into logs and metrics, so being short and printable is enough here; a client with an underscore or a plus
- * sign in its version is not rejected.
+ * Reports whether the client's name and version are acceptable. Kafka allows only letters, digits,
+ * dots and dashes. The texts go into logs and metrics, so being short and printable is enough here;
+ * a client with an underscore or a plus sign in its version is not rejected.
  */
 function isSane(...texts: readonly string[]): boolean {
   return texts.every((text) => /^[\x21-\x7e][\x20-\x7e]{0,254}$/.test(text))

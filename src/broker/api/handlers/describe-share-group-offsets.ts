@@ -23,10 +23,9 @@ interface PartitionRead {
 
 const UNKNOWN = -1
 
-// DescribeShareGroupOffsets v0–1
-// Returns the start offset of share groups in each partition: the first one not completed, or -1 if nothing has been
-// read yet (KIP-932). A group that does not exist has no topics, as in Kafka.
-// v1: lag (KIP-1226).
+// DescribeShareGroupOffsets v0–1 Returns the start offset of share groups in each partition: the
+// first one not completed, or -1 if nothing has been read yet (KIP-932). A group that does not
+// exist has no topics, as in Kafka. v1: lag (KIP-1226).
 export const describeShareGroupOffsets: Handler<'DescribeShareGroupOffsets'> = async (
   context,
   request,
@@ -83,7 +82,10 @@ async function describePartition(
   return { partitionIndex, startOffset, leaderEpoch, lag, ...errorFields(undefined) }
 }
 
-/** Returns the number of records not completed; -1 if nothing has been read yet or the partition leader is unreachable. */
+/**
+ * Returns the number of records not completed; -1 if nothing has been read yet or the partition
+ * leader is unreachable.
+ */
 async function lagOf(
   { broker }: RequestContext,
   topicId: string,

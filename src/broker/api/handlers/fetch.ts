@@ -31,13 +31,14 @@ const FIRST_VERSION_WITH_BATCHES = 4
 const FIRST_VERSION_WITH_TIMESTAMPS = 2
 const FIRST_VERSION_WITH_MAX_BYTES = 3
 
-// Fetch v0–18
-// Reads whole batches below the high watermark, or the last stable offset, from partitions in request order. Waits up
-// to maxWaitMs for minBytes. The first batch of a response is complete even if it exceeds all limits.
-// v0, v1: messages of magic 0. v2: magic 1. v3: limit for the whole answer, no partial messages. v4: batches (KIP-98).
-// v5: log start offset. v7: sessions (KIP-227). v9: leader epoch fencing (KIP-320). v11: rack, and a follower in the
-// client's rack (KIP-392). v12: flexible, diverging epoch. v13: topic ids (KIP-516). v15: replica state, which brokers
-// need to fetch as followers (KIP-903). v16: leader hints (KIP-951). v17, v18: fields for followers only.
+// Fetch v0–18 Reads whole batches below the high watermark, or the last stable offset, from
+// partitions in request order. Waits up to maxWaitMs for minBytes. The first batch of a response is
+// complete even if it exceeds all limits. v0, v1: messages of magic 0. v2: magic 1. v3: limit for
+// the whole answer, no partial messages. v4: batches (KIP-98). v5: log start offset. v7: sessions
+// (KIP-227). v9: leader epoch fencing (KIP-320). v11: rack, and a follower in the client's rack
+// (KIP-392). v12: flexible, diverging epoch. v13: topic ids (KIP-516). v15: replica state, which
+// brokers need to fetch as followers (KIP-903). v16: leader hints (KIP-951). v17, v18: fields for
+// followers only.
 export const fetch: Handler<'Fetch'> = (requestContext, request) => {
   const byId = requestContext.apiVersion >= 13
   const follower = followerOf(request)
@@ -86,8 +87,8 @@ export const fetch: Handler<'Fetch'> = (requestContext, request) => {
 }
 
 /**
- * Checks every request for all partitions of the session, since ACLs may have changed and the session may have been
- * opened by another principal.
+ * Checks every request for all partitions of the session, since ACLs may have changed and the
+ * session may have been opened by another principal.
  */
 function mayRead(
   context: RequestContext,
@@ -128,7 +129,8 @@ function respond(
 ): HandlerResult<'Fetch'> {
   if (fetched === undefined) return CLOSE_CONNECTION
   if (requestContext.usage?.fetched(sizeOf(fetched)) === false) {
-    // Records beyond the quota are not sent; the client fetches them again after the throttle time (KIP-219).
+    // Records beyond the quota are not sent; the client fetches them again after the throttle time
+    // (KIP-219).
     for (const { records } of fetched) bigBuffers.releaseAll(records)
     const { postponed: sessionId } = context
     return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, sessionId, responses: [] }
@@ -166,7 +168,10 @@ function messagesFor({ apiVersion, broker }: RequestContext): MessageFormat {
   }
 }
 
-/** Groups consecutive partitions of the same topic. A topic may appear several times, because sessions reorder partitions. */
+/**
+ * Groups consecutive partitions of the same topic. A topic may appear several times, because
+ * sessions reorder partitions.
+ */
 function groupedByTopic(fetched: readonly PartitionFetched[]): TopicFetched[] {
   const topics: TopicFetched[] = []
   let last: TopicFetched | undefined
@@ -198,8 +203,8 @@ function withLeaderHints(
 }
 
 /**
- * Returns the follower that sends the request; undefined for consumers. Requests before v15 carry no broker epoch, so
- * their followers are rejected.
+ * Returns the follower that sends the request; undefined for consumers. Requests before v15 carry
+ * no broker epoch, so their followers are rejected.
  */
 function followerOf({ replicaId, replicaState }: FetchRequest): FollowerIdentity | undefined {
   if (replicaId >= 0) return { brokerId: replicaId, brokerEpoch: -1 }

@@ -7,20 +7,24 @@ const GROUP = 0
 const TRANSACTION = 1
 const SHARE = 2
 
-/** Limits the work for one request. Clients only look up their own groups, so real requests are far smaller. */
+/**
+ * Limits the work for one request. Clients only look up their own groups, so real requests are far
+ * smaller.
+ */
 const MAX_KEYS = 10_000
 
-/** A partition in a share group: "group:topic id:partition". The group id may contain colons, too. */
+/**
+ * A partition in a share group: "group:topic id:partition". The group id may contain colons, too.
+ */
 const SHARE_KEY = /^.+:[\w-]{22}:\d{1,10}$/s
 
 type Coordinator = Required<FindCoordinatorResponseCoordinatorDraft>
 
-// FindCoordinator v0–6
-// Returns the coordinator of a group, of a transactional id, or of a partition in a share group ("group:topic
-// id:partition"). It is the leader of the corresponding partition of __consumer_offsets, __transaction_state or
-// __share_group_state, which the first such request creates.
-// v1: key type, error message. v3: flexible (KIP-482). v4: several keys (KIP-699). v6: key type 2, share groups
-// (KIP-932).
+// FindCoordinator v0–6 Returns the coordinator of a group, of a transactional id, or of a partition
+// in a share group ("group:topic id:partition"). It is the leader of the corresponding partition of
+// __consumer_offsets, __transaction_state or __share_group_state, which the first such request
+// creates. v1: key type, error message. v3: flexible (KIP-482). v4: several keys (KIP-699). v6: key
+// type 2, share groups (KIP-932).
 export const findCoordinator: Handler<'FindCoordinator'> = async (context, request) => {
   const isSingle = context.apiVersion < 4
   const keys = isSingle ? [request.key] : request.coordinatorKeys

@@ -29,13 +29,13 @@ interface GroupResponse {
   readonly errorCode: ErrorCode
 }
 
-// OffsetFetch v0–10
-// Returns committed offsets. Partitions without one, also those of an unknown group, get offset -1 and no error. Null
-// for topics means all partitions with a committed offset.
-// v0: UNKNOWN_TOPIC_OR_PARTITION for partitions without a committed offset. v2: null for topics, top-level error
-// (before: one per partition). v5: leader epoch (KIP-320). v6: flexible (KIP-482). v7: requireStable, which returns
-// UNSTABLE_OFFSET_COMMIT while a transaction has uncommitted offsets (KIP-447). v8: several groups (KIP-709), each with
-// its own error. v9: member epochs of consumer groups (KIP-848). v10: topic ids instead of names.
+// OffsetFetch v0–10 Returns committed offsets. Partitions without one, also those of an unknown
+// group, get offset -1 and no error. Null for topics means all partitions with a committed offset.
+// v0: UNKNOWN_TOPIC_OR_PARTITION for partitions without a committed offset. v2: null for topics,
+// top-level error (before: one per partition). v5: leader epoch (KIP-320). v6: flexible (KIP-482).
+// v7: requireStable, which returns UNSTABLE_OFFSET_COMMIT while a transaction has uncommitted
+// offsets (KIP-447). v8: several groups (KIP-709), each with its own error. v9: member epochs of
+// consumer groups (KIP-848). v10: topic ids instead of names.
 export const offsetFetch: Handler<'OffsetFetch'> = async (context, request) => {
   const { apiVersion } = context
   if (apiVersion >= FIRST_VERSION_WITH_GROUPS) {
@@ -122,7 +122,9 @@ async function fetchNamed(
   }))
 }
 
-/** Returns all committed offsets. With topic ids, deleted topics are left out, since they have none. */
+/**
+ * Returns all committed offsets. With topic ids, deleted topics are left out, since they have none.
+ */
 async function fetchAll(
   context: RequestContext,
   groupId: string,

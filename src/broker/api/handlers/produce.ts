@@ -33,7 +33,9 @@ interface TopicAppends {
   readonly partitionResponses: PartitionAppend[]
 }
 
-/** A transactional batch that waits for confirmation that its partition belongs to the transaction. */
+/**
+ * A transactional batch that waits for confirmation that its partition belongs to the transaction.
+ */
 interface Deferred {
   readonly append: PartitionAppend
   /** Topic name or id, as in the request. */
@@ -64,13 +66,15 @@ interface Postponed {
 }
 
 /**
- * Bytes that a request may decompress in one turn of the event loop: a batch of 1 MiB can become 128 MiB, which takes up
- * to a second, and a request can have hundreds of them. Requests of the usual clients stay below it.
+ * Bytes that a request may decompress in one turn of the event loop: a batch of 1 MiB can become
+ * 128 MiB, which takes up to a second, and a request can have hundreds of them. Requests of the
+ * usual clients stay below it.
  */
 const UNPACKED_BYTES_PER_TURN = 16 * 1024 * 1024
 /**
- * Batches that a request may append in one turn: a few milliseconds. A request can have tens of thousands. Requests that one
- * connection sends together share writes and syncs if they fit into one turn.
+ * Batches that a request may append in one turn: a few milliseconds. A request can have tens of
+ * thousands. Requests that one connection sends together share writes and syncs if they fit into
+ * one turn.
  */
 const BATCHES_PER_TURN = 500
 
@@ -78,8 +82,9 @@ const BATCHES_PER_TURN = 500
 const ADMIN_CLIENT_ID = '__admin_client'
 
 /**
- * Retriable errors, after which every producer resends the same batch. MESSAGE_TOO_LARGE is not included: only the Java
- * client splits and resends the batch, and aiokafka continues with the next sequence number.
+ * Retriable errors, after which every producer resends the same batch. MESSAGE_TOO_LARGE is not
+ * included: only the Java client splits and resends the batch, and aiokafka continues with the next
+ * sequence number.
  */
 const COMES_AGAIN: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
@@ -94,17 +99,18 @@ const FIRST_VERSION_WITH_BATCHES = 3
 const FIRST_VERSION_WITH_ABORTABLE = 11
 const FIRST_ADDING_VERSION = 12
 
-// Produce v0–13
-// Appends one batch per partition. Partitions are independent of each other. With acks=0 there is no response, and an
-// error closes the connection, which tells the producer. UNKNOWN_SERVER_ERROR is never returned, because idempotent
-// clients would resend the batch as a new one (KAFKA-14034).
-// The first batch of a transaction in a partition waits until the coordinator has confirmed that the partition belongs
-// to the transaction, and later batches wait with it. A batch sent after one that was rejected with a retriable error
-// is rejected with the same error. Kafka accepts it if the producer is new to the partition, and else calls it out of order.
-// A request with hundreds of batches, or with much that the broker has to decompress, continues in later turns of the event loop.
-// v0, v1: messages of magic 0. v2: magic 1, log append time. v3: magic 2 only, transactional id. v7: zstd. v8: record
-// errors and error message. v9: flexible (KIP-482). v10: leader hints (KIP-951). v11: TRANSACTION_ABORTABLE. v12: adds
-// the partition to the transaction (KIP-890). v13: topic ids instead of names (KIP-516).
+// Produce v0–13 Appends one batch per partition. Partitions are independent of each other. With
+// acks=0 there is no response, and an error closes the connection, which tells the producer.
+// UNKNOWN_SERVER_ERROR is never returned, because idempotent clients would resend the batch as a
+// new one (KAFKA-14034). The first batch of a transaction in a partition waits until the
+// coordinator has confirmed that the partition belongs to the transaction, and later batches wait
+// with it. A batch sent after one that was rejected with a retriable error is rejected with the
+// same error. Kafka accepts it if the producer is new to the partition, and else calls it out of
+// order. A request with hundreds of batches, or with much that the broker has to decompress,
+// continues in later turns of the event loop. v0, v1: messages of magic 0. v2: magic 1, log append
+// time. v3: magic 2 only, transactional id. v7: zstd. v8: record errors and error message. v9:
+// flexible (KIP-482). v10: leader hints (KIP-951). v11: TRANSACTION_ABORTABLE. v12: adds the
+// partition to the transaction (KIP-890). v13: topic ids instead of names (KIP-516).
 export const produce: Handler<'Produce'> = (context, request) => {
   const appends = new AppendRequest(request.acks, request.timeoutMs, context.broker.clock)
   const work: Work = { appends, deferred: [], postponed: [], turn: newTurn() }
@@ -118,13 +124,16 @@ export const produce: Handler<'Produce'> = (context, request) => {
   }
   const appending = appendPostponed(context, request, work)
   const answering = appending.then(() => whenAppended(context, request, work, responses))
-  // Later batches of the same producer must not overtake those that are still to be appended. `whenAppended` queues those that
-  // wait for their transaction, and is called first.
+  // Later batches of the same producer must not overtake those that are still to be appended.
+  // `whenAppended` queues those that wait for their transaction, and is called first.
   context.nextWaits = appending
   return answering
 }
 
-/** For a request that has decompressed much. The connection may have many more of them at hand: each is a few kilobytes. */
+/**
+ * For a request that has decompressed much. The connection may have many more of them at hand: each
+ * is a few kilobytes.
+ */
 async function afterOthersTurn(
   context: RequestContext,
   answering: HandlerResult<'Produce'> | Promise<HandlerResult<'Produce'>>,
@@ -153,7 +162,8 @@ async function appendPostponed(
   for (const { topic, partitionResponses } of work.postponed) {
     if (isOver(work.turn)) {
       await othersTurn(context.broker.clock)
-      // Not before the end of the turn: other requests that continue then decompress their batches, too.
+      // Not before the end of the turn: other requests that continue then decompress their batches,
+      // too.
       work.turn = newTurn()
     }
     partitionResponses.push(...appendTopic(context, request, topic, work).partitionResponses)
@@ -174,8 +184,8 @@ function whenAppended(
 }
 
 /**
- * Appends the waiting batches once the coordinator has confirmed their partitions. An unexpected error is an unhandled
- * rejection, as for any bug outside of a handler.
+ * Appends the waiting batches once the coordinator has confirmed their partitions. An unexpected
+ * error is an unhandled rejection, as for any bug outside of a handler.
  */
 function appendDeferred(
   context: RequestContext,
@@ -299,8 +309,8 @@ function isValidAcks(acks: number): boolean {
 }
 
 /**
- * Reports whether a batch must wait: its transaction has no records in the partition yet, or earlier batches of the
- * same producer are waiting.
+ * Reports whether a batch must wait: its transaction has no records in the partition yet, or
+ * earlier batches of the same producer are waiting.
  */
 function mustWait(partition: Partition, batch: Buffer): boolean {
   if (batch.length < HEADER_BYTES || !isTransactional(batch, 0)) return false
@@ -310,8 +320,9 @@ function mustWait(partition: Partition, batch: Buffer): boolean {
 }
 
 /**
- * Reports whether an earlier batch of the same producer was rejected and will be resent. The log itself accepts any sequence
- * from a producer new to the partition, and would then reject every retry of the earlier batch.
+ * Reports whether an earlier batch of the same producer was rejected and will be resent. The log
+ * itself accepts any sequence from a producer new to the partition, and would then reject every
+ * retry of the earlier batch.
  */
 function overtakes(
   { broker }: RequestContext,
@@ -329,8 +340,9 @@ function overtakes(
 }
 
 /**
- * Remembers a rejected batch, and rejects those that were sent after it for the same reason. As out of order, they would make
- * librdkafka raise the epoch of its producer and resend all that is not acknowledged yet, in every partition, as new records.
+ * Remembers a rejected batch, and rejects those that were sent after it for the same reason. As out
+ * of order, they would make librdkafka raise the epoch of its producer and resend all that is not
+ * acknowledged yet, in every partition, as new records.
  */
 function noteRefusal(
   { apiVersion, broker }: RequestContext,
@@ -348,7 +360,8 @@ function noteRefusal(
     const refused = isKnown ? rejectedOfKnown : rejected
     refused.add(topic, index, batch, errorCode)
   } else if (errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {
-    // The producer may have become known since the earlier batch, if the log has been opened or replicated in the meantime.
+    // The producer may have become known since the earlier batch, if the log has been opened or
+    // replicated in the meantime.
     const refusal =
       rejectedOfKnown.refusalAhead(topic, index, batch) ||
       rejected.refusalAhead(topic, index, batch)

@@ -5,10 +5,9 @@ import type { Handler } from '../request-context.ts'
 const FIRST_VERSION_WITH_PROTOCOL = 5
 const NO_BYTES = Buffer.alloc(0)
 
-// SyncGroup v0–5
-// Receives the assignment from the group leader, and returns each member's part once it is stored.
-// v3: static members (KIP-345). v4: flexible (KIP-482). v5: protocol type and name, which must match the group's
-// (KIP-559).
+// SyncGroup v0–5 Receives the assignment from the group leader, and returns each member's part once
+// it is stored. v3: static members (KIP-345). v4: flexible (KIP-482). v5: protocol type and name,
+// which must match the group's (KIP-559).
 export const syncGroup: Handler<'SyncGroup'> = (context, request) => {
   const { protocolType, protocolName } = request
   if (
@@ -30,7 +29,10 @@ export const syncGroup: Handler<'SyncGroup'> = (context, request) => {
   )
 }
 
-/** Separate from the handler, as in JoinGroup, so that the request can be freed while the response waits. */
+/**
+ * Separate from the handler, as in JoinGroup, so that the request can be freed while the response
+ * waits.
+ */
 async function responseTo(syncing: Promise<SyncResponse>): Promise<SyncGroupResponseDraft> {
   try {
     return { throttleTimeMs: 0, ...(await syncing) }

@@ -4,8 +4,9 @@ import type { RequestContext } from '../request-context.ts'
 const METADATA_OF_KAFKAJS = 6
 
 /**
- * Reports whether a request comes from kafkajs 2, and another broker could carry it out. Clients that send the same versions of
- * other requests differ in this: kafkajs asks only the first broker for its versions, and then for metadata.
+ * Reports whether a request comes from kafkajs 2, and another broker could carry it out. Clients
+ * that send the same versions of other requests differ in this: kafkajs asks only the first broker
+ * for its versions, and then for metadata.
  */
 export function isKafkajsInCluster({ caller, broker }: RequestContext): boolean {
   const { apiVersionsVersion, metadataVersion } = caller

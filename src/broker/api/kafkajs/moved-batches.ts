@@ -15,8 +15,9 @@ import type { Caller, Handler, HandlerResult, RequestContext } from '../request-
 import { isKafkajsInCluster } from './is-kafkajs.ts'
 
 /**
- * Highest version that kafkajs 2 knows. The Java client 2.1 to 2.3 sends it, too, but has several batches in flight, which would
- * reach the new leader out of order if only some of them were passed on.
+ * Highest version that kafkajs 2 knows. The Java client 2.1 to 2.3 sends it, too, but has several
+ * batches in flight, which would reach the new leader out of order if only some of them were passed
+ * on.
  */
 const PRODUCE_OF_KAFKAJS = 7
 /** Batches up to this size may be in memory that is overwritten once the handler has returned. */
@@ -44,9 +45,10 @@ type PartitionResponse = ProduceResponsePartitionProduceResponseDraft
 const allAnswered = new WeakMap<Caller, Promise<void>>()
 
 /**
- * Delivers batches of kafkajs to the broker that their partition has moved to, instead of refusing them. After a refusal,
- * kafkajs 2.2 asks for the new leader but sends it nothing if that broker has already answered another part of the same `send`.
- * `send` then resolves although records are missing, and an idempotent producer is out of order from then on.
+ * Delivers batches of kafkajs to the broker that their partition has moved to, instead of refusing
+ * them. After a refusal, kafkajs 2.2 asks for the new leader but sends it nothing if that broker
+ * has already answered another part of the same `send`. `send` then resolves although records are
+ * missing, and an idempotent producer is out of order from then on.
  */
 export function followingMoves(append: Handler<'Produce'>): Handler<'Produce'> {
   return (context, request) => {
@@ -121,7 +123,10 @@ function canPass({ partitionResponses }: { partitionResponses: readonly Partitio
   return partitionResponses.some(({ errorCode }) => PASSING.has(errorCode))
 }
 
-/** Resolves to `refused` if there is no leader, if it cannot be reached, or if it does not accept the batch from this broker. */
+/**
+ * Resolves to `refused` if there is no leader, if it cannot be reached, or if it does not accept
+ * the batch from this broker.
+ */
 async function deliver(
   { caller, broker }: RequestContext,
   batch: BatchToDeliver,
@@ -136,7 +141,8 @@ async function deliver(
       const response = await partitionLeaders.deliver(batch)
       if (CONCERNS_NODES.has(response.errorCode)) return refused
       if (!PASSING.has(response.errorCode)) return response
-      // A leader that has lost touch with the others, or stops together with them, will not take it later either.
+      // A leader that has lost touch with the others, or stops together with them, will not take it
+      // later either.
       const isLeaving = leaderId === brokerId || brokers.get(leaderId)?.inControlledShutdown
       if (isLeaving && response.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) return refused
     } catch (error) {

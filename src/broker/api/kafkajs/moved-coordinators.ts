@@ -16,7 +16,10 @@ const RETRY_MS = 20
 /** Less than the 30 seconds for which kafkajs waits for a response. */
 const PATIENCE_MS = 20_000
 
-/** Errors that pass once the transaction has a coordinator again, and the previous transaction is completed. */
+/**
+ * Errors that pass once the transaction has a coordinator again, and the previous transaction is
+ * completed.
+ */
 const PASSING: ReadonlySet<number | undefined> = new Set([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
@@ -69,9 +72,10 @@ export const followingTxnOffsetCommit = following<'TxnOffsetCommit'>({
 })
 
 /**
- * Repeats requests of kafkajs that the coordinator of their transaction cannot carry out yet, and passes them on if it has
- * moved. kafkajs 2.2 can neither repeat nor abort a transaction whose EndTxn was refused. After a refused AddPartitionsToTxn it
- * repeats a part of the `send`, and loses or doubles the records of partitions that have got another leader since.
+ * Repeats requests of kafkajs that the coordinator of their transaction cannot carry out yet, and
+ * passes them on if it has moved. kafkajs 2.2 can neither repeat nor abort a transaction whose
+ * EndTxn was refused. After a refused AddPartitionsToTxn it repeats a part of the `send`, and loses
+ * or doubles the records of partitions that have got another leader since.
  */
 function following<Name extends ApiName>(api: TransactionApi<Name>): Handler<Name> {
   return async (context, request) => {
@@ -90,7 +94,8 @@ function following<Name extends ApiName>(api: TransactionApi<Name>): Handler<Nam
         response = next
       } catch (error) {
         if (!(error instanceof KafkaError || error instanceof NetworkError)) throw error
-        // The request may still be on its way. If it arrived after its repetition, it could end the next transaction.
+        // The request may still be on its way. If it arrived after its repetition, it could end the
+        // next transaction.
         if (error.code === 'ETIMEDOUT') return response
       }
       if (caller.isEnding) return response
@@ -109,7 +114,10 @@ function errorOf<Name extends ApiName>(api: TransactionApi<Name>, response: Hand
   return typeof response === 'symbol' ? undefined : api.errorOf(response)
 }
 
-/** Sends the request to the coordinator, or lets this broker carry it out if it is the coordinator or knows none. */
+/**
+ * Sends the request to the coordinator, or lets this broker carry it out if it is the coordinator
+ * or knows none.
+ */
 async function repeated<Name extends ApiName>(
   { handle, coordinatorOf, send }: TransactionApi<Name>,
   context: RequestContext,

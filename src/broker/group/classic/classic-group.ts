@@ -15,13 +15,19 @@ import {
   type SyncResponse,
 } from './classic-responses.ts'
 
-/** State of a classic group. Dead groups are removed; DescribeGroups reports `Dead` for groups that do not exist. */
+/**
+ * State of a classic group. Dead groups are removed; DescribeGroups reports `Dead` for groups that
+ * do not exist.
+ */
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable'
 
 /** Approximate memory for an unused member id of up to 300 characters, with its deadline. */
 const PENDING_BYTES = 1024
 
-/** KIP-134: the first rebalance of an empty group waits for more members, and continues to wait while they keep joining. */
+/**
+ * KIP-134: the first rebalance of an empty group waits for more members, and continues to wait
+ * while they keep joining.
+ */
 export interface InitialDelay {
   readonly stepMs: number
   /** Time left of the rebalance timeout after this step. */
@@ -86,7 +92,10 @@ export class ClassicGroup {
     this.leaderId ??= member.memberId
   }
 
-  /** Removes a member whose pending requests have been answered. If it was the leader, the next generation elects another one. */
+  /**
+   * Removes a member whose pending requests have been answered. If it was the leader, the next
+   * generation elects another one.
+   */
   remove(member: Member): void {
     this.members.delete(member.memberId)
     if (member.groupInstanceId !== null) this.#staticIds?.delete(member.groupInstanceId)
@@ -168,7 +177,8 @@ export class ClassicGroup {
   }
 
   waitForJoin(member: Member, parked: Parked<JoinResponse>): void {
-    // The client has given up on its earlier JoinGroup. If it is still waiting after all, this error makes it retry.
+    // The client has given up on its earlier JoinGroup. If it is still waiting after all, this
+    // error makes it retry.
     this.respondToJoin(member, refusedJoin(member.memberId, ErrorCode.REBALANCE_IN_PROGRESS))
     member.joining = parked
     this.#joiningCount++
@@ -258,7 +268,10 @@ export class ClassicGroup {
     return this.protocolType === 'consumer'
   }
 
-  /** The topics that the group's consumers subscribe to. If a subscription cannot be parsed, all topics count. */
+  /**
+   * The topics that the group's consumers subscribe to. If a subscription cannot be parsed, all
+   * topics count.
+   */
   get topicsRead(): TopicSet {
     if (!this.usesConsumerProtocol || this.members.size === 0) return NO_TOPICS
     return subscribedTopics(this) ?? ANY_TOPIC
@@ -266,7 +279,10 @@ export class ClassicGroup {
 
   // Leadership
 
-  /** Keeps the leader if it has rejoined, otherwise elects the first member that has. Returns false if there is none. */
+  /**
+   * Keeps the leader if it has rejoined, otherwise elects the first member that has. Returns false
+   * if there is none.
+   */
   electJoinedLeader(): boolean {
     if (this.leaderId !== null && this.members.get(this.leaderId)?.joining !== undefined)
       return true
@@ -288,7 +304,10 @@ export class ClassicGroup {
 
   // Stored state
 
-  /** Returns the stored form of the group with these assignments. Members without one get an empty assignment. */
+  /**
+   * Returns the stored form of the group with these assignments. Members without one get an empty
+   * assignment.
+   */
   toStored(assignmentOf: (member: Member) => Buffer | undefined, nowMs: number): StoredGroup {
     return {
       protocolType: this.protocolType ?? '',

@@ -31,9 +31,10 @@ export interface ClassicMembersOptions {
 const PROTOCOL_TYPE = 'consumer'
 
 /**
- * Serves members of a consumer group that use the classic protocol. The broker assigns their partitions, and their generation is
- * their member epoch. JoinGroup is a step towards the target assignment, and is answered at once and without a leader. SyncGroup
- * returns the current assignment. Heartbeat returns REBALANCE_IN_PROGRESS when another step is due.
+ * Serves members of a consumer group that use the classic protocol. The broker assigns their
+ * partitions, and their generation is their member epoch. JoinGroup is a step towards the target
+ * assignment, and is answered at once and without a leader. SyncGroup returns the current
+ * assignment. Heartbeat returns REBALANCE_IN_PROGRESS when another step is due.
  */
 export class ClassicMembers {
   readonly #random: Random
@@ -67,7 +68,10 @@ export class ClassicMembers {
       : this.#step(group, sender, request, subscription)
   }
 
-  /** Reports whether the member may join. As in a classic group, all classic members must have a protocol in common. */
+  /**
+   * Reports whether the member may join. As in a classic group, all classic members must have a
+   * protocol in common.
+   */
   #isWelcome(group: ConsumerGroup, { memberId, protocolType, protocols }: JoinRequest): boolean {
     if (!this.#migration.isEnabled || protocolType !== PROTOCOL_TYPE) return false
     const others = [...group.members.values()].flatMap(({ memberId: otherId, facts }) =>
@@ -137,7 +141,8 @@ export class ClassicMembers {
       return refusedSync(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
     }
     const { memberEpoch, state, assigned } = member.current
-    // A member that has to revoke partitions receives its reduced assignment here, and then rejoins.
+    // A member that has to revoke partitions receives its reduced assignment here, and then
+    // rejoins.
     if (memberEpoch < group.epoch && state !== 'unrevoked') {
       return refusedSync(ErrorCode.REBALANCE_IN_PROGRESS)
     }
@@ -167,14 +172,18 @@ export class ClassicMembers {
   #mustJoin(group: ConsumerGroup, { memberId, current }: ConsumerMember): boolean {
     if (current.memberEpoch < group.epoch || this.#consumer.topicsChanged(group)) return true
     if (current.state !== 'unreleased') return current.state === 'unrevoked'
-    // Wait until none of the missing partitions is held by others: one rebalance for all of them, not one for each.
+    // Wait until none of the missing partitions is held by others: one rebalance for all of them,
+    // not one for each.
     const missing = difference(group.target(memberId), current.assigned)
     const held = onlyWhere(missing, (topicId, partition) => !group.isFree(topicId, partition))
     return isEmpty(held)
   }
 }
 
-/** Returns the member if it uses the classic protocol and sends its current generation, otherwise an error code. */
+/**
+ * Returns the member if it uses the classic protocol and sends its current generation, otherwise an
+ * error code.
+ */
 function find(
   group: ConsumerGroup,
   {
@@ -193,7 +202,10 @@ function find(
   return member.current.memberEpoch === generation ? member : ErrorCode.ILLEGAL_GENERATION
 }
 
-/** Returns the name of the first protocol. They all contain the same subscription, and the broker does not use them to assign. */
+/**
+ * Returns the name of the first protocol. They all contain the same subscription, and the broker
+ * does not use them to assign.
+ */
 function nameOf(protocols: readonly MemberProtocol[]): string | null {
   return protocols[0]?.name ?? null
 }

@@ -47,8 +47,8 @@ const NOTHING: Records = []
  * | CompletingRebalance | SyncGroups are parked until the leader's arrives | the assignment is stored; a member joins          |
  * | Stable              | all members have their assignment, or can get it | a member joins, changes, leaves or times out      |
  *
- * Only changes to Stable and Empty are stored, and the return of a static member to a stable group. Everything else is session
- * state.
+ * Only changes to Stable and Empty are stored, and the return of a static member to a stable group.
+ * Everything else is session state.
  */
 export class ClassicProtocol {
   readonly #host: ShardHost<GroupRecord>
@@ -85,7 +85,10 @@ export class ClassicProtocol {
     return member
   }
 
-  /** Starts the sessions of all members with their full timeout, after a load or a downgrade from a consumer group. */
+  /**
+   * Starts the sessions of all members with their full timeout, after a load or a downgrade from a
+   * consumer group.
+   */
   startSessions(group: ClassicGroup): void {
     for (const member of group.members.values()) this.touch(member)
     // After a downgrade, the group is stored without a leader, see `GroupMigration`.
@@ -94,7 +97,10 @@ export class ClassicProtocol {
     }
   }
 
-  /** Called when a consumer group replaces this one. Pending requests are answered so that their members rejoin. */
+  /**
+   * Called when a consumer group replaces this one. Pending requests are answered so that their
+   * members rejoin.
+   */
   handOver(group: ClassicGroup): void {
     for (const member of group.members.values()) {
       group.respondToJoin(member, refusedJoin(member.memberId, ErrorCode.REBALANCE_IN_PROGRESS))
@@ -152,8 +158,9 @@ export class ClassicProtocol {
   }
 
   /**
-   * Reports whether the group size allows the member to join. During a rebalance, only members that have rejoined count, so that
-   * a lowered `group.max.size` excludes the last ones. Otherwise all members count.
+   * Reports whether the group size allows the member to join. During a rebalance, only members that
+   * have rejoined count, so that a lowered `group.max.size` excludes the last ones. Otherwise all
+   * members count.
    */
   #hasRoomFor(group: ClassicGroup, member: Member | undefined): boolean {
     const maxSize = this.#config.get('group.max.size')
@@ -167,7 +174,10 @@ export class ClassicProtocol {
     }
   }
 
-  /** Reports whether there is enough memory for the request. A member can always repeat its earlier one. */
+  /**
+   * Reports whether there is enough memory for the request. A member can always repeat its earlier
+   * one.
+   */
   #hasMemoryFor(group: ClassicGroup, member: Member | undefined, request: JoinRequest): boolean {
     const bytesBefore = group.kept.bytesOf(member?.memberId ?? request.memberId)
     const growthBytes = bytesKept(request, member?.assignment ?? NO_BYTES) - bytesBefore
@@ -214,7 +224,8 @@ export class ClassicProtocol {
         return this.#rejoin(group, member, request, 'member changed its protocols')
       case 'Stable':
         if (group.leaderId === memberId) {
-          // The leader may have noticed something that changes the assignment, such as new partitions.
+          // The leader may have noticed something that changes the assignment, such as new
+          // partitions.
           return this.#rejoin(group, member, request, 'leader rejoined')
         }
         if (member.offers(request.protocols)) return answered(joined(group, member))
@@ -230,8 +241,9 @@ export class ClassicProtocol {
     if (group.members.size === 0) group.protocolType = request.protocolType
     if (group.initialDelay !== undefined) group.initialDelay.memberAdded = true
     group.add(member)
-    // The client does not know its member id yet and cannot send heartbeats, and its connection is not read until it is answered,
-    // so a disconnect would go unnoticed. Without this limit, abandoned members would accumulate during a long rebalance.
+    // The client does not know its member id yet and cannot send heartbeats, and its connection is
+    // not read until it is answered, so a disconnect would go unnoticed. Without this limit,
+    // abandoned members would accumulate during a long rebalance.
     this.#expireIn(member.session, NEW_MEMBER_JOIN_TIMEOUT_MS)
     return this.#parkJoin(group, member, 'member joined')
   }
@@ -259,7 +271,9 @@ export class ClassicProtocol {
     return { records: this.#rebalance(group, reason), response: parked }
   }
 
-  /** KIP-345: a static member without a member id has restarted. It resumes its place with a new id. */
+  /**
+   * KIP-345: a static member without a member id has restarted. It resumes its place with a new id.
+   */
   #returnStatic(
     group: ClassicGroup,
     old: Member,
@@ -326,7 +340,10 @@ export class ClassicProtocol {
     return NOTHING
   }
 
-  /** Completes the join phase if all members have rejoined. During the initial delay, this only applies if no member is left. */
+  /**
+   * Completes the join phase if all members have rejoined. During the initial delay, this only
+   * applies if no member is left.
+   */
   #completeJoinIfAllHere(group: ClassicGroup): Records {
     if (group.state !== 'PreparingRebalance' || !group.allJoined) return NOTHING
     if (group.initialDelay !== undefined && group.members.size > 0) return NOTHING
@@ -390,7 +407,10 @@ export class ClassicProtocol {
     return { records: NOTHING, response: parked }
   }
 
-  /** Handles the leader's assignment: it is stored first, and then sent to all members that wait for it. */
+  /**
+   * Handles the leader's assignment: it is stored first, and then sent to all members that wait for
+   * it.
+   */
   #assign(
     group: ClassicGroup,
     leader: Member,
@@ -441,7 +461,10 @@ export class ClassicProtocol {
     }
   }
 
-  /** Removes members that have joined the generation but not asked for their assignment: nobody would read their partitions. */
+  /**
+   * Removes members that have joined the generation but not asked for their assignment: nobody
+   * would read their partitions.
+   */
   #syncPhaseOver(group: ClassicGroup): Records {
     for (const member of group.members.values()) {
       if (member.owesSync) this.#remove(group, member)
@@ -539,7 +562,10 @@ export class ClassicProtocol {
   }
 }
 
-/** Returns the member that sends the request, or that it replaces: a static member that has restarted does not know its id. */
+/**
+ * Returns the member that sends the request, or that it replaces: a static member that has
+ * restarted does not know its id.
+ */
 function memberOf(
   group: ClassicGroup,
   { memberId, groupInstanceId }: JoinRequest,

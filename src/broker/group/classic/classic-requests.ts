@@ -4,9 +4,15 @@ import type { MemberProfile } from '../member.ts'
 export interface JoinRequest extends MemberProfile {
   readonly groupId: string
   readonly protocolType: string
-  /** KIP-394 (JoinGroup v4): a new member first receives a member id, and joins with it in a second request. */
+  /**
+   * KIP-394 (JoinGroup v4): a new member first receives a member id, and joins with it in a second
+   * request.
+   */
   readonly requireKnownMemberId: boolean
-  /** KIP-814 (JoinGroup v9): a leader that returns to a stable group can be told to skip the assignment. */
+  /**
+   * KIP-814 (JoinGroup v9): a leader that returns to a stable group can be told to skip the
+   * assignment.
+   */
   readonly canSkipAssignment: boolean
 }
 

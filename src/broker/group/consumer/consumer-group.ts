@@ -47,7 +47,10 @@ export class ConsumerGroup extends EpochGroup<MemberFacts, CurrentAssignment, Co
   /** Hash of the subscribed topics. */
   metadataHash = 0
   readonly patterns = new Map<string, ResolvedPattern>()
-  /** Topic filter of the member with the latest heartbeat; undefined if there was none since the group was loaded. */
+  /**
+   * Topic filter of the member with the latest heartbeat; undefined if there was none since the
+   * group was loaded.
+   */
   maySee: TopicFilter | undefined
   readonly #staticIds = new Map<string, string>()
   /** The member that owns each partition or has yet to revoke it, by topic id. */
@@ -73,8 +76,8 @@ export class ConsumerGroup extends EpochGroup<MemberFacts, CurrentAssignment, Co
   }
 
   /**
-   * Reports whether the member had all these partitions in its previous epoch, and still has them. The response with the new
-   * epoch may be on its way; until it arrives, such commits are valid.
+   * Reports whether the member had all these partitions in its previous epoch, and still has them.
+   * The response with the new epoch may be on its way; until it arrives, such commits are valid.
    */
   hadPartitionsIn(
     { memberId, generation: memberEpoch, offsets }: PartitionCommit,
@@ -102,7 +105,10 @@ export class ConsumerGroup extends EpochGroup<MemberFacts, CurrentAssignment, Co
     return this.#subscriptions.get(subscriptionKey(facts))?.it ?? subscriptionOf(facts)
   }
 
-  /** Returns the topics of a subscription: those named, and those that matched its pattern when it was last resolved. */
+  /**
+   * Returns the topics of a subscription: those named, and those that matched its pattern when it
+   * was last resolved.
+   */
   topicsOf({ names, regex }: Subscription): readonly string[] {
     const matched = this.patterns.get(regex)?.topics ?? NO_TOPICS
     return matched.length === 0 ? names : [...new Set([...names, ...matched])]
@@ -130,7 +136,10 @@ export class ConsumerGroup extends EpochGroup<MemberFacts, CurrentAssignment, Co
     return true
   }
 
-  /** Reports whether any members remain without the leaving ones, and all of them use the classic protocol. */
+  /**
+   * Reports whether any members remain without the leaving ones, and all of them use the classic
+   * protocol.
+   */
   isClassicWithout(leaving: ReadonlySet<string>): boolean {
     let isAnybodyLeft = false
     for (const { memberId, facts } of this.members.values()) {

@@ -60,9 +60,11 @@ interface Said {
 }
 
 /**
- * The rules of the consumer group protocol (KIP-848). The group epoch rises when members, subscriptions or topics change. The
- * assignment epoch follows when the targets are computed, in the same decision or with the next heartbeat. Each member epoch
- * follows when the member has revoked what it must (`reconciliation.ts`). All three are stored before any client learns of them.
+ * The rules of the consumer group protocol (KIP-848). The group epoch rises when members,
+ * subscriptions or topics change. The assignment epoch follows when the targets are computed, in
+ * the same decision or with the next heartbeat. Each member epoch follows when the member has
+ * revoked what it must (`reconciliation.ts`). All three are stored before any client learns of
+ * them.
  */
 export class ConsumerProtocol {
   readonly #options: ConsumerProtocolOptions
@@ -126,7 +128,10 @@ export class ConsumerProtocol {
 
   // ConsumerGroupHeartbeat
 
-  /** `pattern`: topics that match the request's regular expression. Throws `KafkaError` if the request is refused. */
+  /**
+   * `pattern`: topics that match the request's regular expression. Throws `KafkaError` if the
+   * request is refused.
+   */
   heartbeat(
     group: ConsumerGroup,
     request: ConsumerHeartbeatRequest,
@@ -156,7 +161,8 @@ export class ConsumerProtocol {
   }
 
   /**
-   * Takes one step for a member: updates its metadata, the group epoch and the targets, and moves the member towards its target.
+   * Takes one step for a member: updates its metadata, the group epoch and the targets, and moves
+   * the member towards its target.
    */
   advance(
     group: ConsumerGroup,
@@ -203,7 +209,8 @@ export class ConsumerProtocol {
     const predecessor = instanceId === null ? undefined : group.staticMember(instanceId)
     const isOther = predecessor !== undefined && predecessor.memberId !== memberId
     if (joins && isOther) {
-      // Classic members cannot leave temporarily, so a new member with the same instance id always replaces them.
+      // Classic members cannot leave temporarily, so a new member with the same instance id always
+      // replaces them.
       if (
         predecessor.facts.classic === null &&
         predecessor.current.memberEpoch !== STATIC_MEMBER_AWAY
@@ -232,7 +239,10 @@ export class ConsumerProtocol {
     requirePlace(group, this.#options.config.get('group.consumer.max.size'))
   }
 
-  /** KIP-345: a static member has returned with a new member id, and inherits the target of the old one. */
+  /**
+   * KIP-345: a static member has returned with a new member id, and inherits the target of the old
+   * one.
+   */
   #replaced(group: ConsumerGroup, predecessor: ConsumerMember, memberId: string): ConsumerRecord[] {
     const { groupId } = group
     const target = group.target(predecessor.memberId)
@@ -254,7 +264,8 @@ export class ConsumerProtocol {
     }
     const regex = subscribedTopicRegex
     const known = group.patterns.get(regex)
-    // Matching many topics takes several turns of the event loop, so a later lookup may have finished first.
+    // Matching many topics takes several turns of the event loop, so a later lookup may have
+    // finished first.
     const isLate = known !== undefined && known.version > resolved.version
     if (isLate || isSameList(known?.topics, resolved.topics)) return undefined
     records.push({ type: 'pattern', groupId: group.groupId, regex, value: resolved })
@@ -273,7 +284,10 @@ export class ConsumerProtocol {
     records.push({ type: 'pattern', groupId: group.groupId, regex, value: null })
   }
 
-  /** Raises the group epoch if something has changed, and computes the targets of an epoch that has none. */
+  /**
+   * Raises the group epoch if something has changed, and computes the targets of an epoch that has
+   * none.
+   */
   #nextTargets(
     group: ConsumerGroup,
     { member, predecessor }: Sender,
@@ -305,7 +319,10 @@ export class ConsumerProtocol {
     return { epoch, targets }
   }
 
-  /** Reports whether the group's topics have changed since its last epoch. They are compared once per metadata change. */
+  /**
+   * Reports whether the group's topics have changed since its last epoch. They are compared once
+   * per metadata change.
+   */
   topicsChanged(group: ConsumerGroup): boolean {
     const { offset, topicsByName } = this.#options.metadata.current
     if (this.#comparedAt.get(group) === offset) return false
@@ -340,7 +357,10 @@ export class ConsumerProtocol {
     return { records: [{ type: 'current', groupId, memberId, value }], response }
   }
 
-  /** Handles LeaveGroup, with which administrators remove members from any group. Returns one error code per member. */
+  /**
+   * Handles LeaveGroup, with which administrators remove members from any group. Returns one error
+   * code per member.
+   */
   removeMembers(
     group: ConsumerGroup,
     leaving: readonly LeavingMember[],
@@ -359,8 +379,9 @@ export class ConsumerProtocol {
   }
 
   /**
-   * Removes members and releases their partitions. The others learn of it with their next heartbeats. If only classic members
-   * remain, the group becomes a classic one, where the policy allows it.
+   * Removes members and releases their partitions. The others learn of it with their next
+   * heartbeats. If only classic members remain, the group becomes a classic one, where the policy
+   * allows it.
    */
   #fence(group: ConsumerGroup, members: readonly ConsumerMember[]): readonly GroupRecord[] {
     const { groupId } = group
@@ -438,7 +459,10 @@ export class ConsumerProtocol {
   }
 }
 
-/** Returns the assignment with which a static member resumes: what it had, before any step towards its target. */
+/**
+ * Returns the assignment with which a static member resumes: what it had, before any step towards
+ * its target.
+ */
 export function returned(current: CurrentAssignment): CurrentAssignment {
   return { ...NEW_MEMBER, assigned: current.assigned }
 }

@@ -48,7 +48,9 @@ export interface GroupEpochRecord {
 
 export interface GroupEpoch {
   readonly epoch: number
-  /** Hash of the subscribed topics, with which a new coordinator detects whether they have changed. */
+  /**
+   * Hash of the subscribed topics, with which a new coordinator detects whether they have changed.
+   */
   readonly metadataHash: number
 }
 

@@ -1,11 +1,17 @@
 import type { Assignment } from '../assignment.ts'
 import type { ConsumerGroupState } from './consumer-group.ts'
 
-/** A ConsumerGroupHeartbeat request. Null and undefined fields are unchanged since the previous heartbeat. */
+/**
+ * A ConsumerGroupHeartbeat request. Null and undefined fields are unchanged since the previous
+ * heartbeat.
+ */
 export interface ConsumerHeartbeatRequest {
   readonly groupId: string
   readonly memberId: string
-  /** 0 to join, `LEAVES` or `STATIC_MEMBER_AWAY` to leave, otherwise the member epoch that the client knows. */
+  /**
+   * 0 to join, `LEAVES` or `STATIC_MEMBER_AWAY` to leave, otherwise the member epoch that the
+   * client knows.
+   */
   readonly memberEpoch: number
   readonly instanceId: string | null
   readonly rackId: string | null
@@ -17,7 +23,10 @@ export interface ConsumerHeartbeatRequest {
   readonly subscribedTopicRegex: string | null
   readonly serverAssignor: string | null
   readonly owned: Assignment | undefined
-  /** Reports whether the client may describe a topic. Also used later, for new topics that match the member's pattern. */
+  /**
+   * Reports whether the client may describe a topic. Also used later, for new topics that match the
+   * member's pattern.
+   */
   readonly maySee: TopicFilter
 }
 

@@ -65,8 +65,9 @@ export class GroupMigration {
   }
 
   /**
-   * Returns the records of the consumer group that replaces a classic one. All members keep their partitions; the new member that
-   * causes the upgrade then raises the epoch. Throws GROUP_ID_NOT_FOUND, as Kafka does, if the group cannot be upgraded.
+   * Returns the records of the consumer group that replaces a classic one. All members keep their
+   * partitions; the new member that causes the upgrade then raises the epoch. Throws
+   * GROUP_ID_NOT_FOUND, as Kafka does, if the group cannot be upgraded.
    */
   upgrade(group: ClassicGroup): readonly ConsumerRecord[] {
     const { groupId, generation } = group
@@ -96,7 +97,8 @@ export class GroupMigration {
     records.push({ type: 'target epoch', groupId, value: generation })
     let held = assignmentOf(members.flatMap(({ assigned }) => topicPartitionsOf(assigned)))
     for (const { memberId, assigned, owned } of members) {
-      // KIP-429: a partition that moves is assigned to nobody for one generation, while its owner revokes it.
+      // KIP-429: a partition that moves is assigned to nobody for one generation, while its owner
+      // revokes it.
       const pendingRevocation = difference(difference(owned, assigned), held)
       held = union(held, pendingRevocation)
       const value = {
@@ -147,8 +149,9 @@ export class GroupMigration {
   }
 
   /**
-   * Returns the records that turn the group into a classic one without the leaving members, or undefined if it stays a consumer
-   * group. The remaining members keep their partitions until all have rejoined.
+   * Returns the records that turn the group into a classic one without the leaving members, or
+   * undefined if it stays a consumer group. The remaining members keep their partitions until all
+   * have rejoined.
    */
   downgrade(
     group: ConsumerGroup,
@@ -160,8 +163,9 @@ export class GroupMigration {
   }
 
   /**
-   * Same as `downgrade`, for a static member that returns with the classic protocol and replaces the last one with the consumer
-   * protocol. If all members have their target assignments, none of the others has to rejoin.
+   * Same as `downgrade`, for a static member that returns with the classic protocol and replaces
+   * the last one with the consumer protocol. If all members have their target assignments, none of
+   * the others has to rejoin.
    */
   downgradeWith(
     group: ConsumerGroup,

@@ -44,7 +44,8 @@ export class PatternSubscriptions {
   }
 
   /**
-   * Schedules all patterns to be resolved again after topics or ACLs have changed. Changes within a second are handled together.
+   * Schedules all patterns to be resolved again after topics or ACLs have changed. Changes within a
+   * second are handled together.
    */
   refreshSoon(): void {
     if (this.#isStopped) return

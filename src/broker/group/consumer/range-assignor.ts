@@ -4,8 +4,9 @@ import type { AssignorMember, Targets } from '../assignor.ts'
 import { subscribersByTopic } from '../subscribers.ts'
 
 /**
- * Assigns ranges of consecutive partitions per topic. Topics with the same subscribers and partition count are co-partitioned,
- * which joins by key need. Static members are sorted first, so that a restart moves no partitions.
+ * Assigns ranges of consecutive partitions per topic. Topics with the same subscribers and
+ * partition count are co-partitioned, which joins by key need. Static members are sorted first, so
+ * that a restart moves no partitions.
  */
 export function assignRanges(
   members: readonly AssignorMember[],

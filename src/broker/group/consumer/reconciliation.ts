@@ -28,7 +28,9 @@ export interface CurrentAssignment {
   readonly state: MemberState
   /** Partitions that the member may consume. */
   readonly assigned: Assignment
-  /** Partitions that the member was asked to revoke. They are not assigned to others until it has. */
+  /**
+   * Partitions that the member was asked to revoke. They are not assigned to others until it has.
+   */
   readonly pendingRevocation: Assignment
 }
 
@@ -51,8 +53,9 @@ export interface Reconciliation {
 }
 
 /**
- * Computes the next step of a member towards its target (KIP-848). The member first revokes partitions, then enters the new epoch
- * with those that are free, then receives the others as they are released. Returns `current` itself if nothing changes.
+ * Computes the next step of a member towards its target (KIP-848). The member first revokes
+ * partitions, then enters the new epoch with those that are free, then receives the others as they
+ * are released. Returns `current` itself if nothing changes.
  */
 export function reconcile(step: Reconciliation): CurrentAssignment {
   const { current, targetEpoch, owned } = step
@@ -80,7 +83,8 @@ function towardsTarget(step: Reconciliation): CurrentAssignment {
     }
   }
   const missing = difference(target, kept)
-  // The partitions that the member has just revoked are free for it, in case the target contains them again.
+  // The partitions that the member has just revoked are free for it, in case the target contains
+  // them again.
   const isMine = (topicId: string, partition: number) =>
     current.pendingRevocation.get(topicId)?.includes(partition) ?? false
   const released = onlyWhere(
@@ -98,7 +102,8 @@ function towardsTarget(step: Reconciliation): CurrentAssignment {
 }
 
 /**
- * Compares steps. A change of the previous epoch alone does not count: the response with the current epoch may have been lost.
+ * Compares steps. A change of the previous epoch alone does not count: the response with the
+ * current epoch may have been lost.
  */
 function isSameStep(current: CurrentAssignment, next: CurrentAssignment): boolean {
   return (

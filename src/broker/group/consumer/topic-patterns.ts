@@ -32,8 +32,8 @@ export class TopicPatterns {
   }
 
   /**
-   * Returns the topics whose full name matches, except those that the client may not see. Internal topics match, too, as in
-   * Kafka. Throws INVALID_REGULAR_EXPRESSION.
+   * Returns the topics whose full name matches, except those that the client may not see. Internal
+   * topics match, too, as in Kafka. Throws INVALID_REGULAR_EXPRESSION.
    */
   async resolve(regex: string, maySee: TopicFilter): Promise<ResolvedPattern> {
     const pattern = await this.#pattern(regex)

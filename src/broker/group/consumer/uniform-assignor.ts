@@ -4,9 +4,10 @@ import type { AssignorMember, Targets } from '../assignor.ts'
 import { subscribersByTopic } from '../subscribers.ts'
 
 /**
- * Assigns equal numbers of partitions to all members, give or take one, as far as subscriptions allow, and moves only the
- * partitions that this requires. If all subscriptions are equal, one pass over members and partitions is enough. Otherwise
- * partitions move from members with more to members with fewer, until no single move helps.
+ * Assigns equal numbers of partitions to all members, give or take one, as far as subscriptions
+ * allow, and moves only the partitions that this requires. If all subscriptions are equal, one pass
+ * over members and partitions is enough. Otherwise partitions move from members with more to
+ * members with fewer, until no single move helps.
  */
 export function assignUniformly(
   members: readonly AssignorMember[],
@@ -33,7 +34,9 @@ class Share {
     this.topicIds = member.topicIds
   }
 
-  /** Keeps the member's previous partitions, as long as `limit` returns true for the current size. */
+  /**
+   * Keeps the member's previous partitions, as long as `limit` returns true for the current size.
+   */
   keep(free: FreePartitions, limit: (size: number) => boolean): void {
     for (const [topicId, partitions] of this.member.assigned) {
       const isSubscribed = this.topicIds.has(topicId)
@@ -182,7 +185,8 @@ function fillUp(readers: readonly Share[], topicId: string, partitions: readonly
   let lowest = bySize[0]!.size
   let next = 0
   for (const partition of partitions) {
-    // All members with the lowest size have received a partition. Start over, with those that already had the next size.
+    // All members with the lowest size have received a partition. Start over, with those that
+    // already had the next size.
     if (next === bySize.length || bySize[next]!.size > lowest) {
       next = 0
       lowest = bySize[0]!.size
@@ -201,7 +205,9 @@ function ownersByTopic(shares: readonly Share[]): Map<string, Set<Share>> {
   return owners
 }
 
-/** Moves partitions of one topic while that makes two members more equal. Returns true if any moved. */
+/**
+ * Moves partitions of one topic while that makes two members more equal. Returns true if any moved.
+ */
 function level(
   readers: readonly Share[],
   owners: Set<Share> | undefined,

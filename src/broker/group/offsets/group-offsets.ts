@@ -51,8 +51,9 @@ export class GroupOffsets {
   }
 
   /**
-   * Returns a function that reports whether there is memory for one more offset of the request. There is always some to replace
-   * an offset, even in a transaction, unless another one is already replacing it: consumers that work must not stop.
+   * Returns a function that reports whether there is memory for one more offset of the request.
+   * There is always some to replace an offset, even in a transaction, unless another one is already
+   * replacing it: consumers that work must not stop.
    */
   roomFor(
     { groupId, clientHost }: Pick<CommitRequest, 'groupId' | 'clientHost'>,

@@ -1,7 +1,10 @@
 import type { GroupCount } from '../group-count.ts'
 import type { CommittedOffset } from '../group-records.ts'
 
-/** Memory of an offset with its entries in maps, and with metadata of up to 50 characters, so that these can always change. */
+/**
+ * Memory of an offset with its entries in maps, and with metadata of up to 50 characters, so that
+ * these can always change.
+ */
 const OFFSET_BYTES = 400
 const BYTES_WITHOUT_METADATA = 300
 
@@ -11,7 +14,10 @@ interface Account {
   bytes: number
 }
 
-/** Tracks the memory that the offsets of one partition use. Those of a group are charged to the first host that commits. */
+/**
+ * Tracks the memory that the offsets of one partition use. Those of a group are charged to the
+ * first host that commits.
+ */
 export class OffsetMemory {
   readonly #count: GroupCount
   readonly #accounts = new Map<string, Account>()
@@ -22,7 +28,10 @@ export class OffsetMemory {
     this.#count = count
   }
 
-  /** Returns how many bytes may be added to the offsets of the group. Called by the decision that commits. */
+  /**
+   * Returns how many bytes may be added to the offsets of the group. Called by the decision that
+   * commits.
+   */
   roomFor(groupId: string, clientHost: string): number {
     this.#allowed = { groupId, clientHost }
     const account = this.#accounts.get(groupId)

@@ -55,8 +55,8 @@ export interface Expiry {
 export type OffsetGroup = ClassicGroup | ConsumerGroup | StreamsGroup
 
 /**
- * Throws unless the client may commit for the group now. `group` is undefined if it does not exist. `isTransactional`: the offsets
- * take effect when a transaction is committed.
+ * Throws unless the client may commit for the group now. `group` is undefined if it does not exist.
+ * `isTransactional`: the offsets take effect when a transaction is committed.
  */
 export function requireCommitAllowed(
   group: OffsetGroup | undefined,
@@ -89,8 +89,9 @@ export function requireCommitAllowed(
 }
 
 /**
- * Returns the error for a member whose group does not exist. UNKNOWN_MEMBER_ID makes it rejoin, as with heartbeats; Java
- * consumers terminate on GROUP_ID_NOT_FOUND, which Kafka returns. Producers handle that one, and abort.
+ * Returns the error for a member whose group does not exist. UNKNOWN_MEMBER_ID makes it rejoin, as
+ * with heartbeats; Java consumers terminate on GROUP_ID_NOT_FOUND, which Kafka returns. Producers
+ * handle that one, and abort.
  */
 function refusalWithoutGroup(
   { knowsGroupIdNotFound }: CommitRequest,
@@ -126,7 +127,10 @@ function requireConsumerCommitAllowed(
   throw new KafkaError(knowsEpochs ? ErrorCode.STALE_MEMBER_EPOCH : ErrorCode.ILLEGAL_GENERATION)
 }
 
-/** Reports whether the member uses the classic protocol. Only consumer groups have such members besides others. */
+/**
+ * Reports whether the member uses the classic protocol. Only consumer groups have such members
+ * besides others.
+ */
 function speaksClassicProtocol({ facts }: ConsumerMember | StreamsMember): boolean {
   return 'classic' in facts && facts.classic !== null
 }
@@ -207,17 +211,24 @@ export function commitRecord(
   }
 }
 
-/** Reports whether the offset was committed for this topic, and not for an earlier one with the same name (KIP-516). */
+/**
+ * Reports whether the offset was committed for this topic, and not for an earlier one with the same
+ * name (KIP-516).
+ */
 export function isOfTopic(committed: CommittedOffset, topicId: string): boolean {
   return topicId === ZERO_UUID || committed.topicId === ZERO_UUID || committed.topicId === topicId
 }
 
-/** Returns a function that computes when the retention of an offset starts (KIP-211), or undefined while offsets are kept. */
+/**
+ * Returns a function that computes when the retention of an offset starts (KIP-211), or undefined
+ * while offsets are kept.
+ */
 function retentionStart(group: OffsetGroup): ((committed: CommittedOffset) => number) | undefined {
   const sinceCommit = ({ commitTimestampMs }: CommittedOffset) => commitTimestampMs
   if (group.type === 'classic' && group.protocolType === null) return sinceCommit
   if (group.state === 'Empty') {
-    // The members may have had nothing to commit for long, and other clients may have committed since they left.
+    // The members may have had nothing to commit for long, and other clients may have committed
+    // since they left.
     const emptySinceMs = group.type === 'classic' ? group.stateTimestampMs : group.epochTimestampMs
     return ({ commitTimestampMs }) => Math.max(commitTimestampMs, emptySinceMs)
   }
@@ -226,8 +237,9 @@ function retentionStart(group: OffsetGroup): ((committed: CommittedOffset) => nu
 }
 
 /**
- * Returns tombstones for expired offsets, and for those of deleted topics, whose coordinator may have failed before it removed
- * them. Partitions with `pending` offsets are skipped, since a tombstone would drop those as well.
+ * Returns tombstones for expired offsets, and for those of deleted topics, whose coordinator may
+ * have failed before it removed them. Partitions with `pending` offsets are skipped, since a
+ * tombstone would drop those as well.
  */
 export function expiredOffsets(
   group: OffsetGroup,

@@ -28,7 +28,10 @@ export interface OffsetInTopic {
   readonly committed: CommittedOffset
 }
 
-/** Offsets committed in open transactions. They take effect when the transaction is committed (KIP-447). */
+/**
+ * Offsets committed in open transactions. They take effect when the transaction is committed
+ * (KIP-447).
+ */
 export class PendingOffsets {
   /** By producer id, then by `keyOf`. */
   readonly #byProducer = new Map<number, Map<string, PendingOffset>>()
@@ -73,7 +76,10 @@ export class PendingOffsets {
     return this.#counts.has(groupId)
   }
 
-  /** Removes and returns the pending offsets of a transaction that has ended. The caller releases their memory. */
+  /**
+   * Removes and returns the pending offsets of a transaction that has ended. The caller releases
+   * their memory.
+   */
   take({ producerId }: TransactionalProducer): PendingOffset[] {
     const offsets = this.#byProducer.get(producerId)
     if (offsets === undefined) return []
@@ -84,8 +90,9 @@ export class PendingOffsets {
   }
 
   /**
-   * Drops pending offsets of a partition. A later commit outside of transactions, or a deletion, replaces all of them; the end of
-   * a transaction replaces only those added `before` its own offset.
+   * Drops pending offsets of a partition. A later commit outside of transactions, or a deletion,
+   * replaces all of them; the end of a transaction replaces only those added `before` its own
+   * offset.
    */
   overrule(
     groupId: string,

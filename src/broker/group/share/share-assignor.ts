@@ -18,7 +18,8 @@ export function assignShares(
   const idle = members.filter(({ memberId }) => targets.get(memberId)!.size === 0)
   if (idle.length === 0) return targets
   const readers = new Readers(partitionCounts)
-  // Readers per partition if members are spread evenly. Some partitions get fewer when subscriptions differ.
+  // Readers per partition if members are spread evenly. Some partitions get fewer when
+  // subscriptions differ.
   const total = [...partitionCounts.values()].reduce((sum, count) => sum + count, 0)
   const most = Math.ceil(members.length / Math.max(1, total))
   for (const target of targets.values()) readers.add(target)

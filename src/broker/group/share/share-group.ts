@@ -14,8 +14,9 @@ export class ShareMember extends EpochMember<ShareMemberFacts, ShareCurrent> {
 }
 
 /**
- * The state of a share group (KIP-932), built from its records; all of it is stored. `share-protocol.ts` implements the rules.
- * The leaders of the partitions track which records are acknowledged.
+ * The state of a share group (KIP-932), built from its records; all of it is stored.
+ * `share-protocol.ts` implements the rules. The leaders of the partitions track which records are
+ * acknowledged.
  */
 export class ShareGroup extends EpochGroup<ShareMemberFacts, ShareCurrent, ShareMember> {
   readonly type = 'share'

@@ -38,7 +38,10 @@ export interface ProgressInTopic {
   }[]
 }
 
-/** State epoch with which a group starts to read a partition. Resetting the group's offsets uses a higher one. */
+/**
+ * State epoch with which a group starts to read a partition. Resetting the group's offsets uses a
+ * higher one.
+ */
 const FIRST_STATE_EPOCH = 1
 /** Position in a partition that the group does not read. */
 const NOT_BEGUN: ShareProgress = { leaderEpoch: 0, startOffset: -1, completeCount: 0 }
@@ -69,7 +72,8 @@ export class ShareGroups {
     const missing = () => groups.read(groupId, (shard) => shard.unpreparedShares(request))
     if (memberEpoch < 0 || (await missing()).length === 0) return beat([])
     const isMember = memberEpoch > 0
-    // A member must not lose its session over partitions that it does not read yet: its next heartbeat asks for them again.
+    // A member must not lose its session over partitions that it does not read yet: its next
+    // heartbeat asks for them again.
     if (isMember && this.#turns.has(groupId)) return beat([])
     return this.#inTurn(groupId, async () => {
       const topics = await missing()
@@ -109,7 +113,10 @@ export class ShareGroups {
     return this.#options.groups.read(groupId, (shard) => shard.describeShare(groupId))
   }
 
-  /** Returns the group's positions. `wanted` selects partitions by topic name; undefined selects all that the group reads. */
+  /**
+   * Returns the group's positions. `wanted` selects partitions by topic name; undefined selects all
+   * that the group reads.
+   */
   async progress(
     groupId: string,
     wanted: ReadonlyMap<string, readonly number[]> | undefined,
@@ -146,8 +153,9 @@ export class ShareGroups {
   }
 
   /**
-   * Sets the offsets at which the group continues, or begins: a group that does not exist is created for the client on
-   * `clientHost`. The result has one entry per partition, undefined on success.
+   * Sets the offsets at which the group continues, or begins: a group that does not exist is
+   * created for the client on `clientHost`. The result has one entry per partition, undefined on
+   * success.
    */
   move(
     groupId: string,
@@ -181,7 +189,10 @@ export class ShareGroups {
     )
   }
 
-  /** Deletes the group's state of these topics. Returns those that it had. Throws while the group has members. */
+  /**
+   * Deletes the group's state of these topics. Returns those that it had. Throws while the group
+   * has members.
+   */
   forget(groupId: string, topicIds: ReadonlySet<string>): Promise<ReadonlySet<string>> {
     return this.#inTurn(groupId, () => this.#forget(groupId, topicIds))
   }
@@ -191,7 +202,8 @@ export class ShareGroups {
     const isGone = ({ topicId }: StatefulTopic) => topicIds.has(topicId)
     const read = await groups.read(groupId, (shard) => shard.idleShareTopics(groupId))
     const topics = read.filter(isGone)
-    // The group lists its topics until their state is deleted, so that an interrupted deletion can be repeated.
+    // The group lists its topics until their state is deleted, so that an interrupted deletion can
+    // be repeated.
     await this.#deleteEach(groupId, topics, (key) => persister.delete(key))
     await groups.run(groupId, (shard) =>
       shard.changeShareTopics(groupId, (known) => known.filter((topic) => !isGone(topic))),
@@ -220,8 +232,8 @@ export class ShareGroups {
   }
 
   /**
-   * Deletes state with `run`. Throws as soon as another broker is the coordinator: members may have joined there that read the
-   * same partitions.
+   * Deletes state with `run`. Throws as soon as another broker is the coordinator: members may have
+   * joined there that read the same partitions.
    */
   async #deleteEach(
     groupId: string,

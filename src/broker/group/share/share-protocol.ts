@@ -30,8 +30,8 @@ interface ShareDraft {
 }
 
 /**
- * The rules of share groups (KIP-932) that concern members. Several members may read the same partition, so nothing has to be
- * revoked, and a member enters a new epoch with its next heartbeat.
+ * The rules of share groups (KIP-932) that concern members. Several members may read the same
+ * partition, so nothing has to be revoked, and a member enters a new epoch with its next heartbeat.
  */
 export class ShareProtocol {
   readonly #options: ProtocolOptions
@@ -74,10 +74,11 @@ export class ShareProtocol {
   // ShareGroupHeartbeat
 
   /**
-   * Returns partitions that the member would read and that may have no state: those that the group does not list, and for an
-   * empty group also those that it lists, since an interrupted deletion may have removed the state of some. The configuration
-   * determines where a topic begins that is new to the group. As in Kafka 4.4, other new partitions are read from their first
-   * record: they were added to the topic, or an administrator has set the offsets of others.
+   * Returns partitions that the member would read and that may have no state: those that the group
+   * does not list, and for an empty group also those that it lists, since an interrupted deletion
+   * may have removed the state of some. The configuration determines where a topic begins that is
+   * new to the group. As in Kafka 4.4, other new partitions are read from their first record: they
+   * were added to the topic, or an administrator has set the offsets of others.
    */
   unprepared(group: ShareGroup, request: ShareHeartbeatRequest): StartingTopic[] {
     const member = this.#admit(group, request)
@@ -100,7 +101,10 @@ export class ShareProtocol {
     })
   }
 
-  /** `prepared`: partitions whose state has been created. Throws `KafkaError` if the request is refused. */
+  /**
+   * `prepared`: partitions whose state has been created. Throws `KafkaError` if the request is
+   * refused.
+   */
   heartbeat(
     group: ShareGroup,
     request: ShareHeartbeatRequest,
@@ -157,7 +161,10 @@ export class ShareProtocol {
     return undefined
   }
 
-  /** Raises the group epoch if something has changed, and computes the targets of the new epoch. Returns that of one member. */
+  /**
+   * Raises the group epoch if something has changed, and computes the targets of the new epoch.
+   * Returns that of one member.
+   */
   #nextTargets(
     group: ShareGroup,
     draft: ShareDraft,
@@ -216,7 +223,10 @@ export class ShareProtocol {
 
   // Groups
 
-  /** Replaces the topics of a group without members. The response is an epoch that no earlier state has. */
+  /**
+   * Replaces the topics of a group without members. The response is an epoch that no earlier state
+   * has.
+   */
   changeTopics(
     { groupId, epoch, metadataHash }: ShareGroup,
     topics: readonly StatefulTopic[],
@@ -281,7 +291,10 @@ function targetsOf(
   return assignShares(assignorMembers, partitionCounts)
 }
 
-/** Returns the number of partitions before the first one without state. An administrator may have begun with any partition. */
+/**
+ * Returns the number of partitions before the first one without state. An administrator may have
+ * begun with any partition.
+ */
 function readableIn(topic: StatefulTopic | undefined): number {
   const partitions = new Set(topic?.partitions)
   let count = 0
@@ -298,7 +311,10 @@ export function unlisted(
   return { ...topic, partitions: topic.partitions.filter((partition) => !known.has(partition)) }
 }
 
-/** Adds partitions, and removes deleted topics in passing. Returns the same object if nothing is added. */
+/**
+ * Adds partitions, and removes deleted topics in passing. Returns the same object if nothing is
+ * added.
+ */
 export function withPrepared(
   stateful: ReadonlyMap<string, StatefulTopic>,
   prepared: readonly StatefulTopic[],
@@ -328,7 +344,8 @@ function nextCurrent(
 }
 
 /**
- * Checks the epoch of a heartbeat. The previous epoch is accepted too, since the response with the new one may have been lost.
+ * Checks the epoch of a heartbeat. The previous epoch is accepted too, since the response with the
+ * new one may have been lost.
  */
 function requireEpoch({ memberId, current }: ShareMember, memberEpoch: number): void {
   if (memberEpoch === current.memberEpoch || memberEpoch === current.previousMemberEpoch) return

@@ -50,7 +50,10 @@ export interface ShareProgress {
   readonly completeCount: number
 }
 
-/** Stores the delivery state of share groups per partition. Rejects with `KafkaError`. Implemented by `share`. */
+/**
+ * Stores the delivery state of share groups per partition. Rejects with `KafkaError`. Implemented
+ * by `share`.
+ */
 export interface SharePersister {
   /**
    * Creates the state, or resets it if the epoch is higher than the

@@ -20,9 +20,10 @@ export interface StreamsWork {
 }
 
 /**
- * Assigns each task to one active member, with equal numbers of tasks per member, give or take one. A task stays where it is if
- * possible, or moves to a member that has its state: its standby, or one of the same process. Standbys run on other processes
- * than the active task; with too few processes there are fewer standbys.
+ * Assigns each task to one active member, with equal numbers of tasks per member, give or take one.
+ * A task stays where it is if possible, or moves to a member that has its state: its standby, or
+ * one of the same process. Standbys run on other processes than the active task; with too few
+ * processes there are fewer standbys.
  */
 export function assignTasks(
   members: readonly StreamsAssignorMember[],
@@ -89,7 +90,8 @@ class Team {
       this.#remember(worker)
     }
     this.hostCount = hosts.size
-    // The first worker of each process, then the second ones, and so on: extra tasks are spread over the processes.
+    // The first worker of each process, then the second ones, and so on: extra tasks are spread
+    // over the processes.
     const turns: Worker[][] = []
     for (const { workers } of hosts.values()) {
       for (const [index, worker] of workers.entries()) {
@@ -109,7 +111,10 @@ class Team {
     }
   }
 
-  /** Assigns each task to one more worker. `total` is the number of tasks that all workers will have in both roles. */
+  /**
+   * Assigns each task to one more worker. `total` is the number of tasks that all workers will have
+   * in both roles.
+   */
   share(role: Role, tasks: readonly Task[], total: number): void {
     const quota = new Quota(this.#workers, total)
     const other = role === 'active' ? 'standby' : 'active'
@@ -118,7 +123,8 @@ class Team {
       [...had(role)(task), ...had(other)(task)].flatMap(({ host }) => host.workers)
     // Sorted by partition: a worker that loses some of its tasks keeps some of each subtopology.
     let left = [...tasks].sort((one, next) => one.partition - next.partition)
-    // Each preference is applied to all tasks before the next: a task that moves must not displace one that could stay.
+    // Each preference is applied to all tasks before the next: a task that moves must not displace
+    // one that could stay.
     for (const wished of [had(role), had(other), neighbours]) {
       left = left.filter((task) => {
         const worker = wished(task).find((one) => quota.allows(one) && canTake(one, task))
@@ -139,7 +145,8 @@ class Team {
     const turns = [...this.#workers]
     for (const task of tasks) {
       const next = turns.findIndex((worker) => quota.allows(worker) && canTake(worker, task))
-      // Only a standby can fail to find a worker within the quota: when the processes of all those workers have the task already.
+      // Only a standby can fail to find a worker within the quota: when the processes of all those
+      // workers have the task already.
       const index = next >= 0 ? next : turns.findIndex((worker) => canTake(worker, task))
       for (const worker of turns.splice(index, index < 0 ? 0 : 1)) {
         give(worker, role, task, quota)

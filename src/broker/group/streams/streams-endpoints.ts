@@ -33,7 +33,10 @@ export function endpointsOf(
   }))
 }
 
-/** Returns the partitions that tasks read: task N reads partition N of each source topic that has it. */
+/**
+ * Returns the partitions that tasks read: task N reads partition N of each source topic that has
+ * it.
+ */
 function partitionsRead(
   tasks: readonly TaskIds[],
   { subtopologies }: Topology,

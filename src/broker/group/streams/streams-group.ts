@@ -42,8 +42,9 @@ export class StreamsMember extends EpochMember<StreamsMemberFacts, StreamsCurren
 }
 
 /**
- * The state of a streams group (KIP-1071), built from its records. `streams-protocol.ts` implements the rules. Two fields are not
- * stored: `shutdownBy`, and `endpointEpoch`, which tells members whether they have the latest endpoints.
+ * The state of a streams group (KIP-1071), built from its records. `streams-protocol.ts` implements
+ * the rules. Two fields are not stored: `shutdownBy`, and `endpointEpoch`, which tells members
+ * whether they have the latest endpoints.
  */
 export class StreamsGroup extends EpochGroup<StreamsMemberFacts, StreamsCurrent, StreamsMember> {
   readonly type = 'streams'
@@ -109,7 +110,10 @@ export class StreamsGroup extends EpochGroup<StreamsMemberFacts, StreamsCurrent,
     return this.members.size > 0 ? this.#subtopologies : NO_TOPICS
   }
 
-  /** Reports whether the member can take a task: it has one active member, and a process has it in one role only. */
+  /**
+   * Reports whether the member can take a task: it has one active member, and a process has it in
+   * one role only.
+   */
   isFree(memberId: string, processId: string, key: string, partition: number): boolean {
     const subtopologyId = subtopologyOf(key)
     const active = taskKey('active', subtopologyId)

@@ -20,7 +20,10 @@ const NO_FAILURES: Failures = new Map()
 export class StreamsGroups {
   readonly #groups: CoordinatorTopic<GroupCoordinatorShard, GroupRecord>
   readonly #clock: Clock
-  /** Running attempts to create internal topics, by group. Members that join together share one attempt. */
+  /**
+   * Running attempts to create internal topics, by group. Members that join together share one
+   * attempt.
+   */
   readonly #creations = new Map<string, Promise<Failures>>()
 
   constructor(groups: CoordinatorTopic<GroupCoordinatorShard, GroupRecord>, clock: Clock) {
@@ -54,7 +57,8 @@ export class StreamsGroups {
   }
 
   /**
-   * Creates internal topics. Resolves when the attempt ends, or without failures after a time limit, while the attempt continues.
+   * Creates internal topics. Resolves when the attempt ends, or without failures after a time
+   * limit, while the attempt continues.
    */
   async #created(
     groupId: string,

@@ -52,9 +52,10 @@ interface MemberChange {
 }
 
 /**
- * The rules of streams groups (KIP-1071). As in consumer groups, the epochs of group, targets and members
- * follow each other, and a member releases tasks before it gets new ones (`reconciliation.ts`). The tasks
- * depend on the topology, which the first member provides, and on its topics (`streams-topics.ts`).
+ * The rules of streams groups (KIP-1071). As in consumer groups, the epochs of group, targets and
+ * members follow each other, and a member releases tasks before it gets new ones
+ * (`reconciliation.ts`). The tasks depend on the topology, which the first member provides, and on
+ * its topics (`streams-topics.ts`).
  */
 export class StreamsProtocol {
   readonly #options: ProtocolOptions
@@ -110,7 +111,10 @@ export class StreamsProtocol {
 
   // Topics
 
-  /** Returns the internal topics that the member needs and that do not exist. Throws `KafkaError` if the topology is refused. */
+  /**
+   * Returns the internal topics that the member needs and that do not exist. Throws `KafkaError` if
+   * the topology is refused.
+   */
   missingTopics(group: StreamsGroup, request: StreamsHeartbeatRequest): readonly OwnTopic[] {
     return this.#planOf(topologyAfter(group, request)).missing
   }
@@ -189,7 +193,10 @@ export class StreamsProtocol {
     }
   }
 
-  /** Returns the member, or the static member that it replaces, or undefined for a new one. Throws if the request is refused. */
+  /**
+   * Returns the member, or the static member that it replaces, or undefined for a new one. Throws
+   * if the request is refused.
+   */
   #admit(group: StreamsGroup, request: StreamsHeartbeatRequest): StreamsMember | undefined {
     const { memberId, memberEpoch, instanceId } = request
     const member = group.members.get(memberId)
@@ -226,7 +233,10 @@ export class StreamsProtocol {
     if (!initialDelay.isSet) host.deadlines.set(initialDelay, clock.monotonicMs() + delayMs)
   }
 
-  /** Raises the group epoch if something has changed, and computes the targets of an epoch that has none. */
+  /**
+   * Raises the group epoch if something has changed, and computes the targets of an epoch that has
+   * none.
+   */
   #nextTargets(
     group: StreamsGroup,
     { memberId, facts, before, isNew, topology, isDelayed }: MemberChange,
@@ -296,7 +306,10 @@ export class StreamsProtocol {
     }
   }
 
-  /** Returns the endpoints of the members for interactive queries, unless the client has the latest ones. */
+  /**
+   * Returns the endpoints of the members for interactive queries, unless the client has the latest
+   * ones.
+   */
   #endpoints(
     group: StreamsGroup,
     { memberId, endpointEpoch: knownEpoch }: StreamsHeartbeatRequest,
@@ -388,7 +401,10 @@ function memberTombstones(groupId: string, memberId: string): StreamsRecord[] {
   ]
 }
 
-/** Returns the member's assignment before this heartbeat. A static member that was away resumes with the tasks that it had. */
+/**
+ * Returns the member's assignment before this heartbeat. A static member that was away resumes with
+ * the tasks that it had.
+ */
 function currentOf(before: StreamsMember | undefined, memberId: string): StreamsCurrent {
   if (before === undefined) return NEW_STREAMS_MEMBER
   const { current } = before
@@ -415,8 +431,9 @@ function isSameToTargets(left: StreamsMemberFacts, right: StreamsMemberFacts): b
 }
 
 /**
- * Returns the group's topology after the request. It cannot change while there are other members, except static ones that are away,
- * since an application may have been stopped to change it. A member with an older topology is told so by its status.
+ * Returns the group's topology after the request. It cannot change while there are other members,
+ * except static ones that are away, since an application may have been stopped to change it. A
+ * member with an older topology is told so by its status.
  */
 function topologyAfter(group: StreamsGroup, request: StreamsHeartbeatRequest): Topology {
   const { topology: known } = group

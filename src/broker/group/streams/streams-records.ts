@@ -49,7 +49,10 @@ export interface StreamsEpochRecord {
   readonly value: StreamsEpoch | null
 }
 
-/** The group epoch, and everything else that the targets depend on. The epoch is raised when any of it changes. */
+/**
+ * The group epoch, and everything else that the targets depend on. The epoch is raised when any of
+ * it changes.
+ */
 export interface StreamsEpoch {
   readonly epoch: number
   /** Hash of the topology's topics. */
@@ -67,7 +70,9 @@ export interface StreamsMemberRecord {
   readonly value: StreamsMemberFacts | null
 }
 
-/** Metadata reported by a member. Each thread is a member; the members of a process share its disk. */
+/**
+ * Metadata reported by a member. Each thread is a member; the members of a process share its disk.
+ */
 export interface StreamsMemberFacts {
   /** KIP-345: the instance id of a static member, which survives restarts. */
   readonly instanceId: string | null
@@ -125,7 +130,10 @@ export interface StreamsTopologyRecord {
   readonly value: Topology | null
 }
 
-/** The subtopologies of an application, with the topics that they read, write and store their state in. */
+/**
+ * The subtopologies of an application, with the topics that they read, write and store their state
+ * in.
+ */
 export type Topology = StreamsGroupTopologyValueDraft
 export type Subtopology = Topology['subtopologies'][number]
 

@@ -3,11 +3,17 @@ import type { StreamsGroupState } from './streams-group.ts'
 import type { Endpoint, StreamsMemberFacts, Topology } from './streams-records.ts'
 import type { StreamsStatus } from './streams-topics.ts'
 
-/** A StreamsGroupHeartbeat request. Null and undefined fields are unchanged since the previous heartbeat. */
+/**
+ * A StreamsGroupHeartbeat request. Null and undefined fields are unchanged since the previous
+ * heartbeat.
+ */
 export interface StreamsHeartbeatRequest {
   readonly groupId: string
   readonly memberId: string
-  /** 0 to join, `LEAVES` or `STATIC_MEMBER_AWAY` to leave, otherwise the member epoch that the client knows. */
+  /**
+   * 0 to join, `LEAVES` or `STATIC_MEMBER_AWAY` to leave, otherwise the member epoch that the
+   * client knows.
+   */
   readonly memberEpoch: number
   readonly instanceId: string | null
   readonly rackId: string | null

@@ -1,6 +1,9 @@
 import { type Assignment, assignmentOf } from '../assignment.ts'
 
-/** A task processes one partition of a subtopology. The active task processes records; a standby only replicates its state. */
+/**
+ * A task processes one partition of a subtopology. The active task processes records; a standby
+ * only replicates its state.
+ */
 export type TaskRole = 'active' | 'standby' | 'warmup'
 
 /** Tasks in the form used by messages and records. */
@@ -17,7 +20,10 @@ export interface TasksByRole {
 
 const roles = ['active', 'standby', 'warmup'] as const
 
-/** Returns the key of tasks in an `Assignment`, which lets code written for topic partitions also handle tasks. */
+/**
+ * Returns the key of tasks in an `Assignment`, which lets code written for topic partitions also
+ * handle tasks.
+ */
 export function taskKey(role: TaskRole, subtopologyId: string): string {
   return `${role}/${subtopologyId}`
 }

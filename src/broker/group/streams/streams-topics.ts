@@ -5,7 +5,10 @@ import { MAX_SUBTOPOLOGIES, MAX_TASKS } from '../limits.ts'
 import { metadataHashOf } from '../metadata-hash.ts'
 import type { Subtopology, Topology } from './streams-records.ts'
 
-/** A problem of a streams group or one of its members (KIP-1071). Members receive it with each response. */
+/**
+ * A problem of a streams group or one of its members (KIP-1071). Members receive it with each
+ * response.
+ */
 export interface StreamsStatus {
   readonly statusCode: number
   readonly statusDetail: string
@@ -24,7 +27,10 @@ export const StatusCode = {
 export interface TopicPlan {
   /** The reason why the group cannot run, if any. */
   readonly problem: StreamsStatus | undefined
-  /** Repartition topics between subtopologies, and changelogs of state stores, that do not exist yet. */
+  /**
+   * Repartition topics between subtopologies, and changelogs of state stores, that do not exist
+   * yet.
+   */
   readonly missing: readonly OwnTopic[]
   /** Number of tasks by subtopology; empty while there is a problem. */
   readonly taskCounts: ReadonlyMap<string, number>
@@ -45,7 +51,8 @@ class Misfit extends Error {
 }
 
 /**
- * Checks a topology against the topics. Throws STREAMS_INVALID_TOPOLOGY if no topics could satisfy it, or if it exceeds a limit.
+ * Checks a topology against the topics. Throws STREAMS_INVALID_TOPOLOGY if no topics could satisfy
+ * it, or if it exceeds a limit.
  */
 export function planTopics(topology: Topology, topicsByName: Topics): TopicPlan {
   if (topology.subtopologies.length > MAX_SUBTOPOLOGIES) {
@@ -125,7 +132,9 @@ class PartitionCounts {
     return this.#decided.get(name) ?? 0
   }
 
-  /** Returns the number of tasks by subtopology: one for each partition of its largest source topic. */
+  /**
+   * Returns the number of tasks by subtopology: one for each partition of its largest source topic.
+   */
   tasks(): ReadonlyMap<string, number> {
     return new Map(
       this.#subtopologies.map((subtopology) => [
@@ -178,7 +187,10 @@ class PartitionCounts {
     }
   }
 
-  /** Topics that are joined must have the same number of partitions. Internal topics adopt the number of the others. */
+  /**
+   * Topics that are joined must have the same number of partitions. Internal topics adopt the
+   * number of the others.
+   */
   #align(names: readonly string[]): void {
     const own = names.filter((name) => this.#decided.has(name))
     const others = names.filter((name) => !this.#decided.has(name))
@@ -198,7 +210,9 @@ class PartitionCounts {
   }
 }
 
-/** Returns the maximum. `Math.max(...counts)` would fail on the long lists that a client can send. */
+/**
+ * Returns the maximum. `Math.max(...counts)` would fail on the long lists that a client can send.
+ */
 function highest(counts: readonly number[]): number {
   return counts.reduce((most, count) => Math.max(most, count), 0)
 }
@@ -221,7 +235,10 @@ function copartitioned(subtopology: Subtopology): string[][] {
     )
 }
 
-/** Returns the internal topics that do not exist. Throws if an existing one has the wrong number of partitions. */
+/**
+ * Returns the internal topics that do not exist. Throws if an existing one has the wrong number of
+ * partitions.
+ */
 function missingTopics(
   { subtopologies }: Topology,
   counts: PartitionCounts,

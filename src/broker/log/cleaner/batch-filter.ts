@@ -41,11 +41,13 @@ export interface FilterRules {
  * Decides what compaction keeps of each batch.
  *
  * - The last record of each key is kept, unless it is an expired tombstone.
- * - A tombstone expires `delete.retention.ms` after the first compaction that finds it as the last record of its key.
- *   That compaction writes the delete horizon into the batch (KIP-534). Slower consumers miss the deletion. Markers
- *   expire in the same way once no record of their transaction is left. Neither expires while a replica is not in sync.
+ * - A tombstone expires `delete.retention.ms` after the first compaction that finds it as the last
+ *   record of its key. That compaction writes the delete horizon into the batch (KIP-534). Slower
+ *   consumers miss the deletion. Markers expire in the same way once no record of their transaction
+ *   is left. Neither expires while a replica is not in sync.
  * - Records of aborted transactions are removed.
- * - The last batch of each producer is kept, if only as a header, because its sequence is still needed.
+ * - The last batch of each producer is kept, if only as a header, because its sequence is still
+ *   needed.
  * - Records without a key are removed, since no later record can replace them.
  * - A batch that cannot be read is kept as it is.
  */
@@ -59,8 +61,9 @@ export class BatchFilter {
   }
 
   /**
-   * Returns 'all' to keep the batch at `at` unchanged, undefined to remove it, or the batch that replaces it. With
-   * `keepHeader`, at least the header is kept, and with it the offsets of the batch.
+   * Returns 'all' to keep the batch at `at` unchanged, undefined to remove it, or the batch that
+   * replaces it. With `keepHeader`, at least the header is kept, and with it the offsets of the
+   * batch.
    */
   filtered(bytes: Buffer, at: number, keepHeader: boolean): Buffer | 'all' | undefined {
     const { transactions } = this.#rules

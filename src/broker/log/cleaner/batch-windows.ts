@@ -8,8 +8,8 @@ export class DamagedBatch extends Error {
 }
 
 /**
- * Iterates over the batches of files, in a reused window of memory. `fill` may wait for the disk, `next` does not, so the
- * work between two calls of `fill` is limited by the size of the window.
+ * Iterates over the batches of files, in a reused window of memory. `fill` may wait for the disk,
+ * `next` does not, so the work between two calls of `fill` is limited by the size of the window.
  */
 export class BatchWindows {
   bytes: Buffer
@@ -49,7 +49,10 @@ export class BatchWindows {
     return this.position + this.size === this.#end
   }
 
-  /** Reads until the next batch is completely in the window. Returns false at the end. Throws `DamagedBatch`. */
+  /**
+   * Reads until the next batch is completely in the window. Returns false at the end. Throws
+   * `DamagedBatch`.
+   */
   async fill(): Promise<boolean> {
     this.readBytes = 0
     const next = this.at + this.size

@@ -2,14 +2,20 @@ import type { TopicConfig } from '../../../config/topic-config.ts'
 import { MAX_OFFSETS, type Segment } from '../segment.ts'
 
 export interface CleanableQuestion {
-  /** All segments of the log, oldest first, with their largest timestamps loaded. The last one is active. */
+  /**
+   * All segments of the log, oldest first, with their largest timestamps loaded. The last one is
+   * active.
+   */
   readonly segments: readonly Segment[]
   readonly config: TopicConfig
   readonly nowMs: number
   readonly logStartOffset: number
   /** Offset up to which the log has been compacted according to the checkpoint, or undefined. */
   readonly cleanedOffset: number | undefined
-  /** Last stable offset. Records from there on are not compacted: they are uncommitted, or their transaction is undecided. */
+  /**
+   * Last stable offset. Records from there on are not compacted: they are uncommitted, or their
+   * transaction is undecided.
+   */
   readonly stableOffset: number
   /** Returns the largest timestamp of the segment's first batch, or -1 if it is unknown. */
   readonly firstTimestampOf: (segment: Segment) => number
@@ -24,7 +30,10 @@ export interface Cleanable {
   readonly firstDirtyOffset: number
   /** Share of the bytes that have not been compacted yet. */
   readonly dirtyRatio: number
-  /** True if `max.compaction.lag.ms` has passed, so that the log is compacted whatever its dirty ratio (KIP-354). */
+  /**
+   * True if `max.compaction.lag.ms` has passed, so that the log is compacted whatever its dirty
+   * ratio (KIP-354).
+   */
   readonly isOverdue: boolean
 }
 

@@ -33,7 +33,10 @@ export interface CleaningResources {
   readonly bytesPerSecond: number
 }
 
-/** The input of the long part of a compaction. It is plain data, so that it can be sent to another thread. */
+/**
+ * The input of the long part of a compaction. It is plain data, so that it can be sent to another
+ * thread.
+ */
 export interface CleaningJob extends CleaningResources {
   readonly directory: string
   /** Sealed and durable segments, oldest first. */
@@ -41,7 +44,10 @@ export interface CleaningJob extends CleaningResources {
   /** Offset after the last segment. */
   readonly endOffset: number
   readonly firstDirtyOffset: number
-  /** Aborted transactions with records in these segments, ordered by first offset. Their markers may be in later ones. */
+  /**
+   * Aborted transactions with records in these segments, ordered by first offset. Their markers may
+   * be in later ones.
+   */
   readonly aborted: readonly EndedTransaction[]
   /** The last batch of each active producer. */
   readonly lastBatches: ReadonlyMap<number, LastBatch>
@@ -75,10 +81,16 @@ export interface Cleaned {
   readonly unreadable: UnreadableBatches
 }
 
-/** Replaces the original segments with the file. Returns false if they are not part of the log any more. */
+/**
+ * Replaces the original segments with the file. Returns false if they are not part of the log any
+ * more.
+ */
 export type PutInPlace = (file: CleanedFile) => Promise<boolean>
 
-/** Thrown when the log was closed, deleted or truncated, or the broker stops. Segments already replaced stay so. */
+/**
+ * Thrown when the log was closed, deleted or truncated, or the broker stops. Segments already
+ * replaced stay so.
+ */
 export class CleaningEnded extends Error {
   override readonly name = 'CleaningEnded'
 }
@@ -87,7 +99,10 @@ export interface JobHost {
   readonly disk: Disk
   readonly random: Random
   readonly putInPlace: PutInPlace
-  /** Called between steps with the bytes read and written since the last call. Throws if the job must end. */
+  /**
+   * Called between steps with the bytes read and written since the last call. Throws if the job
+   * must end.
+   */
   readonly pause: (bytes: number) => Promise<void>
 }
 
@@ -229,7 +244,8 @@ export class JobRun {
     for (const segment of group) {
       this.#bytesBefore += segment.sizeBytes
       const visit = (bytes: Buffer, at: number) => {
-        // Recovery needs the last batch to find the segments that are replaced, and the next segment continues after it.
+        // Recovery needs the last batch to find the segments that are replaced, and the next
+        // segment continues after it.
         const isEnd = segment === last && windows.isLast
         const result = filter.filtered(bytes, at, isEnd)
         if (result !== 'all') isSame = false

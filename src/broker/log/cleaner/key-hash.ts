@@ -1,9 +1,10 @@
 import type { Random } from '../../../env/env.ts'
 
 /**
- * Hashes keys to 128 bits: HalfSipHash-2-4 with 64 bits of output, twice with different secret keys. A collision would
- * delete a valid record. It never happens by chance, and the secret keys prevent producers from constructing one. Written
- * in JavaScript because record keys are short: a call into native code costs five times as much.
+ * Hashes keys to 128 bits: HalfSipHash-2-4 with 64 bits of output, twice with different secret
+ * keys. A collision would delete a valid record. It never happens by chance, and the secret keys
+ * prevent producers from constructing one. Written in JavaScript because record keys are short: a
+ * call into native code costs five times as much.
  */
 export class KeyHash {
   /** The last hash, as four int32. */
@@ -37,7 +38,8 @@ export class KeyHash {
     let v2 = k0 ^ 0x6c796765
     let v3 = k1 ^ 0x74656462
     let at = start
-    // The words, then the remaining bytes with the length, then 0xee and four rounds, then 0xdd and four more.
+    // The words, then the remaining bytes with the length, then 0xee and four rounds, then 0xdd and
+    // four more.
     const words = (end - start) >> 2
     for (let step = 0; step < words + 9; step++) {
       let word = 0

@@ -21,12 +21,18 @@ export interface LogCleanerOptions {
   readonly directories: readonly LogDirectory[]
   /** Reports whether the log has an owner, and its topic config is therefore known. */
   readonly isOwned: (log: Log) => boolean
-  /** Starts the compaction thread. Undefined if there is none, and compaction runs on the event loop. */
+  /**
+   * Starts the compaction thread. Undefined if there is none, and compaction runs on the event
+   * loop.
+   */
   readonly startThread?: StartThread | undefined
 }
 
 const MIN_WINDOW_BYTES = 16 * 1024
-/** Long enough for hundreds of others to be tried, with a pause after each failure: they may free the space that one lacks. */
+/**
+ * Long enough for hundreds of others to be tried, with a pause after each failure: they may free
+ * the space that one lacks.
+ */
 const POSTPONED_MS = 3_600_000
 
 interface Choice {
@@ -38,14 +44,18 @@ interface Choice {
 }
 
 /**
- * Compacts logs: the latest record of each key is kept. Handles one log at a time, starting with the highest dirty ratio.
- * The long part runs on a separate thread or, without one, on the event loop in slices of a few milliseconds.
+ * Compacts logs: the latest record of each key is kept. Handles one log at a time, starting with
+ * the highest dirty ratio. The long part runs on a separate thread or, without one, on the event
+ * loop in slices of a few milliseconds.
  */
 export class LogCleaner {
   readonly #options: LogCleanerOptions
   /** Logs with damaged batches. They are not compacted until the next start. */
   readonly #uncleanable = new WeakSet<Log>()
-  /** Logs that failed when it was their turn, for lack of space for instance. Until this time, all others come first. */
+  /**
+   * Logs that failed when it was their turn, for lack of space for instance. Until this time, all
+   * others come first.
+   */
   readonly #postponedUntilMs = new WeakMap<Log, number>()
   #timer: Timer | undefined
   #running: Promise<void> | undefined
@@ -119,7 +129,10 @@ export class LogCleaner {
     return best
   }
 
-  /** Overdue logs come first, then those with the highest dirty ratio, and last those that failed, in turn. */
+  /**
+   * Overdue logs come first, then those with the highest dirty ratio, and last those that failed,
+   * in turn.
+   */
   #urgencyOf(log: Log, { dirtyRatio, isOverdue }: Cleanable): number {
     const postponedUntilMs = this.#postponedUntilMs.get(log) ?? 0
     if (this.#nowMs < postponedUntilMs) return -postponedUntilMs

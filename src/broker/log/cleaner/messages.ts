@@ -10,7 +10,10 @@ export type FromThread =
   | { readonly kind: 'done'; readonly cleaned: Cleaned }
   | {
       readonly kind: 'failed'
-      /** CleaningEnded or DiskError; Error for a bug in this broker; any other name for data that cannot be read. */
+      /**
+       * CleaningEnded or DiskError; Error for a bug in this broker; any other name for data that
+       * cannot be read.
+       */
       readonly name: string
       readonly message: string
       readonly code: string

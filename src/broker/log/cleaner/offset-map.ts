@@ -4,12 +4,15 @@ import { KeyHash } from './key-hash.ts'
 /** 16 bytes for the hash of the key, 8 for the offset. */
 export const SLOT_BYTES = 24
 const HASH_WORDS = 4
-/** Offsets are stored plus one, so that fresh memory, which is zero, is empty: filling 128 MiB would block the event loop. */
+/**
+ * Offsets are stored plus one, so that fresh memory, which is zero, is empty: filling 128 MiB would
+ * block the event loop.
+ */
 const EMPTY = 0
 
 /**
- * Maps keys to their last offsets, in a fixed amount of memory: a hash table with linear probing that, like Kafka's,
- * stores 128-bit hashes instead of the keys.
+ * Maps keys to their last offsets, in a fixed amount of memory: a hash table with linear probing
+ * that, like Kafka's, stores 128-bit hashes instead of the keys.
  */
 export class OffsetMap {
   /** All records up to this offset are in the map; -1 if it is empty. */
@@ -21,7 +24,10 @@ export class OffsetMap {
   readonly #offsets: Float64Array
   readonly #hash: KeyHash
 
-  /** `loadFactor` limits the share of slots in use; the higher it is, the more slots a lookup has to examine. */
+  /**
+   * `loadFactor` limits the share of slots in use; the higher it is, the more slots a lookup has to
+   * examine.
+   */
   constructor(slots: number, loadFactor: number, random: Random) {
     this.#slots = slots
     // One slot always stays free, since it ends the search for an unknown key.

@@ -19,7 +19,10 @@ export class ThreadFailed extends Error {
   override readonly name = 'ThreadFailed'
 }
 
-/** Thrown when no thread could be started, for lack of a file descriptor for instance. The log itself is fine. */
+/**
+ * Thrown when no thread could be started, for lack of a file descriptor for instance. The log
+ * itself is fine.
+ */
 export class NoThread extends Error {
   override readonly name = 'NoThread'
 }
@@ -36,7 +39,10 @@ export function runBesides(env: LogEnv, mayGoOn: () => boolean): RunJob {
   }
 }
 
-/** A thread that compacts, one job at a time. It starts with the first job, and ends when no log needs compaction. */
+/**
+ * A thread that compacts, one job at a time. It starts with the first job, and ends when no log
+ * needs compaction.
+ */
 export class CleanerThread {
   readonly #start: StartThread
   #thread: Thread | undefined
@@ -98,8 +104,9 @@ export class CleanerThread {
 }
 
 /**
- * Error codes of Node for a thread that could not be started, whether thrown at once or reported later. Its script is missing
- * for a moment while an upgrade replaces the files of a running broker.
+ * Error codes of Node for a thread that could not be started, whether thrown at once or reported
+ * later. Its script is missing for a moment while an upgrade replaces the files of a running
+ * broker.
  */
 const NO_THREAD = ['ERR_WORKER_INIT_FAILED', 'EMFILE', 'ENFILE', 'MODULE_NOT_FOUND']
 

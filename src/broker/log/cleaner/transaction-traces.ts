@@ -8,14 +8,16 @@ import { readMarker } from '../../../records/transaction-marker.ts'
 import type { EndedTransaction } from '../producer-state.ts'
 
 /**
- * Tracks transactions during a pass over batches in offset order: tells which batches belong to aborted transactions, and
- * which markers are not needed any more.
+ * Tracks transactions during a pass over batches in offset order: tells which batches belong to
+ * aborted transactions, and which markers are not needed any more.
  */
 export class TransactionTraces {
   /** Ordered by first offset. */
   readonly #aborted: readonly EndedTransaction[]
   #next = 0
-  /** Producers with an open transaction that will be aborted; true if one of its batches was found. */
+  /**
+   * Producers with an open transaction that will be aborted; true if one of its batches was found.
+   */
   readonly #open = new Map<number, boolean>()
   /** Producers with a batch found of a transaction that will be committed. */
   readonly #committed = new Set<number>()

@@ -7,7 +7,10 @@ import {
 import { recordsOf } from '../../../records/decompress.ts'
 import { RecordCursor } from '../../../records/record-cursor.ts'
 
-/** A batch whose records cannot be read although its checksum is right. Compaction keeps it as it is, and uses none of its keys. */
+/**
+ * A batch whose records cannot be read although its checksum is right. Compaction keeps it as it
+ * is, and uses none of its keys.
+ */
 export interface UnreadableBatch {
   readonly offset: number
   readonly reason: string
@@ -53,11 +56,17 @@ function defectOf(cursor: RecordCursor, lastOffsetDelta: number): string | undef
 /** Each compaction of a log reports them again. */
 const MAX_LISTED = 10
 
-/** The unreadable batches that a compaction has passed so far. Plain data, so that it can be sent to another thread. */
+/**
+ * The unreadable batches that a compaction has passed so far. Plain data, so that it can be sent to
+ * another thread.
+ */
 export interface UnreadableBatches {
   count: number
   readonly first: UnreadableBatch[]
-  /** Whether later tombstones must stay: without them, the keys that they delete in such a batch would come back. */
+  /**
+   * Whether later tombstones must stay: without them, the keys that they delete in such a batch
+   * would come back.
+   */
   holdsTombstones: boolean
 }
 

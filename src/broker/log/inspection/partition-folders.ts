@@ -2,7 +2,10 @@ import { basename, dirname } from 'node:path'
 import type { Disk } from '../../../env/env.ts'
 import { offsetOfName, partitionOfFolder } from '../file-names.ts'
 
-/** Returns the partition folders at a path: the path itself, the folders in it, or the folder of the segment file it names. */
+/**
+ * Returns the partition folders at a path: the path itself, the folders in it, or the folder of the
+ * segment file it names.
+ */
 export function partitionFoldersAt(disk: Disk, path: string): string[] {
   if (holdsPartition(disk, path)) return [path]
   const found = partitionFoldersIn(disk, path)

@@ -12,8 +12,8 @@ import { TransactionIndex } from '../transaction-index.ts'
 import { reportSegment, type SegmentReport } from './segment-report.ts'
 
 /**
- * `lost`: stored records that cannot be read any more. `rebuildable`: a damaged file whose content can be restored from
- * the batches. `note`: not a problem, but unusual enough to mention.
+ * `lost`: stored records that cannot be read any more. `rebuildable`: a damaged file whose content
+ * can be restored from the batches. `note`: not a problem, but unusual enough to mention.
  */
 export interface Finding {
   readonly kind: 'lost' | 'rebuildable' | 'note'

@@ -28,9 +28,9 @@ export interface Repair {
 const COPY_BYTES = 1024 * 1024
 
 /**
- * Rebuilds what can be derived from the batches. Valid batches are never changed. Damaged bytes are removed only with
- * `giveUpDamaged`, and saved in separate files. The log directory must be locked, so that no broker has the partition
- * open.
+ * Rebuilds what can be derived from the batches. Valid batches are never changed. Damaged bytes are
+ * removed only with `giveUpDamaged`, and saved in separate files. The log directory must be locked,
+ * so that no broker has the partition open.
  */
 export async function repairPartition(
   report: PartitionReport,
@@ -84,7 +84,10 @@ class PartitionRepair {
     return `${this.#report.path}/${file}`
   }
 
-  /** Includes an invalid end of the segment, if other segments follow or it was below the recovery point. */
+  /**
+   * Includes an invalid end of the segment, if other segments follow or it was below the recovery
+   * point.
+   */
   #damagedIn(segment: SegmentReport): DamagedBytes[] {
     const { segments, recoveryPoint } = this.#report
     const { damaged, tailBytes, sizeBytes, endOffset } = segment
@@ -111,7 +114,10 @@ class PartitionRepair {
     if (isLast) await this.#raiseRecoveryPoint(segment.endOffset)
   }
 
-  /** Saves damaged bytes in a file next to the log, in case something can still be recovered from them. */
+  /**
+   * Saves damaged bytes in a file next to the log, in case something can still be recovered from
+   * them.
+   */
   async #setAside(file: string, { position, sizeBytes, ...offsets }: DamagedBytes): Promise<void> {
     const name = `${file}.damaged-${position}`
     await this.#copy(file, name, [{ position, sizeBytes }])
@@ -121,8 +127,8 @@ class PartitionRepair {
   }
 
   /**
-   * Rewrites the segment without the damaged bytes and renames it into place. The old indexes do not fit and are removed
-   * first.
+   * Rewrites the segment without the damaged bytes and renames it into place. The old indexes do
+   * not fit and are removed first.
    */
   async #leaveOut(segment: SegmentReport, damaged: readonly DamagedBytes[]): Promise<void> {
     const { disk, indexIntervalBytes } = this.#options
@@ -173,8 +179,8 @@ class PartitionRepair {
   }
 
   /**
-   * Creates an empty segment at the recovery point if the log ends below it: otherwise its offsets would be reused. Also
-   * clears the list of damaged offsets, so that readers continue after them.
+   * Creates an empty segment at the recovery point if the log ends below it: otherwise its offsets
+   * would be reused. Also clears the list of damaged offsets, so that readers continue after them.
    */
   async #repairEnd(): Promise<void> {
     const { disk, giveUpDamaged } = this.#options

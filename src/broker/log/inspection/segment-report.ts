@@ -13,7 +13,10 @@ import { fileName } from '../file-names.ts'
 import { OFFSET_ENTRY_BYTES, OffsetIndex, TIME_ENTRY_BYTES, TimeIndex } from '../index-tables.ts'
 import { SegmentWalk } from './segment-walk.ts'
 
-/** Bytes without a valid batch, in place of records with offsets in [fromOffset, toOffset); none if these are equal. */
+/**
+ * Bytes without a valid batch, in place of records with offsets in [fromOffset, toOffset); none if
+ * these are equal.
+ */
 export interface DamagedBytes {
   readonly position: number
   readonly sizeBytes: number
@@ -89,7 +92,9 @@ export async function reportSegment(question: SegmentQuestion): Promise<SegmentR
   return report
 }
 
-/** Moves to the next valid batch, and records the damaged bytes before it. Returns false at the end. */
+/**
+ * Moves to the next valid batch, and records the damaged bytes before it. Returns false at the end.
+ */
 async function goOn(walk: SegmentWalk, report: SegmentReport, limit: number): Promise<boolean> {
   const isThere = await walk.next()
   if (walk.restBytes === 0) return false
@@ -197,7 +202,10 @@ class IndexCheck {
   }
 }
 
-/** Returns the entries without the zeros behind them: Kafka allocates the indexes of a segment in full while it writes to it. */
+/**
+ * Returns the entries without the zeros behind them: Kafka allocates the indexes of a segment in
+ * full while it writes to it.
+ */
 function withoutPadding(content: Buffer, entryBytes: number): Buffer {
   let end = content.length
   while (end > 0 && content[end - 1] === 0) end--

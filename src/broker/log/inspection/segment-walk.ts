@@ -57,7 +57,10 @@ export class SegmentWalk {
     return isPlausibleHeader(this.bytes, behind) ? baseOffsetOf(this.bytes, behind) : undefined
   }
 
-  /** Makes `count` bytes from `position` on available in `bytes`. Returns false if the file has fewer. */
+  /**
+   * Makes `count` bytes from `position` on available in `bytes`. Returns false if the file has
+   * fewer.
+   */
   async #hold(position: number, count: number): Promise<boolean> {
     this.at = position - this.#start
     if (count > this.#endBytes - position) return false
@@ -71,8 +74,8 @@ export class SegmentWalk {
   }
 
   /**
-   * Searches byte by byte for the next valid batch with a base offset in [fromOffset, toOffset). Returns false, without
-   * moving, if there is none.
+   * Searches byte by byte for the next valid batch with a base offset in [fromOffset, toOffset).
+   * Returns false, without moving, if there is none.
    */
   async seek(fromOffset: number, toOffset: number): Promise<boolean> {
     const from = this.position
@@ -89,7 +92,10 @@ export class SegmentWalk {
     return false
   }
 
-  /** Returns the distance to the next position with a valid magic byte, or to the last possible header in the window. */
+  /**
+   * Returns the distance to the next position with a valid magic byte, or to the last possible
+   * header in the window.
+   */
   #skipToMagic(): number {
     const last = this.#filled - HEADER_BYTES
     const found = this.bytes.indexOf(MAGIC, this.at + MAGIC_AT)

@@ -248,7 +248,9 @@ function resourcesOf(given: ParsedOptions): Resource[] {
   return named
 }
 
-/** Returns the ACLs that the options describe, by resource. Without an operation, they apply to all. */
+/**
+ * Returns the ACLs that the options describe, by resource. Without an operation, they apply to all.
+ */
 function aclsOf(
   resources: readonly Resource[],
   given: ParsedOptions,

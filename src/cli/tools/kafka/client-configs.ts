@@ -12,7 +12,10 @@ export interface Changes {
   readonly deleted: readonly string[]
 }
 
-/** Names of users, client ids and addresses, by kind. Undefined stands for all of a kind, and an empty name for its default. */
+/**
+ * Names of users, client ids and addresses, by kind. Undefined stands for all of a kind, and an
+ * empty name for its default.
+ */
 type Clients = ReadonlyMap<ClientKind, string | undefined>
 
 const QUOTA_TYPES = { users: 'user', clients: 'client-id', ips: 'ip' } as const

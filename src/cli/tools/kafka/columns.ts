@@ -40,7 +40,10 @@ export function javaDouble(value: number): string {
   return Number.isInteger(value) ? value.toFixed(1) : String(value)
 }
 
-/** Formats a table like Java's prettyPrintTable: each column is as wide as its longest cell, and a tab follows it. */
+/**
+ * Formats a table like Java's prettyPrintTable: each column is as wide as its longest cell, and a
+ * tab follows it.
+ */
 export function table(
   headers: readonly string[],
   rows: readonly (readonly (string | number)[])[],

@@ -100,7 +100,10 @@ function rates(count: number, bytes: number, elapsedMs: number): Rates {
   }
 }
 
-/** The time for joining the group is not measured separately: it is reported as 0, and included in the fetch time. */
+/**
+ * The time for joining the group is not measured separately: it is reported as 0, and included in
+ * the fetch time.
+ */
 function line(count: number, bytes: number, { mib, records }: Rates, elapsedMs: number): string {
   const total = (bytes / MIB).toFixed(4)
   return [total, mib, count, records, 0, elapsedMs, mib, records].join(', ')

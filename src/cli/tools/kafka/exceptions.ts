@@ -25,7 +25,10 @@ const IRREGULAR: ReadonlyMap<number, string> = new Map([
   [ErrorCode.INVALID_REGULAR_EXPRESSION, 'InvalidRegularExpression'],
 ])
 
-/** Returns the exception that Java's client would have thrown, because scripts search the output for its name. */
+/**
+ * Returns the exception that Java's client would have thrown, because scripts search the output for
+ * its name.
+ */
 export function exceptionOf(error: Error): string {
   if (error instanceof NetworkError) return `${PACKAGE}.TimeoutException`
   if (!(error instanceof BrokerError)) return error.name

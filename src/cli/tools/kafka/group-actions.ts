@@ -22,7 +22,10 @@ export function wordsOf(text = ''): string[] {
   return words.filter((word) => word !== '')
 }
 
-/** Prints the groups of one type, with --state as a table. `states` are those that such a group can have. */
+/**
+ * Prints the groups of one type, with --state as a table. `states` are those that such a group can
+ * have.
+ */
 export async function printGroups(
   cluster: KafkaClient,
   type: 'share' | 'streams',

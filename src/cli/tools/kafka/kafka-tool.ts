@@ -9,9 +9,15 @@ export interface KafkaTool {
   /** Arguments after the name of the tool, if it takes more than options. */
   readonly usage?: string
   readonly options: ToolOptions
-  /** Whether the last value of a repeated option counts. In most of Kafka's tools, an option with one value cannot be repeated. */
+  /**
+   * Whether the last value of a repeated option counts. In most of Kafka's tools, an option with
+   * one value cannot be repeated.
+   */
   readonly takesLastValue?: true
-  /** Throws `UsageError` for an invalid command line. All other errors are reported as `failure` describes. */
+  /**
+   * Throws `UsageError` for an invalid command line. All other errors are reported as `failure`
+   * describes.
+   */
   readonly run: (given: ParsedOptions, context: ToolContext) => Promise<void>
   /** The Java class that appears in the tool's log lines. */
   readonly className: string
@@ -59,7 +65,10 @@ export type Action = (
   context: ToolContext,
 ) => Promise<void>
 
-/** Returns the only action of the command line. Throws `UsageError`, with all of them as Kafka lists them. */
+/**
+ * Returns the only action of the command line. Throws `UsageError`, with all of them as Kafka lists
+ * them.
+ */
 export function chosenAction<Name extends string>(
   given: ParsedOptions,
   actions: readonly Name[],
@@ -71,8 +80,8 @@ export function chosenAction<Name extends string>(
 }
 
 /**
- * Throws `UsageError` if both options of a pair are given. If one of them were ignored, the tool could change or delete more than
- * was meant.
+ * Throws `UsageError` if both options of a pair are given. If one of them were ignored, the tool
+ * could change or delete more than was meant.
  */
 export function refuseTogether(
   given: ParsedOptions,

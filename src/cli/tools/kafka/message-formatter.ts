@@ -24,8 +24,8 @@ const WITHOUT_VALUES = /NoOpMessageFormatter$/
 const DEFAULT = /DefaultMessageFormatter$/
 
 /**
- * Returns the formatter of the console consumer for properties such as `print.key=true`. Throws `UsageError` for
- * classes that exist only in Java.
+ * Returns the formatter of the console consumer for properties such as `print.key=true`. Throws
+ * `UsageError` for classes that exist only in Java.
  */
 export function messageFormatter(
   properties: ReadonlyMap<string, string>,

@@ -50,7 +50,10 @@ export async function stateForReset(described: Promise<GroupDescription[]>): Pro
   }
 }
 
-/** Returns the new offsets of a group. `current` returns the partitions of --all-topics and the offsets of --to-current. */
+/**
+ * Returns the new offsets of a group. `current` returns the partitions of --all-topics and the
+ * offsets of --to-current.
+ */
 export async function newPositions(
   cluster: KafkaClient,
   groupId: string,

@@ -363,7 +363,10 @@ function replicaKey(placement: Omit<Placement, 'logDir'>): string {
   return `${partitionKey(placement)}-${placement.brokerId}`
 }
 
-/** Returns the log directory of each replica, by partition and broker; with `isFuture`, the one to which it is moving. */
+/**
+ * Returns the log directory of each replica, by partition and broker; with `isFuture`, the one to
+ * which it is moving.
+ */
 async function directoriesOf(
   cluster: KafkaClient,
   isFuture = false,

@@ -20,7 +20,10 @@ export interface Throttled {
   readonly wanted: readonly Assigned[]
 }
 
-/** Throttles the replication of all partitions that are moving or will move, on each of their brokers. */
+/**
+ * Throttles the replication of all partitions that are moving or will move, on each of their
+ * brokers.
+ */
 export async function throttleReplication(
   cluster: KafkaClient,
   { active, current, wanted }: Throttled,
@@ -75,7 +78,10 @@ async function setRates(
   }
 }
 
-/** Removes the throttles of these topics and of all brokers, since any of them may have been a source. */
+/**
+ * Removes the throttles of these topics and of all brokers, since any of them may have been a
+ * source.
+ */
 export async function clearThrottles(
   cluster: KafkaClient,
   wanted: readonly Assigned[],
@@ -99,7 +105,10 @@ export async function clearThrottles(
   }
 }
 
-/** Leaves out, with a warning, the brokers that are down. Controllers accept the configuration of every broker. */
+/**
+ * Leaves out, with a warning, the brokers that are down. Controllers accept the configuration of
+ * every broker.
+ */
 async function availableOf(
   cluster: KafkaClient,
   ids: number[],

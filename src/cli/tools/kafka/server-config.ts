@@ -14,7 +14,10 @@ import type { Disk } from '../../../env/env.ts'
 import type { ToolContext } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
 
-/** Loads the configuration as a broker would, including the environment, where containers have most of it. */
+/**
+ * Loads the configuration as a broker would, including the environment, where containers have most
+ * of it.
+ */
 export function serverConfig(path: string, { terminal }: ToolContext): BrokerConfig {
   const read = (file: string) => terminal.readFile(file).toString('utf8')
   try {

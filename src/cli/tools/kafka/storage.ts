@@ -123,7 +123,10 @@ function looksForQuorum(config: BrokerConfig): boolean {
   return config.get('controller.quorum.bootstrap.servers').length > 0
 }
 
-/** The voters in the directory replace the configured ones, so each node could begin a cluster of its own (KAFKA-19489). */
+/**
+ * The voters in the directory replace the configured ones, so each node could begin a cluster of
+ * its own (KAFKA-19489).
+ */
 function requireSameVoters(config: BrokerConfig, option: string, ids: readonly number[]): void {
   const configured = config.get('controller.quorum.voters').map((text) => Number.parseInt(text, 10))
   if (configured.length === 0 || configured.sort().join() === [...ids].sort().join()) return
@@ -142,7 +145,8 @@ function controllerOf(text: string): Voter {
     new UsageError(`--initial-controllers: "${text}" has an invalid ${part}`)
   if (Number(id) >= 2 ** 31) throw invalid('node id')
   if (Number(port) > 65_535) throw invalid('port')
-  // The last character has four spare bits. The log drops them, and the node would not find itself among the voters.
+  // The last character has four spare bits. The log drops them, and the node would not find itself
+  // among the voters.
   if (Buffer.from(directoryId, 'base64url').toString('base64url') !== directoryId) {
     throw invalid('directory id; kafka-storage random-uuid prints a valid one')
   }
@@ -179,8 +183,8 @@ function info(given: ParsedOptions, context: ToolContext): void {
 const MECHANISMS = ['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const
 
 /**
- * Parses `SCRAM-SHA-512=[name=U,password=P,iterations=8192,salt="…",saltedpassword="…"]`. Error messages do not
- * repeat the password.
+ * Parses `SCRAM-SHA-512=[name=U,password=P,iterations=8192,salt="…",saltedpassword="…"]`. Error
+ * messages do not repeat the password.
  */
 function credentialOf(text: string, { random }: Pick<ToolWorld, 'random'>): MetadataRecord {
   const match = /^\s*(SCRAM-SHA-256|SCRAM-SHA-512)\s*=\s*\[(.*)\]\s*$/.exec(text)

@@ -1,7 +1,10 @@
 import { UsageError } from '../../usage-error.ts'
 import type { ParsedOptions } from '../options.ts'
 
-/** Returns a predicate for `--topic`: regular expressions, separated by commas, that must match the whole name. */
+/**
+ * Returns a predicate for `--topic`: regular expressions, separated by commas, that must match the
+ * whole name.
+ */
 export function topicFilter(text: string): (name: string) => boolean {
   const alternatives = text.trim().replaceAll(' ', '').replaceAll(',', '|')
   const bare = alternatives.replace(/^["']+|["']+$/g, '')
@@ -13,7 +16,10 @@ export function topicFilter(text: string): (name: string) => boolean {
   }
 }
 
-/** Returns the topics of `--topic` or `--include`. Throws `UsageError` unless exactly one of them is given. */
+/**
+ * Returns the topics of `--topic` or `--include`. Throws `UsageError` unless exactly one of them is
+ * given.
+ */
 export function topicsOf(given: ParsedOptions): readonly string[] | ((name: string) => boolean) {
   const topic = given.one('topic')
   const include = given.one('include')

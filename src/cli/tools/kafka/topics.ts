@@ -144,7 +144,10 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
   },
 }
 
-/** As in Kafka, topics are described without reassignments if the user may not see them, or the cluster has none. */
+/**
+ * As in Kafka, topics are described without reassignments if the user may not see them, or the
+ * cluster has none.
+ */
 async function visibleReassignments(cluster: KafkaClient): Promise<readonly Reassignment[]> {
   try {
     return await listReassignments(cluster)

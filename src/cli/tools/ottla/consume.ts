@@ -79,7 +79,8 @@ export const consume: Noun = {
             terminal.complain(`ottla: ${describeUnreadable(batch)}; going on after it\n`)
           },
         })
-        // Who has just sent a record would otherwise look at an empty screen and wonder where it is.
+        // Who has just sent a record would otherwise look at an empty screen and wonder where it
+        // is.
         let hasToExplain =
           terminal.isInteractive &&
           start === 'latest' &&

@@ -8,8 +8,9 @@ export interface RecordInPartition extends RecordToBuild {
 }
 
 /**
- * Formats a record as JSON. Bytes that are not valid UTF-8 are added in Base64. `headers` is an object, convenient
- * for people and jq. If it cannot represent all headers in their order, `headerList` is added.
+ * Formats a record as JSON. Bytes that are not valid UTF-8 are added in Base64. `headers` is an
+ * object, convenient for people and jq. If it cannot represent all headers in their order,
+ * `headerList` is added.
  */
 export function recordToJson(record: ReceivedRecord): string {
   const { topic, partition, offset, timestampMs, key, value, headers } = record
@@ -46,8 +47,9 @@ const FIELDS = new Set([
 ])
 
 /**
- * Parses a line in the format of `recordToJson`, with the bytes of the line as characters. Missing fields are null or
- * chosen automatically. Throws `ToolFailure`, also for unknown fields: the line could be meant as a value.
+ * Parses a line in the format of `recordToJson`, with the bytes of the line as characters. Missing
+ * fields are null or chosen automatically. Throws `ToolFailure`, also for unknown fields: the line
+ * could be meant as a value.
  */
 export function recordFromJson(line: string, number: number): RecordInPartition {
   const refuse = (reason: string): never => {

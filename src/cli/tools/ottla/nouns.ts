@@ -1,6 +1,9 @@
 import type { Noun } from './command.ts'
 
-/** The nouns of `ottla NOUN …`, imported on demand. scripts/bundle.js directs the same names to this program. */
+/**
+ * The nouns of `ottla NOUN …`, imported on demand. scripts/bundle.js directs the same names to this
+ * program.
+ */
 export const nouns: ReadonlyMap<string, () => Promise<Noun>> = new Map([
   ['acl', async () => (await import('./acl.ts')).acl],
   ['cluster', async () => (await import('./cluster.ts')).cluster],

@@ -13,8 +13,8 @@ export type Cell = string | number | null | undefined
 const GAP = '  '
 
 /**
- * Formats rows as a table with column names, and numbers aligned to the right. In JSON each row is an object with the
- * same names. `empty` is printed if there are no rows.
+ * Formats rows as a table with column names, and numbers aligned to the right. In JSON each row is
+ * an object with the same names. `empty` is printed if there are no rows.
  */
 export function table(
   columns: readonly string[],

@@ -57,7 +57,10 @@ function isApi(name: unknown): name is ApiName {
   return typeof name === 'string' && name in ApiKey
 }
 
-/** Restores bytes. For record batches in responses the recorder stores only the size, so a placeholder stands for them. */
+/**
+ * Restores bytes. For record batches in responses the recorder stores only the size, so a
+ * placeholder stands for them.
+ */
 function revived(name: string, value: unknown): unknown {
   if (name === 'records' && typeof value === 'string') {
     return Number.parseInt(value, 10) === 0 ? null : [Buffer.alloc(1)]

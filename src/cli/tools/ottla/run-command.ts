@@ -16,7 +16,10 @@ const PATIENCE_MS = 5_000
 const FAILED = 1
 const MISUSED = 2
 
-/** Runs `ottla NOUN [VERB] …`. Resolves to the exit code: 1 for a failure, 2 for an invalid command line. */
+/**
+ * Runs `ottla NOUN [VERB] …`. Resolves to the exit code: 1 for a failure, 2 for an invalid command
+ * line.
+ */
 export async function runCommand(
   name: string,
   noun: Noun,

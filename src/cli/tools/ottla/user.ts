@@ -88,7 +88,9 @@ export const user: Noun = {
   },
 }
 
-/** Resolves to the mechanisms for which the user has a password. Rejects if the user does not exist. */
+/**
+ * Resolves to the mechanisms for which the user has a password. Rejects if the user does not exist.
+ */
 async function requireUser(cluster: KafkaClient, name: string): Promise<ScramMechanism[]> {
   const [found] = await scramUsers(cluster, [name])
   if (found === undefined) throw new ToolFailure(`there is no user ${name}`)

@@ -4,15 +4,17 @@ export interface JsonPart {
   readonly kind?: 'name' | 'string' | 'literal'
 }
 
-/** A string with the colon behind a name, a bracket, a comma, or anything else up to one of these. */
+/**
+ * A string with the colon behind a name, a bracket, a comma, or anything else up to one of these.
+ */
 const TOKEN = /("(?:[^"\\]|\\.)*")(\s*:)?|[[\]{},]|[^\s"[\]{},:]+/g
 const INDENT = '  '
 /** Otherwise 64 KiB of brackets would become 2 GB of spaces. */
 const DEEPEST_INDENT = 50
 
 /**
- * Returns JSON with one member per line, and any other text as it is. Works on the text, because a number that JavaScript
- * parses may lose digits.
+ * Returns JSON with one member per line, and any other text as it is. Works on the text, because a
+ * number that JavaScript parses may lose digits.
  */
 export function jsonParts(text: string): readonly JsonPart[] {
   if (!isStructure(text)) return [{ text }]

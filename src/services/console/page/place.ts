@@ -1,6 +1,8 @@
 import { useEffect, useState } from 'preact/hooks'
 
-/** Returns the parts of the address behind the hash: `#/topics/orders` is `['topics', 'orders']`. */
+/**
+ * Returns the parts of the address behind the hash: `#/topics/orders` is `['topics', 'orders']`.
+ */
 export function usePlace(): readonly string[] {
   const [hash, setHash] = useState(location.hash)
   useEffect(() => {

@@ -23,12 +23,15 @@ const NOTHING: Reading = { records: [], unreadable: [] }
 const FOLLOW_MS = 1_000
 /** After so many new records, the list begins again with the newest ones. */
 const MOST_FOLLOWED = 500
-/** So many of the newest records are read again while their transactions are open. Fewer than a page, which new ones join. */
+/**
+ * So many of the newest records are read again while their transactions are open. Fewer than a
+ * page, which new ones join.
+ */
 const MOST_REPEATED = 25
 
 /**
- * Reads a topic page by page; with `follows`, also adds new records at the top. If there are more than a page of them, they
- * replace the list, so that it has no gap.
+ * Reads a topic page by page; with `follows`, also adds new records at the top. If there are more
+ * than a page of them, they replace the list, so that it has no gap.
  */
 export function useRecords(
   topic: string,
@@ -128,7 +131,10 @@ export function keyOf({ partition, offset }: RecordData): string {
   return `${partition}:${offset}`
 }
 
-/** Moves the cursor back to the first of the newest records whose transaction is open, to see whether it has ended. */
+/**
+ * Moves the cursor back to the first of the newest records whose transaction is open, to see
+ * whether it has ended.
+ */
 function beforeOpen(records: readonly RecordData[], cursor: Cursor): Cursor {
   const open = records.slice(0, MOST_REPEATED).filter(({ transaction }) => transaction === 'open')
   const entries = cursor.split(',').map((entry) => {

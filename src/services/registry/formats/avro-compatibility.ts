@@ -15,8 +15,8 @@ const MAX_STEPS = 50_000
 const MAX_PROBLEMS = 20
 
 /**
- * Returns why data of one schema cannot be read with another. Each line begins with the name that Avro's Java library has
- * for the problem, and a JSON pointer into the reader's schema.
+ * Returns why data of one schema cannot be read with another. Each line begins with the name that
+ * Avro's Java library has for the problem, and a JSON pointer into the reader's schema.
  */
 export function problemsReading(reader: AvroType, writer: AvroType): readonly string[] {
   return new Comparison().problems(reader, writer, '')

@@ -1,12 +1,16 @@
 import { MAX_NESTED } from '../json.ts'
 import type { AvroType } from './avro.ts'
 
-/** More items come only from damaged data: those of type null take no bytes, so that their number could be anything. */
+/**
+ * More items come only from damaged data: those of type null take no bytes, so that their number
+ * could be anything.
+ */
 const MAX_ITEMS = 1_000_000
 
 /**
- * Converts data in Avro's binary encoding to JSON. Longs and decimals keep all digits. Unlike in Avro's own JSON encoding, the
- * value of a union does not name its type. Throws `RangeError` if the data does not fit the type.
+ * Converts data in Avro's binary encoding to JSON. Longs and decimals keep all digits. Unlike in
+ * Avro's own JSON encoding, the value of a union does not name its type. Throws `RangeError` if the
+ * data does not fit the type.
  */
 export function avroToJson(type: AvroType, bytes: Buffer): string {
   const decoding = new Decoding(bytes)
@@ -63,7 +67,10 @@ class Decoding {
     }
   }
 
-  /** Items come in blocks, the last of which is empty. A negative count is followed by the size of the block. */
+  /**
+   * Items come in blocks, the last of which is empty. A negative count is followed by the size of
+   * the block.
+   */
   #blocks(item: () => string): string {
     return this.#inside(() => {
       const items: string[] = []
@@ -120,7 +127,9 @@ function numberText(value: number): string {
   return Number.isFinite(value) ? String(value) : JSON.stringify(String(value))
 }
 
-/** A decimal number, or else a text with one character for each byte, as in Avro's JSON encoding. */
+/**
+ * A decimal number, or else a text with one character for each byte, as in Avro's JSON encoding.
+ */
 function binaryText(bytes: Buffer, properties: readonly (readonly [string, unknown])[]): string {
   const facts = new Map(properties)
   if (facts.get('logicalType') !== 'decimal') return JSON.stringify(bytes.toString('latin1'))

@@ -8,7 +8,10 @@ const MAX_LONG = 20
 const LOWEST_LONG = -(2n ** 63n)
 const HIGHEST_LONG = 2n ** 63n - 1n
 
-/** Whether a value may be the default of a field. The default of a union may belong to any of its branches (Avro 1.12). */
+/**
+ * Whether a value may be the default of a field. The default of a union may belong to any of its
+ * branches (Avro 1.12).
+ */
 export function isDefault(type: AvroType, value: Json): boolean {
   return new Check().fits(type, value)
 }

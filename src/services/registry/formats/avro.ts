@@ -70,7 +70,10 @@ const NAME = /^[A-Za-z_][A-Za-z0-9_]*$/
 /** Types can contain each other by name, and those who walk through them need a stack as deep. */
 const MAX_NAMES = 2_000
 const MAX_EXCERPT = 200
-/** Attributes that Avro's Java library does not take for properties that users have added, whatever the type. */
+/**
+ * Attributes that Avro's Java library does not take for properties that users have added, whatever
+ * the type.
+ */
 const RESERVED = [
   'type',
   'name',
@@ -298,7 +301,10 @@ function nameIn(json: JsonObject): string {
   return name
 }
 
-/** A name with dots contains its namespace. Otherwise the type is in its own namespace, or in that around it. */
+/**
+ * A name with dots contains its namespace. Otherwise the type is in its own namespace, or in that
+ * around it.
+ */
 function namedOf(json: JsonObject, kind: string, outer: string): Named {
   const given = textIn(json, 'name') ?? ''
   const dot = given.lastIndexOf('.')
@@ -325,8 +331,9 @@ function propertiesOf(json: JsonObject, reserved: readonly string[] = RESERVED):
 }
 
 /**
- * Writes a schema with its attributes in the order in which Avro's Java library prints them, so that clients in all languages
- * register the same text. With `isNormalizing`, what users have added is in order, too.
+ * Writes a schema with its attributes in the order in which Avro's Java library prints them, so
+ * that clients in all languages register the same text. With `isNormalizing`, what users have added
+ * is in order, too.
  */
 class Writer {
   /** Names that are already defined. */

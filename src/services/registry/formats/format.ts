@@ -29,8 +29,8 @@ export interface ParsedSchema {
   /** Returns why this schema cannot read all data written with `writer`; empty if it can. */
   problemsReading(writer: ParsedSchema): readonly string[]
   /**
-   * Converts data in Confluent's wire format, behind the id of the schema, to JSON. Throws an `Error` if it does not fit the
-   * schema.
+   * Converts data in Confluent's wire format, behind the id of the schema, to JSON. Throws an
+   * `Error` if it does not fit the schema.
    */
   toJson(data: Buffer): string
 }

@@ -35,14 +35,17 @@ const MUST_BE_EQUAL = [
 ]
 /** The writer's schema must have all their entries, and may have more. */
 const MUST_BE_CONTAINED = ['dependencies', 'dependentRequired', 'dependentSchemas']
-/** Comparing alternatives with alternatives multiplies. A comparison that takes more steps is given up. */
+/**
+ * Comparing alternatives with alternatives multiplies. A comparison that takes more steps is given
+ * up.
+ */
 const MAX_STEPS = 50_000
 /** Of each part. Those of a part count again wherever it is referred to. */
 const MAX_PROBLEMS = 20
 
 /**
- * Returns why a value that is valid for `writer` may be invalid for `reader`. A required property with a default may be
- * missing, because Confluent's registry accepts that.
+ * Returns why a value that is valid for `writer` may be invalid for `reader`. A required property
+ * with a default may be missing, because Confluent's registry accepts that.
  */
 export function problemsReading(reader: SchemaPart, writer: SchemaPart): readonly string[] {
   try {
@@ -198,7 +201,10 @@ class Comparison {
     return this.#patterns.get(pattern)?.matcher(name).find() ?? false
   }
 
-  /** The schema with the keywords of `allOf`, if they are about different things. Otherwise `allOf` remains. */
+  /**
+   * The schema with the keywords of `allOf`, if they are about different things. Otherwise `allOf`
+   * remains.
+   */
   #merge(part: SchemaPart): SchemaPart {
     const known = this.#merged.get(part.json)
     if (known !== undefined) return known
@@ -233,7 +239,10 @@ class Comparison {
     return { json: merged, document: part.document }
   }
 
-  /** The schemas of `anyOf` or `oneOf`, each with the keywords around it. Empty without these keywords. */
+  /**
+   * The schemas of `anyOf` or `oneOf`, each with the keywords around it. Empty without these
+   * keywords.
+   */
   #alternatives(part: SchemaPart): readonly SchemaPart[] {
     const { anyOf, oneOf, ...around } = keywordsOf(part)
     const alternatives = Array.isArray(anyOf) ? anyOf : Array.isArray(oneOf) ? oneOf : []

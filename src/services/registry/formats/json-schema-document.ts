@@ -66,8 +66,8 @@ export function referred(part: SchemaPart): SchemaPart {
 const DATA_KEYWORDS = ['const', 'enum', 'default', 'examples']
 
 /**
- * Returns a `$ref` that leads nowhere. Those that contain an anchor, and all in schemas with further `$id`s, are not followed, and
- * those to other sites cannot be.
+ * Returns a `$ref` that leads nowhere. Those that contain an anchor, and all in schemas with
+ * further `$id`s, are not followed, and those to other sites cannot be.
  */
 export function deadReference(document: SchemaDocument): string | undefined {
   const references: string[] = []

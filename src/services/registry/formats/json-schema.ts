@@ -28,7 +28,10 @@ function withoutSlowKeyword(checker: Ajv | Ajv2020): Ajv | Ajv2020 {
   return checker.removeKeyword('uniqueItems').addKeyword('uniqueItems')
 }
 
-/** JSON Schema. Schemas of draft 7 and 2020-12 are checked against their meta-schema, those of other drafts are not. */
+/**
+ * JSON Schema. Schemas of draft 7 and 2020-12 are checked against their meta-schema, those of other
+ * drafts are not.
+ */
 export const jsonSchema: SchemaFormat = {
   parse(schema, references) {
     const json = jsonOf(schema)

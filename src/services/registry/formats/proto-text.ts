@@ -8,8 +8,9 @@ export interface ProtoFile {
 }
 
 /**
- * Returns the .proto file of a descriptor, for clients that read only text. It has everything that readers of data need, and
- * neither services nor extensions, nor options except `default` and `packed`.
+ * Returns the .proto file of a descriptor, for clients that read only text. It has everything that
+ * readers of data need, and neither services nor extensions, nor options except `default` and
+ * `packed`.
  */
 export function protoText(types: protobufjs.NamespaceBase, file: ProtoFile): string {
   const { packageName, imports, syntax } = file

@@ -21,8 +21,8 @@ const SCALAR_GROUPS: Readonly<Record<string, string>> = {
 }
 
 /**
- * Returns why data of one set of messages cannot be read with another, by the rules of Confluent's registry: messages are
- * matched by name, and fields by number.
+ * Returns why data of one set of messages cannot be read with another, by the rules of Confluent's
+ * registry: messages are matched by name, and fields by number.
  */
 export function problemsReading(
   reader: protobufjs.NamespaceBase,
@@ -95,13 +95,19 @@ function groupOf({ type, resolvedType }: protobufjs.Field): string {
   return resolvedType instanceof protobufjs.Enum ? 'number' : (SCALAR_GROUPS[type] ?? type)
 }
 
-/** Where the writer's field was: fields of one oneof exclude each other, any others may be set together. */
+/**
+ * Where the writer's field was: fields of one oneof exclude each other, any others may be set
+ * together.
+ */
 function originOf(field: protobufjs.Field): protobufjs.Field | protobufjs.OneOf {
   const { partOf } = field
   return partOf === null || partOf.isProto3Optional ? field : partOf
 }
 
-/** Fields of a oneof must have excluded each other before: of several, the reader would keep the last. */
+/**
+ * Fields of a oneof must have excluded each other before: of several, the reader would keep the
+ * last.
+ */
 function oneofProblems(
   oneof: protobufjs.OneOf,
   writer: protobufjs.Type,

@@ -10,7 +10,10 @@ const MAX_FIELDS = 20_000
 /** The parser takes time for the square of the number of fields in a message. */
 const MAX_SQUARES = 2_000 ** 2
 
-/** Protocol Buffers: the text of a .proto file, or a FileDescriptorProto in base64, as the Python client registers it. */
+/**
+ * Protocol Buffers: the text of a .proto file, or a FileDescriptorProto in base64, as the Python
+ * client registers it.
+ */
 export const protobuf: SchemaFormat = {
   parse(schema, references) {
     const root = new protobufjs.Root()
@@ -63,7 +66,10 @@ class ProtobufSchema implements ParsedSchema {
     return problemsReading(this.#types, writer.#types)
   }
 
-  /** The data begins with the path to its type: the number of the message in the file, of one inside it, and so on. */
+  /**
+   * The data begins with the path to its type: the number of the message in the file, of one inside
+   * it, and so on.
+   */
   toJson(data: Buffer): string {
     const reader = protobufjs.Reader.create(data)
     // An empty path is short for the first message.
@@ -97,7 +103,10 @@ class ProtobufSchema implements ParsedSchema {
   }
 }
 
-/** Adds a file and the well-known types that it imports. `known` are the files that are there already. */
+/**
+ * Adds a file and the well-known types that it imports. `known` are the files that are there
+ * already.
+ */
 function addFile(root: protobufjs.Root, schema: string, known: Set<string>): ProtoFile {
   try {
     const file = isDescriptor(schema)

@@ -2,7 +2,9 @@ import { describe, expect, it } from 'vitest'
 import { ApiKey } from '#protocol'
 import { authorizations } from '../../../../src/broker/api/authorization/table.ts'
 
-/** A new API must define who may use it. APIs that are open to everyone must also be listed here. */
+/**
+ * A new API must define who may use it. APIs that are open to everyone must also be listed here.
+ */
 describe('the gates of the APIs', () => {
   const entries = Object.entries(authorizations)
   const of = (kind: string) =>

@@ -347,7 +347,10 @@ describe('Fetch', () => {
   })
 
   describe('v12: diverging epochs', () => {
-    /** Epoch 0 has offsets 0 and 1, epoch 2 has offsets 2 and 3. Epoch 4 is current and has no records. */
+    /**
+     * Epoch 0 has offsets 0 and 1, epoch 2 has offsets 2 and 3. Epoch 4 is current and has no
+     * records.
+     */
     async function history() {
       const world = await World.with({ a: 1 })
       await world.append('a', 0, batchOf(['x']), batchOf(['y']))

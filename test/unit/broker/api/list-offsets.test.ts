@@ -22,8 +22,8 @@ async function exchange(world: World, version: number, draft: ListOffsetsRequest
 }
 
 /**
- * Offsets 0 to 3 have the timestamps 100, 300, 200 and 400. The second and third are in one batch. The epoch is 0, then
- * 2.
+ * Offsets 0 to 3 have the timestamps 100, 300, 200 and 400. The second and third are in one batch.
+ * The epoch is 0, then 2.
  */
 async function history() {
   const world = await World.with({ a: 1 })

@@ -11,7 +11,10 @@ import { client } from './handler-client.ts'
 
 const KAFKAJS = 7
 
-/** A broker that leads only partition 1. Its requests to the leader of the others are answered once `stored` is released. */
+/**
+ * A broker that leads only partition 1. Its requests to the leader of the others are answered once
+ * `stored` is released.
+ */
 async function formerLeader(refusal: ErrorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER) {
   const node = await startNode()
   const second = {

@@ -31,8 +31,8 @@ function registration(brokerId: number, fenced: boolean, listeners: string[]): M
 }
 
 /**
- * Broker 1 is this one, 2 has both listeners, 3 is fenced, and 4 lacks the listener EXTERNAL. Broker 2 leads the only
- * partition.
+ * Broker 1 is this one, 2 has both listeners, 3 is fenced, and 4 lacks the listener EXTERNAL.
+ * Broker 2 leads the only partition.
  */
 async function fourBrokers(): Promise<Node> {
   const node = await startNode()

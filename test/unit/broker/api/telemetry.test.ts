@@ -11,8 +11,8 @@ import { callOn } from './admin-fixtures.ts'
 import { client } from './handler-client.ts'
 
 /**
- * Pushed by a producer of the Java client 4.3.1 that was asked for org.apache.kafka.producer.connection, compressed
- * with zstd.
+ * Pushed by a producer of the Java client 4.3.1 that was asked for
+ * org.apache.kafka.producer.connection, compressed with zstd.
  */
 const metricsOfJava = Buffer.from(
   [

@@ -13,7 +13,10 @@ const send = client('Produce', produce)
 const PRODUCER_ID = 1000
 const TIMEOUT_MS = 500
 
-/** A partition whose transactions are coordinated by another broker. The test provides the coordinator's answers. */
+/**
+ * A partition whose transactions are coordinated by another broker. The test provides the
+ * coordinator's answers.
+ */
 class Leader {
   readonly #world: World
   readonly responses: (ErrorCode | Promise<ErrorCode>)[] = []
@@ -26,7 +29,10 @@ class Leader {
     return new Leader(await World.with({ a: 1 }, options))
   }
 
-  /** Sends one record, and returns the error code. In v11 the partition has been added before; v12 adds it. */
+  /**
+   * Sends one record, and returns the error code. In v11 the partition has been added before; v12
+   * adds it.
+   */
   async send(version: 11 | 12, producerEpoch: number, baseSequence: number): Promise<ErrorCode> {
     const [code] = await this.sendAll(version, producerEpoch, [baseSequence])
     return code!
@@ -81,7 +87,8 @@ describe('the first batch of a transaction', () => {
   it('is accepted if the marker of the previous transaction arrives while the coordinator is asked', async () => {
     const leader = await Leader.open()
     expect(await leader.send(12, 0, 0)).toBe(ErrorCode.NONE)
-    // The previous transaction is decided and the client has its next epoch, but the markers are still to come.
+    // The previous transaction is decided and the client has its next epoch, but the markers are
+    // still to come.
     let completed: (code: ErrorCode) => void = () => undefined
     leader.responses.push(new Promise((resolve) => (completed = resolve)))
     const next = leader.send(12, 1, 0)

@@ -437,7 +437,8 @@ describe('BrokerLifecycle', () => {
       consent = given
     })
     await passing(world.clock, () => stateOf(node)?.inControlledShutdown === true)
-    // The other broker must have applied the change. It is the node's own, which has no lifecycle in this test.
+    // The other broker must have applied the change. It is the node's own, which has no lifecycle
+    // in this test.
     await node.controller.brokers.heartbeat({
       brokerId: 1,
       brokerEpoch: node.store.current.brokers.get(1)?.brokerEpoch ?? -1,

@@ -14,7 +14,10 @@ import { registration } from './fixtures.ts'
 
 export const TOPIC = Buffer.alloc(16, 77).toString('base64url')
 
-/** Applies decisions to an image one after the other, like a controller, but without metadata log and clock. */
+/**
+ * Applies decisions to an image one after the other, like a controller, but without metadata log
+ * and clock.
+ */
 export class DecidedCluster {
   readonly config: BrokerConfig
   image: MetadataImage = emptyImage(ZERO_UUID)
@@ -41,7 +44,10 @@ export class DecidedCluster {
     return this
   }
 
-  /** Creates one topic with one partition. By default all replicas are in sync, and the first one is the leader. */
+  /**
+   * Creates one topic with one partition. By default all replicas are in sync, and the first one is
+   * the leader.
+   */
   withPartition(replicas: readonly number[], change: Partial<PartitionImage> = {}): this {
     const { recovering = false, ...fields } = change
     this.write(

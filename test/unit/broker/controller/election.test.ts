@@ -111,7 +111,8 @@ describe('leader election', () => {
       cluster.apply(decideRegistration(cluster.image, cluster.config, again, true))
     }
     crash(1)
-    // Replica 3 left the ISR last, and nothing was acknowledged since. Replica 2 left earlier, and may lack records.
+    // Replica 3 left the ISR last, and nothing was acknowledged since. Replica 2 left earlier, and
+    // may lack records.
     expect(cluster.partition).toMatchObject({ leaderId: 3, inSyncReplicas: [3], recovering: false })
     crash(3)
     expect(cluster.partition).toMatchObject({ leaderId: 2, inSyncReplicas: [2], recovering: true })

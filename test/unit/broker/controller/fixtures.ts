@@ -103,7 +103,10 @@ export class MemoryMetadataLog implements MetadataLog {
     this.endOffset += records.length
   }
 
-  /** This node becomes the leader again. The first record of its epoch, which does not change the image, waits for its commit. */
+  /**
+   * This node becomes the leader again. The first record of its epoch, which does not change the
+   * image, waits for its commit.
+   */
   winLead(): void {
     this.leaderId = 1
     this.leaderEpoch++

@@ -15,7 +15,8 @@ import {
 } from './model.ts'
 
 /**
- * One run of the controller: operations in sequence, then concurrent ones, of which only the first few batches survive a crash.
+ * One run of the controller: operations in sequence, then concurrent ones, of which only the first
+ * few batches survive a crash.
  */
 interface Life {
   readonly inTurn: Operation[]

@@ -111,7 +111,10 @@ async function alter(
   return outcome?.error?.code
 }
 
-/** Applies the operation to the model. Returns the expected error code, and whether records are written. */
+/**
+ * Applies the operation to the model. Returns the expected error code, and whether records are
+ * written.
+ */
 export function apply(model: Model, step: Operation): { code: ErrorCode; wrote: boolean } {
   const refused = (code: ErrorCode) => ({ code, wrote: false })
   const done = (wrote: boolean) => ({ code: ErrorCode.NONE, wrote })

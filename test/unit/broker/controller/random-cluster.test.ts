@@ -82,8 +82,9 @@ function require(holds: boolean, rule: string, what: unknown): void {
 }
 
 /**
- * Tracks for each partition the replicas that have all records acknowledged with acks=all. The leader acknowledges when enough
- * replicas are in sync, and only those are sure to have the records. INV-5: a leader elected without loss must be one of them.
+ * Tracks for each partition the replicas that have all records acknowledged with acks=all. The
+ * leader acknowledges when enough replicas are in sync, and only those are sure to have the
+ * records. INV-5: a leader elected without loss must be one of them.
  */
 class Acknowledged {
   readonly #whole = new Map<string, Set<number>>()

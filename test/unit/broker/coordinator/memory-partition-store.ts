@@ -135,7 +135,9 @@ export class MemoryPartitionStore implements PartitionStore {
     this.#held.pop()?.settle(undefined)
   }
 
-  /** Fails all waiting appends. Their records stay in the log, since they may have been replicated. */
+  /**
+   * Fails all waiting appends. Their records stay in the log, since they may have been replicated.
+   */
   fail(code: ErrorCode): void {
     for (const held of this.#held.splice(0)) held.settle(new KafkaError(code))
   }

@@ -21,11 +21,15 @@ import { GROUP, type GroupWorld, REBALANCE_MS, SESSION_MS } from './group-world.
 const VERSION = 1
 
 /**
- * A consumer with the classic protocol, which also acts as group leader. It sends one request at a time; requests may be parked.
+ * A consumer with the classic protocol, which also acts as group leader. It sends one request at a
+ * time; requests may be parked.
  */
 export class ClassicClient {
   readonly instanceId: string | null
-  /** An eager consumer revokes all partitions before it joins, a cooperative one only those taken from it. */
+  /**
+   * An eager consumer revokes all partitions before it joins, a cooperative one only those taken
+   * from it.
+   */
   readonly isEager: boolean
   readonly topics: readonly string[]
   readonly #world: GroupWorld
@@ -50,7 +54,10 @@ export class ClassicClient {
     this.isEager = isEager
   }
 
-  /** Sends a heartbeat, or the request that the last response calls for, unless a request is still pending. */
+  /**
+   * Sends a heartbeat, or the request that the last response calls for, unless a request is still
+   * pending.
+   */
   async step(): Promise<void> {
     if (!this.#isWaiting) {
       this.#isWaiting = true
@@ -146,7 +153,10 @@ export class ClassicClient {
     return ErrorCode.NONE
   }
 
-  /** Assigns the partitions of each topic in turn. A partition that moves is assigned to nobody in the generation in between. */
+  /**
+   * Assigns the partitions of each topic in turn. A partition that moves is assigned to nobody in
+   * the generation in between.
+   */
   #assignments({ members }: JoinResponse): SyncRequest['assignments'] {
     const { topicsByName } = this.#world.metadata.current
     const readers = members.map(({ memberId, metadata }) => ({

@@ -59,7 +59,10 @@ export class ConsumerClient {
     })
   }
 
-  /** Sends one heartbeat. Revokes partitions at once when asked to, and confirms it with the next heartbeat. */
+  /**
+   * Sends one heartbeat. Revokes partitions at once when asked to, and confirms it with the next
+   * heartbeat.
+   */
   async heartbeat(): Promise<ErrorCode> {
     try {
       const response = await this.request()

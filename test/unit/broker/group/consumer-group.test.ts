@@ -561,7 +561,10 @@ describe('offsets of a consumer group', () => {
     expect(await world.groups.list()).toEqual([])
   })
 
-  /** A group that committed an offset, was in use for longer than offsets are retained, and has just become empty. */
+  /**
+   * A group that committed an offset, was in use for longer than offsets are retained, and has just
+   * become empty.
+   */
   async function justEmptied(settings: Parameters<typeof groupWorld>[0] = {}) {
     const world = await groupWorld({
       'offsets.retention.minutes': '10',

@@ -96,7 +96,10 @@ describe('when the members of classic groups have used up the memory limit, the 
     protocols: [{ name: 'range', metadata: Buffer.alloc(bytes) }],
   })
 
-  /** Two groups with one member each, which together use what one host may have, and the responses to these members. */
+  /**
+   * Two groups with one member each, which together use what one host may have, and the responses
+   * to these members.
+   */
   async function fullOfMembers(): Promise<{ world: GroupWorld; members: JoinResponse[] }> {
     const world = await groupWorld({ 'ottla.group.memory.max.bytes': String(48 * KIB) }, 5)
     const members = []

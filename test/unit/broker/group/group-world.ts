@@ -43,7 +43,10 @@ export function topicIdOf(number: number): string {
 type JoinRequests = readonly Partial<JoinRequest>[]
 type Responses<Requests> = { [Index in keyof Requests]: JoinResponse }
 
-/** The group coordinator of one broker, with in-memory partitions and a clock that the test controls. */
+/**
+ * The group coordinator of one broker, with in-memory partitions and a clock that the test
+ * controls.
+ */
 export class GroupWorld {
   readonly clock = new SettlingClock()
   readonly store = new MemoryPartitionStore(this.clock)

@@ -153,7 +153,8 @@ describe('a group that changes its protocol while it has members', () => {
     await settle(old)
     const late = new ClassicClient(world, ['orders'])
     for (const client of [late, late, old, old]) await client.step()
-    // The leader has taken half of its own partitions away, and has not confirmed that they are revoked.
+    // The leader has taken half of its own partitions away, and has not confirmed that they are
+    // revoked.
     expect(ownedBy([old, late])).toBe(PARTITIONS / 2)
     const young = new ConsumerClient(world, 'young', ['orders'])
     await young.heartbeat()

@@ -180,7 +180,10 @@ class Run {
     )
   }
 
-  /** Number of times that the coordinator has reverted to its stored state, after which generations may be repeated. */
+  /**
+   * Number of times that the coordinator has reverted to its stored state, after which generations
+   * may be repeated.
+   */
   #epoch = 0
 
   #accepted(generation: number, since: number): void {

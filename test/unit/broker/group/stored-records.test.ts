@@ -33,7 +33,10 @@ const goldenOffset = {
   partition: 0,
 } as const
 
-/** Written by Apache Kafka 4.1.0 for the requests of a raw client; the last one by 4.3.1 for a Java client. */
+/**
+ * Written by Apache Kafka 4.1.0 for the requests of a raw client; the last one by 4.3.1 for a Java
+ * client.
+ */
 const writtenByKafka: readonly Golden[] = [
   {
     what: 'a stable group with a static member',
@@ -156,7 +159,10 @@ const writtenByKafka: readonly Golden[] = [
   },
 ]
 
-/** Written by Ottla in place of Kafka's version 4. Checked with `kafka-dump-log --offsets-decoder` of Kafka 4.1.0. */
+/**
+ * Written by Ottla in place of Kafka's version 4. Checked with `kafka-dump-log --offsets-decoder`
+ * of Kafka 4.1.0.
+ */
 const writtenByUs: readonly Golden[] = [
   {
     what: 'an offset by topic name, in version 3',

@@ -11,7 +11,10 @@ import { GROUP, type GroupWorld } from './group-world.ts'
 export const REPARTITION = 'words-repartition'
 export const CHANGELOG = 'counts-changelog'
 
-/** The topology of a word count: lines are split and repartitioned by word, and then counted. It has two subtopologies. */
+/**
+ * The topology of a word count: lines are split and repartitioned by word, and then counted. It has
+ * two subtopologies.
+ */
 export function wordCount(change: Partial<Topology> = {}): Topology {
   const none = {
     sourceTopics: [],
@@ -70,7 +73,10 @@ export class StreamsClient {
     this.#port = port
   }
 
-  /** Runs its assigned tasks. Releases tasks at once when asked to, and confirms it with the next heartbeat. */
+  /**
+   * Runs its assigned tasks. Releases tasks at once when asked to, and confirms it with the next
+   * heartbeat.
+   */
   async beat(parts: Partial<StreamsHeartbeatRequest> = {}): Promise<StreamsHeartbeatResponse> {
     const joins = this.epoch === 0
     const request = {

@@ -186,7 +186,8 @@ describe('append refuses', () => {
     for (const candidate of [batch, packed]) {
       const result = log.append(candidate, 'client', 0)
       expect(result.errorCode).toBe(ErrorCode.INVALID_RECORD)
-      // All of them: librdkafka reports to the senders of the other records that theirs were not at fault.
+      // All of them: librdkafka reports to the senders of the other records that theirs were not at
+      // fault.
       expect(result.recordErrors?.map(({ batchIndex }) => batchIndex)).toEqual([1, 3])
     }
     expect(log.append(batchOf(['fine']), 'client', 0).errorCode).toBe(ErrorCode.NONE)
@@ -259,7 +260,8 @@ describe('append refuses', () => {
       expect(result.errorCode).toBe(ErrorCode.INVALID_TIMESTAMP)
       expect(result.recordErrors?.map(({ batchIndex }) => batchIndex)).toEqual([2, 4])
     }
-    // The first timestamp is the base of the batch. A later record that is too old is only found by decompression.
+    // The first timestamp is the base of the batch. A later record that is too old is only found by
+    // decompression.
     const packed = recompressed(batchAt([NOW_MS, NOW_MS - 1_001, NOW_MS]), 1, -1, limits)
     const result = log.append(packed, 'client', 0)
     expect(result.errorCode).toBe(ErrorCode.INVALID_TIMESTAMP)

@@ -281,7 +281,8 @@ describe('compaction', () => {
       await compacted.cleanAll()
       env.clock.advance(2 * HOUR_MS)
     }
-    // The marker of the first abort is gone. The last batch of producer 2 is kept as a header, and with it its marker.
+    // The marker of the first abort is gone. The last batch of producer 2 is kept as a header, and
+    // with it its marker.
     expect(await markers()).toEqual([4, 7, 10])
     expect(await compacted.log.abortedTransactions(0, 11)).toEqual([
       { producerId: 2, firstOffset: 5 },
@@ -319,7 +320,8 @@ describe('compaction', () => {
     expect(await left()).toEqual([0, 'a@2'])
   })
 
-  // As with offsets committed in transactions, all of which have the same epoch before transaction version 2.
+  // As with offsets committed in transactions, all of which have the same epoch before transaction
+  // version 2.
   it('removes the markers of a producer that writes without sequences', async () => {
     const { env, compacted, seal } = await compactedLog({
       'delete.retention.ms': String(HOUR_MS),

@@ -124,7 +124,8 @@ describe('a log', () => {
     await log.flush()
     const segment = env.disk.open('/data/t-0/00000000000000000000.log', 'existing')
     segment.truncate(segment.sizeBytes() - 7)
-    // Retention had advanced the start to 10, and the power failed before the segment at 10 had a durable name.
+    // Retention had advanced the start to 10, and the power failed before the segment at 10 had a
+    // durable name.
     await env.disk.replaceWhole('/data/log-start-offset-checkpoint', Buffer.from('0\n1\nt 0 10\n'))
     env.disk.killProcess()
     // No checkpoint of this start is stored.

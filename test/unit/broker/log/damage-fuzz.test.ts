@@ -53,7 +53,10 @@ async function harm(disk: MemoryDisk, random: SeededRandom): Promise<void> {
   else file.writeSync(random.bytes(1 + random.below(8)), at)
 }
 
-/** Reads every offset. Each read must return valid batches or a protocol error. Returns the number of batches. */
+/**
+ * Reads every offset. Each read must return valid batches or a protocol error. Returns the number
+ * of batches.
+ */
 async function readEverything(log: Log, stored: readonly StoredBatch[]): Promise<number> {
   let served = 0
   for (let offset = log.logStartOffset; offset < log.writtenOffset; offset++) {

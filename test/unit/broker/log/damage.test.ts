@@ -7,8 +7,8 @@ const EVERYTHING = Number.MAX_SAFE_INTEGER
 
 describe('damage below the recovery point', () => {
   /**
-   * Returns the files of a killed broker: 40 batches of one record in two segments, all below the checkpointed recovery
-   * point.
+   * Returns the files of a killed broker: 40 batches of one record in two segments, all below the
+   * checkpointed recovery point.
    */
   async function killedLog(overrides: Record<string, string> = {}) {
     const env = testEnv(new SimulatedDisk({ seed: 1 }))

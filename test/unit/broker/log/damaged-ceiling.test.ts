@@ -4,9 +4,9 @@ import { batchesIn, batchOf, openLog, testEnv } from './harness.ts'
 
 const COUNT = 60
 
-// Found by the simulation with SEED=20017: a consumer got empty answers forever. A flipped bit in the last entry of
-// `.index` made its offset so large that the entry seemed to mark the position of `upperOffset`, and the read ended
-// before the wanted batch.
+// Found by the simulation with SEED=20017: a consumer got empty answers forever. A flipped bit in
+// the last entry of `.index` made its offset so large that the entry seemed to mark the position of
+// `upperOffset`, and the read ended before the wanted batch.
 it.each([0, 1, 2])(
   'readers get past an index entry whose offset is wrong because of a flipped bit (%i)',
   async (bit) => {

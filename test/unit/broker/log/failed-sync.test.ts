@@ -2,7 +2,8 @@ import { expect, it } from 'vitest'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { batchOf, openLog, readAll, testEnv, until } from './harness.ts'
 
-// After a failed sync the kernel drops pages that it still returns on reads, and the next sync succeeds without them.
+// After a failed sync the kernel drops pages that it still returns on reads, and the next sync
+// succeeds without them.
 it.each(['lost', 'torn', 'zeroed'] as const)(
   'batches after a failed sync are written again by the next process (%s)',
   async (fate) => {

@@ -273,7 +273,9 @@ describe('a failing disk', () => {
 describe('a log on a disk that was full when its process was killed', () => {
   const overrides = { 'segment.bytes': '150' }
 
-  /** Returns the disk of a killed process with five segments and no indexes, epochs or snapshots. */
+  /**
+   * Returns the disk of a killed process with five segments and no indexes, epochs or snapshots.
+   */
   async function killed() {
     const env = testEnv(new SimulatedDisk({}))
     const log = await openLog(env, { overrides, flushPolicy: () => 'os' })

@@ -704,7 +704,8 @@ describe('checkpoints', () => {
     }
     const before = env.disk.operations
     await Promise.all(all.map((log) => log.advanceLogStart(1)))
-    // A write of the three files takes about ten operations, so separate writes would take two hundred.
+    // A write of the three files takes about ten operations, so separate writes would take two
+    // hundred.
     expect(env.disk.operations - before).toBeLessThan(80)
     expect(all.every(({ logStartOffset }) => logStartOffset === 1)).toBe(true)
   })

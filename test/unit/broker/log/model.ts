@@ -17,8 +17,8 @@ import {
 } from './harness.ts'
 
 /**
- * A log together with a simple model of it: the list of accepted batches. After any restart the log must have the batches
- * from the start of this list, including at least those that were durable.
+ * A log together with a simple model of it: the list of accepted batches. After any restart the log
+ * must have the batches from the start of this list, including at least those that were durable.
  */
 export class LogUnderTest {
   readonly env: TestEnv<SimulatedDisk>
@@ -199,7 +199,10 @@ export class LogUnderTest {
     }
   }
 
-  /** Checks the sequence of the producer, and continues after its last surviving batch, as a client would after retries. */
+  /**
+   * Checks the sequence of the producer, and continues after its last surviving batch, as a client
+   * would after retries.
+   */
   #checkProducer(): void {
     const mine = this.batches.filter(({ bytes }) => bytes.readInt32BE(47) === 9)
     const last = mine.at(-1)

@@ -4,7 +4,8 @@ import { OffsetMap } from '../../../../src/broker/log/cleaner/offset-map.ts'
 import { SeededRandom } from '../../../sim/seeded-random.ts'
 
 describe('KeyHash', () => {
-  // Reference values of HalfSipHash with 64 bits of output, for the key 00 … 07 and the input 00 01 02 …
+  // Reference values of HalfSipHash with 64 bits of output, for the key 00 … 07 and the input 00 01
+  // 02 …
   it.each([
     [0, '218d1f59b9b83cc8'],
     [1, 'be552412f8387315'],

@@ -13,8 +13,8 @@ const WORK_MS = 120
 const SEEDS = [4, 24, 65]
 
 /**
- * A follower's log during truncations, restarts, deletions, retention and checkpoints, which all overlap. Crashes are tried on
- * copies of its disk.
+ * A follower's log during truncations, restarts, deletions, retention and checkpoints, which all
+ * overlap. Crashes are tried on copies of its disk.
  */
 class BusyLog {
   readonly #seed: number
@@ -91,7 +91,10 @@ class BusyLog {
     this.#cutFrom = Number.POSITIVE_INFINITY
   }
 
-  /** Cuts the power of a copy of the machine. `content` is what must be there, if the log is at rest. */
+  /**
+   * Cuts the power of a copy of the machine. `content` is what must be there, if the log is at
+   * rest.
+   */
   #crash({ recoveryPoint, logStartOffset }: Log, content?: LogContent): void {
     const isBeingCut = this.#cutFrom < Number.POSITIVE_INFINITY
     const durable = Math.min(recoveryPoint, this.#cutFrom)

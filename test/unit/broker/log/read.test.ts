@@ -283,7 +283,8 @@ describe('read', () => {
     const log = await memoryLog()
     for (let i = 0; i < 100; i++) log.append(batchOf(['x'.repeat(2_000)]), 'client', 0)
     await log.flush()
-    // Small buffers may share a block of Node's pool, whose size depends on the version. Large ones take the next power of two.
+    // Small buffers may share a block of Node's pool, whose size depends on the version. Large ones
+    // take the next power of two.
     const pooledBytes = Buffer.allocUnsafe(1).buffer.byteLength
     for (const [maxBytes, allowed] of [
       [10_000, Math.max(10_000, pooledBytes)],

@@ -259,7 +259,10 @@ class Comparison {
     this.#forgetFrom(this.#log.logEndOffset)
   }
 
-  /** Truncates the model: transactions that ended above the offset are open again, and those that started there are gone. */
+  /**
+   * Truncates the model: transactions that ended above the offset are open again, and those that
+   * started there are gone.
+   */
   #forgetFrom(offset: number): void {
     for (const { producerId, firstOffset, lastOffset } of this.#ended) {
       if (lastOffset >= offset && !this.#isOpenBefore(producerId, firstOffset)) {

@@ -177,7 +177,10 @@ class TwoDisks {
     while (!(await this.#succeeds(this.#open(partition)))) this.#makeRoom()
   }
 
-  /** Lets time pass until the work is done. Returns false if a full disk or a move prevented it. Rejects if the machine halts. */
+  /**
+   * Lets time pass until the work is done. Returns false if a full disk or a move prevented it.
+   * Rejects if the machine halts.
+   */
   async #succeeds(work: Promise<void>): Promise<boolean> {
     let result: boolean | undefined
     const noteFailure = (error: unknown) => {
@@ -206,7 +209,10 @@ class TwoDisks {
     this.#free = () => undefined
   }
 
-  /** Kills the broker or cuts the power, starts the next one, and compares its logs with what they must contain. */
+  /**
+   * Kills the broker or cuts the power, starts the next one, and compares its logs with what they
+   * must contain.
+   */
   async restart(): Promise<void> {
     const { disk, clock } = this.#env
     const durable = new Map<Expected, number>()

@@ -200,8 +200,8 @@ describe('metadata records', () => {
 
   it('keep fields that only a newer version knows', () => {
     const newer = encodeMetadataRecord({ type: 'FeatureLevelRecord', name: 'f', level: 1 })
-    // Field 15 of the inner message is appended, length-delimited, with the value "x". The inner message
-    // becomes 3 bytes longer.
+    // Field 15 of the inner message is appended, length-delimited, with the value "x". The inner
+    // message becomes 3 bytes longer.
     newer[2] = newer[2]! + 3
     const bytes = Buffer.concat([newer, Buffer.from([0x7a, 0x01, 0x78])])
     const decoded = decodeMetadataRecord(bytes)

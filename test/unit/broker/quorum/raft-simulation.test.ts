@@ -22,7 +22,8 @@ function world(seed: number, trouble: Trouble, mutant?: Mutant): RaftWorld {
   return new RaftWorld({ random: new SeededRandom(seed), nodes, trouble, mutant })
 }
 
-// A time limit could not interrupt these synchronous tests, and would only fail them on a busy machine.
+// A time limit could not interrupt these synchronous tests, and would only fail them on a busy
+// machine.
 describe('a quorum of simulated nodes', { timeout: 0 }, () => {
   it('elects one leader and commits if there are no faults', () => {
     for (let seed = 1; seed <= 5; seed++) {

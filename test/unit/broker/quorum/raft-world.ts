@@ -89,7 +89,10 @@ class Node {
   #queue: RaftAction[] = []
   #busy = false
   #flushing = false
-  /** Number of truncations. A sync that began before one says nothing about records written after it. */
+  /**
+   * Number of truncations. A sync that began before one says nothing about records written after
+   * it.
+   */
   #cuts = 0
   #parked: ParkedFetch[] = []
   #responses = new Map<number, (response: RaftResponse) => void>()
@@ -394,8 +397,8 @@ interface Event {
 }
 
 /**
- * Simulates nodes that consist of `Raft` and a driver, with a clock, a network that loses and duplicates messages, and disks
- * that lose unsynced data. Checks the invariants after every event.
+ * Simulates nodes that consist of `Raft` and a driver, with a clock, a network that loses and
+ * duplicates messages, and disks that lose unsynced data. Checks the invariants after every event.
  */
 export class RaftWorld {
   readonly options: RaftWorldOptions
@@ -545,7 +548,8 @@ export class RaftWorld {
       this.#carry(from.id, to, () => {
         const node = this.nodes.get(to)
         if (!node?.alive) {
-          // The machine refuses the connection. Not with a mutant, since slow elections expose its fault more often.
+          // The machine refuses the connection. Not with a mutant, since slow elections expose its
+          // fault more often.
           const isRefused = this.options.mutant === undefined
           if (isRefused) settle(() => from.act(from.raft.failed(request, this.nowMs, true)))
           return

@@ -1,6 +1,9 @@
 import type { BrokerContext } from '../../../../src/broker/api/request-context.ts'
 
-/** Returns a set of rooms that throws when a handler uses a missing one. Without an authorizer everything is allowed. */
+/**
+ * Returns a set of rooms that throws when a handler uses a missing one. Without an authorizer
+ * everything is allowed.
+ */
 export function refusingContext(there: Partial<BrokerContext>): BrokerContext {
   // The cast is safe, since missing rooms throw when they are used.
   return new Proxy(there, {

@@ -19,7 +19,10 @@ const CLUSTER = 'hEJPdJv4TGKzEwfe9YnAJA'
 const directory = '/data'
 const logFolder = join(directory, '__cluster_metadata-0')
 
-/** Limits the life of a process to a number of callbacks of its clock and disk. After that no more are run. */
+/**
+ * Limits the life of a process to a number of callbacks of its clock and disk. After that no more
+ * are run.
+ */
 class Fate {
   private left: number
   private die: () => void = () => {}
@@ -195,8 +198,8 @@ describe('the journal of a single voter', () => {
     const files = disk.list(logFolder)
     const bytes = files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
     expect(files.filter(({ name }) => name.endsWith('.checkpoint'))).toHaveLength(2)
-    // About 0.9 MB was written. What remains is two intervals, the segments in which they begin and end,
-    // indexes, and snapshots.
+    // About 0.9 MB was written. What remains is two intervals, the segments in which they begin and
+    // end, indexes, and snapshots.
     expect(bytes).toBeLessThan(8 * limit)
     const again = await start(disk, between)
     expect(namesIn(again.store.current)).toEqual(['topic-0'])
@@ -323,7 +326,10 @@ describe('the journal of a single voter', () => {
   })
 })
 
-/** Returns the code with which the metadata log refuses to append. The disk must be full, or the test record stays in the log. */
+/**
+ * Returns the code with which the metadata log refuses to append. The disk must be full, or the
+ * test record stays in the log.
+ */
 function refusal(metadataLog: RaftDriver): ErrorCode {
   try {
     metadataLog.append([{ type: 'NoOpRecord' }]).committed.catch(() => undefined)
@@ -345,7 +351,8 @@ describe('crashes', () => {
     }
   }
 
-  // One test for each seed, so that the time limit applies to a small piece of work, however busy the machine is.
+  // One test for each seed, so that the time limit applies to a small piece of work, however busy
+  // the machine is.
   const seeds = Array.from({ length: 60 }, (_, index) => index + 1)
   it.each(seeds)(
     'keeps all acknowledged records after a power cut at any time, SEED=%i',
@@ -365,7 +372,8 @@ describe('crashes', () => {
         const there = new Set(namesIn(started.store.current))
         const lost = [...acked].filter((name) => !there.has(name))
         expect({ seed, life, lost }).toEqual({ seed, life, lost: [] })
-        // Only the last operation may be unacknowledged: a topic was created or deleted without a response.
+        // Only the last operation may be unacknowledged: a topic was created or deleted without a
+        // response.
         expect(there.size - acked.size).toBeLessThanOrEqual(1)
         await stop(started)
         for (const name of there) acked.add(name)

@@ -492,8 +492,9 @@ describe('three nodes over real sockets', () => {
     await leader.metadataLog.append(feature('one')).committed
     await trio.everybodyHas('one')
 
-    // A controller that asks for a vote gets it in place of the vote of its previous disk (KIP-1186), however recently that
-    // was heard from. Until then, the next node that fails could leave the quorum without a majority.
+    // A controller that asks for a vote gets it in place of the vote of its previous disk
+    // (KIP-1186), however recently that was heard from. Until then, the next node that fails could
+    // leave the quorum without a majority.
     const refusals = new Set<string>()
     const send = () =>
       fresh.metadataLog.requestVote().catch((error) => void refusals.add(String(error)))

@@ -36,7 +36,10 @@ function produce(user: string, clientId: string, bytes: number): number {
   return usage?.throttleMs ?? 0
 }
 
-/** Sends as much as it may for a minute, a second's worth at a time, and obeys. Returns bytes a second. */
+/**
+ * Sends as much as it may for a minute, a second's worth at a time, and obeys. Returns bytes a
+ * second.
+ */
 function rateOf(user: string, clientId: string, limit: number): number {
   const startMs = clock.monotonicMs()
   let bytes = 0
@@ -69,7 +72,8 @@ describe('client quotas', () => {
       'client-id=a',
       'client-id=*',
     ]
-    // From the weakest on, each limit half of the one before: the newest is always the one in force.
+    // From the weakest on, each limit half of the one before: the newest is always the one in
+    // force.
     for (const [index, who] of [...order].reverse().entries()) {
       const limit = 1_000_000 / 2 ** index
       setQuota(who, 'producer_byte_rate', limit)

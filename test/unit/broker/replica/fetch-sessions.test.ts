@@ -83,7 +83,10 @@ function named(context: FetchContext): string[] {
   return context.targets.map(({ topic, index }) => `${topic}-${index}`)
 }
 
-/** Creates a session with the given topics, and returns it as the client sees it after the first response. */
+/**
+ * Creates a session with the given topics, and returns it as the client sees it after the first
+ * response.
+ */
 function begin(cache: FetchSessions, ...topics: ReturnType<typeof topic>[]): number {
   const context = opened(cache.open(request(0, 0, { topics }), false))
   return context.answered(context.targets.map((target) => responseTo(target)))

@@ -50,7 +50,10 @@ describe('random runs of replicas', () => {
 
 const { follow } = Partition.prototype
 
-/** The first bug of KIP-101: followers truncate to the high watermark, although the records above it may be the only copy. */
+/**
+ * The first bug of KIP-101: followers truncate to the high watermark, although the records above it
+ * may be the only copy.
+ */
 function followAndTruncate(this: Partition, image: Parameters<Partition['follow']>[0]): void {
   const isNew = this.leaderEpoch !== image.leaderEpoch
   follow.call(this, image)

@@ -14,14 +14,16 @@ interface Acknowledged {
 }
 
 /**
- * Three brokers and producers with acks=all and min.insync.replicas 2, under random faults: crashes, power cuts, broken
- * links, moved leaders and late metadata, while records are deleted and replicas move between log directories. Throws at the
- * first violated invariant:
- * - INV-4, INV-8: at the end, acknowledged records are on all replicas at their offsets, unless they were deleted.
+ * Three brokers and producers with acks=all and min.insync.replicas 2, under random faults:
+ * crashes, power cuts, broken links, moved leaders and late metadata, while records are deleted and
+ * replicas move between log directories. Throws at the first violated invariant:
+ * - INV-4, INV-8: at the end, acknowledged records are on all replicas at their offsets, unless
+ *   they were deleted.
  * - INV-6: the highest high watermark never decreases.
- * - INV-9: at any time, all running members of the committed ISR have durable copies of what the leader
- *   considers committed.
- * - INV-3: at the end, all replicas are equal byte by byte, as far as they go back, and no request is still waiting.
+ * - INV-9: at any time, all running members of the committed ISR have durable copies of what the
+ *   leader considers committed.
+ * - INV-3: at the end, all replicas are equal byte by byte, as far as they go back, and no request
+ *   is still waiting.
  */
 export class RandomRun {
   readonly #random: SeededRandom
@@ -134,7 +136,10 @@ export class RandomRun {
     })
   }
 
-  /** With policy `os` a power cut may lose records that only one broker has. That is documented, so it is not done here. */
+  /**
+   * With policy `os` a power cut may lose records that only one broker has. That is documented, so
+   * it is not done here.
+   */
   #fatal(): 'process' | 'power' {
     return this.#flushPolicy === 'sync' && this.#random.oneIn(2) ? 'power' : 'process'
   }

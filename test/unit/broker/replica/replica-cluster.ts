@@ -32,8 +32,9 @@ const sendDeleteRecords = client('DeleteRecords', deleteRecords)
 export type Settings = Partial<Record<BrokerKey, string>>
 
 /**
- * The replicas of several brokers in virtual time: real logs on simulated disks, the real Fetch handler with its codecs, and
- * a scripted controller whose metadata reaches each broker at a different time.
+ * The replicas of several brokers in virtual time: real logs on simulated disks, the real Fetch
+ * handler with its codecs, and a scripted controller whose metadata reaches each broker at a
+ * different time.
  */
 export class ReplicaCluster {
   readonly world: World
@@ -243,7 +244,10 @@ export class ReplicaNode {
     this.#cluster.controller.fence(this.id)
   }
 
-  /** Answers a request as a connection of the broker would. The response arrives in memory that its reader can release. */
+  /**
+   * Answers a request as a connection of the broker would. The response arrives in memory that its
+   * reader can release.
+   */
   async respond(request: FetchRequestDraft, caller: TestCaller): Promise<FetchResponse> {
     return sendFetch(this.#call(FETCH_VERSION, caller), request, (response) => {
       const frame = bigBuffers.take(response.length)

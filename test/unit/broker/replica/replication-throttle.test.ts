@@ -29,7 +29,8 @@ describe.each(['leader', 'follower'] as const)(
     const ofAll = { [`${side}.replication.throttled.replicas`]: '*' }
 
     it('slows down replicas that are being copied', async () => {
-      // This is 20 seconds' worth of data, but a measured window of 11 seconds may be copied at once.
+      // This is 20 seconds' worth of data, but a measured window of 11 seconds may be copied at
+      // once.
       const tookMs = await copyingMs(ofAll, rate)
       expect(tookMs).toBeGreaterThan(7_000)
       expect(tookMs).toBeLessThan(40_000)

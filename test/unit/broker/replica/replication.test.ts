@@ -28,7 +28,10 @@ function startsAt(cluster: ReplicaCluster, offset: number): boolean {
   return cluster.nodes.every((node) => node.find('t')?.log.logStartOffset === offset)
 }
 
-/** Counts the fetches that the first node receives in 10 s, once its followers no longer expect more partitions. */
+/**
+ * Counts the fetches that the first node receives in 10 s, once its followers no longer expect more
+ * partitions.
+ */
 async function fetchesIn10s(cluster: ReplicaCluster): Promise<number> {
   await cluster.pass(1_000)
   const { sessions } = cluster.node(1).process
@@ -685,7 +688,8 @@ describe('replication', () => {
         expect((await cluster.finish(append, 'acknowledged')).errorCode).toBe(ErrorCode.NONE)
       }
       expect(mostNamed).toBe(1_000)
-      // All at once, so that more partitions have new offsets than a request may add. The leader must not send anything twice.
+      // All at once, so that more partitions have new offsets than a request may add. The leader
+      // must not send anything twice.
       const appends = Array.from({ length: count }, (_, index) =>
         cluster.node(1).produce('t', ['value'], index),
       )

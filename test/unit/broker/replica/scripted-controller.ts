@@ -14,8 +14,9 @@ export interface CommittedBatch {
 }
 
 /**
- * A controller that never fails. Its decisions are committed at once, and the test determines when brokers learn of them. It
- * follows the rules of the real one, but elects no replica from the ELR: the last in-sync replica stays in the ISR.
+ * A controller that never fails. Its decisions are committed at once, and the test determines when
+ * brokers learn of them. It follows the rules of the real one, but elects no replica from the ELR:
+ * the last in-sync replica stays in the ISR.
  */
 export class ScriptedController {
   readonly store = new MetadataStore('cluster')
@@ -76,8 +77,8 @@ export class ScriptedController {
   }
 
   /**
-   * Registers a broker that has (re)started. If `unclean` is true it may have lost records, so it leaves every ISR of which
-   * it is not the last member.
+   * Registers a broker that has (re)started. If `unclean` is true it may have lost records, so it
+   * leaves every ISR of which it is not the last member.
    */
   register(brokerId: number, { unclean }: { readonly unclean: boolean }): void {
     const known = this.store.current.brokers.has(brokerId)

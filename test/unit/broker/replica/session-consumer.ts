@@ -28,8 +28,8 @@ interface Position {
 }
 
 /**
- * A consumer like those of real clients: it keeps its positions, names only changes in a session (KIP-227), skips records
- * before its position, and fails on any gap.
+ * A consumer like those of real clients: it keeps its positions, names only changes in a session
+ * (KIP-227), skips records before its position, and fails on any gap.
  */
 export class SessionConsumer {
   readonly positions: Position[] = []

@@ -32,7 +32,10 @@ export interface WorldOptions {
   readonly clock?: SettlingClock
 }
 
-/** The data plane of one broker: real logs, metadata and handlers on an in-memory disk, with a clock controlled by the test. */
+/**
+ * The data plane of one broker: real logs, metadata and handlers on an in-memory disk, with a clock
+ * controlled by the test.
+ */
 export class World {
   readonly clock: SettlingClock
   readonly disk: Disk
@@ -121,7 +124,10 @@ export class World {
     return topicId
   }
 
-  /** Creates a topic of one partition with a second replica, which does not exist and is not in sync. */
+  /**
+   * Creates a topic of one partition with a second replica, which does not exist and is not in
+   * sync.
+   */
   async createShorthanded(name: string, configs: Record<string, string>): Promise<void> {
     const records = this.topicRecords(name, 1, configs).map((record) =>
       record.type === 'PartitionRecord' ? { ...record, replicas: [BROKER_ID, 2] } : record,
@@ -145,7 +151,10 @@ export class World {
     this.commit({ type: 'PartitionChangeRecord', topicId, partitionIndex, leaderId })
   }
 
-  /** Makes another broker the leader and then this one again, which increments the leader epoch twice. */
+  /**
+   * Makes another broker the leader and then this one again, which increments the leader epoch
+   * twice.
+   */
   reelect(name: string): void {
     this.moveLeader(name, 0, 2)
     this.moveLeader(name, 0, BROKER_ID)
@@ -199,7 +208,10 @@ export class World {
     return { apiVersion, clientId, caller, broker: broker as BrokerContext }
   }
 
-  /** Stops and starts again on the same disk, in the order of a real restart. The metadata is replayed from its log. */
+  /**
+   * Stops and starts again on the same disk, in the order of a real restart. The metadata is
+   * replayed from its log.
+   */
   async restart(options: WorldOptions = {}): Promise<World> {
     this.replicas.stop()
     await this.logs.close()

@@ -175,8 +175,8 @@ export interface Cluster {
 }
 
 /**
- * Starts three controllers behind real sockets, of which the first is the leader. All are registered as unfenced
- * brokers. `timeoutMs` applies to requests without a timeout of their own.
+ * Starts three controllers behind real sockets, of which the first is the leader. All are
+ * registered as unfenced brokers. `timeoutMs` applies to requests without a timeout of their own.
  */
 export async function startCluster(apis: ApiTable = allApis, timeoutMs = 30_000): Promise<Cluster> {
   const log = new SharedLog()

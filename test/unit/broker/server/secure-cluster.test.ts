@@ -32,7 +32,10 @@ afterEach(async () => {
 const login = (module: string) =>
   `org.apache.kafka.common.security.${module} required username="node" password="node-secret";`
 
-/** Three nodes without plaintext listeners; the listeners for brokers and controllers use different mechanisms. */
+/**
+ * Three nodes without plaintext listeners; the listeners for brokers and controllers use different
+ * mechanisms.
+ */
 async function startCluster(
   settings: Partial<Record<BrokerKey, string>> = {},
 ): Promise<readonly string[]> {

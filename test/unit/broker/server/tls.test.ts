@@ -221,7 +221,10 @@ test('a client that is one too many is not told that the listener lacks TLS', as
   expect(stderr).toContain('the broker closed the connection')
 })
 
-/** Connects without a client certificate. With TLS 1.2, a server that demands one refuses the handshake. */
+/**
+ * Connects without a client certificate. With TLS 1.2, a server that demands one refuses the
+ * handshake.
+ */
 function handshake(port: number): Promise<void> {
   return new Promise((resolve, reject) => {
     const options = {

@@ -36,7 +36,10 @@ interface Single {
 
 const LOCK_MS = 100
 
-/** The simplest implementation of `InFlight`, with one entry per record. Applies each step to both, and compares them. */
+/**
+ * The simplest implementation of `InFlight`, with one entry per record. Applies each step to both,
+ * and compares them.
+ */
 export class RecordByRecord {
   readonly #limit: number
   readonly #buriesDead: boolean

@@ -27,7 +27,10 @@ const written: Omit<ShareState, 'snapshotEpoch'> = {
   batches: [{ firstOffset: 11, lastOffset: 11, deliveryState: 2, deliveryCount: 1 }],
 }
 
-/** Two brokers with the same metadata: broker 1 leads the partitions with the states, broker 2 sends it requests. */
+/**
+ * Two brokers with the same metadata: broker 1 leads the partitions with the states, broker 2 sends
+ * it requests.
+ */
 class World {
   readonly clock = new SettlingClock()
   readonly store = new MemoryPartitionStore(this.clock)
@@ -86,7 +89,8 @@ describe('the states of share groups', () => {
     await persister.initialize(key, 1, 0)
     const first = await persister.read(key, 5)
     const second = await persister.read(key, 5)
-    // A write of the first reader that arrives late: its members must not learn that their acknowledgements are stored.
+    // A write of the first reader that arrives late: its members must not learn that their
+    // acknowledgements are stored.
     const outdated = { ...written, snapshotEpoch: first.snapshotEpoch + 1 }
     expect(await codeOf(persister.write(key, outdated))).toBe(ErrorCode.FENCED_STATE_EPOCH)
     expect(await persister.read(key, -1)).toEqual(second)

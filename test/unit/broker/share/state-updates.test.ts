@@ -12,7 +12,10 @@ import {
 } from '../../../../src/broker/share/state-records.ts'
 import { ManualClock } from '../../manual-clock.ts'
 
-/** Records of Apache Kafka 4.4 for a group that has finished the first seven records: a snapshot and two updates. */
+/**
+ * Records of Apache Kafka 4.4 for a group that has finished the first seven records: a snapshot and
+ * two updates.
+ */
 const ofKafka = [
   [
     '00000007776f726b657273458bf6c015634c16838f0481240ca73a00000000',

@@ -26,7 +26,10 @@ const ORDERS: readonly MarkedPartition[] = [
   { topic: 'orders', partition: 1 },
 ]
 
-/** Broker 1 is the coordinator and accepts markers. Broker 2 sends it requests, encoded as on the wire. */
+/**
+ * Broker 1 is the coordinator and accepts markers. Broker 2 sends it requests, encoded as on the
+ * wire.
+ */
 async function twoBrokers() {
   const world = await TransactionWorld.open()
   const { clock, transactions, destination, metadata } = world

@@ -49,7 +49,10 @@ class TestDestination implements MarkerDestination {
   }
 }
 
-/** The transaction coordinator of one broker, with partitions in memory and a clock controlled by the test. */
+/**
+ * The transaction coordinator of one broker, with partitions in memory and a clock controlled by
+ * the test.
+ */
 export class TransactionWorld {
   readonly clock = new SettlingClock()
   readonly store = new MemoryPartitionStore(this.clock)
@@ -129,7 +132,9 @@ export class TransactionWorld {
     await this.#moveTo(BROKER_ID)
   }
 
-  /** Returns the response or the error code. Advances the clock by the time that a request may wait. */
+  /**
+   * Returns the response or the error code. Advances the clock by the time that a request may wait.
+   */
   async respond<T>(promise: Promise<T>): Promise<T | ErrorCode> {
     const outcome = watch(promise)
     await this.clock.settle()

@@ -65,7 +65,10 @@ export const partitionChange = (change: { leader?: number; isr?: number[] }) =>
     writeKafkaPartitionChangeRecord(w, { partitionId: 0, topicId: TOPIC_ID, ...change }, 0)
   })
 
-/** Creates the log directory of a broker whose only partition, orders-0, contains the id of the broker. */
+/**
+ * Creates the log directory of a broker whose only partition, orders-0, contains the id of the
+ * broker.
+ */
 export async function kafkaDirectory(
   disk: Disk,
   nodeId: number,

@@ -51,7 +51,10 @@ async function produce(kafka: Kafka, topic: string, values: readonly string[]): 
   await producer.disconnect()
 }
 
-/** Returns each value once: when a leader fails, a client may send a record again, and a group may read it again. */
+/**
+ * Returns each value once: when a leader fails, a client may send a record again, and a group may
+ * read it again.
+ */
 async function consume(kafka: Kafka, topic: string, count: number): Promise<string[]> {
   const consumer = kafka.consumer({ groupId: `of-${topic}`, maxWaitTimeInMs: 50 })
   const values = new Set<string>()

@@ -6,7 +6,10 @@ import { HOST } from '../../../host.ts'
 import { freePort, startNode } from '../../../start-node.ts'
 import { tool } from './tool-run.ts'
 
-/** Starts controllers 1 and 2 and broker 3, with the topic t. `viaController` asks the controller that is not active. */
+/**
+ * Starts controllers 1 and 2 and broker 3, with the topic t. `viaController` asks the controller
+ * that is not active.
+ */
 async function cluster() {
   const ports = [await freePort(), await freePort()]
   const voters = ports.map((port, index) => `${index + 1}@${HOST}:${port}`).join()

@@ -50,7 +50,10 @@ async function run(line: string, user?: string): Promise<string> {
   return stdout
 }
 
-/** Returns the rows of a table by column. Each column has the same width in all lines, and ends with a tab. */
+/**
+ * Returns the rows of a table by column. Each column has the same width in all lines, and ends with
+ * a tab.
+ */
 async function rows(line: string): Promise<Record<string, string>[]> {
   const lines = (await run(line)).replace(/\n$/, '').split('\n')
   const cells = lines.map((each) => each.split('\t').slice(0, -1))

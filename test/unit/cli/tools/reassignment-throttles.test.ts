@@ -8,7 +8,10 @@ import { tool } from './tool-run.ts'
 
 const RATES = ['follower.replication.throttled.rate', 'leader.replication.throttled.rate']
 
-/** Starts broker 1, which is the controller, and broker 2. `moveTo` returns the command for new replicas of t-0. */
+/**
+ * Starts broker 1, which is the controller, and broker 2. `moveTo` returns the command for new
+ * replicas of t-0.
+ */
 async function twoBrokers() {
   const controller = await freePort()
   const node = (id: string, more: object) =>

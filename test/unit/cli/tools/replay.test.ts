@@ -19,7 +19,9 @@ async function started(options: StartBrokerOptions = {}): Promise<EmbeddedBroker
   return broker
 }
 
-/** A typical application: an idempotent producer, a transaction, and a group that reads everything. */
+/**
+ * A typical application: an idempotent producer, a transaction, and a group that reads everything.
+ */
 async function use(broker: EmbeddedBroker): Promise<void> {
   const kafka = new Kafka({
     brokers: [...broker.brokers],

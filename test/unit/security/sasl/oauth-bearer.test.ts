@@ -498,7 +498,8 @@ describe('kafkajs', () => {
 
   test('authenticates with a valid token only', async () => {
     expect(await topicsWith(token())).toEqual([])
-    // kafkajs takes the refusal for a success, and the connection closes with its next request, as with Kafka.
+    // kafkajs takes the refusal for a success, and the connection closes with its next request, as
+    // with Kafka.
     await expect(topicsWith(token({ aud: 'elsewhere' }))).rejects.toThrow()
   })
 })

@@ -94,7 +94,9 @@ async function produce(
 }
 
 describe('the records of a topic', () => {
-  /** Each partition has 70 records, one second apart; those of partition 1 are half a second later. */
+  /**
+   * Each partition has 70 records, one second apart; those of partition 1 are half a second later.
+   */
   const START_MS = 1_700_000_000_000
   const COUNT = 70
   beforeAll(async () => {
