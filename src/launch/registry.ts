@@ -1,6 +1,5 @@
 import { errorText } from '../base/error-text.ts'
 import type { Broker } from '../broker/broker.ts'
-import { UsageError } from '../cli/usage-error.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { type ListenerConfig, listenersOf, nodeListeners, usesTls } from '../config/listeners.ts'
@@ -31,7 +30,10 @@ export async function registryFor(
   const outer = protectingListener(config)
   const first = outer ?? listeners[0]
   if (first === undefined || inner === undefined) return undefined
-  const client = clientProperties(config.get('ottla.schema.registry.properties'))
+  const client = clientProperties(
+    config.get('ottla.schema.registry.properties'),
+    config.sourceOf('ottla.schema.registry.properties'),
+  )
   const { RegistryPort } = await import('../services/registry/index.ts')
   const brokerId = config.get('node.id')
   const options = { host: first.host, port, broker: inner, brokerId, client, logger }
@@ -46,7 +48,10 @@ export async function registryFor(
     // The registry is a bundle of its own, whose classes of errors are others than those here.
     const isForUsers =
       error instanceof Error && /^(NetworkError|ClientSettingsError|TlsError)$/.test(error.name)
-    throw isForUsers ? new UsageError(`the schema registry cannot start: ${error.message}`) : error
+    if (!isForUsers) throw error
+    const key = 'ottla.schema.registry.port'
+    const reason = `cannot be used: ${error.message}`
+    throw new ConfigError(key, String(port), reason, config.sourceOf(key))
   }
 }
 
@@ -91,12 +96,17 @@ function accessThrough(
   }
 }
 
-function clientProperties(path: string | null): ReadonlyMap<string, string> {
+function clientProperties(path: string | null, source: string): ReadonlyMap<string, string> {
   if (path === null) return new Map()
   try {
     const properties = parseProperties(readConfigFile(path).toString('utf8'))
     return new Map(properties.map(({ key, value }) => [key, value]))
   } catch (error) {
-    throw new UsageError(`ottla.schema.registry.properties: ${path}: ${errorText(error)}`)
+    throw new ConfigError(
+      'ottla.schema.registry.properties',
+      path,
+      `cannot be read: ${errorText(error)}`,
+      source,
+    )
   }
 }
