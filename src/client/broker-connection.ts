@@ -10,21 +10,19 @@ import {
   type Responses,
 } from '#protocol'
 import type { Endpoint } from '../base/host-port.ts'
-import {
-  type Env,
-  NetworkError,
-  type Socket,
-  type Timer,
-  type TlsClientSettings,
-  TlsError,
-} from '../env/env.ts'
-import { authenticate } from '../security/sasl/sasl-client.ts'
+import { NetworkError, type Socket, type Timer } from '../env/env.ts'
 import { FramedConnection } from '../wire/framed-connection.ts'
 import { framedRequest } from '../wire/request-frame.ts'
 import { BrokerError } from './broker-error.ts'
 import type { ClientSettings } from './client-settings.ts'
-
-export type ClientWorld = Pick<Env, 'clock' | 'network' | 'random'>
+import {
+  type ClientWorld,
+  type Destination,
+  type Dial,
+  type Dialled,
+  dialWith,
+  dialWithin,
+} from './dial.ts'
 
 /** A fetch returns at least one batch, whatever its size. */
 const MAX_FRAME_BYTES = 1 << 30
@@ -74,31 +72,31 @@ export class BrokerConnection {
   #broken: NetworkError | undefined
 
   /**
-   * Rejects with `NetworkError`, or with `Refusal` if the broker does not accept the credentials.
+   * Rejects with `NetworkError`, or with `BrokerError` if the broker does not accept the credentials.
    * `waiting` is called whenever a response takes long, also for later requests.
    */
   static async open(
     world: ClientWorld,
-    endpoint: Endpoint,
+    node: Destination,
     settings: ClientSettings,
     waiting: (error: NetworkError) => void = () => {},
+    dial: Dial = dialWith(world, settings),
   ): Promise<BrokerConnection> {
-    const tls =
-      settings.tls === undefined
-        ? undefined
-        : { ...settings.tls, ...(settings.verifiesHostName ? { serverName: endpoint.host } : {}) }
-    const { host, port } = endpoint
+    const { host, port } = node
     const silent = () =>
       world.clock.after(SILENT_MS, () => {
         waiting(new NetworkError('ETIMEDOUT', `${host}:${port} has not answered yet`))
       })
     const notice = silent()
-    const socket = await connected(world, endpoint, tls, openingMs(settings)).finally(() =>
-      notice.cancel(),
-    )
-    const connection = new BrokerConnection(world, endpoint, settings, silent, socket)
+    const { socket, authenticate } = await dialWithin(
+      world,
+      openingMs(settings),
+      dial,
+      node,
+    ).finally(() => notice.cancel())
+    const connection = new BrokerConnection(world, { host, port }, settings, silent, socket)
     try {
-      await connection.#introduce()
+      await connection.#introduce(authenticate)
       return connection
     } catch (error) {
       connection.close()
@@ -180,10 +178,9 @@ export class BrokerConnection {
     this.#drop(this.#error('ECANCELED', 'the connection was closed'))
   }
 
-  async #introduce(): Promise<void> {
+  async #introduce(authenticate: Dialled['authenticate']): Promise<void> {
     this.#apiVersions = await this.#requestVersions(clientCodecs.ApiVersions.newestVersion)
-    const { sasl } = this.#settings
-    if (sasl === undefined) return
+    if (authenticate === undefined) return
     const timeoutMs = openingMs(this.#settings)
     const send = {
       handshake: (mechanism: string) => this.#send('SaslHandshake', 1, { mechanism }, timeoutMs),
@@ -191,7 +188,7 @@ export class BrokerConnection {
         this.request('SaslAuthenticate', { authBytes }, timeoutMs),
     }
     try {
-      await authenticate(sasl, send, this.#world.random)
+      await authenticate(send)
     } catch (error) {
       throw error instanceof KafkaError ? new BrokerError(error.code, error.message) : error
     }
@@ -305,36 +302,6 @@ function openingMs({ requestTimeoutMs, timeoutMs }: ClientSettings): number {
 }
 
 /**
- * Limits the time for connecting. A machine without power does not refuse connections, and the
- * operating system would retry for minutes.
- */
-function connected(
-  { clock, network }: ClientWorld,
-  { host, port }: Endpoint,
-  tls: TlsClientSettings | undefined,
-  timeoutMs: number,
-): Promise<Socket> {
-  return new Promise((resolve, reject) => {
-    let isLate = false
-    const deadline = clock.after(timeoutMs, () => {
-      isLate = true
-      const message = `cannot connect to ${host}:${port}: no answer within ${timeoutMs} ms`
-      reject(new NetworkError('ETIMEDOUT', message))
-    })
-    network
-      .connect(host, port, tls)
-      .then((socket) => {
-        if (isLate) socket.destroy()
-        else resolve(socket)
-      })
-      .catch((error: unknown) => {
-        reject(error instanceof TlsError ? handshakeError(error, `${host}:${port}`) : error)
-      })
-      .finally(() => deadline.cancel())
-  })
-}
-
-/**
  * ApiVersions responses always have the old header, since the client does not know the broker's
  * versions yet (KIP-511).
  */
@@ -352,15 +319,3 @@ function readResponse<Name extends ApiName>(
     frame.readInt16BE(4) === ErrorCode.UNSUPPORTED_VERSION
   return read(frame, isFlexible ? 5 : 4, frame.length, refused ? 0 : version)
 }
-
-/** Names the broker, and describes the failure as the client sees it. */
-function handshakeError({ code, message }: TlsError, place: string): TlsError {
-  const reason = HANDSHAKE_FAILURES.get(code) ?? message
-  return new TlsError(code, `TLS connection to ${place} failed: ${reason}`)
-}
-
-const HANDSHAKE_FAILURES: ReadonlyMap<string, string> = new Map([
-  ['ERR_SSL_WRONG_VERSION_NUMBER', 'the listener does not accept TLS connections'],
-  // A broker that refuses further connections does the same.
-  ['ECONNRESET', 'the broker closed the connection; its listener may not accept TLS connections'],
-])

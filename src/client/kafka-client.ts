@@ -2,17 +2,18 @@ import { type ApiName, ErrorCode, type RequestDrafts, type Responses } from '#pr
 import type { Endpoint } from '../base/host-port.ts'
 import { NetworkError, TlsError } from '../env/env.ts'
 import { pause } from '../env/pause.ts'
-import { BrokerConnection, type ClientWorld } from './broker-connection.ts'
+import { BrokerConnection } from './broker-connection.ts'
 import { accepted, BrokerError } from './broker-error.ts'
 import type { ClientSettings } from './client-settings.ts'
+import type { ClientWorld, Destination, Dial } from './dial.ts'
 
 export interface KafkaClientOptions {
   readonly world: ClientWorld
   readonly settings: ClientSettings
   /** Called for every retry, and when a response takes long. */
   readonly waiting?: (error: Error) => void
-  /** Returns where to connect to a node. Default: the address that it advertises. */
-  readonly reach?: (node: Node) => Endpoint
+  /** Default: connects to the address of the node, as the settings say. */
+  readonly dial?: Dial
 }
 
 export interface Node extends Endpoint {
@@ -30,7 +31,7 @@ const TRANSACTION = 1
 /**
  * A client's view of a cluster. Connects to brokers on demand, and finds the right broker for each
  * request. Temporary errors, such as a broker that starts or a leader that moves, are retried until
- * the timeout in the settings; then the last `Refusal` or `NetworkError` is thrown.
+ * the timeout in the settings; then the last `BrokerError` or `NetworkError` is thrown.
  */
 export class KafkaClient {
   readonly settings: ClientSettings
@@ -38,7 +39,10 @@ export class KafkaClient {
   readonly #options: KafkaClientOptions
   /** By host and port, since a bootstrap broker is also one of the brokers in the metadata. */
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
+  readonly #forks = new Set<KafkaClient>()
+  #parent: KafkaClient | undefined
   #nodes = new Map<number, Node>()
+  #isClosed = false
 
   constructor(options: KafkaClientOptions) {
     this.#options = options
@@ -46,7 +50,24 @@ export class KafkaClient {
     this.world = options.world
   }
 
+  /**
+   * Returns a client of the same cluster with connections of its own. A broker handles the requests
+   * of a connection in order, so a long poll would hold up all others. It closes with this client.
+   */
+  fork(): KafkaClient {
+    const fork = new KafkaClient(this.#options)
+    fork.#nodes = this.#nodes
+    fork.#parent = this
+    if (this.#isClosed) fork.close()
+    else this.#forks.add(fork)
+    return fork
+  }
+
+  /** Fails the requests in flight and all later ones. Idempotent. */
   close(): void {
+    this.#isClosed = true
+    if (this.#parent !== undefined) this.#parent.#forks.delete(this)
+    for (const fork of this.#forks) fork.close()
     for (const connection of this.#connections.values()) {
       connection.then(
         (open) => open.close(),
@@ -142,7 +163,7 @@ export class KafkaClient {
 
   /** Connects to a node that need not be in the metadata, such as a controller. */
   connectTo(node: Node): Promise<BrokerConnection> {
-    return this.#connect(this.#options.reach?.(node) ?? node)
+    return this.#connect(node)
   }
 
   /** Connects to the coordinator of a group. */
@@ -173,22 +194,23 @@ export class KafkaClient {
         return await run()
       } catch (error) {
         const passes = error instanceof Error && isRetriable(error)
-        if (!passes || clock.monotonicMs() + pauseMs > endMs) throw error
+        if (!passes || this.#isClosed || clock.monotonicMs() + pauseMs > endMs) throw error
         this.#options.waiting?.(error)
         await pause(clock, pauseMs)
       }
     }
   }
 
-  async #connect({ host, port }: Endpoint): Promise<BrokerConnection> {
-    const key = placeOf({ host, port })
+  async #connect(node: Destination): Promise<BrokerConnection> {
+    const key = placeOf(node)
     const known = this.#connections.get(key)
     if (known !== undefined && (await known).isOpen) return known
     const newer = this.#connections.get(key)
     // Another request that found the old connection closed was faster.
     if (newer !== undefined && newer !== known) return newer
-    const { waiting } = this.#options
-    const opening = BrokerConnection.open(this.world, { host, port }, this.settings, waiting)
+    if (this.#isClosed) throw new NetworkError('ECANCELED', 'the client is closed')
+    const { waiting, dial } = this.#options
+    const opening = BrokerConnection.open(this.world, node, this.settings, waiting, dial)
     this.#connections.set(key, opening)
     try {
       return await opening

@@ -1,6 +1,6 @@
 import { errorText } from '../../base/error-text.ts'
-import type { ClientWorld } from '../../client/broker-connection.ts'
 import { clientSettings } from '../../client/client-settings.ts'
+import type { ClientWorld } from '../../client/dial.ts'
 import { KafkaClient } from '../../client/kafka-client.ts'
 import { jaasFileOf } from '../../config/jaas-file.ts'
 import { PropertiesError, parseProperties } from '../../config/properties.ts'

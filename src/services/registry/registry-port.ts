@@ -2,6 +2,7 @@ import type { Endpoint } from '../../base/host-port.ts'
 import { reachableHostPort } from '../../base/host-port.ts'
 import { version } from '../../base/version.ts'
 import { type ClientProperties, clientSettings } from '../../client/client-settings.ts'
+import { dialWith } from '../../client/dial.ts'
 import { KafkaClient } from '../../client/kafka-client.ts'
 import type { Listener, Logger, TlsServerSettings } from '../../env/env.ts'
 import { NodeClock } from '../../env/node/clock.ts'
@@ -68,14 +69,16 @@ export class RegistryPort implements Listener {
       { clientId: 'schema-registry', softwareVersion: version, timeoutMs: PATIENCE_MS },
     )
     const [local] = settings.bootstrap
+    const world = {
+      clock: new NodeClock(),
+      network: new NodeNetwork({ logger: quietLogger }),
+      random: new NodeRandom(),
+    }
     const cluster = new KafkaClient({
-      world: {
-        clock: new NodeClock(),
-        network: new NodeNetwork({ logger: quietLogger }),
-        random: new NodeRandom(),
-      },
+      world,
       settings,
-      reach: (node) => (node.id === brokerId && local !== undefined ? local : node),
+      dial: (node) =>
+        dialWith(world, settings)(node.id === brokerId && local !== undefined ? local : node),
     })
     const state = new StoredSchemas()
     const log = new SchemaLog({ cluster, topic: TOPIC, state })

@@ -1,0 +1,76 @@
+import type { Endpoint } from '../base/host-port.ts'
+import { type Env, NetworkError, type Socket, TlsError } from '../env/env.ts'
+import { authenticate, type SaslRequests } from '../security/sasl/sasl-client.ts'
+import type { ClientSettings } from './client-settings.ts'
+
+export type ClientWorld = Pick<Env, 'clock' | 'network' | 'random'>
+
+/** Where to connect. Of a bootstrap broker, only the address is known. */
+export interface Destination extends Endpoint {
+  readonly id?: number
+}
+
+/** A new connection, and how to log in over it. */
+export interface Dialled {
+  readonly socket: Socket
+  /** Undefined without SASL. Rejects with `KafkaError` if the broker refuses. */
+  readonly authenticate: ((send: SaslRequests) => Promise<unknown>) | undefined
+}
+
+/** Connects to a node. Rejects with `NetworkError`. */
+export type Dial = (node: Destination) => Promise<Dialled>
+
+/** Connects to the address of each node, with TLS and SASL according to the settings. */
+export function dialWith({ network, random }: ClientWorld, settings: ClientSettings): Dial {
+  const { tls, verifiesHostName, sasl } = settings
+  return async ({ host, port }) => ({
+    socket: await network.connect(
+      host,
+      port,
+      tls && verifiesHostName ? { ...tls, serverName: host } : tls,
+    ),
+    authenticate: sasl && ((send) => authenticate(sasl, send, random)),
+  })
+}
+
+/**
+ * Limits the time for connecting. A machine without power does not refuse connections, and the
+ * operating system would retry for minutes.
+ */
+export function dialWithin(
+  { clock }: ClientWorld,
+  timeoutMs: number,
+  dial: Dial,
+  node: Destination,
+): Promise<Dialled> {
+  const place = `${node.host}:${node.port}`
+  return new Promise((resolve, reject) => {
+    let isLate = false
+    const deadline = clock.after(timeoutMs, () => {
+      isLate = true
+      const message = `cannot connect to ${place}: no answer within ${timeoutMs} ms`
+      reject(new NetworkError('ETIMEDOUT', message))
+    })
+    dial(node)
+      .then((dialled) => {
+        if (isLate) dialled.socket.destroy()
+        else resolve(dialled)
+      })
+      .catch((error: unknown) => {
+        reject(error instanceof TlsError ? handshakeError(error, place) : error)
+      })
+      .finally(() => deadline.cancel())
+  })
+}
+
+/** Names the broker, and describes the failure as the client sees it. */
+function handshakeError({ code, message }: TlsError, place: string): TlsError {
+  const reason = HANDSHAKE_FAILURES.get(code) ?? message
+  return new TlsError(code, `TLS connection to ${place} failed: ${reason}`)
+}
+
+const HANDSHAKE_FAILURES: ReadonlyMap<string, string> = new Map([
+  ['ERR_SSL_WRONG_VERSION_NUMBER', 'the listener does not accept TLS connections'],
+  // A broker that refuses further connections does the same.
+  ['ECONNRESET', 'the broker closed the connection; its listener may not accept TLS connections'],
+])
