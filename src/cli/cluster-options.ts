@@ -1,5 +1,6 @@
 import { didYouMean } from '../base/nearest.ts'
 import { CONTROLLER_PORT_DISTANCE } from '../config/cluster-nodes.ts'
+import { serviceNames } from './options.ts'
 import { readArguments } from './read-arguments.ts'
 import { UsageError } from './usage-error.ts'
 
@@ -15,6 +16,8 @@ export interface ClusterOptions {
   /** Runs all nodes in one process instead of one process each. */
   readonly inProcess: boolean
   readonly set: readonly string[]
+  /** The names after --with, not yet checked. */
+  readonly services: readonly string[]
 }
 
 export const CLUSTER_ACTIONS = ['kill', 'pause', 'resume', 'restart', 'isolate', 'heal'] as const
@@ -68,6 +71,7 @@ function optionsOf(values: ReturnType<typeof read>['values'], dataDir: string): 
     memory: values.memory ?? false,
     inProcess: values['in-process'] ?? false,
     set: values.set ?? [],
+    services: serviceNames(values.with ?? []),
   }
 }
 
@@ -85,6 +89,7 @@ function read(argv: readonly string[]) {
       'in-process': { type: 'boolean' },
       output: { type: 'string', short: 'o' },
       set: { type: 'string', multiple: true },
+      with: { type: 'string', multiple: true },
     },
   })
 }

@@ -11,6 +11,7 @@ import {
   type ServeOptionName,
   type ServeOptions,
   serveOptions,
+  serviceNames,
 } from './options.ts'
 import { readArguments } from './read-arguments.ts'
 import { UsageError } from './usage-error.ts'
@@ -157,6 +158,7 @@ function brokerOptions(argv: readonly string[]): ServeOptions {
     set: all('set'),
     overrides: [],
     topics: all('topic').map(topicOf),
+    services: serviceNames(all('with')),
     logLevel: oneOf('log-level', LOG_LEVELS, one('log-level')),
     logFormat: oneOf('log-format', LOG_FORMATS, one('log-format')),
     adminPort: portOf('admin-port', one('admin-port')),

@@ -176,6 +176,7 @@ function clusterHelp(style: Style): string {
       ],
       ['--rack A,B,C', 'racks, assigned to the nodes in turn'],
       ['--set KEY=VALUE', 'set any broker key on all nodes; repeatable'],
+      ['--with NAME,…', serveOptions.with.doc],
     ]),
     '',
     heading(style, 'Actions, from another terminal'),

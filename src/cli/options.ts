@@ -1,5 +1,6 @@
 import type { TopicToCreate } from '../config/environment.ts'
 import type { UserPassword } from '../config/users.ts'
+import { UsageError } from './usage-error.ts'
 
 /** An option of `ottla serve`. Parsing and help both use this table. */
 export interface OptionRow {
@@ -63,6 +64,10 @@ export const serveOptions = {
     argument: 'NAME[:N]',
     doc: 'create this topic, with N partitions, unless it exists; repeatable',
   },
+  with: {
+    argument: 'NAME,…',
+    doc: 'also run these services, on their usual ports: registry, console',
+  },
   'log-level': {
     argument: 'LEVEL',
     doc: 'trace, debug, info, warn, error or silent',
@@ -105,11 +110,20 @@ export interface ServeOptions {
   /** Like `set`, but unknown keys are allowed. */
   readonly overrides: readonly string[]
   readonly topics: readonly TopicToCreate[]
+  /** The names after --with, not yet checked. */
+  readonly services: readonly string[]
   readonly logLevel: LogLevel | undefined
   readonly logFormat: LogFormat | undefined
   readonly adminPort: number | undefined
   readonly readyFile: string | undefined
   readonly readyLines: keyof typeof READY_LINES | undefined
+}
+
+/** Splits the values of --with at the commas. */
+export function serviceNames(values: readonly string[]): string[] {
+  const names = values.flatMap((value) => value.split(',')).map((name) => name.trim())
+  if (names.includes('')) throw new UsageError('--with must be NAME or NAME,NAME,…')
+  return [...new Set(names)]
 }
 
 export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'silent'] as const

@@ -18,6 +18,7 @@ const nothing: ServeOptions = {
   set: [],
   overrides: [],
   topics: [],
+  services: [],
   logLevel: undefined,
   logFormat: undefined,
   adminPort: undefined,
@@ -45,6 +46,7 @@ function cluster(options: Partial<ClusterOptions>): Command {
     memory: false,
     inProcess: false,
     set: [],
+    services: [],
   }
   return { name: 'cluster', options: { ...defaults, ...options } }
 }
@@ -78,6 +80,9 @@ describe('parseCommandLine', () => {
         ],
       }),
     ],
+    ['--with a,b --with c,a', serve({ services: ['a', 'b', 'c'] })],
+    ['run --with a -- x', run('x', { services: ['a'] })],
+    ['cluster --with a,b --with c', cluster({ services: ['a', 'b', 'c'] })],
     ['run -- npm test', run('npm test')],
     ['run -- npm test -- --port 1 --help', run('npm test -- --port 1 --help')],
     ['run -p 1 --log-level info -- x', run('x', { port: 1, logLevel: 'info' })],
@@ -148,6 +153,7 @@ describe('parseCommandLine', () => {
     ],
     ['serve --log-format xml', '--log-format must be one of pretty, json, not "xml"'],
     ['serve --join a', '--join must be HOST:PORT, not "a"'],
+    ['serve --with a,', '--with must be NAME or NAME,NAME,…'],
     ['serve --voter', '--voter needs --join'],
     [
       'serve --join a:1 --voter -p 0',
