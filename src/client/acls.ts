@@ -33,9 +33,9 @@ function filterFields(filter: AclFilter) {
   }
 }
 
-export async function listAcls(cluster: KafkaClient, filter: AclFilter): Promise<Acl[]> {
-  return cluster.withRetries(async () => {
-    const response = await cluster.send('DescribeAcls', filterFields(filter))
+export async function listAcls(client: KafkaClient, filter: AclFilter): Promise<Acl[]> {
+  return client.withRetries(async () => {
+    const response = await client.send('DescribeAcls', filterFields(filter))
     accepted(response)
     return response.resources.flatMap(({ acls, resourceType, resourceName, patternType }) =>
       acls.map((acl) => ({ resourceType, resourceName, patternType, ...acl })),
@@ -43,24 +43,24 @@ export async function listAcls(cluster: KafkaClient, filter: AclFilter): Promise
   })
 }
 
-export async function createAcls(cluster: KafkaClient, acls: readonly Acl[]): Promise<void> {
+export async function createAcls(client: KafkaClient, acls: readonly Acl[]): Promise<void> {
   const creations = acls.map(({ patternType: resourcePatternType, ...acl }) => ({
     ...acl,
     resourcePatternType,
   }))
-  await cluster.withRetries(async () => {
-    const { results } = await cluster.send('CreateAcls', { creations })
+  await client.withRetries(async () => {
+    const { results } = await client.send('CreateAcls', { creations })
     for (const result of results) accepted(result)
   })
 }
 
 /** Resolves to the deleted ACLs. */
 export async function deleteAcls(
-  cluster: KafkaClient,
+  client: KafkaClient,
   filters: readonly AclFilter[],
 ): Promise<Acl[]> {
-  return cluster.withRetries(async () => {
-    const { filterResults } = await cluster.send('DeleteAcls', {
+  return client.withRetries(async () => {
+    const { filterResults } = await client.send('DeleteAcls', {
       filters: filters.map(filterFields),
     })
     for (const result of filterResults) accepted(result)

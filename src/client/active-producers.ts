@@ -21,22 +21,22 @@ export interface ActiveProducer extends TopicPartition {
  * broker.
  */
 export function describeProducers(
-  cluster: KafkaClient,
+  client: KafkaClient,
   partitions: readonly TopicPartition[],
   brokerId?: number,
 ): Promise<ActiveProducer[]> {
-  return cluster.withRetries(async () => {
+  return client.withRetries(async () => {
     if (brokerId !== undefined) {
-      return send(cluster, brokerId, partitions, (code, message, partition) => {
+      return send(client, brokerId, partitions, (code, message, partition) => {
         if (!ABSENT.has(code)) return new BrokerError(code, message)
         const reason = `broker ${brokerId} has no replica of ${partitionKey(partition)}`
         return new BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, reason)
       })
     }
     const topics = partitions.map(({ topic }) => topic)
-    const byLeader = (await Leaders.of(cluster, topics)).byLeader(partitions)
+    const byLeader = (await Leaders.of(client, topics)).byLeader(partitions)
     const responses = await Promise.all(
-      [...byLeader].map(([leader, own]) => send(cluster, leader, own, errorOfLeader)),
+      [...byLeader].map(([leader, own]) => send(client, leader, own, errorOfLeader)),
     )
     return responses.flat()
   })
@@ -48,7 +48,7 @@ const ABSENT: ReadonlySet<number> = new Set([
 ])
 
 async function send(
-  cluster: KafkaClient,
+  client: KafkaClient,
   brokerId: number,
   partitions: readonly TopicPartition[],
   refusal: (code: number, message: string | null, partition: TopicPartition) => BrokerError,
@@ -57,7 +57,7 @@ async function send(
     name,
     partitionIndexes: numbersOf(own),
   }))
-  const { topics } = await cluster.sendToBroker(brokerId, 'DescribeProducers', {
+  const { topics } = await client.sendToBroker(brokerId, 'DescribeProducers', {
     topics: requested,
   })
   return topics.flatMap(({ name: topic, partitions: responses }) =>

@@ -2,7 +2,7 @@ import { ErrorCode, errorName, isRetriable } from '#protocol'
 
 /** An error code in a broker's response. The message is the broker's own if it sent one. */
 export class BrokerError extends Error {
-  override readonly name = 'Refusal'
+  override readonly name = 'BrokerError'
   readonly code: number
 
   constructor(code: number, message?: string | null) {
@@ -61,7 +61,7 @@ export function errorIn({ errorCode, errorMessage }: Response): BrokerError | un
   return errorCode === ErrorCode.NONE ? undefined : new BrokerError(errorCode, errorMessage)
 }
 
-/** Throws a `Refusal` if the response contains an error. */
+/** Throws a `BrokerError` if the response contains an error. */
 export function accepted(response: Response): void {
   const brokerError = errorIn(response)
   if (brokerError !== undefined) throw brokerError

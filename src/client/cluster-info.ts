@@ -23,9 +23,9 @@ const ENDPOINT_TYPES = { broker: 1, controller: 2 } as const
  * Returns the controllers in place of the brokers if the bootstrap servers are controllers
  * (KIP-919).
  */
-export async function describeCluster(cluster: KafkaClient): Promise<ClusterInfo> {
-  return cluster.withRetries(async () => {
-    const connection = await cluster.anyBroker()
+export async function describeCluster(client: KafkaClient): Promise<ClusterInfo> {
+  return client.withRetries(async () => {
+    const connection = await client.anyBroker()
     const response = await connection.request('DescribeCluster', {
       includeClusterAuthorizedOperations: false,
       endpointType: ENDPOINT_TYPES[isController(connection) ? 'controller' : 'broker'],
@@ -45,23 +45,23 @@ export async function describeCluster(cluster: KafkaClient): Promise<ClusterInfo
  * Brokers forward requests to the active controller. Other controllers do not, but know which one
  * it is.
  */
-export async function activeController(cluster: KafkaClient): Promise<BrokerConnection> {
-  const connection = await cluster.anyBroker()
+export async function activeController(client: KafkaClient): Promise<BrokerConnection> {
+  const connection = await client.anyBroker()
   if (!isController(connection)) return connection
-  const { controllerId, brokers: controllers } = await describeCluster(cluster)
+  const { controllerId, brokers: controllers } = await describeCluster(client)
   const active = controllers.find(({ id }) => id === controllerId)
   if (active === undefined) throw new BrokerError(ErrorCode.NOT_CONTROLLER)
-  return cluster.connectTo(active)
+  return client.connectTo(active)
 }
 
 /**
  * Connects to the broker with this id, or to the controller if the bootstrap servers are
  * controllers.
  */
-export async function nodeWithId(cluster: KafkaClient, nodeId: number): Promise<BrokerConnection> {
-  if (!isController(await cluster.anyBroker())) return cluster.broker(nodeId)
-  const controller = (await describeCluster(cluster)).brokers.find(({ id }) => id === nodeId)
-  if (controller !== undefined) return cluster.connectTo(controller)
+export async function nodeWithId(client: KafkaClient, nodeId: number): Promise<BrokerConnection> {
+  if (!isController(await client.anyBroker())) return client.broker(nodeId)
+  const controller = (await describeCluster(client)).brokers.find(({ id }) => id === nodeId)
+  if (controller !== undefined) return client.connectTo(controller)
   const reason = `node ${nodeId} is not a controller: connect to a broker to reach brokers`
   throw new BrokerError(ErrorCode.INVALID_REQUEST, reason)
 }
@@ -72,9 +72,9 @@ export function isController(connection: BrokerConnection): boolean {
 }
 
 /** Removes the registration of a broker that will not return. */
-export async function unregisterBroker(cluster: KafkaClient, brokerId: number): Promise<void> {
-  await cluster.withRetries(async () => {
-    accepted(await cluster.send('UnregisterBroker', { brokerId }))
+export async function unregisterBroker(client: KafkaClient, brokerId: number): Promise<void> {
+  await client.withRetries(async () => {
+    accepted(await client.send('UnregisterBroker', { brokerId }))
   })
 }
 
@@ -91,8 +91,8 @@ export interface Features {
   readonly epoch: number
 }
 
-export async function describeFeatures(cluster: KafkaClient): Promise<Features> {
-  const { apiVersions } = await cluster.withRetries(() => cluster.anyBroker())
+export async function describeFeatures(client: KafkaClient): Promise<Features> {
+  const { apiVersions } = await client.withRetries(() => client.anyBroker())
   const levels = new Map(
     apiVersions.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]),
   )
@@ -114,7 +114,7 @@ export const FeatureChange = { upgrade: 1, safeDowngrade: 2, unsafeDowngrade: 3 
 
 /** Changes all of the features or none. */
 export async function updateFeatures(
-  cluster: KafkaClient,
+  client: KafkaClient,
   levels: ReadonlyMap<string, number>,
   change: (typeof FeatureChange)[keyof typeof FeatureChange],
   validateOnly: boolean,
@@ -127,8 +127,8 @@ export async function updateFeatures(
     })),
     validateOnly,
   }
-  await cluster.withRetries(async () => {
-    const response = await cluster.send('UpdateFeatures', request)
+  await client.withRetries(async () => {
+    const response = await client.send('UpdateFeatures', request)
     accepted(response)
     for (const result of response.results) accepted(result)
   })

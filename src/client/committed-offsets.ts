@@ -13,7 +13,7 @@ export interface CommittedOffset extends Position {
  * commit are omitted.
  */
 export async function committedOffsets(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groupId: string,
   partitions?: readonly TopicPartition[],
 ): Promise<CommittedOffset[]> {
@@ -22,8 +22,8 @@ export async function committedOffsets(
       ? null
       : byTopic(partitions).map(([name, own]) => ({ name, partitionIndexes: numbersOf(own) }))
   const request = { groups: [{ groupId, topics }], requireStable: false }
-  return cluster.withRetries(async () => {
-    const response = await cluster.sendToCoordinator(groupId, 'OffsetFetch', request)
+  return client.withRetries(async () => {
+    const response = await client.sendToCoordinator(groupId, 'OffsetFetch', request)
     return response.groups.flatMap((group) => {
       accepted(group)
       return group.topics.flatMap(({ name: topic, partitions: responses }) =>
@@ -52,9 +52,9 @@ export interface Committer {
   readonly generationId?: number
 }
 
-/** Rejects with the first `Refusal`. Other partitions may have been committed nevertheless. */
+/** Rejects with the first `BrokerError`. Other partitions may have been committed nevertheless. */
 export async function commitOffsets(
-  cluster: KafkaClient,
+  client: KafkaClient,
   { groupId, memberId = '', generationId = -1 }: Committer,
   positions: readonly Position[],
 ): Promise<void> {
@@ -72,8 +72,8 @@ export async function commitOffsets(
       })),
     })),
   }
-  await cluster.withRetries(async () => {
-    const { topics } = await cluster.sendToCoordinator(groupId, 'OffsetCommit', request)
+  await client.withRetries(async () => {
+    const { topics } = await client.sendToCoordinator(groupId, 'OffsetCommit', request)
     for (const response of topics.flatMap(({ partitions }) => partitions)) accepted(response)
   })
 }

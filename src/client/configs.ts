@@ -38,7 +38,7 @@ export type ConfigEntry = DescribeConfigsResponseResourceResult
  * node is requested from that node.
  */
 export async function describeConfigs(
-  cluster: KafkaClient,
+  client: KafkaClient,
   resources: readonly ConfigResource[],
 ): Promise<readonly (readonly ConfigEntry[])[]> {
   const entries = new Map<string, readonly ConfigEntry[]>()
@@ -51,10 +51,10 @@ export async function describeConfigs(
       })),
       includeSynonyms: true,
     }
-    await cluster.withRetries(async () => {
+    await client.withRetries(async () => {
       const connection = await (owner === undefined
-        ? cluster.anyBroker()
-        : nodeWithId(cluster, owner))
+        ? client.anyBroker()
+        : nodeWithId(client, owner))
       const { results } = await connection.request('DescribeConfigs', request)
       for (const result of results) {
         accepted(result)
@@ -69,9 +69,9 @@ export async function describeConfigs(
  * Returns the names of all resources of this type that have a configuration of their own. Kafka
  * before 4.1 lists only client metrics, and no other type.
  */
-export async function listConfigResources(cluster: KafkaClient, type: number): Promise<string[]> {
-  return cluster.withRetries(async () => {
-    const connection = await cluster.anyBroker()
+export async function listConfigResources(client: KafkaClient, type: number): Promise<string[]> {
+  return client.withRetries(async () => {
+    const connection = await client.anyBroker()
     const takesTypes = (connection.versionOf('ListConfigResources') ?? 0) >= 1
     if (!takesTypes && type !== ResourceType.clientMetrics) return []
     const request = takesTypes ? { resourceTypes: [type] } : {}
@@ -93,7 +93,7 @@ const OPERATIONS = { set: 0, delete: 1, append: 2, subtract: 3 } as const
 
 /** Makes all of the changes or none. */
 export async function alterConfigs(
-  cluster: KafkaClient,
+  client: KafkaClient,
   resource: ConfigResource,
   changes: readonly ConfigChange[],
 ): Promise<void> {
@@ -112,12 +112,12 @@ export async function alterConfigs(
     ],
     validateOnly: false,
   }
-  await cluster.withRetries(async () => {
+  await client.withRetries(async () => {
     // Controllers accept the configuration of every broker, but each node has its own loggers.
-    const any = await activeController(cluster)
+    const any = await activeController(client)
     const isForAny =
       owner === undefined || (isController(any) && resource.type === ResourceType.broker)
-    const connection = isForAny ? any : await nodeWithId(cluster, owner)
+    const connection = isForAny ? any : await nodeWithId(client, owner)
     const { responses } = await connection.request('IncrementalAlterConfigs', request)
     for (const response of responses) accepted(response)
   })

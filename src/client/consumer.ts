@@ -31,7 +31,7 @@ const MAX_WAIT_MS = 500
 
 /** Reads topics, alone or as a member of a group. */
 export class Consumer {
-  readonly #cluster: KafkaClient
+  readonly #client: KafkaClient
   readonly #options: ConsumerOptions
   readonly #reader: Reader
   readonly #member: GroupMember | undefined
@@ -41,21 +41,21 @@ export class Consumer {
   #lookAtMs = 0
   #commitAtMs = 0
 
-  constructor(cluster: KafkaClient, options: ConsumerOptions) {
+  constructor(client: KafkaClient, options: ConsumerOptions) {
     const { groupId, isolation = 'read_uncommitted', start, onUnreadable } = options
-    this.#cluster = cluster
+    this.#client = client
     this.#options = options
-    this.#reader = new Reader(cluster, {
+    this.#reader = new Reader(client, {
       isolation,
       onUnreadable,
       reset: start === 'latest' ? 'latest' : 'earliest',
     })
-    this.#member = groupId === undefined ? undefined : new GroupMember(cluster, groupId)
+    this.#member = groupId === undefined ? undefined : new GroupMember(client, groupId)
   }
 
   /** Returns records of one partition, or none after `timeoutMs`. */
   async next(timeoutMs: number): Promise<readonly ReceivedRecord[]> {
-    const { clock } = this.#cluster.world
+    const { clock } = this.#client.world
     const endMs = clock.monotonicMs() + timeoutMs
     for (;;) {
       await this.#keepAssignment()
@@ -91,7 +91,7 @@ export class Consumer {
   }
 
   async #keepAssignment(): Promise<void> {
-    const nowMs = this.#cluster.world.clock.monotonicMs()
+    const nowMs = this.#client.world.clock.monotonicMs()
     if (this.#member === undefined) {
       if (nowMs < this.#lookAtMs) return
       await this.#readAll()
@@ -110,7 +110,7 @@ export class Consumer {
     if (fresh.length === 0) return
     // Partitions that appear later are read from their start.
     const start = isFirst ? this.#options.start : 'earliest'
-    const added = await startingPoints(this.#cluster, fresh, start)
+    const added = await startingPoints(this.#client, fresh, start)
     // A new assignment discards received records that `next` has not returned yet, so these are
     // fetched again.
     this.#assign([...this.#reader.undelivered, ...added])
@@ -119,10 +119,10 @@ export class Consumer {
   async #joinGroup(member: GroupMember): Promise<void> {
     await this.#commit()
     const partitions = await member.join(await this.#topicNames())
-    const committed = await committedOffsets(this.#cluster, member.committer.groupId, partitions)
+    const committed = await committedOffsets(this.#client, member.committer.groupId, partitions)
     const known = new Set(committed.map(partitionKey))
     const fresh = partitions.filter((each) => !known.has(partitionKey(each)))
-    const started = await startingPoints(this.#cluster, fresh, this.#options.start)
+    const started = await startingPoints(this.#client, fresh, this.#options.start)
     this.#assign([...committed, ...started])
     // Also commits the starting offsets, so that records that arrive while no member is reading are
     // not skipped.
@@ -137,13 +137,13 @@ export class Consumer {
   async #topicNames(): Promise<readonly string[]> {
     const { topics } = this.#options
     if (typeof topics !== 'function') return topics
-    return (await listTopics(this.#cluster)).map(({ name }) => name).filter(topics)
+    return (await listTopics(this.#client)).map(({ name }) => name).filter(topics)
   }
 
   async #allPartitions(): Promise<TopicPartition[]> {
     const names = await this.#topicNames()
-    const leaders = await this.#cluster.withRetries(() =>
-      Leaders.of(this.#cluster, names, { creating: true }),
+    const leaders = await this.#client.withRetries(() =>
+      Leaders.of(this.#client, names, { creating: true }),
     )
     const { partitions: wanted } = this.#options
     if (wanted === undefined) return leaders.partitions
@@ -161,11 +161,11 @@ export class Consumer {
    */
   async #commit(): Promise<void> {
     if (this.#member === undefined) return
-    this.#commitAtMs = this.#cluster.world.clock.monotonicMs() + COMMIT_MS
+    this.#commitAtMs = this.#client.world.clock.monotonicMs() + COMMIT_MS
     const positions = [...this.#passed.values()]
     this.#passed.clear()
     try {
-      await commitOffsets(this.#cluster, this.#member.committer, positions)
+      await commitOffsets(this.#client, this.#member.committer, positions)
     } catch (error) {
       const isOver =
         error instanceof BrokerError &&

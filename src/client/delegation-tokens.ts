@@ -17,7 +17,7 @@ export interface DelegationToken {
  * the longest possible.
  */
 export async function createToken(
-  cluster: KafkaClient,
+  client: KafkaClient,
   renewers: readonly string[],
   maxLifetimeMs: number,
   owner: string | undefined,
@@ -29,7 +29,7 @@ export async function createToken(
     renewers: renewers.map(partsOf),
     maxLifetimeMs,
   }
-  const token = await cluster.send('CreateDelegationToken', request)
+  const token = await client.send('CreateDelegationToken', request)
   accepted(token)
   return {
     tokenId: token.tokenId,
@@ -47,11 +47,11 @@ export async function createToken(
  * Returns the tokens of these owners, or all, as far as the user of this connection may see them.
  */
 export async function describeTokens(
-  cluster: KafkaClient,
+  client: KafkaClient,
   owners: readonly string[],
 ): Promise<DelegationToken[]> {
   const request = { owners: owners.length === 0 ? null : owners.map(partsOf) }
-  const response = await cluster.withRetries(() => cluster.send('DescribeDelegationToken', request))
+  const response = await client.withRetries(() => client.send('DescribeDelegationToken', request))
   accepted(response)
   return response.tokens.map((token) => ({
     tokenId: token.tokenId,
@@ -66,15 +66,15 @@ export async function describeTokens(
 }
 
 /** Returns the new time of expiry. A period of -1 is the longest possible. */
-export async function renewToken(cluster: KafkaClient, hmac: Buffer, periodMs: number) {
-  const response = await cluster.send('RenewDelegationToken', { hmac, renewPeriodMs: periodMs })
+export async function renewToken(client: KafkaClient, hmac: Buffer, periodMs: number) {
+  const response = await client.send('RenewDelegationToken', { hmac, renewPeriodMs: periodMs })
   accepted(response)
   return response.expiryTimestampMs
 }
 
 /** Returns the new time of expiry. A period of -1 ends the token at once. */
-export async function expireToken(cluster: KafkaClient, hmac: Buffer, periodMs: number) {
-  const response = await cluster.send('ExpireDelegationToken', {
+export async function expireToken(client: KafkaClient, hmac: Buffer, periodMs: number) {
+  const response = await client.send('ExpireDelegationToken', {
     hmac,
     expiryTimePeriodMs: periodMs,
   })

@@ -17,7 +17,7 @@ const TIMEOUT_MS = 30_000
  * partitions that needed an election.
  */
 export async function electLeaders(
-  cluster: KafkaClient,
+  client: KafkaClient,
   type: ElectionType,
   partitions?: readonly TopicPartition[],
 ): Promise<Election[]> {
@@ -26,8 +26,8 @@ export async function electLeaders(
       ? null
       : byTopic(partitions).map(([topic, own]) => ({ topic, partitions: numbersOf(own) }))
   const request = { electionType: TYPES[type], topicPartitions, timeoutMs: TIMEOUT_MS }
-  return cluster.withRetries(async () => {
-    const response = await cluster.send('ElectLeaders', request)
+  return client.withRetries(async () => {
+    const response = await client.send('ElectLeaders', request)
     accepted(response)
     return response.replicaElectionResults.flatMap(({ topic, partitionResult }) =>
       partitionResult.map((response) => ({

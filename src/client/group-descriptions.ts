@@ -38,20 +38,20 @@ export interface GroupDescription {
  * not exist or is of another kind.
  */
 export async function describeConsumerGroups(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groupIds: readonly string[],
 ): Promise<GroupDescription[]> {
   return Promise.all(
-    groupIds.map((groupId) => cluster.withRetries(() => describeConsumerGroup(cluster, groupId))),
+    groupIds.map((groupId) => client.withRetries(() => describeConsumerGroup(client, groupId))),
   )
 }
 
 async function describeConsumerGroup(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groupId: string,
 ): Promise<GroupDescription> {
-  const connection = await cluster.coordinator(groupId)
-  const coordinator = await cluster.nodeAt(connection.endpoint)
+  const connection = await client.coordinator(groupId)
+  const coordinator = await client.nodeAt(connection.endpoint)
   if (connection.versionOf('ConsumerGroupDescribe') !== undefined) {
     const { groups } = await connection.request('ConsumerGroupDescribe', {
       groupIds: [groupId],
@@ -106,22 +106,19 @@ const ELSEWHERE: ReadonlySet<number> = new Set([
  * a share group.
  */
 export function describeShareGroups(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groupIds: readonly string[],
 ): Promise<GroupDescription[]> {
   return Promise.all(
-    groupIds.map((groupId) => cluster.withRetries(() => describeShareGroup(cluster, groupId))),
+    groupIds.map((groupId) => client.withRetries(() => describeShareGroup(client, groupId))),
   )
 }
 
-async function describeShareGroup(
-  cluster: KafkaClient,
-  groupId: string,
-): Promise<GroupDescription> {
+async function describeShareGroup(client: KafkaClient, groupId: string): Promise<GroupDescription> {
   const request = { groupIds: [groupId], includeAuthorizedOperations: false }
-  const connection = await cluster.coordinator(groupId)
+  const connection = await client.coordinator(groupId)
   const group = only((await connection.request('ShareGroupDescribe', request)).groups)
-  const coordinator = await cluster.nodeAt(connection.endpoint)
+  const coordinator = await client.nodeAt(connection.endpoint)
   return described('share', group, coordinator, ({ assignment }) => ({
     assignment: flattened(assignment.topicPartitions),
   }))
@@ -134,13 +131,13 @@ export interface StreamsGroupDescription extends GroupDescription {
 
 /** Describes a streams group. Rejects with GROUP_ID_NOT_FOUND if it is not one. */
 export async function describeStreamsGroup(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groupId: string,
 ): Promise<StreamsGroupDescription> {
   const request = { groupIds: [groupId], includeAuthorizedOperations: false }
-  const connection = await cluster.coordinator(groupId)
+  const connection = await client.coordinator(groupId)
   const details = only((await connection.request('StreamsGroupDescribe', request)).groups)
-  const coordinator = await cluster.nodeAt(connection.endpoint)
+  const coordinator = await client.nodeAt(connection.endpoint)
   const common = described('streams', details, coordinator, (member) => ({
     assignment: readBy(member, details),
   }))
@@ -152,15 +149,15 @@ export async function describeStreamsGroup(
  * does not exist.
  */
 export async function describeAnyGroups(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groupIds: readonly string[],
 ): Promise<GroupDescription[]> {
   const groups = await Promise.all(
     groupIds.map((groupId) =>
-      describeConsumerGroups(cluster, [groupId]).catch(async (error: unknown) => {
+      describeConsumerGroups(client, [groupId]).catch(async (error: unknown) => {
         if (!(error instanceof BrokerError) || error.code !== ErrorCode.GROUP_ID_NOT_FOUND)
           throw error
-        const other = await cluster.withRetries(() => describeOther(cluster, groupId))
+        const other = await client.withRetries(() => describeOther(client, groupId))
         if (other === undefined) throw error
         return [other]
       }),
@@ -171,12 +168,12 @@ export async function describeAnyGroups(
 
 /** Returns undefined if there is no such group. */
 async function describeOther(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groupId: string,
 ): Promise<GroupDescription | undefined> {
   for (const describe of [describeShareGroup, describeStreamsGroup]) {
     try {
-      return await describe(cluster, groupId)
+      return await describe(client, groupId)
     } catch (error) {
       if (!(error instanceof BrokerError) || !ELSEWHERE.has(error.code)) throw error
     }

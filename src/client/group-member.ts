@@ -29,15 +29,15 @@ const LOST_MEMBERSHIP: ReadonlySet<number> = new Set([
 
 /** A member of a consumer group with the classic protocol, which every broker supports. */
 export class GroupMember {
-  readonly #cluster: KafkaClient
+  readonly #client: KafkaClient
   readonly #groupId: string
   #memberId = ''
   #generationId = -1
   #mustJoin = true
   #heartbeat: Timer | undefined
 
-  constructor(cluster: KafkaClient, groupId: string) {
-    this.#cluster = cluster
+  constructor(client: KafkaClient, groupId: string) {
+    this.#client = client
     this.#groupId = groupId
   }
 
@@ -60,7 +60,7 @@ export class GroupMember {
   /** Joins the group. Resolves to the assigned partitions once all members have joined. */
   async join(topics: readonly string[]): Promise<TopicPartition[]> {
     this.#heartbeat?.cancel()
-    const assignment = await this.#cluster.withRetries(async () => {
+    const assignment = await this.#client.withRetries(async () => {
       for (;;) {
         const joined = await this.#tryToJoin(topics)
         if (joined !== undefined) return joined
@@ -76,7 +76,7 @@ export class GroupMember {
     if (this.#memberId === '') return
     const members = [{ memberId: this.#memberId, groupInstanceId: null }]
     const request = { groupId: this.#groupId, members }
-    accepted(await this.#cluster.sendToCoordinator(this.#groupId, 'LeaveGroup', request))
+    accepted(await this.#client.sendToCoordinator(this.#groupId, 'LeaveGroup', request))
   }
 
   /** Returns undefined if the attempt must be repeated. */
@@ -84,7 +84,7 @@ export class GroupMember {
     const metadata = message((writer) =>
       writeConsumerProtocolSubscription(writer, { topics }, MESSAGE_VERSION),
     )
-    const joined = await this.#cluster.sendToCoordinator(
+    const joined = await this.#client.sendToCoordinator(
       this.#groupId,
       'JoinGroup',
       {
@@ -106,7 +106,7 @@ export class GroupMember {
     this.#memberId = joined.memberId
     this.#generationId = joined.generationId
     const isLeader = joined.leader === joined.memberId && !joined.skipAssignment
-    const synced = await this.#cluster.sendToCoordinator(this.#groupId, 'SyncGroup', {
+    const synced = await this.#client.sendToCoordinator(this.#groupId, 'SyncGroup', {
       groupId: this.#groupId,
       generationId: this.#generationId,
       memberId: this.#memberId,
@@ -126,7 +126,7 @@ export class GroupMember {
       members.map(({ memberId, metadata }) => [memberId, subscribedTopics(metadata)]),
     )
     const topics = [...subscriptions.values()].flat()
-    const { partitionsOf } = await Leaders.of(this.#cluster, topics, { creating: true })
+    const { partitionsOf } = await Leaders.of(this.#client, topics, { creating: true })
     return [...assignRanges(subscriptions, partitionsOf)].map(([memberId, partitions]) => ({
       memberId,
       assignment: message((writer) => {
@@ -147,14 +147,14 @@ export class GroupMember {
   }
 
   #beat(): void {
-    const { clock } = this.#cluster.world
+    const { clock } = this.#client.world
     this.#heartbeat = clock.after(HEARTBEAT_MS, () => {
       const request = {
         groupId: this.#groupId,
         generationId: this.#generationId,
         memberId: this.#memberId,
       }
-      this.#cluster.sendToCoordinator(this.#groupId, 'Heartbeat', request).then(
+      this.#client.sendToCoordinator(this.#groupId, 'Heartbeat', request).then(
         ({ errorCode }) => {
           if (this.#isLost(errorCode) || errorCode === ErrorCode.REBALANCE_IN_PROGRESS) {
             this.#mustJoin = true

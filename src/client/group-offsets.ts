@@ -24,24 +24,22 @@ export interface GroupProgress {
 }
 
 export function groupProgress(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groups: readonly GroupDescription[],
 ): Promise<GroupProgress[]> {
   return Promise.all(
-    groups.map(async (group) => ({ group, partitions: await progressOf(cluster, group) })),
+    groups.map(async (group) => ({ group, partitions: await progressOf(client, group) })),
   )
 }
 
 async function progressOf(
-  cluster: KafkaClient,
+  client: KafkaClient,
   { groupId, kind, members }: GroupDescription,
 ): Promise<GroupPartition[]> {
   const committed: readonly (Omit<CommittedOffset, 'metadata'> & {
     readonly lag?: number | undefined
   })[] =
-    kind === 'share'
-      ? await shareOffsets(cluster, groupId)
-      : await committedOffsets(cluster, groupId)
+    kind === 'share' ? await shareOffsets(client, groupId) : await committedOffsets(client, groupId)
   const byPartition = new Map(committed.map((each) => [partitionKey(each), each]))
   const readers = new Map<string, TopicPartition & { readonly members: MemberDescription[] }>()
   for (const member of [...members].sort(
@@ -60,7 +58,7 @@ async function progressOf(
     ...unread.map(({ topic, partition }) => ({ topic, partition, members: [] })),
   ]
   const ends = await endsOf(
-    cluster,
+    client,
     all.map(({ topic }) => topic),
   )
   return all.map((each) => {
@@ -74,17 +72,17 @@ async function progressOf(
 
 /** Returns the end offsets of all partitions of these topics that have a leader. */
 async function endsOf(
-  cluster: KafkaClient,
+  client: KafkaClient,
   names: readonly string[],
 ): Promise<ReadonlyMap<string, number>> {
-  const { topics } = await cluster.withRetries(() => cluster.metadata([...new Set(names)]))
+  const { topics } = await client.withRetries(() => client.metadata([...new Set(names)]))
   const led = topics.flatMap(({ name, partitions }) =>
     partitions
       .filter(({ leaderId }) => leaderId >= 0)
       .map(({ partitionIndex: partition }) => ({ topic: name ?? '', partition })),
   )
   const questions = led.map((each) => ({ ...each, time: OffsetTime.latest }))
-  const ends = await listOffsets(cluster, questions)
+  const ends = await listOffsets(client, questions)
   return new Map(ends.map((each) => [partitionKey(each), each.offset]))
 }
 
@@ -111,15 +109,15 @@ export interface GroupPosition extends TopicPartition {
  * offset.
  */
 export async function plannedOffsets(
-  cluster: KafkaClient,
+  client: KafkaClient,
   partitions: readonly TopicPartition[],
   destination: Destination,
   current: () => Promise<readonly GroupPosition[]>,
 ): Promise<Position[]> {
   const isMoved = typeof destination === 'object' && 'shiftBy' in destination
   if (!isMoved && destination !== 'current') {
-    const found = await startingPoints(cluster, partitions, destination)
-    return typeof destination === 'object' ? withinLogs(cluster, found) : found
+    const found = await startingPoints(client, partitions, destination)
+    return typeof destination === 'object' ? withinLogs(client, found) : found
   }
   const committed = new Map(
     (await current()).flatMap(({ offset, ...each }) =>
@@ -140,18 +138,18 @@ export async function plannedOffsets(
     return offset === undefined ? [] : [{ topic, partition, offset: offset + shiftBy }]
   })
   return [
-    ...(isMoved ? await withinLogs(cluster, moved) : moved),
-    ...(await startingPoints(cluster, missing, 'latest')),
+    ...(isMoved ? await withinLogs(client, moved) : moved),
+    ...(await startingPoints(client, missing, 'latest')),
   ]
 }
 
 export async function withinLogs(
-  cluster: KafkaClient,
+  client: KafkaClient,
   positions: readonly Position[],
 ): Promise<Position[]> {
   const [starts, ends] = await Promise.all([
-    startingPoints(cluster, positions, 'earliest'),
-    startingPoints(cluster, positions, 'latest'),
+    startingPoints(client, positions, 'earliest'),
+    startingPoints(client, positions, 'latest'),
   ])
   return positions.map(({ topic, partition, offset }, index) => ({
     topic,

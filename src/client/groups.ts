@@ -13,15 +13,15 @@ export interface GroupListing {
 
 /** Lists the groups of all brokers, sorted by id. */
 export async function listGroups(
-  cluster: KafkaClient,
+  client: KafkaClient,
   filter: { readonly states?: readonly string[]; readonly types?: readonly string[] } = {},
 ): Promise<GroupListing[]> {
   const request = { statesFilter: filter.states ?? [], typesFilter: filter.types ?? [] }
-  return cluster.withRetries(async () => {
-    const nodes = await cluster.nodes()
+  return client.withRetries(async () => {
+    const nodes = await client.nodes()
     const responses = await Promise.all(
       nodes.map(async ({ id }) => {
-        const response = await cluster.sendToBroker(id, 'ListGroups', request)
+        const response = await client.sendToBroker(id, 'ListGroups', request)
         accepted(response)
         return response.groups
       }),
@@ -51,20 +51,20 @@ export function consumes({ protocolType }: GroupListing): boolean {
  * the others.
  */
 export async function deleteGroups(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groupIds: readonly string[],
 ): Promise<ReadonlyMap<string, BrokerError | undefined>> {
   const results = new Map<string, BrokerError | undefined>()
   for (const groupId of groupIds) {
-    results.set(groupId, await refusalOf(() => deleteGroup(cluster, groupId)))
+    results.set(groupId, await refusalOf(() => deleteGroup(client, groupId)))
   }
   return results
 }
 
-async function deleteGroup(cluster: KafkaClient, groupId: string): Promise<void> {
-  await cluster.withRetries(async () => {
+async function deleteGroup(client: KafkaClient, groupId: string): Promise<void> {
+  await client.withRetries(async () => {
     const request = { groupsNames: [groupId] }
-    const { results } = await cluster.sendToCoordinator(groupId, 'DeleteGroups', request)
+    const { results } = await client.sendToCoordinator(groupId, 'DeleteGroups', request)
     for (const result of results) accepted(result)
   })
 }
@@ -73,9 +73,9 @@ export interface DeletedOffset extends TopicPartition {
   readonly refusal: BrokerError | undefined
 }
 
-/** Deletes committed offsets. Rejects with a `Refusal` if the whole request is refused. */
+/** Deletes committed offsets. Rejects with a `BrokerError` if the whole request is refused. */
 export async function deleteOffsets(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groupId: string,
   partitions: readonly TopicPartition[],
 ): Promise<DeletedOffset[]> {
@@ -83,9 +83,9 @@ export async function deleteOffsets(
     name,
     partitions: own.map(({ partition: partitionIndex }) => ({ partitionIndex })),
   }))
-  return cluster.withRetries(async () => {
+  return client.withRetries(async () => {
     const request = { groupId, topics }
-    const response = await cluster.sendToCoordinator(groupId, 'OffsetDelete', request)
+    const response = await client.sendToCoordinator(groupId, 'OffsetDelete', request)
     accepted(response)
     return response.topics.flatMap(({ name: topic, partitions: responses }) =>
       responses.map((response) => ({

@@ -26,15 +26,15 @@ const PARTITIONS_PER_REQUEST = 500
  * (KIP-664). Consumers with `read_committed` wait for them forever.
  */
 export async function findHangingTransactions(
-  cluster: KafkaClient,
+  client: KafkaClient,
   search: HangingSearch,
 ): Promise<ActiveProducer[]> {
-  const partitions = await partitionsOf(cluster, search)
+  const partitions = await partitionsOf(client, search)
   const open: ActiveProducer[] = []
   for (let at = 0; at < partitions.length; at += PARTITIONS_PER_REQUEST) {
     const some = partitions.slice(at, at + PARTITIONS_PER_REQUEST)
-    const producers = await describeProducers(cluster, some, search.brokerId)
-    const untilMs = cluster.world.clock.now() - search.idleMs
+    const producers = await describeProducers(client, some, search.brokerId)
+    const untilMs = client.world.clock.now() - search.idleMs
     open.push(
       ...producers.filter(
         ({ transactionStartOffset, lastTimestampMs }) =>
@@ -44,11 +44,11 @@ export async function findHangingTransactions(
   }
   if (open.length === 0) return []
   const producerIds = [...new Set(open.map(({ producerId }) => producerId))]
-  const listed = await listTransactions(cluster, { producerIds })
+  const listed = await listTransactions(client, { producerIds })
   /** Partitions in which a coordinator will end the transaction of a producer. */
   const coordinated = new Set<string>()
   for (const { transactionalId, producerId } of listed) {
-    const transaction = await describeTransaction(cluster, transactionalId)
+    const transaction = await describeTransaction(client, transactionalId)
     for (const each of transaction?.partitions ?? []) coordinated.add(keyOf(producerId, each))
   }
   return open.filter((each) => !coordinated.has(keyOf(each.producerId, each)))
@@ -59,12 +59,12 @@ function keyOf(producerId: number, partition: TopicPartition): string {
 }
 
 async function partitionsOf(
-  cluster: KafkaClient,
+  client: KafkaClient,
   { topic, partition, brokerId }: HangingSearch,
 ): Promise<TopicPartition[]> {
   if (topic !== undefined && partition !== undefined) return [{ topic, partition }]
-  const names = topic === undefined ? (await listTopics(cluster)).map(({ name }) => name) : [topic]
-  const topics = await describeTopics(cluster, names)
+  const names = topic === undefined ? (await listTopics(client)).map(({ name }) => name) : [topic]
+  const topics = await describeTopics(client, names)
   return topics.flatMap(({ name, partitions }) =>
     partitions
       .filter(({ replicas }) => brokerId === undefined || replicas.includes(brokerId))
@@ -77,7 +77,7 @@ export type TransactionToAbort = TopicPartition &
 
 /** Ends a transaction in one partition, without its coordinator. */
 export async function abortTransaction(
-  cluster: KafkaClient,
+  client: KafkaClient,
   { topic, partition, producerId, producerEpoch, coordinatorEpoch }: TransactionToAbort,
 ): Promise<void> {
   const marker = {
@@ -88,9 +88,9 @@ export async function abortTransaction(
     coordinatorEpoch: Math.max(0, coordinatorEpoch),
     topics: [{ name: topic, partitionIndexes: [partition] }],
   }
-  await cluster.withRetries(async () => {
-    const leader = (await Leaders.of(cluster, [topic])).of({ topic, partition })
-    const { markers } = await cluster.sendToBroker(leader, 'WriteTxnMarkers', { markers: [marker] })
+  await client.withRetries(async () => {
+    const leader = (await Leaders.of(client, [topic])).of({ topic, partition })
+    const { markers } = await client.sendToBroker(leader, 'WriteTxnMarkers', { markers: [marker] })
     const results = markers.flatMap(({ topics }) => topics.flatMap(({ partitions }) => partitions))
     for (const { errorCode } of results) {
       if (errorCode !== ErrorCode.NONE) throw errorOfLeader(errorCode)

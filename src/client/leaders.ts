@@ -19,18 +19,18 @@ export class Leaders {
   }
 
   /**
-   * Rejects with a `Refusal` if a topic does not exist. With `creating`, the request may create it,
-   * and the error is retriable.
+   * Rejects with a `BrokerError` if a topic does not exist. With `creating`, the request may create
+   * it, and the error is retriable.
    */
   static async of(
-    cluster: KafkaClient,
+    client: KafkaClient,
     topics: readonly string[],
     options: { readonly creating?: boolean } = {},
   ): Promise<Leaders> {
     const partitionsOf = new Map<string, readonly number[]>()
     const leaders = new Map<string, number>()
     const names = [...new Set(topics)]
-    const response = names.length === 0 ? undefined : await cluster.metadata(names, options)
+    const response = names.length === 0 ? undefined : await client.metadata(names, options)
     for (const { errorCode, name, partitions } of response?.topics ?? []) {
       const topic = name ?? ''
       if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
@@ -58,7 +58,8 @@ export class Leaders {
   }
 
   /**
-   * Returns the leader's id. Throws a `Refusal` if the partition does not exist or has no leader.
+   * Returns the leader's id. Throws a `BrokerError` if the partition does not exist or has no
+   * leader.
    */
   of(partition: TopicPartition): number {
     const leader = this.#leaders.get(partitionKey(partition))

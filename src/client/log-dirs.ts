@@ -12,14 +12,14 @@ export interface BrokerDirectories {
 
 /** Describes the log directories of these brokers, or of all. */
 export async function describeLogDirs(
-  cluster: KafkaClient,
+  client: KafkaClient,
   brokerIds?: readonly number[],
 ): Promise<BrokerDirectories[]> {
-  const ids = brokerIds ?? (await cluster.withRetries(() => cluster.nodes())).map(({ id }) => id)
+  const ids = brokerIds ?? (await client.withRetries(() => client.nodes())).map(({ id }) => id)
   return Promise.all(
     ids.map((brokerId) =>
-      cluster.withRetries(async () => {
-        const response = await cluster.sendToBroker(brokerId, 'DescribeLogDirs', { topics: null })
+      client.withRetries(async () => {
+        const response = await client.sendToBroker(brokerId, 'DescribeLogDirs', { topics: null })
         accepted(response)
         return { brokerId, directories: response.results }
       }),
@@ -34,11 +34,11 @@ export interface Placement extends TopicPartition {
 }
 
 /** Starts to move a replica to another log directory of its broker. */
-export async function moveReplica(cluster: KafkaClient, placement: Placement): Promise<void> {
+export async function moveReplica(client: KafkaClient, placement: Placement): Promise<void> {
   const { topic, partition, brokerId, logDir } = placement
   const request = { dirs: [{ path: logDir, topics: [{ name: topic, partitions: [partition] }] }] }
-  const { results } = await cluster.withRetries(() =>
-    cluster.sendToBroker(brokerId, 'AlterReplicaLogDirs', request),
+  const { results } = await client.withRetries(() =>
+    client.sendToBroker(brokerId, 'AlterReplicaLogDirs', request),
   )
   for (const response of results.flatMap(({ partitions }) => partitions)) {
     // The broker will create a replica that it does not have yet in this directory.

@@ -28,17 +28,17 @@ export type IsolationLevel = 'read_uncommitted' | 'read_committed'
 
 /** Returns the responses in the order of the questions. */
 export async function listOffsets(
-  cluster: KafkaClient,
+  client: KafkaClient,
   questions: readonly OffsetQuestion[],
   isolation: IsolationLevel = 'read_uncommitted',
 ): Promise<OffsetResponse[]> {
   if (questions.length === 0) return []
-  return cluster.withRetries(async () => {
+  return client.withRetries(async () => {
     const topics = questions.map(({ topic }) => topic)
-    const leaders = await Leaders.of(cluster, topics)
+    const leaders = await Leaders.of(client, topics)
     const responses = new Map<string, OffsetResponse>()
     const send = async (leader: number, requested: readonly OffsetQuestion[]): Promise<void> => {
-      const response = await cluster.sendToBroker(leader, 'ListOffsets', {
+      const response = await client.sendToBroker(leader, 'ListOffsets', {
         replicaId: -1,
         isolationLevel: isolation === 'read_committed' ? 1 : 0,
         topics: byTopic(requested).map(([name, own]) => ({

@@ -70,7 +70,7 @@ const PAUSE_MS = 100
  * broker, and a batch whose response was lost is sent again with the same sequence number (KIP-98).
  */
 export class Producer {
-  readonly #cluster: KafkaClient
+  readonly #client: KafkaClient
   readonly #options: ProducerOptions
   readonly #partitioner: Partitioner
   readonly #queues = new Map<string, Queue>()
@@ -85,10 +85,10 @@ export class Producer {
   /** Called when records have been acknowledged. */
   #waiting: (() => void)[] = []
 
-  constructor(cluster: KafkaClient, options: Partial<ProducerOptions> = {}) {
-    this.#cluster = cluster
+  constructor(client: KafkaClient, options: Partial<ProducerOptions> = {}) {
+    this.#client = client
     this.#options = { ...DEFAULT_PRODUCER_OPTIONS, ...options }
-    this.#partitioner = new Partitioner(cluster.world.random)
+    this.#partitioner = new Partitioner(client.world.random)
   }
 
   /**
@@ -116,7 +116,7 @@ export class Producer {
     this.#schedule()
     this.#turnBytes += sizeBytes
     // Yields to the event loop, which could not send anything otherwise.
-    if (this.#turnBytes > this.#options.batchBytes) await endOfTurn(this.#cluster.world.clock)
+    if (this.#turnBytes > this.#options.batchBytes) await endOfTurn(this.#client.world.clock)
     return { delivery }
   }
 
@@ -141,8 +141,8 @@ export class Producer {
   }
 
   async #leadersOf(topic: string): Promise<Leaders> {
-    const leaders = await this.#cluster.withRetries(async () => {
-      const found = await Leaders.of(this.#cluster, [topic], { creating: true })
+    const leaders = await this.#client.withRetries(async () => {
+      const found = await Leaders.of(this.#client, [topic], { creating: true })
       // A new topic has no leaders for a moment.
       for (const partition of found.partitions) found.of(partition)
       return found
@@ -155,8 +155,8 @@ export class Producer {
     // Idempotence requires acks=all.
     if (this.#options.acks !== -1) return
     const request = { transactionalId: null, transactionTimeoutMs: 60_000 }
-    this.#producer = await this.#cluster.withRetries(async () => {
-      const response = await this.#cluster.send('InitProducerId', request)
+    this.#producer = await this.#client.withRetries(async () => {
+      const response = await this.#client.send('InitProducerId', request)
       accepted(response)
       return { producerId: response.producerId, producerEpoch: response.producerEpoch }
     })
@@ -170,7 +170,7 @@ export class Producer {
   #schedule(): void {
     if (this.#isScheduled) return
     this.#isScheduled = true
-    this.#cluster.world.clock.endOfTick(() => {
+    this.#client.world.clock.endOfTick(() => {
       this.#isScheduled = false
       this.#turnBytes = 0
       this.#sendAll()
@@ -205,20 +205,20 @@ export class Producer {
     const { acks } = this.#options
     const request = {
       acks,
-      timeoutMs: this.#cluster.settings.requestTimeoutMs,
+      timeoutMs: this.#client.settings.requestTimeoutMs,
       topicData: byTopic(batches).map(([name, own]) => ({
         name,
         partitionData: own.map(({ partition, records }) => ({ index: partition, records })),
       })),
     }
     try {
-      const connection = await this.#cluster.broker(leader)
+      const connection = await this.#client.broker(leader)
       if (acks === 0) {
         connection.tell('Produce', request)
         for (const queue of queues) this.#delivered(queue, -1)
         return
       }
-      await this.#answered(queues, await connection.request('Produce', request))
+      await this.#received(queues, await connection.request('Produce', request))
     } catch (error) {
       if (!(error instanceof Error)) throw error
       await this.#refused(queues, error)
@@ -237,7 +237,7 @@ export class Producer {
     const records = queue.records.splice(0, count)
     const plain = buildBatch({
       records: records.map(({ record }) => record),
-      timestampMs: this.#cluster.world.clock.now(),
+      timestampMs: this.#client.world.clock.now(),
       ...(this.#producer === undefined ? {} : { ...this.#producer, baseSequence: queue.sequence }),
     })
     const codecId = codecByName(codec)?.id
@@ -245,10 +245,10 @@ export class Producer {
       codecId === undefined
         ? plain
         : recompressed(plain, codecId, DEFAULT_LEVEL, DEFAULT_DECOMPRESSION_LIMITS)
-    return { records, bytes, sinceMs: this.#cluster.world.clock.monotonicMs() }
+    return { records, bytes, sinceMs: this.#client.world.clock.monotonicMs() }
   }
 
-  async #answered(queues: readonly Queue[], { responses }: ProduceResponse): Promise<void> {
+  async #received(queues: readonly Queue[], { responses }: ProduceResponse): Promise<void> {
     const troubled = new Map<Queue, BrokerError>()
     for (const { name, partitionResponses } of responses) {
       for (const { index, errorCode, errorMessage, baseOffset } of partitionResponses) {
@@ -275,7 +275,7 @@ export class Producer {
 
   /** Retries after temporary errors, splits batches that are too large, and fails all others. */
   async #refused(queues: readonly Queue[], error: Error): Promise<void> {
-    const { clock } = this.#cluster.world
+    const { clock } = this.#client.world
     const isTooLarge = error instanceof BrokerError && error.code === ErrorCode.MESSAGE_TOO_LARGE
     let isWaiting = false
     for (const queue of queues) {
@@ -286,7 +286,7 @@ export class Producer {
         queue.maxRecords = Math.ceil(batch.records.length / 2)
         queue.records.unshift(...batch.records)
         queue.batch = undefined
-      } else if (isRetriable(error) && ageMs < this.#cluster.settings.timeoutMs) {
+      } else if (isRetriable(error) && ageMs < this.#client.settings.timeoutMs) {
         isWaiting = true
       } else {
         this.#giveUp(queue, batch, error)

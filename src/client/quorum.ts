@@ -38,9 +38,9 @@ export interface Quorum {
 const METADATA_LOG = { topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }
 const TIMEOUT_MS = 30_000
 
-export async function describeQuorum(cluster: KafkaClient): Promise<Quorum> {
-  return cluster.withRetries(async () => {
-    const controller = await activeController(cluster)
+export async function describeQuorum(client: KafkaClient): Promise<Quorum> {
+  return client.withRetries(async () => {
+    const controller = await activeController(client)
     const response = await controller.request('DescribeQuorum', { topics: [METADATA_LOG] })
     accepted(response)
     const [state] = response.topics.flatMap(({ partitions }) => partitions)
@@ -66,24 +66,24 @@ export async function describeQuorum(cluster: KafkaClient): Promise<Quorum> {
 
 /** Gives a vote to a controller that already follows the metadata log. */
 export async function addVoter(
-  cluster: KafkaClient,
+  client: KafkaClient,
   { id, directoryId }: ReplicaKey,
   listeners: readonly ControllerListener[],
 ): Promise<void> {
   const voter = { voterId: id, voterDirectoryId: directoryId, listeners }
-  await cluster.withRetries(async () => {
-    const controller = await activeController(cluster)
+  await client.withRetries(async () => {
+    const controller = await activeController(client)
     const request = { clusterId: null, timeoutMs: TIMEOUT_MS, ...voter }
     accepted(await controller.request('AddRaftVoter', request))
   })
 }
 
 export async function removeVoter(
-  cluster: KafkaClient,
+  client: KafkaClient,
   { id, directoryId }: ReplicaKey,
 ): Promise<void> {
-  await cluster.withRetries(async () => {
-    const controller = await activeController(cluster)
+  await client.withRetries(async () => {
+    const controller = await activeController(client)
     const request = { clusterId: null, voterId: id, voterDirectoryId: directoryId }
     accepted(await controller.request('RemoveRaftVoter', request))
   })

@@ -16,7 +16,7 @@ const MATCH = { exact: 0, default: 1, any: 2 } as const
 
 /** Returns quotas whose entity has exactly these types. An undefined name matches every name. */
 export async function describeQuotas(
-  cluster: KafkaClient,
+  client: KafkaClient,
   wanted: ReadonlyMap<QuotaEntityType, string | null | undefined>,
 ): Promise<Quota[]> {
   const components = [...wanted].map(([entityType, name]) => ({
@@ -24,8 +24,8 @@ export async function describeQuotas(
     matchType: name === undefined ? MATCH.any : name === null ? MATCH.default : MATCH.exact,
     match: name ?? null,
   }))
-  return cluster.withRetries(async () => {
-    const response = await cluster.send('DescribeClientQuotas', { components, strict: true })
+  return client.withRetries(async () => {
+    const response = await client.send('DescribeClientQuotas', { components, strict: true })
     accepted(response)
     return (response.entries ?? []).map(({ entity, values }) => ({
       entity: new Map(
@@ -41,7 +41,7 @@ export async function describeQuotas(
 
 /** Sets limits. Undefined removes one. */
 export async function alterQuota(
-  cluster: KafkaClient,
+  client: KafkaClient,
   entity: QuotaEntity,
   limits: ReadonlyMap<string, number | undefined>,
 ): Promise<void> {
@@ -53,9 +53,9 @@ export async function alterQuota(
       remove: value === undefined,
     })),
   }
-  await cluster.withRetries(async () => {
+  await client.withRetries(async () => {
     const request = { entries: [entry], validateOnly: false }
-    const { entries } = await cluster.send('AlterClientQuotas', request)
+    const { entries } = await client.send('AlterClientQuotas', request)
     for (const result of entries) accepted(result)
   })
 }

@@ -12,7 +12,7 @@ export interface ReaderOptions {
   /** Where to continue if the log no longer contains the position. */
   readonly reset: 'earliest' | 'latest'
   /**
-   * How long a broker waits for new records before it answers. 0 for readers that stop at a known
+   * How long a broker waits for new records before it responds. 0 for readers that stop at a known
    * offset.
    */
   readonly maxWaitMs?: number
@@ -36,7 +36,7 @@ const MAX_WAITING = 16
 
 /** Reads partitions from given positions, with one fetch in flight for each leader. */
 export class Reader {
-  readonly #cluster: KafkaClient
+  readonly #client: KafkaClient
   readonly #options: ReaderOptions
   readonly #positions = new Map<string, Position>()
   /** Fetches in flight, by leader. */
@@ -49,8 +49,8 @@ export class Reader {
   /** Number of the current assignment. Responses to requests of earlier ones are discarded. */
   #assignment = 0
 
-  constructor(cluster: KafkaClient, options: ReaderOptions) {
-    this.#cluster = cluster
+  constructor(client: KafkaClient, options: ReaderOptions) {
+    this.#client = client
     this.#options = options
   }
 
@@ -83,7 +83,7 @@ export class Reader {
    * errors, and with temporary ones that persist for longer than the retry timeout.
    */
   async next(timeoutMs: number): Promise<readonly ReceivedRecord[]> {
-    const { clock } = this.#cluster.world
+    const { clock } = this.#client.world
     const endMs = clock.monotonicMs() + timeoutMs
     for (;;) {
       if (this.#failure !== undefined) throw this.#failure
@@ -99,14 +99,14 @@ export class Reader {
   /** Resolves when a fetch has completed, or after `timeoutMs`. */
   #oneFetch(timeoutMs: number): Promise<void> {
     const first = Promise.race(this.#fetches.values())
-    return within(this.#cluster.world.clock, timeoutMs, first, () => undefined)
+    return within(this.#client.world.clock, timeoutMs, first, () => undefined)
   }
 
   async #fetchMore(): Promise<void> {
     if (this.#positions.size === 0) return
     const positions = [...this.#positions.values()]
     const topics = positions.map(({ topic }) => topic)
-    this.#leaders ??= await this.#cluster.withRetries(() => Leaders.of(this.#cluster, topics))
+    this.#leaders ??= await this.#client.withRetries(() => Leaders.of(this.#client, topics))
     let byLeader: ReadonlyMap<number, readonly Position[]>
     try {
       byLeader = this.#leaders.byLeader(positions)
@@ -136,7 +136,7 @@ export class Reader {
         partitionMaxBytes,
       })),
     }))
-    const reply = await this.#cluster.sendToBroker(leader, 'Fetch', {
+    const reply = await this.#client.sendToBroker(leader, 'Fetch', {
       maxWaitMs: this.#options.maxWaitMs ?? MAX_WAIT_MS,
       minBytes: 1,
       maxBytes: MAX_BYTES,
@@ -171,18 +171,18 @@ export class Reader {
 
   async #resetOffset(position: Position): Promise<number> {
     const time = OffsetTime[this.#options.reset]
-    const [response] = await listOffsets(this.#cluster, [{ ...position, time }])
+    const [response] = await listOffsets(this.#client, [{ ...position, time }])
     return response?.offset ?? 0
   }
 
   /** Retries with new metadata, since the leader may have moved. */
   async #failed(error: unknown): Promise<void> {
     if (!(error instanceof Error)) throw error
-    const { clock } = this.#cluster.world
+    const { clock } = this.#client.world
     const nowMs = clock.monotonicMs()
     this.#failingSinceMs ??= nowMs
-    const isPatient = nowMs - this.#failingSinceMs < this.#cluster.settings.timeoutMs
-    if (!isRetriable(error) || !isPatient) {
+    const hasTime = nowMs - this.#failingSinceMs < this.#client.settings.timeoutMs
+    if (!isRetriable(error) || !hasTime) {
       this.#failure = error
       return
     }

@@ -28,7 +28,7 @@ const TIMEOUT_MS = 30_000
  * independently.
  */
 export async function reassignPartitions(
-  cluster: KafkaClient,
+  client: KafkaClient,
   moves: readonly Move[],
 ): Promise<Moved[]> {
   const request = {
@@ -38,8 +38,8 @@ export async function reassignPartitions(
       partitions: own.map(({ partition, replicas }) => ({ partitionIndex: partition, replicas })),
     })),
   }
-  return cluster.withRetries(async () => {
-    const controller = await activeController(cluster)
+  return client.withRetries(async () => {
+    const controller = await activeController(client)
     const response = await controller.request('AlterPartitionReassignments', request)
     accepted(response)
     return response.responses.flatMap(({ name: topic, partitions }) =>
@@ -53,10 +53,10 @@ export async function reassignPartitions(
 }
 
 /** Lists all reassignments in progress. */
-export function listReassignments(cluster: KafkaClient): Promise<readonly Reassignment[]> {
-  return cluster.withRetries(async () => {
+export function listReassignments(client: KafkaClient): Promise<readonly Reassignment[]> {
+  return client.withRetries(async () => {
     const request = { timeoutMs: TIMEOUT_MS, topics: null }
-    const controller = await activeController(cluster)
+    const controller = await activeController(client)
     const response = await controller.request('ListPartitionReassignments', request)
     accepted(response)
     return response.topics.flatMap(({ name, partitions }) =>

@@ -19,7 +19,7 @@ const TIMEOUT_MS = 30_000
  * others.
  */
 export async function deleteRecords(
-  cluster: KafkaClient,
+  client: KafkaClient,
   positions: readonly Position[],
 ): Promise<RecordsDeleted[]> {
   const results = new Map<string, RecordsDeleted>()
@@ -28,7 +28,7 @@ export async function deleteRecords(
   for (const position of positions) {
     const { topic, partition } = position
     const leaders = getOrMake(leadersOf, topic, () =>
-      cluster.withRetries(() => Leaders.of(cluster, [topic])),
+      client.withRetries(() => Leaders.of(client, [topic])),
     )
     try {
       getOrMake(byLeader, (await leaders).of(position), () => []).push(position)
@@ -43,8 +43,8 @@ export async function deleteRecords(
       partitions: own.map(({ partition, offset }) => ({ partitionIndex: partition, offset })),
     }))
     const request = { topics, timeoutMs: TIMEOUT_MS }
-    const response = await cluster.withRetries(() =>
-      cluster.sendToBroker(leader, 'DeleteRecords', request),
+    const response = await client.withRetries(() =>
+      client.sendToBroker(leader, 'DeleteRecords', request),
     )
     for (const { name: topic, partitions } of response.topics) {
       for (const { partitionIndex: partition, lowWatermark, errorCode } of partitions) {

@@ -20,16 +20,12 @@ export interface ShareProgress extends TopicPartition {
  * exist has none.
  */
 export async function shareProgress(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groupId: string,
 ): Promise<ShareProgress[]> {
-  return cluster.withRetries(async () => {
+  return client.withRetries(async () => {
     const request = { groups: [{ groupId, topics: null }] }
-    const { groups } = await cluster.sendToCoordinator(
-      groupId,
-      'DescribeShareGroupOffsets',
-      request,
-    )
+    const { groups } = await client.sendToCoordinator(groupId, 'DescribeShareGroupOffsets', request)
     return groups.flatMap((group) => {
       accepted(group)
       return group.topics.flatMap(({ topicName: topic, partitions }) =>
@@ -48,18 +44,18 @@ export async function shareProgress(
 }
 
 /** Returns the start offsets of the partitions that a share group has read. */
-export async function shareOffsets(cluster: KafkaClient, groupId: string) {
-  return (await shareProgress(cluster, groupId)).flatMap(({ offset, ...each }) =>
+export async function shareOffsets(client: KafkaClient, groupId: string) {
+  return (await shareProgress(client, groupId)).flatMap(({ offset, ...each }) =>
     offset === undefined ? [] : [{ ...each, offset }],
   )
 }
 
 /**
- * Sets where a share group without members continues. Rejects with the first `Refusal`. Other
+ * Sets where a share group without members continues. Rejects with the first `BrokerError`. Other
  * partitions may have been changed nevertheless.
  */
 export async function moveShareGroup(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groupId: string,
   positions: readonly Position[],
 ): Promise<void> {
@@ -70,9 +66,9 @@ export async function moveShareGroup(
       startOffset: offset,
     })),
   }))
-  await cluster.withRetries(async () => {
+  await client.withRetries(async () => {
     const request = { groupId, topics }
-    const response = await cluster.sendToCoordinator(groupId, 'AlterShareGroupOffsets', request)
+    const response = await client.sendToCoordinator(groupId, 'AlterShareGroupOffsets', request)
     accepted(response)
     for (const partition of response.responses.flatMap(({ partitions }) => partitions)) {
       accepted(partition)
@@ -86,17 +82,17 @@ export interface ForgottenTopic {
 }
 
 /**
- * Deletes the offsets of a share group without members. Rejects with a `Refusal` if the whole
+ * Deletes the offsets of a share group without members. Rejects with a `BrokerError` if the whole
  * request is refused.
  */
 export async function forgetShareOffsets(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groupId: string,
   topics: readonly string[],
 ): Promise<ForgottenTopic[]> {
-  return cluster.withRetries(async () => {
+  return client.withRetries(async () => {
     const request = { groupId, topics: topics.map((topicName) => ({ topicName })) }
-    const response = await cluster.sendToCoordinator(groupId, 'DeleteShareGroupOffsets', request)
+    const response = await client.sendToCoordinator(groupId, 'DeleteShareGroupOffsets', request)
     accepted(response)
     return response.responses.map((response) => ({
       topic: response.topicName,

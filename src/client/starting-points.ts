@@ -15,7 +15,7 @@ export type Start =
  * end.
  */
 export async function startingPoints(
-  cluster: KafkaClient,
+  client: KafkaClient,
   partitions: readonly TopicPartition[],
   start: Start,
 ): Promise<Position[]> {
@@ -24,7 +24,7 @@ export async function startingPoints(
   }
   const at = async (time: number) => {
     const responses = await listOffsets(
-      cluster,
+      client,
       partitions.map((partition) => ({ ...partition, time })),
     )
     return responses.map(({ offset }) => offset)

@@ -47,8 +47,8 @@ const DEFAULT_COUNT = -1
 const PAGE_PARTITIONS = 2_000
 
 /** Returns all topics, sorted by name. */
-export async function listTopics(cluster: KafkaClient): Promise<TopicListing[]> {
-  const { topics } = await cluster.withRetries(() => cluster.metadata(undefined))
+export async function listTopics(client: KafkaClient): Promise<TopicListing[]> {
+  const { topics } = await client.withRetries(() => client.metadata(undefined))
   return topics
     .map(({ name, topicId, isInternal, partitions }) => ({
       name: name ?? '',
@@ -65,20 +65,20 @@ export async function listTopics(cluster: KafkaClient): Promise<TopicListing[]> 
  * not exist.
  */
 export async function describeTopics(
-  cluster: KafkaClient,
+  client: KafkaClient,
   names: readonly string[],
   pagePartitions = PAGE_PARTITIONS,
 ): Promise<TopicDescription[]> {
-  const connection = await cluster.withRetries(() => cluster.anyBroker())
+  const connection = await client.withRetries(() => client.anyBroker())
   const described =
     connection.versionOf('DescribeTopicPartitions') === undefined
-      ? await describeByMetadata(cluster, names)
-      : await describeByPages(cluster, names, pagePartitions)
+      ? await describeByMetadata(client, names)
+      : await describeByPages(client, names, pagePartitions)
   return names.flatMap((name) => described.get(name) ?? [])
 }
 
 async function describeByPages(
-  cluster: KafkaClient,
+  client: KafkaClient,
   names: readonly string[],
   responsePartitionLimit: number,
 ): Promise<Map<string, TopicDescription>> {
@@ -87,8 +87,8 @@ async function describeByPages(
   let cursor: DescribeTopicPartitionsResponse['nextCursor'] = null
   while (topics.length > 0) {
     const request = { topics, responsePartitionLimit, cursor }
-    const page: DescribeTopicPartitionsResponse = await cluster.withRetries(() =>
-      cluster.send('DescribeTopicPartitions', request),
+    const page: DescribeTopicPartitionsResponse = await client.withRetries(() =>
+      client.send('DescribeTopicPartitions', request),
     )
     for (const { errorCode, name: given, topicId, isInternal, partitions } of page.topics) {
       const name = given ?? ''
@@ -117,10 +117,10 @@ async function describeByPages(
 }
 
 async function describeByMetadata(
-  cluster: KafkaClient,
+  client: KafkaClient,
   names: readonly string[],
 ): Promise<Map<string, TopicDescription>> {
-  const { topics } = await cluster.withRetries(() => cluster.metadata(names))
+  const { topics } = await client.withRetries(() => client.metadata(names))
   return new Map(
     topics.map(({ errorCode, name: given, topicId, isInternal, partitions }) => {
       const name = given ?? ''
@@ -146,7 +146,7 @@ function missing(errorCode: number, name: string): string | undefined {
   return `there is no topic ${name}`
 }
 
-export async function createTopic(cluster: KafkaClient, topic: TopicToCreate): Promise<void> {
+export async function createTopic(client: KafkaClient, topic: TopicToCreate): Promise<void> {
   const { name, partitionCount, replicationFactor, assignment = [], configs = new Map() } = topic
   const request = {
     topics: [
@@ -160,21 +160,21 @@ export async function createTopic(cluster: KafkaClient, topic: TopicToCreate): P
     ],
     timeoutMs: TIMEOUT_MS,
   }
-  await cluster.withRetries(async () => {
-    const { topics } = await cluster.send('CreateTopics', request)
+  await client.withRetries(async () => {
+    const { topics } = await client.send('CreateTopics', request)
     for (const result of topics) accepted(result)
   })
 }
 
-export async function deleteTopics(cluster: KafkaClient, names: readonly string[]): Promise<void> {
+export async function deleteTopics(client: KafkaClient, names: readonly string[]): Promise<void> {
   if (names.length === 0) return
   const request = {
     topics: names.map((name) => ({ name })),
     topicNames: names,
     timeoutMs: TIMEOUT_MS,
   }
-  await cluster.withRetries(async () => {
-    const { responses } = await cluster.send('DeleteTopics', request)
+  await client.withRetries(async () => {
+    const { responses } = await client.send('DeleteTopics', request)
     for (const result of responses) accepted(result)
   })
 }
@@ -188,7 +188,7 @@ export interface MorePartitions {
 }
 
 export async function createPartitions(
-  cluster: KafkaClient,
+  client: KafkaClient,
   topics: readonly MorePartitions[],
 ): Promise<void> {
   const request = {
@@ -200,8 +200,8 @@ export async function createPartitions(
     timeoutMs: TIMEOUT_MS,
     validateOnly: false,
   }
-  await cluster.withRetries(async () => {
-    const { results } = await cluster.send('CreatePartitions', request)
+  await client.withRetries(async () => {
+    const { results } = await client.send('CreatePartitions', request)
     for (const result of results) accepted(result)
   })
 }

@@ -21,7 +21,7 @@ export interface TransactionFilter {
 
 /** Lists the transactions of all coordinators, sorted by transactional id. */
 export async function listTransactions(
-  cluster: KafkaClient,
+  client: KafkaClient,
   { producerIds = [], durationMs = -1, idPattern }: TransactionFilter = {},
 ): Promise<TransactionListing[]> {
   const request = {
@@ -30,11 +30,11 @@ export async function listTransactions(
     durationFilter: durationMs,
     transactionalIdPattern: idPattern || null,
   }
-  return cluster.withRetries(async () => {
-    const nodes = await cluster.nodes()
+  return client.withRetries(async () => {
+    const nodes = await client.nodes()
     const responses = await Promise.all(
       nodes.map(async ({ id: coordinatorId }) => {
-        const response = await cluster.sendToBroker(coordinatorId, 'ListTransactions', request)
+        const response = await client.sendToBroker(coordinatorId, 'ListTransactions', request)
         accepted(response)
         return response.transactionStates.map(
           ({ transactionalId, producerId, transactionState: state }) => ({
@@ -63,11 +63,11 @@ export interface TransactionDescription extends TransactionListing {
 
 /** Returns undefined if there is no such transactional id. */
 export function describeTransaction(
-  cluster: KafkaClient,
+  client: KafkaClient,
   transactionalId: string,
 ): Promise<TransactionDescription | undefined> {
-  return cluster.withRetries(async () => {
-    const connection = await cluster.transactionCoordinator(transactionalId)
+  return client.withRetries(async () => {
+    const connection = await client.transactionCoordinator(transactionalId)
     const request = { transactionalIds: [transactionalId] }
     const [found] = (await connection.request('DescribeTransactions', request)).transactionStates
     if (found === undefined || found.errorCode === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND) {
@@ -76,7 +76,7 @@ export function describeTransaction(
     accepted(found)
     return {
       transactionalId,
-      coordinatorId: (await cluster.nodeAt(connection.endpoint)).id,
+      coordinatorId: (await client.nodeAt(connection.endpoint)).id,
       producerId: found.producerId,
       producerEpoch: found.producerEpoch,
       state: found.transactionState,
@@ -91,13 +91,13 @@ export function describeTransaction(
 
 /** Fences the producer of a transactional id. Resolves when its open transaction is aborted. */
 export async function terminateTransaction(
-  cluster: KafkaClient,
+  client: KafkaClient,
   transactionalId: string,
 ): Promise<void> {
-  const request = { transactionalId, transactionTimeoutMs: cluster.settings.requestTimeoutMs }
-  // The coordinator answers CONCURRENT_TRANSACTIONS until all markers are written.
-  await cluster.withRetries(async () => {
-    const connection = await cluster.transactionCoordinator(transactionalId)
+  const request = { transactionalId, transactionTimeoutMs: client.settings.requestTimeoutMs }
+  // The coordinator returns CONCURRENT_TRANSACTIONS until all markers are written.
+  await client.withRetries(async () => {
+    const connection = await client.transactionCoordinator(transactionalId)
     accepted(await connection.request('InitProducerId', request))
   })
 }

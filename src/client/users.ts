@@ -20,12 +20,12 @@ export interface ScramUser {
 
 /** Returns these users, or all, sorted by name. Users without credentials are omitted. */
 export async function scramUsers(
-  cluster: KafkaClient,
+  client: KafkaClient,
   names?: readonly string[],
 ): Promise<ScramUser[]> {
   const request = { users: names?.map((name) => ({ name })) ?? null }
-  return cluster.withRetries(async () => {
-    const response = await cluster.send('DescribeUserScramCredentials', request)
+  return client.withRetries(async () => {
+    const response = await client.send('DescribeUserScramCredentials', request)
     accepted(response)
     return response.results
       .filter(({ errorCode }) => errorCode === ErrorCode.NONE)
@@ -51,7 +51,7 @@ export interface ScramPassword {
  * process.
  */
 export async function alterScramUser(
-  cluster: KafkaClient,
+  client: KafkaClient,
   name: string,
   changes: {
     readonly set?: readonly ScramPassword[]
@@ -60,7 +60,7 @@ export async function alterScramUser(
 ): Promise<void> {
   const upsertions = (changes.set ?? []).map(
     ({ mechanism, password, iterations = MIN_ITERATIONS }) => {
-      const salt = newSalt(cluster.world.random)
+      const salt = newSalt(client.world.random)
       return {
         name,
         mechanism: SCRAM_CODES[mechanism],
@@ -74,8 +74,8 @@ export async function alterScramUser(
     name,
     mechanism: SCRAM_CODES[mechanism],
   }))
-  await cluster.withRetries(async () => {
-    const { results } = await cluster.send('AlterUserScramCredentials', { deletions, upsertions })
+  await client.withRetries(async () => {
+    const { results } = await client.send('AlterUserScramCredentials', { deletions, upsertions })
     for (const result of results) accepted(result)
   })
 }

@@ -20,7 +20,7 @@ const AUTHENTICATION: ReadonlySet<ApiName> = new Set(['SaslHandshake', 'SaslAuth
 interface UnderWay {
   /** When the recorded response was sent. */
   readonly endMs: number
-  readonly answered: Promise<void>
+  readonly responded: Promise<void>
 }
 
 /**
@@ -30,10 +30,10 @@ interface UnderWay {
  * do.
  */
 export async function replayed(
-  cluster: KafkaClient,
+  client: KafkaClient,
   requests: readonly RecordedRequest[],
 ): Promise<ChangedResponse[]> {
-  const { endpoint } = await cluster.withRetries(() => cluster.anyBroker())
+  const { endpoint } = await client.withRetries(() => client.anyBroker())
   const connections = new Map<number, BrokerConnection>()
   const ids = new CarriedIds()
   const found: ChangedResponse[] = []
@@ -43,20 +43,20 @@ export async function replayed(
       const { connectionId, clientId, api, startMs, durationMs } = recorded
       if (AUTHENTICATION.has(api)) continue
       await Promise.all(
-        underWay.filter(({ endMs }) => endMs <= startMs).map((each) => each.answered),
+        underWay.filter(({ endMs }) => endMs <= startMs).map((each) => each.responded),
       )
       underWay = underWay.filter(({ endMs }) => endMs > startMs)
-      const settings = { ...cluster.settings, clientId: clientId ?? '' }
+      const settings = { ...client.settings, clientId: clientId ?? '' }
       const connection =
         connections.get(connectionId) ??
-        (await BrokerConnection.open(cluster.world, endpoint, settings))
+        (await BrokerConnection.open(client.world, endpoint, settings))
       connections.set(connectionId, connection)
-      const answered = repeated(connection, recorded, ids).then((fields) => {
+      const responded = repeated(connection, recorded, ids).then((fields) => {
         found.push(...fields.map((field) => ({ number: index + 1, clientId, api, ...field })))
       })
-      if (durationMs !== undefined) underWay.push({ endMs: startMs + durationMs, answered })
+      if (durationMs !== undefined) underWay.push({ endMs: startMs + durationMs, responded })
     }
-    await Promise.all(underWay.map(({ answered }) => answered))
+    await Promise.all(underWay.map(({ responded }) => responded))
     return found.sort((one, other) => one.number - other.number)
   } finally {
     for (const connection of connections.values()) connection.close()
