@@ -2,7 +2,7 @@ import type { StopSignal } from '../env/node/stop-requests.ts'
 
 /** The exit code that shells expect from a program interrupted by Ctrl-C. */
 const INTERRUPTED = 130
-const IMPATIENT = 1
+const FORCED = 1
 
 /**
  * How long a start may still take after the first request: it may wait for its quorum indefinitely.
@@ -20,7 +20,7 @@ export function firstStopSignal(
   return new Promise((resolve) => {
     let isStopping = false
     onRequest((signal) => {
-      if (isStopping) exit(signal === 'SIGINT' ? INTERRUPTED : IMPATIENT)
+      if (isStopping) exit(signal === 'SIGINT' ? INTERRUPTED : FORCED)
       isStopping = true
       resolve(signal)
     })

@@ -1,32 +1,16 @@
 import { sep } from 'node:path'
 import { offsetOfName } from '../../broker/log/file-names.ts'
-import type { Clock, DirectoryEntry, Disk, Logger, Random } from '../../env/env.ts'
+import type { DirectoryEntry, Disk } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { HEADER_BYTES, MAGIC, magicOf } from '../../records/batch.ts'
 import { type ChosenReplica, chooseReplicas } from './chosen-replicas.ts'
 import { ImportError } from './import-error.ts'
+import type { ImportOptions } from './import-options.ts'
 import { type KafkaDirectory, readKafkaDirectory } from './kafka-directory.ts'
 import type { KafkaMetadata } from './kafka-metadata.ts'
 import { readKafkaMetadata } from './kafka-metadata-log.ts'
 import { contentOf, emptyDirectory, isUnfinished, writeDirectory } from './new-directory.ts'
 import { leftOut } from './one-node.ts'
-
-export interface ImportOptions {
-  readonly env: {
-    readonly disk: Disk
-    readonly clock: Clock
-    readonly random: Random
-    readonly logger: Logger
-  }
-  /** Log directories of the stopped brokers of one cluster. */
-  readonly from: readonly string[]
-  /** Path of the new data directory, which must be missing or empty. */
-  readonly to: string
-  /** Id of the node that will use it, unless it is the one that the first directory belongs to. */
-  readonly nodeId: number | undefined
-  /** Copies a file. Resolves when the copy is durable. */
-  readonly copyFile: (from: string, to: string) => Promise<void>
-}
 
 export interface Imported {
   readonly clusterId: string

@@ -15,7 +15,7 @@ import { SnapshotFiles } from '../../broker/quorum/snapshot-files.ts'
 import { CLUSTER_METADATA_FOLDER } from '../../config/internal-topics.ts'
 import type { Disk } from '../../env/env.ts'
 import type { ChosenReplica } from './chosen-replicas.ts'
-import type { ImportOptions } from './import-cluster.ts'
+import type { ImportOptions } from './import-options.ts'
 import type { KafkaMetadata } from './kafka-metadata.ts'
 import { recordsOfOneNode } from './one-node.ts'
 

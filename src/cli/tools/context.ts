@@ -24,7 +24,7 @@ export class ToolContext {
   readonly world: ToolWorld
   readonly #clientId: string
   readonly #timeoutMs: number
-  #cluster: KafkaClient | undefined
+  #client: KafkaClient | undefined
 
   constructor(world: ToolWorld, clientId: string, timeoutMs: number) {
     this.world = world
@@ -97,7 +97,7 @@ export class ToolContext {
     const { clock } = this.world
     const startMs = clock.monotonicMs()
     let isTold = false
-    this.#cluster = new KafkaClient({
+    this.#client = new KafkaClient({
       world: this.world,
       settings,
       waiting: ({ message }) => {
@@ -106,7 +106,7 @@ export class ToolContext {
         this.terminal.complain(`still trying: ${message}\n`)
       },
     })
-    return this.#cluster
+    return this.#client
   }
 
   /** Asks the user for confirmation. */
@@ -119,6 +119,6 @@ export class ToolContext {
   }
 
   close(): void {
-    this.#cluster?.close()
+    this.#client?.close()
   }
 }

@@ -107,21 +107,21 @@ export function parseOptions(
       continue
     }
     const { name, attached } = optionOf(table, arg)
-    const given = getOrMake(values, name, () => [])
+    const own = getOrMake(values, name, () => [])
     order.push(name)
     const option = table[name]
     if (option?.argument === undefined) {
       if (attached !== undefined) throw new UsageError(`--${name} takes no value`)
     } else if (attached !== undefined) {
-      given.push(attached)
+      own.push(attached)
     } else {
       const next = args[at + 1]
       const hasValue = next !== undefined && !(isOption(next) && looksKnown(table, next))
       if (!hasValue && option.isOptional !== true) throw new UsageError(`--${name} needs a value`)
-      if (hasValue) given.push(args[++at] ?? '')
+      if (hasValue) own.push(args[++at] ?? '')
     }
     while (option?.takesMany === true && at + 1 < args.length && !isOption(args[at + 1] ?? '')) {
-      given.push(args[++at] ?? '')
+      own.push(args[++at] ?? '')
     }
   }
   return new ParsedOptions(values, words, order, refusesSeveral)

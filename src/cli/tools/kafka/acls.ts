@@ -99,45 +99,45 @@ export const kafkaAcls: KafkaTool = {
   },
   className: 'org.apache.kafka.tools.AclCommand',
   failure: { prefix: 'Error while executing ACL command: ', to: 'output', namesException: true },
-  async run(given, context) {
-    const action = chosenAction(given, ['list', 'add', 'remove'], '--list, --add, --remove. ')
-    refuseTogether(given, [
+  async run(options, context) {
+    const action = chosenAction(options, ['list', 'add', 'remove'], '--list, --add, --remove. ')
+    refuseTogether(options, [
       ['principal', 'add'],
       ['principal', 'remove'],
       ...(['producer', 'consumer'] as const).flatMap((role) =>
         ['list', 'operation', 'deny-principal', 'deny-host'].map((other) => [role, other] as const),
       ),
     ])
-    requireResources(given)
-    const resources = resourcesOf(given)
+    requireResources(options)
+    const resources = resourcesOf(options)
     if (action === 'list') {
-      await list(await connect(given, context), resources, given, context)
+      await list(await connect(options, context), resources, options, context)
       return
     }
-    const acls = aclsOf(resources, given)
+    const acls = aclsOf(resources, options)
     for (const [{ resourceType }, entries] of acls) requireOperations(resourceType, entries)
     if (action === 'add' && acls.some(([, entries]) => entries.length === 0)) {
       throw new UsageError(
         'You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.',
       )
     }
-    const cluster = await connect(given, context)
-    if (action === 'add') await add(cluster, acls, context)
-    else await remove(cluster, acls, given, context)
+    const client = await connect(options, context)
+    if (action === 'add') await add(client, acls, context)
+    else await remove(client, acls, options, context)
   },
 }
 
 /** Throws `UsageError` if --producer or --consumer lacks one of the resources that it is about. */
-function requireResources(given: ParsedOptions): void {
-  if (given.has('producer') && !given.has('topic')) {
+function requireResources(options: ParsedOptions): void {
+  if (options.has('producer') && !options.has('topic')) {
     throw new UsageError('With --producer you must specify a --topic')
   }
-  if (given.has('idempotent') && !given.has('producer')) {
+  if (options.has('idempotent') && !options.has('producer')) {
     throw new UsageError('The --idempotent option is only available if --producer is set')
   }
   const isForOthers =
-    !given.has('producer') && (given.has('cluster') || given.has('transactional-id'))
-  if (given.has('consumer') && !(given.has('topic') && given.has('group') && !isForOthers)) {
+    !options.has('producer') && (options.has('cluster') || options.has('transactional-id'))
+  if (options.has('consumer') && !(options.has('topic') && options.has('group') && !isForOthers)) {
     throw new UsageError(
       'With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option should be specified.',
     )
@@ -153,12 +153,12 @@ function requireOperations(type: Resource['resourceType'], entries: readonly Ent
 }
 
 async function add(
-  cluster: KafkaClient,
+  client: KafkaClient,
   acls: readonly (readonly [Resource, readonly Entry[]])[],
   { print }: ToolContext,
 ): Promise<void> {
   for (const [resource, wanted] of acls) {
-    const existing = new Set((await listAcls(cluster, { ...ANY_ACL, ...resource })).map(entryText))
+    const existing = new Set((await listAcls(client, { ...ANY_ACL, ...resource })).map(entryText))
     for (const entry of wanted.filter((each) => existing.has(entryText(each)))) {
       print(`Acl (pattern=${resourceText(resource)}, entry=${entryText(entry)}) already exists.`)
     }
@@ -166,16 +166,16 @@ async function add(
     if (entries.length === 0) continue
     print(`Adding ACLs for resource \`${resourceText(resource)}\`: \n ${entryLines(entries)}\n`)
     await createAcls(
-      cluster,
+      client,
       entries.map((entry) => ({ ...resource, ...entry })),
     )
   }
 }
 
 async function remove(
-  cluster: KafkaClient,
+  client: KafkaClient,
   acls: readonly (readonly [Resource, readonly Entry[]])[],
-  given: ParsedOptions,
+  options: ParsedOptions,
   context: ToolContext,
 ): Promise<void> {
   for (const [resource, entries] of acls) {
@@ -184,25 +184,25 @@ async function remove(
       entries.length === 0
         ? `Are you sure you want to delete all ACLs for resource filter \`${filter}\`? (y/n)`
         : `Are you sure you want to remove ACLs: \n ${entryLines(entries)} \n from resource filter \`${filter}\`? (y/n)`
-    if (!given.has('force') && !(await context.confirm(question))) continue
+    if (!options.has('force') && !(await context.confirm(question))) continue
     const filters: AclFilter[] =
       entries.length === 0
         ? [{ ...ANY_ACL, ...resource }]
         : entries.map((entry) => ({ ...resource, ...entry }))
-    await deleteAcls(cluster, filters)
+    await deleteAcls(client, filters)
   }
 }
 
 async function list(
-  cluster: KafkaClient,
+  client: KafkaClient,
   resources: readonly Resource[],
-  given: ParsedOptions,
+  options: ParsedOptions,
   { print }: ToolContext,
 ): Promise<void> {
   const filters =
     resources.length === 0 ? [ANY_ACL] : resources.map((each) => ({ ...ANY_ACL, ...each }))
-  const found = (await Promise.all(filters.map((filter) => listAcls(cluster, filter)))).flat()
-  const principals = given.all('principal').map(principalOf)
+  const found = (await Promise.all(filters.map((filter) => listAcls(client, filter)))).flat()
+  const principals = options.all('principal').map(principalOf)
   const tell = (acls: readonly Acl[]) => {
     for (const [resource, entries] of groupBy(acls, resourceText)) {
       print(`Current ACLs for resource \`${resource}\`:\n${entryLines(entries)}\n`)
@@ -230,17 +230,17 @@ function entryText({ principal, host, operation, permissionType }: Entry): strin
   return `(principal=${principal}, host=${host}, ${what})`
 }
 
-function resourcesOf(given: ParsedOptions): Resource[] {
-  const patternType = patternOf(given.one('resource-pattern-type') ?? 'literal')
+function resourcesOf(options: ParsedOptions): Resource[] {
+  const patternType = patternOf(options.one('resource-pattern-type') ?? 'literal')
   const isSpecific = patternType === PatternType.LITERAL || patternType === PatternType.PREFIXED
-  if (given.has('add') && !isSpecific) {
+  if (options.has('add') && !isSpecific) {
     throw new UsageError('--resource-pattern-type must be literal or prefixed when adding ACLs')
   }
   const named: Resource[] = Object.entries(RESOURCE_OPTIONS).flatMap(([option, resourceType]) =>
-    given.all(option).map((name) => ({ resourceType, resourceName: name.trim(), patternType })),
+    options.all(option).map((name) => ({ resourceType, resourceName: name.trim(), patternType })),
   )
-  if (given.has('cluster') || given.has('idempotent')) named.push(CLUSTER)
-  if (named.length === 0 && !given.has('list')) {
+  if (options.has('cluster') || options.has('idempotent')) named.push(CLUSTER)
+  if (named.length === 0 && !options.has('list')) {
     throw new UsageError(
       'You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>',
     )
@@ -253,21 +253,21 @@ function resourcesOf(given: ParsedOptions): Resource[] {
  */
 function aclsOf(
   resources: readonly Resource[],
-  given: ParsedOptions,
+  options: ParsedOptions,
 ): (readonly [Resource, readonly Entry[]])[] {
-  const isProducer = given.has('producer')
-  const isConsumer = given.has('consumer')
-  const operations = given.all('operation').map(operationOf)
+  const isProducer = options.has('producer')
+  const isConsumer = options.has('consumer')
+  const operations = options.all('operation').map(operationOf)
   if (!isProducer && !isConsumer) {
     const meant = operations.length === 0 ? [Operation.ALL] : operations
-    return resources.map((resource) => [resource, entriesFor(given, meant)])
+    return resources.map((resource) => [resource, entriesFor(options, meant)])
   }
   return resources.flatMap((resource) => {
     const needed = new Set([
       ...(isProducer ? (PRODUCER_NEEDS.get(resource.resourceType) ?? []) : []),
       ...(isConsumer ? (CONSUMER_NEEDS.get(resource.resourceType) ?? []) : []),
     ])
-    return needed.size === 0 ? [] : [[resource, entriesFor(given, [...needed])] as const]
+    return needed.size === 0 ? [] : [[resource, entriesFor(options, [...needed])] as const]
   })
 }
 
@@ -281,10 +281,10 @@ const CONSUMER_NEEDS: ReadonlyMap<number, readonly number[]> = new Map([
   [ResourceType.GROUP, [Operation.READ]],
 ])
 
-function entriesFor(given: ParsedOptions, operations: readonly number[]): Entry[] {
+function entriesFor(options: ParsedOptions, operations: readonly number[]): Entry[] {
   const entries = (side: 'allow' | 'deny', permissionType: number) => {
-    const hosts = given.has(`${side}-host`) ? given.all(`${side}-host`) : [WILDCARD]
-    return given
+    const hosts = options.has(`${side}-host`) ? options.all(`${side}-host`) : [WILDCARD]
+    return options
       .all(`${side}-principal`)
       .map(principalOf)
       .flatMap((principal) =>

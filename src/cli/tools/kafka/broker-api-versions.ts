@@ -9,11 +9,11 @@ export const kafkaBrokerApiVersions: KafkaTool = {
   options: connectionOptions,
   className: 'org.apache.kafka.tools.BrokerApiVersionsCommand',
   failure: { prefix: '', to: 'error' },
-  async run(given, context) {
-    const cluster = await connect(given, context)
-    const nodes = await cluster.withRetries(() => cluster.nodes())
+  async run(options, context) {
+    const client = await connect(options, context)
+    const nodes = await client.withRetries(() => client.nodes())
     for (const node of nodes) {
-      const connection = await cluster.withRetries(() => cluster.broker(node.id))
+      const connection = await client.withRetries(() => client.broker(node.id))
       context.print(versionsOf(node, connection))
     }
   },

@@ -43,7 +43,7 @@ export function clientsOf(
 
 /** Changes quotas of users, client ids and addresses, and passwords of users. */
 export async function alterClients(
-  cluster: KafkaClient,
+  client: KafkaClient,
   clients: Clients,
   { added, deleted }: Changes,
   { print }: ToolContext,
@@ -57,7 +57,7 @@ export async function alterClients(
       throw new UsageError('Only users have SCRAM credentials')
     }
     const set = [...added].map(([key, value]) => passwordOf(key, value))
-    await alterScramUser(cluster, name, { set, remove: deleted.map(scramMechanism) })
+    await alterScramUser(client, name, { set, remove: deleted.map(scramMechanism) })
   } else {
     const entity = new Map(
       [...clients].map(([each, whom]): [QuotaEntityType, string | null] => [
@@ -73,13 +73,13 @@ export async function alterClients(
       }
       limits.set(key, value)
     }
-    await alterQuota(cluster, entity, limits)
+    await alterQuota(client, entity, limits)
   }
   print(completed(kind, name))
 }
 
 export async function describeClients(
-  cluster: KafkaClient,
+  client: KafkaClient,
   clients: Clients,
   { print }: ToolContext,
 ): Promise<void> {
@@ -89,7 +89,7 @@ export async function describeClients(
       name === '' ? null : name,
     ]),
   )
-  for (const { entity, limits } of await describeQuotas(cluster, wanted)) {
+  for (const { entity, limits } of await describeQuotas(client, wanted)) {
     const whom = [...entity].map(([type, name]) =>
       name === null ? `the default ${NAMES[type]}` : `${NAMES[type]} '${name}'`,
     )
@@ -98,7 +98,7 @@ export async function describeClients(
   }
   const user = clients.get('users')
   if (!clients.has('users') || clients.size > 1 || user === '') return
-  for (const { name, credentials } of await scramUsers(cluster, user ? [user] : undefined)) {
+  for (const { name, credentials } of await scramUsers(client, user ? [user] : undefined)) {
     const known = credentials.map(
       ({ mechanism, iterations }) => `${mechanism}=iterations=${iterations}`,
     )

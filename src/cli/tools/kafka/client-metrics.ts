@@ -37,61 +37,59 @@ export const kafkaClientMetrics: KafkaTool = {
   },
   className: 'org.apache.kafka.tools.ClientMetricsCommand',
   failure: { prefix: 'Error while executing client metrics command : ', to: 'output' },
-  async run(given, context) {
-    const action = chosenAction(given, ACTIONS, '--alter, --delete, --describe or --list.')
+  async run(options, context) {
+    const action = chosenAction(options, ACTIONS, '--alter, --delete, --describe or --list.')
     const settings = action === 'alter' ? [] : ['generate-name', ...Object.keys(KEYS)]
     const unusable = [...settings, ...(action === 'list' ? ['name'] : [])]
-    const excess = unusable.find((option) => given.has(option))
+    const excess = unusable.find((option) => options.has(option))
     if (excess !== undefined) throw new UsageError(`--${action} cannot be used with --${excess}`)
-    const cluster = await connect(given, context)
-    if (action === 'alter') await alter(cluster, given, context)
-    else if (action === 'delete') await remove(cluster, given.required('name'), context)
-    else if (action === 'describe') await describe(cluster, given.one('name'), context)
-    else context.print((await listConfigResources(cluster, ResourceType.clientMetrics)).join('\n'))
+    const client = await connect(options, context)
+    if (action === 'alter') await alter(client, options, context)
+    else if (action === 'delete') await remove(client, options.required('name'), context)
+    else if (action === 'describe') await describe(client, options.one('name'), context)
+    else context.print((await listConfigResources(client, ResourceType.clientMetrics)).join('\n'))
   },
 }
 
 async function alter(
-  cluster: KafkaClient,
-  given: ParsedOptions,
+  client: KafkaClient,
+  options: ParsedOptions,
   { print, world }: ToolContext,
 ): Promise<void> {
-  if (given.has('name') === given.has('generate-name')) {
+  if (options.has('name') === options.has('generate-name')) {
     throw new UsageError('One of --name or --generate-name must be specified with --alter.')
   }
-  if (given.one('interval') !== '') given.number('interval')
-  const name = given.one('name') ?? randomUuid(world.random)
+  if (options.one('interval') !== '') options.number('interval')
+  const name = options.one('name') ?? randomUuid(world.random)
   const changes = Object.entries(KEYS).flatMap(([option, key]): ConfigChange[] => {
-    if (!given.has(option)) return []
-    const value = given.all(option).join(',')
+    if (!options.has(option)) return []
+    const value = options.all(option).join(',')
     return [
       value === '' ? { name: key, operation: 'delete' } : { name: key, operation: 'set', value },
     ]
   })
-  await alterConfigs(cluster, resourceOf(name), changes)
+  await alterConfigs(client, resourceOf(name), changes)
   print(`Altered client metrics config for ${name}.`)
 }
 
-async function remove(cluster: KafkaClient, name: string, { print }: ToolContext): Promise<void> {
+async function remove(client: KafkaClient, name: string, { print }: ToolContext): Promise<void> {
   const deletions = Object.values(KEYS).map((key) => ({ name: key, operation: 'delete' as const }))
-  await alterConfigs(cluster, resourceOf(name), deletions)
+  await alterConfigs(client, resourceOf(name), deletions)
   print(`Deleted client metrics config for ${name}.`)
 }
 
 async function describe(
-  cluster: KafkaClient,
+  client: KafkaClient,
   name: string | undefined,
   { print }: ToolContext,
 ): Promise<void> {
-  const existing = await listConfigResources(cluster, ResourceType.clientMetrics)
+  const existing = await listConfigResources(client, ResourceType.clientMetrics)
   if (name !== undefined && !existing.includes(name)) {
     print(`The client metric resource ${name} doesn't exist and doesn't have dynamic config.`)
     return
   }
   const names = name === undefined ? existing : [name]
-  for (const [index, entries] of (
-    await describeConfigs(cluster, names.map(resourceOf))
-  ).entries()) {
+  for (const [index, entries] of (await describeConfigs(client, names.map(resourceOf))).entries()) {
     print(`Client metrics configs for ${names[index]} are:`)
     for (const entry of entries) print(`  ${entry.name}=${entry.value}`)
   }

@@ -20,20 +20,20 @@ export const kafkaCluster: KafkaTool = {
   takesLastValue: true,
   className: 'org.apache.kafka.tools.ClusterTool',
   failure: { prefix: '', to: 'error', namesException: true },
-  async run(given, context) {
-    const [command, extra] = given.words
+  async run(options, context) {
+    const [command, extra] = options.words
     if (extra !== undefined) throw new UsageError(`unexpected argument "${extra}"`)
-    const cluster = await connect(given, context)
+    const client = await connect(options, context)
     if (command === 'cluster-id') {
-      context.print(`Cluster ID: ${(await describeCluster(cluster)).clusterId}`)
+      context.print(`Cluster ID: ${(await describeCluster(client)).clusterId}`)
     } else if (command === 'unregister') {
-      const id = given.number('id')
+      const id = options.number('id')
       if (id === undefined) throw new UsageError('argument --id/-i is required')
-      await unregisterBroker(cluster, id)
+      await unregisterBroker(client, id)
       context.print(`Broker ${id} is no longer registered.`)
     } else if (command === 'list-endpoints') {
-      const { brokers } = await describeCluster(cluster)
-      const areControllers = given.has('bootstrap-controller')
+      const { brokers } = await describeCluster(client)
+      const areControllers = options.has('bootstrap-controller')
       const columns: Column<BrokerInfo>[] = [
         { title: 'ID', width: 10, cell: ({ id }) => id },
         { title: 'HOST', fits: 9, cell: ({ host }) => host },

@@ -91,30 +91,30 @@ export const kafkaConfigs: KafkaTool = {
     to: 'error',
     namesException: true,
   },
-  async run(given, context) {
-    const action = chosenAction(given, ['describe', 'alter'], '--describe, --alter')
-    refuseTogether(given, [
+  async run(options, context) {
+    const action = chosenAction(options, ['describe', 'alter'], '--describe, --alter')
+    refuseTogether(options, [
       ['describe', 'add-config'],
       ['describe', 'delete-config'],
       ['add-config', 'add-config-file'],
     ])
     const isAlteration = action === 'alter'
-    const entities = entitiesOf(given)
-    const cluster = await connect(given, context)
+    const entities = entitiesOf(options)
+    const client = await connect(options, context)
     const [first, ...others] = entities
     if (first !== undefined && isResource(first) && others.length === 0) {
-      if (isAlteration) await alter(cluster, first, changesOf(given, context), context)
-      else await describe(cluster, first, given, context)
+      if (isAlteration) await alter(client, first, changesOf(options, context), context)
+      else await describe(client, first, options, context)
       return
     }
     const clients = clientsOf(entities)
-    if (!isAlteration && given.has('bootstrap-controller')) {
+    if (!isAlteration && options.has('bootstrap-controller')) {
       throw new PlainFailure(
         'Controllers do not describe users, clients or ips: use --bootstrap-server.',
       )
     }
-    if (isAlteration) await alterClients(cluster, clients, changesOf(given, context), context)
-    else await describeClients(cluster, clients, context)
+    if (isAlteration) await alterClients(client, clients, changesOf(options, context), context)
+    else await describeClients(client, clients, context)
   },
 }
 
@@ -132,25 +132,25 @@ function isResource(entity: Entity): entity is Resource {
   return entity.kind in RESOURCES
 }
 
-function entitiesOf(given: ParsedOptions): Entity[] {
+function entitiesOf(options: ParsedOptions): Entity[] {
   const optionOf = (kind: Entity['kind']) => (kind === 'client-metrics' ? kind : kind.slice(0, -1))
   const short = [
-    ...KINDS.filter((kind) => given.has(optionOf(kind))).map((kind) => ({
+    ...KINDS.filter((kind) => options.has(optionOf(kind))).map((kind) => ({
       kind,
-      name: given.one(optionOf(kind)),
+      name: options.one(optionOf(kind)),
     })),
-    ...KINDS.filter((kind) => given.has(`${optionOf(kind)}-defaults`)).map((kind) => ({
+    ...KINDS.filter((kind) => options.has(`${optionOf(kind)}-defaults`)).map((kind) => ({
       kind,
       name: '',
     })),
   ]
   // Names and types are matched in the order in which they were given.
-  const names = [...given.all('entity-name')]
-  const ordered = given.order.flatMap((option) => {
+  const names = [...options.all('entity-name')]
+  const ordered = options.order.flatMap((option) => {
     if (option === 'entity-default') return ['']
     return option === 'entity-name' ? [names.shift()] : []
   })
-  const long = given.all('entity-type').map((word, index): Entity => {
+  const long = options.all('entity-type').map((word, index): Entity => {
     const kind = KINDS.find((each) => each === word)
     if (kind !== undefined) return { kind, name: ordered[index] }
     throw new UsageError(`--entity-type must be one of ${KINDS.join(', ')}, not "${word}"`)
@@ -175,13 +175,13 @@ function entitiesOf(given: ParsedOptions): Entity[] {
   return entities
 }
 
-function changesOf(given: ParsedOptions, context: ToolContext): Changes {
-  const text = given.one('add-config')
+function changesOf(options: ParsedOptions, context: ToolContext): Changes {
+  const text = options.one('add-config')
   const added =
     text === undefined
-      ? context.properties(given.one('add-config-file'))
+      ? context.properties(options.one('add-config-file'))
       : new Map(addedConfigs(text))
-  const deleted = given
+  const deleted = options
     .all('delete-config')
     .flatMap((keys) => keys.split(','))
     .map((key) => key.trim())
@@ -192,7 +192,7 @@ function changesOf(given: ParsedOptions, context: ToolContext): Changes {
 }
 
 async function alter(
-  cluster: KafkaClient,
+  client: KafkaClient,
   { kind, name }: Resource,
   { added, deleted }: Changes,
   context: ToolContext,
@@ -204,7 +204,7 @@ async function alter(
     ...[...added].map(([key, value]) => ({ name: key, operation: 'set' as const, value })),
     ...deleted.map((key) => ({ name: key, operation: 'delete' as const })),
   ]
-  await alterConfigs(cluster, { type: RESOURCES[kind].type, name }, changes)
+  await alterConfigs(client, { type: RESOURCES[kind].type, name }, changes)
   context.print(completed(kind, name))
 }
 
@@ -223,16 +223,16 @@ function addedConfigs(text: string): [string, string][] {
 }
 
 async function describe(
-  cluster: KafkaClient,
+  client: KafkaClient,
   { kind, name }: Resource,
-  given: ParsedOptions,
+  options: ParsedOptions,
   { print }: ToolContext,
 ): Promise<void> {
-  const describesAll = given.has('all')
-  const asksControllers = given.has('bootstrap-controller')
+  const describesAll = options.has('all')
+  const asksControllers = options.has('bootstrap-controller')
   const list = asksControllers ? namesAtControllers : namesOf
   const isTakenAsGiven = name !== undefined && (describesAll || asksControllers)
-  const existing = isTakenAsGiven ? [name] : await list(cluster, kind)
+  const existing = isTakenAsGiven ? [name] : await list(client, kind)
   if (name !== undefined && !existing.includes(name)) {
     print(`The ${kind.slice(0, -1)} '${name}' doesn't exist and doesn't have dynamic config.`)
     return
@@ -240,7 +240,7 @@ async function describe(
   const names = name === undefined ? existing : [name]
   const { type, source } = RESOURCES[kind]
   const resources = names.map((each): ConfigResource => ({ type, name: each }))
-  const described = await describeConfigs(cluster, resources)
+  const described = await describeConfigs(client, resources)
   for (const [index, entries] of described.entries()) {
     const entity = names[index] ?? ''
     const wanted = entity === '' ? ConfigSource.dynamicDefaultBroker : source
@@ -256,26 +256,26 @@ async function describe(
   }
 }
 
-async function namesOf(cluster: KafkaClient, kind: ResourceKind): Promise<string[]> {
-  if (kind === 'topics') return (await listTopics(cluster)).map(({ name }) => name)
-  if (kind === 'client-metrics') return listConfigResources(cluster, ResourceType.clientMetrics)
+async function namesOf(client: KafkaClient, kind: ResourceKind): Promise<string[]> {
+  if (kind === 'topics') return (await listTopics(client)).map(({ name }) => name)
+  if (kind === 'client-metrics') return listConfigResources(client, ResourceType.clientMetrics)
   if (kind === 'groups') {
-    const groupIds = (await listGroups(cluster)).map(({ groupId }) => groupId)
-    return [...new Set([...groupIds, ...(await listConfigResources(cluster, ResourceType.group))])]
+    const groupIds = (await listGroups(client)).map(({ groupId }) => groupId)
+    return [...new Set([...groupIds, ...(await listConfigResources(client, ResourceType.group))])]
   }
-  const nodes = await cluster.withRetries(() => cluster.nodes())
+  const nodes = await client.withRetries(() => client.nodes())
   const ids = nodes.map(({ id }) => String(id))
   return kind === 'brokers' ? [...ids, ''] : ids
 }
 
 /** Controllers list only themselves (KIP-919). */
-async function namesAtControllers(cluster: KafkaClient, kind: ResourceKind): Promise<string[]> {
+async function namesAtControllers(client: KafkaClient, kind: ResourceKind): Promise<string[]> {
   if (kind !== 'brokers' && kind !== 'broker-loggers') {
     throw new PlainFailure(
       `Controllers do not list ${kind}: use --entity-name or --bootstrap-server.`,
     )
   }
-  const ids = (await describeCluster(cluster)).brokers.map(({ id }) => String(id))
+  const ids = (await describeCluster(client)).brokers.map(({ id }) => String(id))
   return kind === 'brokers' ? [...ids, ''] : ids
 }
 

@@ -57,34 +57,34 @@ export const kafkaConsoleConsumer: KafkaTool = {
   },
   className: 'org.apache.kafka.tools.consumer.ConsoleConsumer',
   failure: { prefix: '', to: 'error' },
-  async run(given, context) {
-    const topics = topicsOf(given)
+  async run(options, context) {
+    const topics = topicsOf(options)
     const properties = context.properties(
-      given.one('command-config'),
-      given.all('command-property'),
+      options.one('command-config'),
+      options.all('command-property'),
     )
-    const formatting = context.properties(given.one('formatter-config'), [
-      ...deserializersOf(given),
-      ...given.all('formatter-property'),
+    const formatting = context.properties(options.one('formatter-config'), [
+      ...deserializersOf(options),
+      ...options.all('formatter-property'),
     ])
-    const format = messageFormatter(formatting, given.one('formatter'))
-    const partition = given.number('partition')
-    const cluster = await context.connect(given.one('bootstrap-server'), properties)
-    const consumer = new Consumer(cluster, {
+    const format = messageFormatter(formatting, options.one('formatter'))
+    const partition = options.number('partition')
+    const client = await context.connect(options.one('bootstrap-server'), properties)
+    const consumer = new Consumer(client, {
       topics,
       partitions: partition === undefined ? undefined : [partition],
-      start: startOf(given, properties),
-      isolation: isolationOf(given.one('isolation-level') ?? properties.get('isolation.level')),
-      groupId: groupOf(given, properties),
+      start: startOf(options, properties),
+      isolation: isolationOf(options.one('isolation-level') ?? properties.get('isolation.level')),
+      groupId: groupOf(options, properties),
       onUnreadable: (batch) => context.terminal.complain(`Skipped: ${describeUnreadable(batch)}\n`),
     })
     let count = 0
     try {
-      count = await print(consumer, format, given, context)
+      count = await print(consumer, format, options, context)
     } finally {
       await consumer.close()
       context.terminal.complain(`Processed a total of ${count} messages\n`)
-      if (given.has('enable-systest-events')) context.print('shutdown_complete')
+      if (options.has('enable-systest-events')) context.print('shutdown_complete')
     }
   },
 }
@@ -95,11 +95,11 @@ const TURN_MS = 250
 async function print(
   consumer: Consumer,
   format: (record: ReceivedRecord) => Buffer,
-  given: ParsedOptions,
+  options: ParsedOptions,
   { terminal, world: { clock } }: ToolContext,
 ): Promise<number> {
-  const maxCount = given.number('max-messages', -1) ?? -1
-  const timeoutMs = given.number('timeout-ms', -1) ?? -1
+  const maxCount = options.number('max-messages', -1) ?? -1
+  const timeoutMs = options.number('timeout-ms', -1) ?? -1
   let isStopped = false
   terminal.onStop(() => {
     isStopped = true
@@ -114,7 +114,7 @@ async function print(
       try {
         lines.push(format(record))
       } catch (error) {
-        const isOdd = error instanceof RangeError && given.has('skip-message-on-error')
+        const isOdd = error instanceof RangeError && options.has('skip-message-on-error')
         if (!isOdd) throw error
       }
       consumer.passed(record)
@@ -131,9 +131,9 @@ async function print(
   return count
 }
 
-function startOf(given: ParsedOptions, properties: ReadonlyMap<string, string>): Start {
-  const offset = given.one('offset')
-  const fromBeginning = given.has('from-beginning')
+function startOf(options: ParsedOptions, properties: ReadonlyMap<string, string>): Start {
+  const offset = options.one('offset')
+  const fromBeginning = options.has('from-beginning')
   if (offset === undefined) {
     const reset = properties.get('auto.offset.reset')
     if (fromBeginning && reset !== undefined && reset !== 'earliest') {
@@ -143,7 +143,7 @@ function startOf(given: ParsedOptions, properties: ReadonlyMap<string, string>):
     }
     return fromBeginning || reset === 'earliest' ? 'earliest' : 'latest'
   }
-  if (!given.has('partition')) {
+  if (!options.has('partition')) {
     throw new UsageError('The partition is required when offset is specified.')
   }
   if (fromBeginning) {
@@ -158,16 +158,16 @@ function startOf(given: ParsedOptions, properties: ReadonlyMap<string, string>):
 }
 
 function groupOf(
-  given: ParsedOptions,
+  options: ParsedOptions,
   properties: ReadonlyMap<string, string>,
 ): string | undefined {
-  const group = given.one('group')
+  const group = options.one('group')
   const configured = properties.get('group.id')
   if (group !== undefined && configured !== undefined && group !== configured) {
     throw new UsageError(`--group ${group} and group.id=${configured} do not match`)
   }
   const groupId = group ?? configured
-  if (groupId !== undefined && given.has('partition')) {
+  if (groupId !== undefined && options.has('partition')) {
     throw new UsageError('Options group and partition cannot be specified together.')
   }
   return groupId
@@ -179,8 +179,8 @@ function isolationOf(text = 'read_uncommitted'): IsolationLevel {
 }
 
 /** Returns the options for deserializers as properties of the formatter. */
-function deserializersOf(given: ParsedOptions): string[] {
+function deserializersOf(options: ParsedOptions): string[] {
   return ['key', 'value'].flatMap((part) =>
-    given.all(`${part}-deserializer`).map((className) => `${part}.deserializer=${className}`),
+    options.all(`${part}-deserializer`).map((className) => `${part}.deserializer=${className}`),
   )
 }

@@ -61,22 +61,22 @@ export const kafkaConsoleProducer: KafkaTool = {
   },
   className: 'org.apache.kafka.tools.ConsoleProducer',
   failure: { prefix: '', to: 'error' },
-  async run(given, context) {
-    const topic = given.required('topic')
+  async run(options, context) {
+    const topic = options.required('topic')
     const { terminal } = context
     const properties = context.properties(
-      given.one('command-config'),
-      given.all('command-property'),
+      options.one('command-config'),
+      options.all('command-property'),
     )
     for (const [option, key] of TIME_LIMITS) {
-      const value = given.one(option)
+      const value = options.one(option)
       if (value !== undefined) properties.set(key, value)
     }
-    const format = context.properties(given.one('reader-config'), given.all('reader-property'))
+    const format = context.properties(options.one('reader-config'), options.all('reader-property'))
     const toRecord = recordParser(lineFormat(format))
-    const producerOptions = optionsOf(given, properties)
-    const cluster = await context.connect(given.one('bootstrap-server'), properties)
-    const producer = new Producer(cluster, producerOptions)
+    const producerOptions = optionsOf(options, properties)
+    const client = await context.connect(options.one('bootstrap-server'), properties)
+    const producer = new Producer(client, producerOptions)
     const isPrompted = terminal.isInteractive && terminal.isTyped
     const prompt = () => (isPrompted ? terminal.write('>') : undefined)
     let number = 0
@@ -90,7 +90,7 @@ export const kafkaConsoleProducer: KafkaTool = {
             const why = errorText(error)
             terminal.complain(`ERROR Error when sending message to topic ${topic}: ${why}\n`)
           })
-          if (given.has('sync')) await reported
+          if (options.has('sync')) await reported
         }
         prompt()
       }
@@ -122,17 +122,17 @@ function lineFormat(properties: ReadonlyMap<string, string>): LineFormat {
 }
 
 function optionsOf(
-  given: ParsedOptions,
+  options: ParsedOptions,
   properties: ReadonlyMap<string, string>,
 ): Partial<ProducerOptions> {
-  const codec = given.has('compression-codec')
-    ? (given.one('compression-codec') ?? 'gzip')
+  const codec = options.has('compression-codec')
+    ? (options.one('compression-codec') ?? 'gzip')
     : properties.get('compression.type')
-  const batchBytes = given.number('batch-size', 1)
-  const bufferBytes = given.number('max-memory-bytes', 1)
+  const batchBytes = options.number('batch-size', 1)
+  const bufferBytes = options.number('max-memory-bytes', 1)
   return {
     codec: codecOf(codec),
-    acks: acksOf(given.one('request-required-acks') ?? properties.get('acks')),
+    acks: acksOf(options.one('request-required-acks') ?? properties.get('acks')),
     ...(batchBytes === undefined ? {} : { batchBytes }),
     ...(bufferBytes === undefined ? {} : { bufferBytes }),
   }

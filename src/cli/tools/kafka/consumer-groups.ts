@@ -76,48 +76,48 @@ export const kafkaConsumerGroups: KafkaTool = {
     namesException: (args) => !args.includes('--reset-offsets'),
     exitCode: 0,
   },
-  async run(given, context) {
+  async run(options, context) {
     const list = '--list, --describe, --delete, --reset-offsets, --delete-offsets'
-    const action = chosenAction(given, ACTIONS, list)
-    if (action !== 'list' && !given.has('group') && !given.has('all-groups')) {
+    const action = chosenAction(options, ACTIONS, list)
+    if (action !== 'list' && !options.has('group') && !options.has('all-groups')) {
       throw new UsageError(`Option [${action}] takes one of these options: [all-groups], [group]`)
     }
-    refuseTogether(given, [
+    refuseTogether(options, [
       ['group', 'all-groups'],
       ['topic', 'delete'],
       ['topic', 'describe'],
       ['execute', 'dry-run'],
     ])
-    const cluster = await connect(given, context)
-    await actionOf[action](cluster, given, context)
+    const client = await connect(options, context)
+    await actionOf[action](client, options, context)
   },
 }
 
 const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
   list,
   describe,
-  async delete(cluster, given, { print }) {
-    printDeletion('consumer', await deleteGroups(cluster, await groupsOf(cluster, given)), print)
+  async delete(client, options, { print }) {
+    printDeletion('consumer', await deleteGroups(client, await groupsOf(client, options)), print)
   },
   'reset-offsets': resetOffsets,
   'delete-offsets': forgetOffsets,
 }
 
-async function groupsOf(cluster: KafkaClient, given: ParsedOptions): Promise<readonly string[]> {
-  if (!given.has('all-groups')) return given.all('group')
-  return (await listGroups(cluster)).filter(consumes).map(({ groupId }) => groupId)
+async function groupsOf(client: KafkaClient, options: ParsedOptions): Promise<readonly string[]> {
+  if (!options.has('all-groups')) return options.all('group')
+  return (await listGroups(client)).filter(consumes).map(({ groupId }) => groupId)
 }
 
 async function list(
-  cluster: KafkaClient,
-  given: ParsedOptions,
+  client: KafkaClient,
+  options: ParsedOptions,
   { print }: ToolContext,
 ): Promise<void> {
-  const states = statesOf(given, STATES)
-  const types = wordsOf(given.one('type')).map((type) => type.toLowerCase())
-  const groups = (await listGroups(cluster, { states, types })).filter(consumes)
-  const hasType = given.has('type')
-  const hasState = given.has('state')
+  const states = statesOf(options, STATES)
+  const types = wordsOf(options.one('type')).map((type) => type.toLowerCase())
+  const groups = (await listGroups(client, { states, types })).filter(consumes)
+  const hasType = options.has('type')
+  const hasState = options.has('state')
   if (!hasType && !hasState) {
     for (const { groupId } of groups) print(groupId)
     return
@@ -143,25 +143,25 @@ const STATES = [
 ]
 
 async function describe(
-  cluster: KafkaClient,
-  given: ParsedOptions,
+  client: KafkaClient,
+  options: ParsedOptions,
   context: ToolContext,
 ): Promise<void> {
-  const groupIds = [...(await groupsOf(cluster, given))].sort()
-  const isVerbose = given.has('verbose')
-  if (given.has('state')) {
-    for (const group of await describeConsumerGroups(cluster, groupIds)) {
+  const groupIds = [...(await groupsOf(client, options))].sort()
+  const isVerbose = options.has('verbose')
+  if (options.has('state')) {
+    for (const group of await describeConsumerGroups(client, groupIds)) {
       tell(group, context)
       for (const line of stateTable(group, isVerbose)) context.print(line)
     }
-  } else if (given.has('members')) {
-    for (const group of await describeConsumerGroups(cluster, groupIds)) {
+  } else if (options.has('members')) {
+    for (const group of await describeConsumerGroups(client, groupIds)) {
       tell(group, context)
       for (const line of memberTable(group, isVerbose)) context.print(line)
     }
   } else {
-    const groups = await describeConsumerGroups(cluster, groupIds)
-    for (const { group, partitions } of await groupProgress(cluster, groups)) {
+    const groups = await describeConsumerGroups(client, groupIds)
+    for (const { group, partitions } of await groupProgress(client, groups)) {
       tell(group, context)
       if (partitions.length === 0) continue
       for (const line of offsetTable(group.groupId, partitions, isVerbose)) context.print(line)
@@ -260,17 +260,17 @@ function stateTable(described: GroupDescription, isVerbose: boolean): string[] {
 }
 
 async function resetOffsets(
-  cluster: KafkaClient,
-  given: ParsedOptions,
+  client: KafkaClient,
+  options: ParsedOptions,
   context: ToolContext,
 ): Promise<void> {
-  const hasScope = ['topic', 'all-topics', 'from-file'].some((option) => given.has(option))
+  const hasScope = ['topic', 'all-topics', 'from-file'].some((option) => options.has(option))
   if (!hasScope) {
     throw new UsageError('One of the reset scopes should be defined: --all-topics, --topic.')
   }
   const planned = new Map<string, readonly Position[]>()
-  for (const groupId of await groupsOf(cluster, given)) {
-    const state = await stateForReset(describeConsumerGroups(cluster, [groupId]))
+  for (const groupId of await groupsOf(client, options)) {
+    const state = await stateForReset(describeConsumerGroups(client, [groupId]))
     if (state !== 'Empty') {
       context.print(
         `\nError: Assignments can only be reset if the group '${groupId}' is inactive, but the current state is ${state}.`,
@@ -278,27 +278,27 @@ async function resetOffsets(
       planned.set(groupId, [])
       continue
     }
-    const positions = await newPositions(cluster, groupId, given, context, () =>
-      committedOffsets(cluster, groupId),
+    const positions = await newPositions(client, groupId, options, context, () =>
+      committedOffsets(client, groupId),
     )
-    if (given.has('execute')) await commitOffsets(cluster, { groupId }, positions)
+    if (options.has('execute')) await commitOffsets(client, { groupId }, positions)
     planned.set(groupId, positions)
   }
-  if (!given.has('execute') && !given.has('dry-run')) {
+  if (!options.has('execute') && !options.has('dry-run')) {
     context.terminal.complain(
       'WARN: No offset was changed, because the option --execute is missing.\n',
     )
   }
-  printResets(planned, given, context)
+  printResets(planned, options, context)
 }
 
 async function forgetOffsets(
-  cluster: KafkaClient,
-  given: ParsedOptions,
+  client: KafkaClient,
+  options: ParsedOptions,
   context: ToolContext,
 ): Promise<void> {
-  const groupId = given.required('group')
-  const words = given.all('topic')
+  const groupId = options.required('group')
+  const words = options.all('topic')
   if (words.length === 0) {
     throw new UsageError('Option [delete-offsets] takes the following options: [topic], [group]')
   }
@@ -310,13 +310,13 @@ async function forgetOffsets(
   const partitions: TopicPartition[] = []
   for (const word of words) {
     try {
-      partitions.push(...(await partitionsOf(cluster, [word])))
+      partitions.push(...(await partitionsOf(client, [word])))
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
       statuses.push({ topic: word, partition: MISSING, refusal: error })
     }
   }
-  const results = await deleteOffsets(cluster, groupId, partitions).catch((error: unknown) => {
+  const results = await deleteOffsets(client, groupId, partitions).catch((error: unknown) => {
     if (!(error instanceof BrokerError)) throw error
     return partitions.map((partition) => ({ ...partition, refusal: error }))
   })

@@ -36,23 +36,23 @@ export const kafkaConsumerPerfTest: KafkaTool = {
   },
   className: 'org.apache.kafka.tools.ConsumerPerformance',
   failure: { prefix: '', to: 'error' },
-  async run(given, context) {
-    const topics = topicsOf(given)
-    const wanted = given.requiredNumber('num-records')
-    const timeoutMs = given.number('timeout') ?? TIMEOUT_MS
-    const intervalMs = given.number('reporting-interval', 1) ?? REPORT_MS
-    const isDetailed = given.has('show-detailed-stats')
+  async run(options, context) {
+    const topics = topicsOf(options)
+    const wanted = options.requiredNumber('num-records')
+    const timeoutMs = options.number('timeout') ?? TIMEOUT_MS
+    const intervalMs = options.number('reporting-interval', 1) ?? REPORT_MS
+    const isDetailed = options.has('show-detailed-stats')
     const properties = context.properties(
-      given.one('command-config'),
-      given.all('command-property'),
+      options.one('command-config'),
+      options.all('command-property'),
     )
-    const cluster = await context.connect(given.one('bootstrap-server'), properties)
-    const consumer = new Consumer(cluster, {
+    const client = await context.connect(options.one('bootstrap-server'), properties)
+    const consumer = new Consumer(client, {
       topics,
-      start: given.has('from-latest') ? 'latest' : 'earliest',
-      groupId: given.one('group') ?? properties.get('group.id'),
+      start: options.has('from-latest') ? 'latest' : 'earliest',
+      groupId: options.one('group') ?? properties.get('group.id'),
     })
-    if (!given.has('hide-header')) {
+    if (!options.has('hide-header')) {
       context.print(`${isDetailed ? 'time, threadId' : 'start.time, end.time'}, ${COLUMNS}`)
     }
     const { clock } = context.world

@@ -36,36 +36,36 @@ export const kafkaDelegationTokens: KafkaTool = {
   },
   className: 'org.apache.kafka.tools.DelegationTokenCommand',
   failure: { prefix: '', to: 'error', namesException: true },
-  async run(given, context) {
+  async run(options, context) {
     const { print } = context
-    const action = chosenAction(given, ACTIONS, '--create, --renew, --expire or --describe')
-    const owners = given.all('owner-principal').map(principalOf)
+    const action = chosenAction(options, ACTIONS, '--create, --renew, --expire or --describe')
+    const owners = options.all('owner-principal').map(principalOf)
     if (action === 'create') {
       if (owners.length > 1) throw new UsageError('--create takes only one --owner-principal')
-      const renewers = given.all('renewer-principal').map(principalOf)
-      const lifetimeMs = given.requiredNumber('max-life-time-period', -1)
+      const renewers = options.all('renewer-principal').map(principalOf)
+      const lifetimeMs = options.requiredNumber('max-life-time-period', -1)
       print(
         `Calling create token operation with renewers :${listed(renewers)} , max-life-time-period :${lifetimeMs}`,
       )
-      const cluster = await connect(given, context)
-      const token = await createToken(cluster, renewers, lifetimeMs, owners[0])
+      const client = await connect(options, context)
+      const token = await createToken(client, renewers, lifetimeMs, owners[0])
       print(`Created delegation token with tokenId : ${token.tokenId}\n`)
       for (const line of tokenTable([token])) print(line)
     } else if (action === 'describe') {
       const whose = owners.length === 0 ? 'current user.' : `owners: ${listed(owners)}`
       print(`Calling describe token operation for ${whose}`)
-      const tokens = await describeTokens(await connect(given, context), owners)
+      const tokens = await describeTokens(await connect(options, context), owners)
       print(`Total number of tokens : ${tokens.length}`)
       for (const line of tokenTable(tokens)) print(line)
     } else {
       const [change, period] =
         action === 'renew' ? [renewToken, 'renew-time-period'] : [expireToken, 'expiry-time-period']
-      const hmac = Buffer.from(given.required('hmac'), 'base64')
-      const periodMs = given.requiredNumber(period, -1)
+      const hmac = Buffer.from(options.required('hmac'), 'base64')
+      const periodMs = options.requiredNumber(period, -1)
       print(
         `Calling ${action} token operation with hmac :${hmac.toString('base64')} , ${action}-time-period :${periodMs}`,
       )
-      const expiresAtMs = await change(await connect(given, context), hmac, periodMs)
+      const expiresAtMs = await change(await connect(options, context), hmac, periodMs)
       print(`Completed ${action} operation. New expiry date : ${minuteOf(expiresAtMs)}`)
     }
   },

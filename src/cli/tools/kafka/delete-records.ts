@@ -16,16 +16,16 @@ export const kafkaDeleteRecords: KafkaTool = {
   },
   className: 'org.apache.kafka.tools.DeleteRecordsCommand',
   failure: { prefix: '', to: 'error' },
-  async run(given, context) {
-    const entries = partitionsInFile(context, given.required('offset-json-file'))
+  async run(options, context) {
+    const entries = partitionsInFile(context, options.required('offset-json-file'))
     const positions = entries.map(({ topic, partition, offset }) => {
       // A missing offset must not mean all records.
       if (offset !== undefined) return { topic, partition, offset }
       throw new ToolFailure(`${partitionKey({ topic, partition })} has no "offset"`)
     })
-    const cluster = await connect(given, context)
+    const client = await connect(options, context)
     context.print('Executing records delete operation')
-    const results = await deleteRecords(cluster, positions)
+    const results = await deleteRecords(client, positions)
     context.print('Records delete operation completed:')
     for (const { topic, partition, lowWatermark, refusal: brokerError } of results) {
       const result =

@@ -51,17 +51,17 @@ export const kafkaFeatures: KafkaTool = {
   takesLastValue: true,
   className: 'org.apache.kafka.tools.FeatureCommand',
   failure: { prefix: '', to: 'error' },
-  async run(given, context) {
-    const [command = '', extra] = given.words
+  async run(options, context) {
+    const [command = '', extra] = options.words
     if (extra !== undefined) throw new UsageError(`unexpected argument "${extra}"`)
     const change = (['upgrade', 'downgrade', 'disable'] as const).find((each) => each === command)
     if (command !== 'describe' && change === undefined) {
       throw new UsageError('expected describe, upgrade, downgrade or disable')
     }
-    const levels = change === undefined ? new Map<string, number>() : levelsOf(given, change)
-    const cluster = await connect(given, context)
+    const levels = change === undefined ? new Map<string, number>() : levelsOf(options, change)
+    const client = await connect(options, context)
     if (change === undefined) {
-      const { features, epoch } = await describeFeatures(cluster)
+      const { features, epoch } = await describeFeatures(client)
       for (const { name, minSupported, maxSupported, level } of features) {
         const cells = [
           `Feature: ${name}`.padEnd(50),
@@ -74,8 +74,8 @@ export const kafkaFeatures: KafkaTool = {
       }
       return
     }
-    const isDry = given.has('dry-run')
-    await updateFeatures(cluster, levels, codeOf(change, given.has('unsafe')), isDry)
+    const isDry = options.has('dry-run')
+    await updateFeatures(client, levels, codeOf(change, options.has('unsafe')), isDry)
     for (const [name, level] of [...levels].sort()) {
       const outcome = DONE[change][isDry ? 1 : 0]
       const to = change === 'disable' ? '' : ` to ${level}`
@@ -89,15 +89,15 @@ function codeOf(change: Change, isUnsafe: boolean) {
   return isUnsafe ? FeatureChange.unsafeDowngrade : FeatureChange.safeDowngrade
 }
 
-function levelsOf(given: ParsedOptions, change: Change): Map<string, number> {
-  const metadata = given.one('metadata')
-  const release = given.one('release-version')
+function levelsOf(options: ParsedOptions, change: Change): Map<string, number> {
+  const metadata = options.one('metadata')
+  const release = options.one('release-version')
   if (release !== undefined && change !== 'disable') {
-    if (metadata === undefined && !given.has('feature')) return levelsOfRelease(release, change)
+    if (metadata === undefined && !options.has('feature')) return levelsOfRelease(release, change)
     throw new UsageError('Can not specify `release-version` with other feature flags.')
   }
   const words = [
-    ...given.all('feature'),
+    ...options.all('feature'),
     ...(metadata === undefined ? [] : [`${METADATA}=${metadata}`]),
   ]
   if (words.length === 0) throw new UsageError('You must specify at least one feature to change.')

@@ -33,12 +33,12 @@ export const kafkaGetOffsets: KafkaTool = {
   },
   className: 'org.apache.kafka.tools.GetOffsetShell',
   failure: { prefix: 'Error occurred: ', to: 'error' },
-  async run(given, context) {
-    const time = timeOf(given.one('time') ?? 'latest')
-    const isMeant = filterOf(given)
-    const cluster = await connect(given, context)
-    const partitions = (await listTopics(cluster))
-      .filter(({ isInternal }) => !(isInternal && given.has('exclude-internal-topics')))
+  async run(options, context) {
+    const time = timeOf(options.one('time') ?? 'latest')
+    const isMeant = filterOf(options)
+    const client = await connect(options, context)
+    const partitions = (await listTopics(client))
+      .filter(({ isInternal }) => !(isInternal && options.has('exclude-internal-topics')))
       .flatMap(({ name: topic, partitionCount }) =>
         Array.from({ length: partitionCount }, (_, partition) => ({ topic, partition })),
       )
@@ -47,7 +47,7 @@ export const kafkaGetOffsets: KafkaTool = {
       throw new ToolFailure('Could not match any topic-partitions with the specified filters')
     }
     const responses = await listOffsets(
-      cluster,
+      client,
       partitions.map((partition) => ({ ...partition, time })),
     )
     const lines = responses
@@ -74,15 +74,15 @@ function timeOf(text: string): number {
 
 type Filter = (partition: TopicPartition) => boolean
 
-function filterOf(given: ParsedOptions): Filter {
-  const rules = given.one('topic-partitions')
+function filterOf(options: ParsedOptions): Filter {
+  const rules = options.one('topic-partitions')
   if (rules === undefined) {
-    const topic = given.one('topic')
+    const topic = options.one('topic')
     const isTopic = topic === undefined ? () => true : topicFilter(topic)
-    const numbers = given.one('partitions')?.split(',').map(Number)
+    const numbers = options.one('partitions')?.split(',').map(Number)
     return ({ topic: name, partition }) => isTopic(name) && (numbers?.includes(partition) ?? true)
   }
-  if (given.has('topic') || given.has('partitions')) {
+  if (options.has('topic') || options.has('partitions')) {
     throw new ToolFailure('--topic-partitions cannot be used with --topic or --partitions')
   }
   const filters = rules.split(',').map(ruleOf)

@@ -9,8 +9,8 @@ import { type Column, grid } from './columns.ts'
 import { javaText } from './exceptions.ts'
 
 /** Parses `--state empty,stable`. Throws `UsageError` if a state is not one of `valid`. */
-export function statesOf(given: ParsedOptions, valid: readonly string[]): string[] {
-  return wordsOf(given.one('state')).map((text) => {
+export function statesOf(options: ParsedOptions, valid: readonly string[]): string[] {
+  return wordsOf(options.one('state')).map((text) => {
     const state = valid.find((each) => each.toLowerCase() === text.toLowerCase())
     if (state !== undefined) return state
     throw new UsageError(`Invalid state list '${text}'. Valid states are: ${valid.join(', ')}`)
@@ -27,14 +27,14 @@ export function wordsOf(text = ''): string[] {
  * have.
  */
 export async function printGroups(
-  cluster: KafkaClient,
+  client: KafkaClient,
   type: 'share' | 'streams',
   states: readonly string[],
-  given: ParsedOptions,
+  options: ParsedOptions,
   { print }: ToolContext,
 ): Promise<void> {
-  const groups = await listGroups(cluster, { states: statesOf(given, states), types: [type] })
-  if (!given.has('state')) {
+  const groups = await listGroups(client, { states: statesOf(options, states), types: [type] })
+  if (!options.has('state')) {
     for (const { groupId } of groups) print(groupId)
     return
   }

@@ -21,17 +21,17 @@ export const kafkaGroups: KafkaTool = {
   },
   className: 'org.apache.kafka.tools.GroupsCommand',
   failure: { prefix: 'Error while executing groups command : ', to: 'output' },
-  async run(given, context) {
-    if (!given.has('list')) {
+  async run(options, context) {
+    if (!options.has('list')) {
       throw new UsageError('Command must include exactly one action: --list.')
     }
-    const type = ['share', 'streams'].find((each) => given.has(each)) ?? given.one('group-type')
+    const type = ['share', 'streams'].find((each) => options.has(each)) ?? options.one('group-type')
     if (type !== undefined && !TYPES.some((each) => each === type.toLowerCase())) {
       throw new UsageError(`--group-type must be one of ${TYPES.join(', ')}, not "${type}"`)
     }
-    const protocol = given.has('consumer') ? 'consumer' : given.one('protocol')
-    const cluster = await connect(given, context)
-    const groups = (await listGroups(cluster)).filter(
+    const protocol = options.has('consumer') ? 'consumer' : options.one('protocol')
+    const client = await connect(options, context)
+    const groups = (await listGroups(client)).filter(
       (group) =>
         (type === undefined || group.type.toLowerCase() === type.toLowerCase()) &&
         (protocol === undefined || group.protocolType === protocol),

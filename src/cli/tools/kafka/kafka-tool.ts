@@ -18,7 +18,7 @@ export interface KafkaTool {
    * Throws `UsageError` for an invalid command line. All other errors are reported as `failure`
    * describes.
    */
-  readonly run: (given: ParsedOptions, context: ToolContext) => Promise<void>
+  readonly run: (options: ParsedOptions, context: ToolContext) => Promise<void>
   /** The Java class that appears in the tool's log lines. */
   readonly className: string
   readonly failure: {
@@ -60,8 +60,8 @@ export const controllerOptions = {
 
 /** What a tool does for an option such as --list. */
 export type Action = (
-  cluster: KafkaClient,
-  given: ParsedOptions,
+  client: KafkaClient,
+  options: ParsedOptions,
   context: ToolContext,
 ) => Promise<void>
 
@@ -70,11 +70,11 @@ export type Action = (
  * them.
  */
 export function chosenAction<Name extends string>(
-  given: ParsedOptions,
+  options: ParsedOptions,
   actions: readonly Name[],
   list: string,
 ): Name {
-  const [action, another] = actions.filter((each) => given.has(each))
+  const [action, another] = actions.filter((each) => options.has(each))
   if (action !== undefined && another === undefined) return action
   throw new UsageError(`Command must include exactly one action: ${list}`)
 }
@@ -84,18 +84,18 @@ export function chosenAction<Name extends string>(
  * could change or delete more than was meant.
  */
 export function refuseTogether(
-  given: ParsedOptions,
+  options: ParsedOptions,
   pairs: readonly (readonly [option: string, other: string])[],
 ): void {
-  const pair = pairs.find(([option, other]) => given.has(option) && given.has(other))
+  const pair = pairs.find(([option, other]) => options.has(option) && options.has(other))
   if (pair === undefined) return
   throw new UsageError(`Option "[${pair[0]}]" can't be used with option "[${pair[1]}]"`)
 }
 
 /** Connects to the cluster of `connectionOptions` or `controllerOptions`. */
-export function connect(given: ParsedOptions, context: ToolContext) {
-  refuseTogether(given, [['bootstrap-controller', 'bootstrap-server']])
-  const properties = context.properties(given.one('command-config'))
-  const servers = given.one('bootstrap-controller') ?? given.one('bootstrap-server')
+export function connect(options: ParsedOptions, context: ToolContext) {
+  refuseTogether(options, [['bootstrap-controller', 'bootstrap-server']])
+  const properties = context.properties(options.one('command-config'))
+  const servers = options.one('bootstrap-controller') ?? options.one('bootstrap-server')
   return context.connect(servers, properties)
 }

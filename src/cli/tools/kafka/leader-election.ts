@@ -33,14 +33,14 @@ export const kafkaLeaderElection: KafkaTool = {
   },
   className: 'org.apache.kafka.tools.LeaderElectionCommand',
   failure: { prefix: '', to: 'error' },
-  async run(given, context) {
-    const type = given.required('election-type').toLowerCase()
+  async run(options, context) {
+    const type = options.required('election-type').toLowerCase()
     if (type !== 'preferred' && type !== 'unclean') {
       throw new UsageError('--election-type must be preferred or unclean')
     }
-    const partitions = partitionsOf(given, context)
-    const cluster = await connect(given, context)
-    const elections = await electLeaders(cluster, type, partitions).catch((error: unknown) => {
+    const partitions = partitionsOf(options, context)
+    const client = await connect(options, context)
+    const elections = await electLeaders(client, type, partitions).catch((error: unknown) => {
       const isRefused =
         error instanceof BrokerError && error.code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
       if (!isRefused) throw error
@@ -74,20 +74,20 @@ export const kafkaLeaderElection: KafkaTool = {
   },
 }
 
-function partitionsOf(given: ParsedOptions, context: ToolContext): TopicPartition[] | undefined {
+function partitionsOf(options: ParsedOptions, context: ToolContext): TopicPartition[] | undefined {
   const scopes = ['topic', 'path-to-json-file', 'all-topic-partitions'].filter((option) =>
-    given.has(option),
+    options.has(option),
   )
   if (scopes.length !== 1) {
     throw new UsageError(
       'One and only one of the following options is required: --topic, --path-to-json-file, --all-topic-partitions',
     )
   }
-  const file = given.one('path-to-json-file')
+  const file = options.one('path-to-json-file')
   if (file !== undefined) return partitionsInFile(context, file)
-  const topic = given.one('topic')
+  const topic = options.one('topic')
   if (topic === undefined) return undefined
-  return [{ topic, partition: given.requiredNumber('partition') }]
+  return [{ topic, partition: options.requiredNumber('partition') }]
 }
 
 function named(partitions: readonly TopicPartition[]): string {

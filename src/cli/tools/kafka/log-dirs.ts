@@ -16,11 +16,11 @@ export const kafkaLogDirs: KafkaTool = {
   },
   className: 'org.apache.kafka.tools.LogDirsCommand',
   failure: { prefix: '', to: 'error' },
-  async run(given, context) {
-    const cluster = await connect(given, context)
-    const topics = new Set(wordsOf(given.one('topic-list')))
-    const existing = (await cluster.withRetries(() => cluster.nodes())).map(({ id }) => id)
-    const wanted = wordsOf(given.one('broker-list')).map(Number)
+  async run(options, context) {
+    const client = await connect(options, context)
+    const topics = new Set(wordsOf(options.one('topic-list')))
+    const existing = (await client.withRetries(() => client.nodes())).map(({ id }) => id)
+    const wanted = wordsOf(options.one('broker-list')).map(Number)
     const missing = wanted.filter((id) => !existing.includes(id))
     if (missing.length > 0) {
       throw new ToolFailure(
@@ -29,7 +29,7 @@ export const kafkaLogDirs: KafkaTool = {
     }
     const ids = wanted.length === 0 ? existing : wanted
     context.print('Querying brokers for log directories information')
-    const brokers = await describeLogDirs(cluster, ids)
+    const brokers = await describeLogDirs(client, ids)
     context.print(`Received log directory information from brokers ${ids.join(',')}`)
     context.print(
       JSON.stringify({

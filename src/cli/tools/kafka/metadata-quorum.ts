@@ -47,35 +47,35 @@ export const kafkaMetadataQuorum: KafkaTool = {
   takesLastValue: true,
   className: 'org.apache.kafka.tools.MetadataQuorumCommand',
   failure: { prefix: '', to: 'error' },
-  async run(given, context) {
-    const [command, extra] = given.words
+  async run(options, context) {
+    const [command, extra] = options.words
     if (extra !== undefined) throw new UsageError(`unexpected argument "${extra}"`)
-    const cluster = await connect(given, context)
-    if (command === 'describe') context.print(await describe(cluster, given, context))
-    else if (command === 'add-controller') context.print(await add(cluster, given, context))
-    else if (command === 'remove-controller') context.print(await remove(cluster, given))
+    const client = await connect(options, context)
+    if (command === 'describe') context.print(await describe(client, options, context))
+    else if (command === 'add-controller') context.print(await add(client, options, context))
+    else if (command === 'remove-controller') context.print(await remove(client, options))
     else throw new UsageError('expected describe, add-controller or remove-controller')
   },
 }
 
 async function describe(
-  cluster: KafkaClient,
-  given: ParsedOptions,
+  client: KafkaClient,
+  options: ParsedOptions,
   { world }: ToolContext,
 ): Promise<string> {
-  const isReadable = given.has('human-readable')
-  if (given.has('status') === given.has('replication')) {
+  const isReadable = options.has('human-readable')
+  if (options.has('status') === options.has('replication')) {
     throw new UsageError('describe needs either --status or --replication')
   }
-  if (given.has('replication')) {
-    const quorum = await describeQuorum(cluster)
+  if (options.has('replication')) {
+    const quorum = await describeQuorum(client)
     return replicationOf(quorum, isReadable ? world.clock.now() : undefined)
   }
   if (isReadable) {
     throw new UsageError('The option --human-readable is only supported along with --replication')
   }
-  const { clusterId } = await describeCluster(cluster)
-  return statusOf(clusterId, await describeQuorum(cluster))
+  const { clusterId } = await describeCluster(client)
+  return statusOf(clusterId, await describeQuorum(client))
 }
 
 function statusOf(clusterId: string, quorum: Quorum): string {
@@ -142,11 +142,11 @@ function replicationOf({ leader, voters, observers }: Quorum, nowMs: number | un
 }
 
 async function add(
-  cluster: KafkaClient,
-  given: ParsedOptions,
+  client: KafkaClient,
+  options: ParsedOptions,
   context: ToolContext,
 ): Promise<string> {
-  const path = given.one('command-config')
+  const path = options.one('command-config')
   if (path === undefined) {
     throw new UsageError(
       'add-controller needs the configuration of the controller in --command-config',
@@ -164,8 +164,8 @@ async function add(
     throw new ToolFailure(`Unable to read meta.properties from ${directory}`)
   }
   const listeners = controllerListeners(config)
-  const isDry = given.has('dry-run')
-  if (!isDry) await addVoter(cluster, { id, directoryId }, listeners)
+  const isDry = options.has('dry-run')
+  if (!isDry) await addVoter(client, { id, directoryId }, listeners)
   const endpoints = listeners.map(listenerText).join(', ')
   return `${isDry ? 'DRY RUN of adding' : 'Added'} controller ${id} with directory id ${directoryId} and endpoints: ${endpoints}`
 }
@@ -184,14 +184,14 @@ function controllerListeners(config: BrokerConfig): ControllerListener[] {
   }
 }
 
-async function remove(cluster: KafkaClient, given: ParsedOptions): Promise<string> {
-  const id = given.number('controller-id')
+async function remove(client: KafkaClient, options: ParsedOptions): Promise<string> {
+  const id = options.number('controller-id')
   if (id === undefined) throw new UsageError('argument --controller-id/-i is required')
-  const directoryId = given.required('controller-directory-id')
+  const directoryId = options.required('controller-directory-id')
   if (!/^[\w-]{22}$/.test(directoryId)) {
     throw new UsageError(`--controller-directory-id must be a UUID in base64, not "${directoryId}"`)
   }
-  const isDry = given.has('dry-run')
-  if (!isDry) await removeVoter(cluster, { id, directoryId })
+  const isDry = options.has('dry-run')
+  if (!isDry) await removeVoter(client, { id, directoryId })
   return `${isDry ? 'DRY RUN of removing' : 'Removed'} KRaft controller ${id} with directory id ${directoryId}`
 }

@@ -55,29 +55,29 @@ export async function stateForReset(described: Promise<GroupDescription[]>): Pro
  * offsets of --to-current.
  */
 export async function newPositions(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groupId: string,
-  given: ParsedOptions,
+  options: ParsedOptions,
   context: ToolContext,
   current: () => Promise<readonly GroupPosition[]>,
 ): Promise<readonly Position[]> {
-  if (given.has('from-file')) {
-    const positions = positionsFromFile(given, context, groupId)
+  if (options.has('from-file')) {
+    const positions = positionsFromFile(options, context, groupId)
     if (positions.length === 0) context.print(`\nError: No reset plan for group ${groupId} found.`)
-    return withinLogs(cluster, positions)
+    return withinLogs(client, positions)
   }
-  const destination = destinationOf(given, context)
-  const partitions = given.has('all-topics')
+  const destination = destinationOf(options, context)
+  const partitions = options.has('all-topics')
     ? await current()
-    : await partitionsOf(cluster, given.all('topic'))
-  await requireExisting(cluster, partitions)
-  const positions = await plannedOffsets(cluster, partitions, destination, current).catch(
+    : await partitionsOf(client, options.all('topic'))
+  await requireExisting(client, partitions)
+  const positions = await plannedOffsets(client, partitions, destination, current).catch(
     (error: unknown) => {
       throw error instanceof RangeError ? new UsageError(error.message) : error
     },
   )
   if (typeof destination === 'object' && 'timeMs' in destination) {
-    const ends = await startingPoints(cluster, positions, 'latest')
+    const ends = await startingPoints(client, positions, 'latest')
     for (const [index, { topic, partition, offset }] of positions.entries()) {
       if (offset !== ends[index]?.offset) continue
       context.print(
@@ -89,11 +89,11 @@ export async function newPositions(
 }
 
 async function requireExisting(
-  cluster: KafkaClient,
+  client: KafkaClient,
   partitions: readonly TopicPartition[],
 ): Promise<void> {
   const topics = partitions.map(({ topic }) => topic)
-  const { partitionsOf: existing } = await cluster.withRetries(() => Leaders.of(cluster, topics))
+  const { partitionsOf: existing } = await client.withRetries(() => Leaders.of(client, topics))
   const missing = partitions.filter(
     ({ topic, partition }) => existing.get(topic)?.includes(partition) !== true,
   )
@@ -107,14 +107,14 @@ async function requireExisting(
 /** Prints the new offsets of each group, with --export as CSV. */
 export function printResets(
   planned: ReadonlyMap<string, readonly Position[]>,
-  given: ParsedOptions,
+  options: ParsedOptions,
   { print }: ToolContext,
 ): void {
-  if (!given.has('export')) {
+  if (!options.has('export')) {
     for (const line of resetTable(planned)) print(line)
     return
   }
-  const isSingle = given.all('group').length === 1
+  const isSingle = options.all('group').length === 1
   const lines = [...planned].flatMap(([groupId, positions]) =>
     positions.map(({ topic, partition, offset }) =>
       [...(isSingle ? [] : [groupId]), topic, partition, offset].join(','),
@@ -137,15 +137,15 @@ function resetTable(planned: ReadonlyMap<string, readonly Position[]>): string[]
   return ['', ...grid(columns, rows)]
 }
 
-function destinationOf(given: ParsedOptions, { world: { clock } }: ToolContext): Destination {
-  const offset = given.number('to-offset')
-  const shiftBy = given.number('shift-by', Number.NEGATIVE_INFINITY)
-  const moment = given.one('to-datetime')
-  const duration = given.one('by-duration')
+function destinationOf(options: ParsedOptions, { world: { clock } }: ToolContext): Destination {
+  const offset = options.number('to-offset')
+  const shiftBy = options.number('shift-by', Number.NEGATIVE_INFINITY)
+  const moment = options.one('to-datetime')
+  const duration = options.one('by-duration')
   const chosen: Destination[] = [
-    ...(given.has('to-earliest') ? (['earliest'] as const) : []),
-    ...(given.has('to-latest') ? (['latest'] as const) : []),
-    ...(given.has('to-current') ? (['current'] as const) : []),
+    ...(options.has('to-earliest') ? (['earliest'] as const) : []),
+    ...(options.has('to-latest') ? (['latest'] as const) : []),
+    ...(options.has('to-current') ? (['current'] as const) : []),
     ...(offset === undefined ? [] : [{ offset }]),
     ...(shiftBy === undefined ? [] : [{ shiftBy }]),
     ...(moment === undefined ? [] : [{ timeMs: momentOf(moment) }]),
@@ -160,11 +160,11 @@ function destinationOf(given: ParsedOptions, { world: { clock } }: ToolContext):
 
 /** Parses lines `topic,partition,offset`, optionally preceded by the group. */
 function positionsFromFile(
-  given: ParsedOptions,
+  options: ParsedOptions,
   context: ToolContext,
   groupId: string,
 ): Position[] {
-  const path = given.required('from-file')
+  const path = options.required('from-file')
   return context
     .textIn(path)
     .split(/\r?\n/)

@@ -12,12 +12,12 @@ import { UsageError } from '../../usage-error.ts'
  * Parses `orders` for all partitions of a topic, and `orders:0,2` for some. Throws `UsageError`.
  */
 export async function partitionsOf(
-  cluster: KafkaClient,
+  client: KafkaClient,
   words: readonly string[],
 ): Promise<TopicPartition[]> {
   const named = words.filter((word) => word.includes(':')).flatMap(somePartitions)
   const whole = words.filter((word) => !word.includes(':'))
-  const described = await describeTopics(cluster, whole)
+  const described = await describeTopics(client, whole)
   const all = described.flatMap(({ name: topic, partitions }) =>
     partitions.map(({ partition }) => ({ topic, partition })),
   )

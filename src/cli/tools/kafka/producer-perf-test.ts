@@ -41,25 +41,25 @@ export const kafkaProducerPerfTest: KafkaTool = {
   takesLastValue: true,
   className: 'org.apache.kafka.tools.ProducerPerformance',
   failure: { prefix: '', to: 'error' },
-  async run(given, context) {
-    const topic = given.required('topic')
-    const count = given.requiredNumber('num-records', 1)
+  async run(options, context) {
+    const topic = options.required('topic')
+    const count = options.requiredNumber('num-records', 1)
     const properties = context.properties(
-      given.one('command-config'),
-      given.all('command-property'),
+      options.one('command-config'),
+      options.all('command-property'),
     )
-    const payload = payloads(given, context)
+    const payload = payloads(options, context)
     const batchBytes = Number(properties.get('batch.size') ?? 0)
-    const options = {
+    const producerOptions = {
       acks: acksOf(properties.get('acks')),
       codec: codecOf(properties.get('compression.type')),
       ...(batchBytes > 0 ? { batchBytes } : {}),
     }
-    const perSecond = Number(given.one('throughput') ?? -1)
-    const cluster = await context.connect(given.one('bootstrap-server'), properties)
-    const producer = new Producer(cluster, options)
+    const perSecond = Number(options.one('throughput') ?? -1)
+    const client = await context.connect(options.one('bootstrap-server'), properties)
+    const producer = new Producer(client, producerOptions)
     const { clock } = context.world
-    const stats = new ProduceStats(context, given.number('reporting-interval', 1) ?? REPORT_MS)
+    const stats = new ProduceStats(context, options.number('reporting-interval', 1) ?? REPORT_MS)
     for (let index = 0; index < count; index++) {
       const dueMs = perSecond > 0 ? stats.startMs + (index * 1_000) / perSecond : 0
       const earlyMs = dueMs - clock.monotonicMs()
@@ -80,19 +80,19 @@ export const kafkaProducerPerfTest: KafkaTool = {
 }
 
 function payloads(
-  given: ParsedOptions,
+  options: ParsedOptions,
   { terminal, world }: ToolContext,
 ): (index: number) => Buffer {
-  if (given.has('payload-monotonic')) return (index) => Buffer.from(String(index))
-  const file = given.one('payload-file')
+  if (options.has('payload-monotonic')) return (index) => Buffer.from(String(index))
+  const file = options.one('payload-file')
   if (file !== undefined) {
-    const delimiter = (given.one('payload-delimiter') ?? '\\n').replace('\\n', '\n')
+    const delimiter = (options.one('payload-delimiter') ?? '\\n').replace('\\n', '\n')
     const lines = terminal.readFile(file).toString('latin1').split(delimiter)
     const values = lines.filter((line) => line !== '').map((line) => Buffer.from(line, 'latin1'))
     if (values.length === 0) throw new UsageError(`${file} is empty`)
     return () => values[world.random.below(values.length)] ?? Buffer.alloc(0)
   }
-  const bytes = given.number('record-size', 1)
+  const bytes = options.number('record-size', 1)
   if (bytes === undefined) {
     throw new UsageError('one of --record-size, --payload-file and --payload-monotonic is required')
   }

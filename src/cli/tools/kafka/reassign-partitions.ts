@@ -62,22 +62,22 @@ export const kafkaReassignPartitions: KafkaTool = {
   },
   className: 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand',
   failure: { prefix: 'Error: ', to: 'output' },
-  async run(given, context) {
+  async run(options, context) {
     const list = '--generate, --execute, --verify, --cancel, --list'
-    const action = chosenAction(given, ACTIONS, list)
-    if (given.has('bootstrap-controller') && action !== 'list' && action !== 'cancel') {
+    const action = chosenAction(options, ACTIONS, list)
+    if (options.has('bootstrap-controller') && action !== 'list' && action !== 'cancel') {
       throw new PlainFailure(
         `--${action} needs --bootstrap-server: controllers only take --list and --cancel.`,
       )
     }
     if (action === 'generate') {
-      given.required('topics-to-move-json-file')
-      given.required('broker-list')
+      options.required('topics-to-move-json-file')
+      options.required('broker-list')
     } else if (action !== 'list') {
-      given.required('reassignment-json-file')
+      options.required('reassignment-json-file')
     }
-    const cluster = await connect(given, context)
-    await actionOf[action](cluster, given, context)
+    const client = await connect(options, context)
+    await actionOf[action](client, options, context)
   },
 }
 
@@ -86,8 +86,8 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
   execute,
   verify,
   cancel,
-  async list(cluster, _given, context) {
-    const active = await listReassignments(cluster)
+  async list(client, _given, context) {
+    const active = await listReassignments(client)
     if (active.length === 0) {
       context.print('No partition reassignments found.')
       return
@@ -118,15 +118,15 @@ function placementsOf({ topic, partition, replicas, logDirs }: Wanted): Placemen
 }
 
 async function generate(
-  cluster: KafkaClient,
-  given: ParsedOptions,
+  client: KafkaClient,
+  options: ParsedOptions,
   context: ToolContext,
 ): Promise<void> {
-  const topics = topicsInFile(context, given.required('topics-to-move-json-file'))
-  const listed = new Set(given.required('broker-list').split(',').map(Number))
-  const available = (await describeCluster(cluster)).brokers.map(({ id }) => id)
+  const topics = topicsInFile(context, options.required('topics-to-move-json-file'))
+  const listed = new Set(options.required('broker-list').split(',').map(Number))
+  const available = (await describeCluster(client)).brokers.map(({ id }) => id)
   const brokers = available.filter((id) => listed.has(id))
-  const described = await describeTopics(cluster, topics)
+  const described = await describeTopics(client, topics)
   const current = described.flatMap(({ name: topic, partitions }) =>
     partitions.map(({ partition, replicas }) => ({ topic, partition, replicas })),
   )
@@ -143,30 +143,30 @@ async function generate(
     replicas: replicas.map((_, place) => brokers[(index + place) % brokers.length] ?? 0),
   }))
   context.print('Current partition replica assignment')
-  context.print(`${assignmentJson(current, await directoriesOf(cluster))}\n`)
+  context.print(`${assignmentJson(current, await directoriesOf(client))}\n`)
   context.print('Proposed partition reassignment configuration')
   context.print(assignmentJson(proposed, new Map()))
 }
 
 async function execute(
-  cluster: KafkaClient,
-  given: ParsedOptions,
+  client: KafkaClient,
+  options: ParsedOptions,
   context: ToolContext,
 ): Promise<void> {
   const { print } = context
-  const wanted = movesOf(given, context)
-  const replicationRate = given.number('throttle', -1) ?? -1
-  const moveRate = given.number('replica-alter-log-dirs-throttle', -1) ?? -1
-  const active = await listReassignments(cluster)
-  if (!given.has('additional') && active.length > 0) {
+  const wanted = movesOf(options, context)
+  const replicationRate = options.number('throttle', -1) ?? -1
+  const moveRate = options.number('replica-alter-log-dirs-throttle', -1) ?? -1
+  const active = await listReassignments(client)
+  if (!options.has('additional') && active.length > 0) {
     throw new ToolFailure(
       'Cannot execute because there is an existing partition assignment.  Use --additional to override this and create a new partition assignment in addition to the existing one. The --additional flag can also be used to change the throttle by resubmitting the current reassignment.',
     )
   }
-  await requireBrokers(cluster, wanted)
-  const current = await assignmentOf(cluster, wanted)
+  await requireBrokers(client, wanted)
+  const current = await assignmentOf(client, wanted)
   print('Current partition replica assignment\n')
-  print(`${assignmentJson(current, await directoriesOf(cluster))}\n`)
+  print(`${assignmentJson(current, await directoriesOf(client))}\n`)
   print('Save this to use as the --reassignment-json-file option during rollback')
   const placements = wanted.flatMap(placementsOf)
   if (replicationRate >= 0 || moveRate >= 0) {
@@ -175,33 +175,33 @@ async function execute(
     )
   }
   if (replicationRate >= 0) {
-    await throttleReplication(cluster, { active, current, wanted }, replicationRate, context)
+    await throttleReplication(client, { active, current, wanted }, replicationRate, context)
     print(`The inter-broker throttle limit was set to ${replicationRate} B/s`)
   }
   if (moveRate >= 0) {
-    await throttleMoves(cluster, new Set(placements.map(({ brokerId }) => brokerId)), moveRate)
+    await throttleMoves(client, new Set(placements.map(({ brokerId }) => brokerId)), moveRate)
     print(`The replica-alter-dir throttle limit was set to ${moveRate} B/s`)
   }
-  await carryOut(cluster, wanted)
+  await carryOut(client, wanted)
   const noun = wanted.length === 1 ? 'reassignment' : 'reassignments'
   print(`Successfully started partition ${noun} for ${named(wanted)}`)
-  await startMoves(cluster, placements, context)
+  await startMoves(client, placements, context)
 }
 
 /** Otherwise, throttles would be set before the reassignment is refused. */
-async function requireBrokers(cluster: KafkaClient, wanted: readonly Assigned[]): Promise<void> {
-  const known = new Set((await describeCluster(cluster)).brokers.map(({ id }) => id))
+async function requireBrokers(client: KafkaClient, wanted: readonly Assigned[]): Promise<void> {
+  const known = new Set((await describeCluster(client)).brokers.map(({ id }) => id))
   const unknown = wanted.flatMap(({ replicas }) => replicas).find((id) => !known.has(id))
   if (unknown !== undefined) throw new ToolFailure(`Unknown broker id ${unknown}`)
 }
 
 async function startMoves(
-  cluster: KafkaClient,
+  client: KafkaClient,
   placements: readonly Placement[],
   { print }: ToolContext,
 ): Promise<void> {
   for (const placement of placements) {
-    await moveReplica(cluster, placement)
+    await moveReplica(client, placement)
     const { brokerId, logDir } = placement
     print(
       `Successfully started moving log directory to ${logDir} for replica ${partitionKey(placement)} with broker ${brokerId} `,
@@ -210,48 +210,48 @@ async function startMoves(
 }
 
 async function cancel(
-  cluster: KafkaClient,
-  given: ParsedOptions,
+  client: KafkaClient,
+  options: ParsedOptions,
   context: ToolContext,
 ): Promise<void> {
-  const wanted = movesOf(given, context)
+  const wanted = movesOf(options, context)
   const placements = wanted.flatMap(placementsOf)
-  if (given.has('bootstrap-controller') && placements.length > 0) {
+  if (options.has('bootstrap-controller') && placements.length > 0) {
     throw new PlainFailure(
       'Controllers do not know "log_dirs": remove them, or use --bootstrap-server.',
     )
   }
   const meant = new Set(wanted.map(partitionKey))
-  const active = (await listReassignments(cluster)).filter((each) => meant.has(partitionKey(each)))
+  const active = (await listReassignments(client)).filter((each) => meant.has(partitionKey(each)))
   if (active.length === 0) {
     context.print('None of the specified partition reassignments are active.')
   } else {
     await carryOut(
-      cluster,
+      client,
       active.map(({ topic, partition }) => ({ topic, partition, replicas: null })),
     )
     const noun = active.length === 1 ? 'reassignment' : 'reassignments'
     context.print(`Successfully cancelled partition ${noun} for: ${named(active)}`)
   }
-  const origins = await originsOf(cluster, placements)
+  const origins = await originsOf(client, placements)
   // Java's tool does not end this line, either.
   if (origins.length === 0) {
     context.terminal.write('None of the specified partition moves are active.')
   }
-  await startMoves(cluster, origins, context)
+  await startMoves(client, origins, context)
   // Controllers do not list brokers, so the sources are known only from the reassignments.
-  if (!given.has('preserve-throttles'))
-    await clearThrottles(cluster, [...wanted, ...active], context)
+  if (!options.has('preserve-throttles'))
+    await clearThrottles(client, [...wanted, ...active], context)
 }
 
 /** Returns the current directories of those replicas that are moving to another one. */
 async function originsOf(
-  cluster: KafkaClient,
+  client: KafkaClient,
   placements: readonly Placement[],
 ): Promise<Placement[]> {
   if (placements.length === 0) return []
-  const moving = await directoriesOf(cluster, true)
-  const current = await directoriesOf(cluster)
+  const moving = await directoriesOf(client, true)
+  const current = await directoriesOf(client)
   return placements.flatMap((placement) => {
     const replica = replicaKey(placement)
     const logDir = current.get(replica)
@@ -260,14 +260,14 @@ async function originsOf(
 }
 
 async function verify(
-  cluster: KafkaClient,
-  given: ParsedOptions,
+  client: KafkaClient,
+  options: ParsedOptions,
   context: ToolContext,
 ): Promise<void> {
-  const wanted = movesOf(given, context)
-  const active = new Set((await listReassignments(cluster)).map(partitionKey))
+  const wanted = movesOf(options, context)
+  const active = new Set((await listReassignments(client)).map(partitionKey))
   const current = new Map(
-    (await assignmentOf(cluster, wanted)).map((each) => [partitionKey(each), each]),
+    (await assignmentOf(client, wanted)).map((each) => [partitionKey(each), each]),
   )
   context.print('Status of partition reassignment:')
   for (const move of inOrder(wanted)) {
@@ -284,23 +284,23 @@ async function verify(
     }
   }
   const placements = inOrder(wanted).flatMap(placementsOf)
-  const areInPlace = await verifyPlacements(cluster, placements, context)
+  const areInPlace = await verifyPlacements(client, placements, context)
   context.print('')
   // A throttle may also be for the reassignments of other files.
-  if (active.size === 0 && areInPlace && !given.has('preserve-throttles')) {
-    await clearThrottles(cluster, wanted, context)
+  if (active.size === 0 && areInPlace && !options.has('preserve-throttles')) {
+    await clearThrottles(client, wanted, context)
   }
 }
 
 /** Resolves to whether no replica is still moving. */
 async function verifyPlacements(
-  cluster: KafkaClient,
+  client: KafkaClient,
   placements: readonly Placement[],
   { print }: ToolContext,
 ): Promise<boolean> {
   if (placements.length === 0) return true
-  const moving = await directoriesOf(cluster, true)
-  const current = await directoriesOf(cluster)
+  const moving = await directoriesOf(client, true)
+  const current = await directoriesOf(client)
   for (const placement of placements) {
     const { brokerId, logDir } = placement
     const name = partitionKey(placement)
@@ -318,8 +318,8 @@ async function verifyPlacements(
   return !placements.some((placement) => moving.has(replicaKey(placement)))
 }
 
-function movesOf(given: ParsedOptions, context: ToolContext): Wanted[] {
-  const path = given.required('reassignment-json-file')
+function movesOf(options: ParsedOptions, context: ToolContext): Wanted[] {
+  const path = options.required('reassignment-json-file')
   return partitionsInFile(context, path).map(({ topic, partition, replicas, logDirs = [] }) => {
     if (replicas === undefined) {
       throw new ToolFailure(`${path}: ${topic}-${partition} has no "replicas"`)
@@ -335,20 +335,20 @@ function movesOf(given: ParsedOptions, context: ToolContext): Wanted[] {
 }
 
 async function assignmentOf(
-  cluster: KafkaClient,
+  client: KafkaClient,
   partitions: readonly TopicPartition[],
 ): Promise<Assigned[]> {
   const topics = [...new Set(partitions.map(({ topic }) => topic))]
   const meant = new Set(partitions.map(partitionKey))
-  return (await describeTopics(cluster, topics))
+  return (await describeTopics(client, topics))
     .flatMap(({ name: topic, partitions: own }) =>
       own.map(({ partition, replicas }) => ({ topic, partition, replicas })),
     )
     .filter((each) => meant.has(partitionKey(each)))
 }
 
-async function carryOut(cluster: KafkaClient, moves: readonly Move[]): Promise<void> {
-  const results = await reassignPartitions(cluster, moves)
+async function carryOut(client: KafkaClient, moves: readonly Move[]): Promise<void> {
+  const results = await reassignPartitions(client, moves)
   const failures = results.flatMap(({ refusal: brokerError, ...partition }) =>
     brokerError === undefined || brokerError.code === ErrorCode.NO_REASSIGNMENT_IN_PROGRESS
       ? []
@@ -368,10 +368,10 @@ function replicaKey(placement: Omit<Placement, 'logDir'>): string {
  * which it is moving.
  */
 async function directoriesOf(
-  cluster: KafkaClient,
+  client: KafkaClient,
   isFuture = false,
 ): Promise<ReadonlyMap<string, string>> {
-  const brokers = await describeLogDirs(cluster)
+  const brokers = await describeLogDirs(client)
   return new Map(
     brokers.flatMap(({ brokerId, directories }) =>
       directories.flatMap(({ logDir, topics }) =>

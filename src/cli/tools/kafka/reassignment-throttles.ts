@@ -25,7 +25,7 @@ export interface Throttled {
  * brokers.
  */
 export async function throttleReplication(
-  cluster: KafkaClient,
+  client: KafkaClient,
   { active, current, wanted }: Throttled,
   bytesPerSecond: number,
   context: ToolContext,
@@ -47,26 +47,26 @@ export async function throttleReplication(
       followers.push(...to.map((id) => `${partition}:${id}`))
       for (const id of [...from, ...to]) brokers.add(id)
     }
-    await alterConfigs(cluster, { type: ResourceType.topic, name: topic }, [
+    await alterConfigs(client, { type: ResourceType.topic, name: topic }, [
       { name: LEADERS, operation: 'set', value: leaders.sort().join() },
       { name: FOLLOWERS, operation: 'set', value: followers.sort().join() },
     ])
   }
-  const available = await availableOf(cluster, [...brokers], context)
-  await setRates(cluster, new Set(available), REPLICATION_RATES, bytesPerSecond)
+  const available = await availableOf(client, [...brokers], context)
+  await setRates(client, new Set(available), REPLICATION_RATES, bytesPerSecond)
 }
 
 /** Throttles moves between the log directories of these brokers. */
 export function throttleMoves(
-  cluster: KafkaClient,
+  client: KafkaClient,
   brokers: ReadonlySet<number>,
   bytesPerSecond: number,
 ): Promise<void> {
-  return setRates(cluster, brokers, [MOVE_RATE], bytesPerSecond)
+  return setRates(client, brokers, [MOVE_RATE], bytesPerSecond)
 }
 
 async function setRates(
-  cluster: KafkaClient,
+  client: KafkaClient,
   brokers: ReadonlySet<number>,
   names: readonly string[],
   bytesPerSecond: number,
@@ -74,7 +74,7 @@ async function setRates(
   const value = String(bytesPerSecond)
   const changes = names.map((name): ConfigChange => ({ name, operation: 'set', value }))
   for (const id of brokers) {
-    await alterConfigs(cluster, { type: ResourceType.broker, name: String(id) }, changes)
+    await alterConfigs(client, { type: ResourceType.broker, name: String(id) }, changes)
   }
 }
 
@@ -83,25 +83,25 @@ async function setRates(
  * source.
  */
 export async function clearThrottles(
-  cluster: KafkaClient,
+  client: KafkaClient,
   wanted: readonly Assigned[],
   context: ToolContext,
 ): Promise<void> {
   const { print } = context
-  const listed = (await listedBrokers(cluster)) ?? []
+  const listed = (await listedBrokers(client)) ?? []
   const all = new Set([...listed, ...wanted.flatMap(({ replicas }) => replicas)])
-  const brokers = await availableOf(cluster, [...all], context)
+  const brokers = await availableOf(client, [...all], context)
   brokers.sort((left, right) => left - right)
   print(`Clearing broker-level throttles on broker${brokers.length === 1 ? '' : 's'} ${brokers}`)
   for (const id of brokers) {
     const resource = { type: ResourceType.broker, name: String(id) }
-    await alterConfigs(cluster, resource, [...REPLICATION_RATES, MOVE_RATE].map(deletion))
+    await alterConfigs(client, resource, [...REPLICATION_RATES, MOVE_RATE].map(deletion))
   }
   const topics = [...new Set(wanted.map(({ topic }) => topic))].sort()
   print(`Clearing topic-level throttles on topic${topics.length === 1 ? '' : 's'} ${topics}`)
   for (const name of topics) {
     const resource = { type: ResourceType.topic, name }
-    await alterConfigs(cluster, resource, [LEADERS, FOLLOWERS].map(deletion))
+    await alterConfigs(client, resource, [LEADERS, FOLLOWERS].map(deletion))
   }
 }
 
@@ -110,11 +110,11 @@ export async function clearThrottles(
  * every broker.
  */
 async function availableOf(
-  cluster: KafkaClient,
+  client: KafkaClient,
   ids: number[],
   { terminal }: ToolContext,
 ): Promise<number[]> {
-  const available = new Set((await listedBrokers(cluster)) ?? ids)
+  const available = new Set((await listedBrokers(client)) ?? ids)
   for (const id of ids.filter((each) => !available.has(each))) {
     terminal.complain(`Warning: broker ${id} is not available, so its throttles are not changed.\n`)
   }
@@ -122,9 +122,9 @@ async function availableOf(
 }
 
 /** Returns undefined when connected to controllers, which do not list brokers. */
-async function listedBrokers(cluster: KafkaClient): Promise<number[] | undefined> {
-  const { brokers } = await describeCluster(cluster)
-  return isController(await cluster.anyBroker()) ? undefined : brokers.map(({ id }) => id)
+async function listedBrokers(client: KafkaClient): Promise<number[] | undefined> {
+  const { brokers } = await describeCluster(client)
+  return isController(await client.anyBroker()) ? undefined : brokers.map(({ id }) => id)
 }
 
 function deletion(name: string): ConfigChange {

@@ -12,7 +12,7 @@ import { javaText } from './exceptions.ts'
 import type { KafkaTool } from './kafka-tool.ts'
 
 /** The timeout of Java's clients. Scripts often start a tool together with the broker. */
-const PATIENCE_MS = 60_000
+const TIMEOUT_MS = 60_000
 
 /** Runs one of Kafka's tools like its script. Resolves to the exit code. */
 export async function runKafkaTool(
@@ -33,7 +33,7 @@ export async function runKafkaTool(
     terminal.write(`${world.version}\n`)
     return 0
   }
-  const context = new ToolContext(world, name, PATIENCE_MS)
+  const context = new ToolContext(world, name, TIMEOUT_MS)
   try {
     await tool.run(parseOptions(tool.options, args, tool.takesLastValue !== true), context)
     return 0

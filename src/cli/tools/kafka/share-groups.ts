@@ -71,16 +71,16 @@ export const kafkaShareGroups: KafkaTool = {
     namesException: (args) => args.includes('--describe'),
     exitCode: 0,
   },
-  async run(given, context) {
+  async run(options, context) {
     const list = '--list, --describe, --delete, --reset-offsets, --delete-offsets.'
-    const action = chosenAction(given, ACTIONS, list)
-    refuseTogether(given, [['topic', 'delete']])
-    for (const options of REQUIRED[action]) {
-      if (options.filter((option) => given.has(option)).length === 1) continue
-      throw new UsageError(`Option [${action}] takes one of these options: ${options.join(', ')}`)
+    const action = chosenAction(options, ACTIONS, list)
+    refuseTogether(options, [['topic', 'delete']])
+    for (const names of REQUIRED[action]) {
+      if (names.filter((option) => options.has(option)).length === 1) continue
+      throw new UsageError(`Option [${action}] takes one of these options: ${names.join(', ')}`)
     }
-    const cluster = await connect(given, context)
-    await actionOf[action](cluster, given, context)
+    const client = await connect(options, context)
+    await actionOf[action](client, options, context)
   },
 }
 
@@ -99,18 +99,18 @@ const REQUIRED: Readonly<Record<(typeof ACTIONS)[number], readonly (readonly str
 }
 
 const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
-  list: (cluster, given, context) => printGroups(cluster, 'share', STATES, given, context),
+  list: (client, options, context) => printGroups(client, 'share', STATES, options, context),
   describe,
-  async delete(cluster, given, { print }) {
-    const listed = new Map((await listShareGroups(cluster)).map((each) => [each.groupId, each]))
-    const groupIds = given.has('all-groups') ? [...listed.keys()] : given.all('group')
+  async delete(client, options, { print }) {
+    const listed = new Map((await listShareGroups(client)).map((each) => [each.groupId, each]))
+    const groupIds = options.has('all-groups') ? [...listed.keys()] : options.all('group')
     const results = new Map<string, BrokerError | undefined>()
     const deletable = groupIds.filter((groupId) => {
-      const brokerError = refusalToDelete(groupId, listed.get(groupId)?.state)
+      const brokerError = errorOfDeleting(groupId, listed.get(groupId)?.state)
       if (brokerError !== undefined) results.set(groupId, brokerError)
       return brokerError === undefined
     })
-    for (const [groupId, brokerError] of await deleteGroups(cluster, deletable)) {
+    for (const [groupId, brokerError] of await deleteGroups(client, deletable)) {
       results.set(groupId, brokerError)
     }
     printDeletion('share', results, print)
@@ -119,12 +119,12 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
   'delete-offsets': deleteOffsets,
 }
 
-function listShareGroups(cluster: KafkaClient) {
-  return listGroups(cluster, { types: ['share'] })
+function listShareGroups(client: KafkaClient) {
+  return listGroups(client, { types: ['share'] })
 }
 
 /** The broker would also delete groups of other kinds. */
-function refusalToDelete(groupId: string, state: string | undefined): BrokerError | undefined {
+function errorOfDeleting(groupId: string, state: string | undefined): BrokerError | undefined {
   if (state === undefined) {
     return new BrokerError(ErrorCode.GROUP_ID_NOT_FOUND, `Group '${groupId}' is not a share group.`)
   }
@@ -133,27 +133,27 @@ function refusalToDelete(groupId: string, state: string | undefined): BrokerErro
 }
 
 async function describe(
-  cluster: KafkaClient,
-  given: ParsedOptions,
+  client: KafkaClient,
+  options: ParsedOptions,
   context: ToolContext,
 ): Promise<void> {
-  const groupIds = given.has('all-groups')
-    ? (await listShareGroups(cluster)).map(({ groupId }) => groupId)
-    : [...given.all('group')].sort()
-  const isVerbose = given.has('verbose')
-  for (const group of await describeShareGroups(cluster, groupIds)) {
+  const groupIds = options.has('all-groups')
+    ? (await listShareGroups(client)).map(({ groupId }) => groupId)
+    : [...options.all('group')].sort()
+  const isVerbose = options.has('verbose')
+  for (const group of await describeShareGroups(client, groupIds)) {
     const { groupId, state, members } = group
-    if (given.has('members') || given.has('state')) {
+    if (options.has('members') || options.has('state')) {
       if (state === 'Empty') {
         context.terminal.complain(`\nShare group '${groupId}' has no active members.\n`)
       }
-      const hasMembers = given.has('members')
+      const hasMembers = options.has('members')
       if (hasMembers && members.length === 0) continue
       const lines = hasMembers ? memberTable(group, isVerbose) : stateTable(group, isVerbose)
       for (const line of lines) context.print(line)
       continue
     }
-    const partitions = await shareProgress(cluster, groupId)
+    const partitions = await shareProgress(client, groupId)
     if (partitions.length === 0) {
       context.print(`\nShare group '${groupId}' has no offset information.`)
       continue
@@ -227,22 +227,22 @@ function stateTable(described: GroupDescription, isVerbose: boolean): string[] {
 }
 
 async function resetOffsets(
-  cluster: KafkaClient,
-  given: ParsedOptions,
+  client: KafkaClient,
+  options: ParsedOptions,
   context: ToolContext,
 ): Promise<void> {
-  const groupId = given.required('group')
-  const state = await stateForReset(describeShareGroups(cluster, [groupId])).catch(
+  const groupId = options.required('group')
+  const state = await stateForReset(describeShareGroups(client, [groupId])).catch(
     (error: unknown) => {
       throw error instanceof BrokerError ? new PlainFailure(error.message) : error
     },
   )
   if (state !== 'Empty') throw new PlainFailure(`Share group '${groupId}' is not empty.`)
-  const positions = await newPositions(cluster, groupId, given, context, () =>
-    shareProgress(cluster, groupId),
+  const positions = await newPositions(client, groupId, options, context, () =>
+    shareProgress(client, groupId),
   )
-  if (given.has('execute')) await moveShareGroup(cluster, groupId, positions)
-  printResets(new Map(positions.length === 0 ? [] : [[groupId, positions]]), given, context)
+  if (options.has('execute')) await moveShareGroup(client, groupId, positions)
+  printResets(new Map(positions.length === 0 ? [] : [[groupId, positions]]), options, context)
 }
 
 /** Errors that appear only beside their topics. */
@@ -251,9 +251,9 @@ const OF_TOPICS: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
 ])
 
-async function deleteOffsets(cluster: KafkaClient, given: ParsedOptions, { print }: ToolContext) {
-  const topics = [...new Set(given.all('topic'))].sort()
-  const results = await forgetShareOffsets(cluster, given.required('group'), topics).catch(
+async function deleteOffsets(client: KafkaClient, options: ParsedOptions, { print }: ToolContext) {
+  const topics = [...new Set(options.all('topic'))].sort()
+  const results = await forgetShareOffsets(client, options.required('group'), topics).catch(
     (error: unknown) => {
       if (!(error instanceof BrokerError)) throw error
       return topics.map((topic) => ({ topic, refusal: error }))

@@ -52,30 +52,30 @@ export const kafkaStorage: KafkaTool = {
   takesLastValue: true,
   className: 'kafka.tools.StorageTool',
   failure: { prefix: '', to: 'error' },
-  async run(given, context) {
-    const [command, ...rest] = given.words
+  async run(options, context) {
+    const [command, ...rest] = options.words
     if (rest.length > 0) throw new UsageError(`unexpected argument "${rest[0]}"`)
     if (command === 'random-uuid') context.print(randomUuid(context.world.random))
-    else if (command === 'format') await format(given, context)
-    else if (command === 'info') info(given, context)
+    else if (command === 'format') await format(options, context)
+    else if (command === 'info') info(options, context)
     else throw new UsageError('expected random-uuid, format or info')
   },
 }
 
-async function format(given: ParsedOptions, context: ToolContext): Promise<void> {
+async function format(options: ParsedOptions, context: ToolContext): Promise<void> {
   const { world } = context
-  const clusterId = given.required('cluster-id')
-  const config = serverConfig(given.required('config'), context)
-  refuseTogether(given, [
+  const clusterId = options.required('cluster-id')
+  const config = serverConfig(options.required('config'), context)
+  refuseTogether(options, [
     ['standalone', 'initial-controllers'],
     ['standalone', 'no-initial-controllers'],
     ['initial-controllers', 'no-initial-controllers'],
   ])
-  const listed = given.one('initial-controllers')?.split(',').map(controllerOf)
-  const users = given.all('add-scram').map((text) => credentialOf(text, world))
+  const listed = options.one('initial-controllers')?.split(',').map(controllerOf)
+  const users = options.all('add-scram').map((text) => credentialOf(text, world))
   const disk = new NodeDisk()
   const nodeId = config.get('node.id')
-  if (given.has('standalone')) requireSameVoters(config, 'standalone', [nodeId])
+  if (options.has('standalone')) requireSameVoters(config, 'standalone', [nodeId])
   if (listed !== undefined) {
     const ids = listed.map(({ id }) => id)
     if (new Set(ids).size < ids.length) {
@@ -84,7 +84,7 @@ async function format(given: ParsedOptions, context: ToolContext): Promise<void>
     requireSameVoters(config, 'initial-controllers', ids)
   }
   // Without any voters, a node does not take its bootstrap server for itself.
-  const named = given.has('no-initial-controllers') && looksForQuorum(config) ? [] : listed
+  const named = options.has('no-initial-controllers') && looksForQuorum(config) ? [] : listed
   const directories = directoriesOf(config)
   const unformatted = directories.filter((directory) => {
     const meta = metaOf(disk, directory)
@@ -94,7 +94,7 @@ async function format(given: ParsedOptions, context: ToolContext): Promise<void>
         `Invalid cluster.id in: ${join(directory, 'meta.properties')}. Expected ${clusterId}, but read ${meta.clusterId}`,
       )
     }
-    if (given.has('ignore-formatted')) return false
+    if (options.has('ignore-formatted')) return false
     throw new ToolFailure(
       `Log directory ${directory} is already formatted. Use --ignore-formatted to ignore this directory and format the others.`,
     )
@@ -106,7 +106,7 @@ async function format(given: ParsedOptions, context: ToolContext): Promise<void>
     disk.makeDirectory(directory)
     const own = isMetadata ? listed?.find(({ id }) => id === nodeId) : undefined
     const directoryId = own?.directoryId ?? randomUuid(world.random)
-    const voters = given.has('standalone') ? [ownVoter(config, directoryId)] : named
+    const voters = options.has('standalone') ? [ownVoter(config, directoryId)] : named
     // Written before meta.properties, which marks a directory as formatted.
     if (isMetadata && users.length > 0) {
       await writeFirstRecords(disk, directory, users, world.clock.now())
@@ -162,9 +162,9 @@ function ownVoter(config: BrokerConfig, directoryId: string): Voter {
   return { id: config.get('node.id'), directoryId, endpoint }
 }
 
-function info(given: ParsedOptions, context: ToolContext): void {
+function info(options: ParsedOptions, context: ToolContext): void {
   const disk = new NodeDisk()
-  const directories = directoriesOf(serverConfig(given.required('config'), context))
+  const directories = directoriesOf(serverConfig(options.required('config'), context))
   const metas = directories.map((directory) => metaOf(disk, directory))
   context.print(
     ['Found log directories:', ...directories.map((path) => `  ${path}`), ''].join('\n'),

@@ -40,37 +40,37 @@ export const kafkaStreamsGroups: KafkaTool = {
     to: 'output',
     namesException: true,
   },
-  async run(given, context) {
-    const action = chosenAction(given, ['list', 'describe'], '--list, --describe')
-    if (action === 'describe' && given.has('group') === given.has('all-groups')) {
+  async run(options, context) {
+    const action = chosenAction(options, ['list', 'describe'], '--list, --describe')
+    if (action === 'describe' && options.has('group') === options.has('all-groups')) {
       throw new UsageError('Option [describe] takes one of these options: [all-groups], [group]')
     }
-    const cluster = await connect(given, context)
-    if (action === 'list') await printGroups(cluster, 'streams', STATES, given, context)
-    else await describe(cluster, given, context)
+    const client = await connect(options, context)
+    if (action === 'list') await printGroups(client, 'streams', STATES, options, context)
+    else await describe(client, options, context)
   },
 }
 
 async function describe(
-  cluster: KafkaClient,
-  given: ParsedOptions,
+  client: KafkaClient,
+  options: ParsedOptions,
   { print }: ToolContext,
 ): Promise<void> {
-  const groupIds = given.has('all-groups')
-    ? (await listGroups(cluster, { types: ['streams'] })).map(({ groupId }) => groupId)
-    : given.all('group')
-  const isVerbose = given.has('verbose')
+  const groupIds = options.has('all-groups')
+    ? (await listGroups(client, { types: ['streams'] })).map(({ groupId }) => groupId)
+    : options.all('group')
+  const isVerbose = options.has('verbose')
   for (const groupId of groupIds) {
-    const group = await cluster.withRetries(() => describeStreamsGroup(cluster, groupId))
-    if (given.has('state')) {
+    const group = await client.withRetries(() => describeStreamsGroup(client, groupId))
+    if (options.has('state')) {
       if (group.state === 'Empty') {
         print(`\nError: Streams group '${groupId}' has no active members.`)
       }
       for (const line of stateTable(group, isVerbose)) print(line)
     } else if (group.members.length > 0) {
-      const lines = given.has('members')
+      const lines = options.has('members')
         ? memberTable(group, isVerbose)
-        : await offsetTable(cluster, group, isVerbose)
+        : await offsetTable(client, group, isVerbose)
       for (const line of lines) print(line)
     }
   }
@@ -152,14 +152,14 @@ function tasksOf(assignment: Member['assignment'], prefix = ''): string {
 }
 
 async function offsetTable(
-  cluster: KafkaClient,
+  client: KafkaClient,
   group: StreamsGroupDescription,
   isVerbose: boolean,
 ): Promise<string[]> {
   const { groupId } = group
-  const [progress] = await groupProgress(cluster, [group])
+  const [progress] = await groupProgress(client, [group])
   const partitions = (progress?.partitions ?? []).filter(({ members }) => members.length > 0)
-  const starts = await startingPoints(cluster, partitions, 'earliest')
+  const starts = await startingPoints(client, partitions, 'earliest')
   const rows = partitions.map(({ topic, partition, committed, endOffset = 0 }, index) => {
     const lag = endOffset - (committed?.offset ?? starts[index]?.offset ?? 0)
     const { offset = MISSING, leaderEpoch = -1 } = committed ?? {}

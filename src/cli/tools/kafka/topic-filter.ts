@@ -20,9 +20,9 @@ export function topicFilter(text: string): (name: string) => boolean {
  * Returns the topics of `--topic` or `--include`. Throws `UsageError` unless exactly one of them is
  * given.
  */
-export function topicsOf(given: ParsedOptions): readonly string[] | ((name: string) => boolean) {
-  const topic = given.one('topic')
-  const include = given.one('include')
+export function topicsOf(options: ParsedOptions): readonly string[] | ((name: string) => boolean) {
+  const topic = options.one('topic')
+  const include = options.one('include')
   if ((topic === undefined) === (include === undefined)) {
     throw new UsageError('Exactly one of --include/--topic is required. ')
   }

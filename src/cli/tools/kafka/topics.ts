@@ -31,7 +31,7 @@ import {
 } from './kafka-tool.ts'
 import { topicFilter } from './topic-filter.ts'
 
-const options = {
+const topicOptions = {
   ...connectionOptions,
   list: { doc: 'list all topics' },
   create: { doc: 'create a topic' },
@@ -70,75 +70,75 @@ const ACTIONS = ['create', 'list', 'alter', 'describe', 'delete'] as const
 
 export const kafkaTopics: KafkaTool = {
   summary: 'Creates, deletes, describes and changes topics.',
-  options,
+  options: topicOptions,
   className: 'org.apache.kafka.tools.TopicCommand',
   failure: { prefix: 'Error while executing topic command : ', to: 'output' },
-  async run(given, context) {
+  async run(options, context) {
     const list = '--list, --describe, --create, --alter or --delete'
-    const action = chosenAction(given, ACTIONS, list)
-    if (action !== 'list' && action !== 'describe') given.required('topic')
-    if (action === 'alter') given.required('partitions')
-    refuseTogether(given, [['config', 'alter']])
-    const cluster = await connect(given, context)
-    await actionOf[action](cluster, given, context)
+    const action = chosenAction(options, ACTIONS, list)
+    if (action !== 'list' && action !== 'describe') options.required('topic')
+    if (action === 'alter') options.required('partitions')
+    refuseTogether(options, [['config', 'alter']])
+    const client = await connect(options, context)
+    await actionOf[action](client, options, context)
   },
 }
 
 const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
-  async list(cluster, given, context) {
-    const names = (await chosen(cluster, given)).map(({ name }) => name)
+  async list(client, options, context) {
+    const names = (await chosen(client, options)).map(({ name }) => name)
     context.print(names.join('\n'))
   },
 
-  async create(cluster, given, context) {
-    const name = given.required('topic')
+  async create(client, options, context) {
+    const name = options.required('topic')
     if (/[._]/.test(name)) context.print(COLLISION_WARNING)
     try {
-      await createTopic(cluster, {
+      await createTopic(client, {
         name,
-        partitionCount: given.number('partitions', 1),
-        replicationFactor: given.number('replication-factor', 1),
-        ...assignmentOf(given),
-        configs: new Map(given.all('config').map(configOf)),
+        partitionCount: options.number('partitions', 1),
+        replicationFactor: options.number('replication-factor', 1),
+        ...assignmentOf(options),
+        configs: new Map(options.all('config').map(configOf)),
       })
       context.print(`Created topic ${name}.`)
     } catch (error) {
       const exists = error instanceof BrokerError && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
-      if (!exists || !given.has('if-not-exists')) throw error
+      if (!exists || !options.has('if-not-exists')) throw error
     }
   },
 
-  async alter(cluster, given) {
-    const partitionCount = given.number('partitions', 1) ?? 1
-    const { assignment } = assignmentOf(given)
-    const topics = (await chosen(cluster, given)).map(({ name, partitionCount: existing }) => ({
+  async alter(client, options) {
+    const partitionCount = options.number('partitions', 1) ?? 1
+    const { assignment } = assignmentOf(options)
+    const topics = (await chosen(client, options)).map(({ name, partitionCount: existing }) => ({
       name,
       partitionCount,
       // The option lists the replicas of all partitions, but the request only those of new ones.
       ...(assignment === undefined ? {} : { assignment: assignment.slice(existing) }),
     }))
-    if (topics.length > 0) await createPartitions(cluster, topics)
+    if (topics.length > 0) await createPartitions(client, topics)
   },
 
-  async delete(cluster, given) {
-    const topics = await chosen(cluster, given)
+  async delete(client, options) {
+    const topics = await chosen(client, options)
     await deleteTopics(
-      cluster,
+      client,
       topics.map(({ name }) => name),
     )
   },
 
-  async describe(cluster, given, context) {
-    const names = (await chosen(cluster, given)).map(({ name }) => name)
-    const limit = given.number('partition-size-limit-per-response', 1)
-    const topics = await describeTopics(cluster, names, limit)
+  async describe(client, options, context) {
+    const names = (await chosen(client, options)).map(({ name }) => name)
+    const limit = options.number('partition-size-limit-per-response', 1)
+    const topics = await describeTopics(client, names, limit)
     const resources = names.map((name) => ({ type: ResourceType.topic, name }))
-    const configs = await describeConfigs(cluster, resources)
-    const reassignments = names.length === 0 ? [] : await visibleReassignments(cluster)
-    const living = new Set((await cluster.nodes()).map(({ id }) => id))
+    const configs = await describeConfigs(client, resources)
+    const reassignments = names.length === 0 ? [] : await visibleReassignments(client)
+    const living = new Set((await client.nodes()).map(({ id }) => id))
     for (const [index, topic] of topics.entries()) {
       const own = reassignments.filter((each) => each.topic === topic.name)
-      const lines = described(topic, configs[index] ?? [], own, { given, living })
+      const lines = described(topic, configs[index] ?? [], own, { options, living })
       for (const line of lines) context.print(line)
     }
   },
@@ -148,9 +148,9 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
  * As in Kafka, topics are described without reassignments if the user may not see them, or the
  * cluster has none.
  */
-async function visibleReassignments(cluster: KafkaClient): Promise<readonly Reassignment[]> {
+async function visibleReassignments(client: KafkaClient): Promise<readonly Reassignment[]> {
   try {
-    return await listReassignments(cluster)
+    return await listReassignments(client)
   } catch (error) {
     const mayNotAsk =
       error instanceof BrokerError &&
@@ -166,17 +166,17 @@ const COLLISION_WARNING =
   'To avoid issues it is best to use either, but not both.'
 
 /** Returns the topics selected by the options. Throws if a requested topic does not exist. */
-async function chosen(cluster: KafkaClient, given: ParsedOptions): Promise<TopicListing[]> {
-  const all = (await listTopics(cluster)).filter(
-    ({ isInternal }) => !(isInternal && given.has('exclude-internal')),
+async function chosen(client: KafkaClient, options: ParsedOptions): Promise<TopicListing[]> {
+  const all = (await listTopics(client)).filter(
+    ({ isInternal }) => !(isInternal && options.has('exclude-internal')),
   )
-  const topicId = given.one('topic-id')
-  const name = given.one('topic')
+  const topicId = options.one('topic-id')
+  const name = options.one('topic')
   const isMeant = name === undefined ? () => true : topicFilter(name)
   const found = all.filter((topic) =>
     topicId === undefined ? isMeant(topic.name) : topic.topicId === topicId,
   )
-  const isOptional = given.has('if-exists') || given.has('list')
+  const isOptional = options.has('if-exists') || options.has('list')
   if (found.length === 0 && !isOptional && (topicId ?? name) !== undefined) {
     const requested = topicId === undefined ? `Topic '${name}'` : `TopicId '${topicId}'`
     const reason = `${requested} does not exist as expected`
@@ -185,8 +185,8 @@ async function chosen(cluster: KafkaClient, given: ParsedOptions): Promise<Topic
   return found
 }
 
-function assignmentOf(given: ParsedOptions): { assignment?: number[][] } {
-  const text = given.one('replica-assignment')
+function assignmentOf(options: ParsedOptions): { assignment?: number[][] } {
+  const text = options.one('replica-assignment')
   if (text === undefined || text === '') return {}
   const assignment = text.split(',').map((brokers) => brokers.split(':').map(Number))
   if (assignment.flat().some((id) => !Number.isInteger(id))) {
@@ -214,11 +214,11 @@ function described(
   topic: TopicDescription,
   configs: readonly ConfigEntry[],
   reassignments: readonly Reassignment[],
-  { given, living }: { readonly given: ParsedOptions; readonly living: ReadonlySet<number> },
+  { options, living }: { readonly options: ParsedOptions; readonly living: ReadonlySet<number> },
 ): string[] {
-  const reports = REPORTS.filter((report) => given.has(report))
+  const reports = REPORTS.filter((report) => options.has(report))
   const overridden = configs.filter(({ configSource }) => configSource !== ConfigSource.default)
-  const onlyOverrides = given.has('topics-with-overrides')
+  const onlyOverrides = options.has('topics-with-overrides')
   const minIsr = Number(configs.find(({ name }) => name === 'min.insync.replicas')?.value ?? 1)
   const moving = new Map(reassignments.map((each) => [each.partition, each]))
   const lines: string[] = []

@@ -23,16 +23,16 @@ const DEFAULT_TIMEOUT_MINUTES = 15
 
 /** Checks the rest of the command line before it connects, and then returns what to do. */
 type Command = (
-  given: ParsedOptions,
-) => (cluster: KafkaClient, context: ToolContext) => Promise<void>
+  options: ParsedOptions,
+) => (client: KafkaClient, context: ToolContext) => Promise<void>
 
 const commands: Readonly<Record<string, Command>> = {
-  list: (given) => {
+  list: (options) => {
     // Java's tool accepts negative durations for all transactions.
-    const durationMs = given.number('duration-filter', Number.NEGATIVE_INFINITY)
-    const idPattern = given.one('transactional-id-pattern')
-    return async (cluster, context) => {
-      const listed = await listTransactions(cluster, { durationMs, idPattern })
+    const durationMs = options.number('duration-filter', Number.NEGATIVE_INFINITY)
+    const idPattern = options.one('transactional-id-pattern')
+    return async (client, context) => {
+      const listed = await listTransactions(client, { durationMs, idPattern })
       context.print(
         table(
           ['TransactionalId', 'Coordinator', 'ProducerId', 'TransactionState'],
@@ -47,10 +47,10 @@ const commands: Readonly<Record<string, Command>> = {
     }
   },
 
-  describe: (given) => {
-    const transactionalId = given.required('transactional-id')
-    return async (cluster, context) => {
-      const found = await describeTransaction(cluster, transactionalId)
+  describe: (options) => {
+    const transactionalId = options.required('transactional-id')
+    return async (client, context) => {
+      const found = await describeTransaction(client, transactionalId)
       if (found === undefined) {
         throw new ToolFailure(
           `there is no transactional id ${transactionalId}`,
@@ -73,11 +73,11 @@ const commands: Readonly<Record<string, Command>> = {
     }
   },
 
-  'describe-producers': (given) => {
-    const where = partitionOf(given)
-    const brokerId = given.number('broker-id')
-    return async (cluster, context) => {
-      const producers = await describeProducers(cluster, [where], brokerId)
+  'describe-producers': (options) => {
+    const where = partitionOf(options)
+    const brokerId = options.number('broker-id')
+    return async (client, context) => {
+      const producers = await describeProducers(client, [where], brokerId)
       context.print(
         table(
           [
@@ -101,12 +101,12 @@ const commands: Readonly<Record<string, Command>> = {
     }
   },
 
-  'find-hanging': (given) => {
+  'find-hanging': (options) => {
     const search = {
-      topic: given.one('topic'),
-      partition: given.number('partition'),
-      brokerId: given.number('broker-id'),
-      idleMs: (given.number('max-transaction-timeout') ?? DEFAULT_TIMEOUT_MINUTES) * MINUTE_MS,
+      topic: options.one('topic'),
+      partition: options.number('partition'),
+      brokerId: options.number('broker-id'),
+      idleMs: (options.number('max-transaction-timeout') ?? DEFAULT_TIMEOUT_MINUTES) * MINUTE_MS,
     }
     if (search.topic === undefined && search.brokerId === undefined) {
       throw new UsageError('find-hanging requires either --topic or --broker-id')
@@ -114,8 +114,8 @@ const commands: Readonly<Record<string, Command>> = {
     if (search.topic === undefined && search.partition !== undefined) {
       throw new UsageError('--partition requires --topic')
     }
-    return async (cluster, context) => {
-      const hanging = await findHangingTransactions(cluster, search)
+    return async (client, context) => {
+      const hanging = await findHangingTransactions(client, search)
       const nowMs = context.world.clock.now()
       context.print(
         table(
@@ -144,31 +144,31 @@ const commands: Readonly<Record<string, Command>> = {
     }
   },
 
-  abort: (given) => {
-    const where = partitionOf(given)
-    const startOffset = given.number('start-offset')
+  abort: (options) => {
+    const where = partitionOf(options)
+    const startOffset = options.number('start-offset')
     if (startOffset !== undefined) {
-      return async (cluster) => {
-        await abortTransaction(cluster, await openTransaction(cluster, where, startOffset))
+      return async (client) => {
+        await abortTransaction(client, await openTransaction(client, where, startOffset))
       }
     }
-    if (!given.has('producer-id')) {
+    if (!options.has('producer-id')) {
       throw new UsageError(
         'abort requires --start-offset, or --producer-id, --producer-epoch and --coordinator-epoch',
       )
     }
     const transaction: TransactionToAbort = {
       ...where,
-      producerId: given.requiredNumber('producer-id'),
-      producerEpoch: given.requiredNumber('producer-epoch'),
-      coordinatorEpoch: given.requiredNumber('coordinator-epoch', -1),
+      producerId: options.requiredNumber('producer-id'),
+      producerEpoch: options.requiredNumber('producer-epoch'),
+      coordinatorEpoch: options.requiredNumber('coordinator-epoch', -1),
     }
-    return (cluster) => abortTransaction(cluster, transaction)
+    return (client) => abortTransaction(client, transaction)
   },
 
-  forceTerminateTransaction: (given) => {
-    const transactionalId = given.required('transactional-id')
-    return (cluster) => terminateTransaction(cluster, transactionalId)
+  forceTerminateTransaction: (options) => {
+    const transactionalId = options.required('transactional-id')
+    return (client) => terminateTransaction(client, transactionalId)
   },
 }
 
@@ -211,28 +211,28 @@ export const kafkaTransactions: KafkaTool = {
   takesLastValue: true,
   className: 'org.apache.kafka.tools.TransactionsCommand',
   failure: { prefix: '', to: 'error' },
-  async run(given, context) {
-    const [name = '', extra] = given.words
+  async run(options, context) {
+    const [name = '', extra] = options.words
     if (extra !== undefined) throw new UsageError(`unexpected argument "${extra}"`)
     const command = Object.hasOwn(commands, name) ? commands[name] : undefined
     if (command === undefined) {
       throw new UsageError(`expected one of ${Object.keys(commands).join(', ')}`)
     }
-    const run = command(given)
-    await run(await connect(given, context), context)
+    const run = command(options)
+    await run(await connect(options, context), context)
   },
 }
 
-function partitionOf(given: ParsedOptions) {
-  return { topic: given.required('topic'), partition: given.requiredNumber('partition') }
+function partitionOf(options: ParsedOptions) {
+  return { topic: options.required('topic'), partition: options.requiredNumber('partition') }
 }
 
 async function openTransaction(
-  cluster: KafkaClient,
+  client: KafkaClient,
   where: ReturnType<typeof partitionOf>,
   startOffset: number,
 ): Promise<ActiveProducer> {
-  const producers = await describeProducers(cluster, [where])
+  const producers = await describeProducers(client, [where])
   const found = producers.find((each) => each.transactionStartOffset === startOffset)
   if (found !== undefined) return found
   throw new ToolFailure(

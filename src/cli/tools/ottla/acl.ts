@@ -45,11 +45,11 @@ export const acl: Noun = {
       wordCount: [0, 0],
       summary: 'list ACLs',
       options: resourceOptions,
-      async run(cluster, given) {
-        const resources = resourcesOf(given)
+      async run(client, options) {
+        const resources = resourcesOf(options)
         const filters = resources.length === 0 ? [{}] : resources
         const found = await Promise.all(
-          filters.map((filter) => listAcls(cluster, { ...ANY_ACL, ...filter })),
+          filters.map((filter) => listAcls(client, { ...ANY_ACL, ...filter })),
         )
         return aclTable(found.flat())
       },
@@ -59,19 +59,19 @@ export const acl: Noun = {
       wordCount: [0, 0],
       summary: 'allow or deny operations on resources',
       options: { ...whoOptions, ...resourceOptions },
-      async run(cluster, given) {
-        const resources = resourcesOf(given)
-        const who = whoOf(given)
+      async run(client, options) {
+        const resources = resourcesOf(options)
+        const who = whoOf(options)
         if (resources.length === 0) throw new UsageError('expected a resource, such as --topic')
         if (who.length === 0) throw new UsageError('--allow or --deny is needed')
-        const operations = operationsOf(given) ?? [Operation.ALL]
-        const host = given.one('host') ?? WILDCARD
+        const operations = operationsOf(options) ?? [Operation.ALL]
+        const host = options.one('host') ?? WILDCARD
         const acls = resources.flatMap((resource) =>
           who.flatMap((each) =>
             operations.map((operation) => ({ ...resource, ...each, host, operation })),
           ),
         )
-        await createAcls(cluster, acls)
+        await createAcls(client, acls)
         return aclTable(acls)
       },
     },
@@ -80,20 +80,20 @@ export const acl: Noun = {
       wordCount: [0, 0],
       summary: 'delete all ACLs that match the options',
       options: { ...whoOptions, ...resourceOptions },
-      async run(cluster, given) {
-        const resources = resourcesOf(given)
-        const who = whoOf(given)
+      async run(client, options) {
+        const resources = resourcesOf(options)
+        const who = whoOf(options)
         if (resources.length + who.length === 0) {
           throw new UsageError('a resource or a user is needed, or all ACLs would be deleted')
         }
-        const operations = operationsOf(given) ?? [ANY_ACL.operation]
-        const host = given.one('host') ?? null
+        const operations = operationsOf(options) ?? [ANY_ACL.operation]
+        const host = options.one('host') ?? null
         const filters = (resources.length === 0 ? [{}] : resources).flatMap((resource) =>
           (who.length === 0 ? [{}] : who).flatMap((each) =>
             operations.map((operation) => ({ ...ANY_ACL, ...resource, ...each, host, operation })),
           ),
         )
-        return aclTable(await deleteAcls(cluster, filters))
+        return aclTable(await deleteAcls(client, filters))
       },
     },
   },
@@ -117,9 +117,9 @@ function aclTable(acls: readonly Acl[]): Output {
 
 type Resource = Pick<Acl, 'resourceType' | 'resourceName' | 'patternType'>
 
-function resourcesOf(given: ParsedOptions): Resource[] {
+function resourcesOf(options: ParsedOptions): Resource[] {
   const named = (option: string, resourceType: number) =>
-    given.all(option).map((name): Resource => {
+    options.all(option).map((name): Resource => {
       const isPrefix = name.endsWith('*') && name !== WILDCARD
       return {
         resourceType,
@@ -131,7 +131,7 @@ function resourcesOf(given: ParsedOptions): Resource[] {
     ...named('topic', ResourceType.TOPIC),
     ...named('group', ResourceType.GROUP),
     ...named('transactional-id', ResourceType.TRANSACTIONAL_ID),
-    ...(given.has('cluster')
+    ...(options.has('cluster')
       ? [
           {
             resourceType: ResourceType.CLUSTER,
@@ -143,20 +143,20 @@ function resourcesOf(given: ParsedOptions): Resource[] {
   ]
 }
 
-function whoOf(given: ParsedOptions): Pick<Acl, 'principal' | 'permissionType'>[] {
+function whoOf(options: ParsedOptions): Pick<Acl, 'principal' | 'permissionType'>[] {
   const principal = (name: string) => (name.includes(':') ? name : `User:${name}`)
   return [
-    ...given.all('allow').map((name) => ({
+    ...options.all('allow').map((name) => ({
       principal: principal(name),
       permissionType: Permission.ALLOW,
     })),
-    ...given.all('deny').map((name) => ({
+    ...options.all('deny').map((name) => ({
       principal: principal(name),
       permissionType: Permission.DENY,
     })),
   ]
 }
 
-function operationsOf(given: ParsedOptions): readonly number[] | undefined {
-  return given.has('operation') ? given.all('operation').map(operationOf) : undefined
+function operationsOf(options: ParsedOptions): readonly number[] | undefined {
+  return options.has('operation') ? options.all('operation').map(operationOf) : undefined
 }

@@ -12,10 +12,10 @@ export const cluster: Noun = {
       wordCount: [0, 0],
       summary: 'show brokers, controller and features',
       options: {},
-      async run(connected) {
-        const { clusterId, controllerId, brokers } = await describeCluster(connected)
-        const { features } = await describeFeatures(connected)
-        const topics = await listTopics(connected)
+      async run(client) {
+        const { clusterId, controllerId, brokers } = await describeCluster(client)
+        const { features } = await describeFeatures(client)
+        const topics = await listTopics(client)
         return sections({
           cluster: facts(clusterId, [
             ['controller', controllerId],

@@ -19,14 +19,14 @@ interface CommandFacts {
 
 /** A command that needs no cluster. */
 interface LocalCommand extends CommandFacts {
-  readonly runLocally: (given: ParsedOptions, context: ToolContext) => Promise<Output>
+  readonly runLocally: (options: ParsedOptions, context: ToolContext) => Promise<Output>
 }
 
 interface ClusterCommand extends CommandFacts {
   /** Resolves to undefined if the command has already printed its output. */
   readonly run: (
-    cluster: KafkaClient,
-    given: ParsedOptions,
+    client: KafkaClient,
+    options: ParsedOptions,
     context: ToolContext,
   ) => Promise<Output | undefined>
 }
@@ -65,9 +65,9 @@ export function optionsOf(command: Command): ToolOptions {
 }
 
 /** Connects to the cluster of the common options. */
-export function connect(given: ParsedOptions, context: ToolContext): Promise<KafkaClient> {
-  const properties = context.properties(given.one('command-config'), given.all('property'))
-  return context.connect(given.one('brokers'), properties)
+export function connect(options: ParsedOptions, context: ToolContext): Promise<KafkaClient> {
+  const properties = context.properties(options.one('command-config'), options.all('property'))
+  return context.connect(options.one('brokers'), properties)
 }
 
 /** Parses `KEY=VALUE` words. Throws `UsageError`. */
@@ -79,8 +79,8 @@ export function pairsOf(words: readonly string[]): ReadonlyMap<string, string> {
 }
 
 /** Returns the one option that was given. Throws `UsageError` unless it is exactly one. */
-export function oneOf<Name extends string>(given: ParsedOptions, names: readonly Name[]): Name {
-  const chosen = names.filter((name) => given.has(name))
+export function oneOf<Name extends string>(options: ParsedOptions, names: readonly Name[]): Name {
+  const chosen = names.filter((name) => options.has(name))
   const [only] = chosen
   if (only !== undefined && chosen.length === 1) return only
   throw new UsageError(`exactly one of ${names.map((name) => `--${name}`).join(', ')} is needed`)

@@ -30,13 +30,13 @@ export const config: Noun = {
       wordCount: [0, Infinity],
       summary: 'show the configuration of a topic, broker or group (default: of all brokers)',
       options: { ...resourceOptions, all: { short: 'a', doc: 'include default values' } },
-      async run(cluster, given) {
-        const resource = resourceOf(given)
-        const [entries = []] = await describeConfigs(cluster, [resource])
-        const wanted = new Set(given.words)
+      async run(client, options) {
+        const resource = resourceOf(options)
+        const [entries = []] = await describeConfigs(client, [resource])
+        const wanted = new Set(options.words)
         const shown = entries
           .filter(({ name, configSource }) =>
-            wanted.size > 0 ? wanted.has(name) : given.has('all') || SET.has(configSource),
+            wanted.size > 0 ? wanted.has(name) : options.has('all') || SET.has(configSource),
           )
           .sort((left, right) => (left.name < right.name ? -1 : 1))
         return table(
@@ -58,10 +58,10 @@ export const config: Noun = {
       wordCount: [1, Infinity],
       summary: 'change configuration, without a restart',
       options: resourceOptions,
-      async run(cluster, given) {
-        const pairs = [...pairsOf(given.words)]
+      async run(client, options) {
+        const pairs = [...pairsOf(options.words)]
         const changes = pairs.map(([name, value]) => ({ name, operation: 'set' as const, value }))
-        await alterConfigs(cluster, resourceOf(given), changes)
+        await alterConfigs(client, resourceOf(options), changes)
         return done(`set ${pairs.map(([name]) => name).join(', ')}`)
       },
     },
@@ -70,10 +70,10 @@ export const config: Noun = {
       wordCount: [1, Infinity],
       summary: 'reset configuration to its default',
       options: resourceOptions,
-      async run(cluster, given) {
-        const changes = given.words.map((name) => ({ name, operation: 'delete' as const }))
-        await alterConfigs(cluster, resourceOf(given), changes)
-        return done(`unset ${given.words.join(', ')}`)
+      async run(client, options) {
+        const changes = options.words.map((name) => ({ name, operation: 'delete' as const }))
+        await alterConfigs(client, resourceOf(options), changes)
+        return done(`unset ${options.words.join(', ')}`)
       },
     },
   },
@@ -94,11 +94,11 @@ const ORIGINS: ReadonlyMap<number, string> = new Map([
   [ConfigSource.group, 'group'],
 ])
 
-function resourceOf(given: ParsedOptions): ConfigResource {
+function resourceOf(options: ParsedOptions): ConfigResource {
   const named = [
-    { type: ResourceType.topic, name: given.one('topic') },
-    { type: ResourceType.broker, name: given.one('broker') },
-    { type: ResourceType.group, name: given.one('group') },
+    { type: ResourceType.topic, name: options.one('topic') },
+    { type: ResourceType.broker, name: options.one('broker') },
+    { type: ResourceType.group, name: options.one('group') },
   ].flatMap(({ type, name }) => (name === undefined ? [] : [{ type, name }]))
   const [only = { type: ResourceType.broker, name: '' }] = named
   if (named.length <= 1) return only

@@ -56,20 +56,22 @@ export const consume: Noun = {
           doc: '%t topic, %p partition, %o offset, %k key, %v value, %h headers, %d time, \\n \\t (default: %v\\n)',
         },
       },
-      async run(cluster, given, { terminal }) {
-        const print = printerOf(given)
+      async run(client, options, { terminal }) {
+        const print = printerOf(options)
         // Programs get the exact bytes, unless they ask.
-        const isDecoded = terminal.isInteractive || given.has('decode')
-        const decoder = isDecoded ? new RecordDecoder(cluster) : undefined
-        const partitions = partitionsOf(given.one('partition'))
-        const maxCount = given.number('number', 1) ?? Infinity
-        const isolation = given.has('committed') ? 'read_committed' : 'read_uncommitted'
-        const ends = given.has('exit') ? await endsOf(cluster, given.words, isolation) : undefined
-        const start = startOf(given)
-        const groupId = given.one('group')
+        const isDecoded = terminal.isInteractive || options.has('decode')
+        const decoder = isDecoded ? new RecordDecoder(client) : undefined
+        const partitions = partitionsOf(options.one('partition'))
+        const maxCount = options.number('number', 1) ?? Infinity
+        const isolation = options.has('committed') ? 'read_committed' : 'read_uncommitted'
+        const ends = options.has('exit')
+          ? await endsOf(client, options.words, isolation)
+          : undefined
+        const start = startOf(options)
+        const groupId = options.one('group')
         let hasSkipped = false
-        const consumer = new Consumer(cluster, {
-          topics: given.words,
+        const consumer = new Consumer(client, {
+          topics: options.words,
           partitions,
           start,
           groupId,
@@ -85,7 +87,7 @@ export const consume: Noun = {
           terminal.isInteractive &&
           start === 'latest' &&
           groupId === undefined &&
-          !given.has('exit')
+          !options.has('exit')
         let isStopped = false
         terminal.onStop(() => {
           isStopped = true
@@ -122,10 +124,10 @@ async function decoded(record: ReceivedRecord, decoder: RecordDecoder): Promise<
 }
 
 /** Returns the end offsets of all partitions; with `read_committed`, the last stable offsets. */
-async function endsOf(cluster: KafkaClient, topics: readonly string[], isolation: IsolationLevel) {
-  const leaders = await cluster.withRetries(() => Leaders.of(cluster, topics))
+async function endsOf(client: KafkaClient, topics: readonly string[], isolation: IsolationLevel) {
+  const leaders = await client.withRetries(() => Leaders.of(client, topics))
   const questions = leaders.partitions.map((each) => ({ ...each, time: OffsetTime.latest }))
-  return listOffsets(cluster, questions, isolation)
+  return listOffsets(client, questions, isolation)
 }
 
 function partitionsOf(text: string | undefined): number[] | undefined {
@@ -133,10 +135,10 @@ function partitionsOf(text: string | undefined): number[] | undefined {
   throw new UsageError(`--partition must be numbers such as 0,1, not "${text}"`)
 }
 
-function startOf(given: ParsedOptions): Start {
-  const last = given.number('tail', 1)
+function startOf(options: ParsedOptions): Start {
+  const last = options.number('tail', 1)
   if (last !== undefined) return { last }
-  const word = given.has('from-beginning') ? 'start' : (given.one('from') ?? 'end')
+  const word = options.has('from-beginning') ? 'start' : (options.one('from') ?? 'end')
   if (word === 'start' || word === 'earliest' || word === 'beginning') return 'earliest'
   if (word === 'end' || word === 'latest') return 'latest'
   if (/^\d+$/.test(word)) return { offset: Number(word) }
@@ -146,9 +148,9 @@ function startOf(given: ParsedOptions): Start {
 
 type Printer = (record: ReceivedRecord) => Buffer
 
-function printerOf(given: ParsedOptions): Printer {
-  if (given.one('output') === 'json') return (record) => Buffer.from(`${recordToJson(record)}\n`)
-  const format = given.one('format') ?? '%v\\n'
+function printerOf(options: ParsedOptions): Printer {
+  if (options.one('output') === 'json') return (record) => Buffer.from(`${recordToJson(record)}\n`)
+  const format = options.one('format') ?? '%v\\n'
   const parts = format.split(/(%[tpokvhds%]|\\[nt\\])/).filter((part) => part !== '')
   const fields = parts.map((part) => FIELDS.get(part) ?? (() => Buffer.from(part)))
   return (record) => Buffer.concat(fields.map((field) => field(record)))

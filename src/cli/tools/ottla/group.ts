@@ -31,8 +31,8 @@ export const group: Noun = {
       wordCount: [0, 0],
       summary: 'list groups',
       options: {},
-      async run(cluster) {
-        const groups = await listGroups(cluster)
+      async run(client) {
+        const groups = await listGroups(client)
         return table(
           ['group', 'type', 'state'],
           groups.map(({ groupId, type, state }) => [groupId, type.toLowerCase(), state]),
@@ -45,9 +45,9 @@ export const group: Noun = {
       wordCount: [1, Infinity],
       summary: 'show members, offsets and lag of groups',
       options: {},
-      async run(cluster, given) {
-        const groups = await describeAnyGroups(cluster, given.words)
-        const progress = await groupProgress(cluster, groups)
+      async run(client, options) {
+        const groups = await describeAnyGroups(client, options.words)
+        const progress = await groupProgress(client, groups)
         return all(progress.map(description), 'no groups')
       },
     },
@@ -68,18 +68,18 @@ export const group: Noun = {
         },
         'dry-run': { doc: 'only show the new offsets' },
       },
-      async run(cluster, given, context) {
-        const [groupId = ''] = given.words
-        const destination = destinationOf(given, context)
-        const partitions = await partitionsFor(cluster, groupId, given)
-        const positions = await plannedOffsets(cluster, partitions, destination, () =>
-          committedOffsets(cluster, groupId),
+      async run(client, options, context) {
+        const [groupId = ''] = options.words
+        const destination = destinationOf(options, context)
+        const partitions = await partitionsFor(client, groupId, options)
+        const positions = await plannedOffsets(client, partitions, destination, () =>
+          committedOffsets(client, groupId),
         ).catch((error: unknown) => {
           throw error instanceof RangeError ? new ToolFailure(error.message) : error
         })
-        if (!given.has('dry-run')) {
-          await requireEmpty(cluster, groupId)
-          await commitOffsets(cluster, { groupId }, positions)
+        if (!options.has('dry-run')) {
+          await requireEmpty(client, groupId)
+          await commitOffsets(client, { groupId }, positions)
         }
         return table(
           ['topic', 'partition', 'offset'],
@@ -93,13 +93,13 @@ export const group: Noun = {
       wordCount: [1, Infinity],
       summary: 'delete groups without members',
       options: {},
-      async run(cluster, given) {
-        const results = [...(await deleteGroups(cluster, given.words))]
+      async run(client, options) {
+        const results = [...(await deleteGroups(client, options.words))]
         const failures = results.flatMap(([id, brokerError]) =>
           brokerError === undefined ? [] : [`${id}: ${brokerError.message}`],
         )
         if (failures.length > 0) throw new ToolFailure(`cannot delete ${failures.join('; ')}`)
-        return done(`deleted ${given.words.join(', ')}`, { deleted: given.words })
+        return done(`deleted ${options.words.join(', ')}`, { deleted: options.words })
       },
     },
   },
@@ -126,10 +126,10 @@ function description({ group: described, partitions }: GroupProgress): Output {
   })
 }
 
-async function requireEmpty(cluster: KafkaClient, groupId: string): Promise<void> {
-  const [listed] = (await listGroups(cluster)).filter((each) => each.groupId === groupId)
+async function requireEmpty(client: KafkaClient, groupId: string): Promise<void> {
+  const [listed] = (await listGroups(client)).filter((each) => each.groupId === groupId)
   if (listed === undefined) return
-  const [described] = await describeAnyGroups(cluster, [groupId])
+  const [described] = await describeAnyGroups(client, [groupId])
   const count = described?.members.length ?? 0
   if (count === 0) return
   throw new ToolFailure(
@@ -138,26 +138,26 @@ async function requireEmpty(cluster: KafkaClient, groupId: string): Promise<void
 }
 
 async function partitionsFor(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groupId: string,
-  given: ParsedOptions,
+  options: ParsedOptions,
 ): Promise<readonly TopicPartition[]> {
-  const topics = given.all('topic')
+  const topics = options.all('topic')
   if (topics.length === 0) {
-    const committed = await committedOffsets(cluster, groupId)
+    const committed = await committedOffsets(client, groupId)
     if (committed.length > 0) return committed
     throw new ToolFailure(`group ${groupId} has no committed offsets; name topics with --topic`)
   }
-  return (await describeTopics(cluster, topics)).flatMap(({ name, partitions }) =>
+  return (await describeTopics(client, topics)).flatMap(({ name, partitions }) =>
     partitions.map(({ partition }) => ({ topic: name, partition })),
   )
 }
 
-function destinationOf(given: ParsedOptions, { world: { clock } }: ToolContext): Destination {
-  if (oneOf(given, ['to', 'by']) === 'by') {
-    return { shiftBy: given.number('by', Number.NEGATIVE_INFINITY) ?? 0 }
+function destinationOf(options: ParsedOptions, { world: { clock } }: ToolContext): Destination {
+  if (oneOf(options, ['to', 'by']) === 'by') {
+    return { shiftBy: options.number('by', Number.NEGATIVE_INFINITY) ?? 0 }
   }
-  const word = given.required('to')
+  const word = options.required('to')
   if (word === 'start' || word === 'earliest') return 'earliest'
   if (word === 'end' || word === 'latest') return 'latest'
   if (/^\d+$/.test(word)) return { offset: Number(word) }

@@ -36,16 +36,16 @@ export const importData: Noun = {
           doc: 'node.id of the new node (default: that of DIRECTORY)',
         },
       },
-      async runLocally(given, { terminal, world }) {
-        const to = given.one('data-dir') ?? DEFAULT_DIRECTORY
-        const nodeId = given.number('node-id')
+      async runLocally(options, { terminal, world }) {
+        const to = options.one('data-dir') ?? DEFAULT_DIRECTORY
+        const nodeId = options.number('node-id')
         const { clock, random } = world
         try {
           const env = { disk: new NodeDisk(), clock, random, logger: quietLogger }
-          const from = given.words.map((path) => resolve(path))
+          const from = options.words.map((path) => resolve(path))
           const copy = copyAndTell(clock, (text) => terminal.complain(text))
-          const options = { env, from, to: resolve(to), nodeId, copyFile: copy }
-          return report(await importCluster(options), to)
+          const importOptions = { env, from, to: resolve(to), nodeId, copyFile: copy }
+          return report(await importCluster(importOptions), to)
         } catch (error) {
           const reason = error instanceof ImportError ? error.message : explain(error)
           throw reason === undefined ? error : new ToolFailure(reason)

@@ -46,14 +46,14 @@ export const produce: Noun = {
         },
         acks: { argument: 'ACKS', doc: 'required acknowledgements: all, 1 or 0 (default: all)' },
       },
-      async run(cluster, given, { terminal }) {
-        const [topic = ''] = given.words
-        const partition = given.number('partition')
-        const toRecord = recordMaker(given)
-        const isJson = given.has('json')
-        const producer = new Producer(cluster, {
-          codec: codecOf(given.one('compression')),
-          acks: acksOf(given.one('acks')),
+      async run(client, options, { terminal }) {
+        const [topic = ''] = options.words
+        const partition = options.number('partition')
+        const toRecord = recordMaker(options)
+        const isJson = options.has('json')
+        const producer = new Producer(client, {
+          codec: codecOf(options.one('compression')),
+          acks: acksOf(options.one('acks')),
         })
         let count = 0
         let failure: unknown
@@ -67,7 +67,7 @@ export const produce: Noun = {
             },
           )
         }
-        const value = given.one('value')
+        const value = options.one('value')
         try {
           if (value !== undefined) {
             await send(toRecord(Buffer.from(value).toString('latin1'), 1))
@@ -97,15 +97,15 @@ export const produce: Noun = {
 
 type Maker = (line: string, number: number) => RecordInPartition
 
-function recordMaker(given: ParsedOptions): Maker {
-  const key = given.one('key')
-  const separator = given.one('key-separator')
-  const headers = given.all('header').map((word) => {
+function recordMaker(options: ParsedOptions): Maker {
+  const key = options.one('key')
+  const separator = options.one('key-separator')
+  const headers = options.all('header').map((word) => {
     const equals = word.search(/[=:]/)
     if (equals < 1) throw new UsageError(`--header must be NAME=VALUE, not "${word}"`)
     return { key: word.slice(0, equals), value: Buffer.from(word.slice(equals + 1)) }
   })
-  const parse = given.has('json')
+  const parse = options.has('json')
     ? recordFromJson
     : recordParser({
         ...DEFAULT_LINE_FORMAT,

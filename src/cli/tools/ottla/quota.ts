@@ -28,11 +28,11 @@ export const quota: Noun = {
       wordCount: [0, 0],
       summary: 'list quotas',
       options: {},
-      async run(cluster) {
+      async run(client) {
         const kinds: QuotaEntityType[][] = [['user'], ['client-id'], ['user', 'client-id'], ['ip']]
         const found = await Promise.all(
           kinds.map((types) =>
-            describeQuotas(cluster, new Map(types.map((type) => [type, undefined]))),
+            describeQuotas(client, new Map(types.map((type) => [type, undefined]))),
           ),
         )
         return table(
@@ -51,9 +51,9 @@ export const quota: Noun = {
       summary:
         'set limits: producer_byte_rate, consumer_byte_rate, request_percentage, controller_mutation_rate, connection_creation_rate',
       options: entityOptions,
-      async run(cluster, given) {
+      async run(client, options) {
         const limits = new Map(
-          [...pairsOf(given.words)].map(([key, text]): [string, number] => {
+          [...pairsOf(options.words)].map(([key, text]): [string, number] => {
             const value = Number(text)
             if (text === '' || Number.isNaN(value)) {
               throw new UsageError(`${key} must be a number, not "${text}"`)
@@ -61,7 +61,7 @@ export const quota: Noun = {
             return [key, value]
           }),
         )
-        await alterQuota(cluster, entityOf(given), limits)
+        await alterQuota(client, entityOf(options), limits)
         return done(`set ${[...limits.keys()].join(', ')}`)
       },
     },
@@ -70,19 +70,19 @@ export const quota: Noun = {
       wordCount: [1, Infinity],
       summary: 'remove limits',
       options: entityOptions,
-      async run(cluster, given) {
-        const limits = new Map(given.words.map((key) => [key, undefined]))
-        await alterQuota(cluster, entityOf(given), limits)
-        return done(`unset ${given.words.join(', ')}`)
+      async run(client, options) {
+        const limits = new Map(options.words.map((key) => [key, undefined]))
+        await alterQuota(client, entityOf(options), limits)
+        return done(`unset ${options.words.join(', ')}`)
       },
     },
   },
 }
 
-function entityOf(given: ParsedOptions): Map<QuotaEntityType, string | null> {
+function entityOf(options: ParsedOptions): Map<QuotaEntityType, string | null> {
   const entity = new Map<QuotaEntityType, string | null>()
   for (const [option, type] of Object.entries(ENTITY_OPTIONS)) {
-    const name = given.one(option)
+    const name = options.one(option)
     if (name !== undefined) entity.set(type, name === 'default' ? null : name)
   }
   if (entity.size > 0) return entity

@@ -15,10 +15,10 @@ export const replay: Noun = {
       wordCount: [1, 1],
       summary: 'repeat recorded requests, and show the responses that differ',
       options: {},
-      async run(cluster, given, context) {
-        const [path = ''] = given.words
+      async run(client, options, context) {
+        const [path = ''] = options.words
         const requests = readRecording(context.textIn(path), path)
-        const responses = await replayed(cluster, requests)
+        const responses = await replayed(client, requests)
         const report = table(
           ['request', 'client', 'api', 'field', 'was', 'is'],
           responses.map(({ number, clientId, api, field, was, is }) => [

@@ -11,7 +11,7 @@ import { type Command, connect, type Noun, optionsOf } from './command.ts'
 import { commandPage, nounPage } from './pages.ts'
 
 /** Short, because a user is waiting. `-X default.api.timeout.ms=…` overrides it. */
-const PATIENCE_MS = 5_000
+const TIMEOUT_MS = 5_000
 
 const FAILED = 1
 const MISUSED = 2
@@ -40,19 +40,19 @@ export async function runCommand(
     )
     return isHelp ? 0 : MISUSED
   }
-  const context = new ToolContext(world, 'ottla', PATIENCE_MS)
+  const context = new ToolContext(world, 'ottla', TIMEOUT_MS)
   try {
     if (command === undefined) {
       const hint = didYouMean(verb, Object.keys(noun.commands), `; see ottla ${name} --help`)
       throw new UsageError(`unknown command "${name} ${verb}"${hint}`)
     }
-    const given = read(command, rest, full)
+    const options = read(command, rest, full)
     const output =
       'runLocally' in command
-        ? await command.runLocally(given, context)
-        : await command.run(await connect(given, context), given, context)
+        ? await command.runLocally(options, context)
+        : await command.run(await connect(options, context), options, context)
     if (output !== undefined) {
-      const isJson = given.one('output') === 'json'
+      const isJson = options.one('output') === 'json'
       terminal.write(isJson ? `${JSON.stringify(output.json, null, 2)}\n` : output.text(style))
     }
     return output?.isFailure === true ? FAILED : 0
@@ -67,18 +67,18 @@ export async function runCommand(
 }
 
 function read(command: Command, args: readonly string[], full: string): ParsedOptions {
-  const given = parseOptions(optionsOf(command), args)
+  const options = parseOptions(optionsOf(command), args)
   const { wordCount, words } = command
   const [least, most] = wordCount
-  if (given.words.length < least) {
+  if (options.words.length < least) {
     throw new UsageError(`expected ${words}; see ${full} --help`)
   }
-  const extra = given.words[most]
+  const extra = options.words[most]
   if (extra !== undefined) {
     throw new UsageError(`unexpected argument "${extra}"; see ${full} --help`)
   }
-  const format = given.one('output') ?? 'table'
-  if (format === 'table' || format === 'json') return given
+  const format = options.one('output') ?? 'table'
+  if (format === 'table' || format === 'json') return options
   throw new UsageError(`--output must be table or json, not "${format}"`)
 }
 

@@ -38,11 +38,11 @@ export const topic: Noun = {
       wordCount: [0, 1],
       summary: 'list topics, or those whose names contain PATTERN',
       options: { internal: { short: 'i', doc: 'include internal topics' } },
-      async run(cluster, given) {
-        const [pattern = ''] = given.words
-        const topics = (await listTopics(cluster)).filter(
+      async run(client, options) {
+        const [pattern = ''] = options.words
+        const topics = (await listTopics(client)).filter(
           ({ name, isInternal }) =>
-            name.includes(pattern) && (given.has('internal') || !isInternal),
+            name.includes(pattern) && (options.has('internal') || !isInternal),
         )
         return table(
           ['name', 'partitions', 'replicas'],
@@ -70,19 +70,19 @@ export const topic: Noun = {
         config: { short: 'c', argument: 'KEY=VALUE', doc: 'configuration; repeatable' },
         'if-not-exists': { doc: 'do not fail if the topic exists' },
       },
-      async run(cluster, given) {
-        const configs = pairsOf(given.all('config'))
-        const partitionCount = given.number('partitions', 1)
-        const replicationFactor = given.number('replication-factor', 1)
+      async run(client, options) {
+        const configs = pairsOf(options.all('config'))
+        const partitionCount = options.number('partitions', 1)
+        const replicationFactor = options.number('replication-factor', 1)
         const created: string[] = []
-        for (const name of given.words) {
+        for (const name of options.words) {
           try {
-            await createTopic(cluster, { name, partitionCount, replicationFactor, configs })
+            await createTopic(client, { name, partitionCount, replicationFactor, configs })
             created.push(name)
           } catch (error) {
             const exists =
               error instanceof BrokerError && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
-            if (!exists || !given.has('if-not-exists')) throw about(name, error)
+            if (!exists || !options.has('if-not-exists')) throw about(name, error)
           }
         }
         return done(created.length === 0 ? 'nothing to create' : `created ${created.join(', ')}`, {
@@ -95,15 +95,15 @@ export const topic: Noun = {
       wordCount: [1, Infinity],
       summary: 'show partitions, leaders, offsets and configuration of topics',
       options: {},
-      async run(cluster, given) {
-        const topics = await describeTopics(cluster, given.words)
+      async run(client, options) {
+        const topics = await describeTopics(client, options.words)
         const configs = await describeConfigs(
-          cluster,
+          client,
           topics.map(({ name }) => ({ type: ResourceType.topic, name })),
         )
         const described: Output[] = []
         for (const [index, each] of topics.entries()) {
-          described.push(await description(cluster, each, configs[index] ?? []))
+          described.push(await description(client, each, configs[index] ?? []))
         }
         return all(described, 'no topics')
       },
@@ -120,18 +120,17 @@ export const topic: Noun = {
           doc: 'reset a configuration to its default; repeatable',
         },
       },
-      async run(cluster, given) {
-        const [name = ''] = given.words
-        const changes = changesOf(given)
-        const partitionCount = given.number('partitions', 1)
+      async run(client, options) {
+        const [name = ''] = options.words
+        const changes = changesOf(options)
+        const partitionCount = options.number('partitions', 1)
         if (changes.length === 0 && partitionCount === undefined) {
           throw new UsageError('expected --partitions, --config or --delete-config')
         }
         if (changes.length > 0) {
-          await alterConfigs(cluster, { type: ResourceType.topic, name }, changes)
+          await alterConfigs(client, { type: ResourceType.topic, name }, changes)
         }
-        if (partitionCount !== undefined)
-          await createPartitions(cluster, [{ name, partitionCount }])
+        if (partitionCount !== undefined) await createPartitions(client, [{ name, partitionCount }])
         return done(`changed ${name}`)
       },
     },
@@ -140,14 +139,14 @@ export const topic: Noun = {
       wordCount: [1, Infinity],
       summary: 'delete topics and their records',
       options: { 'if-exists': { doc: 'do not fail if the topic does not exist' } },
-      async run(cluster, given) {
-        const existing = new Set((await listTopics(cluster)).map(({ name }) => name))
-        const missing = given.words.find((name) => !existing.has(name))
-        if (missing !== undefined && !given.has('if-exists')) {
+      async run(client, options) {
+        const existing = new Set((await listTopics(client)).map(({ name }) => name))
+        const missing = options.words.find((name) => !existing.has(name))
+        if (missing !== undefined && !options.has('if-exists')) {
           throw new ToolFailure(`there is no topic ${missing}`)
         }
-        const deleted = given.words.filter((name) => existing.has(name))
-        await deleteTopics(cluster, deleted)
+        const deleted = options.words.filter((name) => existing.has(name))
+        await deleteTopics(client, deleted)
         return done(deleted.length === 0 ? 'nothing to delete' : `deleted ${deleted.join(', ')}`, {
           deleted,
         })
@@ -161,16 +160,16 @@ export const topic: Noun = {
         partition: { argument: 'N', doc: 'only in this partition' },
         before: { argument: 'OFFSET', doc: 'delete the records before this offset (default: all)' },
       },
-      async run(cluster, given) {
-        const [name = ''] = given.words
-        const offset = given.number('before') ?? -1
-        const only = given.number('partition')
-        const [described] = await describeTopics(cluster, [name])
+      async run(client, options) {
+        const [name = ''] = options.words
+        const offset = options.number('before') ?? -1
+        const only = options.number('partition')
+        const [described] = await describeTopics(client, [name])
         const positions = (described?.partitions ?? [])
           .filter(({ partition }) => only === undefined || partition === only)
           .map(({ partition }) => ({ topic: name, partition, offset }))
         if (positions.length === 0) throw new ToolFailure(`${name} has no partition ${only}`)
-        const results = await deleteRecords(cluster, positions)
+        const results = await deleteRecords(client, positions)
         const failure = results.find(({ refusal: brokerError }) => brokerError !== undefined)
         if (failure?.refusal !== undefined) {
           throw about(`${name}, partition ${failure.partition}`, failure.refusal)
@@ -191,26 +190,26 @@ function about(what: string, error: unknown): unknown {
   return lacksSubject ? new BrokerError(error.code, `${what}: ${error.message}`) : error
 }
 
-function changesOf(given: ParsedOptions): ConfigChange[] {
+function changesOf(options: ParsedOptions): ConfigChange[] {
   return [
-    ...[...pairsOf(given.all('config'))].map(([name, value]) => ({
+    ...[...pairsOf(options.all('config'))].map(([name, value]) => ({
       name,
       operation: 'set' as const,
       value,
     })),
-    ...given.all('delete-config').map((name) => ({ name, operation: 'delete' as const })),
+    ...options.all('delete-config').map((name) => ({ name, operation: 'delete' as const })),
   ]
 }
 
 async function description(
-  cluster: KafkaClient,
+  client: KafkaClient,
   { name, topicId, partitions }: TopicDescription,
   configs: readonly ConfigEntry[],
 ): Promise<Output> {
   const led = partitions.filter(({ leader }) => leader >= 0)
   const offsets = async (time: number) => {
     const questions = led.map(({ partition }) => ({ topic: name, partition, time }))
-    const responses = await listOffsets(cluster, questions)
+    const responses = await listOffsets(client, questions)
     return new Map(responses.map(({ partition, offset }) => [partition, offset]))
   }
   const [starts, ends] = await Promise.all([

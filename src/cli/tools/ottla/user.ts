@@ -36,8 +36,8 @@ export const user: Noun = {
       wordCount: [0, 0],
       summary: 'list users',
       options: {},
-      async run(cluster) {
-        const users = await scramUsers(cluster)
+      async run(client) {
+        const users = await scramUsers(client)
         return table(
           ['user', 'mechanism', 'iterations'],
           users.flatMap(({ name, credentials }) =>
@@ -52,12 +52,12 @@ export const user: Noun = {
       wordCount: [1, 1],
       summary: 'create a user',
       options: passwordOptions,
-      async run(cluster, given, context) {
-        const [name = ''] = given.words
-        if ((await scramUsers(cluster, [name])).length > 0) {
+      async run(client, options, context) {
+        const [name = ''] = options.words
+        if ((await scramUsers(client, [name])).length > 0) {
           throw new ToolFailure(`the user ${name} exists; ottla user update changes the password`)
         }
-        await setPassword(cluster, name, given, context)
+        await setPassword(client, name, options, context)
         return done(`created ${name}`)
       },
     },
@@ -66,10 +66,10 @@ export const user: Noun = {
       wordCount: [1, 1],
       summary: 'change the password of a user',
       options: passwordOptions,
-      async run(cluster, given, context) {
-        const [name = ''] = given.words
-        await requireUser(cluster, name)
-        await setPassword(cluster, name, given, context)
+      async run(client, options, context) {
+        const [name = ''] = options.words
+        await requireUser(client, name)
+        await setPassword(client, name, options, context)
         return done(`updated ${name}`)
       },
     },
@@ -78,10 +78,10 @@ export const user: Noun = {
       wordCount: [1, 1],
       summary: 'delete a user',
       options: {},
-      async run(cluster, given) {
-        const [name = ''] = given.words
-        const remove = await requireUser(cluster, name)
-        await alterScramUser(cluster, name, { remove })
+      async run(client, options) {
+        const [name = ''] = options.words
+        const remove = await requireUser(client, name)
+        await alterScramUser(client, name, { remove })
         return done(`deleted ${name}`)
       },
     },
@@ -91,25 +91,25 @@ export const user: Noun = {
 /**
  * Resolves to the mechanisms for which the user has a password. Rejects if the user does not exist.
  */
-async function requireUser(cluster: KafkaClient, name: string): Promise<ScramMechanism[]> {
-  const [found] = await scramUsers(cluster, [name])
+async function requireUser(client: KafkaClient, name: string): Promise<ScramMechanism[]> {
+  const [found] = await scramUsers(client, [name])
   if (found === undefined) throw new ToolFailure(`there is no user ${name}`)
   return found.credentials.map(({ mechanism }) => mechanism)
 }
 
 async function setPassword(
-  cluster: KafkaClient,
+  client: KafkaClient,
   name: string,
-  given: ParsedOptions,
+  options: ParsedOptions,
   context: ToolContext,
 ): Promise<void> {
-  const word = given.one('mechanism') ?? MECHANISMS[0]
+  const word = options.one('mechanism') ?? MECHANISMS[0]
   const mechanism = MECHANISMS.find((each) => each === word.toUpperCase())
   if (mechanism === undefined)
     throw new UsageError(`--mechanism must be ${MECHANISMS.join(' or ')}`)
-  const password = given.one('password') ?? (await firstLine(context))
-  const iterations = given.number('iterations', 1)
-  await alterScramUser(cluster, name, { set: [{ mechanism, password, iterations }] })
+  const password = options.one('password') ?? (await firstLine(context))
+  const iterations = options.number('iterations', 1)
+  await alterScramUser(client, name, { set: [{ mechanism, password, iterations }] })
 }
 
 async function firstLine({ terminal }: ToolContext): Promise<string> {

@@ -1,0 +1,18 @@
+import type { Clock, Disk, Logger, Random } from '../../env/env.ts'
+
+export interface ImportOptions {
+  readonly env: {
+    readonly disk: Disk
+    readonly clock: Clock
+    readonly random: Random
+    readonly logger: Logger
+  }
+  /** Log directories of the stopped brokers of one cluster. */
+  readonly from: readonly string[]
+  /** Path of the new data directory, which must be missing or empty. */
+  readonly to: string
+  /** Id of the node that will use it, unless it is the one that the first directory belongs to. */
+  readonly nodeId: number | undefined
+  /** Copies a file. Resolves when the copy is durable. */
+  readonly copyFile: (from: string, to: string) => Promise<void>
+}
