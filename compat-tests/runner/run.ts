@@ -2,26 +2,43 @@ import { spawn } from 'node:child_process'
 import { createWriteStream, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { accessEnvironment, isSecured } from '../servers/nodes.ts'
+import { parseArgs } from 'node:util'
+import { accessEnvironment, isSecured, nodeCount } from '../servers/nodes.ts'
 import { freePort } from '../servers/readiness.ts'
 import { type Server, type Settings, startServer, target } from '../servers/server.ts'
 import { type CheckResult, isLine } from './check.ts'
 import { keepResults, type SuiteResult } from './results.ts'
+import { inLanes, listing, select } from './schedule.ts'
 import { type Program, type Suite, suites } from './suites.ts'
 import { ToolchainMissing, toolsFolder } from './toolchains.ts'
 
 const say = (line: string) => process.stdout.write(`${line}\n`)
 
-function chosen(names: readonly string[]): readonly Suite[] {
-  const unknown = names.filter((name) => !suites.some((suite) => suite.name === name))
-  if (unknown.length > 0) {
-    say(`no suite is called ${unknown.join(', ')}; there are:`)
-    for (const { name, what } of suites) say(`  ${name.padEnd(14)} ${what}`)
-    process.exit(2)
+const USAGE = `usage: compat-tests/run [--all] [--serial] [--prepare] [--list] [SUITE...]
+  --all      also runs the slow suites, except those that run only by name
+  --serial   runs one suite at a time
+  --prepare  only installs what the suites need, for runs without a network
+  --list     shows the suites, and the code that each slow one guards`
+
+function refuse(lines: readonly string[]): never {
+  for (const line of lines) say(line)
+  process.exit(2)
+}
+
+function readArguments() {
+  const flag = { type: 'boolean', default: false } as const
+  try {
+    const options = { all: flag, serial: flag, prepare: flag, list: flag }
+    return parseArgs({ options, allowPositionals: true })
+  } catch {
+    return refuse([USAGE])
   }
-  return names.length === 0
-    ? suites.filter(({ onDemand }) => onDemand !== true)
-    : suites.filter((suite) => names.includes(suite.name))
+}
+
+function chosen(names: readonly string[], all: boolean): readonly Suite[] {
+  const unknown = names.filter((name) => !suites.some((suite) => suite.name === name))
+  if (unknown.length > 0) refuse([`no suite is called ${unknown.join(', ')}`, ...listing(suites)])
+  return select(suites, names, all)
 }
 
 const access = accessEnvironment()
@@ -167,38 +184,49 @@ function report({ suite, client, version, seconds, tests, brokerLog = '' }: Suit
   }
 }
 
-/** `--prepare` only installs what the suites need, for runs without a network. */
-const [isPreparation, names] =
-  process.argv[2] === '--prepare' ? [true, process.argv.slice(3)] : [false, process.argv.slice(2)]
 const results: SuiteResult[] = []
+
+function finished(result: SuiteResult): void {
+  report(result)
+  results.push(result)
+}
+
+/** A suite that cannot be started does not prevent the others from running. */
+function notStarted({ name, what }: Suite, error: unknown): void {
+  if (error instanceof ToolchainMissing) {
+    say(`${name.padEnd(14)} not run: ${error.message}`)
+    return
+  }
+  const message = error instanceof Error ? (error.stack ?? error.message) : String(error)
+  finished({ suite: name, client: what, version: '', seconds: 0, tests: [failure(message)] })
+}
+
+const { values: flags, positionals: names } = readArguments()
+if (flags.list) {
+  for (const line of listing(suites)) say(line)
+  process.exit(0)
+}
 mkdirSync(toolsFolder, { recursive: true })
-for (const suite of chosen(names)) {
-  const start = performance.now()
+// All installations come first: they block this process, which has to serve running suites.
+const programs = new Map<Suite, Program>()
+for (const suite of chosen(names, flags.all)) {
   try {
-    const program = suite.prepare()
-    if (isPreparation) continue
-    const result = await runSuite(suite, program)
-    report(result)
-    results.push(result)
+    programs.set(suite, suite.prepare())
   } catch (error) {
-    if (error instanceof ToolchainMissing) {
-      say(`${suite.name.padEnd(14)} not run: ${error.message}`)
-      continue
-    }
-    // A suite that cannot be started does not prevent the others from running.
-    const message = error instanceof Error ? (error.stack ?? error.message) : String(error)
-    const { name, what } = suite
-    const seconds = secondsSince(start)
-    const result = { suite: name, client: what, version: '', seconds, tests: [failure(message)] }
-    report(result)
-    results.push(result)
+    notStarted(suite, error)
   }
 }
-if (isPreparation) process.exit(0)
+if (flags.prepare) process.exit(results.length === 0 ? 0 : 1)
+
+// A broker given by its address is shared, and clusters and Apache Kafka leave no processor free.
+const mayOverlap = !flags.serial && target() === 'ottla' && nodeCount() === 1 && !isSecured()
+await inLanes([...programs.keys()], mayOverlap, (suite) =>
+  runSuite(suite, programs.get(suite)!).then(finished, (error) => notStarted(suite, error)),
+)
 const tests = results.flatMap((result) => result.tests)
 const failed = tests.filter((test) => !test.passed).length
-// The table contains only the suites of a normal run and those marked `isListed`, without suites
-// that failed as a whole.
+// The table contains only the suites of `--all` and those marked `isListed`, without suites that
+// failed as a whole.
 const listed = new Set(
   suites.flatMap(({ name, onDemand, isListed = onDemand !== true }) => (isListed ? [name] : [])),
 )

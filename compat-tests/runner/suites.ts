@@ -38,8 +38,21 @@ export interface Suite {
   readonly ownBroker: boolean
   /** True for suites whose broker also has a Schema Registry. They get its URL. */
   readonly schemaRegistry?: boolean
-  /** True for slow suites, which run only if they are named. */
+  /**
+   * Marks a slow suite, which runs only if it is named or with `--all`. Says which code it guards:
+   * whoever changes that code runs the suite.
+   */
+  readonly guards?: string
+  /**
+   * True for slow suites that `--all` leaves out too, because they need root or take many minutes.
+   */
   readonly onDemand?: boolean
+  /**
+   * One suite that keeps the processors `busy` may run beside one that is mostly `waiting`. Only
+   * for suites with deadlines that hold on a loaded machine, and whose ports come from `freePort`.
+   * A suite without a lane runs alone.
+   */
+  readonly lane?: 'busy' | 'waiting'
   /** Lists an `onDemand` suite in the results tables, with its last result. */
   readonly isListed?: boolean
   /**
@@ -50,6 +63,7 @@ export interface Suite {
 }
 
 const minutes = (count: number) => count * 60_000
+const CODEC_CODE = 'src/records, compaction in src/broker/log, the optional packages'
 const tsx = ['--import', 'tsx']
 
 function typescript(path: string): Program {
@@ -62,6 +76,7 @@ function kafkajs(name: string, what: string, node: () => string): Suite {
     name,
     what,
     limitMs: minutes(8),
+    lane: 'waiting',
     ownBroker: true,
     prepare: () => ({
       command: node(),
@@ -83,6 +98,7 @@ function codecs(name: string, what: string, node: () => string): Suite {
     name,
     what,
     limitMs: minutes(5),
+    lane: 'busy',
     ownBroker: true,
     prepare() {
       if (target() !== 'ottla') throw new ToolchainMissing('it is about the package of Ottla')
@@ -98,6 +114,7 @@ function javaClient(version: string): Suite {
     name: `java-${version}`,
     what: `Java clients ${version}`,
     limitMs: minutes(5),
+    lane: 'waiting',
     ownBroker: false,
     prepare() {
       requireProgram('java')
@@ -115,6 +132,7 @@ function pythonClient(name: string, what: string): Suite {
     name,
     what,
     limitMs: minutes(4),
+    lane: 'waiting',
     ownBroker: false,
     prepare: () => pythonProgram(name),
   }
@@ -130,6 +148,7 @@ function goClient(name: string, what: string): Suite {
     name,
     what,
     limitMs: minutes(5),
+    lane: 'waiting',
     ownBroker: false,
     prepare: () => ({ command: goProgram(name), parameters: [] }),
   }
@@ -137,11 +156,15 @@ function goClient(name: string, what: string): Suite {
 
 export const suites: readonly Suite[] = [
   kafkajs('kafkajs', 'kafkajs 2.2.4, the main suite', () => process.execPath),
-  kafkajs('kafkajs-node24', 'the same, and the broker, on Node 24', () => node24().node),
+  {
+    ...kafkajs('kafkajs-node24', 'kafkajs and the broker on Node 24', () => node24().node),
+    guards: 'src/env/node, scripts/bundle.js',
+  },
   {
     name: 'kcat',
     what: 'kcat on librdkafka 2.0.2',
     limitMs: minutes(5),
+    lane: 'busy',
     ownBroker: true,
     prepare() {
       kcat()
@@ -149,13 +172,20 @@ export const suites: readonly Suite[] = [
       return typescript('kcat/kcat.ts')
     },
   },
-  codecs('codecs', 'real data in every codec, through compaction', () => process.execPath),
-  codecs('codecs-node22', 'the same on Node 22', () => nodeOf('22.24.0')),
-  codecs('codecs-node24', 'the same on Node 24', () => node24().node),
+  {
+    ...codecs('codecs', 'real data in every codec, through compaction', () => process.execPath),
+    guards: CODEC_CODE,
+  },
+  {
+    ...codecs('codecs-node22', 'real data in every codec, on Node 22', () => nodeOf('22.24.0')),
+    guards: CODEC_CODE,
+  },
+  codecs('codecs-node24', 'real data in every codec, on Node 24', () => node24().node),
   {
     name: 'console',
     what: 'Java console tools',
     limitMs: minutes(9),
+    lane: 'busy',
     ownBroker: true,
     prepare() {
       requireProgram('java')
@@ -167,6 +197,8 @@ export const suites: readonly Suite[] = [
     name: 'tools',
     what: "our command line beside Kafka's",
     limitMs: minutes(9),
+    guards: 'src/cli/tools/kafka',
+    lane: 'busy',
     ownBroker: true,
     prepare() {
       requireProgram('java')
@@ -178,6 +210,7 @@ export const suites: readonly Suite[] = [
     name: 'browser',
     what: 'the web console in Chromium',
     limitMs: minutes(4),
+    lane: 'busy',
     ownBroker: true,
     prepare() {
       chromium()
@@ -188,6 +221,7 @@ export const suites: readonly Suite[] = [
     name: 'security',
     what: 'stock clients over TLS and SASL',
     limitMs: minutes(9),
+    lane: 'busy',
     ownBroker: true,
     prepare() {
       requireProgram('java')
@@ -214,6 +248,7 @@ export const suites: readonly Suite[] = [
     name: 'import',
     what: 'clients of an Apache Kafka that is replaced by Ottla with its data',
     limitMs: minutes(12),
+    lane: 'busy',
     ownBroker: true,
     prepare() {
       if (target() !== 'ottla') throw new ToolchainMissing('only Ottla imports')
@@ -237,6 +272,7 @@ export const suites: readonly Suite[] = [
     name: 'streams',
     what: 'Kafka Streams, exactly once, on three nodes that are killed',
     limitMs: minutes(12),
+    guards: 'src/broker/{txn,group,coordinator}',
     ownBroker: true,
     onDemand: true,
     prepare() {
@@ -249,6 +285,7 @@ export const suites: readonly Suite[] = [
     name: 'separation',
     what: 'three nodes that cannot hear each other (root, iptables)',
     limitMs: minutes(12),
+    guards: 'src/broker/{quorum,controller,replica,peer}',
     ownBroker: true,
     onDemand: true,
     prepare() {
@@ -262,6 +299,7 @@ export const suites: readonly Suite[] = [
     name: 'disks',
     what: 'three nodes whose volumes run full or fail (root, a C compiler)',
     limitMs: minutes(12),
+    guards: 'disk errors in src/broker/{log,replica,quorum}',
     ownBroker: true,
     onDemand: true,
     prepare() {
@@ -275,6 +313,7 @@ export const suites: readonly Suite[] = [
     name: 'kafka-tests',
     what: `integration tests of Apache Kafka ${kafkaVersion}`,
     limitMs: minutes(60),
+    guards: 'src/broker/{api,group,share,txn,controller}',
     ownBroker: true,
     onDemand: true,
     prepare() {
@@ -291,6 +330,7 @@ export const suites: readonly Suite[] = [
     name: 'share',
     what: 'share groups of the Java client 4.4.0',
     limitMs: minutes(9),
+    lane: 'waiting',
     ownBroker: false,
     prepare() {
       requireProgram('java')
@@ -302,6 +342,7 @@ export const suites: readonly Suite[] = [
     name: 'streams-groups',
     what: `Kafka Streams ${kafkaVersion} with group.protocol=streams`,
     limitMs: minutes(12),
+    lane: 'waiting',
     ownBroker: false,
     prepare() {
       requireProgram('java')
@@ -311,12 +352,13 @@ export const suites: readonly Suite[] = [
     },
   },
   javaClient('4.4.0'),
-  javaClient('3.9.1'),
+  { ...javaClient('3.9.1'), guards: 'older versions of requests in src/broker/api and protocol' },
   javaClient('3.0.2'),
   {
     name: 'platformatic',
     what: '@platformatic/kafka 2 on Node 24',
     limitMs: minutes(4),
+    lane: 'waiting',
     ownBroker: false,
     prepare() {
       const { node, modules } = node24()
@@ -399,6 +441,7 @@ export const suites: readonly Suite[] = [
     name: 'confluent-rust',
     what: "Confluent's client in Rust (minutes to build)",
     limitMs: minutes(5),
+    guards: 'versions of requests in src/broker/api and protocol',
     ownBroker: false,
     onDemand: true,
     isListed: true,
