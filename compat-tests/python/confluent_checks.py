@@ -179,7 +179,7 @@ def _():
 for acks in ("0", "1", "all"):
 
     @check("produce", f"acks={acks}")
-    def _():
+    def _(acks=acks):
         topic = create_topic()
         send_all(producer(acks=acks), topic, numbered(1000))
         equal(numbered(1000), [message.value() for message in read_all(topic, 1000)])
@@ -201,7 +201,7 @@ def _():
 for codec in ("gzip", "snappy", "lz4", "zstd"):
 
     @check("compression", codec)
-    def _():
+    def _(codec=codec):
         topic = create_topic()
         client = producer(compression_codec=codec, linger_ms=20)
         send_all(client, topic, numbered(5000))
@@ -381,7 +381,7 @@ def member(topic, group, **config):
 for strategy in ("range", "roundrobin", "cooperative-sticky"):
 
     @check("groups", f"{strategy}: each partition has one owner while members join and leave")
-    def _():
+    def _(strategy=strategy):
         topic = create_topic(6)
         group = fresh("group")
         config = {"partition_assignment_strategy": strategy}
@@ -525,7 +525,7 @@ if CAN_RESTART:
             client.produce(topic, value, on_delivery=lambda error, _: delivered.append(error))
             client.poll(0)
             if n == 0:
-                until("the group reads", lambda: reader.has_read([value]))
+                until("the group reads", lambda: reader.has_read(sent[:1]))
             if n == 10000:
                 until("some answers", lambda: client.poll(0.05) is not None and len(delivered) > 500)
                 restart_broker("kill")

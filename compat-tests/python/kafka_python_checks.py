@@ -1,6 +1,5 @@
 """Checks of the latest kafka-python: producer, consumer, groups and admin."""
 
-import time
 
 import kafka
 from checks import (
@@ -71,7 +70,7 @@ def consumer(*topics, **config):
     # looks at the metadata, which count as seen since _perform_assignment. The member waits forever without heartbeats, with
     # Kafka too (2 of 46 joins on a busy machine).
     for topic in topics:
-        until(f"metadata of {topic}", lambda: client.partitions_for_topic(topic))
+        until(f"metadata of {topic}", lambda topic=topic: client.partitions_for_topic(topic))
     return client
 
 
@@ -130,7 +129,7 @@ def _():
 for acks in (0, 1, "all"):
 
     @check("produce", f"acks={acks}")
-    def _():
+    def _(acks=acks):
         topic = create_topic()
         fill(topic, numbered(100), acks=acks, enable_idempotence=False)
         equal(numbered(100), [record.value for record in read_all(topic, 100)])
@@ -155,7 +154,7 @@ def _():
 for codec in ("gzip", "snappy", "lz4", "zstd"):
 
     @check("compression", codec)
-    def _():
+    def _(codec=codec):
         topic = create_topic()
         fill(topic, numbered(2000), compression_type=codec, linger_ms=20)
         equal(numbered(2000), [record.value for record in read_all(topic, 2000)])

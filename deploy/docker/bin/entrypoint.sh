@@ -6,7 +6,11 @@ case ${1-} in
   '') exec /etc/kafka/docker/run ;;
   -*) exec /etc/kafka/docker/run "$@" ;;
   # As in Redpanda's image, an argument may contain several words. Its compose files have one such argument for each option.
-  redpanda*) set -f && exec rpk $* ;;
+  redpanda*)
+    set -f
+    # shellcheck disable=SC2048,SC2086
+    exec rpk $*
+    ;;
 esac
 if command -v "$1" >/dev/null; then exec "$@"; fi
 exec ottla "$@"
