@@ -15,9 +15,9 @@ import { IsrChanges } from './isr-changes.ts'
 import type { ConnectToLeader } from './leader-endpoint.ts'
 import { Partition } from './partition.ts'
 import { readReplicaFor } from './read-replica.ts'
-import { RejectedBatches } from './rejected-batches.ts'
 import type { FollowerIdentity, PartitionAlterations, Replication } from './replication.ts'
 import { ReplicationThrottle } from './replication-throttle.ts'
+import { RetryOrder } from './retry-order.ts'
 
 /**
  * Interval at which waiting producers check the disks again. Unwritten bytes at the limit take a
@@ -118,9 +118,7 @@ export class ReplicaManager {
   readonly #fetchers: FollowerFetchers
   /** Limits what followers copy from this broker. */
   readonly throttle: ReplicationThrottle
-  /** Batches of producers that were new to the partition. */
-  readonly rejected: RejectedBatches
-  readonly rejectedOfKnown: RejectedBatches
+  readonly retryOrder: RetryOrder
   /** Memory held by the fetches of clients. */
   readonly fetchMemory: FetchMemory
   /** Undefined while no partition led by this broker has followers. */
@@ -133,8 +131,7 @@ export class ReplicaManager {
     const { clock, logger, config, brokerId, alterations, connect } = options
     this.#options = options
     this.#wakeups = new FetchWakeups(clock)
-    this.rejected = new RejectedBatches(clock)
-    this.rejectedOfKnown = new RejectedBatches(clock)
+    this.retryOrder = new RetryOrder(clock)
     this.#folders = new FolderQueue(clock)
     const brokerEpoch = () => this.#registered(brokerId)?.brokerEpoch ?? -1
     this.#replication = {

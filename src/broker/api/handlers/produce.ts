@@ -1,15 +1,10 @@
 import { ErrorCode, type ProduceRequest, type ProduceRequestTopicProduceData } from '#protocol'
 import { othersTurn } from '../../../env/pause.ts'
-import {
-  codecOf,
-  HEADER_BYTES,
-  isTransactional,
-  producerEpochOf,
-  producerIdOf,
-} from '../../../records/batch.ts'
+import { codecOf, HEADER_BYTES } from '../../../records/batch.ts'
 import { bytesDecompressed } from '../../../records/decompress.ts'
 import { batchOfMessages } from '../../../records/message-set.ts'
 import { AppendRequest, type PartitionAppend } from '../../replica/append-request.ts'
+import { appendDeferred, type DeferredBatch, mustDefer } from '../../replica/deferred-batches.ts'
 import { ACKS_ALL, ACKS_LEADER, ACKS_NONE, type Partition } from '../../replica/partition.ts'
 import { decompressionLimits } from '../decompression-limits.ts'
 import { LeaderHints } from '../leader-hints.ts'
@@ -20,12 +15,6 @@ import {
   NO_RESPONSE,
   type RequestContext,
 } from '../request-context.ts'
-import {
-  type Joining,
-  refusalOfWrite,
-  type TransactionalWriter,
-  whenInTransaction,
-} from '../transaction-admission.ts'
 
 interface TopicAppends {
   readonly name: string
@@ -33,21 +22,10 @@ interface TopicAppends {
   readonly partitionResponses: PartitionAppend[]
 }
 
-/**
- * A transactional batch that waits for confirmation that its partition belongs to the transaction.
- */
-interface Deferred {
-  readonly append: PartitionAppend
-  /** Topic name or id, as in the request. */
-  readonly topic: string
-  readonly partition: Partition
-  readonly batch: Buffer
-}
-
 /** One Produce request, while its batches are appended. */
 interface Work {
   readonly appends: AppendRequest
-  readonly deferred: Deferred[]
+  readonly deferred: DeferredBatch[]
   readonly postponed: Postponed[]
   /** What may still be done before the rest waits for a later turn of the event loop. */
   turn: Turn
@@ -55,7 +33,7 @@ interface Work {
 
 interface Turn {
   batchesLeft: number
-  /** `bytesUnpacked()` at which the turn is over. */
+  /** `bytesDecompressed()` at which the turn is over. */
   readonly decompressedEnd: number
 }
 
@@ -70,7 +48,7 @@ interface Postponed {
  * 128 MiB, which takes up to a second, and a request can have hundreds of them. Requests of the
  * usual clients stay below it.
  */
-const UNPACKED_BYTES_PER_TURN = 16 * 1024 * 1024
+const DECOMPRESSED_BYTES_PER_TURN = 16 * 1024 * 1024
 /**
  * Batches that a request may append in one turn: a few milliseconds. A request can have tens of
  * thousands. Requests that one connection sends together share writes and syncs if they fit into
@@ -81,36 +59,27 @@ const BATCHES_PER_TURN = 500
 /** Only Kafka's admin client may write to internal topics, which it does to repair them. */
 const ADMIN_CLIENT_ID = '__admin_client'
 
-/**
- * Retriable errors, after which every producer resends the same batch. MESSAGE_TOO_LARGE is not
- * included: only the Java client splits and resends the batch, and aiokafka continues with the next
- * sequence number.
- */
-const COMES_AGAIN: ReadonlySet<ErrorCode> = new Set([
-  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-  ErrorCode.UNKNOWN_TOPIC_ID,
-  ErrorCode.NOT_LEADER_OR_FOLLOWER,
-  ErrorCode.NOT_ENOUGH_REPLICAS,
-  ErrorCode.KAFKA_STORAGE_ERROR,
-])
-
 const ZSTD = 4
 const FIRST_VERSION_WITH_BATCHES = 3
 const FIRST_VERSION_WITH_ABORTABLE = 11
 const FIRST_ADDING_VERSION = 12
 
-// Produce v0–13 Appends one batch per partition. Partitions are independent of each other. With
-// acks=0 there is no response, and an error closes the connection, which tells the producer.
-// UNKNOWN_SERVER_ERROR is never returned, because idempotent clients would resend the batch as a
-// new one (KAFKA-14034). The first batch of a transaction in a partition waits until the
-// coordinator has confirmed that the partition belongs to the transaction, and later batches wait
-// with it. A batch sent after one that was rejected with a retriable error is rejected with the
-// same error. Kafka accepts it if the producer is new to the partition, and else calls it out of
-// order. A request with hundreds of batches, or with much that the broker has to decompress,
-// continues in later turns of the event loop. v0, v1: messages of magic 0. v2: magic 1, log append
-// time. v3: magic 2 only, transactional id. v7: zstd. v8: record errors and error message. v9:
-// flexible (KIP-482). v10: leader hints (KIP-951). v11: TRANSACTION_ABORTABLE. v12: adds the
-// partition to the transaction (KIP-890). v13: topic ids instead of names (KIP-516).
+// Produce v0–13
+// Appends one batch per partition. Partitions are independent of each other. With acks=0 there is
+// no response, and an error closes the connection, which tells the producer. UNKNOWN_SERVER_ERROR
+// is never returned, because idempotent clients would resend the batch as a new one (KAFKA-14034).
+//
+// The first batch of a transaction in a partition waits until the coordinator has confirmed that
+// the partition belongs to the transaction, and later batches wait with it. A batch sent after one
+// that was rejected with a retriable error is rejected with the same error. Kafka accepts it if the
+// producer is new to the partition, and else calls it out of order. A request with hundreds of
+// batches, or with much that the broker has to decompress, continues in later turns of the event
+// loop.
+//
+// v0, v1: messages of magic 0. v2: magic 1, log append time. v3: magic 2 only, transactional id.
+// v7: zstd. v8: record errors and error message. v9: flexible (KIP-482). v10: leader hints
+// (KIP-951). v11: TRANSACTION_ABORTABLE. v12: adds the partition to the transaction (KIP-890).
+// v13: topic ids instead of names (KIP-516).
 export const produce: Handler<'Produce'> = (context, request) => {
   const appends = new AppendRequest(request.acks, request.timeoutMs, context.broker.clock)
   const work: Work = { appends, deferred: [], postponed: [], turn: newTurn() }
@@ -123,11 +92,11 @@ export const produce: Handler<'Produce'> = (context, request) => {
       : appended
   }
   const appending = appendPostponed(context, request, work)
-  const answering = appending.then(() => whenAppended(context, request, work, responses))
+  const responding = appending.then(() => whenAppended(context, request, work, responses))
   // Later batches of the same producer must not overtake those that are still to be appended.
   // `whenAppended` queues those that wait for their transaction, and is called first.
   context.nextWaits = appending
-  return answering
+  return responding
 }
 
 /**
@@ -136,17 +105,17 @@ export const produce: Handler<'Produce'> = (context, request) => {
  */
 async function afterOthersTurn(
   context: RequestContext,
-  answering: HandlerResult<'Produce'> | Promise<HandlerResult<'Produce'>>,
+  responding: HandlerResult<'Produce'> | Promise<HandlerResult<'Produce'>>,
 ): Promise<HandlerResult<'Produce'>> {
   context.nextWaits = othersTurn(context.broker.clock)
-  await Promise.all([answering, context.nextWaits])
-  return answering
+  await Promise.all([responding, context.nextWaits])
+  return responding
 }
 
 function newTurn(): Turn {
   return {
     batchesLeft: BATCHES_PER_TURN,
-    decompressedEnd: bytesDecompressed() + UNPACKED_BYTES_PER_TURN,
+    decompressedEnd: bytesDecompressed() + DECOMPRESSED_BYTES_PER_TURN,
   }
 }
 
@@ -170,7 +139,7 @@ async function appendPostponed(
   }
 }
 
-/** Answers once all batches have been stored. */
+/** Responds once all batches have been stored. */
 function whenAppended(
   context: RequestContext,
   request: ProduceRequest,
@@ -178,61 +147,14 @@ function whenAppended(
   responses: readonly TopicAppends[],
 ): HandlerResult<'Produce'> | Promise<HandlerResult<'Produce'>> {
   const settled = appends.whenSettled()
-  if (deferred.length > 0) appendDeferred(context, request, appends, deferred)
+  if (deferred.length > 0) {
+    const { apiVersion, broker } = context
+    const joining = apiVersion >= FIRST_ADDING_VERSION ? 'add' : 'verify'
+    const knowsAbortable = apiVersion >= FIRST_VERSION_WITH_ABORTABLE
+    appendDeferred(broker, appends, deferred, request.transactionalId, joining, knowsAbortable)
+  }
   if (settled === undefined) return respond(context, request, appends, responses)
   return settled.then(() => respond(context, request, appends, responses))
-}
-
-/**
- * Appends the waiting batches once the coordinator has confirmed their partitions. An unexpected
- * error is an unhandled rejection, as for any bug outside of a handler.
- */
-function appendDeferred(
-  context: RequestContext,
-  request: ProduceRequest,
-  appends: AppendRequest,
-  deferred: readonly Deferred[],
-): void {
-  const writer = writerOf(request, deferred)
-  if (typeof writer === 'number') {
-    for (const { append } of deferred) appends.refuseDeferred(append, writer)
-    return
-  }
-  const { apiVersion } = context
-  const joining: Joining = apiVersion >= FIRST_ADDING_VERSION ? 'add' : 'verify'
-  // A request may contain a partition twice; it is queued once.
-  const partitions = [...new Set(deferred.map(({ partition }) => partition))]
-  void whenInTransaction(context, writer, joining, partitions, (codes) => {
-    const codeOf = new Map(partitions.map((partition, index) => [partition, codes[index]!]))
-    for (const { append, topic, partition, batch } of deferred) {
-      const code = codeOf.get(partition)!
-      if (code !== ErrorCode.NONE) {
-        const knowsAbortable = apiVersion >= FIRST_VERSION_WITH_ABORTABLE
-        appends.refuseDeferred(append, refusalOfWrite(code, joining, knowsAbortable))
-      } else if (overtakes(context, topic, partition, batch)) {
-        appends.refuseDeferred(append, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
-      } else appends.resume(append, partition, batch)
-      if (append.errorCode !== ErrorCode.NONE) noteRefusal(context, topic, partition, append, batch)
-    }
-  })
-}
-
-/** Returns the transaction to which the batches belong, or the error if there is none. */
-function writerOf(
-  { transactionalId }: ProduceRequest,
-  deferred: readonly Deferred[],
-): TransactionalWriter | ErrorCode {
-  if (transactionalId === null) return ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
-  const first = deferred[0]!.batch
-  const producerId = producerIdOf(first, 0)
-  const producerEpoch = producerEpochOf(first, 0)
-  const isOne = deferred.every(
-    ({ batch }) =>
-      producerIdOf(batch, 0) === producerId && producerEpochOf(batch, 0) === producerEpoch,
-  )
-  return isOne
-    ? { transactionalId, producerId, producerEpoch }
-    : ErrorCode.INVALID_PRODUCER_ID_MAPPING
 }
 
 function appendTopic(
@@ -244,6 +166,7 @@ function appendTopic(
   const { appends, deferred } = work
   const { replicas } = context.broker
   const byId = context.apiVersion >= 13
+  const hasBatches = context.apiVersion >= FIRST_VERSION_WITH_BATCHES
   const nameOrId = byId ? topic.topicId : topic.name
   const partitionResponses: PartitionAppend[] = []
   for (const { index, records } of topic.partitionData) {
@@ -265,24 +188,25 @@ function appendTopic(
     } else if (records === null) {
       const message = 'there is no batch'
       partitionResponses.push(appends.refuse(index, ErrorCode.INVALID_RECORD, message))
-    } else if (context.apiVersion < FIRST_VERSION_WITH_BATCHES) {
+    } else if (!hasBatches) {
       partitionResponses.push(appendMessages(context, partition, records, appends))
     } else {
       const refusal = unsupported(context.apiVersion, records)
       if (refusal !== ErrorCode.NONE) partitionResponses.push(appends.refuse(index, refusal))
-      else if (mustWait(partition, records)) {
+      else if (mustDefer(partition, records)) {
         const append = appends.defer(index)
         // The frame may be overwritten once this handler has returned.
         deferred.push({ append, topic: nameOrId, partition, batch: Buffer.from(records) })
         partitionResponses.push(append)
-      } else if (overtakes(context, nameOrId, partition, records)) {
+      } else if (replicas.retryOrder.overtakes(nameOrId, partition, records)) {
         const errorCode = ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
         partitionResponses.push(appends.refuse(index, errorCode))
       } else partitionResponses.push(appends.append(partition, records))
     }
     const append = partitionResponses.at(-1)!
-    if (append.errorCode !== ErrorCode.NONE)
-      noteRefusal(context, nameOrId, partition, append, records)
+    if (append.errorCode !== ErrorCode.NONE && hasBatches && records !== null) {
+      replicas.retryOrder.rejected(nameOrId, partition, append, records)
+    }
   }
   return { name: topic.name, topicId: topic.topicId, partitionResponses }
 }
@@ -306,67 +230,6 @@ function appendMessages(
 
 function isValidAcks(acks: number): boolean {
   return acks === ACKS_ALL || acks === ACKS_LEADER || acks === ACKS_NONE
-}
-
-/**
- * Reports whether a batch must wait: its transaction has no records in the partition yet, or
- * earlier batches of the same producer are waiting.
- */
-function mustWait(partition: Partition, batch: Buffer): boolean {
-  if (batch.length < HEADER_BYTES || !isTransactional(batch, 0)) return false
-  return (
-    partition.verifications.isQueued(producerIdOf(batch, 0)) || partition.needsVerification(batch)
-  )
-}
-
-/**
- * Reports whether an earlier batch of the same producer was rejected and will be resent. The log
- * itself accepts any sequence from a producer new to the partition, and would then reject every
- * retry of the earlier batch.
- */
-function overtakes(
-  { broker }: RequestContext,
-  topic: string,
-  partition: Partition,
-  batch: Buffer,
-): boolean {
-  const { rejected } = broker.replicas
-  if (rejected.isEmpty || batch.length < HEADER_BYTES || partition.knowsProducerOf(batch)) {
-    return false
-  }
-  // The new leader may have the earlier batch by now. The client has to be sent there, too.
-  if (partition.refusal(-1) !== ErrorCode.NONE) return false
-  return rejected.refusalAhead(topic, partition.index, batch) !== ErrorCode.NONE
-}
-
-/**
- * Remembers a rejected batch, and rejects those that were sent after it for the same reason. As out
- * of order, they would make librdkafka raise the epoch of its producer and resend all that is not
- * acknowledged yet, in every partition, as new records.
- */
-function noteRefusal(
-  { apiVersion, broker }: RequestContext,
-  topic: string,
-  partition: Partition | undefined,
-  append: PartitionAppend,
-  batch: Buffer | null,
-): void {
-  if (apiVersion < FIRST_VERSION_WITH_BATCHES) return
-  if (batch === null || batch.length < HEADER_BYTES) return
-  const { errorCode, index } = append
-  const { rejected, rejectedOfKnown } = broker.replicas
-  if (COMES_AGAIN.has(errorCode)) {
-    const isKnown = partition?.knowsProducerOf(batch) ?? false
-    const refused = isKnown ? rejectedOfKnown : rejected
-    refused.add(topic, index, batch, errorCode)
-  } else if (errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {
-    // The producer may have become known since the earlier batch, if the log has been opened or
-    // replicated in the meantime.
-    const refusal =
-      rejectedOfKnown.refusalAhead(topic, index, batch) ||
-      rejected.refusalAhead(topic, index, batch)
-    if (refusal !== ErrorCode.NONE) append.fail(refusal, null)
-  }
 }
 
 /** Checks what only the version of the request forbids. All other checks belong to the log. */

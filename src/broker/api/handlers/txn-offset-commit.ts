@@ -1,10 +1,10 @@
 import { ErrorCode, KafkaError, type TxnOffsetCommitRequest } from '#protocol'
 import { OFFSETS_TOPIC } from '../../../config/internal-topics.ts'
 import type { OffsetToCommit } from '../../group/offsets/offset-protocol.ts'
+import { refusalOfWrite, whenInTransaction } from '../../replica/transaction-verification.ts'
 import { clientHostOf } from '../client-host.ts'
 import { commitEach } from '../commit-each.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
-import { refusalOfWrite, whenInTransaction } from '../transaction-admission.ts'
 
 const FIRST_VERSION_WITH_LOADING = 2
 const FIRST_VERSION_WITH_ABORTABLE = 4
@@ -49,7 +49,7 @@ async function commit(
         },
         request,
       )
-    return await whenInTransaction(context, request, joining, [partition], ([code]) => {
+    return await whenInTransaction(context.broker, request, joining, [partition], ([code]) => {
       if (code === ErrorCode.NONE) return write()
       const knowsAbortable = context.apiVersion >= FIRST_VERSION_WITH_ABORTABLE
       throw new KafkaError(refusalOfWrite(code!, joining, knowsAbortable))

@@ -1,13 +1,27 @@
 import { ErrorCode } from '#protocol'
-import type { Partition } from '../replica/partition.ts'
-import type { Verification } from '../replica/verifications.ts'
-import type { RequestContext } from './request-context.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Partition } from './partition.ts'
+import type { Verification } from './verifications.ts'
 
 /** The transaction in which a client writes. */
 export interface TransactionalWriter {
   readonly transactionalId: string
   readonly producerId: number
   readonly producerEpoch: number
+}
+
+/** What the leader of a partition needs to ask a transaction coordinator. */
+export interface VerificationHost {
+  readonly config: BrokerConfig
+  readonly coordinators: {
+    /** Returns one code per partition, in order. Never rejects. */
+    join(request: VerificationRequest): Promise<readonly ErrorCode[]>
+  }
+}
+
+interface VerificationRequest extends TransactionalWriter {
+  readonly verifyOnly: boolean
+  readonly partitions: readonly { readonly topic: string; readonly partition: number }[]
 }
 
 /**
@@ -23,7 +37,7 @@ export type Joining = 'add' | 'verify'
  * partition run in order.
  */
 export async function whenInTransaction<Result>(
-  context: RequestContext,
+  host: VerificationHost,
   writer: TransactionalWriter,
   joining: Joining,
   partitions: readonly Partition[],
@@ -41,7 +55,7 @@ export async function whenInTransaction<Result>(
         isOpen ? undefined : those.begin(producerId, producerEpoch, joining === 'add'),
       )
     }
-    return await run(await send(context, writer, joining, partitions, verifications))
+    return await run(await verify(host, writer, joining, partitions, verifications))
   } finally {
     verifications.forEach((verification, index) => {
       if (verification !== undefined) partitions[index]!.verifications.end(verification)
@@ -53,8 +67,8 @@ export async function whenInTransaction<Result>(
 /**
  * Asks the coordinator about the partitions that need verification. Returns one code per partition.
  */
-async function send(
-  context: RequestContext,
+async function verify(
+  host: VerificationHost,
   writer: TransactionalWriter,
   joining: Joining,
   partitions: readonly Partition[],
@@ -62,7 +76,7 @@ async function send(
 ): Promise<readonly ErrorCode[]> {
   const requested = partitions.filter((_, index) => verifications[index] !== undefined)
   const responses =
-    requested.length === 0 ? [] : await responsesOf(context, writer, joining, requested)
+    requested.length === 0 ? [] : await responsesOf(host, writer, joining, requested)
   let next = 0
   return verifications.map((verification) => {
     if (verification === undefined) return ErrorCode.NONE
@@ -73,19 +87,19 @@ async function send(
 }
 
 async function responsesOf(
-  { broker }: RequestContext,
+  { config, coordinators }: VerificationHost,
   writer: TransactionalWriter,
   joining: Joining,
   requested: readonly Partition[],
 ): Promise<readonly ErrorCode[]> {
   const { transactionalId, producerId, producerEpoch } = writer
   const verifyOnly = joining === 'verify'
-  if (verifyOnly && !broker.config.get('transaction.partition.verification.enable')) {
+  if (verifyOnly && !config.get('transaction.partition.verification.enable')) {
     return requested.map(() => ErrorCode.NONE)
   }
   const partitions = requested.map(({ topic, index }) => ({ topic, partition: index }))
   const producer = { transactionalId, producerId, producerEpoch }
-  return broker.coordinators.join({ ...producer, verifyOnly, partitions })
+  return coordinators.join({ ...producer, verifyOnly, partitions })
 }
 
 /**

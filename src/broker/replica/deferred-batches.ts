@@ -1,0 +1,95 @@
+import { ErrorCode } from '#protocol'
+import {
+  HEADER_BYTES,
+  isTransactional,
+  producerEpochOf,
+  producerIdOf,
+} from '../../records/batch.ts'
+import type { AppendRequest, PartitionAppend } from './append-request.ts'
+import type { Partition } from './partition.ts'
+import type { RetryOrder } from './retry-order.ts'
+import {
+  type Joining,
+  refusalOfWrite,
+  type TransactionalWriter,
+  type VerificationHost,
+  whenInTransaction,
+} from './transaction-verification.ts'
+
+/**
+ * A transactional batch that waits for confirmation that its partition belongs to the transaction.
+ */
+export interface DeferredBatch {
+  readonly append: PartitionAppend
+  /** Topic name or id, as in the request. */
+  readonly topic: string
+  readonly partition: Partition
+  readonly batch: Buffer
+}
+
+export interface DeferredBatchesHost extends VerificationHost {
+  readonly replicas: { readonly retryOrder: RetryOrder }
+}
+
+/**
+ * Reports whether a batch must wait: its transaction has no records in the partition yet, or
+ * earlier batches of the same producer are waiting.
+ */
+export function mustDefer(partition: Partition, batch: Buffer): boolean {
+  if (batch.length < HEADER_BYTES || !isTransactional(batch, 0)) return false
+  return (
+    partition.verifications.isQueued(producerIdOf(batch, 0)) || partition.needsVerification(batch)
+  )
+}
+
+/**
+ * Appends the waiting batches once the coordinator has confirmed their partitions. An unexpected
+ * error is an unhandled rejection, as for any bug outside of a handler.
+ */
+export function appendDeferred(
+  host: DeferredBatchesHost,
+  appends: AppendRequest,
+  deferred: readonly DeferredBatch[],
+  transactionalId: string | null,
+  joining: Joining,
+  knowsAbortable: boolean,
+): void {
+  const writer = writerOf(transactionalId, deferred)
+  if (typeof writer === 'number') {
+    for (const { append } of deferred) appends.refuseDeferred(append, writer)
+    return
+  }
+  const { retryOrder } = host.replicas
+  // A request may contain a partition twice; it is queued once.
+  const partitions = [...new Set(deferred.map(({ partition }) => partition))]
+  void whenInTransaction(host, writer, joining, partitions, (codes) => {
+    const codeOf = new Map(partitions.map((partition, index) => [partition, codes[index]!]))
+    for (const { append, topic, partition, batch } of deferred) {
+      const code = codeOf.get(partition)!
+      if (code !== ErrorCode.NONE) {
+        appends.refuseDeferred(append, refusalOfWrite(code, joining, knowsAbortable))
+      } else if (retryOrder.overtakes(topic, partition, batch)) {
+        appends.refuseDeferred(append, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
+      } else appends.resume(append, partition, batch)
+      if (append.errorCode !== ErrorCode.NONE) retryOrder.rejected(topic, partition, append, batch)
+    }
+  })
+}
+
+/** Returns the transaction to which the batches belong, or the error if there is none. */
+function writerOf(
+  transactionalId: string | null,
+  deferred: readonly DeferredBatch[],
+): TransactionalWriter | ErrorCode {
+  if (transactionalId === null) return ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+  const first = deferred[0]!.batch
+  const producerId = producerIdOf(first, 0)
+  const producerEpoch = producerEpochOf(first, 0)
+  const isOne = deferred.every(
+    ({ batch }) =>
+      producerIdOf(batch, 0) === producerId && producerEpochOf(batch, 0) === producerEpoch,
+  )
+  return isOne
+    ? { transactionalId, producerId, producerEpoch }
+    : ErrorCode.INVALID_PRODUCER_ID_MAPPING
+}
