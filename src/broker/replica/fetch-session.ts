@@ -1,6 +1,6 @@
 import type { FetchRequestForgottenTopic, FetchRequestTopic } from '#protocol'
 import { ErrorCode } from '#protocol'
-import type { PartitionFetched } from './fetch.ts'
+import type { PartitionFetched } from './fetch-response-builder.ts'
 import { PartitionFetch } from './partition-fetch.ts'
 
 /**

@@ -1,7 +1,7 @@
 import { ErrorCode, type FetchRequest } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock, Random } from '../../env/env.ts'
-import type { PartitionFetched } from './fetch.ts'
+import type { PartitionFetched } from './fetch-response-builder.ts'
 import { FetchSession, type FetchSessionKind, targetsOf } from './fetch-session.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
 

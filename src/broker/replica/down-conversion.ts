@@ -1,0 +1,53 @@
+import { bigBuffers } from '../../base/big-buffers.ts'
+import { MessageSetWriter } from '../../records/message-set-writer.ts'
+import type { MessageFormat } from './fetch-options.ts'
+import { type FetchResponseBuilder, readFailure } from './fetch-response-builder.ts'
+import type { Partition } from './partition.ts'
+import type { PartitionFetch } from './partition-fetch.ts'
+
+/**
+ * Bytes that one fetch may convert in a turn of the event loop before others get theirs. Also the
+ * size of each read.
+ */
+const MESSAGES_TURN_BYTES = 128 * 1024
+
+/**
+ * Reads records and converts them for old clients. Markers cannot be converted and are skipped,
+ * so that they do not count as something to answer with.
+ */
+export async function readMessages(
+  fetch: FetchResponseBuilder,
+  target: PartitionFetch,
+  partition: Partition,
+  maxBytes: number,
+  { magic, cuts, limits }: MessageFormat,
+): Promise<void> {
+  const { fetchOffset, readUpTo } = target
+  const oversize = cuts ? 'cut' : fetch.bytes === 0 ? 'whole' : 'left out'
+  const set = new MessageSetWriter({ magic, maxBytes, fromOffset: fetchOffset, oversize, limits })
+  let nextOffset = fetchOffset
+  try {
+    while (nextOffset < readUpTo && !set.isFull) {
+      if (fetch.turnBytes >= MESSAGES_TURN_BYTES) await fetch.yieldTurn()
+      if (set.sizeBytes > 0 && fetch.mustGiveWay()) break
+      const slice = await partition.reads.read(nextOffset, MESSAGES_TURN_BYTES, readUpTo, true)
+      if (slice.sizeBytes === 0) break
+      nextOffset = slice.nextOffset
+      const { chunks } = slice
+      fetch.countRead(set.add(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)))
+      bigBuffers.releaseAll(chunks)
+    }
+  } catch (error) {
+    const errorCode = readFailure(error)
+    if (set.sizeBytes === 0) {
+      fetch.addError(target, errorCode)
+      return
+    }
+  }
+  if (set.sizeBytes === 0 && !set.isFull) target.fetchOffset = nextOffset
+  await fetch.addRecords(target, partition, {
+    chunks: set.finish(),
+    sizeBytes: set.sizeBytes,
+    nextOffset,
+  })
+}

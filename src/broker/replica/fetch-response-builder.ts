@@ -1,0 +1,279 @@
+import { type Chunk, ErrorCode, KafkaError } from '#protocol'
+import { bigBuffers } from '../../base/big-buffers.ts'
+import { type Clock, DiskError } from '../../env/env.ts'
+import { othersTurn } from '../../env/pause.ts'
+import type { AbortedTransaction, SendableSlice } from '../log/log.ts'
+import type { FetchOptions, PartitionDirectory } from './fetch-options.ts'
+import type { Partition } from './partition.ts'
+import type { PartitionFetch } from './partition-fetch.ts'
+import { HERE } from './read-replica.ts'
+
+export interface EpochEndOffset {
+  readonly epoch: number
+  readonly endOffset: number
+}
+
+/**
+ * One partition's part of the response, in the shape of the protocol's message, so that it can be
+ * encoded as it is.
+ */
+export interface PartitionFetched {
+  readonly target: PartitionFetch
+  readonly partitionIndex: number
+  errorCode: ErrorCode
+  readonly highWatermark: number
+  readonly lastStableOffset: number
+  readonly logStartOffset: number
+  readonly divergingEpoch: EpochEndOffset | undefined
+  currentLeader: { readonly leaderId: number; readonly leaderEpoch: number } | undefined
+  /** Broker nearer to the consumer, from which it should read instead, or `HERE`. */
+  readonly preferredReadReplica: number
+  /**
+   * Null for read_uncommitted. Otherwise the aborted transactions that have records in `records`,
+   * by first offset.
+   */
+  abortedTransactions: readonly AbortedTransaction[] | null
+  records: readonly Chunk[]
+}
+
+const NO_RECORDS: readonly Chunk[] = []
+const NONE_ABORTED: readonly AbortedTransaction[] = []
+
+/**
+ * Collects the response to one Fetch request, anew in each round of reading, and counts what the
+ * reads cost in memory and in the current turn of the event loop.
+ */
+export class FetchResponseBuilder {
+  readonly directory: PartitionDirectory
+  readonly options: FetchOptions
+  protected readonly clock: Clock
+  protected readonly targets: readonly PartitionFetch[]
+  /** A follower's offsets are recorded once per request, however many rounds it takes. */
+  isFirstRound = true
+  #fetched: PartitionFetched[] = []
+  /** Size of the records in the response. */
+  bytes = 0
+  /**
+   * What counts towards `minBytes`: the limit of a partition if it has more than fits, otherwise
+   * what was read.
+   */
+  #availableBytes = 0
+  /** Bytes read in this turn of the event loop. */
+  turnBytes = 0
+  /** Bytes counted in the memory limit that all fetches share. */
+  heldBytes = 0
+  /**
+   * True if this round was cut short because all fetches together held too much memory: there may
+   * be more to read.
+   */
+  #gaveWay = false
+  /**
+   * True if the client should get its response at once: there is an error, a diverging epoch or a
+   * nearer broker to report.
+   */
+  #urgent = false
+
+  constructor(
+    directory: PartitionDirectory,
+    clock: Clock,
+    targets: readonly PartitionFetch[],
+    options: FetchOptions,
+  ) {
+    this.directory = directory
+    this.clock = clock
+    this.targets = targets
+    this.options = options
+  }
+
+  protected beginRound(): void {
+    this.bytes = 0
+    this.#availableBytes = 0
+    this.turnBytes = 0
+    this.#gaveWay = false
+    this.#urgent = false
+  }
+
+  /** True if the client should get what this round has found, without waiting for more. */
+  protected get isWorthSending(): boolean {
+    return (
+      this.#urgent ||
+      this.#availableBytes >= this.options.minBytes ||
+      (this.#gaveWay && this.bytes > 0)
+    )
+  }
+
+  countRead(bytes: number): void {
+    this.turnBytes += bytes
+    this.heldBytes += bytes
+    this.directory.fetchMemory.take(bytes)
+  }
+
+  yieldTurn(): Promise<void> {
+    this.turnBytes = 0
+    return othersTurn(this.clock)
+  }
+
+  /**
+   * Reports whether this fetch must make do with what it has, because all together hold too much
+   * memory. Followers are exempt: they are few, and must keep up whatever clients fetch.
+   */
+  mustGiveWay(): boolean {
+    if (this.options.follower !== undefined || !this.directory.fetchMemory.isFull) return false
+    this.#gaveWay = true
+    return true
+  }
+
+  /**
+   * Called when the response is complete or discarded; either way it no longer counts as memory of
+   * the fetches.
+   */
+  protected releaseMemory(): void {
+    this.directory.fetchMemory.release(this.heldBytes)
+    this.heldBytes = 0
+  }
+
+  /** Releases what was read and will not be sent. */
+  protected discard(): void {
+    for (const response of this.#fetched) {
+      bigBuffers.releaseAll(response.records)
+      // If its list of aborted transactions is still being read and fails, they must not be
+      // released again.
+      response.records = NO_RECORDS
+    }
+    this.#fetched = []
+    this.releaseMemory()
+  }
+
+  addRecords(
+    target: PartitionFetch,
+    partition: Partition,
+    slice: SendableSlice,
+  ): Promise<void> | undefined {
+    const limit = Math.min(target.maxBytes, this.options.maxBytes - this.bytes)
+    // The first batch is always returned. If there is none, compaction has removed the records up
+    // to `readUpTo`.
+    const hasMore = slice.nextOffset < target.readUpTo && this.bytes + slice.sizeBytes > 0
+    this.#availableBytes += hasMore ? Math.max(slice.sizeBytes, limit) : slice.sizeBytes
+    if (slice.sizeBytes === 0) {
+      this.addWithoutRecords(target, partition)
+      return undefined
+    }
+    this.bytes += slice.sizeBytes
+    target.readyBytes = slice.sizeBytes
+    const response = this.#partitionResponse(target, partition, undefined)
+    response.records = slice.chunks
+    this.#fetched.push(response)
+    if (!this.options.readCommitted) return undefined
+    const aborted = partition.log.abortedTransactions(target.fetchOffset, slice.nextOffset)
+    if (aborted instanceof Promise) return this.#completeAborted(response, aborted)
+    if (aborted.length > 0) response.abortedTransactions = aborted
+    return undefined
+  }
+
+  /**
+   * Adds the list of aborted transactions. If it cannot be read, the records are withheld, since
+   * the client would take aborted ones for committed.
+   */
+  async #completeAborted(
+    response: PartitionFetched,
+    pending: Promise<readonly AbortedTransaction[]>,
+  ): Promise<void> {
+    try {
+      response.abortedTransactions = await pending
+    } catch (error) {
+      bigBuffers.releaseAll(response.records)
+      response.records = NO_RECORDS
+      response.errorCode = readFailure(error)
+      this.#urgent = true
+    }
+  }
+
+  /**
+   * Adds a partition without records if its bounds have changed. Otherwise only a full response
+   * includes it, in the end.
+   */
+  addWithoutRecords(target: PartitionFetch, partition: Partition): void {
+    const { follower, onlyNews } = this.options
+    const hasNewBound = this.hasNewBound(target, partition)
+    if (follower !== undefined && hasNewBound) this.#urgent = true
+    // By the end, this broker may no longer be the leader from which a follower must learn the high
+    // watermark.
+    const isForFollower = follower !== undefined && !onlyNews
+    if (hasNewBound || isForFollower)
+      this.#fetched.push(this.#partitionResponse(target, partition, undefined))
+  }
+
+  /**
+   * Reports whether the high watermark or the log start offset has changed, which followers learn
+   * at once, not with the next record.
+   */
+  protected hasNewBound(target: PartitionFetch, partition: Partition): boolean {
+    return (
+      this.options.onlyNews &&
+      (partition.highWatermark !== target.sentHighWatermark ||
+        partition.log.logStartOffset !== target.sentLogStartOffset)
+    )
+  }
+
+  addError(target: PartitionFetch, errorCode: ErrorCode, logStartOffset = -1): void {
+    this.#urgent = true
+    const response = this.#partitionResponse(target, undefined, undefined)
+    this.#fetched.push({ ...response, errorCode, logStartOffset })
+  }
+
+  addDivergingEpoch(target: PartitionFetch, partition: Partition, end: EpochEndOffset): void {
+    this.#urgent = true
+    this.#fetched.push(this.#partitionResponse(target, partition, end))
+  }
+
+  /** Sends the consumer to a nearer broker. */
+  addReadReplica(target: PartitionFetch, partition: Partition, preferredReadReplica: number): void {
+    this.#urgent = true
+    this.#fetched.push({
+      ...this.#partitionResponse(target, partition, undefined),
+      preferredReadReplica,
+    })
+  }
+
+  /**
+   * Returns the response, a full one with all partitions. Those without records are added only now,
+   * since most rounds of a consumer of many partitions find nothing and end in waiting.
+   */
+  protected build(): PartitionFetched[] {
+    const fetched = this.#fetched
+    if (this.options.onlyNews || fetched.length === this.targets.length) return fetched
+    let next = 0
+    return this.targets.map((target) =>
+      fetched[next]?.target === target
+        ? fetched[next++]!
+        : this.#partitionResponse(target, target.partition!, undefined),
+    )
+  }
+
+  #partitionResponse(
+    target: PartitionFetch,
+    partition: Partition | undefined,
+    divergingEpoch: EpochEndOffset | undefined,
+  ): PartitionFetched {
+    return {
+      target,
+      partitionIndex: target.index,
+      errorCode: ErrorCode.NONE,
+      highWatermark: partition?.highWatermark ?? -1,
+      lastStableOffset: partition?.lastStableOffset ?? -1,
+      logStartOffset: partition?.log.logStartOffset ?? -1,
+      divergingEpoch,
+      currentLeader: undefined,
+      preferredReadReplica: HERE,
+      abortedTransactions: this.options.readCommitted ? NONE_ABORTED : null,
+      records: NO_RECORDS,
+    }
+  }
+}
+
+/** Returns the error code of a known failure. Anything else is a bug, and is thrown. */
+export function readFailure(error: unknown): ErrorCode {
+  if (error instanceof KafkaError) return error.code
+  if (error instanceof DiskError) return ErrorCode.KAFKA_STORAGE_ERROR
+  throw error
+}

@@ -1,0 +1,253 @@
+import { ErrorCode } from '#protocol'
+import type { LogSlice } from '../log/log.ts'
+import { readMessages } from './down-conversion.ts'
+import type { FetchOptions } from './fetch-options.ts'
+import { type FetchResponseBuilder, readFailure } from './fetch-response-builder.ts'
+import type { Partition } from './partition.ts'
+import type { PartitionFetch } from './partition-fetch.ts'
+import { HERE } from './read-replica.ts'
+
+/** Bytes that one fetch may read in a turn of the event loop before others get theirs. */
+const TURN_BYTES = 1024 * 1024
+
+/**
+ * What each partition with records counts in addition: finding and reading a few takes as long as
+ * copying this much.
+ */
+const BYTES_PER_READ = 4 * 1024
+
+/**
+ * From here on, a response takes also small parts from files, so that a client that does not read
+ * it costs little memory.
+ */
+const MUCH_BYTES = 1024 * 1024
+
+/** Limit for one fetch while all of them together hold too much memory. */
+const MAX_BYTES_WHEN_MEMORY_FULL = 64 * 1024
+
+/**
+ * Reads one partition of a fetch, and adds its records, or the reason why there are none, to the
+ * response. Returns a promise only if it has to wait for the disk or for a later turn.
+ */
+export function readPartition(
+  fetch: FetchResponseBuilder,
+  target: PartitionFetch,
+): Promise<void> | undefined {
+  const partition = lookUp(fetch, target)
+  if (partition === undefined) {
+    fetch.addError(target, fetch.directory.absence(target.topic, target.byId, target.index))
+    return undefined
+  }
+  const refusal = refusalOfFetch(fetch.options, target, partition)
+  if (refusal !== ErrorCode.NONE) {
+    fetch.addError(target, refusal)
+    return undefined
+  }
+  const { fetchOffset } = target
+  const { follower, rackId } = fetch.options
+  if (
+    follower !== undefined &&
+    partition.yieldsTo(follower, fetchOffset, target.lastFetchedEpoch)
+  ) {
+    fetch.addError(target, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    return undefined
+  }
+  if (diverges(fetch, target, partition)) return undefined
+  const { log } = partition
+  // Before the range check, since an in-sync replica that asks for too low an offset has lost
+  // records.
+  if (follower !== undefined && fetch.isFirstRound && fetchOffset <= log.logEndOffset) {
+    partition.fetchedBy(follower, fetchOffset, target.logStartOffset)
+  }
+  if (fetchOffset < log.logStartOffset || fetchOffset > log.logEndOffset) {
+    reportOutOfRange(fetch, target, partition)
+    return undefined
+  }
+  const elsewhere =
+    rackId === '' ? HERE : fetch.directory.readReplicaFor(partition, fetchOffset, rackId)
+  if (elsewhere !== HERE) {
+    fetch.addReadReplica(target, partition, elsewhere)
+    return undefined
+  }
+  return readRecords(fetch, target, partition)
+}
+
+/** Returns why this replica does not serve the fetch, or NONE. */
+export function refusalOfFetch(
+  { follower, rackId }: FetchOptions,
+  { currentLeaderEpoch }: PartitionFetch,
+  partition: Partition,
+): ErrorCode {
+  if (follower === undefined) {
+    return partition.refusal(currentLeaderEpoch, rackId === '' ? 'client' : 'near consumer')
+  }
+  const refusal = partition.refusal(currentLeaderEpoch, 'follower')
+  return refusal === ErrorCode.NONE ? partition.refusalOf(follower) : refusal
+}
+
+/** Returns the exclusive upper bound of what may be read. */
+export function readableUpTo(
+  { follower, readCommitted }: FetchOptions,
+  partition: Partition,
+): number {
+  return follower === undefined
+    ? partition.readableUpTo(readCommitted)
+    : partition.log.writtenOffset
+}
+
+function lookUp(fetch: FetchResponseBuilder, target: PartitionFetch): Partition | undefined {
+  if (target.partition === undefined || target.partition.closed) {
+    // An older request of the session may still be parked on the closed partition.
+    target.waiter?.expire()
+    target.partition = fetch.directory.find(target.topic, target.byId, target.index)
+  }
+  return target.partition
+}
+
+/**
+ * Reports whether the client's history differs from this log, or cannot be compared with it
+ * (KIP-320), after adding that to the response.
+ */
+function diverges(
+  fetch: FetchResponseBuilder,
+  target: PartitionFetch,
+  partition: Partition,
+): boolean {
+  if (target.lastFetchedEpoch < 0) return false
+  const { epoch, endOffset } = partition.endOffsetForEpoch(target.lastFetchedEpoch)
+  if (epoch === -1 || target.fetchOffset < partition.log.logStartOffset) {
+    reportOutOfRange(fetch, target, partition)
+    return true
+  }
+  if (epoch === target.lastFetchedEpoch && endOffset >= target.fetchOffset) return false
+  fetch.addDivergingEpoch(target, partition, { epoch, endOffset })
+  return true
+}
+
+/**
+ * Also tells a follower where this log starts. If this replica is a follower that lags, it may
+ * have the offset soon.
+ */
+function reportOutOfRange(
+  fetch: FetchResponseBuilder,
+  target: PartitionFetch,
+  partition: Partition,
+): void {
+  const { log, isLeader } = partition
+  const isBehind = !isLeader && target.fetchOffset > log.logEndOffset
+  if (isBehind) fetch.addError(target, ErrorCode.OFFSET_NOT_AVAILABLE)
+  else if (fetch.options.follower === undefined) {
+    fetch.addError(target, ErrorCode.OFFSET_OUT_OF_RANGE)
+  } else fetch.addError(target, ErrorCode.OFFSET_OUT_OF_RANGE, log.logStartOffset)
+}
+
+/**
+ * Reports whether the throttle withholds records from a follower outside the ISR for the moment
+ * (KIP-73).
+ */
+function isHeldBack(fetch: FetchResponseBuilder, partition: Partition): boolean {
+  const { follower } = fetch.options
+  if (follower === undefined || partition.inSyncReplicas.includes(follower.brokerId)) return false
+  return fetch.directory.throttle.waitMs(partition) > 0
+}
+
+function readRecords(
+  fetch: FetchResponseBuilder,
+  target: PartitionFetch,
+  partition: Partition,
+): Promise<void> | undefined {
+  const upTo = readableUpTo(fetch.options, partition)
+  target.readUpTo = upTo
+  target.isHeldUp = fetch.options.readCommitted && upTo < partition.highWatermark
+  target.readyBytes = 0
+  target.countedBytes = partition.committedBytes
+  const { maxBytes, messages, sendsFiles } = fetch.options
+  const hasSome = target.fetchOffset < upTo
+  const allowedBytes =
+    hasSome && fetch.mustGiveWay() ? Math.min(maxBytes, MAX_BYTES_WHEN_MEMORY_FULL) : maxBytes
+  const isFull = fetch.bytes >= allowedBytes && fetch.bytes > 0
+  if (!hasSome || isFull || isHeldBack(fetch, partition)) {
+    fetch.addWithoutRecords(target, partition)
+    return undefined
+  }
+  if (fetch.turnBytes >= TURN_BYTES)
+    return fetch.yieldTurn().then(() => readPartition(fetch, target))
+  fetch.turnBytes += BYTES_PER_READ
+  if (messages !== undefined) {
+    // Not reduced when memory is short: a client that receives part of a message takes it for too
+    // large.
+    const setBytes = Math.max(Math.min(target.maxBytes, maxBytes - fetch.bytes), 0)
+    return readMessages(fetch, target, partition, setBytes, messages)
+  }
+  const limit = Math.max(Math.min(target.maxBytes, allowedBytes - fetch.bytes), 0)
+  const turnLimit = Math.min(limit, TURN_BYTES)
+  try {
+    const hasMuch = fetch.heldBytes >= MUCH_BYTES || fetch.directory.fetchMemory.isMuch
+    const located = sendsFiles
+      ? partition.log.locate(target.fetchOffset, limit, upTo, hasMuch)
+      : undefined
+    if (located !== undefined) return fetch.addRecords(target, partition, located)
+    const slice = partition.reads.read(target.fetchOffset, turnLimit, upTo, fetch.bytes === 0)
+    if (slice instanceof Promise || isCutShort(slice, limit, upTo)) {
+      return readOn(fetch, target, partition, limit, slice)
+    }
+    fetch.countRead(slice.sizeBytes)
+    return fetch.addRecords(target, partition, slice)
+  } catch (error) {
+    fetch.addError(target, readFailure(error))
+  }
+  return undefined
+}
+
+/**
+ * Continues a read that does not fit into this turn, because it waits for the disk or exceeds a
+ * turn's limit.
+ */
+async function readOn(
+  fetch: FetchResponseBuilder,
+  target: PartitionFetch,
+  partition: Partition,
+  limit: number,
+  first: LogSlice | Promise<LogSlice>,
+): Promise<void> {
+  const chunks: Buffer[] = []
+  let sizeBytes = 0
+  let nextOffset = target.fetchOffset
+  const upTo = target.readUpTo
+  try {
+    let slice = await first
+    for (;;) {
+      chunks.push(...slice.chunks)
+      sizeBytes += slice.sizeBytes
+      fetch.countRead(slice.sizeBytes)
+      nextOffset = slice.nextOffset
+      const left = limit - sizeBytes
+      if (!isCutShort(slice, left + slice.sizeBytes, upTo)) break
+      if (fetch.turnBytes >= TURN_BYTES) await fetch.yieldTurn()
+      if (sizeBytes > 0 && fetch.mustGiveWay()) break
+      // An empty slice although there is space left: the next batch is larger than a turn's
+      // limit.
+      const nextLimit = slice.sizeBytes === 0 ? left : Math.min(left, TURN_BYTES)
+      const isFirst = fetch.bytes + sizeBytes === 0
+      slice = await partition.reads.read(slice.nextOffset, nextLimit, upTo, isFirst)
+      if (slice.sizeBytes === 0 && nextLimit === left) break
+    }
+  } catch (error) {
+    const errorCode = readFailure(error)
+    // What was read before the failure is good. The client gets the error when it fetches the
+    // rest.
+    if (sizeBytes === 0) {
+      fetch.addError(target, errorCode)
+      return
+    }
+  }
+  await fetch.addRecords(target, partition, { chunks, sizeBytes, nextOffset })
+}
+
+/**
+ * Reports whether more records may follow within `limit`, because the slice was limited to one
+ * turn.
+ */
+function isCutShort(slice: LogSlice, limit: number, upTo: number): boolean {
+  return limit > TURN_BYTES && slice.sizeBytes < limit && slice.nextOffset < upTo
+}
