@@ -1,33 +1,12 @@
-import {
-  ApiKey,
-  type ApiName,
-  ErrorCode,
-  ProtocolError,
-  type Requests,
-  type ResponseDrafts,
-} from '#protocol'
+import { ApiKey, ErrorCode, ProtocolError, type ResponseDrafts } from '#protocol'
 import { BrokenInvariant } from '../../base/assert.ts'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { loggable } from '../../base/loggable.ts'
-import {
-  type Clock,
-  DiskError,
-  type Socket,
-  type SocketReceiver,
-  type Timer,
-  TlsError,
-} from '../../env/env.ts'
-import type { SaslSession } from '../../security/sasl/session.ts'
+import { type Clock, DiskError, type Socket, type SocketReceiver, TlsError } from '../../env/env.ts'
 import { FrameDecoder, type ReadScratch } from '../../wire/frame-decoder.ts'
 import type { FrameMemory } from '../../wire/frame-memory.ts'
 import type { HeaderReader } from '../../wire/header-reader.ts'
-import {
-  type BrokerContext,
-  CLOSE_CONNECTION,
-  type HandlerResult,
-  NO_RESPONSE,
-  type RequestContext,
-} from '../api/request-context.ts'
+import { type BrokerContext, CLOSE_CONNECTION, NO_RESPONSE } from '../api/request-context.ts'
 import type { ClientQuotas } from '../quota/client-quotas.ts'
 import type { Usage } from '../quota/usage.ts'
 import type { ApiEntry } from './api-entries.ts'
@@ -35,14 +14,11 @@ import type { BurstQueue } from './burst-queue.ts'
 import type { CloseReason } from './closing-log.ts'
 import type { ConnectedClient } from './connected-client.ts'
 import type { Forwarder } from './forwarder.ts'
-import { handleLong, isLong } from './long-request.ts'
+import { isLong } from './long-request.ts'
 import { ReceiveDeadline } from './receive-deadline.ts'
-import {
-  EncodedResponse,
-  encodeResponse,
-  type GivenResponse,
-  type Outcome,
-} from './response-encoding.ts'
+import { RequestDispatcher } from './request-dispatcher.ts'
+import { encodeResponse, type GivenResponse, type Outcome } from './response-encoding.ts'
+import { SaslAuthenticator } from './sasl-authenticator.ts'
 import {
   MAX_MS_PER_TURN,
   MAX_PIPELINED_REQUESTS,
@@ -83,15 +59,13 @@ export interface ConnectionHost {
    * difference.
    */
   unsentChanged(bytes: number): void
-  /** Called when the broker decides to close a connection. Answers may still have to be sent. */
+  /** Called when the broker decides to close a connection. Responses may still have to be sent. */
   closing(connection: Connection, reason: CloseReason, fields: object): void
   /** Called once the connection is closed. */
   gone(connection: Connection): void
   brokenInvariant(error: BrokenInvariant): void
 }
 
-/** Longer client ids are decoded with each request instead of being cached. */
-const REMEMBERED_CLIENT_ID_LENGTH = 128
 /**
  * Bytes read ahead while a request waits. Reading on lets the broker notice a client that
  * disconnects while its Fetch waits, even if the client has already sent the next request.
@@ -122,7 +96,7 @@ interface PendingRequest {
 }
 
 /**
- * One client connection. Requests start in the order of arrival, and answers leave in that order.
+ * One client connection. Requests start in the order of arrival, and responses leave in that order.
  * `pipelined` (api-row.ts) says which requests may overlap.
  *
  * | state | reads | starts requests | ends when |
@@ -140,10 +114,9 @@ export class Connection implements SocketReceiver {
   readonly unsent: UnsentResponses
   readonly #host: ConnectionHost
   readonly #decoder: FrameDecoder
-  readonly #sasl: SaslSession | undefined
-  readonly #openedAtMs: number
+  readonly #dispatcher: RequestDispatcher
+  readonly #sasl: SaslAuthenticator | undefined
   #state: 'ready' | 'finishing' | 'closed' = 'ready'
-  #clientId: string | null = null
 
   readonly #pending: PendingRequest[] = []
   /**
@@ -155,9 +128,6 @@ export class Connection implements SocketReceiver {
   #frameWaiting = false
   /** True while the next request waits: for `admit`, or for a raw SASL token to be checked. */
   #held = false
-  /** Ends the pause imposed by a quota; undefined without one. */
-  #throttled: Timer | undefined
-  #throttledUntilMs = 0
   #turn = -1
   #startedInTurn = 0
   /** When the second request of this turn could start. */
@@ -168,8 +138,8 @@ export class Connection implements SocketReceiver {
 
   #reading = true
   #memoryPaused = false
-  /** Pace of the incomplete frame at the end of the stream. */
-  readonly #pace = new ReceiveDeadline()
+  /** Deadline of the incomplete frame at the end of the stream. */
+  readonly #receiveDeadline = new ReceiveDeadline()
   #lastActiveAtMs: number
 
   constructor(host: ConnectionHost, socket: Socket, client: ConnectedClient) {
@@ -177,11 +147,11 @@ export class Connection implements SocketReceiver {
     this.socket = socket
     this.client = client
     this.unsent = new UnsentResponses(host, socket)
-    this.#sasl = client.sasl
+    this.#dispatcher = new RequestDispatcher(host, client, () => this.work())
+    this.#sasl = client.sasl && new SaslAuthenticator(host, client.sasl)
     const maxFrameBytes =
       this.#sasl === undefined ? host.maxFrameBytes : host.limits.beforeAuthenticationBytes
     this.#decoder = new FrameDecoder(host.scratch, maxFrameBytes, host.memory)
-    this.#openedAtMs = host.nowMs
     this.#lastActiveAtMs = host.nowMs
   }
 
@@ -227,8 +197,9 @@ export class Connection implements SocketReceiver {
       this.#closeBehindResponses('malformed request', { problem: problem ?? error.message })
       return
     }
-    if (this.#decoder.partialBytes === 0) this.#pace.end()
-    else if (started > 0 || this.#pace.sinceMs === undefined) this.#pace.begin(this.#host.nowMs)
+    if (this.#decoder.partialBytes === 0) this.#receiveDeadline.end()
+    else if (started > 0 || this.#receiveDeadline.sinceMs === undefined)
+      this.#receiveDeadline.begin(this.#host.nowMs)
     this.#readOrNot()
     if (started > 0 || this.#frameWaiting) this.#host.frameCompleted(this)
   }
@@ -274,10 +245,10 @@ export class Connection implements SocketReceiver {
     return this.#pending.length > 0 || this.#frameWaiting || this.unsent.queuedBytes > 0
   }
 
-  /** Closes at once. Unsent answers are lost. */
+  /** Closes at once. Unsent responses are lost. */
   close(reason: CloseReason, fields: object = {}): void {
     if (this.#state === 'closed') return
-    this.#host.closing(this, reason, { clientId: loggable(this.#clientId), ...fields })
+    this.#host.closing(this, reason, { clientId: loggable(this.#dispatcher.clientId), ...fields })
     this.socket.destroy()
     this.#release()
   }
@@ -307,7 +278,7 @@ export class Connection implements SocketReceiver {
 
   /** When the incomplete frame began, or `Number.MAX_VALUE` without one. */
   get partialSinceMs(): number {
-    return this.#pace.sinceMs ?? Number.MAX_VALUE
+    return this.#receiveDeadline.sinceMs ?? Number.MAX_VALUE
   }
 
   /**
@@ -338,15 +309,14 @@ export class Connection implements SocketReceiver {
     // whose clients are gone.
     const behindMs =
       this.#reading || this.#memoryPaused
-        ? this.#pace.behindMs(nowMs, partialBytes, limits.frameMinBytesPerSecond)
+        ? this.#receiveDeadline.behindMs(nowMs, partialBytes, limits.frameMinBytesPerSecond)
         : 0
     const share = lacksMemory && this.#reading ? SHARE_WITHOUT_MEMORY : 1
     if (behindMs > limits.frameMs * share) {
       this.close('request arrives too slowly', { receivedBytes: partialBytes })
       return
     }
-    const mustAuthenticate = this.#sasl !== undefined && this.#sasl.principal === undefined
-    if (mustAuthenticate && nowMs - this.#openedAtMs > limits.handshakeMs) {
+    if (this.#sasl?.isOverdue) {
       this.close('no authentication in time')
       return
     }
@@ -364,7 +334,7 @@ export class Connection implements SocketReceiver {
     const host = this.#host
     const header = host.header
     header.readFixed(decoder.bytes, decoder.start, decoder.end)
-    const entry = this.#entryOf(header.apiKey)
+    const entry = this.#dispatcher.entryOf(header.apiKey)
     if (!this.#mayOverlap(entry)) return false
     if (this.#turnAway(header.apiKey)) return true
     if (entry === undefined || !isServed(entry, header.apiVersion)) {
@@ -387,21 +357,11 @@ export class Connection implements SocketReceiver {
   }
 
   /**
-   * Returns the entry of an API, or undefined if it is unknown. APIs for nodes are unknown to
-   * clients.
-   */
-  #entryOf(apiKey: number): ApiEntry | undefined {
-    const entry = this.#host.entries[apiKey]
-    return entry?.nodesOnly === true && !this.client.mayBeNode ? undefined : entry
-  }
-
-  /**
    * Starts closing the connection if its client may not send this request. Returns whether it did.
    */
   #turnAway(apiKey: number): boolean {
-    const sasl = this.#sasl
-    if (sasl?.isOpen === false && !authenticates(apiKey)) {
-      const reason = sasl.isExpired ? 'session expired' : 'request before authentication'
+    const reason = this.#sasl?.refusalOf(apiKey)
+    if (reason !== undefined) {
       this.#closeBehindResponses(reason, { apiKey })
       return true
     }
@@ -410,37 +370,28 @@ export class Connection implements SocketReceiver {
     return true
   }
 
-  /**
-   * Handles a frame that is a bare SASL token without a request header. Its response has no header
-   * either.
-   */
-  #takeRawToken(sasl: SaslSession): boolean {
+  #takeRawToken(sasl: SaslAuthenticator): boolean {
     const decoder = this.#decoder
     if (this.#pending.length > 0) return false
     const token = Buffer.from(decoder.bytes.subarray(decoder.start, decoder.end))
     decoder.take()
     this.#held = true
-    sasl.authenticate(token).then(
-      (response) => {
+    sasl.checkRawToken(
+      token,
+      (frame) => {
         this.#held = false
         if (this.#state === 'closed') return
-        const frame = Buffer.alloc(4 + response.token.length)
-        frame.writeInt32BE(response.token.length)
-        response.token.copy(frame, 4)
         this.#deliver([frame])
         this.work()
       },
-      (error: unknown) => {
-        const problem = error instanceof Error ? error.message : String(error)
-        this.#closeBehindResponses('authentication failed', { problem })
-      },
+      (problem) => this.#closeBehindResponses('authentication failed', { problem }),
     )
     return false
   }
 
   #mayStart(): boolean {
     const host = this.#host
-    if (this.#held || this.#throttled !== undefined) return false
+    if (this.#held || this.#dispatcher.isThrottled) return false
     if (this.#pending.length >= MAX_PIPELINED_REQUESTS) return false
     if (this.#responsesPileUp()) return false
     if (this.#turn !== host.turn) {
@@ -486,11 +437,11 @@ export class Connection implements SocketReceiver {
 
   #waitFor(admission: Promise<void>, entry: ApiEntry, apiVersion: number): void {
     this.#held = true
-    const sendAgain = () => {
+    const resume = () => {
       this.#held = false
       this.work()
     }
-    admission.then(sendAgain, (error) => this.#requestFailed(entry, apiVersion, error))
+    admission.then(resume, (error) => this.#requestFailed(entry, apiVersion, error))
   }
 
   /**
@@ -515,11 +466,10 @@ export class Connection implements SocketReceiver {
     this.#deliver(encodeResponse(entry, 0, correlationId, response))
   }
 
+  /** Takes the next frame, dispatches it, and reserves the place of its response in the order. */
   #start(entry: ApiEntry): void {
     const decoder = this.#decoder
-    const host = this.#host
-    const { header } = host
-    const { apiVersion, correlationId } = header
+    const { apiVersion, correlationId } = this.#host.header
     let { bytes, start, end } = decoder
     const frameBytes = end - start
     let chargedBytes = frameBytes
@@ -535,36 +485,11 @@ export class Connection implements SocketReceiver {
       }
     }
     decoder.take()
-    header.expectedClientId = this.#clientId
-    header.readRest(bytes, start, end, apiVersion >= entry.flexibleSince)
-    const clientId = header.clientId
-    if (clientId !== null && clientId.length <= REMEMBERED_CLIENT_ID_LENGTH) {
-      this.#clientId = clientId
-    }
-    const { context: broker, forwarder, quotas } = host
-    const usage = entry.nodesOnly
-      ? undefined
-      : quotas?.usageOf(this.client.principal.name, clientId)
-    const startedAtMs = usage === undefined ? 0 : host.clock.monotonicMs()
-    const request = entry.readRequest(bytes, header.bodyStart, end, apiVersion)
-    const context: RequestContext = { apiVersion, clientId, caller: this.client, broker, usage }
-    const inTurns = isLong(entry, frameBytes)
-    const isForwarded = forwarder !== undefined && entry.forwarding !== undefined
-    const response = isForwarded
-      ? forwarder.forward(entry, context, request, bytes.subarray(header.bodyStart, end))
-      : inTurns
-        ? this.#handleLong(entry, context, request, frameBytes)
-        : entry.bursty
-          ? host.burstQueue.run(() => entry.handle(context, request), usage)
-          : entry.handle(context, request)
+    const context = this.#dispatcher.readHeader(entry, bytes, start, end)
+    const response = this.#dispatcher.dispatch(entry, context, bytes, start, end)
+    const { usage, nextWaits } = context
     chargedBytes = entry.outlivesFrame ? 0 : chargedBytes * entry.heldPerByte
-    if (usage !== undefined) {
-      if (entry.apiKey === ApiKey.Produce) usage.produced(frameBytes)
-      usage.worked(host.clock.monotonicMs() - startedAtMs)
-      this.#pauseFor(usage.throttleMs)
-    }
-    const { nextWaits } = context
-    this.#isAlone = inTurns || nextWaits !== undefined
+    this.#isAlone = isLong(entry, frameBytes) || nextWaits !== undefined
     if (nextWaits instanceof Promise) nextWaits.then(this.#notAlone, () => undefined)
     if (response instanceof Promise) {
       const version = apiVersion
@@ -572,70 +497,24 @@ export class Connection implements SocketReceiver {
       this.#await({ entry, version, correlationId, chargedBytes, frame, usage, outcome }, response)
     } else {
       if (frame !== undefined) bigBuffers.release(frame)
-      this.#answered(entry, apiVersion, correlationId, response, usage)
+      this.#responded(entry, apiVersion, correlationId, response, usage)
     }
   }
 
-  #handleLong(
-    entry: ApiEntry,
-    context: RequestContext,
-    request: Requests[ApiName],
-    frameBytes: number,
-  ): Promise<HandlerResult<ApiName>> {
-    const { clock, memory } = this.#host
-    if (!entry.outlivesFrame) return handleLong(entry, context, request, clock)
-    memory.charge(frameBytes)
-    return handleLong(entry, context, request, clock, () => memory.release(frameBytes))
-  }
-
-  #answered(
+  #responded(
     entry: ApiEntry,
     version: number,
     correlationId: number,
     response: GivenResponse,
     usage: Usage | undefined,
   ): void {
-    const outcome = this.#encode(entry, version, correlationId, response, usage)
+    const outcome = this.#dispatcher.encode(entry, version, correlationId, response, usage)
     if (this.#pending.length === 0) this.#deliver(outcome)
     else {
       const frame = undefined
       const chargedBytes = 0
       this.#pending.push({ entry, version, correlationId, chargedBytes, frame, usage, outcome })
     }
-  }
-
-  /**
-   * Encodes the response. A throttled answer says how long its client has to wait and is sent at
-   * once; then the connection pauses for that time (KIP-219).
-   */
-  #encode(
-    entry: ApiEntry,
-    version: number,
-    correlationId: number,
-    response: GivenResponse,
-    usage: Usage | undefined,
-  ): Outcome {
-    if (usage === undefined) return encodeResponse(entry, version, correlationId, response)
-    const { clock } = this.#host
-    const startedAtMs = clock.monotonicMs()
-    const throttleMs = response instanceof EncodedResponse ? response.throttleMs : usage.throttleMs
-    this.#pauseFor(throttleMs)
-    const outcome = encodeResponse(entry, version, correlationId, response, throttleMs)
-    usage.worked(clock.monotonicMs() - startedAtMs)
-    return outcome
-  }
-
-  /** Starts no requests for this time. */
-  #pauseFor(ms: number): void {
-    const { clock } = this.#host
-    const untilMs = clock.monotonicMs() + ms
-    if (ms === 0 || untilMs <= this.#throttledUntilMs || this.#state === 'closed') return
-    this.#throttledUntilMs = untilMs
-    this.#throttled?.cancel()
-    this.#throttled = clock.after(ms, () => {
-      this.#throttled = undefined
-      this.work()
-    })
   }
 
   #await(pending: PendingRequest, response: Promise<GivenResponse>): void {
@@ -656,7 +535,7 @@ export class Connection implements SocketReceiver {
     if (this.#state === 'closed') return
     try {
       const { entry, version, correlationId, usage } = settled
-      settled.outcome = this.#encode(entry, version, correlationId, response, usage)
+      settled.outcome = this.#dispatcher.encode(entry, version, correlationId, response, usage)
     } catch (error) {
       this.#requestFailed(settled.entry, settled.version, error)
       return
@@ -684,9 +563,8 @@ export class Connection implements SocketReceiver {
     if (this.#sasl !== undefined) this.#afterResponse(this.#sasl)
   }
 
-  #afterResponse(sasl: SaslSession): void {
-    const { maxFrameBytes, limits } = this.#host
-    this.#decoder.maxFrameBytes = sasl.isOpen ? maxFrameBytes : limits.beforeAuthenticationBytes
+  #afterResponse(sasl: SaslAuthenticator): void {
+    this.#decoder.maxFrameBytes = sasl.maxFrameBytes
     const problem = this.client.lastResponseBecause
     if (problem !== undefined) this.#closeBehindResponses('authentication failed', { problem })
   }
@@ -697,7 +575,7 @@ export class Connection implements SocketReceiver {
    */
   #closeBehindResponses(reason: CloseReason, fields: object): void {
     if (this.#state !== 'ready') return
-    this.#host.closing(this, reason, { clientId: loggable(this.#clientId), ...fields })
+    this.#host.closing(this, reason, { clientId: loggable(this.#dispatcher.clientId), ...fields })
     this.#pending.length = 0
     this.finish()
     this.#stopReading()
@@ -738,21 +616,21 @@ export class Connection implements SocketReceiver {
   #readAgain(): void {
     if (this.#reading) return
     this.#reading = true
-    this.#pace.resume(this.#host.nowMs)
+    this.#receiveDeadline.resume(this.#host.nowMs)
     this.socket.resume()
   }
 
   #stopReading(): void {
     if (!this.#reading) return
     this.#reading = false
-    this.#pace.pause(this.#host.nowMs)
+    this.#receiveDeadline.pause(this.#host.nowMs)
     this.socket.pause()
   }
 
   #release(): void {
     if (this.#state === 'closed') return
     this.#state = 'closed'
-    this.#throttled?.cancel()
+    this.#dispatcher.close()
     this.#decoder.close()
     this.unsent.drop()
     this.#host.gone(this)
@@ -770,14 +648,6 @@ function otherProtocol(bytes: Buffer): string | undefined {
   if (/^(GET|POST|PUT|HEAD|OPTI|CONN)/.test(bytes.toString('latin1')))
     return 'the client speaks HTTP'
   return undefined
-}
-
-function authenticates(apiKey: number): boolean {
-  return (
-    apiKey === ApiKey.ApiVersions ||
-    apiKey === ApiKey.SaslHandshake ||
-    apiKey === ApiKey.SaslAuthenticate
-  )
 }
 
 function isServed(entry: ApiEntry, version: number): boolean {

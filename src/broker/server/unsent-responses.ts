@@ -1,7 +1,12 @@
 import type { Chunk } from '#protocol'
 import { bigBuffers, POOLED_FROM_BYTES } from '../../base/big-buffers.ts'
 import type { Socket } from '../../env/env.ts'
-import type { ConnectionHost } from './connection.ts'
+
+export interface UnsentResponsesHost {
+  readonly nowMs: number
+  /** Called with the change of the memory that unsent responses hold. */
+  unsentChanged(bytes: number): void
+}
 
 /**
  * The responses of one connection that the kernel has not accepted yet: first those of this turn,
@@ -12,7 +17,7 @@ export class UnsentResponses {
   queuedBytes = 0
   /** How many of them are in memory, not in files. */
   queuedMemoryBytes = 0
-  readonly #host: Pick<ConnectionHost, 'nowMs' | 'unsentChanged'>
+  readonly #host: UnsentResponsesHost
   readonly #socket: Socket
   /** Answers of this turn, which the socket gets at its end. */
   #chunks: Chunk[] = []
@@ -20,7 +25,7 @@ export class UnsentResponses {
   #progress = 0
   #progressAtMs = 0
 
-  constructor(host: Pick<ConnectionHost, 'nowMs' | 'unsentChanged'>, socket: Socket) {
+  constructor(host: UnsentResponsesHost, socket: Socket) {
     this.#host = host
     this.#socket = socket
   }

@@ -1,0 +1,171 @@
+import { ApiKey, type ApiName, type Requests } from '#protocol'
+import type { Clock, Timer } from '../../env/env.ts'
+import type { FrameMemory } from '../../wire/frame-memory.ts'
+import type { HeaderReader } from '../../wire/header-reader.ts'
+import type { BrokerContext, HandlerResult, RequestContext } from '../api/request-context.ts'
+import type { ClientQuotas } from '../quota/client-quotas.ts'
+import type { Usage } from '../quota/usage.ts'
+import type { ApiEntry } from './api-entries.ts'
+import type { BurstQueue } from './burst-queue.ts'
+import type { ConnectedClient } from './connected-client.ts'
+import type { Forwarder } from './forwarder.ts'
+import { handleLong, isLong } from './long-request.ts'
+import {
+  EncodedResponse,
+  encodeResponse,
+  type GivenResponse,
+  type Outcome,
+} from './response-encoding.ts'
+
+/** The server as the dispatchers of its connections see it. */
+export interface DispatchHost {
+  readonly entries: readonly (ApiEntry | undefined)[]
+  readonly context: BrokerContext
+  /** Undefined if this node is the only possible controller. */
+  readonly forwarder: Forwarder | undefined
+  readonly quotas: ClientQuotas | undefined
+  readonly clock: Clock
+  readonly burstQueue: BurstQueue
+  readonly header: HeaderReader
+  readonly memory: FrameMemory
+}
+
+/** Longer client ids are decoded with each request instead of being cached. */
+const REMEMBERED_CLIENT_ID_LENGTH = 128
+
+/**
+ * Decodes the requests of one connection, gives each to its handler or forwards it to the active
+ * controller, and encodes the responses. Charges that work to the client's quotas.
+ */
+export class RequestDispatcher {
+  readonly #host: DispatchHost
+  readonly #client: ConnectedClient
+  readonly #throttleEnded: () => void
+  #clientId: string | null = null
+  /** Ends the pause imposed by a quota; undefined without one. */
+  #throttleTimer: Timer | undefined
+  #throttledUntilMs = 0
+  #isClosed = false
+
+  constructor(host: DispatchHost, client: ConnectedClient, throttleEnded: () => void) {
+    this.#host = host
+    this.#client = client
+    this.#throttleEnded = throttleEnded
+  }
+
+  /** The latest client id that was short enough to be cached. */
+  get clientId(): string | null {
+    return this.#clientId
+  }
+
+  /** True while a quota forbids the connection to start requests. */
+  get isThrottled(): boolean {
+    return this.#throttleTimer !== undefined
+  }
+
+  /**
+   * Returns the entry of an API, or undefined if it is unknown. APIs for nodes are unknown to
+   * clients.
+   */
+  entryOf(apiKey: number): ApiEntry | undefined {
+    const entry = this.#host.entries[apiKey]
+    return entry?.nodesOnly === true && !this.#client.mayBeNode ? undefined : entry
+  }
+
+  /** Reads the rest of the header whose fixed part `host.header` has just read. */
+  readHeader(entry: ApiEntry, bytes: Buffer, start: number, end: number): RequestContext {
+    const { header, context: broker, quotas } = this.#host
+    const { apiVersion } = header
+    header.expectedClientId = this.#clientId
+    header.readRest(bytes, start, end, apiVersion >= entry.flexibleSince)
+    const { clientId } = header
+    if (clientId !== null && clientId.length <= REMEMBERED_CLIENT_ID_LENGTH) {
+      this.#clientId = clientId
+    }
+    const caller = this.#client
+    const usage = entry.nodesOnly ? undefined : quotas?.usageOf(caller.principal.name, clientId)
+    return { apiVersion, clientId, caller, broker, usage }
+  }
+
+  /**
+   * Decodes the body of the frame whose header was read last, and starts the request. Throws
+   * `ProtocolError` if it is malformed.
+   */
+  dispatch(
+    entry: ApiEntry,
+    context: RequestContext,
+    bytes: Buffer,
+    start: number,
+    end: number,
+  ): GivenResponse | Promise<GivenResponse> {
+    const { header, forwarder, burstQueue, clock } = this.#host
+    const { apiVersion, usage } = context
+    const frameBytes = end - start
+    const startedAtMs = usage === undefined ? 0 : clock.monotonicMs()
+    const request = entry.readRequest(bytes, header.bodyStart, end, apiVersion)
+    const isForwarded = forwarder !== undefined && entry.forwarding !== undefined
+    const response = isForwarded
+      ? forwarder.forward(entry, context, request, bytes.subarray(header.bodyStart, end))
+      : isLong(entry, frameBytes)
+        ? this.#handleLong(entry, context, request, frameBytes)
+        : entry.bursty
+          ? burstQueue.run(() => entry.handle(context, request), usage)
+          : entry.handle(context, request)
+    if (usage !== undefined) {
+      if (entry.apiKey === ApiKey.Produce) usage.produced(frameBytes)
+      usage.worked(clock.monotonicMs() - startedAtMs)
+      this.#throttle(usage.throttleMs)
+    }
+    return response
+  }
+
+  #handleLong(
+    entry: ApiEntry,
+    context: RequestContext,
+    request: Requests[ApiName],
+    frameBytes: number,
+  ): Promise<HandlerResult<ApiName>> {
+    const { clock, memory } = this.#host
+    if (!entry.outlivesFrame) return handleLong(entry, context, request, clock)
+    memory.charge(frameBytes)
+    return handleLong(entry, context, request, clock, () => memory.release(frameBytes))
+  }
+
+  /**
+   * Encodes the response. A throttled response says how long its client has to wait and is sent at
+   * once; then the connection pauses for that time (KIP-219).
+   */
+  encode(
+    entry: ApiEntry,
+    version: number,
+    correlationId: number,
+    response: GivenResponse,
+    usage: Usage | undefined,
+  ): Outcome {
+    if (usage === undefined) return encodeResponse(entry, version, correlationId, response)
+    const { clock } = this.#host
+    const startedAtMs = clock.monotonicMs()
+    const throttleMs = response instanceof EncodedResponse ? response.throttleMs : usage.throttleMs
+    this.#throttle(throttleMs)
+    const outcome = encodeResponse(entry, version, correlationId, response, throttleMs)
+    usage.worked(clock.monotonicMs() - startedAtMs)
+    return outcome
+  }
+
+  #throttle(ms: number): void {
+    const { clock } = this.#host
+    const untilMs = clock.monotonicMs() + ms
+    if (ms === 0 || untilMs <= this.#throttledUntilMs || this.#isClosed) return
+    this.#throttledUntilMs = untilMs
+    this.#throttleTimer?.cancel()
+    this.#throttleTimer = clock.after(ms, () => {
+      this.#throttleTimer = undefined
+      this.#throttleEnded()
+    })
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#throttleTimer?.cancel()
+  }
+}
