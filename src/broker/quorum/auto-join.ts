@@ -15,18 +15,18 @@ const PAUSE_MS = 200
 export class AutoJoin {
   readonly #clock: Clock
   readonly #logger: Logger
-  readonly #metadataLog: Pick<RaftDriver, 'requestVote'>
+  readonly #metadataLog: Pick<RaftDriver, 'joinVoters'>
   #timer: Timer | undefined
   #stopped = false
 
-  constructor(clock: Clock, logger: Logger, metadataLog: Pick<RaftDriver, 'requestVote'>) {
+  constructor(clock: Clock, logger: Logger, metadataLog: Pick<RaftDriver, 'joinVoters'>) {
     this.#clock = clock
     this.#logger = logger
     this.#metadataLog = metadataLog
   }
 
   start(): void {
-    void this.#send()
+    void this.#join()
   }
 
   stop(): void {
@@ -34,15 +34,15 @@ export class AutoJoin {
     this.#timer?.cancel()
   }
 
-  async #send(): Promise<void> {
+  async #join(): Promise<void> {
     try {
-      const outcome = await this.#metadataLog.requestVote()
-      if (outcome === 'given') this.#logger.info({}, 'this controller is now a voter')
+      const outcome = await this.#metadataLog.joinVoters()
+      if (outcome === 'joined') this.#logger.info({}, 'this controller is now a voter')
       if (outcome !== 'nobody to ask') return
     } catch (error) {
       if (!(error instanceof KafkaError) && !(error instanceof NetworkError)) throw error
       this.#logger.debug({ reason: error.message }, 'not a voter yet')
     }
-    if (!this.#stopped) this.#timer = this.#clock.after(PAUSE_MS, () => void this.#send())
+    if (!this.#stopped) this.#timer = this.#clock.after(PAUSE_MS, () => void this.#join())
   }
 }

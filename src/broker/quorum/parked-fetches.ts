@@ -34,7 +34,7 @@ export class ParkedFetches {
     }
   }
 
-  responseNews(endOffset: number, highWatermark: number): void {
+  respondWithNews(endOffset: number, highWatermark: number): void {
     for (const fetch of [...this.#parked.keys()]) {
       if (endOffset > fetch.offset || highWatermark > fetch.highWatermark) {
         this.#end(fetch, fetch.respond)

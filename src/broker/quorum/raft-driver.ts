@@ -1,18 +1,16 @@
 import {
   type ControlRequest,
-  type ControlRequestBody,
   type ControlResponse,
   type ControlResponseBody,
   ErrorCode,
   KafkaError,
   type MetadataRecord,
-  requireAccepted,
   toNumber,
 } from '#protocol'
 import { assert } from '../../base/assert.ts'
 import { hostPort } from '../../base/host-port.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { DiskError, type Env, NetworkError, type Timer } from '../../env/env.ts'
+import { type Env, NetworkError, type Timer } from '../../env/env.ts'
 import { pause, within } from '../../env/pause.ts'
 import { refused } from '../log/append-result.ts'
 import { isPassing } from '../log/disk-errors.ts'
@@ -30,25 +28,24 @@ import { MetadataStorage } from './metadata-storage.ts'
 import { ParkedFetches } from './parked-fetches.ts'
 import { PendingBatches } from './pending-batches.ts'
 import type { QuorumPlace } from './quorum-config.ts'
+import { type JoinOutcome, QuorumDiscovery, quorumStateResponse } from './quorum-discovery.ts'
 import { Raft } from './raft.ts'
+import { RaftActionQueue } from './raft-action-queue.ts'
 import type { Destination, DurableVote, RaftAction } from './raft-actions.ts'
 import type { BatchShape, RaftRequest } from './raft-messages.ts'
 import { RaftTransport } from './raft-transport.ts'
 import {
   type FetchLimits,
-  keyFromWire,
-  keyToWire,
-  leaderToWire,
   requestFromWire,
   requestToWire,
   responseFromWire,
   responseToWire,
 } from './raft-wire.ts'
 import { metadataBatch, metadataBatches } from './record-batches.ts'
-import type { SnapshotContent, SnapshotId } from './snapshot-files.ts'
+import { SnapshotLoader } from './snapshot-loader.ts'
 import { SnapshotSchedule } from './snapshot-schedule.ts'
-import { fetchSnapshot, serveSnapshot } from './snapshot-transfer.ts'
-import { isNoResponse, type OnWaiting, type QuorumResponse, StartWatch } from './start-watch.ts'
+import { serveSnapshot } from './snapshot-transfer.ts'
+import { type OnWaiting, StartWatch } from './start-watch.ts'
 import { type NodeEndpoint, type ReplicaKey, VoterHistory, type VoterSet } from './voter-set.ts'
 
 export interface RaftDriverOptions {
@@ -97,6 +94,12 @@ export class RaftDriver implements MetadataLog {
   readonly #storage: MetadataStorage
   readonly #snapshots: SnapshotSchedule
   readonly #transport: RaftTransport
+  readonly #discovery: QuorumDiscovery
+  readonly #actions = new RaftActionQueue({
+    run: (action) => this.#do(action),
+    drained: () => this.#settled(),
+    failed: (error) => this.#fail(error),
+  })
   readonly #pending = new PendingBatches()
   readonly #parked: ParkedFetches
   readonly #appliedWaits: AppliedWaits
@@ -109,8 +112,6 @@ export class RaftDriver implements MetadataLog {
   #announcedLeaderId = -1
   /** Origin of the last foreign log that was reported. */
   #reportedOrigin: string | undefined
-  #queue: RaftAction[] = []
-  #working = false
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
   #ready: { readonly resolve: () => void; readonly reject: (error: Error) => void } | undefined
   #failure: KafkaError | undefined
@@ -130,6 +131,7 @@ export class RaftDriver implements MetadataLog {
     })
     this.#snapshots = new SnapshotSchedule(config, env.logger, this.#storage)
     this.#transport = new RaftTransport(options.peers)
+    this.#discovery = new QuorumDiscovery(this.#transport, () => this.#requestTimeoutMs)
     this.#parked = new ParkedFetches(env.clock)
     this.#appliedWaits = new AppliedWaits(env.clock, () => this.#raft?.leaderState)
   }
@@ -215,7 +217,7 @@ export class RaftDriver implements MetadataLog {
       logger: env.logger,
       raft: this.raft,
       bootstrap,
-      send: (place) => this.#quorumStateAt(place),
+      send: (place) => this.#discovery.stateAt(place),
       onWaiting: this.#options.onWaiting,
     })
     try {
@@ -243,7 +245,7 @@ export class RaftDriver implements MetadataLog {
     // The queue of a leader is empty, unless a change of voters is waiting for disk space. That
     // must be written first.
     const { errorCode, baseOffset, message } =
-      this.#queue.length > 0
+      this.#actions.waiting.length > 0
         ? refused(ErrorCode.KAFKA_STORAGE_ERROR)
         : this.#storage.append(batch, 'coordinator', raft.epoch)
     if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR && raft.voters.size > 1) {
@@ -285,7 +287,9 @@ export class RaftDriver implements MetadataLog {
         this.#nowMs,
       )
     }
-    if (request.request === 'quorumState') return { quorumState: this.#quorumState() }
+    if (request.request === 'quorumState') {
+      return quorumStateResponse(this.#started(), this.#options.clusterId)
+    }
     const known = requestFromWire(request)
     if (known === undefined) return undefined
     const raft = this.#started()
@@ -297,36 +301,16 @@ export class RaftDriver implements MetadataLog {
   }
 
   /**
-   * Asks the leader for a vote for this node (KIP-1186). Rejects with `NetworkError`, or with
+   * Asks the leader to make this node a voter (KIP-1186). Rejects with `NetworkError`, or with
    * `KafkaError` if the leader refuses.
    */
-  async requestVote(): Promise<'given' | 'voted already' | 'nobody to ask'> {
-    const { self, endpoint, isVoter, leader } = this.#started()
-    if (isVoter) return 'voted already'
-    if (endpoint === undefined || leader.endpoint === undefined) return 'nobody to ask'
-    const joinQuorum = { voter: { key: keyToWire(self), endpoint } }
-    await this.#request(leader.endpoint, { joinQuorum })
-    return 'given'
+  async joinVoters(): Promise<JoinOutcome> {
+    return this.#discovery.join(this.#started())
   }
 
   /** Returns the replica that answers at this address; undefined if none of this cluster does. */
-  async nodeAt(endpoint: NodeEndpoint): Promise<ReplicaKey | undefined> {
-    try {
-      return keyFromWire((await this.#quorumStateAt(endpoint)).replica)
-    } catch (error) {
-      if (isNoResponse(error)) return undefined
-      throw error
-    }
-  }
-
-  async #quorumStateAt(endpoint: NodeEndpoint): Promise<QuorumResponse> {
-    return (await this.#request(endpoint, { quorumState: {} })).quorumState ?? {}
-  }
-
-  async #request(endpoint: NodeEndpoint, request: ControlRequestBody): Promise<ControlResponse> {
-    const response = await this.#transport.send(endpoint, 'urgent', request, this.#requestTimeoutMs)
-    requireAccepted(response)
-    return response
+  nodeAt(endpoint: NodeEndpoint): Promise<ReplicaKey | undefined> {
+    return this.#discovery.nodeAt(endpoint)
   }
 
   get #requestTimeoutMs(): number {
@@ -334,27 +318,11 @@ export class RaftDriver implements MetadataLog {
   }
 
   /**
-   * Reports whether this node may hear from a leader of the quorum. Asks the other voters whether
-   * they run: without a majority there is none. A node whose log has failed does not learn of a new
-   * one.
+   * Reports whether this node may hear from a leader of the quorum: without a majority there is
+   * none. A node whose log has failed does not learn of a new one.
    */
   async mayHaveLeader(): Promise<boolean> {
-    if (this.#failure !== undefined) return false
-    const { self, voters } = this.raft
-    const others = voters.others(self)
-    const found = await Promise.all(others.map(({ endpoint }) => this.nodeAt(endpoint)))
-    const missing = found.filter((replica) => replica === undefined).length
-    return voters.size - missing >= voters.majority
-  }
-
-  #quorumState() {
-    const { self, leader, voters } = this.#started()
-    return {
-      replica: keyToWire(self),
-      leader: leaderToWire(leader),
-      voters: voters.voters.map((voter) => ({ key: keyToWire(voter), endpoint: voter.endpoint })),
-      clusterId: this.#options.clusterId,
-    }
+    return this.#failure === undefined && this.#discovery.isMajorityRunning(this.raft)
   }
 
   stop(): Promise<boolean> {
@@ -405,26 +373,8 @@ export class RaftDriver implements MetadataLog {
   // Actions.
 
   #run(actions: readonly RaftAction[]): void {
-    for (const action of actions) this.#queue.push(action)
-    this.#work()
-  }
-
-  #work(): void {
-    if (this.#working || this.#failure !== undefined) return
-    for (;;) {
-      const action = this.#queue.shift()
-      if (action === undefined) break
-      const done = this.#do(action)
-      if (done === undefined) continue
-      this.#working = true
-      const goOn = () => {
-        this.#working = false
-        this.#work()
-      }
-      done.then(goOn, (error: unknown) => this.#fail(error))
-      return
-    }
-    this.#settled()
+    this.#actions.add(actions)
+    this.#actions.work()
   }
 
   #do(action: RaftAction): Promise<void> | undefined {
@@ -447,7 +397,7 @@ export class RaftDriver implements MetadataLog {
       case 'truncate':
         return this.#truncate(action)
       case 'fetchSnapshot':
-        void this.#loadSnapshot(action.id, action.from)
+        void this.#snapshotLoader().load(action.id, action.from)
         return undefined
       case 'commit':
         this.#snapshots.newBytes += this.#pending.apply(action.highWatermark, this.#reader)
@@ -462,7 +412,7 @@ export class RaftDriver implements MetadataLog {
 
   /** Stores the vote. Skipped if the next action replaces it before anything else happens. */
   #persist(state: DurableVote): Promise<void> | undefined {
-    const next = this.#queue.find(({ type }) => type !== 'changed')
+    const next = this.#actions.waiting.find(({ type }) => type !== 'changed')
     if (next?.type === 'persist') return undefined
     return this.#storage.persist(state).catch((error: unknown) => {
       if (!isPassing(error)) throw error
@@ -610,13 +560,9 @@ export class RaftDriver implements MetadataLog {
 
   /** Retries an action while the disk is full. All later actions wait, since they depend on it. */
   #retryLater(action: RaftAction): Promise<void> {
-    this.#queue.unshift(action)
+    this.#actions.addFirst(action)
     // A node with free space may lead by now, and callers that wait for this node must learn that.
     if (this.raft.role !== 'leader') this.#stoppedLeading()
-    return this.#pause()
-  }
-
-  #pause(): Promise<void> {
     return pause(this.#options.env.clock, APPEND_RETRY_MS)
   }
 
@@ -635,66 +581,20 @@ export class RaftDriver implements MetadataLog {
     assert(logEndOffset === endOffset, 'the log is cut between batches')
   }
 
-  async #loadSnapshot(id: SnapshotId, from: Destination): Promise<void> {
-    const { raft } = this
-    const { logger, clock } = this.#options.env
-    try {
-      const bytes = await fetchSnapshot({
-        id,
-        replica: raft.self,
-        epoch: raft.epoch,
-        send: (request) =>
-          this.#transport.send(from.endpoint, 'fetch', request, this.#requestTimeoutMs),
-        progressed: () => raft.snapshotProgressed(id, this.#nowMs),
-      })
-      if (this.#stopped || this.#working || !raft.snapshotArrived(id)) {
-        raft.snapshotFailed(id, this.#nowMs)
-      } else {
-        await this.#takeSnapshotOver(id, bytes)
-      }
-    } catch (error) {
-      logger.warn({ ...id, err: error }, 'a snapshot could not be fetched')
-      // There may be disk space for it soon.
-      if (isPassing(error)) await this.#pause()
-      raft.snapshotFailed(id, this.#nowMs)
-    }
-    clock.endOfTick(() => this.#work())
-  }
-
-  /**
-   * Replaces the log with a snapshot of the leader. No other action is carried out in the meantime.
-   * Rejects if the snapshot could not be stored.
-   */
-  async #takeSnapshotOver(id: SnapshotId, bytes: Buffer): Promise<void> {
-    const { snapshots } = this.#storage
-    this.#working = true
-    let isKept = false
-    try {
-      const content = await snapshots.adopt(id, bytes)
-      isKept = true
-      await this.#replaceLog(id, content)
-      this.#working = false
-    } catch (error) {
-      const isDiskBroken = error instanceof DiskError && !isPassing(error)
-      if (isKept || isDiskBroken) {
-        this.#fail(error)
-        return
-      }
-      this.raft.snapshotRefused()
-      this.#working = false
-      this.#work()
-      throw error
-    }
-  }
-
-  async #replaceLog(id: SnapshotId, { records, voters }: SnapshotContent): Promise<void> {
-    await this.#snapshots.idle()
-    await this.#storage.replaceLog(id)
-    this.#pending.truncate(0)
-    this.#snapshots.newBytes = 0
-    this.#reader.load(records, id.endOffset)
-    this.#options.env.logger.info({ ...id }, 'snapshot loaded from the leader')
-    for (const action of this.raft.snapshotLoaded(id, voters, this.#nowMs)) this.#queue.push(action)
+  #snapshotLoader(): SnapshotLoader {
+    return new SnapshotLoader({
+      env: this.#options.env,
+      raft: this.raft,
+      actions: this.#actions,
+      storage: this.#storage,
+      schedule: this.#snapshots,
+      pending: this.#pending,
+      listener: this.#reader,
+      diskRetryMs: APPEND_RETRY_MS,
+      send: (to, request) => this.#transport.send(to, 'fetch', request, this.#requestTimeoutMs),
+      isStopped: () => this.#stopped,
+      failed: (error) => this.#fail(error),
+    })
   }
 
   // Progress.
@@ -703,7 +603,7 @@ export class RaftDriver implements MetadataLog {
     if (this.#raft === undefined || !this.#storage.isOpen) return
     const { failed } = this.#storage.log
     if (failed !== undefined) this.#fail(failed)
-    else this.#work()
+    else this.#actions.work()
   }
 
   /**
@@ -723,7 +623,7 @@ export class RaftDriver implements MetadataLog {
       this.#ready = undefined
     }
     const { highWatermark } = raft.emptyFetch(ErrorCode.NONE)
-    this.#parked.responseNews(log.writtenOffset, highWatermark)
+    this.#parked.respondWithNews(log.writtenOffset, highWatermark)
     this.#appliedWaits.progressed()
     this.#snapshots.writeWhenDue(raft, this.#reader, (error) => this.#fail(error))
     this.#setTimer()
@@ -771,6 +671,7 @@ export class RaftDriver implements MetadataLog {
   #fail(error: unknown): void {
     if (this.#failure !== undefined) return
     this.#failure = new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, 'the metadata log has failed')
+    this.#actions.abort()
     this.#raft?.stop()
     this.#timer?.timer.cancel()
     this.#pending.rejectAll(this.#failure)

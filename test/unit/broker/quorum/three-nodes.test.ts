@@ -497,8 +497,8 @@ describe('three nodes over real sockets', () => {
     // leave the quorum without a majority.
     const refusals = new Set<string>()
     const send = () =>
-      fresh.metadataLog.requestVote().catch((error) => void refusals.add(String(error)))
-    await expect.poll(send, SOON).toBe('given')
+      fresh.metadataLog.joinVoters().catch((error) => void refusals.add(String(error)))
+    await expect.poll(send, SOON).toBe('joined')
     expect([...refusals].join()).not.toMatch(/already/)
     await expect.poll(() => fresh.metadataLog.raft.isVoter, SOON).toBe(true)
     expect(raft.voters.voters.map(({ id }) => id)).toEqual(IDS)
