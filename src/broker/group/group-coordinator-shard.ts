@@ -3,7 +3,6 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock, Random } from '../../env/env.ts'
 import type { CoordinatorShard, Decision, ShardHost } from '../coordinator/coordinator-shard.ts'
 import { Deadline } from '../coordinator/deadlines.ts'
-import type { OwnTopic } from '../coordinator/internal-topics.ts'
 import type { TransactionalProducer, TransactionMarker } from '../coordinator/partition-store.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import type { ClassicGroup, GroupState } from './classic/classic-group.ts'
@@ -21,7 +20,6 @@ import {
   refusedSync,
   type SyncResponse,
 } from './classic/classic-responses.ts'
-import type { ConsumerGroup } from './consumer/consumer-group.ts'
 import { ConsumerProtocol } from './consumer/consumer-protocol.ts'
 import type { ResolvedPattern } from './consumer/consumer-records.ts'
 import type {
@@ -34,6 +32,7 @@ import { groupTombstones } from './consumer/consumer-tombstones.ts'
 import { GroupMigration } from './consumer/migration.ts'
 import { CountedGroups } from './group-count.ts'
 import type { ClassicGroupRecord, GroupRecord, OffsetRecord } from './group-records.ts'
+import { type EpochGroups, type Group, groupOf, isVacant } from './group-types.ts'
 import type { EpochRecord } from './kept-memory.ts'
 import { GROUPS_PER_SWEEP, RECORDS_PER_SWEEP } from './limits.ts'
 import { NO_BYTES } from './member.ts'
@@ -49,23 +48,13 @@ import {
   requireReadAllowed,
 } from './offsets/offset-protocol.ts'
 import type { ProtocolOptions } from './protocol-options.ts'
-import type { ShareGroup } from './share/share-group.ts'
-import { ShareProtocol, unlisted } from './share/share-protocol.ts'
-import { isShareRecord, type StatefulTopic } from './share/share-records.ts'
-import type {
-  ShareGroupDescription,
-  ShareHeartbeatRequest,
-  ShareHeartbeatResponse,
-  StartingTopic,
-} from './share/share-requests.ts'
-import type { StreamsGroup, StreamsGroupState } from './streams/streams-group.ts'
+import { ShareOperations } from './share/share-operations.ts'
+import { ShareProtocol } from './share/share-protocol.ts'
+import { isShareRecord } from './share/share-records.ts'
+import type { StreamsGroupState } from './streams/streams-group.ts'
+import { StreamsOperations } from './streams/streams-operations.ts'
 import { StreamsProtocol } from './streams/streams-protocol.ts'
 import { isStreamsRecord } from './streams/streams-records.ts'
-import type {
-  StreamsGroupDescription,
-  StreamsHeartbeatRequest,
-  StreamsHeartbeatResponse,
-} from './streams/streams-requests.ts'
 
 export interface GroupCoordinatorShardOptions extends ProtocolOptions {
   readonly random: Random
@@ -88,10 +77,6 @@ export interface GroupListing {
   readonly protocolType: string
 }
 
-type EpochGroups = ConsumerGroup | ShareGroup | StreamsGroup
-type Group = ClassicGroup | EpochGroups
-type GroupOf<Type extends Group['type']> = Extract<Group, { readonly type: Type }>
-
 /** The rules of one type of group with epochs. */
 interface EpochProtocol<OfType extends EpochGroups, OwnRecord extends EpochRecord> {
   newGroup(groupId: string): OfType
@@ -111,6 +96,8 @@ const GROUP_EPOCHS: ReadonlySet<string> = new Set<EpochRecord['type']>([
 /** All groups of one partition of `__consumer_offsets`, with their committed offsets. */
 export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   readonly offsets: GroupOffsets
+  readonly share: ShareOperations
+  readonly streams: StreamsOperations
   readonly #host: ShardHost<GroupRecord>
   readonly #clock: Clock
   readonly #config: BrokerConfig
@@ -150,14 +137,9 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     })
     this.#share = new ShareProtocol(options)
     this.#streams = new StreamsProtocol(options)
+    this.share = new ShareOperations(this.#groups, this.#share)
+    this.streams = new StreamsOperations(this.#groups, this.#streams, this.#classic)
     this.#refreshPatterns = options.refreshPatterns
-  }
-
-  /** Returns undefined if the group does not exist or has another type. */
-  #groupOf<Type extends Group['type']>(type: Type, groupId: string): GroupOf<Type> | undefined {
-    const group = this.#groups.get(groupId)
-    // TypeScript does not narrow a union by a type parameter.
-    return group?.type === type ? (group as GroupOf<Type>) : undefined
   }
 
   // Stored state
@@ -166,13 +148,13 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     if (record.type === 'group') this.#replayGroup(record)
     else if (record.type === 'offset') this.#replayOffset(record, producer)
     else if (isShareRecord(record)) {
-      const group = this.#groupOf('share', record.groupId)
+      const group = groupOf(this.#groups, 'share', record.groupId)
       this.#replayEpochs(this.#share, group, record, timestampMs)
     } else if (isStreamsRecord(record)) {
-      const group = this.#groupOf('streams', record.groupId)
+      const group = groupOf(this.#groups, 'streams', record.groupId)
       this.#replayEpochs(this.#streams, group, record, timestampMs)
     } else {
-      const group = this.#groupOf('consumer', record.groupId)
+      const group = groupOf(this.#groups, 'consumer', record.groupId)
       this.#replayEpochs(this.#consumer, group, record, timestampMs)
     }
   }
@@ -261,147 +243,6 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     this.offsets.dropped()
   }
 
-  // Members of streams groups
-
-  /**
-   * Returns the group, or a new one for a member that joins, which may
-   * replace an empty classic group. Throws if the group has another type.
-   */
-  #streamsGroup(request: StreamsHeartbeatRequest): StreamsGroup {
-    const { groupId, memberId, memberEpoch, clientHost } = request
-    const existing = this.#groups.get(groupId)
-    if (existing?.type === 'streams') return existing
-    if (memberEpoch !== 0) throw unknownMember(groupId, memberId)
-    if (!isVacant(existing)) {
-      throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a streams group.`)
-    }
-    if (existing === undefined) this.#groups.requireRoom(groupId, clientHost)
-    return this.#streams.newGroup(groupId)
-  }
-
-  /** Returns the internal topics of the group that do not exist yet. */
-  missingStreamsTopics(request: StreamsHeartbeatRequest): readonly OwnTopic[] {
-    return this.#streams.missingTopics(this.#streamsGroup(request), request)
-  }
-
-  streamsHeartbeat(
-    request: StreamsHeartbeatRequest,
-  ): Decision<GroupRecord, StreamsHeartbeatResponse> {
-    const { groupId, memberEpoch } = request
-    const group = this.#streamsGroup(request)
-    if (memberEpoch < 0) return this.#streams.leave(group, request)
-    const decision = this.#streams.heartbeat(group, request)
-    const before = this.#groupOf('classic', groupId)
-    if (before !== undefined) this.#classic.discard(before)
-    this.#groups.set(groupId, group)
-    if (before?.isStored !== true) return decision
-    return { ...decision, records: [{ type: 'group', groupId, group: null }, ...decision.records] }
-  }
-
-  /** Returns undefined if the group does not exist or has another type. */
-  describeStreams(groupId: string): StreamsGroupDescription | undefined {
-    const group = this.#groupOf('streams', groupId)
-    return group && this.#streams.describe(group)
-  }
-
-  // Members of share groups
-
-  /** Returns undefined if the group does not exist. Throws if it has another type. */
-  #shareGroup(groupId: string): ShareGroup | undefined {
-    const group = this.#groups.get(groupId)
-    if (group === undefined || group.type === 'share') return group
-    throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a share group.`)
-  }
-
-  /** Returns the group, or a new one for a member that joins. */
-  #shareGroupFor(request: ShareHeartbeatRequest): ShareGroup {
-    const { groupId, memberId, memberEpoch, clientHost } = request
-    const existing = this.#shareGroup(groupId)
-    if (existing !== undefined) return existing
-    if (memberEpoch !== 0) throw unknownMember(groupId, memberId)
-    return this.#newShareGroup(groupId, clientHost)
-  }
-
-  #newShareGroup(groupId: string, clientHost: string): ShareGroup {
-    this.#groups.requireRoom(groupId, clientHost)
-    return this.#share.newGroup(groupId)
-  }
-
-  /**
-   * Returns partitions that the member would read and that may have no state. Throws if the member
-   * would be refused.
-   */
-  unpreparedShares(request: ShareHeartbeatRequest): StartingTopic[] {
-    return this.#share.unprepared(this.#shareGroupFor(request), request)
-  }
-
-  /** Returns those of the partitions that no share group with this id reads. */
-  unlistedShares(groupId: string, topics: readonly StatefulTopic[]): StatefulTopic[] {
-    const stateful = this.#shareGroup(groupId)?.stateful
-    return topics.map((topic) => unlisted(stateful, topic))
-  }
-
-  /** `prepared`: partitions whose state has been created. */
-  shareHeartbeat(
-    request: ShareHeartbeatRequest,
-    prepared: readonly StatefulTopic[],
-  ): Decision<GroupRecord, ShareHeartbeatResponse> {
-    const group = this.#shareGroupFor(request)
-    return request.memberEpoch < 0
-      ? this.#share.leave(group, request)
-      : this.#share.heartbeat(group, request, prepared)
-  }
-
-  /** Returns undefined if the group does not exist or has another type. */
-  describeShare(groupId: string): ShareGroupDescription | undefined {
-    const group = this.#groupOf('share', groupId)
-    return group && this.#share.describe(group)
-  }
-
-  /**
-   * Returns the partitions for which a share group has state. Throws if the group does not exist.
-   */
-  shareTopics(groupId: string): readonly StatefulTopic[] {
-    return [...this.#requireShareGroup(groupId).stateful.values()]
-  }
-
-  #requireShareGroup(groupId: string): ShareGroup {
-    const group = this.#shareGroup(groupId)
-    if (group !== undefined) return group
-    throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} not found.`)
-  }
-
-  /**
-   * Same as `shareTopics`, for callers that are about to change them: also throws while the group
-   * has members.
-   */
-  idleShareTopics(groupId: string): readonly StatefulTopic[] {
-    return [...this.#requireIdleShareGroup(groupId).stateful.values()]
-  }
-
-  #requireIdleShareGroup(groupId: string): ShareGroup {
-    const group = this.#requireShareGroup(groupId)
-    if (group.members.size === 0) return group
-    throw new KafkaError(ErrorCode.NON_EMPTY_GROUP, `Group ${groupId} is not empty.`)
-  }
-
-  /**
-   * Changes the topics that the group reads. Responds with the epoch of the change, which no
-   * earlier state has. Throws while the group has members. Creates a group that does not exist if
-   * `creator` is set, the host of the client.
-   */
-  changeShareTopics(
-    groupId: string,
-    change: (topics: readonly StatefulTopic[]) => readonly StatefulTopic[],
-    creator?: string,
-  ): Decision<GroupRecord, number> {
-    const group =
-      creator === undefined || this.has(groupId)
-        ? this.#requireIdleShareGroup(groupId)
-        : this.#newShareGroup(groupId, creator)
-    return this.#share.changeTopics(group, change([...group.stateful.values()]))
-  }
-
   // Members of consumer groups
 
   /** `pattern`: topics that match the request's regular expression. */
@@ -461,7 +302,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
 
   /** Returns undefined if the group does not exist or has another type. */
   describeConsumer(groupId: string): ConsumerGroupDescription | undefined {
-    const group = this.#groupOf('consumer', groupId)
+    const group = groupOf(this.#groups, 'consumer', groupId)
     return group && this.#consumer.describe(group)
   }
 
@@ -491,7 +332,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     regex: string,
     resolved: ResolvedPattern,
   ): Decision<GroupRecord, undefined> {
-    const group = this.#groupOf('consumer', groupId)
+    const group = groupOf(this.#groups, 'consumer', groupId)
     if (group === undefined) return { records: [], response: undefined }
     return this.#consumer.patternResolved(group, regex, resolved)
   }
@@ -599,7 +440,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     const records = request.offsets
       .filter((_, index) => codes[index] === ErrorCode.NONE)
       .map((offset) => commitRecord(request, offset, nowMs))
-    const member = this.#groupOf('classic', request.groupId)?.members.get(request.memberId)
+    const member = groupOf(this.#groups, 'classic', request.groupId)?.members.get(request.memberId)
     if (member !== undefined) this.#classic.touch(member)
     return { records, mayBeSplit: true, canBeRefused: true, response: codes }
   }
@@ -631,7 +472,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
 
   /** Returns undefined also for other types of groups, which DescribeGroups cannot represent. */
   describe(groupId: string): GroupDescription | undefined {
-    const group = this.#groupOf('classic', groupId)
+    const group = groupOf(this.#groups, 'classic', groupId)
     if (group === undefined) return undefined
     const isStable = group.state === 'Stable'
     return {
@@ -714,13 +555,6 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     this.#classic.discard(group)
     this.#groups.delete(groupId)
   }
-}
-
-/**
- * Reports whether a group of another type may take this id. Unused member ids do not prevent that.
- */
-function isVacant(group: Group | undefined): group is ClassicGroup | undefined {
-  return group === undefined || (group.type === 'classic' && group.state === 'Empty')
 }
 
 function listing(group: Group): GroupListing {

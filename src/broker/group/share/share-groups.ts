@@ -68,8 +68,8 @@ export class ShareGroups {
     const { groups, persister } = this.#options
     const { groupId, memberEpoch } = request
     const beat = (prepared: readonly StatefulTopic[]) =>
-      groups.run(groupId, (shard) => shard.shareHeartbeat(request, prepared))
-    const missing = () => groups.read(groupId, (shard) => shard.unpreparedShares(request))
+      groups.run(groupId, (shard) => shard.share.heartbeat(request, prepared))
+    const missing = () => groups.read(groupId, (shard) => shard.share.unprepared(request))
     if (memberEpoch < 0 || (await missing()).length === 0) return beat([])
     const isMember = memberEpoch > 0
     // A member must not lose its session over partitions that it does not read yet: its next
@@ -84,7 +84,7 @@ export class ShareGroups {
         // State of partitions that no group reads would never be deleted.
         await this.#deleteEach(
           groupId,
-          await groups.read(groupId, (shard) => shard.unlistedShares(groupId, topics)),
+          await groups.read(groupId, (shard) => shard.share.unlisted(groupId, topics)),
           (key) => failureOf(persister.delete(key)),
         )
         if (isMember && error instanceof KafkaError) return beat([])
@@ -110,7 +110,7 @@ export class ShareGroups {
 
   /** Returns undefined if the group does not exist or has another type. */
   async describe(groupId: string): Promise<ShareGroupDescription | undefined> {
-    return this.#options.groups.read(groupId, (shard) => shard.describeShare(groupId))
+    return this.#options.groups.read(groupId, (shard) => shard.share.describe(groupId))
   }
 
   /**
@@ -122,7 +122,7 @@ export class ShareGroups {
     wanted: ReadonlyMap<string, readonly number[]> | undefined,
   ): Promise<ProgressInTopic[]> {
     const { clock, groups, metadata } = this.#options
-    const read = await groups.read(groupId, (shard) => shard.shareTopics(groupId))
+    const read = await groups.read(groupId, (shard) => shard.share.topics(groupId))
     const { topicsByName } = metadata.current
     const requested =
       wanted === undefined
@@ -182,7 +182,7 @@ export class ShareGroups {
     }
     const creator = starts.length > 0 ? clientHost : undefined
     const epoch = await groups.run(groupId, (shard) =>
-      shard.changeShareTopics(groupId, change, creator),
+      shard.share.changeTopics(groupId, change, creator),
     )
     return eachInChunks(clock, starts, ({ topicId, partition: index, startOffset }) =>
       failureOf(persister.initialize({ groupId, topicId, partition: index }, epoch, startOffset)),
@@ -200,20 +200,20 @@ export class ShareGroups {
   async #forget(groupId: string, topicIds: ReadonlySet<string>): Promise<ReadonlySet<string>> {
     const { groups, persister } = this.#options
     const isGone = ({ topicId }: StatefulTopic) => topicIds.has(topicId)
-    const read = await groups.read(groupId, (shard) => shard.idleShareTopics(groupId))
+    const read = await groups.read(groupId, (shard) => shard.share.idleTopics(groupId))
     const topics = read.filter(isGone)
     // The group lists its topics until their state is deleted, so that an interrupted deletion can
     // be repeated.
     await this.#deleteEach(groupId, topics, (key) => persister.delete(key))
     await groups.run(groupId, (shard) =>
-      shard.changeShareTopics(groupId, (known) => known.filter((topic) => !isGone(topic))),
+      shard.share.changeTopics(groupId, (known) => known.filter((topic) => !isGone(topic))),
     )
     return new Set(topics.map(({ topicId }) => topicId))
   }
 
   /** Deletes all state of the group, before the group itself is deleted. */
   async forgetAll(groupId: string): Promise<void> {
-    const topics = await this.#options.groups.read(groupId, (shard) => shard.shareTopics(groupId))
+    const topics = await this.#options.groups.read(groupId, (shard) => shard.share.topics(groupId))
     await this.forget(groupId, new Set(topics.map(({ topicId }) => topicId)))
   }
 

@@ -44,16 +44,16 @@ export class StreamsGroups {
     const missing =
       memberEpoch < 0
         ? []
-        : await this.#groups.read(groupId, (shard) => shard.missingStreamsTopics(request))
+        : await this.#groups.read(groupId, (shard) => shard.streams.missingTopics(request))
     const failures =
       missing.length === 0 ? NO_FAILURES : await this.#created(groupId, missing, create)
-    const response = await this.#groups.run(groupId, (shard) => shard.streamsHeartbeat(request))
+    const response = await this.#groups.run(groupId, (shard) => shard.streams.heartbeat(request))
     return failures.size === 0 ? response : withFailures(response, failures)
   }
 
   /** Returns undefined if the group does not exist or has another type. */
   async describe(groupId: string): Promise<StreamsGroupDescription | undefined> {
-    return this.#groups.read(groupId, (shard) => shard.describeStreams(groupId))
+    return this.#groups.read(groupId, (shard) => shard.streams.describe(groupId))
   }
 
   /**
