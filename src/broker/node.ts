@@ -22,9 +22,9 @@ import { Peers } from './peer/peers.ts'
 import { readFirstRecords } from './quorum/first-records.ts'
 import { quorumPlace } from './quorum/quorum-config.ts'
 import { RaftDriver } from './quorum/raft-driver.ts'
+import type { PartitionAlterations } from './replica/isr-changes.ts'
 import { PeerLeader } from './replica/peer-leader.ts'
 import { ReplicaManager } from './replica/replica-manager.ts'
-import type { PartitionAlterations } from './replica/replication.ts'
 import type { OpenListener } from './server/server.ts'
 
 /** Filled as the listeners open. */

@@ -1,25 +1,10 @@
-import type { Alteration } from '../../config/alter.ts'
 import type { Outcome } from '../controller/decision.ts'
 import { ConfigResourceType } from '../metadata/metadata-image.ts'
+import type { AlterRequest, AlterRules } from './alter-request.ts'
 import { inChunks } from './in-chunks.ts'
 import type { RequestContext } from './request-context.ts'
 import { errorFields } from './responses.ts'
 import { unusableConfigs } from './unusable-configs.ts'
-
-export interface AlterRequest<Config> {
-  readonly resources: readonly {
-    readonly resourceType: number
-    readonly resourceName: string
-    readonly configs: readonly Config[]
-  }[]
-  readonly validateOnly: boolean
-}
-
-export interface AlterRules<Config> {
-  /** True if overrides that the request does not name return to their defaults. */
-  readonly replaceAll: boolean
-  readonly alterationOf: (config: Config) => Alteration
-}
 
 /** Alters the configs of each resource, and returns one result for each, in order. */
 export async function alterEach<

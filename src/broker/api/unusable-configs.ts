@@ -5,7 +5,7 @@ import { Operation } from '../../security/acls/acl.ts'
 import type { ConfigRefusal } from '../controller/forwarded-request.ts'
 import { MAX_CONFIG_VALUE_BYTES } from '../controller/limits.ts'
 import { ConfigResourceType } from '../metadata/metadata-image.ts'
-import type { AlterRequest, AlterRules } from './alter-each.ts'
+import type { AlterRequest, AlterRules } from './alter-request.ts'
 import { accessOf } from './authorization/authorization.ts'
 import type { RequestContext } from './request-context.ts'
 

@@ -20,7 +20,8 @@ import {
   registrationToWire,
   topicsToWire,
 } from './control-messages.ts'
-import type { Controller, RemoteController } from './controller.ts'
+import type { Controller } from './controller.ts'
+import type { RemoteController } from './controller-options.ts'
 import {
   type ForwardedRequest,
   type ForwardedResponse,

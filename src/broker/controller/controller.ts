@@ -3,7 +3,6 @@ import { prepareLinearPatterns } from '../../base/linear-pattern.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { type Clock, type Logger, NetworkError, type Random } from '../../env/env.ts'
 import type { Acl, AclFilter } from '../../security/acls/acl.ts'
-import type { OwnTopic } from '../coordinator/internal-topics.ts'
 import { applyBrokerConfigs } from '../metadata/broker-configs.ts'
 import type { DelegationTokenImage, TopicImage } from '../metadata/image.ts'
 import { ConfigResourceType, type MetadataImage } from '../metadata/metadata-image.ts'
@@ -20,8 +19,8 @@ import {
   type ScramUpsertion,
 } from './alter-scram-credentials.ts'
 import { electWhereNobodyLeads, endEligibility } from './broker-changes.ts'
-import type { BrokerPresence } from './broker-presence.ts'
 import { BrokerRegistry } from './broker-registry.ts'
+import type { ControllerOptions, RemoteController } from './controller-options.ts'
 import type { Outcome } from './decision.ts'
 import {
   decideCreateToken,
@@ -34,43 +33,12 @@ import {
 import { decideElectLeaders, type Election, type ElectionRequest } from './elect-leaders.ts'
 import { ElectionRules } from './election.ts'
 import { decideUpdateFeatures, type FeatureUpdate } from './features.ts'
-import type { TopicSize } from './internal-topic-settings.ts'
 import { logChanges } from './log-changes.ts'
 import { MetadataWriter } from './metadata-writer.ts'
-import type { PartitionsReady } from './partitions-ready.ts'
 import { decideProducerIdBlock, type ProducerIdOwner, ProducerIds } from './producer-ids.ts'
 import { decideReassignments, type Reassignment, type ReassignmentRules } from './reassignments.ts'
 import { decideRemoveEverything } from './remove-everything.ts'
 import { TopicRegistry } from './topic-registry.ts'
-
-export interface ControllerOptions {
-  readonly clock: Clock
-  readonly random: Random
-  readonly logger: Logger
-  readonly config: BrokerConfig
-  readonly brokerId: number
-  readonly metadataLog: MetadataLog
-  readonly store: MetadataStore
-  readonly partitions: PartitionsReady
-  /** The interface to the active controller when it runs on another node. */
-  readonly remote?: RemoteController | undefined
-  /** Undefined in a cluster of one broker. */
-  readonly presence?: BrokerPresence | undefined
-  /** Additional records of a new cluster, as written by `kafka-storage format`. */
-  readonly firstRecords?: () => readonly MetadataRecord[]
-}
-
-/**
- * Requests of a broker to the active controller on another node. All reject with `KafkaError` or
- * `NetworkError`.
- */
-export interface RemoteController {
-  /** Resolves to the first id of a block of `PRODUCER_ID_BLOCK_SIZE`. */
-  allocateProducerIds(): Promise<number>
-  /** Resolves when all attempts have ended, and this broker has applied their results. */
-  createTopicsOnDemand(names: readonly string[], size: TopicSize): Promise<void>
-  createOwnTopics(topics: readonly OwnTopic[]): Promise<ReadonlyMap<string, string>>
-}
 
 const HIGHEST_NODE_ID = 2 ** 31 - 1
 

@@ -20,22 +20,9 @@ import {
 import type { FormerEpochs } from './former-epochs.ts'
 import { internalTopicConfigs } from './internal-topic-settings.ts'
 import { MAX_CHANGES_PER_REQUEST, MAX_CONFIG_VALUE_BYTES, requireFewChanges } from './limits.ts'
+import type { NewTopic } from './new-topic.ts'
 import { newPartitionRecord } from './partition-records.ts'
 import { checkAssignments, checkRoom, placeReplicas } from './replica-placement.ts'
-
-export interface NewTopic {
-  readonly name: string
-  /** -1 for `num.partitions`. */
-  readonly partitionCount: number
-  /** -1 for `default.replication.factor`. */
-  readonly replicationFactor: number
-  /** Manual replica assignments. If empty, the controller places the replicas. */
-  readonly assignments: readonly {
-    readonly partitionIndex: number
-    readonly brokerIds: readonly number[]
-  }[]
-  readonly configs: readonly { readonly name: string; readonly value: string | null }[]
-}
 
 export interface CreatedTopic {
   /** `ZERO_UUID` if the request was only validated. */

@@ -6,7 +6,7 @@ import {
   SHARE_STATE_TOPIC,
   TRANSACTIONS_TOPIC,
 } from '../../config/internal-topics.ts'
-import type { NewTopic } from './create-topics.ts'
+import type { NewTopic } from './new-topic.ts'
 
 /** The brokers that could host the replicas. */
 export interface ReplicaHolders {

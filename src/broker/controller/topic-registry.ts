@@ -6,13 +6,12 @@ import { type Clock, type Logger, NetworkError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import type { OwnTopic } from '../coordinator/internal-topics.ts'
 import type { MetadataStore } from '../metadata/metadata-store.ts'
-import type { ControllerOptions, RemoteController } from './controller.ts'
+import type { ControllerOptions, RemoteController } from './controller-options.ts'
 import { decideCreatePartitions, type MorePartitions } from './create-partitions.ts'
 import {
   type CreatedTopic,
   type CreateTopicsOptions,
   decideCreateTopics,
-  type NewTopic,
   type TopicRules,
 } from './create-topics.ts'
 import type { ChargePartitions, Outcome } from './decision.ts'
@@ -22,6 +21,7 @@ import { FormerEpochs } from './former-epochs.ts'
 import { configuredSize, internalTopic, type TopicSize } from './internal-topic-settings.ts'
 import { logChanges, MAX_LINES } from './log-changes.ts'
 import type { MetadataWriter } from './metadata-writer.ts'
+import type { NewTopic } from './new-topic.ts'
 import type { PartitionsReady } from './partitions-ready.ts'
 
 export interface CreateOptions {

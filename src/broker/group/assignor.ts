@@ -1,6 +1,4 @@
 import type { Assignment } from './assignment.ts'
-import { assignRanges } from './consumer/range-assignor.ts'
-import { assignUniformly } from './consumer/uniform-assignor.ts'
 
 export interface AssignorMember {
   readonly memberId: string
@@ -22,11 +20,3 @@ export type Assignor = (
   members: readonly AssignorMember[],
   partitionCounts: ReadonlyMap<string, number>,
 ) => Targets
-
-/** The server-side assignors of consumer groups, by Kafka's names. */
-export const assignors = {
-  uniform: assignUniformly,
-  range: assignRanges,
-} as const satisfies Record<string, Assignor>
-
-export type AssignorName = keyof typeof assignors

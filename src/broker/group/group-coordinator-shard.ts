@@ -5,7 +5,7 @@ import type { CoordinatorShard, Decision, ShardHost } from '../coordinator/coord
 import { Deadline } from '../coordinator/deadlines.ts'
 import type { TransactionalProducer, TransactionMarker } from '../coordinator/partition-store.ts'
 import type { MetadataView } from '../metadata/image.ts'
-import type { ClassicGroup, GroupState } from './classic/classic-group.ts'
+import type { ClassicGroup } from './classic/classic-group.ts'
 import { ClassicMembers } from './classic/classic-members.ts'
 import { ClassicProtocol } from './classic/classic-protocol.ts'
 import type {
@@ -30,7 +30,8 @@ import type {
 } from './consumer/consumer-requests.ts'
 import { groupTombstones } from './consumer/consumer-tombstones.ts'
 import { GroupMigration } from './consumer/migration.ts'
-import { CountedGroups } from './group-count.ts'
+import { CountedGroups } from './counted-groups.ts'
+import type { GroupListing } from './group-listing.ts'
 import type { ClassicGroupRecord, GroupRecord, OffsetRecord } from './group-records.ts'
 import { type EpochGroups, type Group, groupOf, isVacant } from './group-types.ts'
 import type { EpochRecord } from './kept-memory.ts'
@@ -51,7 +52,6 @@ import type { ProtocolOptions } from './protocol-options.ts'
 import { ShareOperations } from './share/share-operations.ts'
 import { ShareProtocol } from './share/share-protocol.ts'
 import { isShareRecord } from './share/share-records.ts'
-import type { StreamsGroupState } from './streams/streams-group.ts'
 import { StreamsOperations } from './streams/streams-operations.ts'
 import { StreamsProtocol } from './streams/streams-protocol.ts'
 import { isStreamsRecord } from './streams/streams-records.ts'
@@ -67,14 +67,6 @@ export interface SubscribedPattern {
   readonly groupId: string
   readonly regex: string
   readonly maySee: TopicFilter
-}
-
-export interface GroupListing {
-  readonly groupId: string
-  readonly type: 'classic' | 'consumer' | 'share' | 'streams'
-  readonly state: GroupState | StreamsGroupState
-  /** '' if the group has only ever committed offsets. */
-  readonly protocolType: string
 }
 
 /** The rules of one type of group with epochs. */

@@ -24,8 +24,9 @@ import type {
   ConsumerHeartbeatResponse,
 } from './consumer/consumer-requests.ts'
 import { PatternSubscriptions } from './consumer/pattern-subscriptions.ts'
-import { GroupCoordinatorShard, type GroupListing } from './group-coordinator-shard.ts'
+import { GroupCoordinatorShard } from './group-coordinator-shard.ts'
 import { GroupCount } from './group-count.ts'
+import type { GroupListing } from './group-listing.ts'
 import { type CommittedOffset, type GroupRecord, groupRecordCodec } from './group-records.ts'
 import { requireValidConsumerHeartbeat } from './heartbeat-checks.ts'
 import {

@@ -1,5 +1,5 @@
+import type { Member } from './classic/classic-group-member.ts'
 import { readSubscription } from './consumer/embedded-protocol.ts'
-import type { Member } from './member.ts'
 
 export type TopicSet = Pick<ReadonlySet<string>, 'has'>
 

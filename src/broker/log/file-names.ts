@@ -9,6 +9,8 @@ export const SEGMENT_SUFFIXES: readonly SegmentSuffix[] = [
   '.snapshot',
 ]
 
+export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint'
+
 /** Files that are no longer in use and will be removed. */
 export const DELETED_SUFFIX = '.deleted'
 /** Unfinished output of the cleaner, removed after a crash. */

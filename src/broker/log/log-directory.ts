@@ -7,7 +7,7 @@ import { isPassing, storageError } from './disk-errors.ts'
 import { deletedFolderName, folderName, isDeletedFolder, strayFolderName } from './file-names.ts'
 import type { FlushPolicy, Log } from './log.ts'
 import type { LogEnv } from './log-context.ts'
-import type { LogHome } from './log-home.ts'
+import type { CheckpointedLog, LogHome } from './log-home.ts'
 import { claimDirectory } from './meta-properties.ts'
 import { OWN_CHECKPOINT, OwnCheckpoints } from './own-checkpoints.ts'
 import type { LogHints } from './recovery.ts'
@@ -223,7 +223,7 @@ export class LogDirectory implements LogHome {
 
   // LogHome.
 
-  async persistLogStart(log: Log, offset: number): Promise<void> {
+  async persistLogStart(log: CheckpointedLog, offset: number): Promise<void> {
     const folder = folderName(log.topic, log.partition)
     this.#logStarts.set(folder, Math.max(this.#logStarts.get(folder) ?? 0, offset))
     try {
@@ -236,7 +236,7 @@ export class LogDirectory implements LogHome {
     }
   }
 
-  async persistRecoveryPoint(log: Log, offset: number): Promise<void> {
+  async persistRecoveryPoint(log: CheckpointedLog, offset: number): Promise<void> {
     const folder = folderName(log.topic, log.partition)
     this.#recoveryPoints.set(folder, offset)
     // After a truncation, new records may take the place of cleaned ones.
@@ -257,7 +257,7 @@ export class LogDirectory implements LogHome {
     await this.#writeCheckpoints()
   }
 
-  async persistRestart(log: Log, offset: number): Promise<void> {
+  async persistRestart(log: CheckpointedLog, offset: number): Promise<void> {
     const folder = folderName(log.topic, log.partition)
     this.#logStarts.set(folder, offset)
     this.#recoveryPoints.set(folder, offset)

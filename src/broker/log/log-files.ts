@@ -5,6 +5,7 @@ import { DAMAGED_OFFSETS, type DamagedOffsets } from './damaged-offsets.ts'
 import {
   DELETED_SUFFIX,
   fileName,
+  LEADER_EPOCH_CHECKPOINT,
   SEGMENT_SUFFIXES,
   type SegmentStage,
   type SegmentSuffix,
@@ -16,7 +17,7 @@ import {
   PARTITION_METADATA,
   parsePartitionMetadata,
 } from './partition-metadata.ts'
-import { LEADER_EPOCH_CHECKPOINT, type RecoveredLog } from './recovery.ts'
+import type { RecoveredLog } from './recovered-log.ts'
 import type { Segment } from './segment.ts'
 import { SerialQueue } from './serial-queue.ts'
 import type { SnapshotFiles } from './snapshot-files.ts'

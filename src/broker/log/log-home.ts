@@ -1,5 +1,14 @@
 import type { DiskError } from '../../env/env.ts'
-import type { Log } from './log.ts'
+
+/** A log as its home sees it. */
+export interface CheckpointedLog {
+  readonly topic: string
+  readonly partition: number
+  readonly sizeBytes: number
+  readonly logStartOffset: number
+  readonly recoveryPoint: number
+  noteRecoveryPoint(): Promise<void>
+}
 
 /** What a log needs from the directory that contains it. */
 export interface LogHome {
@@ -9,20 +18,20 @@ export interface LogHome {
    */
   admits(sizeBytes: number): boolean
   /** Resolves once `offset` is durable as the log start offset. */
-  persistLogStart(log: Log, offset: number): Promise<void>
+  persistLogStart(log: CheckpointedLog, offset: number): Promise<void>
   /**
    * Resolves once the recovery point is durable. After a restart, no batches are expected at or
    * above it.
    */
-  persistRecoveryPoint(log: Log, offset: number): Promise<void>
+  persistRecoveryPoint(log: CheckpointedLog, offset: number): Promise<void>
   /** Called when the recovered content of the log is durable. */
   settled?(): Promise<void>
   /** Resolves once a restart would find the log empty, starting and ending at `offset`. */
-  persistRestart(log: Log, offset: number): Promise<void>
+  persistRestart(log: CheckpointedLog, offset: number): Promise<void>
   /** Called when the recovery point has advanced. */
-  synced?(log: Log): void
+  synced?(log: CheckpointedLog): void
   /** Records the offsets of a closed log. Missing if the home does so for all logs together. */
-  closed?(log: Log): Promise<void>
+  closed?(log: CheckpointedLog): Promise<void>
   /**
    * Called when the device has failed under a log. Reports it once for all logs, and takes the
    * other logs on it offline.

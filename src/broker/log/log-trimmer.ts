@@ -1,13 +1,13 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import type { TopicConfig } from '../../config/topic-config.ts'
 import { DiskError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import type { DamagedOffsets } from './damaged-offsets.ts'
 import { isPassing } from './disk-errors.ts'
 import type { LeaderEpochs } from './leader-epochs.ts'
-import type { Log } from './log.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogFiles } from './log-files.ts'
-import type { LogHome } from './log-home.ts'
+import type { CheckpointedLog, LogHome } from './log-home.ts'
 import type { LogReader } from './log-reader.ts'
 import { type LogWriter, RETRY_MS } from './log-writer.ts'
 import { canReplayFrom, type ProducersAt, replayProducers } from './producer-replay.ts'
@@ -25,6 +25,21 @@ import { cutSegments, endAfterCut } from './truncation.ts'
  * and syncs.
  */
 const WORTH_ROLLING_BYTES = 1024 * 1024
+
+/** A log as its trimmer sees it. */
+export interface TrimmedLog extends CheckpointedLog {
+  readonly directory: string
+  readonly config: TopicConfig
+  readonly owner: { readonly onProgress: () => void }
+  readonly highWatermark: number
+  readonly isOpen: boolean
+  readonly isPaused: boolean
+  readonly isClosed: boolean
+  readonly isAbandoned: boolean
+  readonly isBeingCopied: boolean
+  pause(): void
+  resume(): void
+}
 
 /** The parts of a log that must agree about the offsets it contains. */
 export interface LogParts {
@@ -61,14 +76,14 @@ export class LogTrimmer {
   cutOffset = Number.POSITIVE_INFINITY
   /** Number of truncations and restarts. */
   cutCount = 0
-  readonly #log: Log
+  readonly #log: TrimmedLog
   readonly #parts: LogParts
   /** Runs operations that remove or replace segments one at a time. */
   readonly #turns = new SerialQueue()
   /** True while a truncation or a swap of segments waits for disk space or file descriptors. */
   #isDelayed = false
 
-  constructor(log: Log, startOffset: number, parts: LogParts) {
+  constructor(log: TrimmedLog, startOffset: number, parts: LogParts) {
     this.#log = log
     this.startOffset = startOffset
     this.#parts = parts

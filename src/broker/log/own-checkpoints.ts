@@ -1,8 +1,7 @@
 import type { DiskError } from '../../env/env.ts'
 import { formatCheckpoint, parsePairs } from './checkpoint-files.ts'
-import type { Log } from './log.ts'
 import type { LogEnv } from './log-context.ts'
-import type { LogHome } from './log-home.ts'
+import type { CheckpointedLog, LogHome } from './log-home.ts'
 import type { LogHints } from './recovery.ts'
 import { SerialQueue } from './serial-queue.ts'
 import { clearSyncFailure, hasSyncFailure, markSyncFailure } from './sync-failure-marker.ts'
@@ -56,7 +55,7 @@ export class OwnCheckpoints implements LogHome {
     return true
   }
 
-  async persistLogStart(log: Log, offset: number): Promise<void> {
+  async persistLogStart(log: CheckpointedLog, offset: number): Promise<void> {
     this.#logStartOffset = Math.max(this.#logStartOffset, offset)
     try {
       await this.#write()
@@ -66,18 +65,18 @@ export class OwnCheckpoints implements LogHome {
     }
   }
 
-  async persistRecoveryPoint(_log: Log, offset: number): Promise<void> {
+  async persistRecoveryPoint(_log: CheckpointedLog, offset: number): Promise<void> {
     this.#recoveryPoint = offset
     await this.#write()
   }
 
-  async persistRestart(_log: Log, offset: number): Promise<void> {
+  async persistRestart(_log: CheckpointedLog, offset: number): Promise<void> {
     this.#logStartOffset = offset
     this.#recoveryPoint = offset
     await this.#write()
   }
 
-  synced(log: Log): void {
+  synced(log: CheckpointedLog): void {
     const { sizeBytes } = log
     // The log shrinks when old segments are deleted.
     this.#notedBytes = Math.min(this.#notedBytes, sizeBytes)
@@ -90,7 +89,7 @@ export class OwnCheckpoints implements LogHome {
     return clearSyncFailure(this.#env.disk, this.#directory)
   }
 
-  closed(log: Log): Promise<void> {
+  closed(log: CheckpointedLog): Promise<void> {
     return this.persistRecoveryPoint(log, log.recoveryPoint)
   }
 

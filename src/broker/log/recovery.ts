@@ -10,12 +10,13 @@ import {
 } from '../../records/batch.ts'
 import { isPlausibleHeader, scanBatches } from './batch-scan.ts'
 import { DAMAGED_OFFSETS, DamagedOffsets } from './damaged-offsets.ts'
-import { DELETED_SUFFIX, fileName, offsetOfName } from './file-names.ts'
+import { DELETED_SUFFIX, fileName, LEADER_EPOCH_CHECKPOINT, offsetOfName } from './file-names.ts'
 import { LeaderEpochs } from './leader-epochs.ts'
 import type { LogContext } from './log-context.ts'
 import { canReplayFrom, type ProducersAt, replayProducers } from './producer-replay.ts'
 import { encodeProducers } from './producer-snapshot.ts'
 import type { ProducerState } from './producer-state.ts'
+import type { RecoveredLog } from './recovered-log.ts'
 import { MAX_OFFSETS, Segment } from './segment.ts'
 import { forEachBatchOf } from './segment-batches.ts'
 import { finishSwaps } from './segment-swap.ts'
@@ -23,8 +24,6 @@ import { SnapshotFiles } from './snapshot-files.ts'
 import { storeIfRoom } from './store-later.ts'
 
 const PROGRESS_BYTES = 16 * 1024 * 1024
-
-export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint'
 
 /** What the checkpoints say about one log. */
 export interface LogHints {
@@ -48,28 +47,6 @@ export interface LogHints {
 }
 
 export const NO_HINTS: LogHints = { recoveryPoint: 0, logStartOffset: 0, clean: false }
-
-/** The content of a log as found by recovery. */
-export interface RecoveredLog {
-  readonly segments: Segment[]
-  readonly logStartOffset: number
-  readonly logEndOffset: number
-  readonly epochs: LeaderEpochs
-  readonly producers: ProducerState
-  readonly damaged: DamagedOffsets
-  /** True if the last segment ends with damage, so that new batches need a new segment. */
-  readonly tailIsDamaged: boolean
-  /**
-   * Segments from this base offset on were checked and must be synced; infinity after a clean
-   * shutdown.
-   */
-  readonly checkedFrom: number
-  /**
-   * If a full disk did not take one of them, the segments it was made from are kept, below the log
-   * start.
-   */
-  readonly snapshots: SnapshotFiles
-}
 
 export interface RecoveryOptions {
   readonly context: LogContext

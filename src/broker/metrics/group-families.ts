@@ -1,6 +1,6 @@
 import { TimeBudget } from '../../env/time-budget.ts'
 import type { BrokerContext } from '../api/request-context.ts'
-import type { GroupListing } from '../group/group-coordinator-shard.ts'
+import type { GroupListing } from '../group/group-listing.ts'
 import { unlessRefused } from '../group/unless-refused.ts'
 import { type Family, gauge, type Sample } from './exposition.ts'
 

@@ -1,7 +1,12 @@
 import { LeaderEpochs } from '../log/leader-epochs.ts'
-import type { SnapshotId } from './snapshot-files.ts'
 
 export interface OffsetAndEpoch {
+  readonly endOffset: number
+  readonly epoch: number
+}
+
+/** Names the snapshot of the metadata log below `endOffset`, whose last record is of `epoch`. */
+export interface SnapshotId {
   readonly endOffset: number
   readonly epoch: number
 }

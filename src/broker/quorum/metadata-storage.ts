@@ -8,12 +8,12 @@ import { type LogEnv, makeContext } from '../log/log-context.ts'
 import { OwnCheckpoints } from '../log/own-checkpoints.ts'
 import { resetLog } from '../log/reset-log.ts'
 import { LogOrigin } from './log-origin.ts'
-import { LogShape } from './log-shape.ts'
+import { LogShape, type SnapshotId } from './log-shape.ts'
 import { MetadataLogError } from './metadata-log-error.ts'
 import { readQuorumState, writeQuorumState } from './quorum-state.ts'
 import type { DurableVote } from './raft-actions.ts'
 import { type MetadataBatch, metadataBatches } from './record-batches.ts'
-import { type SnapshotContent, SnapshotFiles, type SnapshotId } from './snapshot-files.ts'
+import { type SnapshotContent, SnapshotFiles } from './snapshot-files.ts'
 
 /**
  * Topic id of the metadata log in every cluster, as in Kafka: the reserved UUID with the value 1.

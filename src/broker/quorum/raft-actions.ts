@@ -1,5 +1,5 @@
+import type { SnapshotId } from './log-shape.ts'
 import type { BatchShape, FetchRequest, RaftRequest, RaftResponse } from './raft-messages.ts'
-import type { SnapshotId } from './snapshot-files.ts'
 import type { NodeEndpoint, ReplicaKey, VoterSet } from './voter-set.ts'
 
 /** The state of a voter that must survive a restart. */

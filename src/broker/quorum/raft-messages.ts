@@ -1,6 +1,5 @@
 import type { ErrorCode } from '#protocol'
-import type { OffsetAndEpoch } from './log-shape.ts'
-import type { SnapshotId } from './snapshot-files.ts'
+import type { OffsetAndEpoch, SnapshotId } from './log-shape.ts'
 import type { NodeEndpoint, ReplicaKey } from './voter-set.ts'
 
 /** The leader as known to the sender; part of every response. */

@@ -2,7 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import { assert } from '../../base/assert.ts'
 import type { Random } from '../../env/env.ts'
 import { LeaderState } from './leader-state.ts'
-import type { LogShape } from './log-shape.ts'
+import type { LogShape, SnapshotId } from './log-shape.ts'
 import type { ControlRecords, Destination, DurableVote, RaftAction } from './raft-actions.ts'
 import type {
   BatchShape,
@@ -16,7 +16,6 @@ import type {
   VoteRequest,
   VoteResponse,
 } from './raft-messages.ts'
-import type { SnapshotId } from './snapshot-files.ts'
 import { Tally } from './tally.ts'
 import {
   fits,

@@ -4,15 +4,10 @@ import type { Clock, Disk, Logger } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import { buildBatch, type RecordToBuild } from '../../records/build.ts'
 import { ControlType, keyOf, votersOf, votersRecord } from './control-records.ts'
+import type { SnapshotId } from './log-shape.ts'
 import { MetadataLogError } from './metadata-log-error.ts'
 import { metadataBatch, metadataBatches } from './record-batches.ts'
 import type { VoterSet } from './voter-set.ts'
-
-/** Names the snapshot of the metadata log below `endOffset`, whose last record is of `epoch`. */
-export interface SnapshotId {
-  readonly endOffset: number
-  readonly epoch: number
-}
 
 /** The latest snapshot, and the one before in case the latest cannot be read. */
 const KEPT = 2

@@ -9,9 +9,10 @@ import {
   ProtocolError,
   requireAccepted,
 } from '#protocol'
+import type { SnapshotId } from './log-shape.ts'
 import type { Raft } from './raft.ts'
 import { keyFromWire, keyToWire, leaderToWire, natural, offsetFromWire } from './raft-wire.ts'
-import type { SnapshotFiles, SnapshotId } from './snapshot-files.ts'
+import type { SnapshotFiles } from './snapshot-files.ts'
 import type { ReplicaKey } from './voter-set.ts'
 
 /** Small enough for a part to arrive well within the request timeout. */

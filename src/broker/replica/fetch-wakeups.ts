@@ -1,6 +1,6 @@
 import type { Clock } from '../../env/env.ts'
-import type { Fetch } from './fetch.ts'
 import type { Partition } from './partition.ts'
+import type { ParkedFetch } from './waiting-fetches.ts'
 
 /**
  * Wakes parked fetches once per turn of the event loop. Partitions are only marked while their logs
@@ -24,11 +24,10 @@ export class FetchWakeups {
     const marked = this.#marked
     this.#marked = new Set()
     // Collect all fetches before waking any, since waking changes the lists.
-    const ready = new Set<Fetch>()
+    const ready = new Set<ParkedFetch>()
     for (const partition of marked) {
       for (let target = partition.waiting.first; target !== undefined; target = target.next) {
-        const fetch = target.waiter!
-        if (fetch.hasNews(target, partition)) ready.add(fetch)
+        if (target.hasNews()) ready.add(target.waiter!)
       }
     }
     for (const partition of marked) partition.reads.begin()

@@ -1,8 +1,23 @@
 import { KafkaError } from '#protocol'
 import { type Clock, type Logger, NetworkError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
-import type { PartitionAlteration, PartitionAltered } from '../metadata/partition-alteration.ts'
-import type { PartitionAlterations } from './replication.ts'
+import type {
+  AlterPartitionRequest,
+  PartitionAlteration,
+  PartitionAltered,
+} from '../metadata/partition-alteration.ts'
+
+/** Sends changes of the ISR to the active controller (AlterPartition, KIP-497). */
+export interface PartitionAlterations {
+  /**
+   * Returns one result per partition, in order. Rejects with `KafkaError` if the controller refuses
+   * the whole request, and with `NetworkError` if it is unknown whether the request was carried
+   * out.
+   */
+  alterPartition(
+    request: Omit<AlterPartitionRequest, 'brokerId'>,
+  ): Promise<readonly PartitionAltered[]>
+}
 
 export interface IsrChangesOptions {
   readonly clock: Clock

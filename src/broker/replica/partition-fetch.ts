@@ -1,5 +1,9 @@
-import type { Fetch } from './fetch.ts'
 import type { Partition } from './partition.ts'
+import type { ParkedFetch, WaitingFetch } from './waiting-fetches.ts'
+
+interface FetchWaiter extends ParkedFetch {
+  hasNews(target: PartitionFetch, partition: Partition): boolean
+}
 
 /** One partition's part of a Fetch request. */
 export interface FetchPosition {
@@ -22,7 +26,7 @@ export interface FetchPosition {
  * fetch session, as long as the session. While the request is parked it is also the link in the
  * partition's list of waiting fetches.
  */
-export class PartitionFetch {
+export class PartitionFetch implements WaitingFetch {
   /** Name or id of the topic, depending on `byId`. */
   readonly topic: string
   readonly byId: boolean
@@ -54,15 +58,19 @@ export class PartitionFetch {
   /** The partition's `acceptedBytes` at the last update of `readyBytes`. */
   countedBytes = 0
   /** The parked fetch, and its neighbours in the partition's list. */
-  waiter: Fetch | undefined = undefined
-  previous: PartitionFetch | undefined = undefined
-  next: PartitionFetch | undefined = undefined
+  waiter: FetchWaiter | undefined = undefined
+  previous: WaitingFetch | undefined = undefined
+  next: WaitingFetch | undefined = undefined
 
   constructor(topic: string, byId: boolean, position: FetchPosition) {
     this.topic = topic
     this.byId = byId
     this.index = position.partition
     this.update(position)
+  }
+
+  hasNews(): boolean {
+    return this.waiter!.hasNews(this, this.partition!)
   }
 
   update(position: FetchPosition): void {

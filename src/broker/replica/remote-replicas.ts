@@ -1,9 +1,21 @@
 import { ErrorCode } from '#protocol'
+import type { Log } from '../log/log.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import { type PartitionAltered, RECOVERED, RECOVERING } from '../metadata/partition-alteration.ts'
 import { FollowerState } from './follower-state.ts'
-import type { Partition } from './partition.ts'
 import type { FollowerIdentity, Replication } from './replication.ts'
+
+/** The partition as the state of its followers sees it. */
+export interface LeaderPartition {
+  readonly topic: string
+  readonly topicId: string
+  readonly index: number
+  readonly log: Log
+  readonly highWatermark: number
+  readonly leaderEpoch: number
+  readonly leaderEpochStartOffset: number
+  inSyncChanged(): void
+}
 
 const SILENCE_MS = 500
 
@@ -49,9 +61,9 @@ export class RemoteReplicas {
    */
   #silentUntilMs = Number.NEGATIVE_INFINITY
   readonly #replication: Replication
-  readonly #partition: Partition
+  readonly #partition: LeaderPartition
 
-  constructor(replication: Replication, partition: Partition, image: PartitionImage) {
+  constructor(replication: Replication, partition: LeaderPartition, image: PartitionImage) {
     this.#replication = replication
     this.#partition = partition
     this.#committed = image.inSyncReplicas

@@ -1,5 +1,4 @@
 import type { Clock, Logger } from '../../env/env.ts'
-import type { AlterPartitionRequest, PartitionAltered } from '../metadata/partition-alteration.ts'
 import type { IsrChanges } from './isr-changes.ts'
 
 /** The follower that sends a fetch. */
@@ -33,16 +32,4 @@ export interface Replication {
   readonly hasYielded: () => boolean
   /** A working follower fetches at least once in this time. */
   readonly longestFetchPauseMs: () => number
-}
-
-/** Sends changes of the ISR to the active controller (AlterPartition, KIP-497). */
-export interface PartitionAlterations {
-  /**
-   * Returns one result per partition, in order. Rejects with `KafkaError` if the controller refuses
-   * the whole request, and with `NetworkError` if it is unknown whether the request was carried
-   * out.
-   */
-  alterPartition(
-    request: Omit<AlterPartitionRequest, 'brokerId'>,
-  ): Promise<readonly PartitionAltered[]>
 }

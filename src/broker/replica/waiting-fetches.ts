@@ -1,22 +1,38 @@
 import { assert } from '../../base/assert.ts'
-import type { PartitionFetch } from './partition-fetch.ts'
+
+/** A Fetch request that waits for records. */
+export interface ParkedFetch {
+  /** Starts another round of reading. */
+  wake(): void
+  /** Ends the wait. */
+  expire(): void
+}
+
+/** The link of a parked fetch in the list of one of its partitions. */
+export interface WaitingFetch {
+  readonly waiter: ParkedFetch | undefined
+  previous: WaitingFetch | undefined
+  next: WaitingFetch | undefined
+  /** Reports whether the partition has changed so that another round is worthwhile. */
+  hasNews(): boolean
+}
 
 /**
  * The parked fetches of one partition, oldest first. A linked list, so that adding and removing
  * take constant time.
  */
 export class WaitingFetches {
-  first: PartitionFetch | undefined = undefined
-  #last: PartitionFetch | undefined = undefined
+  first: WaitingFetch | undefined = undefined
+  #last: WaitingFetch | undefined = undefined
 
-  add(target: PartitionFetch): void {
+  add(target: WaitingFetch): void {
     target.previous = this.#last
     if (this.#last === undefined) this.first = target
     else this.#last.next = target
     this.#last = target
   }
 
-  remove(target: PartitionFetch): void {
+  remove(target: WaitingFetch): void {
     assert(target === this.first || target.previous !== undefined, 'fetch waits on its partition')
     if (target.previous === undefined) this.first = target.next
     else target.previous.next = target.next

@@ -1,5 +1,6 @@
 import { type AddRaftVoterRequest, ErrorCode, KafkaError } from '#protocol'
 import type { Handler, RequestContext } from '../request-context.ts'
+import { requireCluster } from '../required-cluster.ts'
 import { outcomeOf } from '../responses.ts'
 
 // AddRaftVoter v0–1
@@ -22,11 +23,4 @@ async function add(
   }
   const voter = { id: voterId, directoryId: voterDirectoryId, endpoint }
   await context.broker.quorum.addVoter(voter, timeoutMs)
-}
-
-/** Throws INCONSISTENT_CLUSTER_ID unless the id is null or that of this cluster. */
-export function requireCluster({ broker }: RequestContext, clusterId: string | null): void {
-  const own = broker.metadata.current.clusterId
-  if (clusterId === null || clusterId === own) return
-  throw new KafkaError(ErrorCode.INCONSISTENT_CLUSTER_ID, `this is the cluster ${own}`)
 }

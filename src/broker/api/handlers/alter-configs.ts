@@ -1,6 +1,7 @@
 import type { AlterConfigsRequest } from '#protocol'
 import { AlterOperation } from '../../../config/alter.ts'
-import { type AlterRules, alterEach } from '../alter-each.ts'
+import { alterEach } from '../alter-each.ts'
+import type { AlterRules } from '../alter-request.ts'
 import type { Handler } from '../request-context.ts'
 
 /** The request lists all configs that the resource has afterwards. */

@@ -1,6 +1,7 @@
 import { ErrorCode, type IncrementalAlterConfigsRequest, KafkaError } from '#protocol'
 import { ConfigResourceType } from '../../metadata/metadata-image.ts'
-import { type AlterRules, alterEach } from '../alter-each.ts'
+import { alterEach } from '../alter-each.ts'
+import type { AlterRules } from '../alter-request.ts'
 import { alterLoggers } from '../broker-loggers.ts'
 import { eachElement } from '../each-partition.ts'
 import type { Handler } from '../request-context.ts'

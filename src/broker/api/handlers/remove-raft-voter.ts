@@ -1,7 +1,7 @@
 import type { RemoveRaftVoterRequest } from '#protocol'
 import type { Handler, RequestContext } from '../request-context.ts'
+import { requireCluster } from '../required-cluster.ts'
 import { outcomeOf } from '../responses.ts'
-import { requireCluster } from './add-raft-voter.ts'
 
 // RemoveRaftVoter v0 Removes a controller from the voters (KIP-853). It continues to follow the
 // metadata log while it runs.

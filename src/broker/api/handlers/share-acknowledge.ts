@@ -4,7 +4,7 @@ import { LeaderHints, NO_HINT } from '../leader-hints.ts'
 import type { Handler } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
 import { errorFields } from '../responses.ts'
-import { acknowledgementsIn } from './share-fetch.ts'
+import { acknowledgementsIn } from '../share-acknowledgements.ts'
 
 // ShareAcknowledge v1–2 Acknowledges records acquired by a member of a share group (KIP-932). The
 // response is sent once the acknowledgements are stored. v2: acknowledgements that renew the

@@ -1,7 +1,6 @@
 import {
   ErrorCode,
   KafkaError,
-  type ShareFetchRequest,
   type ShareFetchResponseDraft,
   type ShareFetchResponsePartitionDataDraft,
 } from '#protocol'
@@ -13,6 +12,7 @@ import { LeaderHints, NO_HINT } from '../leader-hints.ts'
 import { CLOSE_CONNECTION, type Handler, type RequestContext } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
 import { errorFields } from '../responses.ts'
+import { acknowledgementsIn } from '../share-acknowledgements.ts'
 
 type PartitionDraft = ShareFetchResponsePartitionDataDraft
 
@@ -88,20 +88,6 @@ const NOTHING = {
   currentLeader: NO_HINT,
   records: [],
   acquiredRecords: [],
-}
-
-/**
- * Returns the acknowledgements of a ShareFetch or ShareAcknowledge request, one element per
- * partition.
- */
-export function acknowledgementsIn(topics: ShareFetchRequest['topics']) {
-  return topics.flatMap(({ topicId, partitions }) =>
-    partitions.map(({ partitionIndex: partition, acknowledgementBatches: batches }) => ({
-      topicId,
-      partition,
-      batches,
-    })),
-  )
 }
 
 function answered(

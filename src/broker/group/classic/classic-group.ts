@@ -5,8 +5,9 @@ import type { Parked } from '../../coordinator/parked.ts'
 import type { GroupCount } from '../group-count.ts'
 import type { GroupRecord, StoredGroup } from '../group-records.ts'
 import { KeptMemory } from '../kept-memory.ts'
-import { bytesKept, type Member, type MemberProtocol, NO_BYTES } from '../member.ts'
+import { bytesKept, type MemberProtocol, NO_BYTES } from '../member.ts'
 import { ANY_TOPIC, NO_TOPICS, subscribedTopics, type TopicSet } from '../subscribed-topics.ts'
+import type { Member } from './classic-group-member.ts'
 import {
   type JoinedMember,
   type JoinResponse,

@@ -6,17 +6,11 @@ import { Deadline } from '../../coordinator/deadlines.ts'
 import type { GroupCount } from '../group-count.ts'
 import type { GroupRecord, StoredMember } from '../group-records.ts'
 import { MAX_PENDING_MEMBERS, NEW_MEMBER_JOIN_TIMEOUT_MS } from '../limits.ts'
-import {
-  bytesKept,
-  Member,
-  type MemberProfile,
-  NO_BYTES,
-  ownBytes,
-  ownProtocols,
-} from '../member.ts'
+import { bytesKept, type MemberProfile, NO_BYTES, ownBytes, ownProtocols } from '../member.ts'
 import { newMemberId } from '../member-id.ts'
 import type { ProtocolOptions } from '../protocol-options.ts'
 import { ClassicGroup, type GroupTimeouts } from './classic-group.ts'
+import { Member } from './classic-group-member.ts'
 import type { JoinRequest, LeavingMember, SyncRequest } from './classic-requests.ts'
 import {
   type JoinResponse,

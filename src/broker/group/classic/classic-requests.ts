@@ -1,4 +1,4 @@
-import type { GroupListing } from '../group-coordinator-shard.ts'
+import type { GroupListing } from '../group-listing.ts'
 import type { MemberProfile } from '../member.ts'
 
 export interface JoinRequest extends MemberProfile {

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
-import { type Member, NO_BYTES } from '../member.ts'
-import type { ClassicGroup } from './classic-group.ts'
+import type { MemberProfile } from '../member.ts'
+import { NO_BYTES } from '../member.ts'
 
 /** The result of a JoinGroup request. */
 export interface JoinResponse {
@@ -30,7 +30,16 @@ export interface SyncResponse {
   readonly assignment: Buffer
 }
 
-export function joined(group: ClassicGroup, member: Member): JoinResponse {
+/** What responses tell of a classic group. */
+interface Generation {
+  readonly generation: number
+  readonly protocolType: string | null
+  readonly protocolName: string | null
+  readonly leaderId: string | null
+  membersForLeader(): readonly JoinedMember[]
+}
+
+export function joined(group: Generation, member: MemberProfile): JoinResponse {
   return {
     errorCode: ErrorCode.NONE,
     memberId: member.memberId,
@@ -49,8 +58,8 @@ export function joined(group: ClassicGroup, member: Member): JoinResponse {
  * v9, which can tell it to skip that, the response therefore contains the previous leader id.
  */
 export function returned(
-  group: ClassicGroup,
-  member: Member,
+  group: Generation,
+  member: MemberProfile,
   leaderIdBefore: string | null,
   canSkipAssignment: boolean,
 ): JoinResponse {
@@ -59,7 +68,7 @@ export function returned(
   return { ...response, leaderId: leaderIdBefore ?? '', members: [] }
 }
 
-export function synced(group: ClassicGroup, assignment: Buffer): SyncResponse {
+export function synced(group: Generation, assignment: Buffer): SyncResponse {
   const { protocolType, protocolName } = group
   return { errorCode: ErrorCode.NONE, protocolType, protocolName, assignment }
 }

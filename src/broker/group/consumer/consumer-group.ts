@@ -6,10 +6,8 @@ import { EpochGroup, EpochMember } from '../epoch-group.ts'
 import type { GroupCount } from '../group-count.ts'
 import type { TopicSet } from '../subscribed-topics.ts'
 import type { ConsumerRecord, MemberFacts, ResolvedPattern } from './consumer-records.ts'
-import type { TopicFilter } from './consumer-requests.ts'
+import type { ConsumerGroupState, TopicFilter } from './consumer-requests.ts'
 import { type CurrentAssignment, NEW_MEMBER } from './reconciliation.ts'
-
-export type ConsumerGroupState = 'Empty' | 'Assigning' | 'Reconciling' | 'Stable'
 
 export class ConsumerMember extends EpochMember<MemberFacts, CurrentAssignment> {
   current = NEW_MEMBER

@@ -1,5 +1,4 @@
 import type { Assignment } from '../assignment.ts'
-import type { ConsumerGroupState } from './consumer-group.ts'
 
 /**
  * A ConsumerGroupHeartbeat request. Null and undefined fields are unchanged since the previous
@@ -69,3 +68,5 @@ export interface ConsumerMemberDescription {
   readonly assigned: Assignment
   readonly target: Assignment
 }
+
+export type ConsumerGroupState = 'Empty' | 'Assigning' | 'Reconciling' | 'Stable'

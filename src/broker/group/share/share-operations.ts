@@ -1,6 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
-import type { CountedGroups } from '../group-count.ts'
+import type { CountedGroups } from '../counted-groups.ts'
 import type { GroupRecord } from '../group-records.ts'
 import { type Group, groupOf } from '../group-types.ts'
 import { unknownMember } from '../member-epoch.ts'

@@ -1,5 +1,6 @@
 import type { Deadline } from '../../coordinator/deadlines.ts'
-import type { ConsumerGroupState, PartitionCommit } from '../consumer/consumer-group.ts'
+import type { PartitionCommit } from '../consumer/consumer-group.ts'
+import type { ConsumerGroupState } from '../consumer/consumer-requests.ts'
 import { NEW_MEMBER } from '../consumer/reconciliation.ts'
 import { EpochGroup, EpochMember } from '../epoch-group.ts'
 import type { GroupCount } from '../group-count.ts'

@@ -2,11 +2,15 @@ import { basename, dirname } from 'node:path'
 import type { Disk } from '../../../env/env.ts'
 import { formatCheckpoint, parseCheckpoint, parseOffsets, parsePairs } from '../checkpoint-files.ts'
 import { DAMAGED_OFFSETS } from '../damaged-offsets.ts'
-import { CLEANED_SUFFIX, fileName, type SegmentSuffix } from '../file-names.ts'
+import {
+  CLEANED_SUFFIX,
+  fileName,
+  LEADER_EPOCH_CHECKPOINT,
+  type SegmentSuffix,
+} from '../file-names.ts'
 import { LeaderEpochs } from '../leader-epochs.ts'
 import { CLEAN_SHUTDOWN, RECOVERY_POINTS } from '../log-directory.ts'
 import { OWN_CHECKPOINT } from '../own-checkpoints.ts'
-import { LEADER_EPOCH_CHECKPOINT } from '../recovery.ts'
 import { Segment } from '../segment.ts'
 import { type Finding, offsetsText, type PartitionReport } from './partition-report.ts'
 import type { DamagedBytes, SegmentReport } from './segment-report.ts'

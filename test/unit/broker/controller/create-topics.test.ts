@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode, ZERO_UUID } from '#protocol'
-import type { NewTopic } from '../../../../src/broker/controller/create-topics.ts'
+import type { NewTopic } from '../../../../src/broker/controller/new-topic.ts'
 import { codeOf } from '../../code-of.ts'
 import { type Node, now, startNode, topic } from './fixtures.ts'
 

@@ -4,11 +4,8 @@ import {
   countOf,
   NOTHING_ASSIGNED,
 } from '../../../../src/broker/group/assignment.ts'
-import {
-  type AssignorMember,
-  assignors,
-  type Targets,
-} from '../../../../src/broker/group/assignor.ts'
+import type { AssignorMember, Targets } from '../../../../src/broker/group/assignor.ts'
+import { assignors } from '../../../../src/broker/group/consumer/assignors.ts'
 
 type Topics = Readonly<Record<string, number>>
 

@@ -1,4 +1,5 @@
 import { LeaderState } from '../../../../src/broker/quorum/leader-state.ts'
+import type { SnapshotId } from '../../../../src/broker/quorum/log-shape.ts'
 import { LogShape } from '../../../../src/broker/quorum/log-shape.ts'
 import { Raft } from '../../../../src/broker/quorum/raft.ts'
 import type { DurableVote, RaftAction } from '../../../../src/broker/quorum/raft-actions.ts'
@@ -8,7 +9,6 @@ import type {
   RaftRequest,
   RaftResponse,
 } from '../../../../src/broker/quorum/raft-messages.ts'
-import type { SnapshotId } from '../../../../src/broker/quorum/snapshot-files.ts'
 import { type Voter, VoterHistory, VoterSet } from '../../../../src/broker/quorum/voter-set.ts'
 import type { Random } from '../../../../src/env/env.ts'
 

@@ -1,0 +1,13 @@
+export interface NewTopic {
+  readonly name: string
+  /** -1 for `num.partitions`. */
+  readonly partitionCount: number
+  /** -1 for `default.replication.factor`. */
+  readonly replicationFactor: number
+  /** Manual replica assignments. If empty, the controller places the replicas. */
+  readonly assignments: readonly {
+    readonly partitionIndex: number
+    readonly brokerIds: readonly number[]
+  }[]
+  readonly configs: readonly { readonly name: string; readonly value: string | null }[]
+}

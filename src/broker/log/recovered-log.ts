@@ -1,0 +1,27 @@
+import type { DamagedOffsets } from './damaged-offsets.ts'
+import type { LeaderEpochs } from './leader-epochs.ts'
+import type { ProducerState } from './producer-state.ts'
+import type { Segment } from './segment.ts'
+import type { SnapshotFiles } from './snapshot-files.ts'
+
+/** The content of a log as found by recovery. */
+export interface RecoveredLog {
+  readonly segments: Segment[]
+  readonly logStartOffset: number
+  readonly logEndOffset: number
+  readonly epochs: LeaderEpochs
+  readonly producers: ProducerState
+  readonly damaged: DamagedOffsets
+  /** True if the last segment ends with damage, so that new batches need a new segment. */
+  readonly tailIsDamaged: boolean
+  /**
+   * Segments from this base offset on were checked and must be synced; infinity after a clean
+   * shutdown.
+   */
+  readonly checkedFrom: number
+  /**
+   * If a full disk did not take one of them, the segments it was made from are kept, below the log
+   * start.
+   */
+  readonly snapshots: SnapshotFiles
+}
