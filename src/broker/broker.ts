@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts'
 import { CLUSTER_METADATA_FOLDER } from '../config/internal-topics.ts'
 import type { ListenerConfig } from '../config/listeners.ts'
 import { isAlone, servedListeners } from '../config/node-roles.ts'
-import type { Listener, TlsServerSettings } from '../env/env.ts'
+import { type Listener, NetworkError, type Socket, type TlsServerSettings } from '../env/env.ts'
 import type { SaslMechanisms } from '../security/sasl/session.ts'
 import type { ApiTable } from './api/api-row.ts'
 import type { BrokerContext } from './api/request-context.ts'
@@ -15,6 +15,7 @@ import { makeNode, type OpenListeners, registration } from './node.ts'
 import type { BrokerOptions } from './options.ts'
 import { isOnlyVoter, newClusterIdOf } from './quorum/quorum-config.ts'
 import { readQuorumState } from './quorum/quorum-state.ts'
+import type { Usage } from './quota/usage.ts'
 import { audited, servedApis } from './served-apis.ts'
 import { type OpenListener, Server } from './server/server.ts'
 
@@ -43,8 +44,8 @@ export class Broker {
   }
 
   /**
-   * Resolves when clients are served. Rejects with the errors of `Logs.open`, `Server.start` and
-   * the configuration, and with those that `failed` would report later. Nothing is left running
+   * Resolves when clients are served. Rejects with the errors of `LogManager.open`, `Server.start`
+   * and the configuration, and with those that `failed` would report later. Nothing is left running
    * then.
    */
   static async start(options: BrokerOptions): Promise<Broker> {
@@ -86,6 +87,21 @@ export class Broker {
       reasons.push('the controller has not confirmed its heartbeats, so it may be fenced')
     }
     return reasons
+  }
+
+  /**
+   * Returns a connection to this node that needs no network and no login, for a client in this
+   * process, which may do everything. Throws `NetworkError` unless clients are being served.
+   */
+  connect(): Socket {
+    const { server } = this.#parts
+    if (server === undefined) throw new NetworkError('ECONNREFUSED', 'this node is not a broker')
+    return server.connect()
+  }
+
+  /** For other ports of this process, which have the quotas of clients. Undefined without any. */
+  usageOf(userName: string, clientId: string): Usage | undefined {
+    return this.#parts.quotas.usageOf(userName, clientId)
   }
 
   /**

@@ -12,6 +12,12 @@ export interface Principal {
 /** The principal of clients without authentication. */
 export const ANONYMOUS: Principal = { type: 'User', name: 'ANONYMOUS' }
 
+/**
+ * The principal of a node's own services, which may do everything. No client can log in as it:
+ * all others have the type `User`.
+ */
+export const NODE: Principal = { type: 'Node', name: 'ottla' }
+
 export function user(name: string): Principal {
   return { type: 'User', name }
 }

@@ -4,13 +4,16 @@ import {
   type Clock,
   isUnknownName,
   type Listener,
+  NetworkError,
   type Socket,
   type SocketAddresses,
   type Timer,
   type TlsServerSettings,
 } from '../../env/env.ts'
+import { socketPair } from '../../env/memory/socket-pair.ts'
 import { endOfTurn, pause, within } from '../../env/pause.ts'
 import { CertificatePrincipals } from '../../security/certificate-principals.ts'
+import { NODE } from '../../security/principal.ts'
 import { type SaslMechanisms, SaslSession } from '../../security/sasl/session.ts'
 import { ReadScratch } from '../../wire/frame-decoder.ts'
 import type { FrameMemory } from '../../wire/frame-memory.ts'
@@ -75,6 +78,8 @@ export class Server implements ConnectionHost {
   readonly #sasl: SaslListeners | undefined
   readonly #certificatePrincipals = new Map<string, CertificatePrincipals>()
   readonly #connections = new Set<Connection>()
+  /** Those of `connect`, which no limit on connections counts. */
+  readonly #inMemory = new Set<Connection>()
   readonly #connectionQuotas: ConnectionQuotas
   readonly #running = new Map<ListenerOptions, Listener>()
   /** Settles when `listen` has opened its listeners. */
@@ -141,6 +146,29 @@ export class Server implements ConnectionHost {
     open: (settings: TlsServerSettings) => Promise<Opened>,
   ): Promise<Opened> {
     return this.#tls.open(listener, open)
+  }
+
+  /**
+   * Returns a connection in memory, as the principal `NODE`. Responses have the addresses of the
+   * listener between brokers. Throws `NetworkError` unless clients are being served.
+   */
+  connect(): Socket {
+    const { listeners } = this.#options
+    const listener = listeners.find(({ acceptsNodes }) => acceptsNodes) ?? listeners[0]
+    const port = listener && this.#running.get(listener)?.port
+    if (this.#state !== 'accepting' || listener === undefined || port === undefined) {
+      throw new NetworkError('ECONNREFUSED', 'this node does not serve clients')
+    }
+    const [own, other] = socketPair(this.clock, port)
+    const origin: Origin = {
+      remoteAddress: own.addresses.remoteAddress,
+      listenerName: listener.name,
+      mayBeNode: false,
+      sendsFiles: false,
+      principal: () => NODE,
+    }
+    this.#inMemory.add(this.#serve(own, listener, origin))
+    return other
   }
 
   get connectionCount(): number {
@@ -279,7 +307,7 @@ export class Server implements ConnectionHost {
     this.#connections.delete(connection)
     this.#gate.gone(connection)
     const { listenerName, remoteAddress } = connection.client
-    this.#connectionQuotas.left(listenerName, remoteAddress)
+    if (!this.#inMemory.delete(connection)) this.#connectionQuotas.left(listenerName, remoteAddress)
     if (this.#connections.size === 0) this.#allGone?.()
   }
 
@@ -352,7 +380,9 @@ export class Server implements ConnectionHost {
 
   #accept(socket: Socket, listener: ListenerOptions): void {
     if (this.#state === 'accepting') {
-      this.#connectionQuotas.knock(socket, listener, () => this.#serve(socket, listener))
+      this.#connectionQuotas.knock(socket, listener, () =>
+        this.#serve(socket, listener, this.#originOf(socket, listener)),
+      )
       return
     }
     const reason = this.#state === 'stopped' ? 'shutdown' : 'not serving yet'
@@ -360,8 +390,7 @@ export class Server implements ConnectionHost {
     socket.destroy()
   }
 
-  #serve(socket: Socket, listener: ListenerOptions): void {
-    const origin = this.#originOf(socket, listener)
+  #serve(socket: Socket, listener: ListenerOptions, origin: Origin): Connection {
     const client = new ConnectedClient(++this.#lastConnectionId, origin, () =>
       this.#addressFor(socket.addresses, listener),
     )
@@ -369,6 +398,7 @@ export class Server implements ConnectionHost {
     this.#connections.add(connection)
     socket.start(connection)
     this.#gate.opened(connection)
+    return connection
   }
 
   #addressFor(ends: SocketAddresses, listener: ListenerOptions): Address {

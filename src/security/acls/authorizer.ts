@@ -1,5 +1,5 @@
 import { getOrMake } from '../../base/get-or-make.ts'
-import { type Principal, printPrincipal } from '../principal.ts'
+import { NODE, type Principal, printPrincipal } from '../principal.ts'
 import {
   type Acl,
   ANY_USER,
@@ -39,7 +39,7 @@ export class Authorizer {
   readonly #accesses = new WeakMap<Requester, Access>()
 
   constructor({ superUsers, allowWithoutAcls }: AuthorizerRules) {
-    this.#superUsers = superUsersOf(superUsers)
+    this.#superUsers = new Set([...superUsersOf(superUsers), printPrincipal(NODE)])
     this.#allowWithoutAcls = allowWithoutAcls
   }
 

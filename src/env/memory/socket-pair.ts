@@ -1,0 +1,142 @@
+import { type Chunk, inMemory } from '#protocol'
+import type { Clock, Socket, SocketAddresses, SocketReceiver } from '../env.ts'
+
+const LOOPBACK = '127.0.0.1'
+/** Delivered in one turn of the event loop, so that other connections get theirs. */
+const MAX_TURN_BYTES = 1024 * 1024
+
+/**
+ * Returns the two ends of a connection in memory, the server's first. They look like a loopback
+ * connection to `port`.
+ */
+export function socketPair(clock: Clock, port: number): readonly [Socket, Socket] {
+  const ends = { localAddress: LOOPBACK, remoteAddress: LOOPBACK }
+  const server = new MemorySocket(clock, { ...ends, localPort: port, remotePort: 0 })
+  const client = new MemorySocket(clock, { ...ends, localPort: 0, remotePort: port }, server)
+  return [server, client]
+}
+
+interface Queued {
+  bytes: Buffer
+  /** Set for the last chunk of a write. */
+  readonly taken: (() => void) | undefined
+}
+
+/**
+ * Has no buffer in between: bytes stay queued until they are copied to the other end's receiver.
+ */
+class MemorySocket implements Socket {
+  readonly addresses: SocketAddresses
+  readonly peerCertificate = undefined
+  readonly sendsFiles = false
+  readonly queuedFileBytes = 0
+  queuedBytes = 0
+  writeProgress = 0
+  readonly #clock: Clock
+  #other: MemorySocket = this
+  #receiver: SocketReceiver | undefined
+  #queue: Queued[] = []
+  #state: 'open' | 'ending' | 'closed' = 'open'
+  #isPaused = false
+  #isDeliveryDue = false
+
+  constructor(clock: Clock, addresses: SocketAddresses, other?: MemorySocket) {
+    this.#clock = clock
+    this.addresses = addresses
+    if (other === undefined) return
+    this.#other = other
+    other.#other = this
+  }
+
+  start(receiver: SocketReceiver): void {
+    this.#receiver = receiver
+    if (this.#state === 'closed') this.#reportClose()
+    else this.#other.#deliverLater()
+  }
+
+  pause(): void {
+    this.#isPaused = true
+  }
+
+  resume(): void {
+    this.#isPaused = false
+    this.#other.#deliverLater()
+  }
+
+  write(chunks: readonly Chunk[], taken?: () => void): void {
+    if (this.#state !== 'open') return
+    for (const [index, chunk] of chunks.entries()) {
+      const isLast = index === chunks.length - 1
+      this.#queue.push({ bytes: inMemory(chunk), taken: isLast ? taken : undefined })
+      this.queuedBytes += chunk.length
+    }
+    this.#deliverLater()
+  }
+
+  end(): void {
+    if (this.#state !== 'open') return
+    this.#state = 'ending'
+    this.#deliverLater()
+  }
+
+  destroy(): void {
+    if (this.#state === 'closed') return
+    this.#state = 'closed'
+    this.#queue = []
+    this.queuedBytes = 0
+    this.#reportClose()
+    this.#other.destroy()
+  }
+
+  #reportClose(): void {
+    const receiver = this.#receiver
+    if (receiver !== undefined) this.#clock.endOfTick(() => receiver.closed(undefined))
+  }
+
+  /**
+   * Never at once: receivers share their read buffer, and the writer may be in the middle of one.
+   */
+  #deliverLater(): void {
+    if (this.#isDeliveryDue || (this.#queue.length === 0 && this.#state !== 'ending')) return
+    this.#isDeliveryDue = true
+    this.#clock.endOfTick(() => {
+      this.#isDeliveryDue = false
+      this.#deliver()
+    })
+  }
+
+  #deliver(): void {
+    const other = this.#other
+    const untilProgress = this.writeProgress + MAX_TURN_BYTES
+    while (this.#queue.length > 0) {
+      if (other.#receiver === undefined || other.#isPaused) return
+      if (this.writeProgress >= untilProgress) {
+        this.#deliverLater()
+        return
+      }
+      const length = this.#moveInto(other.#receiver.readTarget())
+      if (length > 0) other.#receiver.received(length)
+    }
+    if (this.#state === 'ending') this.destroy()
+    else if (this.#state === 'open') this.#receiver?.drained()
+  }
+
+  /** Returns the number of bytes that were moved from the queue. */
+  #moveInto(target: Buffer): number {
+    let filled = 0
+    let moved = 0
+    for (const queued of this.#queue) {
+      const length = queued.bytes.copy(target, filled)
+      filled += length
+      if (length < queued.bytes.length) {
+        queued.bytes = queued.bytes.subarray(length)
+        break
+      }
+      moved++
+    }
+    this.queuedBytes -= filled
+    this.writeProgress += filled
+    for (const { taken } of this.#queue.splice(0, moved)) taken?.()
+    return filled
+  }
+}
