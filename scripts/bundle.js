@@ -81,12 +81,30 @@ const firstPortApart = {
       kind === 'entry-point' ? undefined : { path: './first-port.js', external: true },
     ),
 }
-/** Loaded only by brokers with a schema registry. It needs nothing of the program that loads it. */
-const registryApart = {
-  name: 'schema registry beside this file',
+/**
+ * The client and the services are loaded only by a process that has a service. Elsewhere, nothing
+ * calls the imports in the table.
+ */
+const servicesApart = {
+  name: 'services beside this file',
+  setup: ({ onResolve }) => {
+    onResolve({ filter: /\/service-host\.ts$/ }, () => ({ path: './services.js', external: true }))
+    onResolve({ filter: /\/service\.ts$/ }, ({ importer }) =>
+      /[\\/]launch[\\/]table\.ts$/.test(importer)
+        ? { path: './services.js', external: true }
+        : undefined,
+    )
+  },
+}
+/** Errors that one bundle throws and another catches. `instanceof` needs a single class of each. */
+const SHARED_ERRORS = ['src/env/env.ts', 'src/config/config-error.ts']
+const errorsApart = {
+  name: 'errors beside this file',
   setup: ({ onResolve }) =>
-    onResolve({ filter: /\/registry-port\.ts$/ }, ({ kind }) =>
-      kind === 'entry-point' ? undefined : { path: './registry.js', external: true },
+    onResolve({ filter: /\/(env|config-error)\.ts$/ }, ({ path, resolveDir }) =>
+      SHARED_ERRORS.some((shared) => join(root, shared) === join(resolveDir, path))
+        ? { path: './errors.js', external: true }
+        : undefined,
     ),
 }
 const pageSources = []
@@ -142,12 +160,14 @@ const shortLocals = {
   },
 }
 const options = {
-  plugins: [withoutLong, librariesApart, registryApart, shortLocals],
+  plugins: [withoutLong, librariesApart, servicesApart, errorsApart, shortLocals],
   absWorkingDir: root,
   bundle: true,
   platform: 'node',
   format: 'cjs',
   target: 'node20.19',
+  // Becomes `require`: code that load.cjs or Jest runs cannot use `import()`.
+  supported: { 'dynamic-import': false },
   define: { OTTLA_VERSION: JSON.stringify(version), OTTLA_IS_BUNDLED: 'true' },
   external,
   logOverride: {
@@ -199,14 +219,23 @@ const bundles = await Promise.all([
   }),
   build({
     ...program,
-    plugins: [...options.plugins, consolePage],
     entryPoints: ['src/cli/tools/main.ts'],
     outfile: 'dist/tools.js',
   }),
   build({
     ...options,
-    entryPoints: ['src/services/registry/registry-port.ts'],
-    outfile: 'dist/registry.js',
+    plugins: [],
+    stdin: {
+      contents: SHARED_ERRORS.map((path) => `export * from './${path}'`).join('\n'),
+      resolveDir: root,
+    },
+    outfile: 'dist/errors.js',
+  }),
+  build({
+    ...options,
+    plugins: [...options.plugins.filter((plugin) => plugin !== servicesApart), consolePage],
+    entryPoints: ['src/launch/service-host.ts'],
+    outfile: 'dist/services.js',
   }),
   build({
     ...options,
@@ -229,6 +258,7 @@ const bundles = await Promise.all([
       entryPoints: [`src/embed/runners/${name}.ts`],
       outfile: `dist/${name}.mjs`,
       format: 'esm',
+      supported: {},
     }),
   ),
 ])

@@ -10,9 +10,13 @@ import { quietLogger } from '../src/env/quiet-logger.ts'
 /** Returns a client of the brokers at these addresses, for the caller to close. */
 export async function clusterClient(
   servers: string,
-  { clock = new NodeClock(), timeoutMs = 5_000 }: { clock?: Clock; timeoutMs?: number } = {},
+  {
+    clock = new NodeClock(),
+    timeoutMs = 5_000,
+    login = {},
+  }: { clock?: Clock; timeoutMs?: number; login?: Record<string, string> } = {},
 ): Promise<KafkaClient> {
-  const properties = new Map([['bootstrap.servers', servers]])
+  const properties = new Map([['bootstrap.servers', servers], ...Object.entries(login)])
   const options = { clientId: 'test', softwareVersion: '1', timeoutMs }
   return new KafkaClient({
     world: { clock, network: new NodeNetwork({ logger: quietLogger }), random: new NodeRandom() },

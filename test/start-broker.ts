@@ -8,6 +8,7 @@ import { readConfigFile } from '../src/env/node/config-file.ts'
 import { httpGet } from '../src/env/node/http-get.ts'
 import { NodeNetwork } from '../src/env/node/network.ts'
 import { NodeRandom } from '../src/env/node/random.ts'
+import { noHttp } from './no-http.ts'
 
 export interface TestBroker {
   readonly host: string
@@ -33,7 +34,14 @@ export async function startTestBroker(
     Object.entries(settings).map(([key, value]) => ({ key, value, source: 'test' })),
   )
   const broker = await Broker.start({
-    env: { clock, random: new NodeRandom(), disk, network: new NodeNetwork({ logger }), logger },
+    env: {
+      clock,
+      random: new NodeRandom(),
+      disk,
+      http: noHttp,
+      network: new NodeNetwork({ logger }),
+      logger,
+    },
     config,
     dataDirs: overrides['log.dirs']?.split(',') ?? ['/data'],
     readFile: readConfigFile,

@@ -10,6 +10,7 @@ import { NodeRandom } from '../src/env/node/random.ts'
 import { PauseAwareClock } from '../src/env/pause-aware-clock.ts'
 import { quietLogger } from '../src/env/quiet-logger.ts'
 import { HOST } from './host.ts'
+import { noHttp } from './no-http.ts'
 
 export const CLUSTER_ID = 'nodes-of-a-test'
 const network = new NodeNetwork({ logger: quietLogger })
@@ -33,6 +34,7 @@ export async function startNode(
       clock: new PauseAwareClock(new NodeClock()),
       random: new NodeRandom(),
       disk: new MemoryDisk(),
+      http: noHttp,
       network,
       logger: quietLogger,
       ...env,

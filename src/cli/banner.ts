@@ -1,4 +1,5 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
+import type { ServiceUrls } from '../launch/table.ts'
 import type { Style } from './style.ts'
 
 export interface BannerFacts {
@@ -9,8 +10,7 @@ export interface BannerFacts {
   readonly admin?: string
   /** URL of the metrics, if enabled. */
   readonly metrics?: string
-  /** URL of the schema registry, if enabled. */
-  readonly schemaRegistry?: string
+  readonly services?: ServiceUrls
   readonly startMs: number
 }
 
@@ -28,9 +28,7 @@ export function banner(style: Style, config: BrokerConfig, facts: BannerFacts): 
     ...(inMemory ? [] : [['flush', FLUSH_POLICIES[config.get('ottla.flush.policy')]]]),
     ...(facts.admin === undefined ? [] : [['admin', style.accent(facts.admin)]]),
     ...(facts.metrics === undefined ? [] : [['metrics', style.accent(facts.metrics)]]),
-    ...(facts.schemaRegistry === undefined
-      ? []
-      : [['schemas', style.accent(facts.schemaRegistry)]]),
+    ...Object.entries(facts.services ?? {}).map(([name, url]) => [name, style.accent(url)]),
     ['ready', `after ${Math.round(facts.startMs)} ms`],
   ]
   const body = rows.map(([name = '', text]) => `  ${style.dim(name.padEnd(8))} ${text}`)

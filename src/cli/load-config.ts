@@ -7,8 +7,10 @@ import { withProvidedValues } from '../config/config-providers.ts'
 import { environmentSettings, type TopicToCreate, type Variables } from '../config/environment.ts'
 import { listenersOf, moveAdvertised, moveListener, usesSasl } from '../config/listeners.ts'
 import { PropertiesError } from '../config/properties.ts'
-import { commandLineSetting, fileSettings } from '../config/settings.ts'
+import { commandLineSetting, fileSettings, unquote } from '../config/settings.ts'
 import { userSettings } from '../config/users.ts'
+import { splitList } from '../config/value.ts'
+import { serviceSettings, servicesNamed } from '../launch/service-settings.ts'
 import { LOG_LEVELS, type LogLevel, type ServeOptions } from './options.ts'
 import { UsageError } from './usage-error.ts'
 
@@ -42,7 +44,7 @@ export function loadConfig(
   const environment = environmentSettings(variables, readFile)
   const written = [...files.flat(), ...environment.settings, ...commandLineSettings(options)]
   const layers: Setting[][] = [
-    [...joiningSettings(options), ...membership],
+    [...joiningSettings(options), ...membership, ...enablingSettings(options, variables)],
     withProvidedValues(written, variables, readFile),
   ]
   if (options.users.length > 0) layers.push(authenticatedListeners(new BrokerConfig(...layers)))
@@ -69,6 +71,24 @@ export function loadConfig(
 }
 
 const CLIENT_PORT = 9092
+
+/**
+ * Returns the settings for --with and OTTLA_WITH. A broker on any free port wants to run beside
+ * others, so its services get free ports too. A port from any other source takes precedence.
+ */
+function enablingSettings(options: ServeOptions, variables: Variables): Setting[] {
+  const sources = [
+    ['environment variable OTTLA_WITH', splitList(unquote(variables['OTTLA_WITH'] ?? ''))],
+    ['--with', options.services],
+  ] as const
+  return sources.flatMap(([source, names]) =>
+    serviceSettings(
+      servicesNamed(names, source),
+      ({ usualPort }) => (options.port === 0 ? 0 : usualPort),
+      source,
+    ),
+  )
+}
 
 /** Returns the settings for --join. All other sources take precedence. */
 function joiningSettings({ join, voter, host, port = CLIENT_PORT }: ServeOptions): Setting[] {

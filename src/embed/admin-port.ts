@@ -1,10 +1,10 @@
-import { reachableHostPort } from '../base/host-port.ts'
 import type { Broker } from '../broker/broker.ts'
-import { notReadyResponse, respondToProbe, type WhyNotReady } from '../broker/metrics/probes.ts'
-import type { Env, Logger } from '../env/env.ts'
+import type { Env } from '../env/env.ts'
 import { NodeClock } from '../env/node/clock.ts'
-import { type HttpRequest, type HttpServer, serveHttp } from '../env/node/http-server.ts'
-import { AdminApi } from './admin-api.ts'
+import { type HttpPort, type HttpPortOptions, openHttpPort } from '../http/http-port.ts'
+import type { WhyNotReady } from '../launch/probes.ts'
+import { adminApi } from './admin-api.ts'
+import { AdminBrokers } from './admin-brokers.ts'
 import { Instruments } from './instruments.ts'
 import { ForeignLaunch } from './launch.ts'
 import { RunningBroker } from './running-broker.ts'
@@ -24,8 +24,8 @@ export class AdminPort {
   /** Requests wait for it, so that a test which has found the port open may go ahead. */
   readonly #served: Promise<void>
   #isServed: () => void = () => undefined
-  #api: AdminApi | undefined
-  #http: HttpServer | undefined
+  #brokers: AdminBrokers | undefined
+  #http: HttpPort | undefined
 
   constructor(port: number) {
     this.#port = port
@@ -35,32 +35,32 @@ export class AdminPort {
   }
 
   /** Resolves to the URL. Rejects with `NetworkError` if the port is not available. */
-  async open(host: string, whyNotReady: WhyNotReady, logger: Logger): Promise<string> {
-    const respond = async (request: HttpRequest) => {
-      const probed = respondToProbe(request, whyNotReady)
-      if (probed !== undefined) return probed
-      await this.#served
-      return this.#api?.respond(request) ?? notReadyResponse(whyNotReady())
-    }
-    this.#http = await serveHttp(host, this.#port, respond, (error) =>
-      logger.error({ err: error }, 'the admin port failed'),
-    )
-    return `http://${reachableHostPort(host, this.#http.port)}`
+  async open(
+    env: Pick<Env, 'http' | 'logger'>,
+    options: Omit<HttpPortOptions, 'port'>,
+    whyNotReady: WhyNotReady,
+  ): Promise<string> {
+    const api = adminApi(() => this.#served.then(() => this.#brokers), whyNotReady)
+    this.#http = await openHttpPort(env, api, { ...options, port: this.#port })
+    return this.#http.url
   }
 
   serve({ broker, env, dataDirs }: AdministeredBroker): void {
     const { host = '127.0.0.1', port = 0 } = broker.listeners[0] ?? {}
     const launch = new ForeignLaunch(port, env.disk, dataDirs)
     const { instruments } = this
-    this.#api = new AdminApi(new RunningBroker({ broker, launch, instruments, host }), startBroker)
+    this.#brokers = new AdminBrokers(
+      new RunningBroker({ broker, launch, instruments, host }),
+      startBroker,
+    )
     this.#isServed()
   }
 
   /** From now on, only probes are answered. */
   async stopServing(): Promise<void> {
-    const api = this.#api
-    this.#api = undefined
-    await api?.close()
+    const brokers = this.#brokers
+    this.#brokers = undefined
+    await brokers?.close()
   }
 
   async close(): Promise<void> {

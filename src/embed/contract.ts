@@ -5,8 +5,22 @@
  * published.
  */
 
+/** Services to start with a broker, or with each node of a cluster, on free ports. */
+export interface ServiceOptions {
+  /** A Schema Registry with the HTTP API of Confluent, for Avro, JSON Schema and Protobuf. */
+  readonly schemaRegistry?: boolean
+  /** The web console. It has the TLS and the users of the broker. */
+  readonly console?: boolean
+}
+
+/** The URLs of the services that run. Those of a cluster lead to its first node. */
+export interface ServiceAddresses {
+  readonly schemaRegistryUrl?: string
+  readonly consoleUrl?: string
+}
+
 /** A broker in this process. Any Kafka client can connect to it. */
-export interface EmbeddedBroker extends AsyncDisposable {
+export interface EmbeddedBroker extends ServiceAddresses, AsyncDisposable {
   /** Comma-separated `host:port`, for clients that take a string. */
   readonly bootstrapServers: string
   /** The same addresses as a list, for clients such as kafkajs. */
@@ -18,8 +32,6 @@ export interface EmbeddedBroker extends AsyncDisposable {
    * With `tls`: the PEM certificate that clients must trust. For kafkajs: `ssl: { ca: broker.ca }`.
    */
   readonly ca?: string
-  /** With `schemaRegistry`: the URL of the Schema Registry. */
-  readonly schemaRegistryUrl?: string
   /**
    * The broker's clock. Retention, compaction, session and transaction timeouts and record
    * timestamps follow it. Connections do not: long polls end by the machine's clock, and clients
@@ -78,7 +90,7 @@ export interface EmbeddedBroker extends AsyncDisposable {
   close(): Promise<void>
 }
 
-export interface StartBrokerOptions {
+export interface StartBrokerOptions extends ServiceOptions {
   /** Port to listen on. Default: 0, any free port. */
   readonly port?: number
   /** Address to listen on. Default: 127.0.0.1. */
@@ -101,11 +113,6 @@ export interface StartBrokerOptions {
    * commas, or begin or end with white space.
    */
   readonly users?: readonly { readonly username: string; readonly password: string }[]
-  /**
-   * Also starts a Schema Registry with the HTTP API of Confluent, for Avro, JSON Schema and
-   * Protobuf. Its address is in `schemaRegistryUrl` of the broker.
-   */
-  readonly schemaRegistry?: boolean
   /** Topics to create before `startBroker` resolves. */
   readonly topics?: readonly (string | TopicSpec)[]
   /**
@@ -326,7 +333,7 @@ export interface BrokerEvents {
 }
 
 /** A cluster in this process. Each node is both broker and controller. */
-export interface EmbeddedCluster extends AsyncDisposable {
+export interface EmbeddedCluster extends ServiceAddresses, AsyncDisposable {
   /** Comma-separated `host:port` of all nodes. */
   readonly bootstrapServers: string
   readonly brokers: string[]
@@ -342,7 +349,7 @@ export interface EmbeddedCluster extends AsyncDisposable {
   close(): Promise<void>
 }
 
-export interface EmbeddedNode {
+export interface EmbeddedNode extends ServiceAddresses {
   readonly id: number
   readonly bootstrapServers: string
   readonly state: 'running' | 'isolated' | 'stopped'
@@ -357,7 +364,7 @@ export interface EmbeddedNode {
   heal(): void
 }
 
-export interface StartClusterOptions {
+export interface StartClusterOptions extends ServiceOptions {
   /** Number of nodes. Default: 3. */
   readonly brokers?: number
   /** Address to listen on. Default: 127.0.0.1. */

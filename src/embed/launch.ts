@@ -1,12 +1,16 @@
+import { assert } from '../base/assert.ts'
 import { Broker } from '../broker/broker.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Disk, Env } from '../env/env.ts'
 import { packImage, unpackImage } from '../env/memory/disk-image.ts'
 import { MemoryDisk } from '../env/memory/memory-disk.ts'
 import { NodeDisk } from '../env/node/disk.ts'
+import { nodeHttp } from '../env/node/http.ts'
 import { keptAlive } from '../env/node/kept-alive.ts'
 import { NodeNetwork } from '../env/node/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
+import type { RunningServices } from '../launch/service-host.ts'
+import { startServices } from '../launch/services.ts'
 import type { StartBrokerOptions } from './contract.ts'
 import type { Instruments } from './instruments.ts'
 import { loggerOf } from './logger.ts'
@@ -58,6 +62,7 @@ export class OwnLaunch implements Launch {
   readonly #directory: string
   readonly #configOf: (port: number) => BrokerConfig
   #disk: Disk
+  #latest: Broker | undefined
 
   constructor(
     options: StartBrokerOptions,
@@ -74,6 +79,7 @@ export class OwnLaunch implements Launch {
       clock: instruments.clock,
       random: new NodeRandom(),
       network: new NodeNetwork({ logger }),
+      http: nodeHttp,
       logger,
     }
     this.#directory = isMemory ? MEMORY_DIRECTORY : storage.dir
@@ -98,7 +104,22 @@ export class OwnLaunch implements Launch {
       throw new Error('the broker has no listener for clients')
     }
     this.port = listener.port
+    this.#latest = broker
     return broker
+  }
+
+  /** Must follow `start`. The services outlive a restart, and so do their addresses. */
+  startServices(): Promise<RunningServices> {
+    const broker = () => {
+      assert(this.#latest !== undefined, 'services start after their broker')
+      return this.#latest
+    }
+    return startServices({
+      env: { ...this.#env, disk: this.#disk },
+      config: broker().context.config,
+      connectionClock: this.#instruments.machineClock,
+      broker,
+    })
   }
 
   snapshot(): Buffer {

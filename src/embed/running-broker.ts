@@ -5,7 +5,7 @@ import type { Broker } from '../broker/broker.ts'
 import { unlessRefused } from '../broker/group/unless-refused.ts'
 import { OFFSETS_TOPIC } from '../config/internal-topics.ts'
 import type { Clock } from '../env/env.ts'
-import type { RegistryPort } from '../services/registry/registry-port.ts'
+import type { RunningServices } from '../launch/service-host.ts'
 import type {
   BrokerClock,
   BrokerEvents,
@@ -27,6 +27,7 @@ import type { FaultRules } from './faults/fault-rules.ts'
 import type { Instruments } from './instruments.ts'
 import type { Launch } from './launch.ts'
 import { RecordReader } from './record-reader.ts'
+import { addressesOf } from './service-options.ts'
 import { createTopics } from './topics.ts'
 import { type Condition, until } from './until.ts'
 
@@ -53,7 +54,7 @@ export interface RunningBrokerParts {
   readonly host: string
   /** PEM certificate that clients must trust. */
   readonly ca?: string | undefined
-  readonly registry?: RegistryPort | undefined
+  readonly services?: RunningServices | undefined
 }
 
 /** The implementation of `EmbeddedBroker`. */
@@ -63,12 +64,11 @@ export class RunningBroker implements EmbeddedBroker {
   readonly host: string
   readonly port: number
   readonly ca?: string
-  readonly schemaRegistryUrl?: string
   readonly clock: BrokerClock
   readonly faults: FaultRules
   readonly recorder: FlightRecorder
   readonly #launch: Launch
-  readonly #registry: RegistryPort | undefined
+  readonly #services: RunningServices | undefined
   readonly #machineClock: Clock
   readonly #events = new Events()
   #broker: Broker
@@ -87,8 +87,8 @@ export class RunningBroker implements EmbeddedBroker {
     this.bootstrapServers = hostPort(host, this.port)
     this.brokers = [this.bootstrapServers]
     this.#launch = launch
-    this.#registry = parts.registry
-    if (parts.registry !== undefined) this.schemaRegistryUrl = parts.registry.url
+    this.#services = parts.services
+    Object.assign(this, addressesOf(parts.services?.urls ?? {}))
     this.#machineClock = machineClock
     this.clock = {
       now: () => clock.now(),
@@ -137,7 +137,7 @@ export class RunningBroker implements EmbeddedBroker {
   async #restore(snapshot: Buffer): Promise<void> {
     this.#requireOpen()
     this.#broker = await this.#launch.restart(this.#broker, snapshot)
-    this.#registry?.forget()
+    this.#services?.restored()
     this.#reader = this.#listenTo(this.#broker)
   }
 
@@ -252,7 +252,7 @@ export class RunningBroker implements EmbeddedBroker {
 
   close(): Promise<void> {
     this.#closed ??= this.#restored
-      .then(() => this.#registry?.close())
+      .then(() => this.#services?.close())
       .then(() => this.faults.release(this.#broker.stop()))
       .then(() => this.#events.emit('closed', {}))
     return this.#closed

@@ -4,8 +4,8 @@ import type { Setting } from '../config/config-error.ts'
 import { commandLineSetting } from '../config/settings.ts'
 import { userSettings } from '../config/users.ts'
 import { NodeClock } from '../env/node/clock.ts'
-import { quietLogger } from '../env/quiet-logger.ts'
-import type { RegistryPort } from '../services/registry/registry-port.ts'
+import type { RunningServices } from '../launch/service-host.ts'
+import { serviceSettings } from '../launch/service-settings.ts'
 import {
   BYTES,
   COUNT,
@@ -25,6 +25,7 @@ import type { StartBroker, StartBrokerOptions } from './contract.ts'
 import { Instruments } from './instruments.ts'
 import { OwnLaunch } from './launch.ts'
 import { RunningBroker } from './running-broker.ts'
+import { SERVICE_OPTIONS, servicesIn } from './service-options.ts'
 import { TEST_DEFAULTS } from './test-defaults.ts'
 
 const SOURCE = 'startBroker'
@@ -36,7 +37,7 @@ const OPTIONS: OptionKinds<StartBrokerOptions> = {
   snapshot: BYTES,
   tls: FLAG,
   users: USERS,
-  schemaRegistry: FLAG,
+  ...SERVICE_OPTIONS,
   topics: TOPICS,
   groups: GROUPS,
   properties: PROPERTIES,
@@ -58,51 +59,26 @@ export const startBroker: StartBroker = async (options = {}) => {
     configOf({ ...options, port }, host, certificate),
   )
   const broker = await launch.start()
-  let registry: RegistryPort | undefined
+  let services: RunningServices | undefined
   try {
-    if (options.schemaRegistry === true) {
-      registry = await openRegistry(options, launch.port, certificate?.certificate)
-    }
+    services = await launch.startServices()
     const running = new RunningBroker({
       broker,
       launch,
       instruments,
       host,
       ca: certificate?.certificate,
-      registry,
+      services,
     })
     await running.createTopics(options.topics ?? [])
     await running.prepareGroups()
     await running.createGroups(options.groups ?? [])
     return running
   } catch (error) {
-    await registry?.close()
+    await services?.close()
     await broker.stop()
     throw error
   }
-}
-
-async function openRegistry(
-  { host = '127.0.0.1', users = [] }: StartBrokerOptions,
-  port: number,
-  ca: string | undefined,
-): Promise<RegistryPort> {
-  // Imported on demand, since few tests use schemas.
-  const { RegistryPort } = await import('../services/registry/index.ts')
-  const [user] = users
-  const encrypted = ca === undefined ? 'PLAINTEXT' : 'SSL'
-  const client = new Map([
-    ['security.protocol', user === undefined ? encrypted : `SASL_${encrypted}`],
-    ...(ca === undefined ? [] : [['ssl.ca.pem', ca] as const]),
-    ...(user === undefined
-      ? []
-      : ([
-          ['sasl.username', user.username],
-          ['sasl.password', user.password],
-        ] as const)),
-  ])
-  const broker = { host, port }
-  return RegistryPort.open({ host, port: 0, broker, client, logger: quietLogger })
 }
 
 interface OwnCertificate {
@@ -118,10 +94,11 @@ async function ownCertificate(host: string): Promise<OwnCertificate> {
 }
 
 function configOf(
-  { port = 0, storage = 'memory', users = [], properties = {} }: StartBrokerOptions,
+  options: StartBrokerOptions,
   host: string,
   certificate: OwnCertificate | undefined,
 ) {
+  const { port = 0, storage = 'memory', users = [], properties = {} } = options
   const encrypted = certificate === undefined ? 'PLAINTEXT' : 'SSL'
   const protocol = users.length === 0 ? encrypted : `SASL_${encrypted}`
   const defaults: Setting[] = Object.entries({
@@ -136,6 +113,7 @@ function configOf(
         }),
   }).map(([key, value]) => ({ key, value, source: SOURCE }))
   if (users.length > 0) defaults.push(...userSettings(users, SOURCE))
+  defaults.push(...serviceSettings(servicesIn(options), () => 0, SOURCE))
   const given = Object.entries(properties).map(([key, value]) =>
     commandLineSetting(`${key}=${value}`, SOURCE),
   )

@@ -10,6 +10,7 @@ import {
   clusterNodes,
   clusterSettings,
 } from '../config/cluster-nodes.ts'
+import type { Setting } from '../config/config-error.ts'
 import { commandLineSetting } from '../config/settings.ts'
 import { ControllableNetwork } from '../env/controllable/network.ts'
 import type { Disk, Logger } from '../env/env.ts'
@@ -17,10 +18,15 @@ import { freePorts } from '../env/free-ports.ts'
 import { MemoryDisk } from '../env/memory/memory-disk.ts'
 import { NodeClock } from '../env/node/clock.ts'
 import { NodeDisk } from '../env/node/disk.ts'
+import { nodeHttp } from '../env/node/http.ts'
 import { keptAlive } from '../env/node/kept-alive.ts'
 import { NodeNetwork } from '../env/node/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
 import { PauseAwareClock } from '../env/pause-aware-clock.ts'
+import type { RunningServices } from '../launch/service-host.ts'
+import { serviceSettings, settingOfNode } from '../launch/service-settings.ts'
+import { startServices } from '../launch/services.ts'
+import type { ServiceUrls } from '../launch/table.ts'
 import {
   COUNT,
   checkOptions,
@@ -41,6 +47,7 @@ import type {
 } from './contract.ts'
 import { loggerOf } from './logger.ts'
 import { limitMemory } from './memory-limit.ts'
+import { addressesOf, SERVICE_OPTIONS, servicesIn } from './service-options.ts'
 import { TEST_DEFAULTS } from './test-defaults.ts'
 import { createTopics } from './topics.ts'
 
@@ -55,6 +62,7 @@ const OPTIONS: OptionKinds<StartClusterOptions> = {
   topics: TOPICS,
   properties: PROPERTIES,
   logger: LOGGER,
+  ...SERVICE_OPTIONS,
 }
 
 /**
@@ -78,12 +86,18 @@ export const startCluster: StartCluster = async (options = {}) => {
   if (!Number.isInteger(count) || count < 1) throw new RangeError('a cluster needs at least 1 node')
   const logger = loggerOf(options)
   const random = new NodeRandom()
-  const ports = await freePorts(new NodeNetwork({ logger }), host, count * 2)
+  const services = servicesIn(options)
+  const ports = await freePorts(new NodeNetwork({ logger }), host, count * (2 + services.length))
+  // Chosen here, so that they stay the same when a node restarts.
+  const servicePorts = ports.splice(count * 2)
   const plan: ClusterPlan = {
     clusterId: keptClusterId(options) ?? randomUuid(random),
     nodes: clusterNodes(host, ports, options.racks ?? []),
   }
-  const nodes = plan.nodes.map((node) => new InProcessNode(plan, node, options, logger))
+  const nodes = plan.nodes.map((node) => {
+    const enabling = serviceSettings(services, () => servicePorts.pop() ?? 0, SOURCE)
+    return new InProcessNode([...clusterSettings(plan, node), ...enabling], node, options, logger)
+  })
   const cluster = new InProcessCluster(plan.clusterId, nodes)
   try {
     await cluster.start()
@@ -124,12 +138,13 @@ class InProcessCluster implements EmbeddedCluster {
   async start(): Promise<void> {
     const starts = await Promise.allSettled(this.nodes.map((node) => node.start()))
     for (const start of starts) if (start.status === 'rejected') throw start.reason
+    Object.assign(this, addressesOf(this.nodes[0]?.serviceUrls ?? {}))
   }
 
   async createTopics(topics: readonly (string | TopicSpec)[]): Promise<void> {
     if (topics.length === 0) return
     const brokers = this.nodes.flatMap(({ broker }) => (broker === undefined ? [] : [broker]))
-    const active = brokers.find(({ context: broker }) => broker.controller.isActive)
+    const active = brokers.find(({ context }) => context.controller.isActive)
     if (active === undefined) throw new Error('the cluster has no active controller')
     await createTopics(active.context, topics)
     // Clients may ask any of the nodes.
@@ -157,9 +172,10 @@ class InProcessNode implements EmbeddedNode {
   /** Serializes starts and stops. */
   #turn: Promise<void> = Promise.resolve()
   #broker: Broker | undefined
+  #services: RunningServices | undefined
 
   constructor(
-    plan: ClusterPlan,
+    settings: readonly Setting[],
     node: ClusterNode,
     { storage = 'memory', properties = {} }: StartClusterOptions,
     logger: Logger,
@@ -175,11 +191,11 @@ class InProcessNode implements EmbeddedNode {
       'ottla.storage': storage === 'memory' ? 'memory' : 'disk',
     }
     const given = Object.entries(properties).map(([key, value]) =>
-      commandLineSetting(`${key}=${value}`, SOURCE),
+      settingOfNode(commandLineSetting(`${key}=${value}`, SOURCE), node.id),
     )
     this.#config = () =>
       new BrokerConfig(
-        clusterSettings(plan, node),
+        settings,
         Object.entries(defaults).map(([key, value]) => ({ key, value, source: SOURCE })),
         given,
       )
@@ -187,6 +203,10 @@ class InProcessNode implements EmbeddedNode {
 
   get broker(): Broker | undefined {
     return this.#broker
+  }
+
+  get serviceUrls(): ServiceUrls {
+    return this.#services?.urls ?? {}
   }
 
   get state(): EmbeddedNode['state'] {
@@ -200,18 +220,23 @@ class InProcessNode implements EmbeddedNode {
       this.#network.heal()
       const config = this.#config()
       limitMemory(this.#disk, config)
-      const starting = Broker.start({
-        env: {
-          clock: new PauseAwareClock(new NodeClock()),
-          random: new NodeRandom(),
-          disk: this.#disk,
-          network: this.#network,
-          logger: this.#logger,
-        },
-        config,
-        dataDirs: [this.#dataDir],
-      })
-      this.#broker = await keptAlive(starting)
+      const env = {
+        clock: new PauseAwareClock(new NodeClock()),
+        random: new NodeRandom(),
+        disk: this.#disk,
+        network: this.#network,
+        http: nodeHttp,
+        logger: this.#logger,
+      }
+      const broker = await keptAlive(Broker.start({ env, config, dataDirs: [this.#dataDir] }))
+      try {
+        this.#services = await startServices({ env, config, broker: () => broker })
+      } catch (error) {
+        await broker.stop()
+        throw error
+      }
+      Object.assign(this, addressesOf(this.serviceUrls))
+      this.#broker = broker
     })
   }
 
@@ -236,6 +261,7 @@ class InProcessNode implements EmbeddedNode {
     return this.#inTurn(async () => {
       const broker = this.#broker
       this.#broker = undefined
+      await this.#services?.close()
       await broker?.stop(how)
     })
   }

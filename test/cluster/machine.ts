@@ -8,6 +8,7 @@ import { NodeClock } from '../../src/env/node/clock.ts'
 import { NodeNetwork } from '../../src/env/node/network.ts'
 import { NodeRandom } from '../../src/env/node/random.ts'
 import { PauseAwareClock } from '../../src/env/pause-aware-clock.ts'
+import { noHttp } from '../no-http.ts'
 import { SimulatedDisk } from '../sim/disk.ts'
 
 const logger = pino({ level: process.env['OTTLA_TEST_LOG'] ?? 'silent' })
@@ -112,6 +113,7 @@ export class Machine {
         clock,
         random: new NodeRandom(),
         disk: this.disk,
+        http: noHttp,
         network: network.seen,
         logger: logger.child({ node: this.id }),
       },

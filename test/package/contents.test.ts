@@ -73,8 +73,18 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: PATIENCE_MS },
       expect(await codeFor('a(')).toBe(ErrorCode.INVALID_REGULAR_EXPRESSION)
     },
 
-    async 'registry.js'() {
-      const { schemaRegistry } = await serve('--set=ottla.schema.registry.port=0')
+    async 'errors.js'() {
+      const { port } = await serve()
+      const taken = `--set=ottla.console.port=${port}`
+      const { stderr } = await project
+        .start('serve', '--memory', '--host', HOST, '-p', '0', taken)
+        .end()
+      expect(stderr).toMatch(/^ottla: --set: ottla.console.port=\d+ cannot be used: .* in use\n$/)
+    },
+
+    async 'services.js'() {
+      const { schemaRegistry, console: page } = await serve('--with=registry,console')
+      expect(await (await fetch(page)).text()).toContain('<script type="module">')
       const schemas = {
         AVRO: '"string"',
         JSON: '{"type":"string","pattern":"^a"}',

@@ -117,6 +117,15 @@ describe('layers', () => {
     expect(found).toEqual([])
   })
 
+  it('only cli, embed, launch and threads take clock, randomness, disk or network from env/node', () => {
+    const found = offences(
+      (from, to) =>
+        !/^src\/(cli|embed|launch|env)\/|\/thread\.ts$/.test(from) &&
+        /^src\/env\/node\/(clock|random|disk|network|http)/.test(to),
+    )
+    expect(found).toEqual([])
+  })
+
   it('the source does not leave src through a relative path', () => {
     expect(offences((_, to) => to.endsWith('.ts') && !to.startsWith('src/'))).toEqual([])
   })

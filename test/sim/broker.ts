@@ -2,6 +2,7 @@ import { Broker } from '../../src/broker/broker.ts'
 import type { ClusterImage } from '../../src/broker/metadata/image.ts'
 import { BrokerConfig, type BrokerKey } from '../../src/config/broker-config.ts'
 import type { Disk } from '../../src/env/env.ts'
+import { noHttp } from '../no-http.ts'
 import type { Address } from './client.ts'
 import { SimClock } from './clock.ts'
 import type { SimulatedDisk } from './disk.ts'
@@ -100,6 +101,7 @@ export class SimBroker {
       clock: this.#clock,
       random: this.#random.fork(),
       disk: diskSeenBy?.(this.disk) ?? this.disk,
+      http: noHttp,
       network: internet.networkOf(name),
       logger: this.logger,
     }

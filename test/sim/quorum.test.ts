@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { noHttp } from '../no-http.ts'
 import { directoryIdOf, feature, QuorumNode } from '../unit/broker/quorum/quorum-node.ts'
 import { SimClock } from './clock.ts'
 import type { SimulatedDisk } from './disk.ts'
@@ -61,6 +62,7 @@ class Machine {
         clock: this.#clock,
         random: this.#world.random.fork(),
         disk: content,
+        http: noHttp,
         network: this.#internet.networkOf(this.name),
         logger: new SimLogger(() => this.#world.nowMs, this.log),
       },

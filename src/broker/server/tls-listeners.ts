@@ -1,4 +1,5 @@
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { ConfigError } from '../../config/config-error.ts'
 import {
   type Clock,
   type Listener,
@@ -117,7 +118,6 @@ export class TlsListeners {
   }
 }
 
-/** By name, since the port of the schema registry comes from a bundle with its own classes. */
 function isInvalid(error: unknown): error is Error {
-  return error instanceof Error && /^(ConfigError|TlsError)$/.test(error.name)
+  return error instanceof ConfigError || error instanceof TlsError
 }

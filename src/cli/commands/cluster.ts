@@ -1,12 +1,11 @@
 import { closeSync, openSync } from 'node:fs'
 import { isatty } from 'node:tty'
-import type { Broker } from '../../broker/broker.ts'
 import { ControllableNetwork } from '../../env/controllable/network.ts'
 import type { Network } from '../../env/env.ts'
 import { type ChildOptions, startChild } from '../../env/node/child-process.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 import { NodeDisk } from '../../env/node/disk.ts'
-import { serveHttp } from '../../env/node/http-server.ts'
+import { nodeHttp } from '../../env/node/http.ts'
 import { ProcessLog } from '../../env/node/logger.ts'
 import { NodeNetwork } from '../../env/node/network.ts'
 import { NodeRandom } from '../../env/node/random.ts'
@@ -14,7 +13,7 @@ import { onStopRequest } from '../../env/node/stop-requests.ts'
 import type { ClusterCommand } from '../cluster-options.ts'
 import { parseCommandLine } from '../command-line.ts'
 import { clusterCommand } from '../local-cluster/command.ts'
-import { NodeInProcess } from '../local-cluster/node-in-process.ts'
+import { NodeInProcess, type StartedNode } from '../local-cluster/node-in-process.ts'
 import { styleFor, wantsColour } from '../style.ts'
 import { UsageError } from '../usage-error.ts'
 import { configure } from './configuration.ts'
@@ -49,7 +48,8 @@ export async function cluster(command: ClusterCommand): Promise<void> {
         failed: (error) => reportFailure(log.logger, error),
       })
     },
-    serveHttp,
+    http: nodeHttp,
+    logger: log.logger,
   }
   // The terminal may be closed, and the nodes still have to stop.
   process.stdout.on('error', () => undefined)
@@ -69,22 +69,25 @@ export async function cluster(command: ClusterCommand): Promise<void> {
 async function startNode(
   { args, env, logFile, heard }: ChildOptions,
   network: Network,
-): Promise<{ broker: Broker; close(): Promise<void> }> {
+): Promise<StartedNode> {
   const command = parseCommandLine(args)
   if (command.name !== 'serve') throw new UsageError(`a node serves, it does not ${command.name}`)
   // Stays open if the start fails, for the lines that explain why.
   const logTo = openSync(logFile, 'a')
-  const { broker, log, announce, stop } = await start(await configure(command.options, env), {
-    logTo,
-    wrapNetwork: () => network,
-    onWaiting: (obstacles) => heard({ type: 'waiting', obstacles }),
-  })
+  const { broker, log, announce, stop, serviceUrls } = await start(
+    await configure(command.options, env),
+    {
+      logTo,
+      wrapNetwork: () => network,
+      onWaiting: (obstacles) => heard({ type: 'waiting', obstacles }),
+    },
+  )
   announce()
-  const close = async () => {
-    await stop()
+  const close: StartedNode['close'] = async (how) => {
+    await stop(how)
     await log.drain()
     openLogs.delete(log)
     closeSync(logTo)
   }
-  return { broker, close }
+  return { broker, serviceUrls, close }
 }

@@ -2,6 +2,7 @@ import { constants } from 'node:os'
 import { isatty } from 'node:tty'
 import { getSystemErrorMap } from 'node:util'
 import { startProgram } from '../../env/node/child-process.ts'
+import { urlsBy } from '../../launch/table.ts'
 import type { Program } from '../command-line.ts'
 import type { Configuration } from './configuration.ts'
 import { reportFailure } from './failure.ts'
@@ -22,7 +23,7 @@ const NOT_RUNNABLE = 126
  */
 export async function run(configuration: Configuration, program: Program): Promise<void> {
   const started = await start(configuration)
-  const { broker, log, addresses, adminUrl, registryUrl, stop, readyFile } = started
+  const { broker, log, addresses, adminUrl, serviceUrls, stop, readyFile } = started
   const servers = addresses[0] ?? ''
   const env = {
     ...process.env,
@@ -30,7 +31,7 @@ export async function run(configuration: Configuration, program: Program): Promi
     BOOTSTRAP_SERVERS: servers,
     KAFKA_BOOTSTRAP_SERVERS: servers,
     ...(adminUrl === undefined ? {} : { OTTLA_ADMIN_URL: adminUrl }),
-    ...(registryUrl === undefined ? {} : { SCHEMA_REGISTRY_URL: registryUrl }),
+    ...urlsBy(({ urlVariable }) => urlVariable, serviceUrls),
   }
   const failure = broker.failed.then((error) => {
     reportFailure(log.logger, error)

@@ -1,11 +1,10 @@
-import type { Broker } from '../../broker/broker.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 import type { EarlyPorts } from '../../env/node/early-ports.ts'
 import type { FromNode } from '../local-cluster/node-process.ts'
 import { START_AFTER_SIGNAL_MS } from '../stop-signals.ts'
 import type { Configuration } from './configuration.ts'
 import { reportFailure } from './failure.ts'
-import { type StartOptions, start } from './start.ts'
+import { type Started, type StartOptions, start } from './start.ts'
 
 /** Runs a broker until `signal` or until it fails. */
 export async function serve(
@@ -20,7 +19,7 @@ export async function serve(
   if (running === undefined) process.exit(0)
   const { broker, log, stop, readyFile, announce } = running
   announce()
-  supervision?.begin(broker)
+  supervision?.begin(running)
   const end = await Promise.race([signal, broker.failed])
   if (end instanceof Error) reportFailure(log.logger, end)
   else log.logger.info({ signal: end }, 'stopping')
@@ -41,7 +40,7 @@ function givenUp(): Promise<undefined> {
 
 interface Supervision {
   readonly options: StartOptions
-  readonly begin: (broker: Broker) => void
+  readonly begin: (started: Started) => void
 }
 
 /**
@@ -65,12 +64,13 @@ async function supervisionOf(): Promise<Supervision | undefined> {
       },
       onWaiting: (obstacles) => tell({ type: 'waiting', obstacles }),
     },
-    begin: (broker) => {
+    begin: ({ broker, serviceUrls }) => {
       if (controllable === undefined) return
       const supervised = new Supervised({
         clock: new NodeClock(),
         network: controllable,
         broker,
+        serviceUrls,
         tell,
       })
       process.on('message', (message) => supervised.hear(message))

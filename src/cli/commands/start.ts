@@ -1,5 +1,4 @@
 import { existsSync, realpathSync } from 'node:fs'
-import { isIP } from 'node:net'
 import { dirname, join, resolve } from 'node:path'
 import { isatty } from 'node:tty'
 import { reachableHostPort } from '../../base/host-port.ts'
@@ -9,8 +8,7 @@ import type { BrokerOptions } from '../../broker/options.ts'
 import type { OnWaiting } from '../../broker/quorum/start-watch.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'
-import { acceptsUnknownHosts } from '../../config/listeners.ts'
-import { servedListeners } from '../../config/node-roles.ts'
+import type { AdminPort } from '../../embed/admin-port.ts'
 import { limitMemory } from '../../embed/memory-limit.ts'
 import { createMissingTopics } from '../../embed/topics.ts'
 import type { Clock, Env, Logger, Network, StartThread } from '../../env/env.ts'
@@ -19,15 +17,18 @@ import { NodeClock } from '../../env/node/clock.ts'
 import { readConfigFile } from '../../env/node/config-file.ts'
 import { NodeDisk } from '../../env/node/disk.ts'
 import type { EarlyPorts } from '../../env/node/early-ports.ts'
+import { nodeHttp } from '../../env/node/http.ts'
 import { keptAlive } from '../../env/node/kept-alive.ts'
 import { ProcessLog } from '../../env/node/logger.ts'
 import { NodeNetwork } from '../../env/node/network.ts'
 import { hostname, openFileLimit, whereaboutsOf } from '../../env/node/network-host.ts'
 import { NodeRandom } from '../../env/node/random.ts'
-import { TcpPort } from '../../env/node/tcp-port.ts'
 import { threadsOf } from '../../env/node/thread.ts'
-import { registryFor } from '../../launch/registry.ts'
-import type { RegistryPort } from '../../services/registry/registry-port.ts'
+import { checkPorts } from '../../launch/check-ports.ts'
+import { ProbePorts } from '../../launch/probe-ports.ts'
+import type { RunningServices } from '../../launch/service-host.ts'
+import { startServices } from '../../launch/services.ts'
+import { type ServiceUrls, urlsBy } from '../../launch/table.ts'
 import { banner } from '../banner.ts'
 import { READY_LINES, type ServeOptions } from '../options.ts'
 import { StartProgress } from '../start-progress.ts'
@@ -35,7 +36,6 @@ import { styleFor, wantsColour } from '../style.ts'
 import { UsageError } from '../usage-error.ts'
 import type { Configuration } from './configuration.ts'
 import { openLogs } from './failure.ts'
-import { HttpPorts } from './http-ports.ts'
 import { ReadyFile } from './ready-file.ts'
 
 const STDOUT = 1
@@ -46,10 +46,9 @@ export interface Started {
   readonly addresses: readonly string[]
   /** Undefined without `--admin-port`. */
   readonly adminUrl: string | undefined
-  /** Undefined without `ottla.schema.registry.port`. */
-  readonly registryUrl: string | undefined
-  /** Stops the broker and its HTTP ports. */
-  readonly stop: () => Promise<void>
+  readonly serviceUrls: ServiceUrls
+  /** Stops the services, the broker and its HTTP ports. `how` is for `Broker.stop`. */
+  readonly stop: (how?: 'in order' | 'alone') => Promise<void>
   readonly readyFile: ReadyFile
   /** Prints the addresses for clients. */
   readonly announce: () => void
@@ -81,21 +80,23 @@ export async function start(
   // A node that joins a cluster may wait for it, and a crash leaves the file of the last start.
   const readyFile = new ReadyFile(options.readyFile)
   readyFile.remove()
-  const ports = await HttpPorts.of(given, options.adminPort)
-  const instruments = ports.admin?.instruments
+  const admin = await adminPortFor(options)
+  const ports = await ProbePorts.of(given, admin)
+  const instruments = admin?.instruments
   const network = wrapNetwork(new NodeNetwork({ logger: log.logger, earlyPorts }))
   const env = realEnv(given, log.logger, network, instruments?.clock)
   const dataDirs = given.get('log.dirs').map((directory) => resolve(directory))
   let running: Broker | undefined
-  let registry: RegistryPort | undefined
-  const stop = async () => {
-    await ports.stopping()
-    await registry?.close()
-    await running?.stop()
+  let services: RunningServices | undefined
+  const stop: Started['stop'] = async (how) => {
+    ports.stopping()
+    await admin?.stopServing()
+    await services?.close()
+    await running?.stop(how)
     await ports.close()
   }
   const startAll = async () => {
-    await ports.open(given, log.logger)
+    await ports.open(env, given)
     let config = given
     if (options.join.length > 0) {
       ports.starting(`looking for the cluster at ${options.join.join(', ')}`)
@@ -116,7 +117,7 @@ export async function start(
       },
       logLevels: log.levels,
       connectionClock: instruments?.machineClock,
-      apis: ports.apis(),
+      apis: ports.timed(instruments?.apis),
       ...machineFor(config),
     })
     const broker = await keptAlive(starting)
@@ -125,48 +126,46 @@ export async function start(
     await createMissingTopics(broker.context, topics, (name, { message }) => {
       return new UsageError(`cannot create the topic ${name}: ${message}`)
     })
-    registry = await registryFor(config, broker, log.logger)
+    const connectionClock = instruments?.machineClock
+    services = await startServices({ env, config, connectionClock, broker: () => broker })
     const addresses = broker.listeners.map(({ host, port }) => reachableHostPort(host, port))
-    ports.started({ broker, env, dataDirs })
+    ports.started(broker)
+    admin?.serve({ broker, env, dataDirs })
     readyFile.write(addresses)
-    return { broker, config, addresses }
+    return { broker, config, addresses, serviceUrls: services.urls }
   }
-  const { broker, config, addresses } = await startAll().catch(async (error: unknown) => {
-    await stop()
-    throw error
-  })
+  const { broker, config, addresses, serviceUrls } = await startAll().catch(
+    async (error: unknown) => {
+      await stop()
+      throw error
+    },
+  )
   const { adminUrl, metricsUrl } = ports
-  const registryUrl = registry?.url
   const facts = {
     version,
     addresses,
     dataDirs: config.get('ottla.storage') === 'memory' ? [] : dataDirs,
     ...(adminUrl === undefined ? {} : { admin: adminUrl }),
     ...(metricsUrl === undefined ? {} : { metrics: metricsUrl }),
-    ...(registryUrl === undefined ? {} : { schemaRegistry: registryUrl }),
     startMs: performance.now(),
   }
   const announce = () => {
     for (const line of options.readyLines === undefined ? [] : READY_LINES[options.readyLines]) {
       log.print(`${line.replace('%', String(config.get('node.id')))}\n`)
     }
-    if (format === 'json') log.logger.info({ ...facts, ...durabilityOf(config) }, 'ready')
+    const urls = urlsBy(({ option }) => option, serviceUrls)
+    if (format === 'json') log.logger.info({ ...facts, ...urls, ...durabilityOf(config) }, 'ready')
     else if (log.logger.isLevelEnabled('info'))
-      log.print(banner(styleFor(hasColour), config, facts))
+      log.print(banner(styleFor(hasColour), config, { ...facts, services: serviceUrls }))
   }
-  return { broker, log, addresses, adminUrl, registryUrl, stop, readyFile, announce }
+  return { broker, log, addresses, adminUrl, serviceUrls, stop, readyFile, announce }
 }
 
-/**
- * Rejects with `NetworkError` if a listener cannot be opened. Otherwise that would only be noticed
- * after the logs are repaired, and the ready file of the broker that uses the port would be gone.
- */
-async function checkPorts(config: BrokerConfig, earlyPorts?: EarlyPorts): Promise<void> {
-  const { ofController, ofClients } = servedListeners(config)
-  for (const { host, port } of [...ofController, ...ofClients]) {
-    const mayBeUnknown = host !== '' && isIP(host) === 0 && acceptsUnknownHosts(config)
-    if (!mayBeUnknown && !earlyPorts?.has(host, port)) (await TcpPort.open(host, port)).close()
-  }
+/** Imports it only if it is enabled. */
+async function adminPortFor({ adminPort }: ServeOptions): Promise<AdminPort | undefined> {
+  if (adminPort === undefined) return undefined
+  const { AdminPort } = await import('../../embed/admin-port.ts')
+  return new AdminPort(adminPort)
 }
 
 /** Returns the settings with which this node joins a cluster. */
@@ -188,9 +187,7 @@ function machineFor(config: BrokerConfig) {
     whereaboutsOf,
     readFile: readConfigFile,
     startCleaner: config.get('ottla.storage') === 'memory' ? undefined : cleanerThreads(),
-    // Imported on demand: only token keys at an HTTP URL need it.
-    httpGet: async (url, limits) =>
-      (await import('../../env/node/http-get.ts')).httpGet(url, limits),
+    httpGet: nodeHttp.get,
   } satisfies Partial<BrokerOptions>
 }
 
@@ -219,6 +216,7 @@ function realEnv(
     random: new NodeRandom(),
     disk,
     network,
+    http: nodeHttp,
     logger,
   }
 }

@@ -1,3 +1,4 @@
+import type { ServiceUrls } from '../../launch/table.ts'
 import { counted } from '../logs/words.ts'
 import type { NodeView } from './node-process.ts'
 import type { ClusterStatus, NodeState, NodeStatus } from './supervisor.ts'
@@ -38,6 +39,8 @@ export interface NodeHealth {
   readonly inService: boolean
   /** Number of partitions that it leads. */
   readonly leads: number
+  /** The URLs by name. Absent without any. */
+  readonly services?: ServiceUrls
 }
 
 /**
@@ -107,8 +110,17 @@ function nodesOf({ nodes, view }: ClusterStatus, hasQuorum: boolean): NodeHealth
     return { inService, leads: inService ? (view?.leading[id] ?? 0) : 0 }
   }
   const own = nodes.map((node): NodeHealth => {
-    const { id, address, rack = null, state, pid = null } = node
-    return { id, address, rack, state, pid, ...serviceOf(id, whyNotInService(node).length === 0) }
+    const { id, address, rack = null, state, pid = null, serviceUrls = {} } = node
+    const services = Object.keys(serviceUrls).length === 0 ? {} : { services: serviceUrls }
+    return {
+      id,
+      address,
+      rack,
+      state,
+      pid,
+      ...serviceOf(id, whyNotInService(node).length === 0),
+      ...services,
+    }
   })
   const joined = (view?.brokers ?? [])
     .filter(({ id }) => !nodes.some((node) => node.id === id))

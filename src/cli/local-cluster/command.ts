@@ -4,7 +4,7 @@ import { UsageError } from '../usage-error.ts'
 import { healthOf } from './cluster-health.ts'
 import { RemoteControl } from './remote-control.ts'
 import { type ClusterWorld, type RunningCluster, runCluster } from './run-cluster.ts'
-import { type Paint, statusPage } from './status-page.ts'
+import { type Paint, serviceLines, statusPage } from './status-page.ts'
 
 const REFRESH_MS = 500
 const SHOWN_EVENTS = 8
@@ -85,6 +85,8 @@ async function show(
     throw new UsageError(`${failure}; its log is in ${options.dataDir}`)
   }
   if (requests === 0) {
+    // A terminal has them on its status page.
+    if (!terminal.isTerminal) serviceLines(healthOf(supervisor.status)).forEach(tell)
     tell(`ready after ${Math.round(clock.monotonicMs() - startedMs)} ms: ${bootstrapServers}`)
   }
   const refresh = () => {

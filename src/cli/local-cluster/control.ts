@@ -1,5 +1,8 @@
-import type { HttpRequest, HttpResponse } from '../../env/node/http-server.ts'
-import { CLUSTER_ACTIONS } from '../cluster-options.ts'
+import { HttpError } from '../../http/http-error.ts'
+import type { Handler, HttpApi } from '../../http/http-port.ts'
+import { jsonResponse } from '../../http/responses.ts'
+import type { Method, Route } from '../../http/router.ts'
+import { CLUSTER_ACTIONS, type ClusterAction } from '../cluster-options.ts'
 import { ActionRefused, type ClusterSupervisor } from './supervisor.ts'
 
 /**
@@ -19,25 +22,31 @@ export const CLUSTER_FILE = 'cluster.json'
  * `ottla cluster status` in another terminal. The token proves that the client can read the data
  * directory.
  */
-export async function respondToControl(
-  supervisor: ClusterSupervisor,
-  token: string,
-  { method, path, query }: HttpRequest,
-): Promise<HttpResponse> {
-  if (query.get('token') !== token) return respond(403, 'wrong token')
-  if (method === 'GET' && path === '/status') return respond(200, supervisor.status)
-  const [, id, name] = /^\/nodes\/(\d{1,9})\/([a-z]+)$/.exec(path) ?? []
-  const action = CLUSTER_ACTIONS.find((each) => each === name)
-  if (method !== 'POST' || action === undefined) return respond(404, `there is nothing at ${path}`)
-  try {
-    await supervisor.act(action, Number(id))
-  } catch (error) {
-    if (error instanceof ActionRefused) return respond(409, error.message)
-    throw error
+export function controlApi(supervisor: ClusterSupervisor, token: string): HttpApi {
+  const route = (method: Method, path: string, run: (id: string) => unknown): Route<Handler> => [
+    method,
+    path,
+    async ({ query }, { id = '' }) => {
+      if (query.get('token') !== token) throw new HttpError(403, 'wrong token')
+      return jsonResponse(200, await run(id))
+    },
+  ]
+  const act = async (action: ClusterAction, id: string) => {
+    try {
+      await supervisor.act(action, Number(id))
+      return 'done'
+    } catch (error) {
+      throw error instanceof ActionRefused ? new HttpError(409, error.message) : error
+    }
   }
-  return respond(200, 'done')
-}
-
-function respond(status: number, body: unknown): HttpResponse {
-  return { status, contentType: 'application/json', body: JSON.stringify(body) }
+  return {
+    name: 'the control port',
+    routes: [
+      route('GET', '/status', () => supervisor.status),
+      ...CLUSTER_ACTIONS.map((action) =>
+        route('POST', `/nodes/:id/${action}`, (id) => act(action, id)),
+      ),
+    ],
+    errorResponse: ({ status, message }) => jsonResponse(status, message),
+  }
 }

@@ -1,15 +1,22 @@
 import type { Broker } from '../../broker/broker.ts'
 import type { ControllableNetwork } from '../../env/controllable/network.ts'
 import type { Clock } from '../../env/env.ts'
+import type { ServiceUrls } from '../../launch/table.ts'
 import { START_AFTER_SIGNAL_MS } from '../stop-signals.ts'
 import type { FromNode, NodeExit, NodeProcess, ToNode } from './node-process.ts'
 import { Supervised } from './supervised.ts'
+
+export interface StartedNode {
+  readonly broker: Broker
+  readonly serviceUrls: ServiceUrls
+  close(how: 'in order' | 'alone'): Promise<void>
+}
 
 export interface NodeInProcessOptions {
   readonly pid: number
   readonly clock: Clock
   readonly network: ControllableNetwork
-  readonly start: () => Promise<{ readonly broker: Broker; close(): Promise<void> }>
+  readonly start: () => Promise<StartedNode>
   readonly heard: (message: FromNode) => void
   /** Called if the node fails to start or fails later. */
   readonly failed: (error: unknown) => void
@@ -54,19 +61,19 @@ export class NodeInProcess implements NodeProcess {
 
   async #live(): Promise<NodeExit> {
     const { clock, network, start, heard, failed } = this.#options
-    const { broker, close } = await start()
+    const { broker, serviceUrls, close } = await start()
     const supervised = new Supervised({
       clock,
       network,
       broker,
+      serviceUrls,
       tell: heard,
     })
     this.#supervised = supervised
     const end = await Promise.race([this.#requested, broker.failed])
     supervised.stop()
     if (end instanceof Error) failed(end)
-    await broker.stop(end === 'SIGKILL' ? 'alone' : 'in order')
-    await close()
+    await close(end === 'SIGKILL' ? 'alone' : 'in order')
     if (end instanceof Error) return { code: 1, signal: null }
     return end === 'SIGKILL' ? { code: null, signal: end } : { code: 0, signal: null }
   }

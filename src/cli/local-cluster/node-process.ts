@@ -1,4 +1,5 @@
 import type { Obstacle } from '../../broker/quorum/start-watch.ts'
+import type { ServiceUrls } from '../../launch/table.ts'
 
 /** Messages from the supervisor to a node. */
 export type ToNode = { readonly type: 'isolate' } | { readonly type: 'heal' }
@@ -35,6 +36,8 @@ export interface NodeView {
   readonly inSync: Readonly<Record<string, number>>
   /** Of the node itself. */
   readonly whyNotReady: readonly string[]
+  /** Of the node itself. */
+  readonly serviceUrls?: ServiceUrls
 }
 
 export interface NodeExit {

@@ -8,15 +8,31 @@ import {
   clusterNodes,
   clusterSettings,
 } from '../../config/cluster-nodes.ts'
+import { ConfigError, type Setting } from '../../config/config-error.ts'
 import { commandLineSetting } from '../../config/settings.ts'
-import { type Clock, type Disk, type Network, NetworkError, type Random } from '../../env/env.ts'
+import {
+  type Clock,
+  type Disk,
+  type Http,
+  type Logger,
+  type Network,
+  NetworkError,
+  type Random,
+} from '../../env/env.ts'
 import { freePorts, requireFreePorts } from '../../env/free-ports.ts'
 import type { Child, ChildOptions } from '../../env/node/child-process.ts'
-import type { HttpRequest, HttpResponse, HttpServer } from '../../env/node/http-server.ts'
+import { openHttpPort } from '../../http/http-port.ts'
+import {
+  serviceSettings,
+  servicesNamed,
+  settingOfNode,
+  usualPortOfNode,
+} from '../../launch/service-settings.ts'
+import { enabledServices, type Service } from '../../launch/table.ts'
 import { configuredAuthorizer } from '../../security/acls/configured-authorizer.ts'
 import type { ClusterOptions } from '../cluster-options.ts'
 import { UsageError } from '../usage-error.ts'
-import { CLUSTER_FILE, type ClusterFile, respondToControl } from './control.ts'
+import { CLUSTER_FILE, type ClusterFile, controlApi } from './control.ts'
 import type { FromNode } from './node-process.ts'
 import { ClusterSupervisor } from './supervisor.ts'
 
@@ -30,12 +46,8 @@ export interface ClusterWorld {
   startChild(options: ChildOptions): Child
   /** Like `startChild`, but inside this process. */
   startHere(options: ChildOptions): Child
-  serveHttp(
-    host: string,
-    port: number,
-    respond: (request: HttpRequest) => Promise<HttpResponse>,
-    failed: (error: unknown) => void,
-  ): Promise<HttpServer>
+  readonly http: Http
+  readonly logger: Logger
 }
 
 export interface RunningCluster {
@@ -63,8 +75,8 @@ export async function runCluster(
     const file = join(directory, CLUSTER_FILE)
     const clusterId = readClusterFile(disk, directory)?.clusterId ?? randomUuid(world.random)
     const plan = await planOf(options, clusterId, world.network)
-    requireSettings(plan, options)
     if (options.basePort !== 0) await requirePorts(plan, options.host, world.network)
+    await requireSettings(plan, options, world.network)
     const supervisor = new ClusterSupervisor({
       clock,
       plan,
@@ -72,12 +84,11 @@ export async function runCluster(
       start: (nodeId, heard) => startNode(options, world, plan, nodeId, heard),
     })
     const token = randomUuid(world.random)
-    const http = await world.serveHttp(
-      '127.0.0.1',
-      0,
-      (request) => respondToControl(supervisor, token, request),
-      (error) => changed(-1, `the control port failed: ${String(error)}`),
-    )
+    const http = await openHttpPort(world, controlApi(supervisor, token), {
+      host: '127.0.0.1',
+      port: 0,
+      allowed: { origins: [], hosts: [] },
+    })
     const write = (content: ClusterFile) =>
       disk.replaceWhole(file, Buffer.from(`${JSON.stringify(content)}\n`))
     await write({ clusterId, control: { port: http.port, token } })
@@ -104,11 +115,26 @@ export async function runCluster(
   }
 }
 
-/** Throws a `ConfigError` here, since the nodes would only write it to their own logs. */
-function requireSettings(plan: ClusterPlan, { set }: ClusterOptions): void {
-  const given = set.map((text) => commandLineSetting(text))
+/**
+ * Throws `ConfigError` for an invalid setting or a service's port that is in use, since the nodes
+ * would only write that to their own logs.
+ */
+async function requireSettings(
+  plan: ClusterPlan,
+  options: ClusterOptions,
+  network: Network,
+): Promise<void> {
   for (const node of plan.nodes) {
-    configuredAuthorizer(new BrokerConfig(clusterSettings(plan, node), given))
+    const config = new BrokerConfig(clusterSettings(plan, node), givenSettings(options, node.id))
+    configuredAuthorizer(config)
+    for (const { portKey } of enabledServices(config)) {
+      const port = config.get(portKey) ?? 0
+      await requireFreePorts(network, node.host, [port]).catch((error: unknown) => {
+        if (!(error instanceof NetworkError)) throw error
+        const reason = `cannot be used: ${error.message}`
+        throw new ConfigError(portKey, String(port), reason, config.sourceOf(portKey))
+      })
+    }
   }
 }
 
@@ -172,10 +198,7 @@ function startNode(
   if (node === undefined) throw new UsageError(`there is no node ${nodeId}`)
   const directory = join(options.dataDir, `node-${nodeId}`)
   world.disk.makeDirectory(directory)
-  const settings = [
-    ...clusterSettings(plan, node).map(({ key, value }) => `${key}=${value}`),
-    ...options.set.map((setting) => settingOfNode(setting, nodeId)),
-  ]
+  const settings = [...clusterSettings(plan, node), ...givenSettings(options, nodeId)]
   const start = options.inProcess ? world.startHere : world.startChild
   return start({
     script: world.script,
@@ -184,7 +207,7 @@ function startNode(
       '--log-format',
       'json',
       ...(options.memory ? ['--memory'] : ['--data-dir', join(directory, 'data')]),
-      ...settings.flatMap((setting) => ['--set', setting]),
+      ...settings.flatMap(({ key, value }) => ['--set', `${key}=${value}`]),
     ],
     // Configuration in the environment is meant for a single broker.
     env: { ...withoutKafka(world.variables), OTTLA_SUPERVISED: '1' },
@@ -195,11 +218,13 @@ function startNode(
   })
 }
 
-const HTTP_PORT = /^(ottla\.(?:metrics|schema\.registry)\.port=)([1-9]\d*)$/
-
-/** The nodes share an address: with an HTTP port that is set for all, node i gets this port + i. */
-export function settingOfNode(setting: string, nodeId: number): string {
-  return setting.replace(HTTP_PORT, (_, key, port) => `${key}${Number(port) + nodeId}`)
+/** Returns what --with and --set mean for a node. Throws `ConfigError`. */
+function givenSettings({ services, set, basePort }: ClusterOptions, nodeId: number): Setting[] {
+  const portOf = (service: Service) => (basePort === 0 ? 0 : usualPortOfNode(service, nodeId))
+  return [
+    ...serviceSettings(servicesNamed(services, '--with'), portOf, '--with'),
+    ...set.map((text) => settingOfNode(commandLineSetting(text), nodeId)),
+  ]
 }
 
 function withoutKafka(variables: ClusterWorld['variables']): ClusterWorld['variables'] {

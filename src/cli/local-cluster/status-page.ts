@@ -1,3 +1,4 @@
+import { SERVICES } from '../../launch/table.ts'
 import { counted } from '../logs/words.ts'
 import type { Style } from '../style.ts'
 import type { ClusterHealth, NodeHealth } from './cluster-health.ts'
@@ -27,10 +28,18 @@ export function statusPage(paint: Paint, health: ClusterHealth, events: readonly
     paint.dim(line(heads)),
     ...rows.map((row, index) => coloured(paint, nodes[index], line(row))),
     '',
-    ...summary(health).map((text) => `  ${text}`),
+    ...[...summary(health), ...serviceLines(health)].map((text) => `  ${text}`),
     ...(events.length === 0 ? [] : ['', ...events.map((event) => `  ${paint.dim(event)}`)]),
     '',
   ].join('\n')
+}
+
+/** Returns a line for each service, with its addresses on all nodes. */
+export function serviceLines({ nodes }: ClusterHealth): string[] {
+  return SERVICES.flatMap(({ name }) => {
+    const urls = nodes.flatMap(({ services }) => services?.[name] ?? [])
+    return urls.length === 0 ? [] : [`${name}: ${urls.join(',')}`]
+  })
 }
 
 function coloured(paint: Paint, node: NodeHealth | undefined, text: string): string {

@@ -1,6 +1,7 @@
 import type { Broker } from '../../broker/broker.ts'
 import type { ControllableNetwork } from '../../env/controllable/network.ts'
 import type { Clock, Timer } from '../../env/env.ts'
+import type { ServiceUrls } from '../../launch/table.ts'
 import type { FromNode } from './node-process.ts'
 import { viewOf } from './node-view.ts'
 
@@ -10,6 +11,7 @@ export interface SupervisedOptions {
   readonly clock: Clock
   readonly network: ControllableNetwork
   readonly broker: Broker
+  readonly serviceUrls: ServiceUrls
   readonly tell: (message: FromNode) => void
 }
 
@@ -23,8 +25,9 @@ export class Supervised {
 
   constructor(options: SupervisedOptions) {
     this.#options = options
-    options.tell({ type: 'ready' })
+    // First, so that the supervisor knows the services of all nodes when the last is ready.
     this.#tellView()
+    options.tell({ type: 'ready' })
   }
 
   hear(message: unknown): void {
@@ -38,8 +41,8 @@ export class Supervised {
   }
 
   #tellView(): void {
-    const { clock, broker, tell } = this.#options
-    tell({ type: 'view', view: viewOf(broker) })
+    const { clock, broker, serviceUrls, tell } = this.#options
+    tell({ type: 'view', view: { ...viewOf(broker), serviceUrls } })
     this.#timer = clock.after(VIEW_INTERVAL_MS, () => this.#tellView())
   }
 }

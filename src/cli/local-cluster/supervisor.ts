@@ -2,6 +2,7 @@ import { hostPort } from '../../base/host-port.ts'
 import type { Obstacle } from '../../broker/quorum/start-watch.ts'
 import type { ClusterPlan } from '../../config/cluster-nodes.ts'
 import type { Clock } from '../../env/env.ts'
+import type { ServiceUrls } from '../../launch/table.ts'
 import type { ClusterAction } from '../cluster-options.ts'
 import type { FromNode, NodeProcess, NodeView, StartNode } from './node-process.ts'
 
@@ -20,6 +21,7 @@ export interface NodeStatus {
   readonly whyNotReady: readonly string[]
   /** Whether it runs, but has stopped reporting: it hangs, or another program has suspended it. */
   readonly isSilent: boolean
+  readonly serviceUrls?: ServiceUrls | undefined
 }
 
 export interface ClusterStatus {
@@ -116,6 +118,7 @@ export class ClusterSupervisor {
         waitsFor: state === 'starting' ? waitsFor : '',
         whyNotReady: view?.whyNotReady ?? [],
         isSilent: state === 'running' && heardAtMs < heardSinceMs,
+        serviceUrls: state === 'stopped' ? undefined : view?.serviceUrls,
       })),
       view: newest,
     }

@@ -1,8 +1,17 @@
+import { splitList } from '../value.ts'
 import { DAY_MS, GIB, HOUR_MS, type KeyRows, MIB } from './row.ts'
 
 /** Kafka accepts any text. Many ids were made with base64, whose letters include +, / and =. */
 const isClusterId = (value: string) =>
   /^[\w.+/=-]{1,249}$/.test(value) ? undefined : 'must consist of letters, digits and any of -_.+/='
+
+const ORIGIN = /^(\*|[a-z][a-z\d+.-]*:\/\/(\[[\da-f:.]+\]|[^\s/:*?#@]+)(:\d{1,5})?\/?)$/i
+const HOST_NAME = /^(\*|(\[[\da-f:.]+\]|[\w.-]+)(:\d{1,5})?)$/i
+
+function problemOfList(text: string, pattern: RegExp, expected: string): string | undefined {
+  const wrong = splitList(text).find((each) => !pattern.test(each))
+  return wrong === undefined ? undefined : `has ${wrong}, which is not ${expected}`
+}
 
 /** Identity, cluster membership, topics, controller and metrics. */
 export const brokerOnlyKeys = {
@@ -77,7 +86,31 @@ export const brokerOnlyKeys = {
   'ottla.schema.registry.properties': {
     type: 'string',
     default: null,
-    doc: 'File with the client properties that the Schema Registry needs to connect to the inter-broker listener, such as security.protocol. Default: PLAINTEXT.',
+    doc: 'File with client properties, such as security.protocol, with which the Schema Registry connects to the inter-broker listener of other nodes. Unset: it logs in as this node does.',
+  },
+  'ottla.console.port': {
+    type: 'int',
+    default: null,
+    min: 0,
+    max: 65_535,
+    doc: 'Port of the web console, on the address of ottla.console.listener; 0 for any free port. Unset: none.',
+  },
+  'ottla.console.listener': {
+    type: 'string',
+    default: null,
+    doc: 'Name of the listener whose address, TLS settings, users, ACLs and quotas the web console shares. Unset: the first listener that is not reserved for other brokers.',
+  },
+  'ottla.http.allowed.origins': {
+    type: 'list',
+    default: [],
+    check: (text) => problemOfList(text, ORIGIN, 'an origin such as https://app.example.com:8443'),
+    doc: 'Origins, such as http://localhost:3000, whose web pages may use the HTTP ports and read their responses (CORS); * for all, without cookies or logins. Other pages are refused with 403. Programs that send no Origin header are not affected.',
+  },
+  'ottla.http.allowed.hosts': {
+    type: 'list',
+    default: [],
+    check: (text) => problemOfList(text, HOST_NAME, 'a host name such as kafka.example.com'),
+    doc: 'Names under which an HTTP port on a loopback address may be reached besides localhost, as through a proxy; * for all. Other Host headers are refused with 421, against DNS rebinding.',
   },
   'process.roles': {
     type: 'list',

@@ -8,7 +8,6 @@ import {
   type StartedTestContainer,
   Wait,
 } from 'testcontainers'
-import type { BrokerKey } from '../../config/keys.ts'
 import { TEST_DEFAULTS } from '../test-defaults.ts'
 
 export interface OttlaContainerOptions {
@@ -34,7 +33,6 @@ export interface OttlaContainerOptions {
 
 const PORT = 9092
 const REGISTRY_PORT = 8081
-const REGISTRY_LOGIN = '/etc/kafka/schema-registry.properties'
 const ATTEMPTS = 5
 const PORT_TAKEN = /port is already allocated|address already in use/i
 const LAST_WORDS = 2_000
@@ -53,25 +51,10 @@ export class OttlaContainer extends GenericContainer {
     super(image)
     this.#port = options.port
     this.withCommand(argumentsOf(options))
-    if (options.schemaRegistry === true) this.#addRegistry(options)
+    if (options.schemaRegistry === true) this.withExposedPorts(REGISTRY_PORT)
     // Logged once all listeners are open. The published ports themselves accept connections
     // earlier.
     this.withWaitStrategy(Wait.forLogMessage('Kafka Server started'))
-  }
-
-  #addRegistry({ users: [user] = [] }: OttlaContainerOptions): void {
-    this.withExposedPorts(REGISTRY_PORT)
-    if (user === undefined) return
-    const { username, password } = user
-    const login = {
-      'security.protocol': 'SASL_PLAINTEXT',
-      'sasl.username': username,
-      'sasl.password': password,
-    }
-    const lines = Object.entries(login).map(
-      ([key, value]) => `${key}=${value.replaceAll('\\', '\\\\')}\n`,
-    )
-    this.withCopyContentToContainer([{ content: lines.join(''), target: REGISTRY_LOGIN }])
   }
 
   override async start(): Promise<StartedOttlaContainer> {
@@ -148,9 +131,10 @@ export class StartedOttlaContainer extends AbstractStartedContainer {
 }
 
 function argumentsOf(options: OttlaContainerOptions): string[] {
-  const { topics = [], users = [], properties = {} } = options
-  const settings = Object.entries({ ...TEST_DEFAULTS, ...registrySettings(options), ...properties })
+  const { topics = [], users = [], properties = {}, schemaRegistry } = options
+  const settings = Object.entries({ ...TEST_DEFAULTS, ...properties })
   return [
+    ...(schemaRegistry === true ? ['--with=registry'] : []),
     ...settings.map(([key, value]) => `--set=${key}=${value}`),
     ...users.map(({ username, password }) => `--user=${username}:${password}`),
     ...topics.map((topic) => {
@@ -158,15 +142,4 @@ function argumentsOf(options: OttlaContainerOptions): string[] {
       return partitions === undefined ? `--topic=${name}` : `--topic=${name}:${partitions}`
     }),
   ]
-}
-
-function registrySettings({
-  schemaRegistry = false,
-  users = [],
-}: OttlaContainerOptions): Partial<Record<BrokerKey, string | number>> {
-  if (!schemaRegistry) return {}
-  const settings = { 'ottla.schema.registry.port': REGISTRY_PORT } as const
-  return users.length === 0
-    ? settings
-    : { ...settings, 'ottla.schema.registry.properties': REGISTRY_LOGIN }
 }

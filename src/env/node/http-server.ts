@@ -6,111 +6,49 @@ import {
   type ServerResponse,
 } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { NetworkError, TlsError, type TlsServerSettings } from '../env.ts'
-import { printedAddress } from './network.ts'
+import {
+  type HttpListener,
+  type HttpListenOptions,
+  type HttpResponse,
+  NetworkError,
+  TlsError,
+  type TlsServerSettings,
+} from '../env.ts'
+import { NodeHttpRequest, sendResponse } from './http-messages.ts'
 
-/** A request before its body. */
-export interface HttpHead {
-  readonly method: string
-  /** Path without the query, such as '/v1/status/ready'. */
-  readonly path: string
-  readonly query: URLSearchParams
-  /** The name and port that the client used, from its Host header. */
-  readonly host: string
-  /** From the header of this name. */
-  readonly authorization: string | undefined
-  /** The client's certificate in DER, if it has one that was verified. */
-  readonly certificate: Buffer | undefined
-  readonly remoteAddress: string
-}
-
-export interface HttpRequest extends HttpHead {
-  /** Decoded as UTF-8. */
-  readonly body: string
-}
-
-export interface HttpResponse {
-  readonly status: number
-  readonly contentType: string
-  readonly body: string
-  /** How to authenticate, for the header www-authenticate. */
-  readonly challenge?: string
-}
-
-export interface HttpOptions {
-  /** Serves HTTPS. */
-  readonly tls?: TlsServerSettings | undefined
-  /** Called before the body is read. A response refuses the request. */
-  readonly refusal?: ((head: HttpHead) => Promise<HttpResponse | undefined>) | undefined
-}
-
-export interface HttpServer {
-  readonly port: number
-  /** Applies to new connections. Throws `TlsError`. */
-  renewTls(settings: TlsServerSettings): void
-  /** Also closes connections with requests in progress. */
-  close(): Promise<void>
-}
-
-const MAX_BODY_BYTES = 1024 * 1024
-const TOO_LARGE: HttpResponse = {
-  status: 413,
-  contentType: 'text/plain',
-  body: `a body has at most ${MAX_BODY_BYTES} bytes\n`,
-}
-const MAX_CONNECTIONS = 256
-/** Of one address, so that a single client cannot lock out all others. */
-const MAX_OF_ADDRESS = 192
-/**
- * Together with the interval between two checks, clients hold a connection for less than 10 s
- * without a whole request.
- */
-const REQUEST_TIMEOUT_MS = 8_000
-const CHECK_INTERVAL_MS = 1_000
-/**
- * The address of a page of records names an offset for each partition, and there may be thousands.
- */
-const MAX_HEADER_BYTES = 256 * 1024
+/** How often in `receiveTimeoutMs` Node looks for requests that take too long. */
+const CHECKS_PER_TIMEOUT = 8
 
 const REASONS: ReadonlyMap<string | undefined, string> = new Map([
   ['EADDRINUSE', 'the port is in use'],
   ['EACCES', 'permission denied'],
 ])
 
-/**
- * Rejects with `NetworkError` if the port is not available, and with `TlsError`. If `respond`
- * rejects, which is a bug, calls `failed` and sends a 500.
- */
-export async function serveHttp(
-  host: string,
-  port: number,
-  respond: (request: HttpRequest) => Promise<HttpResponse>,
-  failed: (error: unknown) => void,
-  { tls, refusal }: HttpOptions = {},
-): Promise<HttpServer> {
-  const orFailure = <Response>(response: Promise<Response>) =>
-    response.catch((error: unknown): HttpResponse => {
-      failed(error)
-      return { status: 500, contentType: 'text/plain', body: 'unexpected failure\n' }
-    })
-  const reply = async (
+const FAILURE = plain(500, 'unexpected failure\n')
+const BAD_TARGET = plain(400, 'the target of the request is not a URL\n')
+
+/** Implements `Http.listen`. */
+export async function listen(options: HttpListenOptions): Promise<HttpListener> {
+  const { host, port, limits, respond, failed } = options
+  const serve = async (
     incoming: IncomingMessage,
     outgoing: ServerResponse,
     certificate?: Buffer,
   ) => {
-    const head = { ...headOf(incoming), certificate }
-    const refused = refusal && (await orFailure(refusal(head)))
-    // The body is thrown away as it arrives.
-    if (refused !== undefined) return send(outgoing, refused)
-    const body = await bodyOf(incoming)
-    send(outgoing, body === undefined ? TOO_LARGE : await orFailure(respond({ ...head, body })))
+    const request = NodeHttpRequest.of(incoming, outgoing, certificate)
+    const response = request === undefined ? BAD_TARGET : await respond(request)
+    await sendResponse(outgoing, response, limits.sendTimeoutMs)
   }
-  const { server, renewTls } = await serverFor(tls, (incoming, outgoing, certificate) => {
-    // The client has left in the middle of its request, or its address is none.
-    reply(incoming, outgoing, certificate).catch(() => outgoing.destroy())
+  const { server, renewTls } = await serverFor(options, (incoming, outgoing, certificate) => {
+    serve(incoming, outgoing, certificate).catch((error: unknown) => {
+      failed(error)
+      // Without its last chunk, the client can tell that a stream is incomplete.
+      if (outgoing.headersSent) outgoing.destroy()
+      else void sendResponse(outgoing, FAILURE, limits.sendTimeoutMs)
+    })
   })
-  server.maxConnections = MAX_CONNECTIONS
-  limitAddresses(server)
+  server.maxConnections = limits.maxConnections
+  limitAddresses(server, limits.maxConnectionsPerAddress)
   return new Promise((resolve, reject) => {
     const refused = (error: NodeJS.ErrnoException) => {
       const message = `cannot serve HTTP on ${host}:${port}: ${REASONS.get(error.code) ?? error.message}`
@@ -122,19 +60,23 @@ export async function serveHttp(
       // Reports a failed accept; without a listener the event would end the process.
       server.on('error', failed)
       // The address of a server on a TCP port always has this type.
-      const address = server.address() as AddressInfo
-      resolve({ port: address.port, renewTls, close: () => close(server) })
+      const bound = server.address() as AddressInfo
+      resolve({ address: bound.address, port: bound.port, renewTls, close: () => close(server) })
     })
   })
 }
 
-/** Refuses further connections of an address that has `MAX_OF_ADDRESS`. */
-function limitAddresses(server: Server): void {
+function plain(status: number, body: string): HttpResponse {
+  return { status, headers: { 'content-type': 'text/plain' }, body }
+}
+
+/** Refuses further connections of an address that has `maxCount`. */
+function limitAddresses(server: Server, maxCount: number): void {
   const counts = new Map<string | undefined, number>()
   server.on('connection', (socket) => {
     const { remoteAddress } = socket
     const count = counts.get(remoteAddress) ?? 0
-    if (count >= MAX_OF_ADDRESS) {
+    if (count >= maxCount) {
       socket.destroy()
       return
     }
@@ -155,66 +97,29 @@ function close(server: Server): Promise<void> {
 }
 
 async function serverFor(
-  tls: TlsServerSettings | undefined,
-  respond: (incoming: IncomingMessage, outgoing: ServerResponse, certificate?: Buffer) => void,
-) {
-  const limits: ServerOptions = {
-    requestTimeout: REQUEST_TIMEOUT_MS,
-    headersTimeout: REQUEST_TIMEOUT_MS,
-    connectionsCheckingInterval: CHECK_INTERVAL_MS,
-    maxHeaderSize: MAX_HEADER_BYTES,
+  { tls, limits }: HttpListenOptions,
+  serve: (incoming: IncomingMessage, outgoing: ServerResponse, certificate?: Buffer) => void,
+): Promise<{ server: Server; renewTls: HttpListener['renewTls'] }> {
+  const options: ServerOptions = {
+    requestTimeout: limits.receiveTimeoutMs,
+    headersTimeout: limits.receiveTimeoutMs,
+    connectionsCheckingInterval: Math.ceil(limits.receiveTimeoutMs / CHECKS_PER_TIMEOUT),
+    maxHeaderSize: limits.maxHeaderBytes,
   }
   if (tls === undefined) {
     const renewTls = () => {
       throw new TlsError('NO_TLS', 'the port has no TLS')
     }
-    return { server: createServer(limits, (...both) => respond(...both)), renewTls }
+    return { server: createServer(options, (...both) => serve(...both)), renewTls }
   }
   // Loaded on demand, like everything for TLS.
   const [https, { certificateOf, renewServer, serverOptions }] = await Promise.all([
     import('node:https'),
     import('./network-tls.ts'),
   ])
-  const server = https.createServer({ ...limits, ...serverOptions(tls) }, (incoming, outgoing) =>
-    respond(incoming, outgoing, certificateOf(incoming.socket)),
+  const secure = { ...options, ...serverOptions(tls), handshakeTimeout: limits.receiveTimeoutMs }
+  const server = https.createServer(secure, (incoming, outgoing) =>
+    serve(incoming, outgoing, certificateOf(incoming.socket)),
   )
   return { server, renewTls: (settings: TlsServerSettings) => renewServer(server, settings) }
-}
-
-function headOf({ url = '/', method = 'GET', headers, socket }: IncomingMessage) {
-  // `//` is a path here, and to URL the beginning of a host.
-  const target = url.startsWith('/') ? `http://localhost${url}` : url
-  const { pathname, searchParams } = new URL(target, 'http://localhost')
-  return {
-    method,
-    path: pathname,
-    query: searchParams,
-    host: headers.host ?? '',
-    authorization: headers.authorization,
-    remoteAddress: printedAddress(socket.remoteAddress),
-  }
-}
-
-/** Undefined when it is too large. Rejects when the client does not end it. */
-async function bodyOf(incoming: IncomingMessage): Promise<string | undefined> {
-  const chunks: Buffer[] = []
-  let bytes = 0
-  for await (const chunk of incoming) {
-    bytes += chunk.length
-    if (bytes > MAX_BODY_BYTES) return undefined
-    chunks.push(chunk)
-  }
-  return Buffer.concat(chunks).toString('utf8')
-}
-
-function send(
-  outgoing: ServerResponse,
-  { status, contentType, body, challenge }: HttpResponse,
-): void {
-  outgoing.writeHead(status, {
-    'content-type': contentType,
-    'cache-control': 'no-store',
-    ...(challenge === undefined ? {} : { 'www-authenticate': challenge }),
-  })
-  outgoing.end(body)
 }

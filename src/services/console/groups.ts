@@ -3,24 +3,32 @@ import { describeAnyGroups } from '../../client/group-descriptions.ts'
 import { type GroupProgress, groupProgress } from '../../client/group-offsets.ts'
 import { listGroups } from '../../client/groups.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { EndUser } from '../../http/listener-security.ts'
+import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import type { GroupData, GroupDetails } from './data.ts'
 
 /** Above this number, asking for the progress of every group would be a burden on the cluster. */
 const MAX_MEASURED_GROUPS = 200
 
-export async function groupsData(cluster: KafkaClient): Promise<GroupData[]> {
-  const groups = await listGroups(cluster)
+export async function groupsData(client: KafkaClient, user: EndUser): Promise<GroupData[]> {
+  const groups = (await listGroups(client)).filter(({ groupId }) =>
+    user.may(Operation.DESCRIBE, ResourceType.GROUP, groupId),
+  )
   const isMeasured = groups.length <= MAX_MEASURED_GROUPS
   return Promise.all(
     groups.map(async ({ groupId, type, state }) => {
-      const progress = isMeasured ? await progressIfAny(cluster, groupId) : undefined
+      const progress = isMeasured ? await progressIfAny(client, groupId, user) : undefined
       return { groupId, type, state, ...(progress === undefined ? {} : summaryOf(progress)) }
     }),
   )
 }
 
-export async function groupDetails(cluster: KafkaClient, groupId: string): Promise<GroupDetails> {
-  const { group, partitions = [] } = (await progressOf(cluster, groupId)) ?? {}
+export async function groupDetails(
+  client: KafkaClient,
+  groupId: string,
+  user: EndUser,
+): Promise<GroupDetails> {
+  const { group, partitions = [] } = (await progressOf(client, groupId, user)) ?? {}
   return {
     groupId,
     state: group?.state ?? '',
@@ -44,20 +52,25 @@ export async function groupDetails(cluster: KafkaClient, groupId: string): Promi
 }
 
 async function progressOf(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groupId: string,
+  user: EndUser,
 ): Promise<GroupProgress | undefined> {
-  const [progress] = await groupProgress(cluster, await describeAnyGroups(cluster, [groupId]))
-  return progress
+  const [progress] = await groupProgress(client, await describeAnyGroups(client, [groupId]))
+  const partitions = progress?.partitions.filter(({ topic }) =>
+    user.may(Operation.DESCRIBE, ResourceType.TOPIC, topic),
+  )
+  return progress && partitions && { ...progress, partitions }
 }
 
 /** Undefined for a group that is gone by now, or that the user may not describe. */
 async function progressIfAny(
-  cluster: KafkaClient,
+  client: KafkaClient,
   groupId: string,
+  user: EndUser,
 ): Promise<GroupProgress | undefined> {
   try {
-    return await progressOf(cluster, groupId)
+    return await progressOf(client, groupId, user)
   } catch (error) {
     if (error instanceof BrokerError) return undefined
     throw error

@@ -54,9 +54,9 @@ interface Strip {
  * in the order of their offsets. Reads small windows of the partitions, since records may be large,
  * and larger ones while few match.
  */
-export async function readPage(cluster: KafkaClient, request: PageRequest): Promise<RecordPage> {
+export async function readPage(client: KafkaClient, request: PageRequest): Promise<RecordPage> {
   const { topic, ranges, direction, limit, matches } = request
-  const { clock } = cluster.world
+  const { clock } = client.world
   const isBackwards = direction === 'newest first'
   const endMs = clock.monotonicMs() + SEARCH_MS
   const strips = ranges.map((range): Strip => ({ partition: range.partition, range, found: [] }))
@@ -74,7 +74,7 @@ export async function readPage(cluster: KafkaClient, request: PageRequest): Prom
     const unknown = strips.filter(({ range, found }) => found.length === 0 && !isEmpty(range))
     if (unknown.length > 0 && clock.monotonicMs() < endMs) {
       const windows = unknown.map((strip) => takeWindow(strip, size, isBackwards))
-      const read = await readRanges(cluster, topic, windows, matches, onUnreadable)
+      const read = await readRanges(client, topic, windows, matches, onUnreadable)
       scanned += read.scanned
       for (const record of isBackwards ? read.matching.reverse() : read.matching) {
         byPartition.get(record.partition)?.found.push(record)
@@ -143,7 +143,7 @@ function restOf({ range, found }: Strip, isBackwards: boolean): OffsetRange {
 
 /** Returns the matching records of these ranges, those of each partition in order. */
 async function readRanges(
-  cluster: KafkaClient,
+  client: KafkaClient,
   topic: string,
   ranges: readonly OffsetRange[],
   matches: PageRequest['matches'],
@@ -153,7 +153,7 @@ async function readRanges(
   const endOf = (partition: number) => ends.get(partition) ?? 0
   const longest = Math.max(...ranges.map(({ start, end }) => end - start))
   const partitionMaxBytes = Math.min(longest * FETCHED_BYTES_PER_RECORD, MAX_FETCHED_BYTES)
-  const reader = new Reader(cluster, {
+  const reader = new Reader(client, {
     reset: 'earliest',
     maxWaitMs: 0,
     partitionMaxBytes,

@@ -3,10 +3,10 @@ import { listOffsets } from '../../client/offsets.ts'
 import { describeUnreadable, type ReceivedRecord } from '../../client/received-records.ts'
 import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
 import { describeTopics } from '../../client/topics.ts'
+import { HttpError } from '../../http/http-error.ts'
 import type { Cursor, RecordsData } from './data.ts'
 import { recordData, type ToJson } from './fields.ts'
 import { isEmpty, type OffsetRange, readPage } from './record-pages.ts'
-import { RequestProblem } from './request-problem.ts'
 import { bordersOf } from './topics.ts'
 import { unfinished } from './transactions.ts'
 
@@ -24,13 +24,13 @@ const CURSORS: ReadonlySet<string> = new Set(['before', 'after', 'since'])
  * - `search`: a text in the key, the value or a header, in any case.
  */
 export async function recordsData(
-  cluster: KafkaClient,
+  client: KafkaClient,
   topic: string,
   query: URLSearchParams,
   toJson: ToJson,
 ): Promise<RecordsData> {
-  const partitions = await chosenPartitions(cluster, topic, query.get('partition'))
-  const borders = await bordersOf(cluster, partitions)
+  const partitions = await chosenPartitions(client, topic, query.get('partition'))
+  const borders = await bordersOf(client, partitions)
   const whole = partitions.map((each) => {
     const { startOffset = 0, endOffset = 0 } = borders.get(partitionKey(each)) ?? {}
     return { partition: each.partition, start: startOffset, end: endOffset }
@@ -38,10 +38,10 @@ export async function recordsData(
   const [, from = 'newest', at = ''] = /^(\w+):?(.*)$/.exec(query.get('from') ?? 'newest') ?? []
   const direction = BACKWARDS.has(from) ? 'newest first' : 'oldest first'
   const given = CURSORS.has(from) ? offsetsIn(at) : new Map<number, number>()
-  const ranges = await rangesFrom(cluster, topic, whole, from, at, given)
+  const ranges = await rangesFrom(client, topic, whole, from, at, given)
   const matches = matcherOf(query.get('search') ?? '')
-  const page = await readPage(cluster, { topic, ranges, direction, limit: PAGE, matches })
-  const transactions = await unfinished(cluster, page.records)
+  const page = await readPage(client, { topic, ranges, direction, limit: PAGE, matches })
+  const transactions = await unfinished(client, page.records)
   const records = page.records.map(async (record) => {
     const transaction = transactions.get(record)
     const data = await recordData(record, toJson)
@@ -59,23 +59,23 @@ export async function recordsData(
 }
 
 async function chosenPartitions(
-  cluster: KafkaClient,
+  client: KafkaClient,
   topic: string,
   only: string | null,
 ): Promise<TopicPartition[]> {
-  const [described] = await describeTopics(cluster, [topic])
+  const [described] = await describeTopics(client, [topic])
   const chosen = (described?.partitions ?? []).filter(
     ({ partition }) => only === null || partition === numberIn(only),
   )
-  if (chosen.length === 0) throw new RequestProblem(404, `${topic} has no partition ${only}`)
+  if (chosen.length === 0) throw new HttpError(404, `${topic} has no partition ${only}`)
   // A partition without a leader must not hide the others.
   const led = chosen.filter(({ leader }) => leader >= 0)
-  if (led.length === 0) throw new RequestProblem(503, `${topic} has no leader at the moment`)
+  if (led.length === 0) throw new HttpError(503, `${topic} has no leader at the moment`)
   return led.map(({ partition }) => ({ topic, partition }))
 }
 
 async function rangesFrom(
-  cluster: KafkaClient,
+  client: KafkaClient,
   topic: string,
   whole: readonly OffsetRange[],
   from: string,
@@ -96,7 +96,7 @@ async function rangesFrom(
     case 'time': {
       const time = numberIn(at)
       const questions = whole.map(({ partition }) => ({ topic, partition, time }))
-      const found = (await listOffsets(cluster, questions)).filter(({ offset }) => offset >= 0)
+      const found = (await listOffsets(client, questions)).filter(({ offset }) => offset >= 0)
       return startingAt(new Map(found.map(({ partition, offset }) => [partition, offset])), 'end')
     }
     case 'after':
@@ -107,7 +107,7 @@ async function rangesFrom(
         return { ...range, end: Math.min(range.end, given.get(range.partition) ?? range.start) }
       })
   }
-  throw new RequestProblem(400, `cannot read from "${from}"`)
+  throw new HttpError(400, `cannot read from "${from}"`)
 }
 
 function matcherOf(search: string): (record: ReceivedRecord) => boolean {
@@ -143,5 +143,5 @@ function offsetsIn(cursor: Cursor): ReadonlyMap<number, number> {
 
 function numberIn(text: string): number {
   if (/^\d{1,15}$/.test(text)) return Number(text)
-  throw new RequestProblem(400, `"${text}" is not a number`)
+  throw new HttpError(400, `"${text}" is not a number`)
 }

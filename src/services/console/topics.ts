@@ -8,6 +8,8 @@ import { type BrokerDirectories, describeLogDirs } from '../../client/log-dirs.t
 import { listOffsets, OffsetTime } from '../../client/offsets.ts'
 import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
 import { describeTopics } from '../../client/topics.ts'
+import type { EndUser } from '../../http/listener-security.ts'
+import { CLUSTER_NAME, Operation, ResourceType as Resource } from '../../security/acls/acl.ts'
 import type { ClusterData, TopicData, TopicDetails } from './data.ts'
 
 type TopicMetadata = MetadataResponse['topics'][number]
@@ -18,13 +20,13 @@ type PartitionMetadata = TopicMetadata['partitions'][number]
  */
 const MAX_COUNTED_PARTITIONS = 5_000
 
-export async function clusterData(cluster: KafkaClient): Promise<ClusterData> {
+export async function clusterData(client: KafkaClient, user: EndUser): Promise<ClusterData> {
   const [{ clusterId, controllerId, brokers }, { topics }, directories] = await Promise.all([
-    describeCluster(cluster),
-    cluster.metadata(undefined),
-    ifAllowed(describeLogDirs(cluster)),
+    describeCluster(client),
+    client.metadata(undefined),
+    directoriesFor(client, user),
   ])
-  const partitions = topics.flatMap((topic) => topic.partitions)
+  const partitions = visibleTo(user, topics).flatMap((topic) => topic.partitions)
   const bytes = new Map(directories.map((broker) => [broker.brokerId, bytesOn(broker)]))
   return {
     clusterId,
@@ -44,9 +46,10 @@ export async function clusterData(cluster: KafkaClient): Promise<ClusterData> {
   }
 }
 
-export async function topicsData(cluster: KafkaClient): Promise<TopicData[]> {
-  const { topics } = await cluster.withRetries(() => cluster.metadata(undefined))
-  const counts = await recordCounts(cluster, topics)
+export async function topicsData(client: KafkaClient, user: EndUser): Promise<TopicData[]> {
+  const metadata = await client.withRetries(() => client.metadata(undefined))
+  const topics = visibleTo(user, metadata.topics)
+  const counts = await recordCounts(client, topics)
   return topics
     .map((topic) => {
       const name = topic.name ?? ''
@@ -63,16 +66,22 @@ export async function topicsData(cluster: KafkaClient): Promise<TopicData[]> {
     .sort((left, right) => (left.name < right.name ? -1 : 1))
 }
 
-export async function topicDetails(cluster: KafkaClient, name: string): Promise<TopicDetails> {
-  const [topic] = await describeTopics(cluster, [name])
+export async function topicDetails(
+  client: KafkaClient,
+  name: string,
+  user: EndUser,
+): Promise<TopicDetails> {
+  const [topic] = await describeTopics(client, [name])
   const [[settings = []], directories] = await Promise.all([
-    ifAllowed(describeConfigs(cluster, [{ type: ResourceType.topic, name }])),
-    ifAllowed(describeLogDirs(cluster)),
+    user.may(Operation.DESCRIBE_CONFIGS, Resource.TOPIC, name)
+      ? ifAllowed(describeConfigs(client, [{ type: ResourceType.topic, name }]))
+      : [],
+    directoriesFor(client, user),
   ])
   const partitions = topic?.partitions ?? []
   const led = partitions.filter(({ leader }) => leader >= 0)
   const borders = await bordersOf(
-    cluster,
+    client,
     led.map(({ partition }) => ({ topic: name, partition })),
   )
   return {
@@ -98,6 +107,18 @@ export async function topicDetails(cluster: KafkaClient, name: string): Promise<
   }
 }
 
+function visibleTo(user: EndUser, topics: readonly TopicMetadata[]): readonly TopicMetadata[] {
+  return topics.filter(({ name }) => user.may(Operation.DESCRIBE, Resource.TOPIC, name ?? ''))
+}
+
+async function directoriesFor(
+  client: KafkaClient,
+  user: EndUser,
+): Promise<readonly BrokerDirectories[]> {
+  const mayDescribe = user.may(Operation.DESCRIBE, Resource.CLUSTER, CLUSTER_NAME)
+  return mayDescribe ? ifAllowed(describeLogDirs(client)) : []
+}
+
 function troublesOf(partitions: readonly PartitionMetadata[]) {
   return {
     leaderless: partitions.filter(({ leaderId }) => leaderId < 0).length,
@@ -109,7 +130,7 @@ function troublesOf(partitions: readonly PartitionMetadata[]) {
 
 /** By topic. Undefined if there are too many partitions. */
 async function recordCounts(
-  cluster: KafkaClient,
+  client: KafkaClient,
   topics: readonly TopicMetadata[],
 ): Promise<ReadonlyMap<string, number> | undefined> {
   const led = topics.flatMap(({ name, partitions }) =>
@@ -118,7 +139,7 @@ async function recordCounts(
       .map(({ partitionIndex: partition }) => ({ topic: name ?? '', partition })),
   )
   if (led.length > MAX_COUNTED_PARTITIONS) return undefined
-  const borders = await bordersOf(cluster, led)
+  const borders = await bordersOf(client, led)
   const counts = new Map<string, number>()
   for (const each of led) {
     const { startOffset = 0, endOffset = 0 } = borders.get(partitionKey(each)) ?? {}
@@ -129,12 +150,12 @@ async function recordCounts(
 
 /** The first and the next offset of each partition. */
 export async function bordersOf(
-  cluster: KafkaClient,
+  client: KafkaClient,
   partitions: readonly TopicPartition[],
 ): Promise<ReadonlyMap<string, { readonly startOffset: number; readonly endOffset: number }>> {
   const at = (time: number) =>
     listOffsets(
-      cluster,
+      client,
       partitions.map((each) => ({ ...each, time })),
     )
   const [starts, ends] = await Promise.all([at(OffsetTime.earliest), at(OffsetTime.latest)])

@@ -16,7 +16,7 @@ const WAIT_MS = 20
  * missing for read_committed.
  */
 export async function unfinished(
-  cluster: KafkaClient,
+  client: KafkaClient,
   records: readonly ReceivedRecord[],
 ): Promise<ReadonlyMap<ReceivedRecord, Transaction>> {
   const found = new Map<ReceivedRecord, Transaction>()
@@ -26,14 +26,14 @@ export async function unfinished(
   const questions = [...partitions.values()].map(({ topic, partition }) => {
     return { topic, partition, time: OffsetTime.latest }
   })
-  const ends = await listOffsets(cluster, questions, 'read_committed')
+  const ends = await listOffsets(client, questions, 'read_committed')
   const stable = new Map(ends.map((end) => [partitionKey(end), end.offset]))
   const isStable = (record: ReceivedRecord) =>
     record.offset < (stable.get(partitionKey(record)) ?? 0)
   for (const record of ofTransactions) if (!isStable(record)) found.set(record, 'open')
   let unknown = ofTransactions.filter(isStable).sort((one, other) => one.offset - other.offset)
   while (unknown.length > 0) {
-    const { committed, next } = await readFrom(cluster, firstOfEach(unknown))
+    const { committed, next } = await readFrom(client, firstOfEach(unknown))
     const isRead = (record: ReceivedRecord) => record.offset < (next.get(partitionKey(record)) ?? 0)
     for (const record of unknown) {
       if (isRead(record) && !committed.has(nameOf(record))) found.set(record, 'aborted')
@@ -55,8 +55,8 @@ function firstOfEach(records: readonly ReceivedRecord[]): readonly ReceivedRecor
  * Reads at least these records. Returns the committed ones, and for each partition the offset up to
  * which it was read.
  */
-async function readFrom(cluster: KafkaClient, records: readonly ReceivedRecord[]) {
-  const reader = new Reader(cluster, {
+async function readFrom(client: KafkaClient, records: readonly ReceivedRecord[]) {
+  const reader = new Reader(client, {
     isolation: 'read_committed',
     reset: 'earliest',
     maxWaitMs: 0,

@@ -4,6 +4,7 @@ import { type Clock, NetworkError } from '../../env/env.ts'
 import type { ParsedSchema } from './formats/format.ts'
 import { parseSchema } from './parse-schema.ts'
 import { SchemaLog } from './schema-log.ts'
+import { SCHEMAS_TOPIC } from './schemas-topic.ts'
 import { type StoredSchema, StoredSchemas } from './stored-schemas.ts'
 
 /** Confluent's wire format: a zero byte, the id of the schema, the data. */
@@ -30,7 +31,7 @@ export class RecordDecoder {
   #staleAtMs = 0
   #retryAtMs = 0
 
-  constructor(cluster: KafkaClient, topic = '_schemas') {
+  constructor(cluster: KafkaClient, topic = SCHEMAS_TOPIC) {
     this.#clock = cluster.world.clock
     this.#log = new SchemaLog({ cluster, topic, state: this.#stored })
   }

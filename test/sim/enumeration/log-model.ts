@@ -10,6 +10,7 @@ import {
   sizeOf,
 } from '../../../src/records/batch.ts'
 import { buildBatch } from '../../../src/records/build.ts'
+import { noHttp } from '../../no-http.ts'
 import { EPOCH_MS, SimClock } from '../clock.ts'
 import type { SimulatedDisk } from '../disk.ts'
 import { SimLogger } from '../logger.ts'
@@ -67,6 +68,7 @@ export function simEnv(world: World, disk: Disk): Env {
     clock: new SimClock(world, 'machine'),
     random: world.random.fork(),
     disk,
+    http: noHttp,
     network: new SimInternet(world).networkOf('machine'),
     logger: new SimLogger(() => world.nowMs),
   }

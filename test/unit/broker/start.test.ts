@@ -12,6 +12,7 @@ import { NodeRandom } from '../../../src/env/node/random.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { BrokerClient } from '../../broker-client.ts'
 import { HOST } from '../../host.ts'
+import { noHttp } from '../../no-http.ts'
 import { SimulatedDisk } from '../../sim/disk.ts'
 import { startTestBroker } from '../../start-broker.ts'
 import { CLUSTER_ID, freePort, startNode } from '../../start-node.ts'
@@ -26,6 +27,7 @@ async function start(
       clock: new NodeClock(),
       random: new NodeRandom(),
       disk,
+      http: noHttp,
       network: new NodeNetwork({ logger: quietLogger }),
       logger: quietLogger,
     },

@@ -1,8 +1,11 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
-import { AdminApi } from '../../../src/embed/admin-api.ts'
+import { adminApi } from '../../../src/embed/admin-api.ts'
+import { AdminBrokers } from '../../../src/embed/admin-brokers.ts'
 import { type EmbeddedBroker, startBroker } from '../../../src/embed/index.ts'
-import { serveHttp } from '../../../src/env/node/http-server.ts'
+import { nodeHttp } from '../../../src/env/node/http.ts'
+import { quietLogger } from '../../../src/env/quiet-logger.ts'
+import { openHttpPort } from '../../../src/http/http-port.ts'
 
 let broker: EmbeddedBroker
 let url: string
@@ -11,17 +14,20 @@ let unexpected: unknown[]
 beforeEach(async () => {
   broker = await startBroker({ topics: ['orders'] })
   unexpected = []
-  const api = new AdminApi(broker, startBroker)
-  const http = await serveHttp(
-    '127.0.0.1',
-    0,
-    (request) => api.respond(request),
-    (error) => unexpected.push(error),
+  const brokers = new AdminBrokers(broker, startBroker)
+  const logger = { ...quietLogger, error: (fields: object) => unexpected.push(fields) }
+  const http = await openHttpPort(
+    { http: nodeHttp, logger },
+    adminApi(
+      async () => brokers,
+      () => [],
+    ),
+    { host: '127.0.0.1', port: 0, allowed: { origins: [], hosts: [] } },
   )
-  url = `http://127.0.0.1:${http.port}`
+  url = http.url
   onTestFinished(async () => {
     await http.close()
-    await api.close()
+    await brokers.close()
     await broker.close()
     expect(unexpected).toEqual([])
   })

@@ -1,25 +1,41 @@
 import { once } from 'node:events'
 import net from 'node:net'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { type HttpResponse, serveHttp } from '../../../src/env/node/http-server.ts'
+import type { HttpLimits, HttpRequest, HttpResponse } from '../../../src/env/env.ts'
+import { nodeHttp } from '../../../src/env/node/http.ts'
+import { httpRequest } from '../../raw-http.ts'
+
+const LIMITS: HttpLimits = {
+  maxConnections: 256,
+  maxConnectionsPerAddress: 192,
+  maxHeaderBytes: 1024,
+  receiveTimeoutMs: 60_000,
+  sendTimeoutMs: 60_000,
+}
 
 /**
  * A server that repeats the path, with what it told of as failures. `/late` is answered when its
  * entry in `late` is called.
  */
-async function echo(host = '127.0.0.1') {
+async function echo(
+  host = '127.0.0.1',
+  limits: Partial<HttpLimits> = {},
+  bodyOf = ({ path, remoteAddress }: HttpRequest): HttpResponse['body'] =>
+    `${path}\n${remoteAddress}`,
+) {
   const failures: unknown[] = []
   const late: (() => void)[] = []
-  const server = await serveHttp(
+  const server = await nodeHttp.listen({
     host,
-    0,
-    async ({ path, remoteAddress }): Promise<HttpResponse> => {
-      if (path === '/bug') throw new Error('a bug')
-      if (path === '/late') await new Promise<void>((respond) => late.push(respond))
-      return { status: 200, contentType: 'text/plain', body: `${path}\n${remoteAddress}` }
+    port: 0,
+    limits: { ...LIMITS, ...limits },
+    respond: async (request) => {
+      if (request.path === '/bug') throw new Error('a bug')
+      if (request.path === '/late') await new Promise<void>((respond) => late.push(respond))
+      return { status: 200, headers: {}, body: bodyOf(request) }
     },
-    (error) => failures.push(error),
-  )
+    failed: (error) => failures.push(error),
+  })
   onTestFinished(() => server.close())
   const connect = async () => {
     const socket = net.connect(server.port, '127.0.0.1')
@@ -39,7 +55,7 @@ async function echo(host = '127.0.0.1') {
     for await (const chunk of socket) chunks.push(chunk)
     return Buffer.concat(chunks).toString('latin1')
   }
-  return { failures, late, connect, get }
+  return { url: `http://127.0.0.1:${server.port}`, failures, late, connect, get }
 }
 
 describe('the HTTP server', () => {
@@ -55,7 +71,7 @@ describe('the HTTP server', () => {
   it('reports a failed response, but not a client that disconnects during its request', async () => {
     const { connect, get, failures } = await echo()
     const leaving = await connect()
-    leaving.write('POST /bug HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\nhalf')
+    leaving.write('POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\nhalf')
     leaving.destroy()
     await once(leaving, 'close')
     expect(await get('/bug')).toMatch(/^HTTP\/1\.1 500 /)
@@ -81,21 +97,87 @@ describe('the HTTP server', () => {
     expect(await get('/')).toMatch(/^127\.0\.0\.1$/m)
   })
 
-  it('closes connections without a whole request after less than 10 s', async () => {
-    const { connect } = await echo()
-    const startMs = performance.now()
+  it('closes connections without a whole request', async () => {
+    const { connect } = await echo('127.0.0.1', { receiveTimeoutMs: 200 })
     const beginnings = [
       '',
       'GET / HTTP/1.1\r\nHost: localhost\r\n',
-      'POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\nhalf',
+      'POST /late HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\nhalf',
     ]
-    const closed = beginnings.map(async (beginning) => {
+    const responses = beginnings.map(async (beginning) => {
       const socket = await connect()
-      socket.resume().write(beginning)
-      await once(socket, 'close')
+      socket.write(beginning)
+      return Buffer.concat(await socket.toArray()).toString()
     })
-    await Promise.all(closed)
-    // On a busy machine, timers are late.
-    expect(performance.now() - startMs).toBeLessThan(15_000)
+    for (const text of await Promise.all(responses)) expect(text).toMatch(/^HTTP\/1\.1 408 /)
+  })
+
+  it('refuses headers beyond their limit, and a target that is no URL', async () => {
+    const { get, failures } = await echo()
+    expect(await get(`/${'a'.repeat(2_000)}`)).toMatch(/^HTTP\/1\.1 431 /)
+    expect(await get('http://[/')).toMatch(/^HTTP\/1\.1 400 /)
+    expect(failures).toEqual([])
+  })
+
+  it('streams binary bodies in both directions', async () => {
+    const { url } = await echo('127.0.0.1', {}, ({ body }) => body)
+    const bytes = Buffer.from(Array.from({ length: 300_000 }, (_, index) => index % 251))
+    const response = await fetch(url, { method: 'POST', body: bytes })
+    expect(Buffer.from(await response.arrayBuffer()).equals(bytes)).toBe(true)
+  })
+
+  it('ends a stream when its client leaves, and does not begin one for HEAD', async () => {
+    const events: string[] = []
+    const { url } = await echo('127.0.0.1', {}, async function* (request) {
+      try {
+        yield 'first'
+        await new Promise<void>((resolve) => request.onClose(resolve))
+        yield 'too late'
+        events.push('went on')
+      } finally {
+        events.push(`ended ${request.method}`)
+      }
+    })
+    expect((await httpRequest(url, { method: 'HEAD' })).status).toBe(200)
+    const reader = (await fetch(url)).body!.getReader()
+    expect(Buffer.from((await reader.read()).value!).toString()).toBe('first')
+    await reader.cancel()
+    await expect.poll(() => events).toEqual(['ended GET'])
+  })
+
+  it('reads a stream no faster than its client, and closes one that reads nothing', async () => {
+    const stream = { chunks: 0, isEnded: false }
+    const { connect } = await echo('127.0.0.1', { sendTimeoutMs: 200 }, async function* () {
+      try {
+        for (; stream.chunks < 1_000; stream.chunks++) yield Buffer.alloc(1024 * 1024)
+      } finally {
+        stream.isEnded = true
+      }
+    })
+    ;(await connect()).write('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n')
+    await expect.poll(() => stream.isEnded).toBe(true)
+    // What the buffers of the kernel take.
+    expect(stream.chunks).toBeLessThan(100)
+  })
+
+  it('closes a client that leaves a whole body unread', async () => {
+    let isClosed = false
+    const { connect } = await echo('127.0.0.1', { sendTimeoutMs: 200 }, (request) => {
+      request.onClose(() => {
+        isClosed = true
+      })
+      return Buffer.alloc(64 * 1024 * 1024)
+    })
+    ;(await connect()).write('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n')
+    await expect.poll(() => isClosed).toBe(true)
+  })
+
+  it('leaves a stream that fails incomplete, so that its client can tell', async () => {
+    const { url, failures } = await echo('127.0.0.1', {}, async function* () {
+      yield 'first'
+      throw new Error('a bug')
+    })
+    await expect(fetch(url).then((response) => response.text())).rejects.toThrow()
+    expect(failures).toEqual([new Error('a bug')])
   })
 })

@@ -1,6 +1,4 @@
 import { errorText } from '../../../base/error-text.ts'
-import { ConsoleServer } from '../../../services/console/console-server.ts'
-import { RecordDecoder } from '../../../services/registry/record-decoder.ts'
 import type { Noun } from './command.ts'
 
 const DEFAULT_HOST = '127.0.0.1'
@@ -20,21 +18,27 @@ export const webConsole: Noun = {
       options: {
         port: { argument: 'PORT', doc: `port of the page, 0 for any (default: ${DEFAULT_PORT})` },
         host: { argument: 'HOST', doc: `address to listen on (default: ${DEFAULT_HOST})` },
+        'allowed-hosts': {
+          argument: 'NAME,…',
+          doc: 'names of the page besides localhost, as behind a proxy',
+        },
+        'allowed-origins': { argument: 'URL,…', doc: 'other sites whose pages may read its data' },
       },
       async run(cluster, given, { terminal, print }) {
-        // Only the bundler can load it, and only this command needs it.
-        const { default: page } = await import('../../../services/console/page/index.html')
-        const decoder = new RecordDecoder(cluster)
-        const server = await ConsoleServer.open({
-          cluster,
-          toJson: (bytes) => decoder.toJson(bytes),
+        const { startStandalone } = await import('../../../launch/service-host.ts')
+        const server = await startStandalone('console', {
           host: given.one('host') ?? DEFAULT_HOST,
           port: given.number('port') ?? DEFAULT_PORT,
-          page,
+          client: cluster.settings,
+          settings: (['origins', 'hosts'] as const).map((kind) => ({
+            key: `ottla.http.allowed.${kind}`,
+            value: given.one(`allowed-${kind}`) ?? '',
+            source: `--allowed-${kind}`,
+          })),
           failed: (error) => terminal.complain(`ottla: unexpected failure: ${errorText(error)}\n`),
         })
         const [first] = cluster.settings.bootstrap
-        print(`Console of ${first?.host}:${first?.port}: ${server.url}`)
+        print(`Console of ${first?.host}:${first?.port}: ${server.urls.console}`)
         print('Press Ctrl-C to stop.')
         await new Promise<void>((resolve) => terminal.onStop(resolve))
         await server.close()

@@ -7,6 +7,7 @@ import type { Disk, Env } from '../../../../src/env/env.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
+import { noHttp } from '../../../no-http.ts'
 import { SeededRandom } from '../../../sim/seeded-random.ts'
 import { soleVoter } from '../quorum/sole-voter.ts'
 import { ManualPartitions, registration } from './fixtures.ts'
@@ -24,6 +25,7 @@ async function startOn(disk: Disk, cleanShutdown: boolean, seed: number) {
     random,
     disk,
     logger: quietLogger,
+    http: noHttp,
     network: { listen: noNetwork, connect: noNetwork },
   }
   const config = BrokerConfig.of({ 'metadata.log.max.record.bytes.between.snapshots': '3000' })

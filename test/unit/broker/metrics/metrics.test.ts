@@ -4,16 +4,18 @@ import { Broker } from '../../../../src/broker/broker.ts'
 import { partitionFamilies } from '../../../../src/broker/metrics/cluster-families.ts'
 import { exposition } from '../../../../src/broker/metrics/exposition.ts'
 import { groupFamilies } from '../../../../src/broker/metrics/group-families.ts'
-import { MetricsPort } from '../../../../src/broker/metrics/metrics-port.ts'
 import { AppendRequest } from '../../../../src/broker/replica/append-request.ts'
 import { ACKS_LEADER } from '../../../../src/broker/replica/partition.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
+import { nodeHttp } from '../../../../src/env/node/http.ts'
 import { NodeNetwork } from '../../../../src/env/node/network.ts'
 import { NodeRandom } from '../../../../src/env/node/random.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
+import { MetricsPort } from '../../../../src/launch/metrics-port.ts'
 import { connected } from '../../../connected.ts'
+import { noHttp } from '../../../no-http.ts'
 import { groupWorld } from '../group/group-world.ts'
 import { GatedDisk } from '../replica/gated-disk.ts'
 import { batchOf, World } from '../replica/world.ts'
@@ -37,6 +39,7 @@ async function measured() {
       clock: new NodeClock(),
       random: new NodeRandom(),
       disk: new MemoryDisk(),
+      http: noHttp,
       network: new NodeNetwork({ logger }),
       logger,
     },
@@ -46,7 +49,11 @@ async function measured() {
     ),
     dataDirs: ['/memory'],
   })
-  const url = await metrics.open('127.0.0.1', () => broker.whyNotReady(), logger)
+  const url = await metrics.open(
+    { http: nodeHttp, logger },
+    { host: '127.0.0.1', allowed: { origins: [], hosts: [] } },
+    () => broker.whyNotReady(),
+  )
   metrics.serve(broker)
   onTestFinished(async () => {
     await metrics.close()
@@ -187,7 +194,8 @@ describe('metrics', () => {
       (await fetch(new URL(path, url), { method })).status
     expect(await send('/livez')).toBe(200)
     expect(await send('/v1/status/ready')).toBe(200)
-    expect(await send('/v1/test/reset', 'POST')).toBe(405)
+    expect(await send('/v1/test/reset', 'POST')).toBe(404)
+    expect(await send('/metrics', 'POST')).toBe(405)
     expect(await send('/')).toBe(404)
   })
 

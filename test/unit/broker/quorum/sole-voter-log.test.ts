@@ -10,6 +10,7 @@ import type { Disk, Env, Timer } from '../../../../src/env/env.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
+import { noHttp } from '../../../no-http.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { SeededRandom } from '../../../sim/seeded-random.ts'
 import { topicRecords } from '../../topic-records.ts'
@@ -82,6 +83,7 @@ async function start(
     random: new SeededRandom(1),
     disk,
     logger: quietLogger,
+    http: noHttp,
     network: {
       listen: () => Promise.reject(new Error('a journal has no network')),
       connect: () => Promise.reject(new Error('a journal has no network')),

@@ -9,6 +9,7 @@ import { NodeRandom } from '../../../../src/env/node/random.ts'
 import { PauseAwareClock } from '../../../../src/env/pause-aware-clock.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { HOST } from '../../../host.ts'
+import { noHttp } from '../../../no-http.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { type LogLine, recordingLogger } from '../../recording-logger.ts'
 import { CLUSTER, feature, QuorumNode, type QuorumNodeOptions } from './quorum-node.ts'
@@ -26,6 +27,7 @@ function realEnv(disk: Disk): Env {
     clock,
     random: new NodeRandom(),
     disk,
+    http: noHttp,
     network: new NodeNetwork({ logger: quietLogger }),
     logger: quietLogger,
   }

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, it, onTestFinished } from 'vitest'
-import { settingOfNode } from '../../../../src/cli/local-cluster/run-cluster.ts'
 import { startChild } from '../../../../src/env/node/child-process.ts'
+import { settingOfNode } from '../../../../src/launch/service-settings.ts'
 import { connected } from '../../../connected.ts'
 import { HOST } from '../../../host.ts'
 import { freePort } from '../../../start-node.ts'
@@ -120,12 +120,12 @@ it.each(['starting', 'ready'])(
 )
 
 it('each node has its own HTTP ports', () => {
-  expect(settingOfNode('ottla.schema.registry.port=8081', 2)).toBe(
-    'ottla.schema.registry.port=8083',
-  )
-  expect(settingOfNode('ottla.metrics.port=9308', 0)).toBe('ottla.metrics.port=9308')
-  expect(settingOfNode('ottla.metrics.port=0', 2)).toBe('ottla.metrics.port=0')
-  expect(settingOfNode('num.partitions=3', 2)).toBe('num.partitions=3')
+  const ofNode = (key: string, value: string, nodeId: number) =>
+    settingOfNode({ key, value, source: 'test' }, nodeId).value
+  expect(ofNode('ottla.schema.registry.port', '8081', 2)).toBe('8083')
+  expect(ofNode('ottla.metrics.port', '9308', 0)).toBe('9308')
+  expect(ofNode('ottla.metrics.port', '0', 2)).toBe('0')
+  expect(ofNode('num.partitions', '3', 2)).toBe('3')
 })
 
 it('a port that is in use is reported before any node starts', async () => {

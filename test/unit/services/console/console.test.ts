@@ -10,13 +10,16 @@ import { Reader } from '../../../../src/client/reader.ts'
 import { createTopic } from '../../../../src/client/topics.ts'
 import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
+import { nodeHttp } from '../../../../src/env/node/http.ts'
+import { quietLogger } from '../../../../src/env/quiet-logger.ts'
+import { type HttpPort, openHttpPort } from '../../../../src/http/http-port.ts'
+import { withoutSecurity } from '../../../../src/http/listener-security.ts'
 import {
   Operation,
   PatternType,
   Permission,
   ResourceType,
 } from '../../../../src/security/acls/acl.ts'
-import { ConsoleServer } from '../../../../src/services/console/console-server.ts'
 import type {
   ClusterData,
   GroupData,
@@ -26,14 +29,14 @@ import type {
   TopicData,
   TopicDetails,
 } from '../../../../src/services/console/data.ts'
-import { RecordDecoder } from '../../../../src/services/registry/record-decoder.ts'
+import { consoleApi } from '../../../../src/services/console/http-api.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { connected } from '../../../connected.ts'
 import { startTestBroker } from '../../../start-broker.ts'
 
 let broker: EmbeddedBroker
 let cluster: KafkaClient
-let server: ConsoleServer
+let server: HttpPort
 const failures: unknown[] = []
 
 beforeAll(async () => {
@@ -58,15 +61,14 @@ afterAll(async () => {
   expect(failures).toEqual([])
 })
 
-function open(of: KafkaClient): Promise<ConsoleServer> {
-  const decoder = new RecordDecoder(of)
-  return ConsoleServer.open({
-    cluster: of,
-    toJson: (bytes) => decoder.toJson(bytes),
-    host: '127.0.0.1',
+function open(of: KafkaClient): Promise<HttpPort> {
+  const host = '127.0.0.1'
+  const logger = { ...quietLogger, error: (fields: object) => failures.push(fields) }
+  const api = consoleApi(of, withoutSecurity(host), '<p>page</p>')
+  return openHttpPort({ http: nodeHttp, logger }, api, {
+    host,
     port: 0,
-    page: '<p>page</p>',
-    failed: (error) => failures.push(error),
+    allowed: { origins: [], hosts: [] },
   })
 }
 
@@ -319,7 +321,7 @@ describe('the console', () => {
       400,
       '"x" is not a number',
     ])
-    expect(await send('/api/nothing')).toEqual([404, 'there is nothing here'])
+    expect(await send('/api/nothing')).toEqual([404, 'there is nothing at /api/nothing'])
     expect(await send('/api/topics', { method: 'POST' })).toEqual([405, 'the console only reads'])
   })
 

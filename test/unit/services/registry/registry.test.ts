@@ -5,10 +5,9 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { describeConfigs, ResourceType } from '../../../../src/client/configs.ts'
 import type { EmbeddedBroker, StartBrokerOptions } from '../../../../src/embed/contract.ts'
 import { startBroker } from '../../../../src/embed/start-broker.ts'
-import { quietLogger } from '../../../../src/env/quiet-logger.ts'
+import { startStandalone } from '../../../../src/launch/service-host.ts'
 import { AvroSchema } from '../../../../src/services/registry/formats/avro.ts'
 import { formatOf } from '../../../../src/services/registry/formats/formats.ts'
-import { RegistryPort } from '../../../../src/services/registry/registry-port.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 
 let broker: EmbeddedBroker
@@ -368,13 +367,12 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
   })
 
   it('never gives one id to two schemas while two registries write', async () => {
-    const [host = '', port] = broker.bootstrapServers.split(':')
-    const other = await RegistryPort.open({
-      host,
+    const other = await startStandalone('registry', {
+      host: broker.host,
       port: 0,
-      broker: { host, port: Number(port) },
-      client: new Map(),
-      logger: quietLogger,
+      client: (await clusterClient(broker.bootstrapServers)).settings,
+      settings: [],
+      failed: (error) => expect.unreachable(String(error)),
     })
     try {
       const schemas = Array.from({ length: 20 }, (_, size) => ({ type: 'fixed', name: 'F', size }))
@@ -384,7 +382,7 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
             'POST',
             `/subjects/s${at % 3}/versions`,
             { schema: JSON.stringify({ ...schema, name: `F${at}` }) },
-            at % 2 === 0 ? broker.schemaRegistryUrl : other.url,
+            at % 2 === 0 ? broker.schemaRegistryUrl : other.urls.registry,
           ),
         ),
       )
@@ -393,7 +391,7 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
       expect(new Set(registered.map(({ body }) => body.id))).toEqual(new Set([1, 2, 3]))
       const all = await send('GET', '/schemas')
       expect(all.body).toHaveLength(3)
-      expect((await send('GET', '/schemas', undefined, other.url)).body).toEqual(all.body)
+      expect((await send('GET', '/schemas', undefined, other.urls.registry)).body).toEqual(all.body)
     } finally {
       await other.close()
     }

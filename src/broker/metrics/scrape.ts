@@ -1,0 +1,56 @@
+import type { ProcessFigures } from '../../env/process-figures.ts'
+import type { BrokerContext } from '../api/request-context.ts'
+import { clientFamilies } from './client-families.ts'
+import { clusterFamilies, partitionFamilies, quorumFamilies } from './cluster-families.ts'
+import { exposition, type Family, gauge } from './exposition.ts'
+import { groupFamilies } from './group-families.ts'
+import type { RequestTimes } from './request-times.ts'
+
+/** The part of a broker that metrics need. */
+export interface MeasuredBroker {
+  readonly context: BrokerContext
+  readonly connectionCount: number
+}
+
+/** Resolves to all metrics of a node, as Prometheus reads them. */
+export async function scrape(
+  { context, connectionCount }: MeasuredBroker,
+  times: RequestTimes,
+  figures: () => ProcessFigures,
+): Promise<string> {
+  const families = [
+    ...clusterFamilies(context),
+    ...quorumFamilies(context),
+    ...partitionFamilies(context),
+    ...(await groupFamilies(context)),
+    ...clientFamilies(context),
+    gauge('kafka_server_socket_server_metrics_connection_count', 'Connections of clients.', [
+      { value: connectionCount },
+    ]),
+    ...times.families(),
+    ...processFamilies(figures()),
+  ]
+  return exposition(context.clock, families)
+}
+
+function processFamilies(figures: ProcessFigures): readonly Family[] {
+  const { idleShare, cpuSeconds, residentBytes, startSeconds } = figures
+  const idle = [{ value: idleShare }]
+  return [
+    // Kafka has threads for each of the two; here one event loop does both.
+    ...[
+      'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent',
+      'kafka_network_socketserver_networkprocessoravgidle_percent',
+    ].map((name) => gauge(name, 'Idle share of the event loop, from 0 to 1.', idle)),
+    {
+      name: 'process_cpu_seconds_total',
+      type: 'counter',
+      help: 'Processor time of this process.',
+      samples: [{ value: cpuSeconds }],
+    },
+    gauge('process_resident_memory_bytes', 'Memory of this process.', [{ value: residentBytes }]),
+    gauge('process_start_time_seconds', 'When this process started, since 1970.', [
+      { value: startSeconds },
+    ]),
+  ]
+}

@@ -1,0 +1,66 @@
+import { HttpError } from '../http/http-error.ts'
+import type { EmbeddedBroker, StartBroker, StartBrokerOptions } from './contract.ts'
+import { KeptSnapshots } from './kept-snapshots.ts'
+
+const MAX_BROKERS = 1_000
+
+/**
+ * The broker of an admin port, and further ones in its process, each with its own topics, groups
+ * and address: one for each test or worker.
+ */
+export class AdminBrokers {
+  readonly main: EmbeddedBroker
+  /** Shared by all brokers, so that a snapshot of one can start or restore another. */
+  readonly snapshots = new KeptSnapshots()
+  readonly #start: StartBroker
+  readonly #others = new Map<string, EmbeddedBroker>()
+  #started = 0
+
+  constructor(main: EmbeddedBroker, start: StartBroker) {
+    this.main = main
+    this.#start = start
+  }
+
+  /** Throws `HttpError` for an unknown id. */
+  find(id: string): EmbeddedBroker {
+    const broker = this.#others.get(id)
+    if (broker === undefined) throw new HttpError(404, `there is no broker ${id}`)
+    return broker
+  }
+
+  list(): { id: string; bootstrapServers: string }[] {
+    return [...this.#others].map(([id, { bootstrapServers }]) => ({ id, bootstrapServers }))
+  }
+
+  async add({
+    topics,
+    properties,
+    snapshot,
+  }: Readonly<Record<string, unknown>>): Promise<{ id: string; bootstrapServers: string }> {
+    if (this.#others.size >= MAX_BROKERS) {
+      throw new HttpError(400, `the limit of ${MAX_BROKERS} brokers is reached`)
+    }
+    // `startBroker` checks the options, and its errors become the response.
+    const options = {
+      host: this.main.host,
+      ...(topics === undefined ? {} : { topics }),
+      ...(properties === undefined ? {} : { properties }),
+      ...(snapshot === undefined ? {} : { snapshot: this.snapshots.find(String(snapshot)) }),
+    } as StartBrokerOptions
+    const id = String(++this.#started)
+    const broker = await this.#start(options)
+    this.#others.set(id, broker)
+    return { id, bootstrapServers: broker.bootstrapServers }
+  }
+
+  async remove(id: string): Promise<void> {
+    const broker = this.find(id)
+    this.#others.delete(id)
+    await broker.close()
+  }
+
+  /** Closes all but the main broker. */
+  async close(): Promise<void> {
+    await Promise.all([...this.#others.keys()].map((id) => this.remove(id)))
+  }
+}

@@ -1,0 +1,95 @@
+import { reachableHostPort } from '../base/host-port.ts'
+import type {
+  Env,
+  HttpLimits,
+  HttpRequest,
+  HttpResponse,
+  Listener,
+  TlsServerSettings,
+} from '../env/env.ts'
+import { HttpError } from './http-error.ts'
+import { type Allowed, OriginGuard, preflightResponse } from './origin-guard.ts'
+import { withHeaders } from './responses.ts'
+import { type PathParameters, type Route, Router } from './router.ts'
+
+export type Handler = (
+  request: HttpRequest,
+  parameters: PathParameters,
+) => HttpResponse | Promise<HttpResponse>
+
+/** What a port serves. */
+export interface HttpApi {
+  /** For the log, such as "the schema registry". */
+  readonly name: string
+  readonly routes: readonly Route<Handler>[]
+  /** Puts an error of a handler, of the router or of a guard in the format of this API. */
+  readonly errorResponse: (error: HttpError) => HttpResponse
+}
+
+export interface HttpPortOptions {
+  readonly host: string
+  /** 0 for any free port. */
+  readonly port: number
+  readonly allowed: Allowed
+  /** Serves HTTPS. */
+  readonly tls?: TlsServerSettings | undefined
+  readonly limits?: Partial<HttpLimits>
+}
+
+export interface HttpPort extends Listener {
+  /** Where the port is reached from this machine. */
+  readonly url: string
+}
+
+const LIMITS: HttpLimits = {
+  maxConnections: 256,
+  // A single client cannot lock out all others.
+  maxConnectionsPerAddress: 192,
+  // The address of a page of records names an offset for each partition, and there may be
+  // thousands.
+  maxHeaderBytes: 256 * 1024,
+  receiveTimeoutMs: 8_000,
+  sendTimeoutMs: 30_000,
+}
+
+/** Responses contain users' text, which a browser must not take for a page or a script. */
+const HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' }
+
+/**
+ * Opens a port with the guards and limits that all HTTP ports have. Rejects with `NetworkError` if
+ * it is not available, and with `TlsError`.
+ */
+export async function openHttpPort(
+  { http, logger }: Pick<Env, 'http' | 'logger'>,
+  { name, routes, errorResponse }: HttpApi,
+  { host, port, allowed, tls, limits }: HttpPortOptions,
+): Promise<HttpPort> {
+  const router = new Router(routes)
+  const guard = new OriginGuard(allowed, host)
+  const failed = (error: unknown) => logger.error({ err: error }, `${name} failed`)
+  const route = (request: HttpRequest) => {
+    const { handler, parameters } = router.match(request.method, request.path)
+    return handler(request, parameters)
+  }
+  const respond = async (request: HttpRequest): Promise<HttpResponse> => {
+    let headers: HttpResponse['headers'] = HEADERS
+    try {
+      headers = { ...guard.check(request), ...HEADERS }
+      return withHeaders(preflightResponse(request) ?? (await route(request)), headers)
+    } catch (error) {
+      const isExpected = error instanceof HttpError
+      if (!isExpected) failed(error)
+      const refusal = isExpected ? error : new HttpError(500, `${name} failed; its log says why`)
+      return withHeaders(errorResponse(refusal), { ...refusal.headers, ...headers })
+    }
+  }
+  const options = { host, port, tls, respond, failed, limits: { ...LIMITS, ...limits } }
+  const listener = await http.listen(options)
+  guard.listensOn(listener.address)
+  return {
+    url: `http${tls === undefined ? '' : 's'}://${reachableHostPort(host, listener.port)}`,
+    port: listener.port,
+    renewTls: (settings) => listener.renewTls(settings),
+    close: () => listener.close(),
+  }
+}

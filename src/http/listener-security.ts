@@ -1,0 +1,59 @@
+import type { HttpRequest, Listener, TlsServerSettings } from '../env/env.ts'
+import type { Operation, ResourceType } from '../security/acls/acl.ts'
+import { ANONYMOUS, type Principal } from '../security/principal.ts'
+import type { HttpClient } from '../security/sasl/http-login.ts'
+import { HttpError } from './http-error.ts'
+
+/** Gives another port the address, the TLS settings and the users of a Kafka listener. */
+export interface ListenerSecurity {
+  readonly host: string
+  /**
+   * Calls `listen` with the listener's TLS settings, if it has any, and renews them when they
+   * change. Rejects with `ConfigError`, `TlsError`, or the error of `listen`.
+   */
+  open<Opened extends Listener>(
+    listen: (tls: TlsServerSettings | undefined) => Promise<Opened>,
+  ): Promise<Opened>
+  /** Resolves to undefined if the listener would not accept these credentials. */
+  logIn(credentials: Credentials): Promise<EndUser | undefined>
+}
+
+export interface Credentials extends HttpClient {
+  /** In DER, and verified. */
+  readonly certificate: Buffer | undefined
+}
+
+/** On whose behalf a service acts. Its own client may do everything, so it must ask here. */
+export interface EndUser {
+  readonly principal: Principal
+  may(operation: Operation, resourceType: ResourceType, name: string): boolean
+  /** Returns the quotas for one request; undefined if none apply. */
+  quota(clientId: string): Quota | undefined
+}
+
+export interface Quota {
+  produced(bytes: number): void
+  /** Returns false, and charges nothing, if the response must not be sent now. */
+  fetched(bytes: number): boolean
+  /** How long the user should pause. */
+  readonly throttleMs: number
+}
+
+/** For a port without TLS, on which everybody may do everything. */
+export function withoutSecurity(host: string): ListenerSecurity {
+  const anybody: EndUser = { principal: ANONYMOUS, may: () => true, quota: () => undefined }
+  return { host, open: (listen) => listen(undefined), logIn: async () => anybody }
+}
+
+/** Resolves to the user of a request. Rejects with `HttpError`, which asks for a password. */
+export async function logIn(
+  security: ListenerSecurity,
+  request: HttpRequest,
+  realm: string,
+): Promise<EndUser> {
+  const { certificate, remoteAddress } = request
+  const authorization = request.header('authorization')
+  const user = await security.logIn({ authorization, certificate, remoteAddress })
+  if (user !== undefined) return user
+  throw new HttpError(401, 'Unauthorized', { 'www-authenticate': `Basic realm="${realm}"` })
+}

@@ -1,0 +1,33 @@
+import { type HttpRequest, NetworkError } from '../env/env.ts'
+import { HttpError } from './http-error.ts'
+
+const MAX_BODY_BYTES = 1024 * 1024
+
+/** Resolves to the whole body. Rejects with `HttpError` if it is too large or incomplete. */
+export async function readBody(request: HttpRequest, maxBytes = MAX_BODY_BYTES): Promise<Buffer> {
+  const tooLarge = () => new HttpError(413, `a body has at most ${maxBytes} bytes`)
+  if (Number(request.header('content-length')) > maxBytes) throw tooLarge()
+  const chunks: Buffer[] = []
+  let bytes = 0
+  try {
+    for await (const chunk of request.body) {
+      bytes += chunk.length
+      if (bytes > maxBytes) throw tooLarge()
+      chunks.push(chunk)
+    }
+  } catch (error) {
+    throw error instanceof NetworkError ? new HttpError(400, error.message) : error
+  }
+  return Buffer.concat(chunks, bytes)
+}
+
+/**
+ * Resolves to the body as text, whatever its content type: curl calls everything a form. Files from
+ * Windows begin with a byte order mark, which also tells UTF-16. Rejects like `readBody`.
+ */
+export async function readText(request: HttpRequest, maxBytes?: number): Promise<string> {
+  const bytes = await readBody(request, maxBytes)
+  const mark = bytes.toString('hex', 0, 2)
+  const encoding = mark === 'fffe' ? 'utf-16le' : mark === 'feff' ? 'utf-16be' : 'utf-8'
+  return new TextDecoder(encoding).decode(bytes)
+}

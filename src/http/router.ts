@@ -1,0 +1,72 @@
+import { HttpError } from './http-error.ts'
+
+export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
+
+/** In the path, `:name` stands for one segment that is not empty. */
+export type Route<Handler> = readonly [method: Method, path: string, handler: Handler]
+
+/** The decoded segments that a route's `:name`s stand for. */
+export type PathParameters = Readonly<Record<string, string>>
+
+export interface Match<Handler> {
+  readonly handler: Handler
+  readonly parameters: PathParameters
+}
+
+interface Entry<Handler> {
+  readonly method: Method
+  readonly segments: readonly string[]
+  readonly handler: Handler
+}
+
+/** Finds the first route for a request. HEAD takes those of GET; a slash at the end is ignored. */
+export class Router<Handler> {
+  readonly #entries: readonly Entry<Handler>[]
+
+  constructor(routes: readonly Route<Handler>[]) {
+    this.#entries = routes.map(([method, path, handler]) => ({
+      method,
+      segments: segmentsOf(path),
+      handler,
+    }))
+  }
+
+  /** Throws `HttpError` with 404, with 405, or with 400 if a parameter cannot be decoded. */
+  match(method: string, path: string): Match<Handler> {
+    const segments = segmentsOf(path)
+    const here = this.#entries.filter((entry) => fits(entry.segments, segments))
+    if (here.length === 0) throw new HttpError(404, `there is nothing at ${path}`)
+    const wanted = method === 'HEAD' ? 'GET' : method
+    const entry = here.find((each) => each.method === wanted)
+    if (entry === undefined) {
+      const allow = [...new Set(here.map((each) => each.method))].join(', ')
+      throw new HttpError(405, `${method} is not allowed here`, { allow })
+    }
+    const parameters: Record<string, string> = {}
+    for (const [index, pattern] of entry.segments.entries()) {
+      if (pattern.startsWith(':')) parameters[pattern.slice(1)] = decoded(segments[index] ?? '')
+    }
+    return { handler: entry.handler, parameters }
+  }
+}
+
+function segmentsOf(path: string): readonly string[] {
+  return (path.endsWith('/') ? path.slice(0, -1) : path).split('/')
+}
+
+function fits(patterns: readonly string[], segments: readonly string[]): boolean {
+  return (
+    patterns.length === segments.length &&
+    patterns.every((pattern, index) =>
+      pattern.startsWith(':') ? segments[index] !== '' : segments[index] === pattern,
+    )
+  )
+}
+
+function decoded(segment: string): string {
+  try {
+    return decodeURIComponent(segment)
+  } catch {
+    throw new HttpError(400, `"${segment}" is not a valid part of a path`)
+  }
+}

@@ -1,0 +1,89 @@
+import type { Broker } from '../broker/broker.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import { ConfigError } from '../config/config-error.ts'
+import { type ListenerConfig, usesTls } from '../config/listeners.ts'
+import { servedListeners } from '../config/node-roles.ts'
+import type { Clock, Random } from '../env/env.ts'
+import {
+  type Credentials,
+  type EndUser,
+  type ListenerSecurity,
+  withoutSecurity,
+} from '../http/listener-security.ts'
+import { CertificatePrincipals } from '../security/certificate-principals.ts'
+import { ANONYMOUS, type Principal, user } from '../security/principal.ts'
+import { HttpLogin } from '../security/sasl/http-login.ts'
+import type { Service } from './table.ts'
+
+/** Lends the security of a broker's listeners to its services. */
+export class BrokerSecurity {
+  readonly #broker: () => Broker
+  readonly #config: BrokerConfig
+  readonly #login: HttpLogin
+
+  constructor(broker: () => Broker, config: BrokerConfig, clock: Clock, random: Random) {
+    this.#broker = broker
+    this.#config = config
+    this.#login = new HttpLogin(clock, random)
+  }
+
+  /** Throws `ConfigError` if the key names something else than a listener for clients. */
+  check(key: Service['listenerKey']): void {
+    const name = this.#config.get(key)
+    if (name === null || this.#listenerNamed(name) !== undefined) return
+    throw new ConfigError(key, name, 'is not a listener for clients', this.#config.sourceOf(key))
+  }
+
+  /** Implements `ServiceContext.security`. */
+  of(name: string | null): ListenerSecurity {
+    if (name === null) return withoutSecurity(this.#broker().listeners[0]?.host ?? '127.0.0.1')
+    const listener = this.#listenerNamed(name)
+    if (listener === undefined) throw new RangeError(`${name} is not a listener for clients`)
+    const principalOf = this.#loginOf(listener)
+    return {
+      host: listener.host,
+      open: (listen) =>
+        usesTls(listener.securityProtocol)
+          ? this.#broker().openWithTlsOf(listener.name, listen)
+          : listen(undefined),
+      logIn: async (credentials) => {
+        const principal = await principalOf(credentials)
+        return principal && this.#endUser(principal, credentials.remoteAddress)
+      },
+    }
+  }
+
+  #listenerNamed(name: string): ListenerConfig | undefined {
+    return servedListeners(this.#config).ofClients.find((each) => each.name === name.toUpperCase())
+  }
+
+  #loginOf({
+    name,
+    securityProtocol,
+  }: ListenerConfig): (credentials: Credentials) => Promise<Principal | undefined> {
+    if (securityProtocol === 'PLAINTEXT') return async () => ANONYMOUS
+    if (securityProtocol === 'SSL') {
+      const principals = new CertificatePrincipals(this.#config, name)
+      return async ({ certificate }) => principals.principalOf(certificate)
+    }
+    return async (credentials) => {
+      const mechanisms = this.#broker().saslOf(name)
+      const userName = mechanisms && (await this.#login.userOf(credentials, mechanisms))
+      return userName === undefined ? undefined : user(userName)
+    }
+  }
+
+  #endUser(principal: Principal, remoteAddress: string): EndUser {
+    const requester = { principal, remoteAddress }
+    return {
+      principal,
+      // With the ACLs of the moment, since a request may stream for hours.
+      may: (operation, resourceType, name) => {
+        const { authorizer, metadata } = this.#broker().context
+        const access = authorizer?.accessOf(requester, metadata.current.acls)
+        return access?.may(operation, resourceType, name) ?? true
+      },
+      quota: (clientId) => this.#broker().usageOf(principal.name, clientId),
+    }
+  }
+}

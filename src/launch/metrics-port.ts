@@ -1,0 +1,68 @@
+import type { ApiTable } from '../broker/api/api-row.ts'
+import { apis } from '../broker/api/table.ts'
+import { CONTENT_TYPE } from '../broker/metrics/exposition.ts'
+import { RequestTimes } from '../broker/metrics/request-times.ts'
+import { type MeasuredBroker, scrape } from '../broker/metrics/scrape.ts'
+import type { Clock, Env } from '../env/env.ts'
+import type { ProcessFigures } from '../env/process-figures.ts'
+import {
+  type HttpApi,
+  type HttpPort,
+  type HttpPortOptions,
+  openHttpPort,
+} from '../http/http-port.ts'
+import { response, textResponse } from '../http/responses.ts'
+import { notReadyResponse, probeRoutes, type WhyNotReady } from './probes.ts'
+
+/** The HTTP port for monitoring systems. It only reads. */
+export class MetricsPort {
+  readonly #port: number
+  readonly #times: RequestTimes
+  readonly #figures: () => ProcessFigures
+  #broker: MeasuredBroker | undefined
+  #http: HttpPort | undefined
+
+  constructor(port: number, clock: Clock, figures: () => ProcessFigures) {
+    this.#port = port
+    this.#times = new RequestTimes(clock)
+    this.#figures = figures
+  }
+
+  /** Returns the APIs for the broker to serve, with requests counted and timed. */
+  timed(table: ApiTable = apis): ApiTable {
+    return this.#times.around(table)
+  }
+
+  /**
+   * Resolves to the URL of the metrics. Rejects with `NetworkError` if the port is not available.
+   */
+  async open(
+    env: Pick<Env, 'http' | 'logger'>,
+    options: Omit<HttpPortOptions, 'port'>,
+    whyNotReady: WhyNotReady,
+  ): Promise<string> {
+    const metrics = async () =>
+      this.#broker === undefined
+        ? notReadyResponse(whyNotReady())
+        : response(200, CONTENT_TYPE, await scrape(this.#broker, this.#times, this.#figures))
+    const api: HttpApi = {
+      name: 'the metrics port',
+      routes: [...probeRoutes(whyNotReady), ['GET', '/metrics', metrics]],
+      errorResponse: ({ status, message }) =>
+        textResponse(status, `${status === 404 ? NOT_FOUND : message}\n`),
+    }
+    this.#http = await openHttpPort(env, api, { ...options, port: this.#port })
+    return `${this.#http.url}/metrics`
+  }
+
+  /** Without a broker, only probes are answered. */
+  serve(broker: MeasuredBroker | undefined): void {
+    this.#broker = broker
+  }
+
+  async close(): Promise<void> {
+    await this.#http?.close()
+  }
+}
+
+const NOT_FOUND = 'not found; use /metrics, /livez or /readyz'

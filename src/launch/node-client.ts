@@ -1,0 +1,90 @@
+import { errorText } from '../base/error-text.ts'
+import { once } from '../base/once.ts'
+import { version } from '../base/version.ts'
+import {
+  type ClientProperties,
+  type ClientSettings,
+  clientSettings,
+} from '../client/client-settings.ts'
+import { type ClientWorld, type Dial, dialWith } from '../client/dial.ts'
+import type { KafkaClientOptions } from '../client/kafka-client.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import { ConfigError } from '../config/config-error.ts'
+import { nodeListeners } from '../config/listeners.ts'
+import { parseProperties } from '../config/properties.ts'
+import type { Clock, Env, Socket } from '../env/env.ts'
+import { readConfigFile } from '../env/node/config-file.ts'
+import { NodeLogin } from '../security/node-login.ts'
+import type { Service } from './table.ts'
+
+export interface LocalNode {
+  readonly env: Env
+  readonly config: BrokerConfig
+  /** The clock of connections. */
+  readonly clock: Clock
+  /** `Broker.connect`. */
+  readonly connect: () => Socket
+}
+
+/** How long a service's client retries, while its own caller waits. */
+export const CLIENT_TIMEOUT_MS = 10_000
+/** Never dialled: it only tells the client that there is a broker to begin with. */
+const BOOTSTRAP = 'this-node:1'
+
+/**
+ * Returns the options for the clients of a service. They reach this node in memory, and the others
+ * as this node does, so that a service needs no credentials of its own. Rejects with `ConfigError`.
+ */
+export async function nodeClientOptions(
+  { env, config, clock, connect }: LocalNode,
+  service: Service,
+): Promise<KafkaClientOptions> {
+  const world = { clock, network: env.network, random: env.random }
+  const own =
+    'propertiesKey' in service ? await settingsIn(config, service.propertiesKey) : undefined
+  const dialOther = own === undefined ? dialAsNode(world, config) : dialWith(world, own)
+  const nodeId = config.get('node.id')
+  return {
+    world,
+    settings: own ?? (await settingsOf(new Map())),
+    dial: async (node) =>
+      (node.id ?? nodeId) === nodeId
+        ? { socket: connect(), authenticate: undefined }
+        : dialOther(node),
+  }
+}
+
+function dialAsNode({ clock, network, random }: ClientWorld, config: BrokerConfig): Dial {
+  // On first use, because a node that is alone need not have a login.
+  const loginOf = once(() => {
+    const { ofBrokers: listener } = nodeListeners(config)
+    const mechanismKey = 'sasl.mechanism.inter.broker.protocol'
+    const readFile = readConfigFile
+    return listener && new NodeLogin({ config, clock, random, readFile, listener, mechanismKey })
+  })
+  return async ({ host, port }) => {
+    const login = loginOf()
+    const socket = await network.connect(host, port, await login?.tlsFor(host))
+    return { socket, authenticate: login?.authenticate }
+  }
+}
+
+async function settingsIn(
+  config: BrokerConfig,
+  key: Extract<Service, { propertiesKey: string }>['propertiesKey'],
+): Promise<ClientSettings | undefined> {
+  const path = config.get(key)
+  if (path === null) return undefined
+  try {
+    const properties = parseProperties(readConfigFile(path).toString('utf8'))
+    return await settingsOf(new Map(properties.map(({ key, value }) => [key, value])))
+  } catch (error) {
+    throw new ConfigError(key, path, `cannot be used: ${errorText(error)}`, config.sourceOf(key))
+  }
+}
+
+function settingsOf(properties: ClientProperties): Promise<ClientSettings> {
+  const defaults = { clientId: '', softwareVersion: version, timeoutMs: CLIENT_TIMEOUT_MS }
+  const all = new Map([...properties, ['bootstrap.servers', BOOTSTRAP]])
+  return clientSettings(all, readConfigFile, defaults)
+}

@@ -1,0 +1,110 @@
+// The entry of the bundle with the client and the services, which only a process with a service
+// loads. Of the classes of the other bundles it shares only the errors of `env` and `config`.
+import { errorText } from '../base/error-text.ts'
+import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts'
+import { ConfigError } from '../config/config-error.ts'
+import { NetworkError } from '../env/env.ts'
+import type { RunningService, ServiceContext } from '../services/service.ts'
+import { type LocalNode, nodeClientOptions } from './node-client.ts'
+import { type Standalone, standaloneContext } from './standalone.ts'
+import { SERVICES, type Service, type ServiceUrls } from './table.ts'
+
+// For the image's stand-alone registry, which has no other bundle.
+export { clientSettings } from '../client/client-settings.ts'
+
+export interface RunningServices {
+  readonly urls: ServiceUrls
+  /** Must be called when the broker has been replaced by one with other data. */
+  restored(): void
+  /** Idempotent. Must be complete before the broker stops. */
+  close(): Promise<void>
+}
+
+/** A `ServiceContext` that has the options for clients in place of `client`. */
+type Surroundings = Omit<ServiceContext, 'client'> & { readonly clients: KafkaClientOptions }
+
+/** Rejects with `ConfigError`. */
+export function startBesideBroker(
+  names: readonly Service['name'][],
+  node: LocalNode & Pick<ServiceContext, 'security'>,
+): Promise<RunningServices> {
+  const { env, config, security } = node
+  return startAll(names, async (service) => {
+    const clients = await nodeClientOptions(node, service)
+    return startOne(service, { env, config, security, clients }).catch((error: unknown) => {
+      if (!(error instanceof NetworkError)) throw error
+      const key = service.portKey
+      const reason = `cannot be used: ${errorText(error)}`
+      throw new ConfigError(key, String(config.get(key)), reason, config.sourceOf(key))
+    })
+  })
+}
+
+/**
+ * Starts one service for any cluster, without a broker. Rejects with `NetworkError` if its port is
+ * not available, and with `ConfigError`.
+ */
+export function startStandalone(
+  name: Service['name'],
+  options: Standalone,
+): Promise<RunningServices> {
+  return startAll([name], (service) => startOne(service, standaloneContext(service, options)))
+}
+
+async function startAll(
+  names: readonly Service['name'][],
+  start: (service: Service) => Promise<RunningService>,
+): Promise<RunningServices> {
+  const running: RunningService[] = []
+  const urls: { -readonly [Name in keyof ServiceUrls]: string } = {}
+  let closed: Promise<void> | undefined
+  const closeAll = async () => {
+    for (const service of running.toReversed()) await service.close()
+  }
+  try {
+    for (const service of SERVICES.filter(({ name }) => names.includes(name))) {
+      const started = await start(service)
+      running.push(started)
+      if (started.url !== undefined) urls[service.name] = started.url
+    }
+  } catch (error) {
+    await closeAll()
+    throw error
+  }
+  return {
+    urls,
+    restored: () => {
+      for (const service of running) service.restored?.()
+    },
+    close: () => {
+      closed ??= closeAll()
+      return closed
+    },
+  }
+}
+
+async function startOne(
+  { load }: Service,
+  { clients: options, ...context }: Surroundings,
+): Promise<RunningService> {
+  const clients: KafkaClient[] = []
+  const client = (clientId: string) => {
+    const made = new KafkaClient({ ...options, settings: { ...options.settings, clientId } })
+    clients.push(made)
+    return made
+  }
+  const closeClients = () => {
+    for (const each of clients) each.close()
+  }
+  try {
+    const service = await (await load()).start({ ...context, client })
+    return {
+      ...(service.url === undefined ? {} : { url: service.url }),
+      restored: () => service.restored?.(),
+      close: () => service.close().finally(closeClients),
+    }
+  } catch (error) {
+    closeClients()
+    throw error
+  }
+}

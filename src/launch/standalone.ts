@@ -1,0 +1,50 @@
+import type { ClientSettings } from '../client/client-settings.ts'
+import type { KafkaClientOptions } from '../client/kafka-client.ts'
+import { BrokerConfig } from '../config/broker-config.ts'
+import type { Setting } from '../config/config-error.ts'
+import type { Logger } from '../env/env.ts'
+import { MemoryDisk } from '../env/memory/memory-disk.ts'
+import { NodeClock } from '../env/node/clock.ts'
+import { nodeHttp } from '../env/node/http.ts'
+import { NodeNetwork } from '../env/node/network.ts'
+import { NodeRandom } from '../env/node/random.ts'
+import { quietLogger } from '../env/quiet-logger.ts'
+import { withoutSecurity } from '../http/listener-security.ts'
+import type { ServiceContext } from '../services/service.ts'
+import type { Service } from './table.ts'
+
+/** A service in a process of its own, for a cluster of Ottla or of Apache Kafka. */
+export interface Standalone {
+  /** Address to listen on. */
+  readonly host: string
+  /** 0 for any free port. */
+  readonly port: number
+  /** Whoever reaches the port has the rights of this login. */
+  readonly client: ClientSettings
+  /** Further keys, such as `ottla.http.allowed.origins`. */
+  readonly settings: readonly Setting[]
+  /** Called for a failure that only a bug can cause. */
+  readonly failed: (error: unknown) => void
+}
+
+/** Throws `ConfigError`. */
+export function standaloneContext(
+  { portKey }: Service,
+  { host, port, client, settings, failed }: Standalone,
+): Omit<ServiceContext, 'client'> & { readonly clients: KafkaClientOptions } {
+  const logger: Logger = { ...quietLogger, error: (fields) => failed(Reflect.get(fields, 'err')) }
+  const env = {
+    clock: new NodeClock(),
+    random: new NodeRandom(),
+    disk: new MemoryDisk(),
+    network: new NodeNetwork({ logger }),
+    http: nodeHttp,
+    logger,
+  }
+  return {
+    env,
+    config: new BrokerConfig(settings, [{ key: portKey, value: String(port), source: 'port' }]),
+    security: () => withoutSecurity(host),
+    clients: { world: env, settings: client },
+  }
+}

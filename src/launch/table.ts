@@ -1,0 +1,70 @@
+import type { BrokerConfig } from '../config/broker-config.ts'
+import type { BrokerKey } from '../config/keys.ts'
+import type { StartService } from '../services/service.ts'
+
+export interface ServiceRow {
+  /** For `--with` and in the banner. */
+  readonly name: string
+  /** The service runs if this key is set. */
+  readonly portKey: BrokerKey
+  /** The value that `--with` gives that key. */
+  readonly usualPort: number
+  /** Names the listener whose security the service has. */
+  readonly listenerKey: BrokerKey
+  /** Names a file with a login for other nodes, in place of that of this node. */
+  readonly propertiesKey?: BrokerKey
+  /**
+   * The option of `startBroker` and `startCluster`, and the field of the log line `ready`. With
+   * `Url` appended, it is the property that has the address.
+   */
+  readonly option: string
+  /** In which `ottla run` exports the address. */
+  readonly urlVariable: string
+  /** Only `service-host.ts` may call it: the other bundles do not contain the services. */
+  readonly load: () => Promise<{ readonly start: StartService }>
+}
+
+/** All services and gateways. They start in this order, and stop in the opposite one. */
+export const SERVICES = [
+  {
+    name: 'registry',
+    portKey: 'ottla.schema.registry.port',
+    usualPort: 8081,
+    listenerKey: 'ottla.schema.registry.listener',
+    propertiesKey: 'ottla.schema.registry.properties',
+    option: 'schemaRegistry',
+    urlVariable: 'SCHEMA_REGISTRY_URL',
+    load: () => import('../services/registry/service.ts'),
+  },
+  {
+    name: 'console',
+    portKey: 'ottla.console.port',
+    usualPort: 8080,
+    listenerKey: 'ottla.console.listener',
+    option: 'console',
+    urlVariable: 'OTTLA_CONSOLE_URL',
+    load: () => import('../services/console/service.ts'),
+  },
+] as const satisfies readonly ServiceRow[]
+
+export type Service = (typeof SERVICES)[number]
+
+/** The addresses of the services that run. */
+export type ServiceUrls = { readonly [Name in Service['name']]?: string }
+
+export function enabledServices(config: BrokerConfig): readonly Service[] {
+  return SERVICES.filter(({ portKey }) => config.get(portKey) !== null)
+}
+
+/** Returns the addresses under other names, such as those of variables. */
+export function urlsBy(
+  nameOf: (service: Service) => string,
+  urls: ServiceUrls,
+): Record<string, string> {
+  return Object.fromEntries(
+    SERVICES.flatMap((service) => {
+      const url = urls[service.name]
+      return url === undefined ? [] : [[nameOf(service), url]]
+    }),
+  )
+}

@@ -1,0 +1,119 @@
+import { ErrorCode } from '#protocol'
+import { BrokerError } from '../../client/broker-error.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { type HttpRequest, type HttpResponse, NetworkError } from '../../env/env.ts'
+import { HttpError } from '../../http/http-error.ts'
+import type { HttpApi } from '../../http/http-port.ts'
+import { type EndUser, type ListenerSecurity, logIn } from '../../http/listener-security.ts'
+import { jsonResponse, response } from '../../http/responses.ts'
+import type { Route } from '../../http/router.ts'
+import { Operation, ResourceType } from '../../security/acls/acl.ts'
+import { RecordDecoder } from '../registry/record-decoder.ts'
+import { SCHEMAS_TOPIC } from '../registry/schemas-topic.ts'
+import type { ProblemData } from './data.ts'
+import { groupDetails, groupsData } from './groups.ts'
+import { recordsData } from './records.ts'
+import { clusterData, topicDetails, topicsData } from './topics.ts'
+
+interface ConsoleRequest {
+  readonly client: KafkaClient
+  readonly decoder: RecordDecoder
+  /** Sees what a client with this login would. */
+  readonly user: EndUser
+  /** The name in the path; empty if there is none. */
+  readonly name: string
+  readonly query: URLSearchParams
+}
+
+type DataHandler = (request: ConsoleRequest) => Promise<unknown>
+
+const REALM = 'ottla-console'
+const { READ, DESCRIBE } = Operation
+const { TOPIC, GROUP } = ResourceType
+
+const routes: readonly Route<DataHandler>[] = [
+  ['GET', '/api/cluster', ({ client, user }) => clusterData(client, user)],
+  ['GET', '/api/topics', ({ client, user }) => topicsData(client, user)],
+  [
+    'GET',
+    '/api/topics/:name',
+    ({ client, user, name }) => {
+      if (!user.may(DESCRIBE, TOPIC, name)) throw forbidden(`describe the topic ${name}`)
+      return topicDetails(client, name, user)
+    },
+  ],
+  ['GET', '/api/topics/:name/records', records],
+  ['GET', '/api/groups', ({ client, user }) => groupsData(client, user)],
+  [
+    'GET',
+    '/api/groups/:name',
+    ({ client, user, name }) => {
+      if (!user.may(DESCRIBE, GROUP, name)) throw forbidden(`describe the group ${name}`)
+      return groupDetails(client, name, user)
+    },
+  ],
+]
+
+/** Serves `page`, a single HTML file, and its data as JSON. Changes nothing in the cluster. */
+export function consoleApi(client: KafkaClient, security: ListenerSecurity, page: string): HttpApi {
+  const decoder = new RecordDecoder(client)
+  const respond = async (handle: DataHandler, request: HttpRequest, name: string) => {
+    const user = await logIn(security, request, REALM)
+    try {
+      return jsonResponse(200, await handle({ client, decoder, user, name, query: request.query }))
+    } catch (error) {
+      if (error instanceof BrokerError) return problem(statusOf(error), error.message)
+      if (error instanceof NetworkError) return problem(503, error.message)
+      throw error
+    }
+  }
+  const showPage = async (request: HttpRequest) => {
+    await logIn(security, request, REALM)
+    return response(200, 'text/html; charset=utf-8', page)
+  }
+  return {
+    name: 'the console',
+    routes: [
+      ['GET', '/', showPage],
+      ...routes.map(([method, path, handle]): HttpApi['routes'][number] => [
+        method,
+        path,
+        (request, { name = '' }) => respond(handle, request, name),
+      ]),
+    ],
+    errorResponse: ({ status, message }) =>
+      problem(status, status === 405 ? 'the console only reads' : message),
+  }
+}
+
+async function records({ client, decoder, user, name, query }: ConsoleRequest): Promise<unknown> {
+  if (!user.may(READ, TOPIC, name)) throw forbidden(`read the topic ${name}`)
+  const mayDecode = user.may(READ, TOPIC, SCHEMAS_TOPIC)
+  const data = await recordsData(client, name, query, async (bytes) =>
+    mayDecode ? decoder.toJson(bytes) : undefined,
+  )
+  const bytes = data.records.reduce((sum, { value }) => sum + (value?.bytes ?? 0), 0)
+  const quota = user.quota(client.settings.clientId)
+  if (quota === undefined || quota.fetched(bytes)) return data
+  const seconds = String(Math.ceil(quota.throttleMs / 1_000))
+  const reason = `your quota for reading is used up; try again in ${seconds} s`
+  throw new HttpError(429, reason, { 'retry-after': seconds })
+}
+
+function forbidden(action: string): HttpError {
+  return new HttpError(403, `you may not ${action}`)
+}
+
+const NOT_FOUND: ReadonlySet<number> = new Set([
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.INVALID_TOPIC_EXCEPTION,
+  ErrorCode.GROUP_ID_NOT_FOUND,
+])
+
+function statusOf({ code }: BrokerError): number {
+  return NOT_FOUND.has(code) ? 404 : 503
+}
+
+function problem(status: number, message: string): HttpResponse {
+  return jsonResponse(status, { problem: message } satisfies ProblemData)
+}

@@ -1,0 +1,29 @@
+import type { ListenerConfig } from '../../config/listeners.ts'
+import { servedListeners } from '../../config/node-roles.ts'
+import { openHttpPort } from '../../http/http-port.ts'
+import { allowedBy } from '../../http/origin-guard.ts'
+import type { StartService } from '../service.ts'
+import { consoleApi } from './http-api.ts'
+import page from './page/index.html'
+
+/** A web page with the topics, records and groups of the cluster. */
+export const start: StartService = (context) => {
+  const { env, config } = context
+  const listener =
+    config.get('ottla.console.listener') ?? forUsers(servedListeners(config).ofClients)
+  const security = context.security(listener)
+  const api = consoleApi(context.client('ottla-console'), security, page)
+  return security.open((tls) =>
+    openHttpPort(env, api, {
+      host: security.host,
+      port: config.get('ottla.console.port') ?? 0,
+      allowed: allowedBy(config),
+      tls,
+    }),
+  )
+}
+
+/** The console shows records, so it is never more open than a listener. */
+function forUsers(listeners: readonly ListenerConfig[]): string | null {
+  return (listeners.find(({ internal }) => !internal) ?? listeners[0])?.name ?? null
+}

@@ -1,0 +1,2 @@
+/** Where registries keep their schemas. Its ACLs also decide who may read and change them. */
+export const SCHEMAS_TOPIC = '_schemas'

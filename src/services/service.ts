@@ -1,0 +1,31 @@
+import type { KafkaClient } from '../client/kafka-client.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import type { Env } from '../env/env.ts'
+import type { ListenerSecurity } from '../http/listener-security.ts'
+
+/**
+ * All that a service or a gateway gets. It is a client of the cluster, never a part of the broker.
+ */
+export interface ServiceContext {
+  /** Tests may stop and move its clock. That of a client always follows the machine. */
+  readonly env: Env
+  readonly config: BrokerConfig
+  /** Returns a new client with the rights of the node. It is closed after the service. */
+  client(clientId: string): KafkaClient
+  /**
+   * Returns the security of the listener for clients with this name. For null: none, on the address
+   * of the first listener.
+   */
+  security(listener: string | null): ListenerSecurity
+}
+
+export interface RunningService {
+  /** Where the service is reached from this machine. */
+  readonly url?: string
+  /** Called when a test has replaced all data of the broker: what was read from it is void. */
+  restored?(): void
+  close(): Promise<void>
+}
+
+/** If it rejects, it leaves nothing running. */
+export type StartService = (context: ServiceContext) => Promise<RunningService>
