@@ -2,7 +2,7 @@ import { ErrorCode, errorName, isRetriable } from '#protocol'
 
 /** An error code in a broker's response. The message is the broker's own if it sent one. */
 export class BrokerError extends Error {
-  override readonly name = 'BrokerError'
+  override readonly name: string = 'BrokerError'
   readonly code: number
 
   constructor(code: number, message?: string | null) {

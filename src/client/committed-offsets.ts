@@ -10,18 +10,20 @@ export interface CommittedOffset extends Position {
 
 /**
  * Returns the committed offsets of a group for these partitions, or for all. Partitions without a
- * commit are omitted.
+ * commit are omitted. With `requireStable`, waits for open transactions that contain these offsets:
+ * a consumer would otherwise read again what such a transaction has processed (KIP-447).
  */
 export async function committedOffsets(
   client: KafkaClient,
   groupId: string,
   partitions?: readonly TopicPartition[],
+  { requireStable = false }: { readonly requireStable?: boolean } = {},
 ): Promise<CommittedOffset[]> {
   const topics =
     partitions === undefined
       ? null
       : byTopic(partitions).map(([name, own]) => ({ name, partitionIndexes: numbersOf(own) }))
-  const request = { groups: [{ groupId, topics }], requireStable: false }
+  const request = { groups: [{ groupId, topics }], requireStable }
   return client.withRetries(async () => {
     const response = await client.sendToCoordinator(groupId, 'OffsetFetch', request)
     return response.groups.flatMap((group) => {
@@ -63,17 +65,22 @@ export async function commitOffsets(
     groupId,
     memberId,
     generationIdOrMemberEpoch: generationId,
-    topics: byTopic(positions).map(([name, own]) => ({
-      name,
-      partitions: own.map(({ partition, offset }) => ({
-        partitionIndex: partition,
-        committedOffset: offset,
-        committedMetadata: '',
-      })),
-    })),
+    topics: topicsToCommit(positions),
   }
   await client.withRetries(async () => {
     const { topics } = await client.sendToCoordinator(groupId, 'OffsetCommit', request)
     for (const response of topics.flatMap(({ partitions }) => partitions)) accepted(response)
   })
+}
+
+/** Returns the `topics` of an OffsetCommit or TxnOffsetCommit request. */
+export function topicsToCommit(positions: readonly Position[]) {
+  return byTopic(positions).map(([name, own]) => ({
+    name,
+    partitions: own.map(({ partition, offset }) => ({
+      partitionIndex: partition,
+      committedOffset: offset,
+      committedMetadata: '',
+    })),
+  }))
 }

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { groupBy } from '../base/group-by.ts'
+import type { BrokerConnection } from './broker-connection.ts'
 import { BrokerError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { partitionKey, type TopicPartition } from './topic-partition.ts'
@@ -75,5 +76,18 @@ export class Leaders {
     partitions: readonly Each[],
   ): ReadonlyMap<number, readonly Each[]> {
     return groupBy(partitions, (each) => this.of(each))
+  }
+}
+
+/** A leader that has left the cluster is a temporary error: new metadata names its successor. */
+export async function connectToLeader(
+  client: KafkaClient,
+  nodeId: number,
+): Promise<BrokerConnection> {
+  try {
+    return await client.broker(nodeId)
+  } catch (error) {
+    const isGone = error instanceof BrokerError && error.code === ErrorCode.BROKER_NOT_AVAILABLE
+    throw isGone ? new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, error.message) : error
   }
 }

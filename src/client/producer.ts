@@ -1,5 +1,6 @@
 import { ErrorCode, type ProduceResponse } from '#protocol'
 import { getOrMake } from '../base/get-or-make.ts'
+import { NetworkError } from '../env/env.ts'
 import { endOfTurn, pause } from '../env/pause.ts'
 import { buildBatch, type RecordToBuild, recordBytes } from '../records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../records/codecs/codec.ts'
@@ -7,7 +8,7 @@ import { codecByName } from '../records/codecs/codecs.ts'
 import { recompressed } from '../records/decompress.ts'
 import { accepted, BrokerError, errorOfLeader } from './broker-error.ts'
 import { isRetriable, type KafkaClient } from './kafka-client.ts'
-import { Leaders } from './leaders.ts'
+import { connectToLeader, Leaders } from './leaders.ts'
 import { Partitioner } from './partitioner.ts'
 import { byTopic, type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
 
@@ -18,6 +19,21 @@ export interface ProducerOptions {
   readonly batchBytes: number
   /** Limit for all unacknowledged records, sent or not. When it is exceeded, `send` waits. */
   readonly bufferBytes: number
+  /** Whether a missing topic is created, if the cluster allows it. */
+  readonly createsTopics: boolean
+}
+
+export interface ProducerIdentity {
+  readonly producerId: number
+  readonly producerEpoch: number
+}
+
+/** What a `TransactionalProducer` adds to the producer of one epoch. */
+export interface TransactionContext {
+  readonly transactionalId: string
+  readonly identity: ProducerIdentity
+  /** Called before each request. A rejection is handled like an error of the request. */
+  addPartitions(partitions: readonly TopicPartition[]): Promise<void>
 }
 
 const DEFAULT_PRODUCER_OPTIONS: ProducerOptions = {
@@ -25,6 +41,7 @@ const DEFAULT_PRODUCER_OPTIONS: ProducerOptions = {
   codec: 'none',
   batchBytes: 512 * 1024,
   bufferBytes: 32 * 1024 * 1024,
+  createsTopics: true,
 }
 
 export interface RecordToSend extends RecordToBuild {
@@ -45,11 +62,18 @@ interface Batch {
   readonly records: readonly Queued[]
   readonly bytes: Buffer
   readonly sinceMs: number
+  /** True after an attempt whose outcome is unknown. */
+  mayBeStored: boolean
 }
 
 interface Queue extends TopicPartition {
   readonly records: Queued[]
   batch: Batch | undefined
+  /**
+   * True until the request with its batch is dealt with. A new leader must not get the batch
+   * meanwhile, or the response of the old one would be taken for that to the next batch.
+   */
+  isSending: boolean
   sequence: number
   /** Limit for the next batch, reduced after the broker found one too large. */
   maxRecords: number
@@ -64,6 +88,15 @@ interface Queue extends TopicPartition {
 const SEQUENCES = 2 ** 31
 const DEFAULT_LEVEL = -1
 const PAUSE_MS = 100
+/** Later versions add partitions to the transaction, and expect an epoch for each (KIP-890). */
+const MAX_TRANSACTIONAL_VERSION = 11
+/** A batch with such an error has not been stored by an earlier attempt either. */
+const INVALID_CONTENT: ReadonlySet<number> = new Set([
+  ErrorCode.MESSAGE_TOO_LARGE,
+  ErrorCode.RECORD_LIST_TOO_LARGE,
+  ErrorCode.INVALID_RECORD,
+  ErrorCode.INVALID_TIMESTAMP,
+])
 
 /**
  * Sends records in batches, each exactly once and in order. There is one request in flight per
@@ -72,22 +105,30 @@ const PAUSE_MS = 100
 export class Producer {
   readonly #client: KafkaClient
   readonly #options: ProducerOptions
+  readonly #transaction: TransactionContext | undefined
   readonly #partitioner: Partitioner
   readonly #queues = new Map<string, Queue>()
   readonly #busy = new Set<number>()
   #leaders = new Map<string, Leaders>()
-  #producer: { readonly producerId: number; readonly producerEpoch: number } | undefined
+  #producer: ProducerIdentity | undefined
+  #cancelled: Error | undefined
   #ready: Promise<void> | undefined
   #queuedBytes = 0
   #isScheduled = false
   /** Bytes queued since the last turn of the event loop. */
   #turnBytes = 0
   /** Called when records have been acknowledged. */
-  #waiting: (() => void)[] = []
+  readonly #waiting: (() => void)[] = []
 
-  constructor(client: KafkaClient, options: Partial<ProducerOptions> = {}) {
+  constructor(
+    client: KafkaClient,
+    options: Partial<ProducerOptions> = {},
+    transaction?: TransactionContext,
+  ) {
     this.#client = client
     this.#options = { ...DEFAULT_PRODUCER_OPTIONS, ...options }
+    this.#transaction = transaction
+    this.#producer = transaction?.identity
     this.#partitioner = new Partitioner(client.world.random)
   }
 
@@ -97,9 +138,13 @@ export class Producer {
    */
   async send(record: RecordToSend): Promise<{ readonly delivery: Promise<Position> }> {
     const leaders = this.#leaders.get(record.topic) ?? (await this.#leadersOf(record.topic))
-    this.#ready ??= this.#prepare()
+    this.#ready ??= this.#prepare().catch((error: unknown) => {
+      this.#ready = undefined
+      throw error
+    })
     await this.#ready
     while (this.#queuedBytes > this.#options.bufferBytes) await this.#progress()
+    if (this.#cancelled !== undefined) throw this.#cancelled
     const sizeBytes = recordBytes(record, 0, 0)
     const partitionCount = leaders.partitionsOf.get(record.topic)?.length ?? 0
     const { topic, partition = this.#partitionOf(record, sizeBytes, partitionCount) } = record
@@ -125,6 +170,19 @@ export class Producer {
     while (this.#queuedBytes > 0) await this.#progress()
   }
 
+  /**
+   * Fails all later records with `error`, and all that are waiting or would be retried. Requests in
+   * flight take their course, and `flush` waits for them.
+   */
+  cancel(error: Error): void {
+    this.#cancelled ??= error
+    for (const queue of this.#queues.values()) {
+      this.#fail(queue.records.splice(0), error)
+      if (!queue.isSending) this.#giveUp(queue, error)
+    }
+    this.#wake()
+  }
+
   #partitionOf({ key }: RecordToBuild, sizeBytes: number, partitionCount: number): number {
     return this.#partitioner.partitionFor(key, sizeBytes, partitionCount)
   }
@@ -134,6 +192,7 @@ export class Producer {
       ...partition,
       records: [],
       batch: undefined,
+      isSending: false,
       sequence: 0,
       maxRecords: Infinity,
       broken: undefined,
@@ -141,8 +200,9 @@ export class Producer {
   }
 
   async #leadersOf(topic: string): Promise<Leaders> {
+    const creating = this.#options.createsTopics
     const leaders = await this.#client.withRetries(async () => {
-      const found = await Leaders.of(this.#client, [topic], { creating: true })
+      const found = await Leaders.of(this.#client, [topic], { creating })
       // A new topic has no leaders for a moment.
       for (const partition of found.partitions) found.of(partition)
       return found
@@ -153,7 +213,7 @@ export class Producer {
 
   async #prepare(): Promise<void> {
     // Idempotence requires acks=all.
-    if (this.#options.acks !== -1) return
+    if (this.#options.acks !== -1 || this.#producer !== undefined) return
     const request = { transactionalId: null, transactionTimeoutMs: 60_000 }
     this.#producer = await this.#client.withRetries(async () => {
       const response = await this.#client.send('InitProducerId', request)
@@ -164,6 +224,10 @@ export class Producer {
 
   #progress(): Promise<void> {
     return new Promise((resolve) => this.#waiting.push(resolve))
+  }
+
+  #wake(): void {
+    for (const wake of this.#waiting.splice(0)) wake()
   }
 
   /** Batches all records of one turn of the event loop. */
@@ -180,20 +244,36 @@ export class Producer {
   #sendAll(): void {
     const byLeader = new Map<number, Queue[]>()
     for (const queue of this.#queues.values()) {
-      if (queue.batch === undefined && queue.records.length === 0) continue
-      const leader = this.#leaders.get(queue.topic)?.of(queue)
+      if (queue.isSending || (queue.batch === undefined && queue.records.length === 0)) continue
+      const leader = this.#leaderOf(queue)
       if (leader === undefined || this.#busy.has(leader)) continue
       getOrMake(byLeader, leader, () => []).push(queue)
     }
     for (const [leader, queues] of byLeader) {
       this.#busy.add(leader)
+      for (const queue of queues) queue.isSending = true
       void this.#exchange(leader, queues).then(() => {
+        for (const queue of queues) {
+          queue.isSending = false
+          if (this.#cancelled !== undefined) this.#giveUp(queue, this.#cancelled)
+        }
         this.#busy.delete(leader)
         this.#schedule()
-        const waiting = this.#waiting
-        this.#waiting = []
-        for (const wake of waiting) wake()
+        this.#wake()
       })
+    }
+  }
+
+  /** Fails the records of a partition that is gone: its topic was created again with fewer. */
+  #leaderOf(queue: Queue): number | undefined {
+    try {
+      return this.#leaders.get(queue.topic)?.of(queue)
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error
+      this.#giveUp(queue, error)
+      this.#fail(queue.records.splice(0), error)
+      this.#wake()
+      return undefined
     }
   }
 
@@ -204,6 +284,7 @@ export class Producer {
     })
     const { acks } = this.#options
     const request = {
+      transactionalId: this.#transaction?.transactionalId ?? null,
       acks,
       timeoutMs: this.#client.settings.requestTimeoutMs,
       topicData: byTopic(batches).map(([name, own]) => ({
@@ -212,16 +293,23 @@ export class Producer {
       })),
     }
     try {
-      const connection = await this.#client.broker(leader)
+      await this.#transaction?.addPartitions(queues)
+      const connection = await connectToLeader(this.#client, leader)
       if (acks === 0) {
         connection.tell('Produce', request)
         for (const queue of queues) this.#delivered(queue, -1)
         return
       }
-      await this.#received(queues, await connection.request('Produce', request))
+      const isTooNew =
+        this.#transaction !== undefined &&
+        (connection.versionOf('Produce') ?? 0) > MAX_TRANSACTIONAL_VERSION
+      const response = isTooNew
+        ? connection.requestIn(MAX_TRANSACTIONAL_VERSION, 'Produce', request)
+        : connection.request('Produce', request)
+      await this.#received(queues, await response)
     } catch (error) {
       if (!(error instanceof Error)) throw error
-      await this.#refused(queues, error)
+      await this.#refused(new Map(queues.map((queue) => [queue, error])))
     }
   }
 
@@ -238,6 +326,7 @@ export class Producer {
     const plain = buildBatch({
       records: records.map(({ record }) => record),
       timestampMs: this.#client.world.clock.now(),
+      transactional: this.#transaction !== undefined,
       ...(this.#producer === undefined ? {} : { ...this.#producer, baseSequence: queue.sequence }),
     })
     const codecId = codecByName(codec)?.id
@@ -245,7 +334,7 @@ export class Producer {
       codecId === undefined
         ? plain
         : recompressed(plain, codecId, DEFAULT_LEVEL, DEFAULT_DECOMPRESSION_LIMITS)
-    return { records, bytes, sinceMs: this.#client.world.clock.monotonicMs() }
+    return { records, bytes, sinceMs: this.#client.world.clock.monotonicMs(), mayBeStored: false }
   }
 
   async #received(queues: readonly Queue[], { responses }: ProduceResponse): Promise<void> {
@@ -259,7 +348,7 @@ export class Producer {
         else troubled.set(queue, errorOfLeader(errorCode, errorMessage))
       }
     }
-    for (const [queue, brokerError] of troubled) await this.#refused([queue], brokerError)
+    await this.#refused(troubled)
   }
 
   #delivered(queue: Queue, baseOffset: number): void {
@@ -274,41 +363,53 @@ export class Producer {
   }
 
   /** Retries after temporary errors, splits batches that are too large, and fails all others. */
-  async #refused(queues: readonly Queue[], error: Error): Promise<void> {
+  async #refused(errors: ReadonlyMap<Queue, Error>): Promise<void> {
     const { clock } = this.#client.world
-    const isTooLarge = error instanceof BrokerError && error.code === ErrorCode.MESSAGE_TOO_LARGE
-    let isWaiting = false
-    for (const queue of queues) {
+    const retried: Queue[] = []
+    for (const [queue, error] of errors) {
       const { batch } = queue
       if (batch === undefined) continue
+      batch.mayBeStored ||= !(error instanceof BrokerError) || error.isRetriable
+      const isTooLarge = error instanceof BrokerError && error.code === ErrorCode.MESSAGE_TOO_LARGE
+      const isClosed = error instanceof NetworkError && error.code === 'ECANCELED'
       const ageMs = clock.monotonicMs() - batch.sinceMs
-      if (isTooLarge && batch.records.length > 1) {
+      if (this.#cancelled !== undefined || isClosed) {
+        this.#giveUp(queue, error)
+      } else if (isTooLarge && batch.records.length > 1) {
         queue.maxRecords = Math.ceil(batch.records.length / 2)
         queue.records.unshift(...batch.records)
         queue.batch = undefined
       } else if (isRetriable(error) && ageMs < this.#client.settings.timeoutMs) {
-        isWaiting = true
+        retried.push(queue)
       } else {
-        this.#giveUp(queue, batch, error)
+        this.#giveUp(queue, error)
       }
     }
-    if (!isWaiting) return
+    if (retried.length === 0) return
     await pause(clock, PAUSE_MS)
-    for (const topic of new Set(queues.map((queue) => queue.topic))) {
+    for (const [topic, queues] of byTopic(retried)) {
       await this.#leadersOf(topic).catch((reason: unknown) => {
-        // Keeps the old leaders. The records fail when their timeout has passed.
         if (!(reason instanceof Error)) throw reason
+        // Otherwise keeps the old leaders. The records fail when their timeout has passed.
+        if (!isRetriable(reason)) for (const queue of queues) this.#giveUp(queue, reason)
       })
     }
   }
 
-  #giveUp(queue: Queue, { records }: Batch, error: Error): void {
-    /** True if the batch was certainly not stored. */
-    const isKnown = error instanceof BrokerError && !error.isRetriable
-    const lost = isKnown ? records : [...records, ...queue.records.splice(0)]
-    if (!isKnown) queue.broken = error
+  /** Fails the batch of a queue, if it has one. */
+  #giveUp(queue: Queue, error: Error): void {
+    const { batch } = queue
+    if (batch === undefined) return
     queue.batch = undefined
-    for (const { sizeBytes, failed } of lost) {
+    this.#fail(batch.records, error)
+    const isInvalid = error instanceof BrokerError && INVALID_CONTENT.has(error.code)
+    if (!batch.mayBeStored || isInvalid) return
+    queue.broken = error
+    this.#fail(queue.records.splice(0), error)
+  }
+
+  #fail(records: readonly Queued[], error: Error): void {
+    for (const { sizeBytes, failed } of records) {
       this.#queuedBytes -= sizeBytes
       failed(error)
     }
