@@ -3,9 +3,13 @@ import { accepted, BrokerError, errorOfLeader } from '../../client/broker-error.
 import { alterConfigs, describeConfigs, ResourceType } from '../../client/configs.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { recordsFrom } from '../../client/received-records.ts'
+import type { Position } from '../../client/topic-partition.ts'
 import { createTopic } from '../../client/topics.ts'
+import {
+  TransactionAbortableError,
+  TransactionalProducer,
+} from '../../client/transactional-producer.ts'
 import { pause } from '../../env/pause.ts'
-import { buildBatch } from '../../records/build.ts'
 
 export interface SchemaLogOptions {
   readonly cluster: KafkaClient
@@ -36,12 +40,6 @@ export interface Decision<Result> {
 
 type Decide<Result> = () => Decision<Result> | Promise<Decision<Result>>
 
-interface Writer {
-  readonly producerId: number
-  readonly producerEpoch: number
-  sequence: number
-}
-
 const TRANSACTION_TIMEOUT_MS = 10_000
 /**
  * How often and at which intervals to look whether another registry is in the middle of a change.
@@ -49,12 +47,6 @@ const TRANSACTION_TIMEOUT_MS = 10_000
 const MAX_LOOKS = 20
 const LOOK_PAUSE_MS = 25
 const PARTITION_MAX_BYTES = 1024 * 1024
-/**
- * The newest versions for clients; later ones are for brokers, or end a transaction in another way
- * (KIP-890).
- */
-const ADD_PARTITIONS_VERSION = 3
-const END_TRANSACTION_VERSION = 3
 
 /**
  * The compacted topic that stores the schemas. Any number of registries may use it at the same
@@ -66,7 +58,7 @@ export class SchemaLog {
   readonly #transactionalId: string
   #nextOffset = 0
   #topicId: string | undefined
-  #writer: Writer | undefined
+  #writer: TransactionalProducer | undefined
   #catchingUp: Promise<void> | undefined
   /** The next reader's turn: it must see all records that were stored before it asked. */
   #next: Promise<void> | undefined
@@ -134,8 +126,9 @@ export class SchemaLog {
     } catch (error) {
       // The next attempt ends this transaction first, and finds out whether it was committed.
       this.#writer = undefined
-      const isOther = error instanceof BrokerError && TAKEN_OVER.has(error.code)
-      throw isOther ? new BrokerError(ErrorCode.CONCURRENT_TRANSACTIONS, error.message) : error
+      const cause = error instanceof TransactionAbortableError ? error.cause : error
+      const isStale = cause instanceof BrokerError && WRITER_IS_STALE.has(cause.code)
+      throw isStale ? new BrokerError(ErrorCode.CONCURRENT_TRANSACTIONS, cause.message) : cause
     }
   }
 
@@ -177,7 +170,7 @@ export class SchemaLog {
   }
 
   /** Ends any transaction in progress, and shuts out its writer. */
-  async #takeOver(): Promise<Writer> {
+  async #takeOver(): Promise<TransactionalProducer> {
     const transactionalId = this.#transactionalId
     const { cluster } = this.#options
     const coordinator = await cluster.transactionCoordinator(transactionalId)
@@ -190,64 +183,34 @@ export class SchemaLog {
       if (transactionStates[0]?.transactionState !== 'Ongoing') break
       await pause(cluster.world.clock, LOOK_PAUSE_MS)
     }
-    const response = await coordinator.request('InitProducerId', {
+    const writer = new TransactionalProducer(cluster, {
       transactionalId,
       transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
+      // The topic would not be compacted.
+      createsTopics: false,
     })
-    accepted(response)
-    const { producerId, producerEpoch } = response
-    return { producerId, producerEpoch, sequence: 0 }
+    await writer.init()
+    return writer
   }
 
-  /** Returns the offset of the first record. */
-  async #commit(writer: Writer, records: readonly KeyAndValue[]): Promise<number> {
-    const { cluster, topic } = this.#options
-    const transactionalId = this.#transactionalId
-    const { producerId, producerEpoch } = writer
-    const coordinator = await cluster.transactionCoordinator(transactionalId)
-    const added = await coordinator.requestIn(ADD_PARTITIONS_VERSION, 'AddPartitionsToTxn', {
-      v3AndBelowTransactionalId: transactionalId,
-      v3AndBelowProducerId: producerId,
-      v3AndBelowProducerEpoch: producerEpoch,
-      v3AndBelowTopics: [{ name: topic, partitions: [0] }],
-    })
-    for (const { resultsByPartition } of added.resultsByTopicV3AndBelow) {
-      for (const { partitionErrorCode } of resultsByPartition) {
-        accepted({ errorCode: partitionErrorCode })
-      }
+  /** Returns the offset of the last record. */
+  async #commit(writer: TransactionalProducer, records: readonly KeyAndValue[]): Promise<number> {
+    const { topic } = this.#options
+    await writer.begin()
+    const deliveries: Promise<Position>[] = []
+    for (const { key, value } of records) {
+      const bytes = { key: Buffer.from(key), value: value === null ? null : Buffer.from(value) }
+      deliveries.push((await writer.send({ topic, partition: 0, ...bytes })).delivery)
     }
-    const bytes = buildBatch({
-      records: records.map(({ key, value }) => ({
-        key: Buffer.from(key),
-        value: value === null ? null : Buffer.from(value),
-      })),
-      timestampMs: cluster.world.clock.now(),
-      transactional: true,
-      producerId,
-      producerEpoch,
-      baseSequence: writer.sequence,
-    })
-    const leader = await this.#leader()
-    if (leader === undefined) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE)
-    const { responses } = await cluster.sendToBroker(leader, 'Produce', {
-      transactionalId,
-      acks: -1,
-      timeoutMs: cluster.settings.requestTimeoutMs,
-      topicData: [{ name: topic, partitionData: [{ index: 0, records: bytes }] }],
-    })
-    const produced = responses[0]?.partitionResponses[0]
-    if (produced === undefined) throw new BrokerError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-    const { errorCode, errorMessage, baseOffset } = produced
-    if (errorCode !== ErrorCode.NONE) throw errorOfLeader(errorCode, errorMessage)
-    writer.sequence += records.length
-    const ended = await coordinator.requestIn(END_TRANSACTION_VERSION, 'EndTxn', {
-      transactionalId,
-      producerId,
-      producerEpoch,
-      committed: true,
-    })
-    accepted(ended)
-    return baseOffset
+    const positions = await Promise.all(deliveries)
+    await this.#leader()
+    if (this.#writer !== writer) {
+      // The topic was created again, and the decision rests on the records of the old one.
+      await writer.abort()
+      throw new BrokerError(ErrorCode.CONCURRENT_TRANSACTIONS)
+    }
+    await writer.commit()
+    return positions.at(-1)?.offset ?? -1
   }
 
   /**
@@ -316,11 +279,15 @@ export class SchemaLog {
   }
 }
 
-/** Answers to a writer that another registry has shut out. */
-const TAKEN_OVER: ReadonlySet<number> = new Set([
-  ErrorCode.INVALID_PRODUCER_EPOCH,
+/**
+ * Errors of a writer after which a new one may succeed: another registry has shut it out, or the
+ * topic was deleted, or is not known to all brokers yet.
+ */
+const WRITER_IS_STALE: ReadonlySet<number> = new Set([
   ErrorCode.PRODUCER_FENCED,
   ErrorCode.INVALID_TXN_STATE,
-  ErrorCode.INVALID_PRODUCER_ID_MAPPING,
+  ErrorCode.TRANSACTION_ABORTABLE,
   ErrorCode.UNKNOWN_PRODUCER_ID,
+  ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
 ])

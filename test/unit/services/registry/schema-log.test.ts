@@ -1,4 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { describeConfigs, ResourceType } from '../../../../src/client/configs.ts'
+import { createTopic, deleteTopics } from '../../../../src/client/topics.ts'
 import { startBroker } from '../../../../src/embed/start-broker.ts'
 import { SchemaLog } from '../../../../src/services/registry/schema-log.ts'
 import { clusterClient } from '../../../cluster-client.ts'
@@ -38,4 +40,38 @@ it('lets another registry finish its change', async () => {
   expect(await coordinator.requestIn(3, 'EndTxn', end)).toMatchObject({ errorCode: 0 })
   await changed
   expect(applied).toEqual(['a'])
+})
+
+it.each([
+  ['deleted', false],
+  ['replaced', true],
+])('decides again if the topic is %s during a change', async (_, isReplaced) => {
+  const broker = await startBroker()
+  const client = await clusterClient(broker.bootstrapServers)
+  onTestFinished(async () => {
+    client.close()
+    await broker.close()
+  })
+  let applied: string[] = []
+  const state = {
+    apply: ({ key }: { key: string }) => applied.push(key),
+    clear: () => {
+      applied = []
+    },
+  }
+  const log = new SchemaLog({ cluster: client, topic: 't', state })
+  const next = () => ({ records: [{ key: String(applied.length), value: '' }], result: undefined })
+  await log.change(next)
+  await log.change(async () => {
+    if (applied.length > 0) {
+      await deleteTopics(client, ['t'])
+      if (isReplaced) await createTopic(client, { name: 't' })
+    }
+    return next()
+  })
+  expect(applied).toEqual(['0'])
+  const [configs] = await describeConfigs(client, [{ type: ResourceType.topic, name: 't' }])
+  expect(configs).toContainEqual(
+    expect.objectContaining({ name: 'cleanup.policy', value: 'compact' }),
+  )
 })
