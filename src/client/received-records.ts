@@ -47,11 +47,14 @@ export function describeUnreadable(batch: UnreadableBatch): string {
 }
 
 /** For readers that must not miss a record. */
-function refuseUnreadable(batch: UnreadableBatch): never {
+export function refuseUnreadable(batch: UnreadableBatch): never {
   throw new BrokerError(ErrorCode.INVALID_RECORD, describeUnreadable(batch))
 }
 
-type FetchedPartition = FetchResponse['responses'][number]['partitions'][number]
+type FetchedPartition = Pick<
+  FetchResponse['responses'][number]['partitions'][number],
+  'partitionIndex' | 'records' | 'abortedTransactions'
+>
 
 /** Type of a control record that aborts a transaction (KIP-98). */
 const ABORT = 0

@@ -1,0 +1,54 @@
+import type { ShareFetchResponse } from '#protocol'
+import { type ReceivedRecord, recordsFrom, type UnreadableBatch } from './received-records.ts'
+import { Acknowledge, type Acknowledgement } from './share-session.ts'
+
+export interface AcquiredRecord extends ReceivedRecord {
+  /** 1 for the first delivery of the record to its share group. */
+  readonly deliveryCount: number
+}
+
+type FetchedPartition = Pick<
+  ShareFetchResponse['responses'][number]['partitions'][number],
+  'partitionIndex' | 'records' | 'acquiredRecords'
+>
+
+/**
+ * Returns the records of one partition in a ShareFetch response that the member has acquired: the
+ * batches may contain others. `missing` acknowledges the acquired offsets without a record. Those
+ * of transaction markers and compacted records are gaps, and unreadable ones are rejected.
+ */
+export function acquiredRecordsFrom(
+  topic: string,
+  fetched: FetchedPartition,
+  onUnreadable: (batch: UnreadableBatch) => void,
+): { readonly records: AcquiredRecord[]; readonly missing: Acknowledgement[] } {
+  const ranges = [...fetched.acquiredRecords].sort((a, b) => a.firstOffset - b.firstOffset)
+  const unreadable: UnreadableBatch[] = []
+  const start = ranges[0]?.firstOffset ?? 0
+  const all = recordsFrom(topic, { ...fetched, abortedTransactions: null }, start, (batch) => {
+    onUnreadable(batch)
+    unreadable.push(batch)
+  }).records
+  const records: AcquiredRecord[] = []
+  const missing: Acknowledgement[] = []
+  const skip = (firstOffset: number, lastOffset: number) => {
+    if (firstOffset > lastOffset) return
+    const isUnreadable = unreadable.some(
+      (batch) => batch.offset <= lastOffset && batch.lastOffset >= firstOffset,
+    )
+    const type = isUnreadable ? Acknowledge.reject : Acknowledge.gap
+    missing.push({ firstOffset, lastOffset, type })
+  }
+  let index = 0
+  for (const { firstOffset, lastOffset, deliveryCount } of ranges) {
+    let nextOffset = firstOffset
+    for (let record = all[index]; record && record.offset <= lastOffset; record = all[++index]) {
+      if (record.offset < nextOffset) continue
+      skip(nextOffset, record.offset - 1)
+      records.push({ ...record, deliveryCount })
+      nextOffset = record.offset + 1
+    }
+    skip(nextOffset, lastOffset)
+  }
+  return { records, missing }
+}

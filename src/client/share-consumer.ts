@@ -1,0 +1,301 @@
+import { ErrorCode, type ShareFetchResponse } from '#protocol'
+import { getOrMake } from '../base/get-or-make.ts'
+import { pause, within } from '../env/pause.ts'
+import { type AcquiredRecord, acquiredRecordsFrom } from './acquired-records.ts'
+import { type BrokerError, errorIn, errorOfLeader } from './broker-error.ts'
+import { isRetriable, type KafkaClient } from './kafka-client.ts'
+import { refuseUnreadable, type UnreadableBatch } from './received-records.ts'
+import { type ShareAssignment, ShareMember } from './share-member.ts'
+import {
+  Acknowledge,
+  type PartitionId,
+  ShareSession,
+  type ShareSessionOptions,
+} from './share-session.ts'
+
+export interface ShareConsumerOptions {
+  readonly groupId: string
+  /** They need not exist yet. `share.auto.offset.reset` of the group says where it starts. */
+  readonly topics: readonly string[]
+  /** Limit for one fetch. Brokers before Kafka 4.2 complete the last batch. Default: 500. */
+  readonly maxRecords?: number
+  /** Limit for one fetch, unless its first batch is larger. Default: 4 MiB. */
+  readonly maxBytes?: number
+  /**
+   * How long a broker waits for records. Acknowledgements for that broker wait as long, if `next`
+   * was called before them. Default: 500.
+   */
+  readonly maxWaitMs?: number
+  /** The records of such a batch are rejected. Without this, the consumer fails there. */
+  readonly onUnreadable?: ((batch: UnreadableBatch) => void) | undefined
+}
+
+/** Processed; to be delivered again; never to be delivered again. */
+export type AcknowledgeType = 'accept' | 'release' | 'reject'
+
+/** What one fetch has acquired of one partition. */
+interface Acquisition extends PartitionId {
+  readonly session: ShareSession
+  readonly lockedUntilMs: number
+}
+
+/** The assigned partitions, where metadata has them. */
+interface Routes {
+  readonly byLeader: ReadonlyMap<number, readonly PartitionId[]>
+  /** Topic names by id. */
+  readonly names: ReadonlyMap<string, string>
+}
+
+const MAX_RECORDS = 500
+const MAX_BYTES = 4 * 1024 * 1024
+const MAX_WAIT_MS = 500
+const PAUSE_MS = 100
+/** Errors that pass: a topic is deleted or new to its leader, or the group's offsets are reset. */
+const STALE: ReadonlySet<number> = new Set([
+  ErrorCode.UNKNOWN_TOPIC_ID,
+  ErrorCode.FENCED_STATE_EPOCH,
+])
+
+/**
+ * Reads topics as a member of a share group (KIP-932). Each record is locked for this member until
+ * it is acknowledged, its lock expires, or the session with its broker ends.
+ *
+ * It fetches only while `next` is waiting, since locks expire whether records are used or not. So
+ * it holds at most one response of each broker, and keeps no record that `next` has returned.
+ */
+export class ShareConsumer {
+  readonly #client: KafkaClient
+  readonly #options: ShareConsumerOptions
+  readonly #sessionOptions: ShareSessionOptions
+  readonly #member: ShareMember
+  /** By leader. */
+  readonly #sessions = new Map<number, ShareSession>()
+  /** Leaders with a fetch in flight, or in the pause after one that has failed. */
+  readonly #busy = new Set<number>()
+  readonly #received: { acquisition: Acquisition; records: readonly AcquiredRecord[] }[] = []
+  readonly #unacknowledged = new WeakMap<AcquiredRecord, Acquisition>()
+  /** Calls of `next` that are waiting. */
+  readonly #waiting = new Set<() => void>()
+  #assignment: ShareAssignment = new Map()
+  #routes: Routes = { byLeader: new Map(), names: new Map() }
+  #areRoutesStale = false
+  #isRouting = false
+  #failure: Error | undefined
+  /** Time of the first failure since the last success. */
+  #failingSinceMs: number | undefined
+  #closed: Promise<void> | undefined
+
+  constructor(client: KafkaClient, options: ShareConsumerOptions) {
+    const { groupId, topics } = options
+    const { maxRecords = MAX_RECORDS, maxBytes = MAX_BYTES, maxWaitMs = MAX_WAIT_MS } = options
+    this.#client = client
+    this.#options = options
+    this.#member = new ShareMember(client, {
+      groupId,
+      topics,
+      onAssignment: (assignment) => {
+        this.#assignment = assignment
+        this.#areRoutesStale = true
+        this.#wake()
+      },
+      onFailure: (error) => {
+        this.#failure ??= error
+        this.#wake()
+      },
+    })
+    const { memberId } = this.#member
+    this.#sessionOptions = { groupId, memberId, maxRecords, maxBytes, maxWaitMs }
+  }
+
+  /**
+   * Returns records of one partition, or none after `timeoutMs` or `close`. The first call joins
+   * the group. Rejects with permanent errors, and with temporary ones that persist for longer than
+   * the retry timeout; the consumer must then be closed.
+   */
+  async next(timeoutMs: number): Promise<readonly AcquiredRecord[]> {
+    const { clock } = this.#client.world
+    const endMs = clock.monotonicMs() + timeoutMs
+    while (this.#closed === undefined) {
+      this.#member.join()
+      if (this.#failure !== undefined) throw this.#failure
+      const records = this.#nextReceived()
+      if (records !== undefined) return records
+      this.#fetchMore()
+      const leftMs = endMs - clock.monotonicMs()
+      if (leftMs <= 0) break
+      await this.#progress(leftMs)
+    }
+    return []
+  }
+
+  /**
+   * Resolves when the broker has stored the acknowledgement. Those of one turn of the event loop
+   * are sent together. Rejects with a `BrokerError` if the lock has expired, the leader has changed
+   * or the session has ended. The record may then be delivered again, and the consumer goes on.
+   */
+  async acknowledge(record: AcquiredRecord, type: AcknowledgeType = 'accept'): Promise<void> {
+    const acquisition = this.#unacknowledged.get(record)
+    if (acquisition === undefined) {
+      throw new TypeError('the record is acknowledged already, or is not from this consumer')
+    }
+    this.#unacknowledged.delete(record)
+    const { offset } = record
+    const acknowledgement = { firstOffset: offset, lastOffset: offset, type: Acknowledge[type] }
+    await acquisition.session.acknowledge(acquisition, acknowledgement)
+  }
+
+  /**
+   * Sends the remaining acknowledgements, releases all other records, leaves the group, and closes
+   * the consumer's own connections. Idempotent.
+   */
+  close(): Promise<void> {
+    this.#closed ??= this.#close()
+    this.#wake()
+    return this.#closed
+  }
+
+  async #close(): Promise<void> {
+    this.#received.length = 0
+    await Promise.all([...this.#sessions.values()].map((session) => session.close()))
+    await this.#member.leave().catch((error: unknown) => {
+      // The coordinator removes the member after its session timeout, and it holds no records.
+      if (!(error instanceof Error && isRetriable(error))) throw error
+    })
+  }
+
+  /** Skips records that other members may have by now. */
+  #nextReceived(): readonly AcquiredRecord[] | undefined {
+    const nowMs = this.#client.world.clock.monotonicMs()
+    for (let next = this.#received.shift(); next !== undefined; next = this.#received.shift()) {
+      const { acquisition, records } = next
+      if (!acquisition.session.isOpen || nowMs >= acquisition.lockedUntilMs) continue
+      for (const record of records) this.#unacknowledged.set(record, acquisition)
+      return records
+    }
+    return undefined
+  }
+
+  #fetchMore(): void {
+    if (this.#areRoutesStale && !this.#isRouting) {
+      this.#areRoutesStale = false
+      this.#isRouting = true
+      this.#inBackground(this.#route(), () => {
+        this.#isRouting = false
+      })
+    }
+    for (const [leader, partitions] of this.#routes.byLeader) {
+      if (this.#busy.has(leader)) continue
+      this.#busy.add(leader)
+      this.#inBackground(this.#fetch(leader, partitions), () => this.#busy.delete(leader))
+    }
+  }
+
+  /** A partition without a leader does not hold up the others. */
+  async #route(): Promise<void> {
+    const assignment = this.#assignment
+    const { topics } = await this.#client.metadata(this.#options.topics)
+    const byLeader = new Map<number, PartitionId[]>()
+    const names = new Map<string, string>()
+    let missing = [...assignment.values()].reduce((sum, { length }) => sum + length, 0)
+    for (const topic of topics) {
+      if (topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) throw errorIn(topic)
+      const { topicId } = topic
+      const assigned = new Set(assignment.get(topicId))
+      names.set(topicId, topic.name ?? '')
+      for (const { partitionIndex: partition, leaderId } of topic.partitions) {
+        if (leaderId < 0 || !assigned.has(partition)) continue
+        getOrMake(byLeader, leaderId, () => []).push({ topicId, partition })
+        missing--
+      }
+    }
+    this.#routes = { byLeader, names }
+    // With nothing to fetch, this is the only success there can be.
+    if (byLeader.size === 0) this.#failingSinceMs = undefined
+    if (missing === 0) return
+    this.#wake()
+    this.#areRoutesStale = true
+    await pause(this.#client.world.clock, PAUSE_MS)
+  }
+
+  async #fetch(leader: number, partitions: readonly PartitionId[]): Promise<void> {
+    const { names } = this.#routes
+    let session = this.#sessions.get(leader)
+    if (session?.isOpen !== true) {
+      void session?.close()
+      session = new ShareSession(this.#client, leader, this.#sessionOptions)
+      this.#sessions.set(leader, session)
+    }
+    const response = await session.fetch(partitions)
+    if (this.#closed !== undefined) return
+    this.#take(session, response, names)
+    this.#failingSinceMs = undefined
+  }
+
+  /** Keeps the records of all partitions, and then throws the error of one. */
+  #take(session: ShareSession, response: ShareFetchResponse, names: Routes['names']): void {
+    const { onUnreadable = refuseUnreadable } = this.#options
+    const lockedUntilMs = this.#client.world.clock.monotonicMs() + response.acquisitionLockTimeoutMs
+    const errors: BrokerError[] = []
+    for (const { topicId, partitions } of response.responses) {
+      for (const fetched of partitions) {
+        if (fetched.errorCode !== ErrorCode.NONE) {
+          errors.push(errorOfPartition(fetched.errorCode, fetched.errorMessage))
+          continue
+        }
+        const acquisition = { topicId, partition: fetched.partitionIndex, session, lockedUntilMs }
+        const topic = names.get(topicId) ?? ''
+        const { records, missing } = acquiredRecordsFrom(topic, fetched, onUnreadable)
+        // If this fails, the offsets are acquired again.
+        for (const each of missing) session.acknowledge(acquisition, each).catch(() => {})
+        if (records.length > 0) this.#received.push({ acquisition, records })
+      }
+    }
+    const error = errors.find((each) => !each.isRetriable) ?? errors[0]
+    if (error !== undefined) throw error
+  }
+
+  #inBackground(work: Promise<void>, done: () => void): void {
+    void work
+      .catch((error: unknown) => this.#failed(error))
+      .then(() => {
+        done()
+        this.#wake()
+      })
+  }
+
+  /** Retries with new metadata, since the leader may have moved. */
+  async #failed(error: unknown): Promise<void> {
+    if (!(error instanceof Error)) throw error
+    if (this.#closed !== undefined) return
+    const { clock } = this.#client.world
+    const nowMs = clock.monotonicMs()
+    this.#failingSinceMs ??= nowMs
+    const hasTime = nowMs - this.#failingSinceMs < this.#client.settings.timeoutMs
+    if (!isRetriable(error) || !hasTime) {
+      this.#failure ??= error
+      return
+    }
+    this.#areRoutesStale = true
+    this.#wake()
+    await pause(clock, PAUSE_MS)
+  }
+
+  /** Resolves when there may be something to do, or after `timeoutMs`. */
+  async #progress(timeoutMs: number): Promise<void> {
+    let wake = () => {}
+    const woken = new Promise<void>((resolve) => {
+      wake = resolve
+    })
+    this.#waiting.add(wake)
+    await within(this.#client.world.clock, timeoutMs, woken, () => undefined)
+    this.#waiting.delete(wake)
+  }
+
+  #wake(): void {
+    for (const wake of this.#waiting) wake()
+  }
+}
+
+function errorOfPartition(errorCode: number, message: string | null): BrokerError {
+  return errorOfLeader(STALE.has(errorCode) ? ErrorCode.NOT_LEADER_OR_FOLLOWER : errorCode, message)
+}

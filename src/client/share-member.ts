@@ -1,0 +1,98 @@
+import { ErrorCode, randomUuid } from '#protocol'
+import type { Timer } from '../env/env.ts'
+import { accepted } from './broker-error.ts'
+import type { KafkaClient } from './kafka-client.ts'
+
+/** The partitions that a member may read, by topic id. */
+export type ShareAssignment = ReadonlyMap<string, readonly number[]>
+
+export interface ShareMemberOptions {
+  readonly groupId: string
+  readonly topics: readonly string[]
+  /** Called after each heartbeat, whether the assignment has changed or not. */
+  readonly onAssignment: (assignment: ShareAssignment) => void
+  /** Called if heartbeats have failed for good. */
+  readonly onFailure: (error: Error) => void
+}
+
+/** Member epochs with a special meaning. */
+const JOINING = 0
+const LEAVING = -1
+
+const LOST_MEMBERSHIP: ReadonlySet<number> = new Set([
+  ErrorCode.UNKNOWN_MEMBER_ID,
+  ErrorCode.FENCED_MEMBER_EPOCH,
+])
+
+/** A member of a share group (KIP-932). It joins again if the coordinator has removed it. */
+export class ShareMember {
+  readonly memberId: string
+  readonly #client: KafkaClient
+  readonly #options: ShareMemberOptions
+  #epoch = JOINING
+  #assignment: ShareAssignment = new Map()
+  /** The latest heartbeat, with its retries. Never rejects. */
+  #heartbeat: Promise<void> | undefined
+  #timer: Timer | undefined
+  #hasLeft = false
+
+  constructor(client: KafkaClient, options: ShareMemberOptions) {
+    this.#client = client
+    this.#options = options
+    this.memberId = randomUuid(client.world.random)
+  }
+
+  /** Starts the heartbeats. Idempotent. */
+  join(): void {
+    this.#heartbeat ??= this.#beat()
+  }
+
+  /** Makes one attempt. If that fails, the member stays until its session ends. */
+  async leave(): Promise<void> {
+    this.#hasLeft = true
+    this.#timer?.cancel()
+    // A heartbeat that arrived later could join again.
+    await this.#heartbeat
+    if (this.#epoch === JOINING) return
+    const response = await this.#send(LEAVING, null)
+    if (!LOST_MEMBERSHIP.has(response.errorCode)) accepted(response)
+  }
+
+  async #beat(): Promise<void> {
+    try {
+      const intervalMs = await this.#client.withRetries(() => this.#tryToBeat())
+      if (this.#hasLeft) return
+      this.#timer = this.#client.world.clock.after(intervalMs, () => {
+        this.#heartbeat = this.#beat()
+      })
+      this.#options.onAssignment(this.#assignment)
+    } catch (error) {
+      if (!(error instanceof Error)) throw error
+      this.#options.onFailure(error)
+    }
+  }
+
+  /** Returns the time until the next heartbeat. */
+  async #tryToBeat(): Promise<number> {
+    if (this.#hasLeft) return 0
+    // A request with the subscription gets the assignment, so a lost response does no harm.
+    const response = await this.#send(this.#epoch, [...this.#options.topics])
+    if (this.#epoch !== JOINING && LOST_MEMBERSHIP.has(response.errorCode)) {
+      this.#epoch = JOINING
+      return this.#tryToBeat()
+    }
+    accepted(response)
+    this.#epoch = response.memberEpoch
+    const topics = response.assignment?.topicPartitions
+    if (topics !== undefined) {
+      this.#assignment = new Map(topics.map(({ topicId, partitions }) => [topicId, partitions]))
+    }
+    return response.heartbeatIntervalMs
+  }
+
+  #send(memberEpoch: number, subscribedTopicNames: string[] | null) {
+    const { groupId } = this.#options
+    const request = { groupId, memberId: this.memberId, memberEpoch, subscribedTopicNames }
+    return this.#client.sendToCoordinator(groupId, 'ShareGroupHeartbeat', request)
+  }
+}
