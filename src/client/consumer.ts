@@ -40,6 +40,7 @@ export class Consumer {
   #assigned: ReadonlySet<string> = new Set()
   #lookAtMs = 0
   #commitAtMs = 0
+  #isClosed = false
 
   constructor(client: KafkaClient, options: ConsumerOptions) {
     const { groupId, isolation = 'read_uncommitted', start, onUnreadable } = options
@@ -57,12 +58,13 @@ export class Consumer {
   async next(timeoutMs: number): Promise<readonly ReceivedRecord[]> {
     const { clock } = this.#client.world
     const endMs = clock.monotonicMs() + timeoutMs
-    for (;;) {
+    while (!this.#isClosed) {
       await this.#keepAssignment()
       const leftMs = endMs - clock.monotonicMs()
       const records = await this.#reader.next(Math.max(0, Math.min(leftMs, MAX_WAIT_MS)))
       if (records.length > 0 || leftMs <= MAX_WAIT_MS) return records
     }
+    return []
   }
 
   /** Marks a record as processed, so that its offset can be committed. */
@@ -83,11 +85,16 @@ export class Consumer {
     return ends.every((end) => (positions.get(partitionKey(end)) ?? Infinity) >= end.offset)
   }
 
-  /** Commits the offsets and leaves the group. */
+  /** Commits the offsets, leaves the group, and closes the consumer's own connections. */
   async close(): Promise<void> {
-    if (this.#member === undefined) return
-    await this.#commit()
-    await this.#member.leave()
+    this.#isClosed = true
+    this.#reader.close()
+    try {
+      await this.#commit()
+      await this.#member?.leave()
+    } finally {
+      this.#member?.close()
+    }
   }
 
   async #keepAssignment(): Promise<void> {

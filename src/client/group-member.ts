@@ -30,6 +30,8 @@ const LOST_MEMBERSHIP: ReadonlySet<number> = new Set([
 /** A member of a consumer group with the classic protocol, which every broker supports. */
 export class GroupMember {
   readonly #client: KafkaClient
+  /** JoinGroup and SyncGroup wait for the other members, for minutes at worst. */
+  readonly #fork: KafkaClient
   readonly #groupId: string
   #memberId = ''
   #generationId = -1
@@ -38,6 +40,7 @@ export class GroupMember {
 
   constructor(client: KafkaClient, groupId: string) {
     this.#client = client
+    this.#fork = client.fork()
     this.#groupId = groupId
   }
 
@@ -60,7 +63,7 @@ export class GroupMember {
   /** Joins the group. Resolves to the assigned partitions once all members have joined. */
   async join(topics: readonly string[]): Promise<TopicPartition[]> {
     this.#heartbeat?.cancel()
-    const assignment = await this.#client.withRetries(async () => {
+    const assignment = await this.#fork.withRetries(async () => {
       for (;;) {
         const joined = await this.#tryToJoin(topics)
         if (joined !== undefined) return joined
@@ -71,12 +74,25 @@ export class GroupMember {
     return assignment
   }
 
+  /** Leaves the group, also while `join` is waiting. */
   async leave(): Promise<void> {
-    this.#heartbeat?.cancel()
+    this.#stopHeartbeats()
     if (this.#memberId === '') return
     const members = [{ memberId: this.#memberId, groupInstanceId: null }]
     const request = { groupId: this.#groupId, members }
     accepted(await this.#client.sendToCoordinator(this.#groupId, 'LeaveGroup', request))
+  }
+
+  /** Closes the member's own connections. Without `leave`, it stays until its session ends. */
+  close(): void {
+    this.#stopHeartbeats()
+    this.#fork.close()
+  }
+
+  #stopHeartbeats(): void {
+    // Also keeps the response to a heartbeat in flight from scheduling the next.
+    this.#mustJoin = true
+    this.#heartbeat?.cancel()
   }
 
   /** Returns undefined if the attempt must be repeated. */
@@ -84,7 +100,7 @@ export class GroupMember {
     const metadata = message((writer) =>
       writeConsumerProtocolSubscription(writer, { topics }, MESSAGE_VERSION),
     )
-    const joined = await this.#client.sendToCoordinator(
+    const joined = await this.#fork.sendToCoordinator(
       this.#groupId,
       'JoinGroup',
       {
@@ -106,7 +122,7 @@ export class GroupMember {
     this.#memberId = joined.memberId
     this.#generationId = joined.generationId
     const isLeader = joined.leader === joined.memberId && !joined.skipAssignment
-    const synced = await this.#client.sendToCoordinator(this.#groupId, 'SyncGroup', {
+    const synced = await this.#fork.sendToCoordinator(this.#groupId, 'SyncGroup', {
       groupId: this.#groupId,
       generationId: this.#generationId,
       memberId: this.#memberId,
@@ -126,7 +142,7 @@ export class GroupMember {
       members.map(({ memberId, metadata }) => [memberId, subscribedTopics(metadata)]),
     )
     const topics = [...subscriptions.values()].flat()
-    const { partitionsOf } = await Leaders.of(this.#client, topics, { creating: true })
+    const { partitionsOf } = await Leaders.of(this.#fork, topics, { creating: true })
     return [...assignRanges(subscriptions, partitionsOf)].map(([memberId, partitions]) => ({
       memberId,
       assignment: message((writer) => {
@@ -154,7 +170,7 @@ export class GroupMember {
         generationId: this.#generationId,
         memberId: this.#memberId,
       }
-      this.#client.sendToCoordinator(this.#groupId, 'Heartbeat', request).then(
+      this.#fork.sendToCoordinator(this.#groupId, 'Heartbeat', request).then(
         ({ errorCode }) => {
           if (this.#isLost(errorCode) || errorCode === ErrorCode.REBALANCE_IN_PROGRESS) {
             this.#mustJoin = true

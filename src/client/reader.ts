@@ -2,7 +2,7 @@ import { ErrorCode, type FetchResponse } from '#protocol'
 import { pause, within } from '../env/pause.ts'
 import { accepted, errorOfLeader } from './broker-error.ts'
 import { isRetriable, type KafkaClient } from './kafka-client.ts'
-import { Leaders } from './leaders.ts'
+import { connectToLeader, Leaders } from './leaders.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from './offsets.ts'
 import { type ReceivedRecord, recordsFrom, type UnreadableBatch } from './received-records.ts'
 import { byTopic, type Position, partitionKey } from './topic-partition.ts'
@@ -34,9 +34,13 @@ const PAUSE_MS = 100
 /** Maximum number of received record sets before fetching pauses. */
 const MAX_WAITING = 16
 
-/** Reads partitions from given positions, with one fetch in flight for each leader. */
+/**
+ * Reads partitions from given positions, with one fetch in flight for each leader. Unless
+ * `maxWaitMs` is 0, it has connections of its own, and must be closed.
+ */
 export class Reader {
   readonly #client: KafkaClient
+  readonly #fork: KafkaClient | undefined
   readonly #options: ReaderOptions
   readonly #positions = new Map<string, Position>()
   /** Fetches in flight, by leader. */
@@ -50,8 +54,15 @@ export class Reader {
   #assignment = 0
 
   constructor(client: KafkaClient, options: ReaderOptions) {
-    this.#client = client
+    this.#fork = options.maxWaitMs === 0 ? undefined : client.fork()
+    this.#client = this.#fork ?? client
     this.#options = options
+  }
+
+  /** Ends the fetches in flight. `next` returns no more records. */
+  close(): void {
+    this.assign([])
+    this.#fork?.close()
   }
 
   /** Replaces the partitions and positions to read. */
@@ -106,7 +117,14 @@ export class Reader {
     if (this.#positions.size === 0) return
     const positions = [...this.#positions.values()]
     const topics = positions.map(({ topic }) => topic)
-    this.#leaders ??= await this.#client.withRetries(() => Leaders.of(this.#client, topics))
+    const assignment = this.#assignment
+    try {
+      this.#leaders ??= await this.#client.withRetries(() => Leaders.of(this.#client, topics))
+    } catch (error) {
+      // The reader was closed meanwhile.
+      if (assignment !== this.#assignment) return
+      throw error
+    }
     let byLeader: ReadonlyMap<number, readonly Position[]>
     try {
       byLeader = this.#leaders.byLeader(positions)
@@ -117,7 +135,9 @@ export class Reader {
     for (const [leader, led] of byLeader) {
       if (this.#fetches.has(leader)) continue
       const fetch: Promise<void> = this.#fetch(leader, led)
-        .catch((error: unknown) => this.#failed(error))
+        .catch((error: unknown) =>
+          assignment === this.#assignment ? this.#failed(error) : undefined,
+        )
         .then(() => {
           if (this.#fetches.get(leader) === fetch) this.#fetches.delete(leader)
         })
@@ -136,7 +156,8 @@ export class Reader {
         partitionMaxBytes,
       })),
     }))
-    const reply = await this.#client.sendToBroker(leader, 'Fetch', {
+    const connection = await connectToLeader(this.#client, leader)
+    const reply = await connection.request('Fetch', {
       maxWaitMs: this.#options.maxWaitMs ?? MAX_WAIT_MS,
       minBytes: 1,
       maxBytes: MAX_BYTES,
