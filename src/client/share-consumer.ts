@@ -245,8 +245,8 @@ export class ShareConsumer {
         const acquisition = { topicId, partition: fetched.partitionIndex, session, lockedUntilMs }
         const topic = names.get(topicId) ?? ''
         const { records, missing } = acquiredRecordsFrom(topic, fetched, onUnreadable)
-        // If this fails, the offsets are acquired again.
-        for (const each of missing) session.acknowledge(acquisition, each).catch(() => {})
+        // Nobody waits for these. If they fail, the offsets are acquired again.
+        void Promise.allSettled(missing.map((each) => session.acknowledge(acquisition, each)))
         if (records.length > 0) this.#received.push({ acquisition, records })
       }
     }

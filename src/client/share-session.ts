@@ -117,7 +117,7 @@ export class ShareSession {
     return new Promise((stored, failed) => {
       if (this.#ended !== undefined) throw lostError(this.#ended)
       // A failure reaches the callers through `#end`.
-      if (this.#pending.size === 0) this.#inTurn((each) => this.#sendPending(each)).catch(() => {})
+      if (this.#pending.size === 0) void this.#inTurn((each) => this.#sendPending(each))
       const pending = this.#pending.get(acquired) ?? []
       pending.push({ ...acknowledgement, stored, failed })
       this.#pending.set(acquired, pending)
@@ -132,7 +132,8 @@ export class ShareSession {
     if (this.#epoch !== OPENING && !isWaiting) {
       const { groupId, memberId } = this.#options
       const request = { groupId, memberId, shareSessionEpoch: CLOSING, topics: [] }
-      await this.#inTurn((each) => each.request('ShareAcknowledge', request)).catch(() => {})
+      void this.#inTurn((each) => each.request('ShareAcknowledge', request))
+      await this.#last
     }
     this.#end(closedError())
   }
@@ -179,6 +180,7 @@ export class ShareSession {
     }
   }
 
+  /** A failure ends the session, whether or not the caller waits for the result. */
   #inTurn<Value>(send: (connection: BrokerConnection) => Promise<Value>): Promise<Value> {
     const result = this.#last.then(async () => {
       if (this.#ended !== undefined) throw this.#ended

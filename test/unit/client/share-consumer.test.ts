@@ -236,7 +236,7 @@ it('acknowledges offsets without a record as gaps, and rejects unreadable record
   expect(reported).toEqual([6])
 })
 
-it('repeats only unacknowledged records when a leader moves, and dies with the coordinator', async () => {
+it('repeats only unacknowledged records after a leader has moved and was killed', async () => {
   const cluster = await startCluster({ topics: [{ name: 'jobs', partitions: 3 }], properties })
   const client = await clientOf(cluster)
   await startAtEarliest(client)

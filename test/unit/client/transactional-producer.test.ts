@@ -160,7 +160,7 @@ it('after a record has failed, the transaction can only be aborted', async () =>
   expect(await committed(client)).toEqual(['c'])
 })
 
-it('a producer that aborts after a failure does not take the id back from a newer one', async () => {
+it('the new epoch after a failure does not take the id back from a newer producer', async () => {
   const { client, producer } = await setUp({ createsTopics: false })
   await producer.begin()
   await expect(producer.send(record('missing', 'a'))).rejects.toThrow('there is no topic missing')
