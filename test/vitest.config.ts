@@ -8,6 +8,7 @@ export default defineConfig({
   assetsInclude: ['**/*.html'],
   test: {
     include: ['test/**/*.test.ts'],
+    globalSetup: ['test/global-setup.ts'],
     setupFiles: ['test/setup.ts'],
     testTimeout: 60_000,
     hookTimeout: 60_000,

@@ -1,10 +1,12 @@
 import { execFile } from 'node:child_process'
 import {
   cpSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -12,7 +14,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, inject, onTestFinished } from 'vitest'
 import { root } from '../repository/sources.ts'
 import { OttlaProcess } from '../unit/cli/process.ts'
 
@@ -37,10 +39,7 @@ export class Project {
   constructor(flags: readonly string[] = [], tools: readonly string[] = []) {
     beforeAll(async () => {
       this.folder = mkdtempSync(join(tmpdir(), 'ottla-project-'))
-      this.write('package.json', '{ "type": "module" }')
-      // What `npm ci` has fetched is enough, where the cache still has it.
-      const quiet = ['--prefer-offline', '--no-audit', '--no-fund']
-      await npm(this.folder, 'install', await pack(this.folder), ...quiet, ...flags)
+      cpSync(await installed(flags), this.folder, { recursive: true, verbatimSymlinks: true })
       for (const name of tools) {
         symlinkSync(join(root, 'node_modules', name), this.path('node_modules', name), 'junction')
       }
@@ -89,6 +88,29 @@ export class Project {
     if (code !== 0 || stderr !== '') throw new Error(`ottla ${line} ended with ${code}: ${stderr}`)
     return stdout
   }
+}
+
+/**
+ * Returns a project in which npm has installed the package. That takes seconds, so all test files
+ * of a run copy the same one.
+ */
+async function installed(flags: readonly string[]): Promise<string> {
+  const shared = inject('sharedFolder')
+  const folder = join(shared, `installed${flags.join('')}`)
+  if (existsSync(folder)) return folder
+  mkdirSync(shared, { recursive: true })
+  const unfinished = mkdtempSync(join(shared, 'installing-'))
+  writeFileSync(join(unfinished, 'package.json'), '{ "type": "module" }')
+  // What `npm ci` has fetched is enough, where the cache still has it.
+  const quiet = ['--prefer-offline', '--no-audit', '--no-fund']
+  await npm(unfinished, 'install', await pack(unfinished), ...quiet, ...flags)
+  try {
+    renameSync(unfinished, folder)
+  } catch (error) {
+    // Another test file may have been faster.
+    if (!existsSync(folder)) throw error
+  }
+  return folder
 }
 
 async function npm(folder: string, ...args: string[]): Promise<string> {
