@@ -67,6 +67,9 @@ async function measured() {
   return { url, kafka, context: broker.context }
 }
 
+/** A consumer of kafkajs waits for its last fetch when it disconnects, by default for 5 s. */
+const BILLING = { groupId: 'billing', maxWaitTimeInMs: 50 }
+
 describe('metrics', () => {
   it('describe topics, groups and requests', async () => {
     const { url, kafka } = await measured()
@@ -79,11 +82,11 @@ describe('metrics', () => {
       messages: ['a', 'b', 'c'].map((value) => ({ partition: 1, value })),
     })
     await producer.disconnect()
-    await admin.setOffsets({
-      groupId: 'billing',
-      topic: 'orders',
-      partitions: [{ partition: 1, offset: '1' }],
-    })
+    const consumer = await connected(kafka.consumer(BILLING))
+    await consumer.subscribe({ topic: 'orders' })
+    await consumer.run({ autoCommit: false, eachBatch: () => Promise.resolve() })
+    await consumer.commitOffsets([{ topic: 'orders', partition: 1, offset: '1' }])
+    await consumer.disconnect()
 
     const response = await fetch(url)
     expect(response.headers.get('content-type')).toMatch(/^text\/plain; version=0\.0\.4/)
@@ -121,7 +124,7 @@ describe('metrics', () => {
     await producer.connect()
     await producer.send({ topic: 'orders', messages: [{ value: 'a' }, { value: 'b' }] })
     await producer.disconnect()
-    const consumer = await connected(kafka.consumer({ groupId: 'billing' }))
+    const consumer = await connected(kafka.consumer(BILLING))
     await consumer.subscribe({ topic: 'orders', fromBeginning: true })
     await new Promise<void>((resolve) => {
       void consumer.run({ eachBatch: async () => resolve() })

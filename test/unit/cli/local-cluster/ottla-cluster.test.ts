@@ -14,6 +14,7 @@ import { built, OttlaProcess } from '../process.ts'
 
 const PATIENCE_MS = 60_000
 const ANY_PORTS = ['--host', HOST, '--base-port', '0']
+const NO_DELAY = '--set=group.initial.rebalance.delay.ms=0'
 
 function temporaryDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), 'ottla-cluster-'))
@@ -70,7 +71,7 @@ async function consume(kafka: Kafka, topic: string, count: number): Promise<stri
 
 it('all nodes run in one process, and can fail and return one by one', async () => {
   const directory = temporaryDirectory()
-  const cluster = ottla(directory, 'cluster', '--in-process', ...ANY_PORTS)
+  const cluster = ottla(directory, 'cluster', '--in-process', ...ANY_PORTS, NO_DELAY)
   const [, addresses = ''] = await cluster.prints(/ready after \d+ ms: (\S+)/)
   expect(addresses.split(',')).toHaveLength(3)
   const kafka = clientOf(addresses)
@@ -171,9 +172,9 @@ it('a new node waits for a cluster that is not running yet, for a limited time',
 
 it('a new node needs only the address of another one', async () => {
   const directory = temporaryDirectory()
-  const cluster = ottla(directory, 'cluster', '--in-process', ...ANY_PORTS, '--memory')
+  const cluster = ottla(directory, 'cluster', '--in-process', ...ANY_PORTS, '--memory', NO_DELAY)
   const [, first = ''] = await cluster.prints(/ready after \d+ ms: ([^,]+)/)
-  const serve = ['serve', '--join', first, '--port', '0']
+  const serve = ['serve', '--join', first, '--port', '0', NO_DELAY]
   const joined = [
     ottla(directory, ...serve, '--data-dir', 'one'),
     ottla(directory, ...serve, '--data-dir', 'two'),

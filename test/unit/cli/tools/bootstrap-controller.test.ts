@@ -18,6 +18,7 @@ async function cluster() {
       'node.id': String(id),
       'process.roles': roles,
       'controller.quorum.voters': voters,
+      'broker.heartbeat.interval.ms': '100',
       listeners,
     })
   const [broker] = await Promise.all([

@@ -18,6 +18,7 @@ async function twoBrokers() {
     startNode({
       'node.id': id,
       'controller.quorum.bootstrap.servers': `${HOST}:${controller}`,
+      'broker.heartbeat.interval.ms': '100',
       // One batch per request.
       'replica.fetch.max.bytes': '1',
       ...more,
