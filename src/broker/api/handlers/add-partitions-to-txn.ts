@@ -24,10 +24,11 @@ interface Transaction {
 
 type CodeOf = (topic: string, partition: number) => ErrorCode
 
-// AddPartitionsToTxn v0–5 Adds partitions to a transaction, all of them or none. Kafka reserves v4+
-// for brokers; it is open to clients here because @platformatic/kafka (2.9) sends it. v2:
-// PRODUCER_FENCED. v3: flexible (KIP-482). v4: several transactions; verifyOnly only checks that
-// the partitions belong to the transaction (KIP-890). v5: TRANSACTION_ABORTABLE.
+// AddPartitionsToTxn v0–5
+// Adds partitions to a transaction, all of them or none. Kafka reserves v4+ for brokers; it is open
+// to clients here because @platformatic/kafka (2.9) sends it.
+// v2: PRODUCER_FENCED. v3: flexible (KIP-482). v4: several transactions; verifyOnly only checks
+// that the partitions belong to the transaction (KIP-890). v5: TRANSACTION_ABORTABLE.
 export const addPartitionsToTxn: Handler<'AddPartitionsToTxn'> = async (context, request) => {
   if (context.apiVersion < FIRST_BATCHED_VERSION) {
     const topics = request.v3AndBelowTopics

@@ -4,8 +4,10 @@ import { areTooMany, inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
 
-// AlterClientQuotas v0–1 Sets and removes quotas of users, client ids and IP addresses (KIP-546).
-// Each entry is applied completely or not at all. v1: flexible.
+// AlterClientQuotas v0–1
+// Sets and removes quotas of users, client ids and IP addresses (KIP-546). Each entry is applied
+// completely or not at all.
+// v1: flexible.
 export const alterClientQuotas: Handler<'AlterClientQuotas'> = async (context, request) => {
   const { clock, controller } = context.broker
   const { entries, validateOnly } = request

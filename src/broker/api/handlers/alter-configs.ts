@@ -11,8 +11,10 @@ export const replacement: AlterRules<AlterConfigsRequest['resources'][number]['c
     alterationOf: ({ name, value }) => ({ name, value, operation: AlterOperation.set }),
   }
 
-// AlterConfigs v0–2 Replaces all overrides of a resource; configs that are not listed return to
-// their defaults. AKHQ and kafkajs still use it. v2: flexible.
+// AlterConfigs v0–2
+// Replaces all overrides of a resource; configs that are not listed return to their defaults. AKHQ
+// and kafkajs still use it.
+// v2: flexible.
 export const alterConfigs: Handler<'AlterConfigs'> = async (context, request) => ({
   throttleTimeMs: 0,
   responses: await alterEach(context, request, replacement),

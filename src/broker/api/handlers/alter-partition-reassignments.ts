@@ -3,9 +3,10 @@ import { inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
 
-// AlterPartitionReassignments v0–1 Moves partitions to other brokers, or cancels a move (KIP-455).
-// The response means that the move has been committed, not that it is complete. v1:
-// allowReplicationFactorChange (KIP-860); v0 always allows it.
+// AlterPartitionReassignments v0–1
+// Moves partitions to other brokers, or cancels a move (KIP-455). The response means that the move
+// has been committed, not that it is complete.
+// v1: allowReplicationFactorChange (KIP-860); v0 always allows it.
 export const alterPartitionReassignments: Handler<'AlterPartitionReassignments'> = async (
   context,
   request,

@@ -4,10 +4,12 @@ import type { Handler } from '../request-context.ts'
 
 type MovedTopic = AlterReplicaLogDirsResponseDraft['results'][number]
 
-// AlterReplicaLogDirs v1–2 Moves replicas of this broker to other log directories while they are in
-// use (KIP-113). The response means that the move has begun; DescribeLogDirs shows its progress.
-// REPLICA_NOT_AVAILABLE means that the replica does not exist yet; it will be created in that
-// directory when it is assigned to this broker. v2: flexible (KIP-482).
+// AlterReplicaLogDirs v1–2
+// Moves replicas of this broker to other log directories while they are in use (KIP-113). The
+// response means that the move has begun; DescribeLogDirs shows its progress. REPLICA_NOT_AVAILABLE
+// means that the replica does not exist yet; it will be created in that directory when it is
+// assigned to this broker.
+// v2: flexible (KIP-482).
 export const alterReplicaLogDirs: Handler<'AlterReplicaLogDirs'> = async (context, { dirs }) => {
   const results: MovedTopic[] = []
   for (const { path, topics } of dirs) {

@@ -9,8 +9,9 @@ import { clientHostOf } from '../client-host.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
 
-// AlterShareGroupOffsets v0 Sets the offsets at which a share group starts reading (KIP-932). Only
-// for groups without members; creates a group that does not exist.
+// AlterShareGroupOffsets v0
+// Sets the offsets at which a share group starts reading (KIP-932). Only for groups without
+// members; creates a group that does not exist.
 export const alterShareGroupOffsets: Handler<'AlterShareGroupOffsets'> = async (
   context,
   { groupId, topics },

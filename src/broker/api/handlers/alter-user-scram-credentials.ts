@@ -12,8 +12,9 @@ interface UserChange {
   readonly upsertions: ScramUpsertion[]
 }
 
-// AlterUserScramCredentials v0 Creates, replaces and deletes SCRAM credentials (KIP-554). The
-// changes to one user are applied together or not at all.
+// AlterUserScramCredentials v0
+// Creates, replaces and deletes SCRAM credentials (KIP-554). The changes to one user are applied
+// together or not at all.
 export const alterUserScramCredentials: Handler<'AlterUserScramCredentials'> = async (
   { broker },
   { deletions, upsertions },

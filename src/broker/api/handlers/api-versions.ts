@@ -10,13 +10,14 @@ import { supportedFeatures } from '../../controller/features.ts'
 import { type ApiTable, enabledApis, servedFrom } from '../api-row.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 
-// ApiVersions v0–5 Lists the supported APIs and features (KIP-35). The response is the same for all
-// clients, before and after authentication, but not in place of a SASL token: kafka_ex 1.1
-// overlooks that its OAUTHBEARER token is refused, and learns it from this response. v3: flexible
-// body, but never a flexible response header; name and version of the client (KIP-511); features
-// (KIP-584). Java clients 3.x fail on a supported feature with minimum 0, so those features are
-// left out below v4. v5: the cluster and node that the client expects. Any other node returns
-// REBOOTSTRAP_REQUIRED (KIP-1242).
+// ApiVersions v0–5
+// Lists the supported APIs and features (KIP-35). The response is the same for all clients, before
+// and after authentication, but not in place of a SASL token: kafka_ex 1.1 overlooks that its
+// OAUTHBEARER token is refused, and learns it from this response.
+// v3: flexible body, but never a flexible response header; name and version of the client
+// (KIP-511); features (KIP-584). Java clients 3.x fail on a supported feature with minimum 0, so
+// those features are left out below v4. v5: the cluster and node that the client expects. Any other
+// node returns REBOOTSTRAP_REQUIRED (KIP-1242).
 export function apiVersionsHandler(table: () => ApiTable): Handler<'ApiVersions'> {
   /** Cached per config, since several brokers may run in one process. */
   const kept = new WeakMap<BrokerConfig, ApiVersionsResponseDraft['apiKeys']>()

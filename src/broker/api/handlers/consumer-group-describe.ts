@@ -5,9 +5,10 @@ import type { Handler } from '../request-context.ts'
 const CLASSIC_MEMBER = 0
 const CONSUMER_MEMBER = 1
 
-// ConsumerGroupDescribe v0–1 Returns epochs, members and assignments of consumer groups (KIP-848).
-// A classic group yields GROUP_ID_NOT_FOUND, and tools fall back to DescribeGroups. v1: type of
-// each member.
+// ConsumerGroupDescribe v0–1
+// Returns epochs, members and assignments of consumer groups (KIP-848). A classic group yields
+// GROUP_ID_NOT_FOUND, and tools fall back to DescribeGroups.
+// v1: type of each member.
 export const consumerGroupDescribe: Handler<'ConsumerGroupDescribe'> = (context, request) =>
   describeEachGroup(context, request, 'consumer', async (groupId) => {
     const group = await context.broker.groups.describeConsumer(groupId)

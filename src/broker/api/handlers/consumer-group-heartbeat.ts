@@ -8,10 +8,11 @@ import type { Handler } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
 import { errorFields } from '../responses.ts'
 
-// ConsumerGroupHeartbeat v0–1 Joins or leaves a consumer group, keeps the member's session alive,
-// and reports its subscription and the partitions it owns. The response has the member epoch and,
-// if it has changed, the assignment (KIP-848). v1: subscription by regular expression; the client
-// generates the member id (KIP-1082).
+// ConsumerGroupHeartbeat v0–1
+// Joins or leaves a consumer group, keeps the member's session alive, and reports its subscription
+// and the partitions it owns. The response has the member epoch and, if it has changed, the
+// assignment (KIP-848).
+// v1: subscription by regular expression; the client generates the member id (KIP-1082).
 export const consumerGroupHeartbeat: Handler<'ConsumerGroupHeartbeat'> = async (
   context,
   request,

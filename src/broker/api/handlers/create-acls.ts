@@ -4,9 +4,10 @@ import { inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields, NO_AUTHORIZER } from '../responses.ts'
 
-// CreateAcls v0–3 Adds ACLs, independently of each other. Adding an existing one succeeds. Without
-// an authorizer, each entry fails with SECURITY_DISABLED. v1: pattern types (KIP-290). v2:
-// flexible. v3: resource type user.
+// CreateAcls v0–3
+// Adds ACLs, independently of each other. Adding an existing one succeeds. Without an authorizer,
+// each entry fails with SECURITY_DISABLED.
+// v1: pattern types (KIP-290). v2: flexible. v3: resource type user.
 export const createAcls: Handler<'CreateAcls'> = async ({ broker }, { creations }) => {
   const { authorizer, clock, controller } = broker
   if (authorizer === undefined) {

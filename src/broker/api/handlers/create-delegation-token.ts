@@ -7,8 +7,10 @@ import { principalFields, refuseTokenRequest } from '../delegation-tokens.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { orKafkaError } from '../responses.ts'
 
-// CreateDelegationToken v1–3 Creates a token with which a client can authenticate as the token's
-// owner until it expires (KIP-48), using SCRAM. v2: flexible. v3: for another owner (KIP-373).
+// CreateDelegationToken v1–3
+// Creates a token with which a client can authenticate as the token's owner until it expires
+// (KIP-48), using SCRAM.
+// v2: flexible. v3: for another owner (KIP-373).
 export const createDelegationToken: Handler<'CreateDelegationToken'> = async (context, request) => {
   const requester = printPrincipal(context.caller.principal)
   const { ownerPrincipalType, ownerPrincipalName } = request

@@ -6,9 +6,10 @@ import { errorFields } from '../responses.ts'
 
 const FIRST_VERSION_REFUSED_BY_QUOTA = 3
 
-// CreatePartitions v0–3 Adds partitions to topics (KIP-195); `count` is the new total. The response
-// is sent once the new partitions are open on this node. v2: flexible. v3: may return
-// THROTTLING_QUOTA_EXCEEDED.
+// CreatePartitions v0–3
+// Adds partitions to topics (KIP-195); `count` is the new total. The response is sent once the new
+// partitions are open on this node.
+// v2: flexible. v3: may return THROTTLING_QUOTA_EXCEEDED.
 export const createPartitions: Handler<'CreatePartitions'> = async (context, request) => {
   const { clock, controller, metadata } = context.broker
   const { topicsByName } = metadata.current

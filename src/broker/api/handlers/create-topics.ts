@@ -14,11 +14,12 @@ const FIRST_VERSION_REFUSED_BY_QUOTA = 6
 type ResultDraft = CreateTopicsResponseDraft['topics'][number]
 type EntryDraft = NonNullable<ResultDraft['configs']>[number]
 
-// CreateTopics v0–7 Creates topics. The response is sent once their partitions are open on this
-// node, or with REQUEST_TIMED_OUT after timeoutMs. v1: validateOnly. v4: -1 for the broker's
-// defaults (KIP-464), accepted in all versions because kafkajs sends it in v3. v5: flexible,
-// returns counts and effective configs (KIP-525). v6: may return THROTTLING_QUOTA_EXCEEDED
-// (KIP-599). v7: topic ids (KIP-516).
+// CreateTopics v0–7
+// Creates topics. The response is sent once their partitions are open on this node, or with
+// REQUEST_TIMED_OUT after timeoutMs.
+// v1: validateOnly. v4: -1 for the broker's defaults (KIP-464), accepted in all versions because
+// kafkajs sends it in v3. v5: flexible, returns counts and effective configs (KIP-525). v6: may
+// return THROTTLING_QUOTA_EXCEEDED (KIP-599). v7: topic ids (KIP-516).
 export const createTopics: Handler<'CreateTopics'> = async (context, request) => {
   const { clock, config, controller } = context.broker
   const topics = request.topics.map((topic) => {

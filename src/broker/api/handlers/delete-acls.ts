@@ -6,9 +6,10 @@ import { inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields, NO_AUTHORIZER } from '../responses.ts'
 
-// DeleteAcls v0–3 Deletes all ACLs that match a filter, and returns them. Without an authorizer,
-// each filter fails with SECURITY_DISABLED. v1: pattern types (KIP-290). v2: flexible. v3: resource
-// type user.
+// DeleteAcls v0–3
+// Deletes all ACLs that match a filter, and returns them. Without an authorizer, each filter fails
+// with SECURITY_DISABLED.
+// v1: pattern types (KIP-290). v2: flexible. v3: resource type user.
 export const deleteAcls: Handler<'DeleteAcls'> = async ({ broker }, { filters }) => {
   const { authorizer, clock, controller } = broker
   if (authorizer === undefined) {

@@ -4,8 +4,10 @@ import type { Handler } from '../request-context.ts'
 
 type Deleted = DeleteGroupsResponseDeletableGroupResultDraft
 
-// DeleteGroups v0–3 Deletes groups without members, and their committed offsets (KIP-229). A group
-// listed twice gets one result. v2: flexible (KIP-482). v3: error messages.
+// DeleteGroups v0–3
+// Deletes groups without members, and their committed offsets (KIP-229). A group listed twice gets
+// one result.
+// v2: flexible (KIP-482). v3: error messages.
 export const deleteGroups: Handler<'DeleteGroups'> = async (context, request) => ({
   throttleTimeMs: 0,
   results: await eachAtOnce(

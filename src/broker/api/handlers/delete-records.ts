@@ -6,10 +6,11 @@ import {
 import { eachPartition } from '../each-partition.ts'
 import type { Handler } from '../request-context.ts'
 
-// DeleteRecords v0–2 Advances the log start offset of partitions (KIP-107). Offset -1 means the
-// high watermark; an offset below the log start offset changes nothing. Retention frees the space
-// later. The response is sent once the in-sync replicas have advanced too, or with
-// REQUEST_TIMED_OUT after timeoutMs. v2: flexible (KIP-482).
+// DeleteRecords v0–2
+// Advances the log start offset of partitions (KIP-107). Offset -1 means the high watermark; an
+// offset below the log start offset changes nothing. Retention frees the space later. The response
+// is sent once the in-sync replicas have advanced too, or with REQUEST_TIMED_OUT after timeoutMs.
+// v2: flexible (KIP-482).
 export const deleteRecords: Handler<'DeleteRecords'> = async (context, request) => {
   const { replicas, clock } = context.broker
   const untilMs = clock.monotonicMs() + request.timeoutMs

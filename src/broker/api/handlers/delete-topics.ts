@@ -7,9 +7,11 @@ import { errorFields } from '../responses.ts'
 
 const FIRST_VERSION_REFUSED_BY_QUOTA = 5
 
-// DeleteTopics v0–6 Deletes topics. The response is sent once the deletion is committed; the data
-// is deleted afterwards. v3: TOPIC_DELETION_DISABLED, INVALID_REQUEST in older versions. v4:
-// flexible. v5: error messages, may return THROTTLING_QUOTA_EXCEEDED. v6: by name or id.
+// DeleteTopics v0–6
+// Deletes topics. The response is sent once the deletion is committed; the data is deleted
+// afterwards.
+// v3: TOPIC_DELETION_DISABLED, INVALID_REQUEST in older versions. v4: flexible. v5: error messages,
+// may return THROTTLING_QUOTA_EXCEEDED. v6: by name or id.
 export const deleteTopics: Handler<'DeleteTopics'> = async (context, request) => {
   const { clock, controller, metadata } = context.broker
   const { topicsById, topicsByName } = metadata.current

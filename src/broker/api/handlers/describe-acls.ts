@@ -9,9 +9,10 @@ import { errorFields, NO_AUTHORIZER } from '../responses.ts'
 
 type Resource = DescribeAclsResponseDraft['resources'][number]
 
-// DescribeAcls v0–3 Returns the ACLs that match the filter, by resource pattern. Without an
-// authorizer it returns SECURITY_DISABLED, on which user interfaces hide their ACL page. v1:
-// pattern types (KIP-290). v2: flexible. v3: resource type user.
+// DescribeAcls v0–3
+// Returns the ACLs that match the filter, by resource pattern. Without an authorizer it returns
+// SECURITY_DISABLED, on which user interfaces hide their ACL page.
+// v1: pattern types (KIP-290). v2: flexible. v3: resource type user.
 export const describeAcls: Handler<'DescribeAcls'> = ({ broker }, request) => {
   if (broker.authorizer === undefined) {
     const errorCode = ErrorCode.SECURITY_DISABLED

@@ -13,8 +13,10 @@ const EXACT = 0
 const DEFAULT = 1
 const SPECIFIED = 2
 
-// DescribeClientQuotas v0–1 Returns the quotas of all entities that match the filter (KIP-546).
-// With `strict`, an entity must have no other components than the filter. v1: flexible.
+// DescribeClientQuotas v0–1
+// Returns the quotas of all entities that match the filter (KIP-546). With `strict`, an entity must
+// have no other components than the filter.
+// v1: flexible.
 export const describeClientQuotas: Handler<'DescribeClientQuotas'> = (context, request) => {
   const { components, strict } = request
   const refusal = refusalOf(components)

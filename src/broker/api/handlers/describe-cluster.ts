@@ -6,9 +6,11 @@ import type { Handler, RequestContext } from '../request-context.ts'
 const BROKERS = 1
 const CONTROLLERS = 2
 
-// DescribeCluster v0–2 Returns the cluster id, the controller, and the brokers that the client can
-// reach on this listener (KIP-700). v1: endpoint type (KIP-919): listeners for controllers return
-// controllers, all others brokers. v2: fenced brokers on request (KIP-1073).
+// DescribeCluster v0–2
+// Returns the cluster id, the controller, and the brokers that the client can reach on this
+// listener (KIP-700).
+// v1: endpoint type (KIP-919): listeners for controllers return controllers, all others brokers.
+// v2: fenced brokers on request (KIP-1073).
 export const describeCluster: Handler<'DescribeCluster'> = (context, request) => {
   const image = context.broker.metadata.current
   const { endpointType } = request

@@ -29,9 +29,10 @@ type EntryDraft = ResultDraft['configs'][number]
 /** Limit on the configs in one response, for all resources together: enough for 25,000 topics. */
 const MAX_CONFIGS = 1_000_000
 
-// DescribeConfigs v0–4 Returns the effective configs of topics, groups, client metrics
-// subscriptions and this broker, with the source of each value. Clients send requests for a
-// broker's configs to that broker. The broker '' means the dynamic defaults of the whole cluster.
+// DescribeConfigs v0–4
+// Returns the effective configs of topics, groups, client metrics subscriptions and this broker,
+// with the source of each value. Clients send requests for a broker's configs to that broker. The
+// broker '' means the dynamic defaults of the whole cluster.
 // v1: source and synonyms (KIP-226) instead of the default flag. v3: types and documentation
 // (KIP-569). v4: flexible.
 export const describeConfigs: Handler<'DescribeConfigs'> = async (context, request) => {

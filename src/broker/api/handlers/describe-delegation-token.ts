@@ -8,9 +8,10 @@ import { accessOf } from '../authorization/authorization.ts'
 import { principalFields, refuseTokenRequest } from '../delegation-tokens.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 
-// DescribeDelegationToken v1–3 Returns the tokens that the given principals own or may renew,
-// limited to those that the caller may see: its own, and those permitted by ACLs. Null for `owners`
-// means all, an empty list none. v2: flexible. v3: requester of the token.
+// DescribeDelegationToken v1–3
+// Returns the tokens that the given principals own or may renew, limited to those that the caller
+// may see: its own, and those permitted by ACLs. Null for `owners` means all, an empty list none.
+// v2: flexible. v3: requester of the token.
 export const describeDelegationToken: Handler<'DescribeDelegationToken'> = (
   context,
   { owners },

@@ -10,10 +10,11 @@ import type { Partition } from '../../replica/partition.ts'
 import type { HostingDirectory } from '../../replica/replica-manager.ts'
 import type { Handler } from '../request-context.ts'
 
-// DescribeLogDirs v0–5 Returns the log directories of this broker, with the partitions in each and
-// their sizes (KIP-113). Unknown partitions are left out. v2: flexible (KIP-482). v3: top-level
-// error. v4: total and usable bytes (KIP-827). v5: cordoned directories, which get no new
-// partitions (KIP-1066).
+// DescribeLogDirs v0–5
+// Returns the log directories of this broker, with the partitions in each and their sizes
+// (KIP-113). Unknown partitions are left out.
+// v2: flexible (KIP-482). v3: top-level error. v4: total and usable bytes (KIP-827). v5: cordoned
+// directories, which get no new partitions (KIP-1066).
 export const describeLogDirs: Handler<'DescribeLogDirs'> = (context, request) => {
   const isWanted = filterOf(request)
   return {

@@ -7,8 +7,9 @@ import { gathered } from '../../../base/gathered.ts'
 import { eachPartition } from '../each-partition.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 
-// DescribeProducers v0 Returns the state of the idempotent and transactional producers in a
-// partition (KIP-664). Any replica answers.
+// DescribeProducers v0
+// Returns the state of the idempotent and transactional producers in a partition (KIP-664). Any
+// replica answers.
 export const describeProducers: Handler<'DescribeProducers'> = async (context, request) => {
   // A partition may have thousands of producers, so it is described once, however often it is
   // named.

@@ -4,9 +4,11 @@ import type { QuorumDescription, QuorumReplica } from '../../quorum/quorum-admin
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
 
-// DescribeQuorum v0–2 Returns the leader, voters and observers of the metadata quorum, and their
-// log end offsets (KIP-642). v1: time of each replica's last fetch, and when it had last caught up
-// (KIP-836). v2: directory ids, endpoints and error messages (KIP-853).
+// DescribeQuorum v0–2
+// Returns the leader, voters and observers of the metadata quorum, and their log end offsets
+// (KIP-642).
+// v1: time of each replica's last fetch, and when it had last caught up (KIP-836). v2: directory
+// ids, endpoints and error messages (KIP-853).
 export const describeQuorum: Handler<'DescribeQuorum'> = ({ broker }, { topics }) => {
   let quorum: QuorumDescription
   try {

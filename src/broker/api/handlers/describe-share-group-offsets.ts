@@ -23,9 +23,10 @@ interface PartitionRead {
 
 const UNKNOWN = -1
 
-// DescribeShareGroupOffsets v0–1 Returns the start offset of share groups in each partition: the
-// first one not completed, or -1 if nothing has been read yet (KIP-932). A group that does not
-// exist has no topics, as in Kafka. v1: lag (KIP-1226).
+// DescribeShareGroupOffsets v0–1
+// Returns the start offset of share groups in each partition: the first one not completed, or -1 if
+// nothing has been read yet (KIP-932). A group that does not exist has no topics, as in Kafka.
+// v1: lag (KIP-1226).
 export const describeShareGroupOffsets: Handler<'DescribeShareGroupOffsets'> = async (
   context,
   request,

@@ -16,9 +16,9 @@ type Cursor = DescribeTopicPartitionsRequest['cursor']
 /** Kafka's default for max.request.partition.size.limit. */
 const MAX_PARTITIONS = 2000
 
-// DescribeTopicPartitions v0 Returns topics sorted by name, in pages (KIP-966): at most as many
-// partitions as the request and the broker allow, then a cursor for the next page. An empty list of
-// topics means all.
+// DescribeTopicPartitions v0
+// Returns topics sorted by name, in pages (KIP-966): at most as many partitions as the request and
+// the broker allow, then a cursor for the next page. An empty list of topics means all.
 export const describeTopicPartitions: Handler<'DescribeTopicPartitions'> = (context, request) => {
   const image = context.broker.metadata.current
   const names = requestedNames(image, request)

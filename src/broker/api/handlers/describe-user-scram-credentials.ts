@@ -5,8 +5,9 @@ import { errorFields } from '../responses.ts'
 
 type Result = DescribeUserScramCredentialsResponseDraft['results'][number]
 
-// DescribeUserScramCredentials v0 Returns the users with SCRAM credentials, their mechanisms and
-// iteration counts (KIP-554), but never keys. An empty list of users means all.
+// DescribeUserScramCredentials v0
+// Returns the users with SCRAM credentials, their mechanisms and iteration counts (KIP-554), but
+// never keys. An empty list of users means all.
 export const describeUserScramCredentials: Handler<'DescribeUserScramCredentials'> = (
   context,
   request,

@@ -6,10 +6,11 @@ import { errorFields, orKafkaError } from '../responses.ts'
 
 type ResultDraft = ElectLeadersResponseDraft['replicaElectionResults'][number]
 
-// ElectLeaders v0–2 Elects preferred leaders (KIP-183), or any replica where only an unclean leader
-// is left (v1, KIP-460). If all partitions are requested, the response has only those in which an
-// election was needed. v2: flexible. v0 has no top-level error: each requested partition carries
-// it.
+// ElectLeaders v0–2
+// Elects preferred leaders (KIP-183), or any replica where only an unclean leader is left (v1,
+// KIP-460). If all partitions are requested, the response has only those in which an election was
+// needed. v2: flexible.
+// v0 has no top-level error: each requested partition carries it.
 export const electLeaders: Handler<'ElectLeaders'> = async (context, request) => {
   const electionType = context.apiVersion === 0 ? ElectionType.preferred : request.electionType
   const topics = request.topicPartitions

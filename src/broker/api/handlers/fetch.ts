@@ -33,14 +33,15 @@ const FIRST_VERSION_WITH_BATCHES = 4
 const FIRST_VERSION_WITH_TIMESTAMPS = 2
 const FIRST_VERSION_WITH_MAX_BYTES = 3
 
-// Fetch v0–18 Reads whole batches below the high watermark, or the last stable offset, from
-// partitions in request order. Waits up to maxWaitMs for minBytes. The first batch of a response is
-// complete even if it exceeds all limits. v0, v1: messages of magic 0. v2: magic 1. v3: limit for
-// the whole answer, no partial messages. v4: batches (KIP-98). v5: log start offset. v7: sessions
-// (KIP-227). v9: leader epoch fencing (KIP-320). v11: rack, and a follower in the client's rack
-// (KIP-392). v12: flexible, diverging epoch. v13: topic ids (KIP-516). v15: replica state, which
-// brokers need to fetch as followers (KIP-903). v16: leader hints (KIP-951). v17, v18: fields for
-// followers only.
+// Fetch v0–18
+// Reads whole batches below the high watermark, or the last stable offset, from partitions in
+// request order. Waits up to maxWaitMs for minBytes. The first batch of a response is complete even
+// if it exceeds all limits.
+// v0, v1: messages of magic 0. v2: magic 1. v3: limit for the whole answer, no partial messages.
+// v4: batches (KIP-98). v5: log start offset. v7: sessions (KIP-227). v9: leader epoch fencing
+// (KIP-320). v11: rack, and a follower in the client's rack (KIP-392). v12: flexible, diverging
+// epoch. v13: topic ids (KIP-516). v15: replica state, which brokers need to fetch as followers
+// (KIP-903). v16: leader hints (KIP-951). v17, v18: fields for followers only.
 export const fetch: Handler<'Fetch'> = (requestContext, request) => {
   const byId = requestContext.apiVersion >= 13
   const follower = followerOf(request)

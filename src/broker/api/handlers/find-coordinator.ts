@@ -20,11 +20,13 @@ const SHARE_KEY = /^.+:[\w-]{22}:\d{1,10}$/s
 
 type Coordinator = Required<FindCoordinatorResponseCoordinatorDraft>
 
-// FindCoordinator v0–6 Returns the coordinator of a group, of a transactional id, or of a partition
-// in a share group ("group:topic id:partition"). It is the leader of the corresponding partition of
+// FindCoordinator v0–6
+// Returns the coordinator of a group, of a transactional id, or of a partition in a share group
+// ("group:topic id:partition"). It is the leader of the corresponding partition of
 // __consumer_offsets, __transaction_state or __share_group_state, which the first such request
-// creates. v1: key type, error message. v3: flexible (KIP-482). v4: several keys (KIP-699). v6: key
-// type 2, share groups (KIP-932).
+// creates.
+// v1: key type, error message. v3: flexible (KIP-482). v4: several keys (KIP-699). v6: key type 2,
+// share groups (KIP-932).
 export const findCoordinator: Handler<'FindCoordinator'> = async (context, request) => {
   const isSingle = context.apiVersion < 4
   const keys = isSingle ? [request.key] : request.coordinatorKeys

@@ -5,8 +5,9 @@ import { telemetryClient } from '../telemetry-client.ts'
 /** In order of preference: zstd, lz4, gzip, snappy. */
 const ACCEPTED_COMPRESSION_TYPES = [4, 3, 1, 2]
 
-// GetTelemetrySubscriptions v0 Returns which metrics a client should push, and how often (KIP-714).
-// The first request also assigns the client instance id.
+// GetTelemetrySubscriptions v0
+// Returns which metrics a client should push, and how often (KIP-714). The first request also
+// assigns the client instance id.
 export const getTelemetrySubscriptions: Handler<'GetTelemetrySubscriptions'> = async (
   context,
   request,

@@ -14,9 +14,10 @@ export const incremental: AlterRules<Resource['configs'][number]> = {
   alterationOf: ({ name, value, configOperation: operation }) => ({ name, value, operation }),
 }
 
-// IncrementalAlterConfigs v0–1 Sets, deletes, appends to or subtracts from individual overrides of
-// a resource (KIP-339). Levels of loggers (KIP-412) belong to the broker that receives the request,
-// and are answered first. v1: flexible.
+// IncrementalAlterConfigs v0–1
+// Sets, deletes, appends to or subtracts from individual overrides of a resource (KIP-339). Levels
+// of loggers (KIP-412) belong to the broker that receives the request, and are answered first.
+// v1: flexible.
 export const incrementalAlterConfigs: Handler<'IncrementalAlterConfigs'> = async (
   context,
   request,

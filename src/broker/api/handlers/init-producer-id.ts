@@ -7,10 +7,12 @@ const NO_PRODUCER_ID = -1
 const NO_PRODUCER_EPOCH = -1
 const FIRST_VERSION_WITH_PRODUCER_FENCED = 4
 
-// InitProducerId v0–5 Returns a new producer id with epoch 0 to an idempotent producer, regardless
-// of its previous id. A transactional producer gets the id of its transactional id, with an epoch
-// that fences all earlier producers. v2: flexible (KIP-482). v3: previous id and epoch (KIP-360).
-// v4: PRODUCER_FENCED. v5: TRANSACTION_ABORTABLE.
+// InitProducerId v0–5
+// Returns a new producer id with epoch 0 to an idempotent producer, regardless of its previous id.
+// A transactional producer gets the id of its transactional id, with an epoch that fences all
+// earlier producers.
+// v2: flexible (KIP-482). v3: previous id and epoch (KIP-360). v4: PRODUCER_FENCED.
+// v5: TRANSACTION_ABORTABLE.
 export const initProducerId: Handler<'InitProducerId'> = async (context, request) => {
   try {
     return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, ...(await identity(context, request)) }

@@ -4,11 +4,12 @@ import { clientHostOf } from '../client-host.ts'
 import { leaveOnDisconnect } from '../leave-on-disconnect.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 
-// JoinGroup v0–9 Joins or rejoins a group. The response is sent when the join phase ends; the
-// leader also gets the metadata of all members. v1: rebalance timeout (v0: the session timeout).
-// v4: a new member first gets its member id (KIP-394). v5: static members (KIP-345). v6: flexible
-// (KIP-482). v7: protocol type, protocol name nullable. v8: reason. v9: a returning static leader
-// may be told to skip the assignment (KIP-814).
+// JoinGroup v0–9
+// Joins or rejoins a group. The response is sent when the join phase ends; the leader also gets the
+// metadata of all members.
+// v1: rebalance timeout (v0: the session timeout). v4: a new member first gets its member id
+// (KIP-394). v5: static members (KIP-345). v6: flexible (KIP-482). v7: protocol type, protocol name
+// nullable. v8: reason. v9: a returning static leader may be told to skip the assignment (KIP-814).
 export const joinGroup: Handler<'JoinGroup'> = (context, request) => {
   const { apiVersion, clientId, caller } = context
   const { groupId, memberId, groupInstanceId, sessionTimeoutMs, rebalanceTimeoutMs } = request

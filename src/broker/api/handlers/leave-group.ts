@@ -4,9 +4,11 @@ import type { Handler } from '../request-context.ts'
 
 const FIRST_VERSION_WITH_MEMBERS = 3
 
-// LeaveGroup v0–5 Removes members before their session times out. Admin clients remove static
-// members by instance id, with an empty member id. v3: several members, each with an error code; in
-// older versions the top-level code is that of the only member. v4: flexible (KIP-482). v5: reason.
+// LeaveGroup v0–5
+// Removes members before their session times out. Admin clients remove static members by instance
+// id, with an empty member id.
+// v3: several members, each with an error code; in older versions the top-level code is that of the
+// only member. v4: flexible (KIP-482). v5: reason.
 export const leaveGroup: Handler<'LeaveGroup'> = async (
   context,
   request,

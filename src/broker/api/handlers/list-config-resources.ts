@@ -2,8 +2,10 @@ import { ErrorCode, type ListConfigResourcesResponseDraft } from '#protocol'
 import { ConfigResourceType } from '../../metadata/metadata-image.ts'
 import type { Handler } from '../request-context.ts'
 
-// ListConfigResources v0–1 Lists the resources that can have configs. v0: client metrics
-// subscriptions only (ListClientMetricsResources, KIP-714). v1: all types (KIP-1142).
+// ListConfigResources v0–1
+// Lists the resources that can have configs.
+// v0: client metrics subscriptions only (ListClientMetricsResources, KIP-714). v1: all types
+// (KIP-1142).
 export const listConfigResources: Handler<'ListConfigResources'> = (context, request) => {
   const { brokers, topicsByName, groupConfigs, clientMetricsConfigs } =
     context.broker.metadata.current

@@ -1,8 +1,9 @@
 import { ErrorCode, KafkaError, type ListGroupsResponseDraft } from '#protocol'
 import type { Handler } from '../request-context.ts'
 
-// ListGroups v0–5 Lists the groups that this broker coordinates. Clients ask every broker. v3:
-// flexible (KIP-482). v4: states, with a filter (KIP-518). v5: types, with a filter (KIP-848).
+// ListGroups v0–5
+// Lists the groups that this broker coordinates. Clients ask every broker.
+// v3: flexible (KIP-482). v4: states, with a filter (KIP-518). v5: types, with a filter (KIP-848).
 // Filters ignore case; an empty one matches everything.
 export const listGroups: Handler<'ListGroups'> = async (
   context,

@@ -24,14 +24,15 @@ import { onResponse } from '../responses.ts'
 const CONSUMER = -1
 const READ_COMMITTED = 1
 
-// ListOffsets v0–11 Returns the offset of the first record at or after a timestamp, or of a special
-// timestamp. If there is none, the offset is -1, without an error. Tools that send a replica id
-// other than -1 see records up to the log end offset. v0: returns a list of offsets at which
-// reading may start, latest first. v1: returns one offset with its timestamp (KIP-79). v2:
-// isolation level. v4: leader epochs (KIP-320). v5: OFFSET_NOT_AVAILABLE (KIP-207). v6: flexible
-// (KIP-482). v7: -3, largest timestamp (KIP-734). v8: -4, earliest local (KIP-405). v9: -5, latest
-// tiered (KIP-1005). v10: timeout for tiered storage, not used here. v11: -6, earliest pending
-// upload (KIP-1023).
+// ListOffsets v0–11
+// Returns the offset of the first record at or after a timestamp, or of a special timestamp. If
+// there is none, the offset is -1, without an error. Tools that send a replica id other than -1 see
+// records up to the log end offset.
+// v0: returns a list of offsets at which reading may start, latest first. v1: returns one offset
+// with its timestamp (KIP-79). v2: isolation level. v4: leader epochs (KIP-320).
+// v5: OFFSET_NOT_AVAILABLE (KIP-207). v6: flexible (KIP-482). v7: -3, largest timestamp (KIP-734).
+// v8: -4, earliest local (KIP-405). v9: -5, latest tiered (KIP-1005). v10: timeout for tiered
+// storage, not used here. v11: -6, earliest pending upload (KIP-1023).
 export const listOffsets: Handler<'ListOffsets'> = async (context, request) => {
   const twice = partitionsNamedTwice(request)
   const reader = readerOf(request)

@@ -3,9 +3,9 @@ import { ongoingReassignments } from '../../controller/reassignments.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
 
-// ListPartitionReassignments v0 Lists the partitions being reassigned (KIP-455), among those
-// requested or among all. Only the active controller answers, so that every committed reassignment
-// is included.
+// ListPartitionReassignments v0
+// Lists the partitions being reassigned (KIP-455), among those requested or among all. Only the
+// active controller answers, so that every committed reassignment is included.
 export const listPartitionReassignments: Handler<'ListPartitionReassignments'> = (
   { broker: { controller, metadata } },
   { topics },

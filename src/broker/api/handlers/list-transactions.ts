@@ -8,9 +8,11 @@ import { STATE_NAMES } from '../../txn/transaction.ts'
 import type { TransactionListing } from '../../txn/transaction-coordinator-shard.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 
-// ListTransactions v0–2 Lists the transactions that this broker coordinates (KIP-664). Unknown
-// state filters are returned. v1: filter by minimum duration in ms (KIP-994). v2: filter by a
-// regular expression on the transactional id, in RE2 syntax (KIP-1152).
+// ListTransactions v0–2
+// Lists the transactions that this broker coordinates (KIP-664). Unknown state filters are
+// returned.
+// v1: filter by minimum duration in ms (KIP-994). v2: filter by a regular expression on the
+// transactional id, in RE2 syntax (KIP-1152).
 export const listTransactions: Handler<'ListTransactions'> = async (context, request) => {
   const { stateFilters, producerIdFilters, durationFilter } = request
   const unknownStateFilters = stateFilters.filter((name) => !STATE_NAMES.has(name))

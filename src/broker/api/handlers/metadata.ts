@@ -35,17 +35,18 @@ const responsesOfImages = new WeakMap<ClusterImage, Map<string, MetadataResponse
  */
 const MAX_RESPONSES_OF_IMAGE = 16
 
-// Metadata v0–13 Returns brokers, controller and topics. An unknown topic is created if the request
-// and the broker allow it; the answer waits briefly for that, so that most clients need no second
-// request. For a topic that was just deleted, the first response still reports it as unknown, as in
-// Apache Kafka: the tests of kafka-go rely on it. v0: an empty list means all topics. v1: null
-// means all topics. v4: allowAutoTopicCreation. v5: offline replicas. v6: LISTENER_NOT_FOUND if the
-// leader has no listener of the client's name (KIP-302), LEADER_NOT_AVAILABLE before. v8:
-// authorized operations (KIP-430), for the cluster up to v10. v9: flexible. v10: topic ids in
-// responses, v12: in requests (KIP-516). librdkafka 2.1 to 2.15 writes the null array of v9+ as
-// four zero bytes (its issue 5049), which decodes as null, three false flags and extra bytes. A
-// request for all topics must therefore not depend on its flags: it creates no topics, and with
-// false flags it gets no authorized operations.
+// Metadata v0–13
+// Returns brokers, controller and topics. An unknown topic is created if the request and the broker
+// allow it; the response waits briefly for that, so that most clients need no second request. For a
+// topic that was just deleted, the first response still reports it as unknown, as in Apache Kafka:
+// the tests of kafka-go rely on it.
+// v0: an empty list means all topics. v1: null means all topics. v4: allowAutoTopicCreation.
+// v5: offline replicas. v6: LISTENER_NOT_FOUND if the leader has no listener of the client's name
+// (KIP-302), LEADER_NOT_AVAILABLE before. v8: authorized operations (KIP-430), for the cluster up
+// to v10. v9: flexible. v10: topic ids in responses, v12: in requests (KIP-516).
+// librdkafka 2.1 to 2.15 writes the null array of v9+ as four zero bytes (its issue 5049), which
+// decodes as null, three false flags and extra bytes. A request for all topics must therefore not
+// depend on its flags: it creates no topics, and with false flags it gets no authorized operations.
 export const metadata: Handler<'Metadata'> = (context, request) => {
   context.caller.metadataVersion = context.apiVersion
   return respond(context.broker.replicas.isCutOff ? withPresumedLeaders(context) : context, request)

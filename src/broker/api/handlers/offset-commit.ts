@@ -7,11 +7,13 @@ import type { Handler, RequestContext } from '../request-context.ts'
 const FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND = 9
 const FIRST_VERSION_WITH_TOPIC_IDS = 10
 
-// OffsetCommit v0–10 Stores committed offsets of a group, from members of the current generation,
-// or from any client while the group has no members. v0: no generation or member id. v1: a
-// timestamp per offset, which is ignored. v2–4: retention time. v6: leader epoch (KIP-320). v7:
-// static members (KIP-345). v8: flexible (KIP-482). v9: member epochs; UNKNOWN_MEMBER_ID instead of
-// ILLEGAL_GENERATION if the group does not exist. v10: topic ids instead of names.
+// OffsetCommit v0–10
+// Stores committed offsets of a group, from members of the current generation, or from any client
+// while the group has no members.
+// v0: no generation or member id. v1: a timestamp per offset, which is ignored. v2–4: retention
+// time. v6: leader epoch (KIP-320). v7: static members (KIP-345). v8: flexible (KIP-482).
+// v9: member epochs; UNKNOWN_MEMBER_ID instead of ILLEGAL_GENERATION if the group does not exist.
+// v10: topic ids instead of names.
 export const offsetCommit: Handler<'OffsetCommit'> = async (context, request) => {
   const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
   const topics = await commitEach(context, request.topics, byId, (offsets) =>

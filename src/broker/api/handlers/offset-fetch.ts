@@ -29,8 +29,9 @@ interface GroupResponse {
   readonly errorCode: ErrorCode
 }
 
-// OffsetFetch v0–10 Returns committed offsets. Partitions without one, also those of an unknown
-// group, get offset -1 and no error. Null for topics means all partitions with a committed offset.
+// OffsetFetch v0–10
+// Returns committed offsets. Partitions without one, also those of an unknown group, get offset -1
+// and no error. Null for topics means all partitions with a committed offset.
 // v0: UNKNOWN_TOPIC_OR_PARTITION for partitions without a committed offset. v2: null for topics,
 // top-level error (before: one per partition). v5: leader epoch (KIP-320). v6: flexible (KIP-482).
 // v7: requireStable, which returns UNSTABLE_OFFSET_COMMIT while a transaction has uncommitted

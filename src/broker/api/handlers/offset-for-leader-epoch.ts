@@ -5,9 +5,10 @@ import {
 import { eachPartition } from '../each-partition.ts'
 import type { Handler } from '../request-context.ts'
 
-// OffsetForLeaderEpoch v2–4 Returns the end offset of a leader epoch, with which clients detect a
-// truncated log (KIP-320). An epoch newer than any known returns -1, -1 and no error. v2: current
-// leader epoch. v3: replica id, not used here. v4: flexible (KIP-482).
+// OffsetForLeaderEpoch v2–4
+// Returns the end offset of a leader epoch, with which clients detect a truncated log (KIP-320). An
+// epoch newer than any known returns -1, -1 and no error.
+// v2: current leader epoch. v3: replica id, not used here. v4: flexible (KIP-482).
 export const offsetForLeaderEpoch: Handler<'OffsetForLeaderEpoch'> = async (context, request) => {
   const topics = await eachPartition(
     context,

@@ -8,9 +8,10 @@ import {
 } from '#protocol'
 import type { Handler, RequestContext } from '../request-context.ts'
 
-// OttlaControl v0 Passes a message of control.proto from another node to the room that handles it.
-// Messages from other clusters are rejected first. Only quorum_state may come without a cluster id,
-// to ask which cluster this is.
+// OttlaControl v0
+// Passes a message of control.proto from another node to the module that handles it. Messages from
+// other clusters are rejected first. Only quorum_state may come without a cluster id, to ask which
+// cluster this is.
 export const ottlaControl: Handler<'OttlaControl'> = async (context, { message }) => ({
   message: encodeControlResponse(await respond(context, decodeControlRequest(message))),
 })

@@ -3,8 +3,9 @@ import type { Handler, RequestContext } from '../request-context.ts'
 import { requireCluster } from '../required-cluster.ts'
 import { outcomeOf } from '../responses.ts'
 
-// RemoveRaftVoter v0 Removes a controller from the voters (KIP-853). It continues to follow the
-// metadata log while it runs.
+// RemoveRaftVoter v0
+// Removes a controller from the voters (KIP-853). It continues to follow the metadata log while it
+// runs.
 export const removeRaftVoter: Handler<'RemoveRaftVoter'> = async (context, request) => ({
   throttleTimeMs: 0,
   ...(await outcomeOf(remove(context, request))),

@@ -1,9 +1,11 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { Handler } from '../request-context.ts'
 
-// SaslHandshake v0–1 Chooses a SASL mechanism. On an authenticated connection it starts a
-// reauthentication (KIP-368). After an error the connection closes. v0: the tokens follow in frames
-// without headers. v1: the tokens follow in SaslAuthenticate (KIP-152).
+// SaslHandshake v0–1
+// Chooses a SASL mechanism. On an authenticated connection it starts a reauthentication (KIP-368).
+// After an error the connection closes.
+// v0: the tokens follow in frames without headers. v1: the tokens follow in SaslAuthenticate
+// (KIP-152).
 export const saslHandshake: Handler<'SaslHandshake'> = (context, request) => {
   const { sasl } = context.caller
   if (sasl === undefined) return { errorCode: ErrorCode.ILLEGAL_SASL_STATE, mechanisms: [] }

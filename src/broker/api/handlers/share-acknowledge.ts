@@ -6,9 +6,10 @@ import { requireFeature } from '../required-feature.ts'
 import { errorFields } from '../responses.ts'
 import { acknowledgementsIn } from '../share-acknowledgements.ts'
 
-// ShareAcknowledge v1–2 Acknowledges records acquired by a member of a share group (KIP-932). The
-// response is sent once the acknowledgements are stored. v2: acknowledgements that renew the
-// acquisition lock (KIP-1222).
+// ShareAcknowledge v1–2
+// Acknowledges records acquired by a member of a share group (KIP-932). The response is sent once
+// the acknowledgements are stored.
+// v2: acknowledgements that renew the acquisition lock (KIP-1222).
 export const shareAcknowledge: Handler<'ShareAcknowledge'> = async (
   context,
   request,

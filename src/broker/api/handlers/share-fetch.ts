@@ -19,10 +19,11 @@ type PartitionDraft = ShareFetchResponsePartitionDataDraft
 /** ShareAcquireMode: at most as many records as requested, instead of whole batches (KIP-1206). */
 const RECORD_LIMIT = 1
 
-// ShareFetch v1–2 Processes acknowledgements, then acquires records for a member of a share group
-// from the partitions of its session (KIP-932). Waits up to maxWaitMs for the first record; a
-// minBytes above 1 has no further effect. batchSize is only a hint, and not used. v2: exact record
-// limit (KIP-1206), acknowledgements that renew the acquisition lock (KIP-1222).
+// ShareFetch v1–2
+// Processes acknowledgements, then acquires records for a member of a share group from the
+// partitions of its session (KIP-932). Waits up to maxWaitMs for the first record; a minBytes above
+// 1 has no further effect. batchSize is only a hint, and not used.
+// v2: exact record limit (KIP-1206), acknowledgements that renew the acquisition lock (KIP-1222).
 export const shareFetch: Handler<'ShareFetch'> = async (context, request) => {
   const { sharePartitionManager } = context.broker
   const groupId = request.groupId ?? ''

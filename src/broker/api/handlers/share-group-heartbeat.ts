@@ -5,9 +5,9 @@ import type { Handler } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
 import { errorFields } from '../responses.ts'
 
-// ShareGroupHeartbeat v1 Joins or leaves a share group, keeps the member's session alive, and
-// reports its subscription. The response has the member epoch and, if it has changed, the
-// assignment (KIP-932).
+// ShareGroupHeartbeat v1
+// Joins or leaves a share group, keeps the member's session alive, and reports its subscription.
+// The response has the member epoch and, if it has changed, the assignment (KIP-932).
 export const shareGroupHeartbeat: Handler<'ShareGroupHeartbeat'> = async (
   context,
   { groupId, memberId, memberEpoch, rackId, subscribedTopicNames },

@@ -5,9 +5,11 @@ import type { Handler, RequestContext } from '../request-context.ts'
 const NOT_REQUESTED = 0
 const NOT_STORED = 1
 
-// StreamsGroupDescribe v0–1 Returns topology, epochs, members and tasks of streams groups
-// (KIP-1071). Groups of other kinds yield GROUP_ID_NOT_FOUND. v1: assignor (KIP-1357), and topology
-// descriptions from plugins (KIP-1331), which are not supported here.
+// StreamsGroupDescribe v0–1
+// Returns topology, epochs, members and tasks of streams groups (KIP-1071). Groups of other kinds
+// yield GROUP_ID_NOT_FOUND.
+// v1: assignor (KIP-1357), and topology descriptions from plugins (KIP-1331), which are not
+// supported here.
 export const streamsGroupDescribe: Handler<'StreamsGroupDescribe'> = (context, request) =>
   describeEachGroup(context, request, 'streams', async (groupId) => {
     const group = await context.broker.groups.streams.describe(groupId)

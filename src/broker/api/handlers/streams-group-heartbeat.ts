@@ -9,11 +9,11 @@ import { clientHostOf } from '../client-host.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
 
-// StreamsGroupHeartbeat v0–1 Joins or leaves a streams group, keeps the member's session alive, and
-// reports its running tasks. The response has the member epoch, the assigned tasks, and the reasons
-// why the application cannot run (KIP-1071). Internal topics of the application are created if they
-// are missing. v1: may request a topology description for plugins (KIP-1331), which are not
-// supported here.
+// StreamsGroupHeartbeat v0–1
+// Joins or leaves a streams group, keeps the member's session alive, and reports its running tasks.
+// The response has the member epoch, the assigned tasks, and the reasons why the application cannot
+// run (KIP-1071). Internal topics of the application are created if they are missing.
+// v1: may request a topology description for plugins (KIP-1331), which are not supported here.
 export const streamsGroupHeartbeat: Handler<'StreamsGroupHeartbeat'> = async (
   context,
   request,

@@ -5,9 +5,10 @@ import type { Handler } from '../request-context.ts'
 const FIRST_VERSION_WITH_PROTOCOL = 5
 const NO_BYTES = Buffer.alloc(0)
 
-// SyncGroup v0–5 Receives the assignment from the group leader, and returns each member's part once
-// it is stored. v3: static members (KIP-345). v4: flexible (KIP-482). v5: protocol type and name,
-// which must match the group's (KIP-559).
+// SyncGroup v0–5
+// Receives the assignment from the group leader, and returns each member's part once it is stored.
+// v3: static members (KIP-345). v4: flexible (KIP-482). v5: protocol type and name, which must
+// match the group's (KIP-559).
 export const syncGroup: Handler<'SyncGroup'> = (context, request) => {
   const { protocolType, protocolName } = request
   if (

@@ -11,11 +11,12 @@ const FIRST_VERSION_WITH_ABORTABLE = 4
 const FIRST_ADDING_VERSION = 5
 const FIRST_VERSION_WITH_TOPIC_IDS = 6
 
-// TxnOffsetCommit v0–6 Stores offsets of a group that take effect when the transaction commits. The
-// group need not have members; a client that names a member must belong to the current generation
-// (KIP-447). v2: leader epoch (KIP-320). v3: flexible, member and generation. v4:
-// TRANSACTION_ABORTABLE. v5: adds the group's partition of __consumer_offsets to the transaction
-// (KIP-890). v6: topic ids instead of names, GROUP_ID_NOT_FOUND (KIP-1319).
+// TxnOffsetCommit v0–6
+// Stores offsets of a group that take effect when the transaction commits. The group need not have
+// members; a client that names a member must belong to the current generation (KIP-447).
+// v2: leader epoch (KIP-320). v3: flexible, member and generation. v4: TRANSACTION_ABORTABLE.
+// v5: adds the group's partition of __consumer_offsets to the transaction (KIP-890). v6: topic ids
+// instead of names, GROUP_ID_NOT_FOUND (KIP-1319).
 export const txnOffsetCommit: Handler<'TxnOffsetCommit'> = async (context, request) => {
   const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
   const topics = await commitEach(context, request.topics, byId, (offsets) =>

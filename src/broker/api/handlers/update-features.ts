@@ -5,9 +5,10 @@ import { outcomeOf } from '../responses.ts'
 const UPGRADE = 1
 const UNSAFE_DOWNGRADE = 3
 
-// UpdateFeatures v0–2 Finalizes feature levels (KIP-584): all updates of a request or none. v1:
-// upgrade type and validateOnly (KIP-778); v0 has a flag that allows any downgrade. v2: no results
-// for individual features. Earlier versions have none either if the whole request fails.
+// UpdateFeatures v0–2
+// Finalizes feature levels (KIP-584): all updates of a request or none. v1: upgrade type and
+// validateOnly (KIP-778); v0 has a flag that allows any downgrade. v2: no results for individual
+// features. Earlier versions have none either if the whole request fails.
 export const updateFeatures: Handler<'UpdateFeatures'> = async (context, request) => {
   const { featureUpdates, validateOnly } = request
   const updates = featureUpdates.map(

@@ -6,9 +6,10 @@ import {
 import { eachElement } from '../each-partition.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 
-// WriteTxnMarkers v1–2 Writes transaction markers to partitions that this broker leads. Sent by
-// transaction coordinators on other brokers, and by admin clients to abort a hanging transaction
-// (KIP-664). v1: flexible (KIP-482). v2: transaction version (KIP-890).
+// WriteTxnMarkers v1–2
+// Writes transaction markers to partitions that this broker leads. Sent by transaction coordinators
+// on other brokers, and by admin clients to abort a hanging transaction (KIP-664).
+// v1: flexible (KIP-482). v2: transaction version (KIP-890).
 export const writeTxnMarkers: Handler<'WriteTxnMarkers'> = async (context, request) => {
   for (const { producerId } of request.markers) {
     // No producer has such an id, and the response could not represent it.
