@@ -24,8 +24,8 @@ export function makeBrokerContext(options: BrokerOptions, node: ReturnType<typeo
   const { env, config, connectionClock = env.clock } = options
   const { clock, random, logger } = env
   const { brokerId, metadata, metadataLog, channel, replicas, controller } = node
-  const services = makeCoordinators(options, node)
-  const { transactions, localMarkers, shareCoordinator } = services
+  const coordinators = makeCoordinators(options, node)
+  const { transactions, localMarkers, shareCoordinator } = coordinators
   const quotas = new ClientQuotas(config, connectionClock, metadata)
   const connectionRates = new ConnectionRates(config, connectionClock, metadata)
   const fetchSessions = new FetchSessions(config, connectionClock, random)
@@ -40,7 +40,7 @@ export function makeBrokerContext(options: BrokerOptions, node: ReturnType<typeo
     replicas,
     controller,
     quorum,
-    ...services,
+    ...coordinators,
     fetchSessions,
     telemetry: new ClientTelemetry(connectionClock, random, config, metadata),
     control: [
@@ -76,7 +76,7 @@ export function makeBrokerContext(options: BrokerOptions, node: ReturnType<typeo
         })
   return {
     ...node,
-    ...services,
+    ...coordinators,
     /** Undefined unless this controller should join the voters. */
     autoJoin: wantsVote(config)
       ? new AutoJoin(clock, logger.child({ room: 'quorum' }), metadataLog)

@@ -22,8 +22,8 @@ export interface BatchToBuild {
 }
 
 /**
- * Builds an uncompressed batch, for records that the broker itself writes. `repacked` can compress
- * it.
+ * Builds an uncompressed batch, for records that the broker itself writes. `recompressed` can
+ * compress it.
  */
 export function buildBatch(batch: BatchToBuild): Buffer {
   const { records, timestampMs } = batch

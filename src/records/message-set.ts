@@ -19,7 +19,7 @@ export interface MessageSetRules {
  * applied their batch size before compression, so valid requests stay far below it. The limit
  * matters because the records must also be recompressed.
  */
-const UNPACKED_BATCHES = 16
+const MAX_DECOMPRESSED_BATCHES = 16
 const LZ4 = 3
 
 /**
@@ -61,8 +61,8 @@ function unwrap(wrapper: MessageCursor, rules: MessageSetRules): Buffer | BatchD
   const packed = wrapper.value()
   if (packed === null) return invalid('a compressed message has no value', 0)
   const bound = decompressedLimit(packed.length, rules.limits)
-  const most = Math.min(bound, UNPACKED_BATCHES * rules.maxBatchBytes)
-  return decompress(packed, wrapper.codec, most)
+  const maxBytes = Math.min(bound, MAX_DECOMPRESSED_BATCHES * rules.maxBatchBytes)
+  return decompress(packed, wrapper.codec, maxBytes)
 }
 
 /**

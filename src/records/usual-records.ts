@@ -1,7 +1,7 @@
 import type { Walk } from './validate.ts'
 
 /** Numbers that need more bytes are left to the cursor. */
-const MAX_BYTES = 4
+const MAX_VARINT_BYTES = 4
 
 const lastWalk: { -readonly [K in keyof Walk]: Walk[K] } = {
   defect: undefined,
@@ -92,7 +92,7 @@ function varintAt(bytes: Buffer, at: number): number {
 
 function longVarintAt(bytes: Buffer, at: number): number {
   let value = 0
-  for (let index = 0; index < MAX_BYTES; index++) {
+  for (let index = 0; index < MAX_VARINT_BYTES; index++) {
     const byte = bytes[at + index]!
     value |= (byte & 127) << (7 * index)
     if (byte < 128) return byte === 0 ? -1 : value

@@ -36,7 +36,7 @@ export interface BatchDefect {
  * Limit on the number of invalid records listed, so that a response cannot be much larger than its
  * request.
  */
-export const MAX_RECORDS_TOLD = 10_000
+export const MAX_RECORD_ERRORS = 10_000
 
 const MAX_SAFE_PRODUCER_ID = Number.MAX_SAFE_INTEGER
 const HIGHEST_CODEC = 4
@@ -127,13 +127,13 @@ const lastWalk: { -readonly [K in keyof Walk]: Walk[K] } = {
  * Validates all records: their fields must be well-formed and their offsets consecutive from 0.
  * With `keysRequired` (compacted topics), each needs a key, and the defect lists all records
  * without one: librdkafka and the Java client report to the senders of the other records that
- * theirs were not at fault. Stops at any other defect, such as a record larger than `mostBytes`.
- * The result is reused by the next call.
+ * theirs were not at fault. Stops at any other defect, such as a record larger than
+ * `maxRecordBytes`. The result is reused by the next call.
  */
 export function walkRecords(
   cursor: RecordCursor,
   keysRequired: boolean,
-  mostBytes = Number.POSITIVE_INFINITY,
+  maxRecordBytes = Number.POSITIVE_INFINITY,
 ): Walk {
   let maxTimestampDelta = Number.NEGATIVE_INFINITY
   let minTimestampDelta = Number.POSITIVE_INFINITY
@@ -144,7 +144,7 @@ export function walkRecords(
       lastWalk.defect = recordDefect(cursor, 'the offset of the record is wrong')
       return lastWalk
     }
-    if (cursor.end - cursor.start > mostBytes) {
+    if (cursor.end - cursor.start > maxRecordBytes) {
       lastWalk.defect = recordDefect(
         cursor,
         'the record is larger than max.decompressed.message.bytes',
@@ -153,7 +153,7 @@ export function walkRecords(
     }
     if (keysRequired && cursor.keyStart < 0) {
       keyless ??= []
-      if (keyless.length < MAX_RECORDS_TOLD) keyless.push(cursor.index)
+      if (keyless.length < MAX_RECORD_ERRORS) keyless.push(cursor.index)
     }
     const delta = cursor.timestampDelta
     if (delta > maxTimestampDelta) maxTimestampDelta = delta

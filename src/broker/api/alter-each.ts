@@ -29,7 +29,7 @@ export async function alterEach<
   const outcomes = await inChunks(
     { clock, controller, validateOnly },
     changes,
-    (piece) => controller.alterConfigs(piece, validateOnly),
+    (chunk) => controller.alterConfigs(chunk, validateOnly),
     (_change, error): Outcome<undefined> => ({ error }),
   )
   return resources.map(({ resourceType, resourceName }, index) => ({

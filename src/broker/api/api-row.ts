@@ -79,7 +79,7 @@ export interface ApiRow<Name extends ApiName> {
   readonly heldPerByte?: number
   /**
    * True if thousands of clients may send it at the same moment. These requests then take turns
-   * with all others (server/crowd.ts).
+   * with all others (server/burst-queue.ts).
    */
   readonly bursty?: boolean
   /**

@@ -100,7 +100,7 @@ function auditedRow<Name extends ApiName>(
     handle: (context, request) => {
       const what = subjectsOf?.(request)
       return onResponse(row.handle(context, request), (response) => {
-        audit.answered(name, context, what, response)
+        audit.responded(name, context, what, response)
         return response
       })
     },
@@ -117,7 +117,7 @@ class Audit {
     this.#clock = clock
   }
 
-  answered(
+  responded(
     api: ApiName,
     { caller, clientId }: RequestContext,
     what: readonly string[] | undefined,

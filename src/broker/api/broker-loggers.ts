@@ -20,7 +20,7 @@ export function requireThisBroker({ brokerId }: LoggingContext, resourceName: st
   throw new KafkaError(ErrorCode.INVALID_REQUEST, reason)
 }
 
-/** Returns the level of each logger: that of the root, and those of the rooms of the broker. */
+/** Returns the level of each logger: that of the root, and those of the modules of the broker. */
 export function describeLoggers({ logger, logLevels }: LoggingContext): ConfigEntry[] {
   const levels = logLevels?.current() ?? new Map([[ROOT_LOGGER, logger.level]])
   return [...levels].map(([name, level]) => ({

@@ -33,7 +33,7 @@ export async function eachElement<Element, Result>(
 /**
  * Like `eachElement`, but begins with an element before the earlier ones are done. For work that
  * waits, for a disk or for another broker: the waits of thousands of elements would add up to more
- * than clients are patient.
+ * than the timeouts of clients.
  */
 export function eachAtOnce<Element, Result>(
   context: RequestContext,
@@ -56,16 +56,16 @@ export async function eachPartition<Partition, Result>(
   work: (topic: string, partition: Partition) => Result | Promise<Result>,
   failed: (partition: Partition, errorCode: ErrorCode, message: string) => Result,
 ): Promise<{ name: string; partitions: Result[] }[]> {
-  const answered: { name: string; partitions: Result[] }[] = []
+  const results: { name: string; partitions: Result[] }[] = []
   const budget = new TimeBudget(context.broker.clock)
   for (const { name, partitions } of topics) {
     const workOn = (partition: Partition) => work(name, partition)
-    answered.push({
+    results.push({
       name,
       partitions: await eachElement(context, partitions, workOn, failed, budget),
     })
   }
-  return answered
+  return results
 }
 
 function resultOf<Element, Result>(

@@ -79,14 +79,14 @@ function chunksOf<Changed extends Change>(
     new Set(changes.map(({ key }) => key)).size < changes.length
   if (isWhole || changes.length === 0) return [changes]
   const chunks: Changed[][] = []
-  let room = 0
+  let sizeLeft = 0
   for (const change of changes) {
-    if (room <= 0) {
+    if (sizeLeft <= 0) {
       chunks.push([])
-      room = CHUNK_SIZE
+      sizeLeft = CHUNK_SIZE
     }
     chunks.at(-1)?.push(change)
-    room -= sizeOf(change)
+    sizeLeft -= sizeOf(change)
   }
   return chunks
 }

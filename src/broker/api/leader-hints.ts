@@ -22,12 +22,12 @@ export interface LeaderEndpoint {
  * saves them a Metadata request (KIP-951).
  */
 export class LeaderHints {
-  readonly #call: RequestContext
+  readonly #context: RequestContext
   /** One entry per leader returned as a hint that this client can reach. */
   readonly endpoints: LeaderEndpoint[] = []
 
   constructor(context: RequestContext) {
-    this.#call = context
+    this.#context = context
   }
 
   /** Returns undefined if the error has another cause, or if the leader is unknown. */
@@ -43,7 +43,7 @@ export class LeaderHints {
     ) {
       return undefined
     }
-    const { brokerId, metadata, replicas } = this.#call.broker
+    const { brokerId, metadata, replicas } = this.#context.broker
     const { current } = metadata
     const topic = byId ? current.topicsById.get(nameOrId) : current.topicsByName.get(nameOrId)
     const partition = topic?.partitions[index]
@@ -56,10 +56,10 @@ export class LeaderHints {
 
   #point(leaderId: number): void {
     if (this.endpoints.some(({ nodeId }) => nodeId === leaderId)) return
-    const endpoint = endpointOf(this.#call, leaderId)
+    const endpoint = endpointOf(this.#context, leaderId)
     if (endpoint === undefined) return
     const { host, port } = endpoint
-    const rack = this.#call.broker.metadata.current.brokers.get(leaderId)?.rack ?? null
+    const rack = this.#context.broker.metadata.current.brokers.get(leaderId)?.rack ?? null
     this.endpoints.push({ nodeId: leaderId, host, port, rack })
   }
 }

@@ -11,7 +11,7 @@ import type { MarkedPartition, MarkerDestination, MarkersToWrite } from '../txn/
  * Number of markers written in one turn of the event loop. Tens of thousands at once would take
  * almost a second.
  */
-const PIECE_SIZE = 100
+const MARKERS_PER_TURN = 100
 
 /** Writes transaction markers to partitions that this broker leads. */
 export class LocalMarkers implements MarkerDestination {
@@ -32,7 +32,8 @@ export class LocalMarkers implements MarkerDestination {
   async write(markers: MarkersToWrite): Promise<readonly ErrorCode[]> {
     const writing: Promise<ErrorCode>[] = []
     for (const partition of markers.partitions) {
-      if (writing.length > 0 && writing.length % PIECE_SIZE === 0) await endOfTurn(this.#clock)
+      if (writing.length > 0 && writing.length % MARKERS_PER_TURN === 0)
+        await endOfTurn(this.#clock)
       writing.push(this.#writeOne(markers, partition))
     }
     return Promise.all(writing)

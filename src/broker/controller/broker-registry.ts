@@ -167,7 +167,7 @@ export class BrokerRegistry {
     const others = [...current.brokers.keys()].filter((brokerId) => brokerId !== this.#brokerId)
     if (others.length > 0) this.#periodicTasks.begin()
     // The previous controller may have been a broker as well, and others may have died with it.
-    for (const brokerId of others) void this.doubt(brokerId)
+    for (const brokerId of others) void this.fenceIfGone(brokerId)
   }
 
   /** Called when this node is no longer the active controller, or stops. Idempotent. */
@@ -185,7 +185,7 @@ export class BrokerRegistry {
    * after all, it returns with its next heartbeat, and its address is not trusted again. So an
    * unreliable network cannot fence it repeatedly.
    */
-  async doubt(brokerId: number): Promise<void> {
+  async fenceIfGone(brokerId: number): Promise<void> {
     const broker = this.#store.current.brokers.get(brokerId)
     if (!this.#writer.isActive || broker === undefined || broker.fenced) return
     const sinceMs = this.#clock.monotonicMs()

@@ -6,7 +6,7 @@ import type { BrokerHeartbeat, BrokerHeartbeatReply } from './heartbeat.ts'
 import type { TopicSize } from './internal-topic-settings.ts'
 import { endpointsAndFeatures, type Registration } from './registration.ts'
 
-// Converts the controller's messages of control.proto from and to the types of this room. Absent
+// Converts the controller's messages of control.proto from and to the types of this module. Absent
 // fields have proto3's defaults.
 
 type RegisterBroker = controlWire.control.RegisterBrokerRequest.$Properties

@@ -71,7 +71,7 @@ const FORWARD_ATTEMPT_MS = 10_000
  * Maximum number of connections for client requests. Each one is answered in
  * order, so a slow request, such as adding a voter, delays those after it.
  */
-const MAX_FORWARDING = 4
+const MAX_FORWARDING_CONNECTIONS = 4
 /** Maximum time that this broker waits to see the result of its own request in the metadata. */
 const FOLLOW_FOR_MS = 5_000
 
@@ -167,24 +167,24 @@ export class ControllerChannel implements RemoteController {
 
   /**
    * Forwards a client's request to the active controller. Resolves to the encoded response when
-   * this broker has applied the metadata that it is based on, or when `patience` ends; resolves to
+   * this broker has applied the metadata that it is based on, or when `timeout` ends; resolves to
    * undefined if this node is the active controller. Retries while there is no controller, so a
    * request whose response was lost is carried out twice. Rejects if there is no response in time.
    */
   async forward(
     request: ForwardedRequest,
-    patience: { readonly ms: number; readonly isOver: () => boolean },
+    timeout: { readonly ms: number; readonly isOver: () => boolean },
   ): Promise<ForwardedResponse | undefined> {
     const { clock } = this.#options
     const body = { forward: forwardToWire(request) }
-    const untilMs = clock.monotonicMs() + patience.ms
-    const isOver = () => patience.isOver() || clock.monotonicMs() >= untilMs
+    const untilMs = clock.monotonicMs() + timeout.ms
+    const isOver = () => timeout.isOver() || clock.monotonicMs() >= untilMs
     const response = await this.#retriedUntil(isOver, async () => {
       if (this.#activeHere() !== undefined) return undefined
       const peer = this.#leastBusy()
-      const requested = peer.send(body, (message) => message.forward, FORWARD_ATTEMPT_MS)
+      const responding = peer.send(body, (message) => message.forward, FORWARD_ATTEMPT_MS)
       const leftMs = untilMs - clock.monotonicMs()
-      return within(clock, leftMs, requested, () => {
+      return within(clock, leftMs, responding, () => {
         const reason = `no controller has answered within ${leftMs} ms`
         return Promise.reject(new NetworkError('ETIMEDOUT', reason))
       })
@@ -197,7 +197,7 @@ export class ControllerChannel implements RemoteController {
 
   #leastBusy(): LeaderPeer {
     const peers = this.#forwards
-    if (peers.length < MAX_FORWARDING && peers.every(({ underWay }) => underWay > 0)) {
+    if (peers.length < MAX_FORWARDING_CONNECTIONS && peers.every(({ underWay }) => underWay > 0)) {
       peers.push(new LeaderPeer(this.#options))
     }
     return peers.reduce((one, other) => (other.underWay < one.underWay ? other : one))
@@ -259,7 +259,7 @@ class LeaderPeer {
     this.#options = options
   }
 
-  /** Sends a request. Returns the part of the response that `answerOf` selects. */
+  /** Sends a request. Returns the part of the response that `responseOf` selects. */
   async send<Response>(
     body: ControlRequestBody,
     responseOf: (response: ControlResponse) => Response | null | undefined,

@@ -91,7 +91,7 @@ export class ControllerService {
     connection.onClose(() => {
       if (this.#heartbeatsOver.get(brokerId) !== connectionId) return
       this.#heartbeatsOver.delete(brokerId)
-      void this.#controller.brokers.doubt(brokerId)
+      void this.#controller.brokers.fenceIfGone(brokerId)
     })
   }
 

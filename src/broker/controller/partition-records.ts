@@ -15,8 +15,8 @@ export function isInService(broker: BrokerImage | undefined): boolean {
  * producers.
  */
 export function preferRoom(image: MetadataImage, brokerIds: readonly number[]): readonly number[] {
-  const roomy = brokerIds.filter((brokerId) => image.brokers.get(brokerId)?.lacksRoom === false)
-  return roomy.length > 0 ? roomy : brokerIds
+  const withSpace = brokerIds.filter((brokerId) => image.brokers.get(brokerId)?.lacksRoom === false)
+  return withSpace.length > 0 ? withSpace : brokerIds
 }
 
 /**

@@ -1,4 +1,4 @@
-/** The controller's view of the room that opens the partitions of this broker (`replica`). */
+/** The controller's view of the module that opens the partitions of this broker (`replica`). */
 export interface PartitionsReady {
   /**
    * Resolves when all partitions of the topic on this broker can be written and

@@ -76,7 +76,7 @@ export class CoordinatorContext<M extends CoordinatorShard<R>, R> implements Sha
    * sent.
    */
   readonly #appends: PendingAppend[] = []
-  /** Answers given by the current decision. They wait for its own records, too. */
+  /** Responses given by the current decision. They wait for its own records, too. */
   #responses: Reply[] = []
   #timer: Timer | undefined
   #timerMs = Number.POSITIVE_INFINITY

@@ -12,8 +12,8 @@ export class Deadline<R> {
    */
   readonly expire: () => readonly R[]
   /**
-   * True for chores. While the partition lacks replicas, their records would be refused, and the
-   * shard dropped.
+   * True for periodic tasks. While the partition lacks replicas, their records would be refused,
+   * and the shard dropped.
    */
   readonly waitsForReplicas: boolean
 

@@ -5,7 +5,7 @@ import type { Clock, Logger, Timer } from '../../env/env.ts'
 const GATHER_MS = 200
 /** Interval of further messages while the failures last. */
 const REMIND_MS = 60_000
-const MAX_NAMED = 20
+const MAX_NAMED_PARTITIONS = 20
 
 /**
  * Logs partitions whose state was lost and is being loaded again. When a log directory fails, all
@@ -77,7 +77,10 @@ export class ReloadLog {
   #facts(): object {
     const partitions = [...this.#failing.keys()].sort((a, b) => a - b)
     const error = this.#failing.get(partitions[0]!)
-    const facts = { count: partitions.length, partitions: partitions.slice(0, MAX_NAMED) }
+    const facts = {
+      count: partitions.length,
+      partitions: partitions.slice(0, MAX_NAMED_PARTITIONS),
+    }
     // Errors of the storage are known by name. Anything else is a bug, whose stack trace is needed.
     return error instanceof KafkaError
       ? { ...facts, reason: errorName(error.code) }

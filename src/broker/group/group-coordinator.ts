@@ -36,7 +36,7 @@ import {
 } from './limits.ts'
 import type { MemberProtocol } from './member.ts'
 import type { CommittedTopic, TopicPartitionId } from './offsets/group-offsets.ts'
-import { type CommitRequest, type OffsetToCommit, piecesOf } from './offsets/offset-protocol.ts'
+import { type CommitRequest, chunksOf, type OffsetToCommit } from './offsets/offset-protocol.ts'
 import { ShareGroups } from './share/share-groups.ts'
 import type { SharePersister } from './share/share-requests.ts'
 import { StreamsGroups } from './streams/streams-groups.ts'
@@ -224,13 +224,13 @@ export class GroupCoordinator {
     if (request.offsets.length > MAX_OFFSETS_PER_COMMIT) {
       throw new KafkaError(ErrorCode.INVALID_REQUEST, 'too many offsets in one request')
     }
-    const pieces = piecesOf(request, this.#topic.maxBatchBytes)
-    if (pieces.length > 1) beforeTurns?.()
-    return this.#commitEach(request, pieces)
+    const chunks = chunksOf(request, this.#topic.maxBatchBytes)
+    if (chunks.length > 1) beforeTurns?.()
+    return this.#commitEach(request, chunks)
   }
 
   /**
-   * Appends each piece in its own turn, without waiting until earlier ones are committed. If that
+   * Appends each chunk in its own turn, without waiting until earlier ones are committed. If that
    * took long, the client could have given up and committed newer offsets, which the rest of these
    * would overwrite.
    */
@@ -241,8 +241,8 @@ export class GroupCoordinator {
     const codes = this.#topic.run(request.groupId, (shard) => shard.commit({ ...request, offsets }))
     if (others.length === 0) return codes
     const rest = endOfTurn(this.#options.clock).then(() => this.#commitEach(request, others))
-    // An earlier answer, even a refusal, would let the client commit newer offsets, which the rest
-    // would overwrite.
+    // An earlier response, even a refusal, would let the client commit newer offsets, which the
+    // rest would overwrite.
     await Promise.allSettled([codes, rest])
     return (await Promise.all([codes, rest])).flat()
   }

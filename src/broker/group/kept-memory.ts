@@ -25,7 +25,7 @@ const ASSIGNMENTS: ReadonlySet<string> = new Set<EpochRecord['type']>([
   'streams target',
 ])
 
-interface Piece {
+interface Entry {
   readonly clientHost: string
   readonly bytes: number
 }
@@ -37,7 +37,7 @@ interface Piece {
 export class KeptMemory {
   readonly #count: GroupCount
   /** Created on first use: 100,000 groups that only commit offsets need none. */
-  #pieces: Map<string, Piece> | undefined
+  #entries: Map<string, Entry> | undefined
   /** Host of the member stored last. Records that follow from it are charged to the same host. */
   #clientHost = ''
 
@@ -46,28 +46,28 @@ export class KeptMemory {
   }
 
   bytesOf(key: string): number {
-    return this.#pieces?.get(key)?.bytes ?? 0
+    return this.#entries?.get(key)?.bytes ?? 0
   }
 
-  set(key: string, piece: Piece): void {
+  set(key: string, entry: Entry): void {
     this.delete(key)
-    this.#pieces ??= new Map()
-    this.#pieces.set(key, piece)
-    this.#count.keep(piece.clientHost, piece.bytes)
+    this.#entries ??= new Map()
+    this.#entries.set(key, entry)
+    this.#count.keep(entry.clientHost, entry.bytes)
   }
 
   delete(key: string): void {
-    const piece = this.#pieces?.get(key)
-    if (piece === undefined) return
-    this.#pieces?.delete(key)
-    this.#count.keep(piece.clientHost, -piece.bytes)
+    const entry = this.#entries?.get(key)
+    if (entry === undefined) return
+    this.#entries?.delete(key)
+    this.#count.keep(entry.clientHost, -entry.bytes)
   }
 
   clear(): void {
-    for (const { clientHost, bytes } of this.#pieces?.values() ?? []) {
+    for (const { clientHost, bytes } of this.#entries?.values() ?? []) {
       this.#count.keep(clientHost, -bytes)
     }
-    this.#pieces = undefined
+    this.#entries = undefined
   }
 
   /** Updates the memory usage after a record has been replayed. */

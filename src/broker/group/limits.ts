@@ -8,7 +8,7 @@ export const MAX_NEW_GROUP_ID_LENGTH = 1_024
  * Maximum length of a client id within a member id, in UTF-16 code
  * units. Longer ones are truncated so that member ids stay storable.
  */
-export const MAX_CLIENT_ID_IN_MEMBER_ID = 255
+export const MAX_CLIENT_ID_LENGTH_IN_MEMBER_ID = 255
 
 /**
  * Same limit as for topic names. Together with the random part, the member id must still be

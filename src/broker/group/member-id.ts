@@ -1,5 +1,5 @@
 import type { Random } from '../../env/env.ts'
-import { MAX_CLIENT_ID_IN_MEMBER_ID } from './limits.ts'
+import { MAX_CLIENT_ID_LENGTH_IN_MEMBER_ID } from './limits.ts'
 
 /**
  * Creates a member id in Kafka's format, which people read: the instance id or client id, followed
@@ -17,7 +17,7 @@ export function newMemberId(
  * different string.
  */
 function shortened(clientId: string): string {
-  const cut = clientId.slice(0, MAX_CLIENT_ID_IN_MEMBER_ID)
+  const cut = clientId.slice(0, MAX_CLIENT_ID_LENGTH_IN_MEMBER_ID)
   const last = cut.charCodeAt(cut.length - 1)
   return last >= 0xd800 && last <= 0xdbff ? cut.slice(0, -1) : cut
 }

@@ -1,8 +1,8 @@
 import { KafkaError } from '#protocol'
 
 /**
- * Awaits a response of `Groups`. Resolves to undefined if the coordinator refuses, for example
- * because it is loading.
+ * Awaits a response of `GroupCoordinator`. Resolves to undefined if the coordinator refuses, for
+ * example because it is loading.
  */
 export async function unlessRefused<Value>(response: Promise<Value>): Promise<Value | undefined> {
   try {

@@ -26,7 +26,7 @@ import {
   type BatchDefect,
   clientDefectOf,
   damageOf,
-  MAX_RECORDS_TOLD,
+  MAX_RECORD_ERRORS,
   type Walk,
   walkRecords,
 } from '../../records/validate.ts'
@@ -203,7 +203,7 @@ function recordsOutside(
   const base = baseTimestampOf(batch, 0)
   const records = recordsOf(batch, 0, rules.limits)
   const batchIndexes: number[] = []
-  while (batchIndexes.length < MAX_RECORDS_TOLD && records.next()) {
+  while (batchIndexes.length < MAX_RECORD_ERRORS && records.next()) {
     const timestampMs = base + records.timestampDelta
     const isAllowed = timestampMs >= earliestAllowedMs && timestampMs <= latestAllowedMs
     if (!isAllowed && timestampMs !== NO_TIMESTAMP) batchIndexes.push(records.index)

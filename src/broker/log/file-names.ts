@@ -62,7 +62,7 @@ export function partitionOfFolder(name: string): PartitionName | undefined {
  * File names have at most 255 bytes. A temporary folder adds 40 to the name of the partition's
  * folder.
  */
-const MAX_BEFORE_UNIQUE = 215
+const MAX_FOLDER_PREFIX_LENGTH = 215
 
 /**
  * Returns the folder name as it begins the names of temporary folders: a long topic name is cut
@@ -71,7 +71,7 @@ const MAX_BEFORE_UNIQUE = 215
 export function shortened(folder: string): string {
   const dash = folder.lastIndexOf('-')
   const partition = folder.slice(dash)
-  return folder.slice(0, Math.min(dash, MAX_BEFORE_UNIQUE - partition.length)) + partition
+  return folder.slice(0, Math.min(dash, MAX_FOLDER_PREFIX_LENGTH - partition.length)) + partition
 }
 
 /** Folder of a deleted partition: `<topic>-<partition>.<unique>-delete`. `unique` has 32 digits. */

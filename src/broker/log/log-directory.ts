@@ -84,7 +84,7 @@ export class LogDirectory implements LogHome {
   wasClean = false
   /** True if records acknowledged before this start may be lost, because they were never synced. */
   mayHaveLost = false
-  /** True if the device failed under the previous process; see `doubt.ts`. */
+  /** True if the device failed under the previous process; see `sync-failure-marker.ts`. */
   #hasSyncFailure = false
   /** Runs writes of checkpoints one at a time. */
   readonly #turns = new SerialQueue()
@@ -195,7 +195,7 @@ export class LogDirectory implements LogHome {
       // followers.
       highWatermark: this.#highWatermarks.get(folder) ?? 0,
       cleanedOffset: this.#cleaned.get(folder),
-      doubtful: this.#hasSyncFailure,
+      syncFailed: this.#hasSyncFailure,
     }
     if (recoveryPoint !== undefined) {
       return { recoveryPoint, logStartOffset, clean: this.wasClean, ...noted }

@@ -63,7 +63,7 @@ const OPEN_AT_ONCE = 16
 /**
  * Limit on preferred directories for partitions that do not exist yet; the oldest entry is dropped.
  */
-const MAX_WISHES = 10_000
+const MAX_PREFERRED_DIRECTORIES = 10_000
 const SPACE_CHECK_MS = 2_000
 const MIN_INTERVAL_MS = 100
 /**
@@ -374,7 +374,7 @@ export class LogManager {
   /** Sets the directory in which the log of this partition is to be created. */
   prefer(topic: string, partition: number, directory: LogDirectory): void {
     this.#wishes.set(folderName(topic, partition), directory)
-    keepNewest(this.#wishes, MAX_WISHES)
+    keepNewest(this.#wishes, MAX_PREFERRED_DIRECTORIES)
   }
 
   /** True if all directories refuse records from producers. */

@@ -82,7 +82,7 @@ export interface LogOptions extends LogOwner {
   readonly directory: string
   readonly topic: string
   readonly partition: number
-  /** Undefined when the folder has no `partition.metadata`; see `Logs`. */
+  /** Undefined when the folder has no `partition.metadata`; see `LogManager`. */
   readonly topicId: string | undefined
 }
 
@@ -796,7 +796,7 @@ export class Log {
   }
 
   #closeFiles(): void {
-    // Answers in progress must not open them again: another log may be there by then.
+    // Responses in progress must not open them again: another log may be there by then.
     this.#reader.forgetHints()
     for (const segment of this.#segments) this.#context.openFiles.close(segment)
     this.#context.producerIds.forget(this.#producers)

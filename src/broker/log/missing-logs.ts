@@ -38,7 +38,7 @@ export class MissingLogs {
 
   /**
    * Reports whether a log that does not exist may be in a lacking directory. A later topic of the
-   * same name cannot have records there. `mayBeLost`: as in `Logs.create`.
+   * same name cannot have records there. `mayBeLost`: as in `LogManager.create`.
    */
   isOutOfReach(folder: string, topicId: string, mayBeLost: boolean): boolean {
     const lacked = this.#lackedDirectory

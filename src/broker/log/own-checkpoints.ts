@@ -47,8 +47,8 @@ export class OwnCheckpoints implements LogHome {
     const [logStartOffset, recoveryPoint] = pairs?.[0] ?? [0, 0]
     this.#recoveryPoint = recoveryPoint
     this.#logStartOffset = logStartOffset
-    const doubtful = hasSyncFailure(this.#env.disk, this.#directory)
-    return { recoveryPoint, logStartOffset, clean: wasClean && !doubtful, doubtful }
+    const syncFailed = hasSyncFailure(this.#env.disk, this.#directory)
+    return { recoveryPoint, logStartOffset, clean: wasClean && !syncFailed, syncFailed }
   }
 
   admits(): boolean {

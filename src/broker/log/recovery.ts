@@ -41,9 +41,9 @@ export interface LogHints {
   readonly clean: boolean
   /**
    * True after a failed sync: what is read above the recovery point may never have reached the disk
-   * (see `doubt.ts`).
+   * (see `sync-failure-marker.ts`).
    */
-  readonly doubtful?: boolean
+  readonly syncFailed?: boolean
 }
 
 export const NO_HINTS: LogHints = { recoveryPoint: 0, logStartOffset: 0, clean: false }
@@ -397,7 +397,7 @@ class Recovery {
     while (position < fileBytes && this.#endOffset < hints.recoveryPoint) {
       position = await this.#scanPastDamage(segment, position, fileBytes, resyncPositions)
     }
-    if (hints.doubtful) await rewrite(this.#open(segment), start, position)
+    if (hints.syncFailed) await rewrite(this.#open(segment), start, position)
     segment.ownFromBytes = fileBytes
     segment.knowsMaxTimestamp = true
     if (segment.sealed) segment.completeTimeIndex()

@@ -13,7 +13,7 @@ export interface PeersOptions {
   readonly login?: PeerLogin | undefined
 }
 
-/** Answers with metadata of the quorum have up to 8 MiB. */
+/** Responses with metadata of the quorum have up to 8 MiB. */
 const MAX_CONTROL_BYTES = 16 * 1024 * 1024
 
 /** Creates peers, and closes all of them when the broker stops. */

@@ -7,7 +7,7 @@ import type { LeaderState } from './leader-state.ts'
  */
 const SILENT_MS = 1_000
 /** Limit on each wait. */
-const PATIENCE_MS = 500
+const MAX_WAIT_MS = 500
 
 interface Wait {
   readonly offset: number
@@ -34,7 +34,7 @@ export class AppliedWaits {
   async until(offset: number): Promise<void> {
     if (this.#isDone(offset)) return
     await new Promise<void>((resolve) => {
-      const timer = this.#clock.after(PATIENCE_MS, () => this.#end(wait))
+      const timer = this.#clock.after(MAX_WAIT_MS, () => this.#end(wait))
       const wait: Wait = { offset, resolve, timer }
       this.#waits.add(wait)
     })

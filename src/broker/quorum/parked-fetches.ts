@@ -14,7 +14,7 @@ export interface ParkedFetch {
 /**
  * Each replica waits for one response at a time. Beyond this limit the oldest fetch is answered.
  */
-const MAX_PARKED = 1_000
+const MAX_PARKED_FETCHES = 1_000
 
 export class ParkedFetches {
   readonly #clock: Clock
@@ -27,7 +27,7 @@ export class ParkedFetches {
   add(fetch: ParkedFetch): void {
     const timer = this.#clock.after(fetch.maxWaitMs, () => this.#end(fetch, fetch.respond))
     this.#parked.set(fetch, timer)
-    if (this.#parked.size <= MAX_PARKED) return
+    if (this.#parked.size <= MAX_PARKED_FETCHES) return
     for (const oldest of this.#parked.keys()) {
       this.#end(oldest, oldest.respond)
       break

@@ -68,7 +68,7 @@ export interface RaftDriverOptions {
   readonly onWaiting?: OnWaiting | undefined
 }
 
-interface Requested {
+interface InboundRequest {
   readonly respond: (response: ControlResponseBody) => void
   readonly limits: FetchLimits
 }
@@ -104,7 +104,7 @@ export class RaftDriver implements MetadataLog {
   readonly #parked: ParkedFetches
   readonly #appliedWaits: AppliedWaits
   /** Requests of other nodes that are not answered yet, by token. */
-  readonly #requested = new Map<number, Requested>()
+  readonly #inbound = new Map<number, InboundRequest>()
   readonly #underWay = new Set<Promise<void>>()
   #lastToken = 0
   #raft: Raft | undefined
@@ -217,7 +217,7 @@ export class RaftDriver implements MetadataLog {
       logger: env.logger,
       raft: this.raft,
       bootstrap,
-      send: (place) => this.#discovery.stateAt(place),
+      stateAt: (place) => this.#discovery.stateAt(place),
       onWaiting: this.#options.onWaiting,
     })
     try {
@@ -295,7 +295,7 @@ export class RaftDriver implements MetadataLog {
     const raft = this.#started()
     const token = ++this.#lastToken
     return new Promise((resolve) => {
-      this.#requested.set(token, { respond: resolve, limits: known.limits })
+      this.#inbound.set(token, { respond: resolve, limits: known.limits })
       this.#run(raft.request(known.request, token, this.#nowMs))
     })
   }
@@ -343,7 +343,7 @@ export class RaftDriver implements MetadataLog {
     this.#pending.rejectAll(notController())
     this.#ready?.reject(notController())
     await this.#urgentRequestsEnded()
-    for (const token of this.#requested.keys()) this.#refuse(token)
+    for (const token of this.#inbound.keys()) this.#refuse(token)
     this.#parked.close()
     this.#appliedWaits.close()
     this.#transport.close()
@@ -476,8 +476,8 @@ export class RaftDriver implements MetadataLog {
     // Followers tell it, too: their epoch may be one that the controllers of the true log have not
     // reached.
     if (response.quorumFetch) response.quorumFetch.logOrigin = this.#storage.origin.id ?? null
-    this.#requested.get(token)?.respond(response)
-    this.#requested.delete(token)
+    this.#inbound.get(token)?.respond(response)
+    this.#inbound.delete(token)
   }
 
   #refuse(token: number): void {
@@ -486,9 +486,9 @@ export class RaftDriver implements MetadataLog {
   }
 
   #park({ token, request }: Extract<RaftAction, { type: 'serve' }>): void {
-    const requested = this.#requested.get(token)
-    if (requested === undefined) return
-    const { maxBytes, maxWaitMs } = requested.limits
+    const inbound = this.#inbound.get(token)
+    if (inbound === undefined) return
+    const { maxBytes, maxWaitMs } = inbound.limits
     this.#parked.add({
       offset: request.offset,
       highWatermark: request.highWatermark,

@@ -116,7 +116,7 @@ export class Raft {
    * itself.
    */
   #nextSendMs = 0
-  /** The only fetch in flight. Answers to earlier ones are ignored. */
+  /** The only fetch in flight. Responses to earlier ones are ignored. */
   #fetching: FetchRequest | undefined
   #loadingSnapshot: SnapshotId | undefined
   /**

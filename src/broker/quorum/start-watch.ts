@@ -14,7 +14,7 @@ export interface StartWatchOptions {
   /** Further addresses at which this node looks for the quorum. */
   readonly bootstrap: readonly NodeEndpoint[]
   /** Rejects if no node of this cluster answers. */
-  readonly send: (endpoint: NodeEndpoint) => Promise<QuorumResponse>
+  readonly stateAt: (endpoint: NodeEndpoint) => Promise<QuorumResponse>
   /** Called with every report. */
   readonly onWaiting?: OnWaiting | undefined
 }
@@ -84,9 +84,9 @@ export class StartWatch {
 
   /** Returns undefined if the controller could vote for this node, or be its leader. */
   async #obstacleAt(controller: string, place: Place): Promise<Obstacle | undefined> {
-    const { send } = this.#options
+    const { stateAt } = this.#options
     try {
-      const reason = this.#conflictWith(place, await send(place.endpoint))
+      const reason = this.#conflictWith(place, await stateAt(place.endpoint))
       return reason === undefined ? undefined : { controller, hasAnswered: true, reason }
     } catch (error) {
       if (!isNoResponse(error)) throw error

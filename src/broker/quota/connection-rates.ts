@@ -81,7 +81,7 @@ export class ConnectionRates {
   #record(kind: string, name: string, limit: number, { onlyAdmitted = false } = {}): number {
     if (limit === NO_LIMIT) return 0
     const nowMs = this.#clock.monotonicMs()
-    if (this.#byPlace.isCrowded) this.#byPlace.forgetIdle(nowMs)
+    if (this.#byPlace.isOverLimit) this.#byPlace.forgetIdle(nowMs)
     const rate = this.#byPlace.of(kind, null, name)
     rate.record(1, nowMs)
     const excessMs = rate.excessMs(limit, nowMs)

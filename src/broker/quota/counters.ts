@@ -30,7 +30,7 @@ export class Counters<Kind extends Counter> {
   }
 
   /** Reports whether idle counters should be forgotten. */
-  get isCrowded(): boolean {
+  get isOverLimit(): boolean {
     return this.#byClient.size >= 2 * MAX_COUNTERS_BY_CLIENT
   }
 

@@ -41,7 +41,7 @@ export class Usage {
   }
 
   /** Maximum size of a Fetch answer; a larger one would never fit into the quota. */
-  get mostFetchedBytes(): number {
+  get maxFetchedBytes(): number {
     if (this.#isExempt) return Infinity
     const { count, windowMs } = this.#sampling
     const limit = this.#limits.fetch?.limit ?? Infinity
@@ -113,11 +113,11 @@ export class Usage {
     return true
   }
 
-  #record({ limit, counter }: Allowance<SampledRate>, value: number, mostMs = Infinity): number {
+  #record({ limit, counter }: Allowance<SampledRate>, value: number, maxMs = Infinity): number {
     if (this.#isExempt) return 0
     const nowMs = this.#clock.monotonicMs()
     counter.record(value, nowMs)
-    const excessMs = Math.min(counter.excessMs(limit, nowMs), mostMs)
+    const excessMs = Math.min(counter.excessMs(limit, nowMs), maxMs)
     this.#pause(excessMs)
     return excessMs
   }

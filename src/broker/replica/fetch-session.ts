@@ -109,7 +109,7 @@ export class FetchSession {
   }
 
   /** Records what the response tells the client. */
-  answered(fetched: readonly PartitionFetched[]): void {
+  responded(fetched: readonly PartitionFetched[]): void {
     for (const { target, errorCode, highWatermark, logStartOffset, records } of fetched) {
       // After an error, the next successful response must name the partition, even if its bounds
       // have not changed.

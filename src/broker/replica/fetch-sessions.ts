@@ -11,7 +11,7 @@ export interface FetchContext {
   /** True if the response names only partitions with news. */
   readonly incremental: boolean
   /** Records the response in the session. Returns the session id to send, 0 for none. */
-  answered(fetched: readonly PartitionFetched[]): number
+  responded(fetched: readonly PartitionFetched[]): number
   /**
    * Session id to send in a response without the fetched records, which then still count as news.
    */
@@ -75,7 +75,7 @@ export class FetchSessions {
       targets,
       incremental: false,
       postponed: 0,
-      answered: (fetched) => this.#create(targets, { byId, privileged }, fetched),
+      responded: (fetched) => this.#create(targets, { byId, privileged }, fetched),
     }
   }
 
@@ -100,8 +100,8 @@ export class FetchSessions {
       targets: session.targets,
       incremental: true,
       postponed: session.id,
-      answered: (fetched) => {
-        session.answered(fetched)
+      responded: (fetched) => {
+        session.responded(fetched)
         return session.id
       },
     }
@@ -115,7 +115,7 @@ export class FetchSessions {
     while (this.#evictIdle(ABANDONED_MS));
     if (targets.length === 0 || !this.#makeRoom(targets.length, kind.privileged)) return 0
     const session = new FetchSession(this.#newId(), kind, targets, this.#clock.monotonicMs())
-    session.answered(fetched)
+    session.responded(fetched)
     this.#sessions.set(session.id, session)
     this.#targetCount += session.size
     return session.id
@@ -194,5 +194,5 @@ export class FetchSessions {
 }
 
 function withoutSession(targets: readonly PartitionFetch[]): FetchContext {
-  return { targets, incremental: false, postponed: 0, answered: () => 0 }
+  return { targets, incremental: false, postponed: 0, responded: () => 0 }
 }

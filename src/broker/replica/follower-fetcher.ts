@@ -47,7 +47,7 @@ const BRIEF_WAIT_MS_PER_PARTITION = 0.05
  * Limit on the partitions that one request adds to the session. Other requests wait while the
  * leader reads them, and it refuses longer lists.
  */
-const MAX_NAMED = 1_000
+const MAX_ADDED_PARTITIONS = 1_000
 /** Limit on a single wait, since the rate may be raised in the meantime. */
 const MAX_THROTTLE_MS = 1_000
 
@@ -260,12 +260,12 @@ export class FollowerFetcher {
     // the same records again.
     const told = news.filter((followed) => {
       const isHeld = !isFull && followed.told !== undefined
-      return isHeld || ++named <= MAX_NAMED
+      return isHeld || ++named <= MAX_ADDED_PARTITIONS
     })
     const isComplete = told.length === news.length
     if (!isComplete) this.#putLast(told)
-    const forgotten = isFull ? [] : this.#forgotten.slice(0, MAX_NAMED)
-    this.#forgotten = isFull ? [] : this.#forgotten.slice(MAX_NAMED)
+    const forgotten = isFull ? [] : this.#forgotten.slice(0, MAX_ADDED_PARTITIONS)
+    this.#forgotten = isFull ? [] : this.#forgotten.slice(MAX_ADDED_PARTITIONS)
     const maxBytes = config.get('replica.fetch.max.bytes')
     return {
       replicaState: { replicaId: brokerId, replicaEpoch: brokerEpoch() },

@@ -28,7 +28,7 @@ import type {
 import type { Partition } from './partition.ts'
 import { appended } from './pending-appends.ts'
 
-/** The part of `Replicas` that a coordinator's log needs. */
+/** The part of `ReplicaManager` that a coordinator's log needs. */
 export interface OpenPartitions {
   find(topic: string, byId: boolean, index: number): Partition | undefined
   absence(topic: string, byId: boolean, index: number): ErrorCode

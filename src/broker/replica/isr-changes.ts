@@ -34,13 +34,13 @@ interface Change {
    * leader. It is then not sent.
    */
   readonly isWanted: () => boolean
-  readonly answered: (altered: PartitionAltered) => void
+  readonly onResponse: (altered: PartitionAltered) => void
 }
 
 const FIRST_RETRY_MS = 50
 const MAX_RETRY_MS = 1_000
 /** Limit on the partitions in one request: the failure of a broker may affect all of them. */
-const MAX_PER_REQUEST = 2_000
+const MAX_PARTITIONS_PER_REQUEST = 2_000
 
 /**
  * Sends ISR changes to the controller, batched, with one request in flight. Unanswered changes are
@@ -71,7 +71,9 @@ export class IsrChanges {
   async #run(): Promise<void> {
     let retryMs = FIRST_RETRY_MS
     while (this.#waiting.length > 0) {
-      const changes = this.#waiting.splice(0, MAX_PER_REQUEST).filter(({ isWanted }) => isWanted())
+      const changes = this.#waiting
+        .splice(0, MAX_PARTITIONS_PER_REQUEST)
+        .filter(({ isWanted }) => isWanted())
       if (changes.length === 0) continue
       const altered = await this.#send(changes)
       if (this.#stopped) return
@@ -82,9 +84,9 @@ export class IsrChanges {
         continue
       }
       retryMs = FIRST_RETRY_MS
-      for (const [index, { answered }] of changes.entries()) {
+      for (const [index, { onResponse }] of changes.entries()) {
         const response = altered[index]
-        if (response !== undefined) answered(response)
+        if (response !== undefined) onResponse(response)
       }
     }
     this.#running = false

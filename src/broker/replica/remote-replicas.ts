@@ -331,14 +331,14 @@ export class RemoteReplicas {
         lacking,
       },
       isWanted,
-      answered: (altered) => {
-        if (isWanted()) this.#answered(altered, () => this.#submit(inSync, lacking))
+      onResponse: (altered) => {
+        if (isWanted()) this.#handleResponse(altered, () => this.#submit(inSync, lacking))
       },
     })
   }
 
   /** Applies the controller's answer to a proposal. */
-  #answered(altered: PartitionAltered, submitAgain: () => void): void {
+  #handleResponse(altered: PartitionAltered, submitAgain: () => void): void {
     const { errorCode, leaderEpoch, partitionEpoch, inSyncReplicas } = altered
     const { topic, index } = this.#partition
     if (errorCode === ErrorCode.NONE) {

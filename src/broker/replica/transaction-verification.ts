@@ -76,7 +76,7 @@ async function verify(
 ): Promise<readonly ErrorCode[]> {
   const requested = partitions.filter((_, index) => verifications[index] !== undefined)
   const responses =
-    requested.length === 0 ? [] : await responsesOf(host, writer, joining, requested)
+    requested.length === 0 ? [] : await askCoordinator(host, writer, joining, requested)
   let next = 0
   return verifications.map((verification) => {
     if (verification === undefined) return ErrorCode.NONE
@@ -86,7 +86,7 @@ async function verify(
   })
 }
 
-async function responsesOf(
+async function askCoordinator(
   { config, coordinators }: VerificationHost,
   writer: TransactionalWriter,
   joining: Joining,

@@ -39,7 +39,7 @@ export interface Turn {
 /**
  * Admits transactional batches to a log only while their transaction is open there, or if the
  * coordinator has just confirmed that the partition belongs to it. Each query has its own object,
- * which the marker of its transaction voids: a late answer about an earlier transaction admits
+ * which the marker of its transaction voids: a late response about an earlier transaction admits
  * nothing.
  */
 export class Verifications {

@@ -35,23 +35,23 @@ export class ConnectionQuotas {
     this.#options = options
   }
 
-  /** Calls `enter` once the connection may be served, and never if it is refused. */
-  knock(socket: Socket, listener: ListenerOptions, enter: () => void): void {
+  /** Calls `serve` once the connection may be served, and never if it is refused. */
+  knock(socket: Socket, listener: ListenerOptions, serve: () => void): void {
     const { remoteAddress: address } = socket.addresses
     const refusal = this.#refusal(listener, address)
     if (refusal !== undefined) {
-      this.#sendAway(socket, refusal)
+      this.#refuse(socket, refusal)
       return
     }
     const { name, internal = false } = listener
     const admission = this.#options.rates?.admit({ listener: name, address, internal })
     if (admission === undefined || admission.afterMs === 0) {
-      this.#letIn(listener, address, enter)
+      this.#admit(listener, address, serve)
       return
     }
     const { isRefused, afterMs } = admission
     if (this.#waiting.size >= MAX_WAITING_CONNECTIONS) {
-      this.#sendAway(socket, 'too many new connections')
+      this.#refuse(socket, 'too many new connections')
       return
     }
     const timer = this.#options.clock.after(afterMs, () => {
@@ -59,8 +59,8 @@ export class ConnectionQuotas {
       const late = isRefused
         ? 'too many new connections from one address'
         : this.#refusal(listener, address)
-      if (late === undefined) this.#letIn(listener, address, enter)
-      else this.#sendAway(socket, late)
+      if (late === undefined) this.#admit(listener, address, serve)
+      else this.#refuse(socket, late)
     })
     this.#waiting.set(socket, timer)
   }
@@ -76,19 +76,19 @@ export class ConnectionQuotas {
   close(): void {
     for (const [socket, timer] of this.#waiting) {
       timer.cancel()
-      this.#sendAway(socket, 'shutdown')
+      this.#refuse(socket, 'shutdown')
     }
     this.#waiting.clear()
   }
 
-  #letIn(listener: ListenerOptions, address: string, enter: () => void): void {
+  #admit(listener: ListenerOptions, address: string, serve: () => void): void {
     this.#connections++
     count(this.#byListener, listener.name, 1)
     count(this.#byAddress, address, 1)
-    enter()
+    serve()
   }
 
-  #sendAway(socket: Socket, reason: CloseReason): void {
+  #refuse(socket: Socket, reason: CloseReason): void {
     this.#options.refused(reason, socket.addresses.remoteAddress)
     socket.destroy()
   }
@@ -101,8 +101,8 @@ export class ConnectionQuotas {
     const ofListener = config.getFor(name, 'max.connections')
     if ((this.#byListener.get(name) ?? 0) >= ofListener) return 'too many connections'
     if (internal) return undefined
-    const most = addressOverrides.get(address) ?? maxConnectionsPerAddress
-    if ((this.#byAddress.get(address) ?? 0) < most) return undefined
+    const maxOfAddress = addressOverrides.get(address) ?? maxConnectionsPerAddress
+    if ((this.#byAddress.get(address) ?? 0) < maxOfAddress) return undefined
     return 'too many connections from one address'
   }
 }

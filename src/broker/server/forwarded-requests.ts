@@ -51,13 +51,21 @@ export class ForwardedRequests implements ControlReceiver {
     const request = read(entry, forwarded)
     const caller = new ForwardedCaller(forwarded)
     const usage = this.#quotas.usageOf(forwarded.principal.name, clientId)
-    const call = { apiVersion, clientId, caller, broker, usage, isForwarded: true, configRefusal }
+    const context = {
+      apiVersion,
+      clientId,
+      caller,
+      broker,
+      usage,
+      isForwarded: true,
+      configRefusal,
+    }
     let body: Buffer
     let isFinal = false
     try {
       const response = await (isLong(entry, forwarded.body.length)
-        ? handleLong(entry, call, request, broker.clock)
-        : entry.handle(call, request))
+        ? handleLong(entry, context, request, broker.clock)
+        : entry.handle(context, request))
       assert(typeof response !== 'symbol', 'whatever is forwarded has an answer')
       const writer = new Writer()
       entry.writeResponse(writer, throttled(response, usage?.throttleMs ?? 0), apiVersion)

@@ -74,7 +74,7 @@ export class RequestDispatcher {
 
   /** Reads the rest of the header whose fixed part `host.header` has just read. */
   readHeader(entry: ApiEntry, bytes: Buffer, start: number, end: number): RequestContext {
-    const { header, context: broker, quotas } = this.#host
+    const { header, quotas } = this.#host
     const { apiVersion } = header
     header.expectedClientId = this.#clientId
     header.readRest(bytes, start, end, apiVersion >= entry.flexibleSince)
@@ -84,7 +84,7 @@ export class RequestDispatcher {
     }
     const caller = this.#client
     const usage = entry.nodesOnly ? undefined : quotas?.usageOf(caller.principal.name, clientId)
-    return { apiVersion, clientId, caller, broker, usage }
+    return { apiVersion, clientId, caller, broker: this.#host.context, usage }
   }
 
   /**

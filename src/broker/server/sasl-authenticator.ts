@@ -46,8 +46,8 @@ export class SaslAuthenticator {
   }
 
   /**
-   * Checks a bare token. Calls `respond` with the frame of the response, which has no header either,
-   * or else `failed`.
+   * Checks a bare token. Calls `respond` with the frame of the response, which has no header
+   * either, or else `failed`.
    */
   checkRawToken(
     token: Buffer,

@@ -19,7 +19,7 @@ export class UnsentResponses {
   queuedMemoryBytes = 0
   readonly #host: UnsentResponsesHost
   readonly #socket: Socket
-  /** Answers of this turn, which the socket gets at its end. */
+  /** Responses of this turn, which the socket gets at its end. */
   #chunks: Chunk[] = []
   #chunkBytes = 0
   #progress = 0

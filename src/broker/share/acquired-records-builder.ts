@@ -12,7 +12,7 @@ export interface Taken {
   readonly sizeBytes: number
 }
 
-/** Collects these from one piece of the log after the other. Adjacent batches share one buffer. */
+/** Collects these from one slice of the log after the other. Adjacent batches share one buffer. */
 export class AcquiredRecordsBuilder implements Taken {
   readonly acquisition: Acquisition
   readonly records: Buffer[] = []

@@ -132,9 +132,9 @@ export class ShareFetch {
       if (acquisition.isOver || sizeBytes >= maxBytes || (sizeBytes > 0 && memory.isFull)) break
       if (index % PIECE_SIZE === 0) {
         if (index > 0) await endOfTurn(this.#clock)
-        const piece = keys.slice(index, index + PIECE_SIZE)
-        this.#each(piece, (partition) => partition.prepare())
-        this.#openedCount = Math.max(this.#openedCount, index + piece.length)
+        const chunk = keys.slice(index, index + PIECE_SIZE)
+        this.#each(chunk, (partition) => partition.prepare())
+        this.#openedCount = Math.max(this.#openedCount, index + chunk.length)
       }
       try {
         const room = maxBytes - sizeBytes

@@ -171,7 +171,7 @@ export class SharePartition {
   }
 
   /**
-   * Acquires records from one piece of the log, in which `position` is the next expected offset.
+   * Acquires records from one slice of the log, in which `position` is the next expected offset.
    * Returns the offset after it.
    */
   #takeFrom(
@@ -288,7 +288,7 @@ export class SharePartition {
     if (this.#failure !== undefined) return
     const { logger } = this.#options
     logger.info({ ...this.key, err: error }, 'the state of a share group is read again')
-    this.close(responseTo(error))
+    this.close(clientErrorOf(error))
   }
 
   close(error: KafkaError): void {
@@ -418,7 +418,7 @@ function goOn(): void {}
  * Converts an error to one that the Java client knows for a partition;
  * on others, it fails. NOT_LEADER_OR_FOLLOWER makes it retry.
  */
-function responseTo(error: unknown): KafkaError {
+function clientErrorOf(error: unknown): KafkaError {
   if (!(error instanceof KafkaError)) return new KafkaError(ErrorCode.UNKNOWN_SERVER_ERROR)
   const isKnown = KNOWN_TO_CLIENTS.has(error.code)
   return isKnown ? error : new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER, error.message)

@@ -2,7 +2,7 @@ import { type controlWire, ErrorCode, KafkaError, toNumber } from '#protocol'
 import type { StateAction } from './share-coordinator-shard.ts'
 import { type ShareKey, type ShareState, stateBatchOf } from './state-records.ts'
 
-// Converts the share group messages of control.proto from and to the types of this room. Absent
+// Converts the share group messages of control.proto from and to the types of this module. Absent
 // fields have proto3's defaults.
 
 type WireRequest = controlWire.control.ShareStateRequest.$Properties

@@ -19,7 +19,7 @@ import { type PushedSeries, pushedSeries } from './pushed-series.ts'
 import { type Subscription, Subscriptions, type TelemetryClient } from './subscriptions.ts'
 
 /** Characters of the name and labels of one series. */
-const MAX_SERIES_TEXT = 500
+const MAX_SERIES_LENGTH = 500
 /**
  * A client is forgotten after this many silent intervals, but not before the minimum below, as in
  * Kafka.
@@ -111,7 +111,7 @@ export class ClientTelemetry {
     const most = this.#config.get('ottla.client.telemetry.max.clients')
     if (this.#clients.size >= most) this.#makeRoom()
     if (this.#clients.size >= most) throw new KafkaError(ErrorCode.THROTTLING_QUOTA_EXCEEDED)
-    const clientId = client.client_id.slice(0, MAX_SERIES_TEXT)
+    const clientId = client.client_id.slice(0, MAX_SERIES_LENGTH)
     const pushing = { subscription, pushedAtMs: 0, hasEnded: false, clientId, series: new Map() }
     this.#clients.set(client.client_instance_id, pushing)
     return pushing
@@ -127,7 +127,7 @@ export class ClientTelemetry {
     for (const one of pushedSeries(decoded(this.#decompressed(push, limits)))) {
       if (series.size >= most) break
       const key = JSON.stringify([one.name, Object.entries(one.labels).sort()])
-      if (key.length > MAX_SERIES_TEXT) continue
+      if (key.length > MAX_SERIES_LENGTH) continue
       const value = one.isDelta ? (before.get(key)?.value ?? 0) + one.value : one.value
       series.set(key, { ...one, value })
     }

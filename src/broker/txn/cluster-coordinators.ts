@@ -43,7 +43,7 @@ export class ClusterCoordinators implements Coordinators {
 
   /**
    * Asks another broker. The wait for the previous transaction to complete happens here, because
-   * there it would delay the answers to later requests.
+   * there it would delay the responses to later requests.
    */
   async #joinElsewhere(coordinatorId: number, request: JoinRequest): Promise<readonly ErrorCode[]> {
     const { clock, others } = this.#options

@@ -2,7 +2,7 @@ import { type controlWire, toNumber } from '#protocol'
 import type { JoinRequest } from './add-partitions.ts'
 import type { MarkedPartition, MarkersToWrite } from './markers.ts'
 
-// Converts between the transaction messages of control.proto and the types of this room. Absent
+// Converts between the transaction messages of control.proto and the types of this module. Absent
 // fields have proto3's defaults.
 
 type TransactionEnd = controlWire.control.TransactionEnd.$Properties

@@ -44,8 +44,8 @@ export class Authorizer {
   }
 
   /**
-   * Returns the permissions of the asker under these ACLs. The result is cached per asker, until
-   * the principal or the map changes.
+   * Returns the permissions of the requester under these ACLs. The result is cached per requester,
+   * until the principal or the map changes.
    */
   accessOf(requester: Requester, acls: ReadonlyMap<string, Acl>): Access {
     const known = this.#accesses.get(requester)
@@ -69,7 +69,7 @@ export class Authorizer {
 }
 
 /** Maximum number of cached decisions per connection. At the limit the cache is cleared. */
-const MAX_REMEMBERED = 4_096
+const MAX_CACHED_DECISIONS = 4_096
 const OPERATION_CODES = 16
 
 /** Permissions of one principal from one host, under one set of ACLs. */
@@ -108,7 +108,7 @@ export class Access {
     const known = byName?.get(name)
     if (known !== undefined) return known
     const decision = this.#decide(operation, resourceType, name)
-    if (this.#remembered >= MAX_REMEMBERED) {
+    if (this.#remembered >= MAX_CACHED_DECISIONS) {
       this.#decisions.clear()
       this.#remembered = 0
       byName = undefined

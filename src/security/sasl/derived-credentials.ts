@@ -6,7 +6,7 @@ import {
   saltedPassword,
 } from './scram.ts'
 
-const MAX_KEPT = 10_000
+const MAX_CACHED_CREDENTIALS = 10_000
 
 /**
  * SCRAM credentials of configured users and delegation tokens, whose passwords this broker knows.
@@ -22,7 +22,7 @@ export class DerivedCredentials {
     if (kept !== undefined) return kept
     const salted = saltedPassword(mechanism, password, salt, MIN_ITERATIONS)
     const credential = credentialFrom(mechanism, salted, salt, MIN_ITERATIONS)
-    if (this.#kept.size >= MAX_KEPT) this.#kept.clear()
+    if (this.#kept.size >= MAX_CACHED_CREDENTIALS) this.#kept.clear()
     this.#kept.set(key, credential)
     return credential
   }

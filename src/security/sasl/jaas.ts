@@ -10,7 +10,7 @@ export class JaasError extends Error {
 }
 
 const CONTROL_FLAGS = new Set(['required', 'requisite', 'sufficient', 'optional'])
-const MAX_TEXT = 1024 * 1024
+const MAX_TEXT_LENGTH = 1024 * 1024
 
 /** Parses the value of `sasl.jaas.config`: entries without a context. Throws `JaasError`. */
 export function parseJaas(text: string): JaasEntry[] {
@@ -95,7 +95,7 @@ class Tokens {
  * comments are skipped.
  */
 function tokensOf(text: string): Token[] {
-  if (text.length > MAX_TEXT) throw new JaasError('is too long')
+  if (text.length > MAX_TEXT_LENGTH) throw new JaasError('is too long')
   const pattern =
     /\s+|\/\/[^\n]*|#[^\n]*|\/\*[\s\S]*?\*\/|"((?:\\[\s\S]|[^"\\])*)"|'((?:\\[\s\S]|[^'\\])*)'|([{};=])|([^\s{};="']+)/y
   const tokens: Token[] = []

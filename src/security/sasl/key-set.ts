@@ -34,7 +34,7 @@ export interface KeySetOptions {
   readonly retryBackoffMaxMs: number
 }
 
-const MAX_BYTES = 1024 * 1024
+const MAX_KEY_SET_BYTES = 1024 * 1024
 const GET_TIMEOUT_MS = 5_000
 /**
  * Minimum age before an unknown key id triggers a refresh, since tokens may name keys that do not
@@ -109,7 +109,7 @@ export class KeySet {
     const { readFile, httpGet } = this.#options
     if (this.#url.protocol === 'file:') return readFile(filePath(this.#url))
     assert(httpGet !== undefined, 'the constructor saw it')
-    return httpGet(this.#url, { timeoutMs: GET_TIMEOUT_MS, maxBytes: MAX_BYTES })
+    return httpGet(this.#url, { timeoutMs: GET_TIMEOUT_MS, maxBytes: MAX_KEY_SET_BYTES })
   }
 
   /**
@@ -142,7 +142,8 @@ function filePath({ pathname }: URL): string {
 }
 
 function parseKeySet(content: Buffer): PublishedKeys {
-  if (content.length > MAX_BYTES) throw new KeySetError(`has more than ${MAX_BYTES} bytes`)
+  if (content.length > MAX_KEY_SET_BYTES)
+    throw new KeySetError(`has more than ${MAX_KEY_SET_BYTES} bytes`)
   let parsed: unknown
   try {
     parsed = JSON.parse(content.toString('utf8'))

@@ -10,8 +10,8 @@ type Password = Parameters<SaltPassword>
 
 const derive = promisify(pbkdf2)
 /** More than connections at a time: only clients that leave without the response get so far. */
-const MAX_WAITING = 256
-const MAX_KEPT = 1000
+const MAX_WAITING_PASSWORDS = 256
+const MAX_CACHED_PASSWORDS = 1000
 
 /**
  * Salts passwords for SCRAM in another thread, and one at a time: the disk needs these threads,
@@ -53,7 +53,7 @@ export class PasswordSalting {
 
   #inTurn(client: string, [mechanism, password, salt, iterations]: Password): Promise<Buffer> {
     const own = this.#waiting.get(client) ?? []
-    if (own.length >= MAX_WAITING) throw new SaslFailure('too many logins at a time')
+    if (own.length >= MAX_WAITING_PASSWORDS) throw new SaslFailure('too many logins at a time')
     const { name, length } = hashOf(mechanism)
     return new Promise((resolve, reject) => {
       const run = () =>
@@ -79,7 +79,7 @@ export class PasswordSalting {
 
   #keep(password: Password, salted: Buffer): void {
     this.#kept.set(this.#nameOf(password), this.#masked(salted, password))
-    keepNewest(this.#kept, MAX_KEPT)
+    keepNewest(this.#kept, MAX_CACHED_PASSWORDS)
   }
 
   #nameOf(password: Password): string {

@@ -22,7 +22,7 @@ export const alterClientQuotas: Handler<'AlterClientQuotas'> = async (context, r
   const outcomes = await inChunks(
     { clock, controller, whole: validateOnly || areTooMany(alterations) },
     alterations,
-    (piece) => controller.alterClientQuotas(piece, validateOnly),
+    (chunk) => controller.alterClientQuotas(chunk, validateOnly),
     (_alteration, error): Outcome<undefined> => ({ error }),
   )
   return {

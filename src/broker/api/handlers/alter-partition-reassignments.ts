@@ -23,7 +23,7 @@ export const alterPartitionReassignments: Handler<'AlterPartitionReassignments'>
   const outcomes = await inChunks(
     { clock, controller },
     reassignments,
-    (piece) => controller.alterReassignments(piece, { allowReplicationFactorChange }),
+    (chunk) => controller.alterReassignments(chunk, { allowReplicationFactorChange }),
     (_, error) => {
       refusal = error
       return { error }

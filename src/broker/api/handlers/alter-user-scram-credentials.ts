@@ -29,10 +29,10 @@ export const alterUserScramCredentials: Handler<'AlterUserScramCredentials'> = a
   const outcomes = await inChunks(
     { clock, controller },
     [...users.values()],
-    (piece) =>
+    (chunk) =>
       controller.alterScramCredentials(
-        piece.flatMap((user) => user.deletions),
-        piece.flatMap((user) => user.upsertions),
+        chunk.flatMap((user) => user.deletions),
+        chunk.flatMap((user) => user.upsertions),
       ),
     ({ key }, error): [string, Outcome<undefined>] => [key, { error }],
   )

@@ -15,7 +15,7 @@ export const createAcls: Handler<'CreateAcls'> = async ({ broker }, { creations 
     return { throttleTimeMs: 0, results: creations.map(() => refusal) }
   }
   const changes = creations.map(({ resourcePatternType: patternType, ...acl }, index) => ({
-    // An ACL may appear twice, also in different pieces: the second one exists already.
+    // An ACL may appear twice, also in different chunks: the second one exists already.
     key: String(index),
     size: 1,
     acl: { ...acl, patternType },
@@ -23,7 +23,7 @@ export const createAcls: Handler<'CreateAcls'> = async ({ broker }, { creations 
   const outcomes = await inChunks(
     { clock, controller },
     changes,
-    (piece) => controller.createAcls(piece.map(({ acl }) => acl)),
+    (chunk) => controller.createAcls(chunk.map(({ acl }) => acl)),
     (_change, error): Outcome<undefined> => ({ error }),
   )
   return { throttleTimeMs: 0, results: outcomes.map(({ error }) => errorFields(error)) }

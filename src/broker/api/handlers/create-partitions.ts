@@ -26,7 +26,7 @@ export const createPartitions: Handler<'CreatePartitions'> = async (context, req
   const outcomes = await inChunks(
     { clock, controller, whole: validateOnly || areTooMany(topics) },
     topics,
-    (piece) => controller.topics.createPartitions(piece, { validateOnly, timeoutMs, charge }),
+    (chunk) => controller.topics.createPartitions(chunk, { validateOnly, timeoutMs, charge }),
     ({ name }, error): [string, Outcome<string>] => [name, { error }],
   )
   return {

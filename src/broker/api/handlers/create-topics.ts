@@ -38,12 +38,12 @@ export const createTopics: Handler<'CreateTopics'> = async (context, request) =>
   const { validateOnly } = request
   const timeoutMs = context.isForwarded ? undefined : request.timeoutMs
   const charge = chargePartitions(context, FIRST_VERSION_REFUSED_BY_QUOTA)
-  // Topics that are only validated do not exist for the next piece.
+  // Topics that are only validated do not exist for the next chunk.
   const whole = validateOnly || areTooMany(topics)
   const outcomes = await inChunks(
     { clock, controller, whole },
     topics,
-    (piece) => controller.topics.createTopics(piece, { validateOnly, timeoutMs, charge }),
+    (chunk) => controller.topics.createTopics(chunk, { validateOnly, timeoutMs, charge }),
     ({ name }, error): [string, Outcome<CreatedTopic>] => [name, { error }],
   )
   const drafts = new ConfigDrafts(entryDraft)

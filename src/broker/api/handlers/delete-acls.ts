@@ -20,7 +20,7 @@ export const deleteAcls: Handler<'DeleteAcls'> = async ({ broker }, { filters })
     }
   }
   const changes = filters.map((filter, index) => ({
-    // A filter may appear twice, also in different pieces: the second one finds nothing more.
+    // A filter may appear twice, also in different chunks: the second one finds nothing more.
     key: String(index),
     size: 1,
     filter: aclFilter(filter),
@@ -28,7 +28,7 @@ export const deleteAcls: Handler<'DeleteAcls'> = async ({ broker }, { filters })
   const outcomes = await inChunks(
     { clock, controller },
     changes,
-    (piece) => controller.deleteAcls(piece.map(({ filter }) => filter)),
+    (chunk) => controller.deleteAcls(chunk.map(({ filter }) => filter)),
     (_change, error): Outcome<AclsDeleted> => ({ error }),
   )
   return {

@@ -15,7 +15,7 @@ const FIRST_VERSION_REFUSED_BY_QUOTA = 5
 export const deleteTopics: Handler<'DeleteTopics'> = async (context, request) => {
   const { clock, controller, metadata } = context.broker
   const { topicsById, topicsByName } = metadata.current
-  const targets = requested(request, context.apiVersion).map(({ name, topicId }) => {
+  const targets = requestedTopics(request, context.apiVersion).map(({ name, topicId }) => {
     const topic = name === null ? topicsById.get(topicId) : topicsByName.get(name)
     const key = topic?.topicId ?? name ?? topicId
     return { key, name, topicId, size: topic?.partitions.length ?? 0 }
@@ -24,7 +24,7 @@ export const deleteTopics: Handler<'DeleteTopics'> = async (context, request) =>
   const results = await inChunks(
     { clock, controller },
     targets,
-    (piece) => controller.topics.deleteTopics(piece, charge),
+    (chunk) => controller.topics.deleteTopics(chunk, charge),
     ({ name, topicId }, error): DeletedTopic => ({ name, topicId, error }),
   )
   return {
@@ -41,7 +41,10 @@ export const deleteTopics: Handler<'DeleteTopics'> = async (context, request) =>
   }
 }
 
-function requested(request: DeleteTopicsRequest, apiVersion: number): readonly TopicToDelete[] {
+function requestedTopics(
+  request: DeleteTopicsRequest,
+  apiVersion: number,
+): readonly TopicToDelete[] {
   if (apiVersion >= 6) return request.topics
   return request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }))
 }

@@ -37,56 +37,53 @@ const FIRST_VERSION_WITH_MAX_BYTES = 3
 // Reads whole batches below the high watermark, or the last stable offset, from partitions in
 // request order. Waits up to maxWaitMs for minBytes. The first batch of a response is complete even
 // if it exceeds all limits.
-// v0, v1: messages of magic 0. v2: magic 1. v3: limit for the whole answer, no partial messages.
+// v0, v1: messages of magic 0. v2: magic 1. v3: limit for the whole response, no partial messages.
 // v4: batches (KIP-98). v5: log start offset. v7: sessions (KIP-227). v9: leader epoch fencing
 // (KIP-320). v11: rack, and a follower in the client's rack (KIP-392). v12: flexible, diverging
 // epoch. v13: topic ids (KIP-516). v15: replica state, which brokers need to fetch as followers
 // (KIP-903). v16: leader hints (KIP-951). v17, v18: fields for followers only.
-export const fetch: Handler<'Fetch'> = (requestContext, request) => {
-  const byId = requestContext.apiVersion >= 13
+export const fetch: Handler<'Fetch'> = (context, request) => {
+  const byId = context.apiVersion >= 13
   const follower = followerOf(request)
   if (follower !== undefined) {
-    const refusal = requestContext.broker.replicas.refusalOf(follower)
+    const refusal = context.broker.replicas.refusalOf(follower)
     if (refusal !== ErrorCode.NONE) return refuseReplica(request, refusal)
   }
-  const access = accessOf(requestContext)
+  const access = accessOf(context)
   if (follower !== undefined && access?.mayOnCluster(Operation.CLUSTER_ACTION) === false) {
     return refuseReplica(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
   }
-  const context = requestContext.broker.fetchSessions.open(request, byId, follower !== undefined)
-  if (typeof context === 'number') {
-    return { throttleTimeMs: 0, errorCode: context, sessionId: 0, responses: [] }
+  const fetchContext = context.broker.fetchSessions.open(request, byId, follower !== undefined)
+  if (typeof fetchContext === 'number') {
+    return { throttleTimeMs: 0, errorCode: fetchContext, sessionId: 0, responses: [] }
   }
-  if (follower !== undefined) requestContext.usage?.exempt()
+  if (follower !== undefined) context.usage?.exempt()
   const maxBytes = Math.min(
     Math.max(request.maxBytes, 0),
-    requestContext.broker.config.get('fetch.max.bytes'),
-    requestContext.usage?.mostFetchedBytes ?? Infinity,
+    context.broker.config.get('fetch.max.bytes'),
+    context.usage?.maxFetchedBytes ?? Infinity,
   )
   const isClient = access !== undefined && follower === undefined
   const { allowed, refused } = isClient
-    ? divided(context.targets, (target) => mayRead(requestContext, access, target))
-    : { allowed: context.targets, refused: NONE_REFUSED }
-  const reading = new Fetch(requestContext.broker.replicas, requestContext.broker.clock, allowed, {
+    ? divided(fetchContext.targets, (target) => mayRead(context, access, target))
+    : { allowed: fetchContext.targets, refused: NONE_REFUSED }
+  const reading = new Fetch(context.broker.replicas, context.broker.clock, allowed, {
     maxWaitMs: request.maxWaitMs,
     minBytes: Math.min(request.minBytes, maxBytes),
     maxBytes,
     readCommitted: request.isolationLevel === READ_COMMITTED,
     follower,
     rackId: follower === undefined ? request.rackId : '',
-    onlyNews: context.incremental,
-    sendsFiles: requestContext.caller.sendsFiles,
-    messages:
-      requestContext.apiVersion < FIRST_VERSION_WITH_BATCHES
-        ? messagesFor(requestContext)
-        : undefined,
+    onlyNews: fetchContext.incremental,
+    sendsFiles: context.caller.sendsFiles,
+    messages: context.apiVersion < FIRST_VERSION_WITH_BATCHES ? messagesFor(context) : undefined,
   })
-  const fetched = reading.run(requestContext.caller)
+  const fetched = reading.run(context.caller)
   const refusals = refused.map(refusal)
   if (fetched instanceof Promise) {
-    return fetched.then((late) => respond(requestContext, context, withRefusals(late, refusals)))
+    return fetched.then((late) => respond(context, fetchContext, withRefusals(late, refusals)))
   }
-  return respond(requestContext, context, withRefusals(fetched, refusals))
+  return respond(context, fetchContext, withRefusals(fetched, refusals))
 }
 
 /**
@@ -126,28 +123,28 @@ function withRefusals(
 }
 
 function respond(
-  requestContext: RequestContext,
-  context: FetchContext,
+  context: RequestContext,
+  fetchContext: FetchContext,
   fetched: PartitionFetched[] | undefined,
 ): HandlerResult<'Fetch'> {
   if (fetched === undefined) return CLOSE_CONNECTION
-  if (requestContext.usage?.fetched(sizeOf(fetched)) === false) {
+  if (context.usage?.fetched(sizeOf(fetched)) === false) {
     // Records beyond the quota are not sent; the client fetches them again after the throttle time
     // (KIP-219).
     for (const { records } of fetched) bigBuffers.releaseAll(records)
-    const { postponed: sessionId } = context
+    const { postponed: sessionId } = fetchContext
     return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, sessionId, responses: [] }
   }
-  const sessionId = context.answered(fetched)
+  const sessionId = fetchContext.responded(fetched)
   const response: FetchResponseDraft = {
     throttleTimeMs: 0,
     errorCode: ErrorCode.NONE,
     sessionId,
     responses: groupedByTopic(fetched),
   }
-  if (requestContext.apiVersion >= 16) return withLeaderHints(requestContext, response, fetched)
+  if (context.apiVersion >= 16) return withLeaderHints(context, response, fetched)
   // Clients before v6 do not know KAFKA_STORAGE_ERROR.
-  if (requestContext.apiVersion < 6) {
+  if (context.apiVersion < 6) {
     for (const partition of fetched) {
       if (partition.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) {
         partition.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER

@@ -73,10 +73,10 @@ async function createThenRespond(
   const { controller, clock, config, logger } = context.broker
   const deleted = new Set(names.filter((name) => controller.topics.deletedNames.take(name)))
   const changes = names.map((name) => ({ key: name, size: config.get('num.partitions') }))
-  const create = async (piece: readonly { readonly key: string }[]) => {
+  const create = async (chunk: readonly { readonly key: string }[]) => {
     const mayCreate = (partitions: number) => context.usage?.mayCreate(partitions) ?? true
     await controller.topics.createTopicsOnDemand(
-      piece.map(({ key }) => key),
+      chunk.map(({ key }) => key),
       { mayCreate },
     )
     return []

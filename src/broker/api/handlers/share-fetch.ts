@@ -58,7 +58,11 @@ export const shareFetch: Handler<'ShareFetch'> = async (context, request) => {
       context.caller,
     )
     if (response === undefined) return CLOSE_CONNECTION
-    return { errorCode: ErrorCode.NONE, ...common, ...answered(new LeaderHints(context), response) }
+    return {
+      errorCode: ErrorCode.NONE,
+      ...common,
+      ...partitionResponses(new LeaderHints(context), response),
+    }
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
     if (error.code === ErrorCode.SHARE_SESSION_LIMIT_REACHED) {
@@ -91,7 +95,7 @@ const NOTHING = {
   acquiredRecords: [],
 }
 
-function answered(
+function partitionResponses(
   hints: LeaderHints,
   { acknowledged, taken }: FetchResponse,
 ): Pick<ShareFetchResponseDraft, 'responses' | 'nodeEndpoints'> {

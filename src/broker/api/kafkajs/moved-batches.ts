@@ -24,16 +24,16 @@ const PRODUCE_OF_KAFKAJS = 7
 const BORROWED_BYTES = 64 * 1024
 /** A new leader needs moments to learn that it is one. */
 const RETRY_MS = 20
-const PATIENCE_MS = 5_000
+const RETRY_FOR_MS = 5_000
 
-/** Answers to requests that are passed on which concern this broker, not the client. */
+/** Responses to requests that are passed on which concern this broker, not the client. */
 export const CONCERNS_NODES: ReadonlySet<number | undefined> = new Set([
   ErrorCode.GROUP_AUTHORIZATION_FAILED,
   ErrorCode.TOPIC_AUTHORIZATION_FAILED,
   ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
 ])
 
-/** Answers after which the same batch succeeds at the new leader, or later. */
+/** Errors after which the same batch succeeds at the new leader, or later. */
 const PASSING: ReadonlySet<number | undefined> = new Set([
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.NOT_ENOUGH_REPLICAS,
@@ -42,7 +42,7 @@ const PASSING: ReadonlySet<number | undefined> = new Set([
 type PartitionResponse = ProduceResponsePartitionProduceResponseDraft
 
 /** Settles when all Produce requests so far of a connection are answered. */
-const allAnswered = new WeakMap<Caller, Promise<void>>()
+const allResponded = new WeakMap<Caller, Promise<void>>()
 
 /**
  * Delivers batches of kafkajs to the broker that their partition has moved to, instead of refusing
@@ -57,12 +57,12 @@ export function followingMoves(append: Handler<'Produce'>): Handler<'Produce'> {
     const isOfKafkajs = context.apiVersion === PRODUCE_OF_KAFKAJS && isKafkajsInCluster(context)
     if (!isOfKafkajs || request.acks === ACKS_NONE) return append(context, request)
     context.caller.endsBetweenRequests = true
-    const previous = allAnswered.get(context.caller)
+    const previous = allResponded.get(context.caller)
     const kept = request.topicData.map(({ partitionData }) =>
       partitionData.map(({ records }) => (records === null ? undefined : keep(records))),
     )
     const response = delivered(context, request, kept, append(context, request), previous)
-    allAnswered.set(context.caller, whenSettled(previous, response))
+    allResponded.set(context.caller, whenSettled(previous, response))
     return response
   }
 }
@@ -133,7 +133,7 @@ async function deliver(
   refused: PartitionResponse,
 ): Promise<PartitionResponse> {
   const { brokerId, clock, metadata, partitionLeaders, replicas } = broker
-  const endMs = clock.monotonicMs() + PATIENCE_MS
+  const endMs = clock.monotonicMs() + RETRY_FOR_MS
   while (!caller.closed && !replicas.isCutOff && clock.monotonicMs() < endMs) {
     const { brokers, topicsByName } = metadata.current
     const leaderId = topicsByName.get(batch.topic)?.partitions[batch.index]?.leaderId ?? -1

@@ -14,7 +14,7 @@ import { CONCERNS_NODES } from './moved-batches.ts'
 const VERSION = 1
 const RETRY_MS = 20
 /** Less than the 30 seconds for which kafkajs waits for a response. */
-const PATIENCE_MS = 20_000
+const RETRY_FOR_MS = 20_000
 
 /**
  * Errors that pass once the transaction has a coordinator again, and the previous transaction is
@@ -82,7 +82,7 @@ function following<Name extends ApiName>(api: TransactionApi<Name>): Handler<Nam
     if (!isOfKafkajs(context)) return api.handle(context, request)
     const { caller, broker } = context
     caller.endsBetweenRequests = true
-    const endMs = broker.clock.monotonicMs() + PATIENCE_MS
+    const endMs = broker.clock.monotonicMs() + RETRY_FOR_MS
     let response = await api.handle(context, request)
     while (PASSING.has(errorOf(api, response))) {
       await pause(broker.clock, RETRY_MS)

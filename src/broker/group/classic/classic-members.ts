@@ -53,18 +53,18 @@ export class ClassicMembers {
 
   join(group: ConsumerGroup, request: JoinRequest): Decision<GroupRecord, JoinResponse> {
     const { memberId, groupInstanceId, requireKnownMemberId } = request
-    const inconsistent = answered(refusedJoin(memberId, ErrorCode.INCONSISTENT_GROUP_PROTOCOL))
+    const inconsistent = respondWith(refusedJoin(memberId, ErrorCode.INCONSISTENT_GROUP_PROTOCOL))
     if (!this.#isWelcome(group, request)) return inconsistent
     if (memberId === '' && groupInstanceId === null && requireKnownMemberId) {
       // The new id need not be remembered: this group lets members join with ids of their own.
       const newId = newMemberId(request, this.#random)
-      return answered(refusedJoin(newId, ErrorCode.MEMBER_ID_REQUIRED))
+      return respondWith(refusedJoin(newId, ErrorCode.MEMBER_ID_REQUIRED))
     }
     const subscription = readSubscription(request.protocols[0]?.metadata ?? NO_BYTES)
     if (subscription === undefined) return inconsistent
     const sender = this.#admit(group, request)
     return typeof sender === 'number'
-      ? answered(refusedJoin(memberId, sender))
+      ? respondWith(refusedJoin(memberId, sender))
       : this.#step(group, sender, request, subscription)
   }
 
@@ -223,6 +223,6 @@ function joined(memberId: string, generation: number, protocolName: string | nul
   }
 }
 
-function answered(response: JoinResponse): Decision<GroupRecord, JoinResponse> {
+function respondWith(response: JoinResponse): Decision<GroupRecord, JoinResponse> {
   return { records: [], response }
 }

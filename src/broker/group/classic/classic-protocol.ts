@@ -133,10 +133,10 @@ export class ClassicProtocol {
       }
     }
     if (!group.canSpeak(request.protocolType, request.protocols)) {
-      return answered(refusedJoin(memberId, ErrorCode.INCONSISTENT_GROUP_PROTOCOL))
+      return respondWith(refusedJoin(memberId, ErrorCode.INCONSISTENT_GROUP_PROTOCOL))
     }
     if (!this.#hasMemoryFor(group, member, request)) {
-      return answered(refusedJoin(memberId, ErrorCode.GROUP_MAX_SIZE_REACHED))
+      return respondWith(refusedJoin(memberId, ErrorCode.GROUP_MAX_SIZE_REACHED))
     }
     if (memberId !== '') return this.#joinKnown(group, request)
     const newId = newMemberId(request, this.#random)
@@ -191,7 +191,7 @@ export class ClassicProtocol {
     { clientHost, sessionTimeoutMs }: JoinRequest,
   ): Decision<GroupRecord, JoinResponse> {
     if (group.pendingCount >= MAX_PENDING_MEMBERS) {
-      return answered(refusedJoin('', ErrorCode.GROUP_MAX_SIZE_REACHED))
+      return respondWith(refusedJoin('', ErrorCode.GROUP_MAX_SIZE_REACHED))
     }
     const deadline = new Deadline<GroupRecord>(() => {
       group.removePending(memberId)
@@ -200,7 +200,7 @@ export class ClassicProtocol {
     })
     group.addPending(memberId, clientHost, deadline)
     this.#expireIn(deadline, sessionTimeoutMs)
-    return answered(refusedJoin(memberId, ErrorCode.MEMBER_ID_REQUIRED))
+    return respondWith(refusedJoin(memberId, ErrorCode.MEMBER_ID_REQUIRED))
   }
 
   #joinKnown(group: ClassicGroup, request: JoinRequest): Decision<GroupRecord, JoinResponse> {
@@ -210,11 +210,11 @@ export class ClassicProtocol {
       return this.#addMember(group, request)
     }
     const member = group.find(memberId, groupInstanceId)
-    if (!(member instanceof Member)) return answered(refusedJoin(memberId, member))
+    if (!(member instanceof Member)) return respondWith(refusedJoin(memberId, member))
     switch (group.state) {
       case 'CompletingRebalance':
         // The first response was probably lost, so it is repeated.
-        if (member.offers(request.protocols)) return answered(joined(group, member))
+        if (member.offers(request.protocols)) return respondWith(joined(group, member))
         return this.#rejoin(group, member, request, 'member changed its protocols')
       case 'Stable':
         if (group.leaderId === memberId) {
@@ -222,7 +222,7 @@ export class ClassicProtocol {
           // partitions.
           return this.#rejoin(group, member, request, 'leader rejoined')
         }
-        if (member.offers(request.protocols)) return answered(joined(group, member))
+        if (member.offers(request.protocols)) return respondWith(joined(group, member))
         return this.#rejoin(group, member, request, 'member changed its protocols')
       default:
         return this.#rejoin(group, member, request, 'member rejoined')
@@ -386,13 +386,13 @@ export class ClassicProtocol {
 
   sync(group: ClassicGroup, request: SyncRequest): Decision<GroupRecord, SyncResponse> {
     const member = group.find(request.memberId, request.groupInstanceId)
-    if (!(member instanceof Member)) return answered(refusedSync(member))
+    if (!(member instanceof Member)) return respondWith(refusedSync(member))
     const refusal = refuseSync(group, request)
-    if (refusal !== undefined) return answered(refusedSync(refusal))
+    if (refusal !== undefined) return respondWith(refusedSync(refusal))
     if (group.state === 'Stable') {
       this.#paySync(group, member)
       this.touch(member)
-      return answered(synced(group, member.assignment))
+      return respondWith(synced(group, member.assignment))
     }
     if (group.leaderId === member.memberId) return this.#assign(group, member, request)
     this.#paySync(group, member)
@@ -568,7 +568,7 @@ function memberOf(
   return group.members.get(knownId ?? '')
 }
 
-function answered<Response>(response: Response): Decision<GroupRecord, Response> {
+function respondWith<Response>(response: Response): Decision<GroupRecord, Response> {
   return { records: NOTHING, response }
 }
 

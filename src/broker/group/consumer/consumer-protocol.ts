@@ -331,7 +331,7 @@ export class ConsumerProtocol {
     return false
   }
 
-  // Departures
+  // Members that leave
 
   leave(
     group: ConsumerGroup,

@@ -167,25 +167,25 @@ export function checkOffset(offset: OffsetToCommit, maxMetadataLength: number): 
 /** Least size of a stored offset in a batch, without its strings. */
 const MIN_OFFSET_BYTES = 66
 
-/** Divides the offsets of a commit into pieces. Offsets that fit into one batch stay together. */
-export function piecesOf(
+/** Divides the offsets of a commit into chunks. Offsets that fit into one batch stay together. */
+export function chunksOf(
   { groupId, offsets }: CommitRequest,
   maxBatchBytes: number,
 ): readonly (readonly OffsetToCommit[])[] {
-  const pieces: (readonly OffsetToCommit[])[] = []
+  const chunks: (readonly OffsetToCommit[])[] = []
   let start = 0
   let bytes = BATCH_OVERHEAD_BYTES
   for (let index = 0; index < offsets.length; index++) {
     const { topic, metadata } = offsets[index]!
     const size = MIN_OFFSET_BYTES + groupId.length + topic.length + (metadata?.length ?? 0)
     if (index > start && bytes + size > maxBatchBytes) {
-      pieces.push(offsets.slice(start, index))
+      chunks.push(offsets.slice(start, index))
       start = index
       bytes = BATCH_OVERHEAD_BYTES
     }
     bytes += size
   }
-  return [...pieces, start === 0 ? offsets : offsets.slice(start)]
+  return [...chunks, start === 0 ? offsets : offsets.slice(start)]
 }
 
 export function commitRecord(

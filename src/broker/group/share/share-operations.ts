@@ -14,7 +14,9 @@ import type {
   StartingTopic,
 } from './share-requests.ts'
 
-/** What one shard does for its share groups: finds or creates the group, and applies the protocol. */
+/**
+ * What one shard does for its share groups: finds or creates the group, and applies the protocol.
+ */
 export class ShareOperations {
   readonly #groups: CountedGroups<Group>
   readonly #protocol: ShareProtocol

@@ -195,7 +195,7 @@ export class ShareProtocol {
     return { epoch, target: targets.get(memberId) ?? group.target(memberId) }
   }
 
-  // Departures
+  // Members that leave
 
   leave(
     group: ShareGroup,

@@ -14,7 +14,9 @@ import type {
   StreamsHeartbeatResponse,
 } from './streams-requests.ts'
 
-/** What one shard does for its streams groups: finds or creates the group, and applies the protocol. */
+/**
+ * What one shard does for its streams groups: finds or creates the group, and applies the protocol.
+ */
 export class StreamsOperations {
   readonly #groups: CountedGroups<Group>
   readonly #protocol: StreamsProtocol

@@ -331,7 +331,7 @@ export class StreamsProtocol {
     return { endpointEpoch, endpoints: endpointsOf([...others, own], topology, topicsByName) }
   }
 
-  // Departures
+  // Members that leave
 
   leave(
     group: StreamsGroup,

@@ -270,11 +270,11 @@ function missingTopics(
   return [...missing.values()]
 }
 
-const MAX_LISTED = 3
+const MAX_LISTED_TOPICS = 3
 
 function listed(names: readonly string[]): string {
   const different = [...new Set(names)].sort()
-  const rest = different.length - MAX_LISTED
-  const shown = different.slice(0, MAX_LISTED).join(', ')
+  const rest = different.length - MAX_LISTED_TOPICS
+  const shown = different.slice(0, MAX_LISTED_TOPICS).join(', ')
   return rest > 0 ? `${shown} and ${rest} additional topics` : shown
 }

@@ -3,7 +3,7 @@ import type { Cleaned, CleanedFile, CleaningJob } from './cleaning-job.ts'
 export type ToThread =
   | { readonly kind: 'job'; readonly job: CleaningJob }
   /** Answers `file`: whether it has replaced the original segments. */
-  | { readonly kind: 'answer'; readonly isTaken: boolean }
+  | { readonly kind: 'reply'; readonly isTaken: boolean }
 
 export type FromThread =
   | { readonly kind: 'file'; readonly file: CleanedFile }

@@ -61,7 +61,7 @@ export class CleanerThread {
         switch (message.kind) {
           case 'file':
             putInPlace(message.file).then(
-              (isTaken) => thread.tell({ kind: 'answer', isTaken } satisfies ToThread),
+              (isTaken) => thread.tell({ kind: 'reply', isTaken } satisfies ToThread),
               (error: unknown) => {
                 // It is unknown how far the swap of segments got, so the job cannot continue.
                 this.end()

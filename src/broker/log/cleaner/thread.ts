@@ -10,12 +10,12 @@ import type { FromThread, ToThread } from './messages.ts'
 
 // The main script of the compaction thread.
 
-let answered: (isTaken: boolean) => void = () => undefined
+let onReply: (isTaken: boolean) => void = () => undefined
 
 const main = mainThread((message) => {
   // All messages come from `run-job.ts`.
   const heard = message as ToThread
-  if (heard.kind === 'answer') answered(heard.isTaken)
+  if (heard.kind === 'reply') onReply(heard.isTaken)
   else void clean(heard.job)
 })
 
@@ -37,7 +37,7 @@ async function clean(job: CleaningJob): Promise<void> {
       pause: (bytes) => throttler.pause(bytes),
       putInPlace: (file) =>
         new Promise((resolve) => {
-          answered = resolve
+          onReply = resolve
           tell({ kind: 'file', file })
         }),
     })

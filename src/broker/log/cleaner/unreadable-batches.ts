@@ -54,7 +54,7 @@ function defectOf(cursor: RecordCursor, lastOffsetDelta: number): string | undef
 }
 
 /** Each compaction of a log reports them again. */
-const MAX_LISTED = 10
+const MAX_LISTED_BATCHES = 10
 
 /**
  * The unreadable batches that a compaction has passed so far. Plain data, so that it can be sent to
@@ -75,6 +75,6 @@ export function noUnreadableBatches(): UnreadableBatches {
 }
 
 export function addUnreadable(batches: UnreadableBatches, batch: UnreadableBatch): void {
-  if (batches.count++ < MAX_LISTED) batches.first.push(batch)
+  if (batches.count++ < MAX_LISTED_BATCHES) batches.first.push(batch)
   batches.holdsTombstones ||= batch.mayHaveRecords
 }

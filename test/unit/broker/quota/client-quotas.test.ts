@@ -99,7 +99,7 @@ describe('client quotas', () => {
   it('let a Fetch return as much as a window allows, and count only what was sent', () => {
     setQuota('user=ann', 'consumer_byte_rate', 1000)
     const usage = () => quotas.usageOf('ann', 'a')!
-    expect(usage().mostFetchedBytes).toBe(10_000)
+    expect(usage().maxFetchedBytes).toBe(10_000)
     expect(usage().fetched(10_000)).toBe(true)
     const refused = usage()
     expect(refused.fetched(5_000)).toBe(false)

@@ -89,7 +89,7 @@ function named(context: FetchContext): string[] {
  */
 function begin(cache: FetchSessions, ...topics: ReturnType<typeof topic>[]): number {
   const context = opened(cache.open(request(0, 0, { topics }), false))
-  return context.answered(context.targets.map((target) => responseTo(target)))
+  return context.responded(context.targets.map((target) => responseTo(target)))
 }
 
 describe('fetch sessions (KIP-227)', () => {
@@ -98,14 +98,14 @@ describe('fetch sessions (KIP-227)', () => {
     const context = opened(cache.open(request(0, 0, { topics: [topic('a', 0, 1)] }), false))
     expect(context.incremental).toBe(false)
     expect(cache.count).toBe(0)
-    expect(context.answered([])).toBeGreaterThan(0)
+    expect(context.responded([])).toBeGreaterThan(0)
     expect(cache.count).toBe(1)
   })
 
   it('id 0 and epoch -1: a full request without a session', () => {
     const { sessions: cache } = sessions()
     const context = opened(cache.open(request(0, -1, { topics: [topic('a', 0)] }), false))
-    expect(context.answered([])).toBe(0)
+    expect(context.responded([])).toBe(0)
     expect(cache.count).toBe(0)
   })
 
@@ -126,7 +126,7 @@ describe('fetch sessions (KIP-227)', () => {
     expect(context.incremental).toBe(true)
     expect(named(context)).toEqual(['a-0', 'a-1', 'b-0'])
     expect(context.targets[1]!.fetchOffset).toBe(77)
-    expect(context.answered([])).toBe(id)
+    expect(context.responded([])).toBe(id)
   })
 
   it('an unknown id or a wrong epoch is refused, and a wrong epoch keeps the session', () => {
@@ -146,7 +146,7 @@ describe('fetch sessions (KIP-227)', () => {
     expect(cache.open(request(byName, 1), true)).toBe(ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR)
     const topics = [{ ...topic('', 0), topicId }]
     const context = opened(cache.open(request(0, 0, { topics }), true))
-    const byId = context.answered([])
+    const byId = context.responded([])
     expect(cache.open(request(byId, 1), false)).toBe(ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR)
     expect(opened(cache.open(request(byId, 1), true)).targets[0]!.topic).toBe(topicId)
   })
@@ -168,10 +168,10 @@ describe('fetch sessions (KIP-227)', () => {
     const first = begin(cache, topic('a', 0))
     const again = opened(cache.open(request(first, 0, { topics: [topic('b', 0)] }), false))
     expect(cache.count).toBe(0)
-    const second = again.answered([])
+    const second = again.responded([])
     expect(second).not.toBe(first)
     const last = opened(cache.open(request(second, -1, { topics: [topic('b', 0)] }), false))
-    expect(last.answered([])).toBe(0)
+    expect(last.responded([])).toBe(0)
     expect(cache.count).toBe(0)
     expect(cache.targetCount).toBe(0)
   })
@@ -182,7 +182,7 @@ describe('fetch sessions (KIP-227)', () => {
     const forgottenTopicsData = [{ topic: 'a', topicId: ZERO_UUID, partitions: [0] }]
     const context = opened(cache.open(request(id, 1, { forgottenTopicsData }), false))
     expect(context.targets).toEqual([])
-    expect(context.answered([])).toBe(0)
+    expect(context.responded([])).toBe(0)
     expect(cache.count).toBe(0)
   })
 
@@ -203,7 +203,7 @@ describe('fetch sessions (KIP-227)', () => {
     const { sessions: cache } = sessions()
     const id = begin(cache, topic('a', 0, 1, 2))
     const context = opened(cache.open(request(id, 1), false))
-    context.answered([
+    context.responded([
       responseTo(context.targets[0]!, { records: [Buffer.of(1)] }),
       responseTo(context.targets[2]!),
     ])
@@ -216,7 +216,7 @@ describe('fetch sessions (KIP-227)', () => {
     const context = opened(cache.open(request(id, 1), false))
     const [good, bad] = context.targets
     expect(good!.sentHighWatermark).toBe(10)
-    context.answered([
+    context.responded([
       responseTo(good!, { highWatermark: 12, logStartOffset: 3 }),
       responseTo(bad!, { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, highWatermark: -1 }),
     ])
@@ -292,7 +292,7 @@ describe('fetch sessions (KIP-227)', () => {
       const small = begin(cache, topic('a', 0))
       const [first, second] = [begin(cache, many('b', 90_000)), begin(cache, many('c', 100_000))]
       const fields = { topics: [many('d', 20_000)] }
-      const broker = opened(cache.open(request(0, 0, fields), false, true)).answered([])
+      const broker = opened(cache.open(request(0, 0, fields), false, true)).responded([])
       expect(broker).toBeGreaterThan(0)
       expect(cache.open(request(second, 1), false)).toBe(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
       opened(cache.open(request(first, 1), false))
