@@ -33,11 +33,25 @@ export interface ParsedSchema {
    * `Error` if it does not fit the schema.
    */
   toJson(data: Buffer): string
+  /**
+   * The inverse of `toJson`. `messageName` chooses among the messages of a Protobuf file. Throws an
+   * `Error` that names the field and the cause if the value does not fit the schema.
+   */
+  fromJson?(json: string, messageName?: string): Buffer
+}
+
+export interface ParseOptions {
+  /** For stored and imported versions, which an older or laxer registry may have accepted. */
+  readonly isLenient?: boolean
 }
 
 export interface SchemaFormat {
   /** Throws `InvalidSchema`. */
-  parse(schema: string, references: readonly ReferencedSchema[]): ParsedSchema
+  parse(
+    schema: string,
+    references: readonly ReferencedSchema[],
+    options?: ParseOptions,
+  ): ParsedSchema
 }
 
 /** The message tells a user what is wrong with the schema. */
