@@ -7,6 +7,7 @@ import { chromium } from '../runner/toolchains.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { startServer } from '../servers/server.ts'
 import { until } from '../servers/until.ts'
+import { checkOrigins } from './origins.ts'
 
 /** The web console as a person uses it, beside a stock client. */
 const server = await startServer()
@@ -123,6 +124,8 @@ if (server.kind !== 'external') {
       }),
   )
 }
+
+await checkOrigins(browser)
 
 await browser.close()
 await Promise.all([admin.disconnect(), producer.disconnect()])

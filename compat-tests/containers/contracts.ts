@@ -186,6 +186,19 @@ export async function contracts(): Promise<void> {
     },
   )
 
+  await check('network', 'starts the services that OTTLA_WITH names', async () => {
+    const ports = ['--publish', '8080', '--publish', '8081']
+    await withContainer(
+      [...ports, '--env', 'OTTLA_WITH=registry,console', image],
+      async (container) => {
+        await container.says(READY)
+        await registerSchema(`http://${await container.address(8081)}`)
+        const topics = await fetch(`http://${await container.address(8080)}/api/topics`)
+        match(await topics.text(), /"_schemas"/)
+      },
+    )
+  })
+
   await check(
     'network',
     "is a schema registry alone, with the variables of Confluent's",
