@@ -1,5 +1,5 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
-import type { AvroEnum, AvroField, AvroRecord, AvroType, Primitive } from './avro.ts'
+import type { AvroEnum, AvroField, AvroRecord, AvroType, Primitive } from './avro-types.ts'
 
 /** Types of the writer that a reader of another type accepts (Avro 1.12, "Schema Resolution"). */
 const PROMOTIONS: Readonly<Partial<Record<string, readonly Primitive[]>>> = {

@@ -1,5 +1,5 @@
 import { MAX_NESTED } from '../json.ts'
-import type { AvroType } from './avro.ts'
+import type { AvroType } from './avro-types.ts'
 
 /**
  * More items come only from damaged data: those of type null take no bytes, so that their number

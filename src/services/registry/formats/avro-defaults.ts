@@ -1,5 +1,5 @@
 import { isObject, type Json, numberText, ownValue } from '../json.ts'
-import type { AvroType } from './avro.ts'
+import type { AvroType } from './avro-types.ts'
 import { InvalidSchema } from './format.ts'
 
 /** Each branch of a union is tried, which multiplies in nested ones. */

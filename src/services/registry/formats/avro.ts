@@ -10,60 +10,17 @@ import {
 import { problemsReading } from './avro-compatibility.ts'
 import { avroToJson } from './avro-decoding.ts'
 import { isDefault } from './avro-defaults.ts'
+import {
+  type AvroField,
+  type AvroRecord,
+  type AvroType,
+  type Named,
+  type NamedType,
+  PRIMITIVES,
+  type Primitive,
+  type Properties,
+} from './avro-types.ts'
 import { InvalidSchema, type ParsedSchema, type SchemaFormat } from './format.ts'
-
-type Properties = readonly (readonly [key: string, value: Json])[]
-
-const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const
-export type Primitive = (typeof PRIMITIVES)[number]
-
-interface Named {
-  /** Without the namespace. */
-  readonly name: string
-  /** Empty if there is none. */
-  readonly namespace: string
-  /** Full names. */
-  readonly aliases: readonly string[]
-  readonly doc: string | undefined
-  readonly properties: Properties
-}
-
-export interface AvroField {
-  readonly name: string
-  readonly type: AvroType
-  readonly aliases: readonly string[]
-  readonly defaultValue: Json | undefined
-  readonly doc: string | undefined
-  readonly order: string
-  readonly properties: Properties
-}
-
-export interface AvroRecord extends Named {
-  readonly kind: 'record'
-  readonly isError: boolean
-  /** Filled after the record is known by its name, since fields may refer to it. */
-  readonly fields: AvroField[]
-}
-
-export interface AvroEnum extends Named {
-  readonly kind: 'enum'
-  readonly symbols: readonly string[]
-  readonly defaultSymbol: string | undefined
-}
-
-export interface AvroFixed extends Named {
-  readonly kind: 'fixed'
-  readonly sizeBytes: number
-}
-
-type NamedType = AvroRecord | AvroEnum | AvroFixed
-
-export type AvroType =
-  | { readonly kind: Primitive; readonly properties: Properties }
-  | { readonly kind: 'array'; readonly items: AvroType; readonly properties: Properties }
-  | { readonly kind: 'map'; readonly values: AvroType; readonly properties: Properties }
-  | { readonly kind: 'union'; readonly branches: readonly AvroType[] }
-  | NamedType
 
 const LOGICAL_ATTRIBUTES = ['logicalType', 'precision', 'scale']
 const NAME = /^[A-Za-z_][A-Za-z0-9_]*$/
