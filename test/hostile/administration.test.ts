@@ -14,19 +14,19 @@ const join: JoinGroupRequestDraft = {
 }
 
 describe('groups', () => {
-  test.each([0, 1, -1, 2147483647])('H40: a session timeout of %i ms', async (sessionTimeoutMs) => {
+  test.each([0, 1, -1, 2147483647])('a session timeout of %i ms', async (sessionTimeoutMs) => {
     const response = await suite.send('JoinGroup', 5, { ...join, sessionTimeoutMs })
     expect(response.errorCode).toBe(ErrorCode.INVALID_SESSION_TIMEOUT)
   })
 
-  test('H40: an unknown member, a group without protocols', async () => {
+  test('an unknown member, a group without protocols', async () => {
     const ghost = await suite.send('JoinGroup', 5, { ...join, memberId: 'ghost' })
     expect(ghost.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
     const bare = await suite.send('JoinGroup', 5, { ...join, protocols: [] })
     expect(bare.errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
   })
 
-  test('H40: clients that request a member id and never rejoin', async () => {
+  test('clients that request a member id and never rejoin', async () => {
     const client = await suite.connect()
     for (let member = 0; member < 2000; member++) {
       const response = await client.send('JoinGroup', 5, { ...join, groupId: 'ghosts' })
@@ -36,7 +36,7 @@ describe('groups', () => {
     }
   })
 
-  test('H40: 5 MB of metadata', async () => {
+  test('JoinGroup with 5 MB of metadata', async () => {
     const metadata = Buffer.alloc(5_000_000, 1)
     const response = await suite.send('JoinGroup', 5, {
       ...join,
@@ -45,7 +45,7 @@ describe('groups', () => {
     expect(response.errorCode).not.toBe(ErrorCode.NONE)
   })
 
-  test('H41: SyncGroup from an unknown member and with a wrong generation', async () => {
+  test('SyncGroup from an unknown member and with a wrong generation', async () => {
     const client = await suite.connect()
     const sync = { groupId: 'victims', generationId: 1, memberId: 'ghost', assignments: [] }
     expect((await client.send('SyncGroup', 3, sync)).errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
@@ -68,7 +68,7 @@ describe('groups', () => {
     ],
   })
 
-  test('H43: an empty group id, metadata that is too long', async () => {
+  test('an empty group id, metadata that is too long', async () => {
     const nameless = await suite.send('JoinGroup', 5, { ...join, groupId: '' })
     expect(nameless.errorCode).toBe(ErrorCode.INVALID_GROUP_ID)
     const long = await suite.send('OffsetCommit', 5, commit('commits', 1, 'x'.repeat(5000)))
@@ -77,7 +77,7 @@ describe('groups', () => {
   })
 
   // The suite fails if such a request blocks the event loop.
-  test('H40: one topic named 20,000 times', async () => {
+  test('one topic named 20,000 times', async () => {
     const times = Array.from({ length: 20_000 }, (_, index) => index)
     const ghost = { groupId: 'repeats', memberId: 'ghost', memberEpoch: 5 }
     const topicId = 'AAAAAAAAAAAAAAAAAAAABw'
@@ -101,7 +101,7 @@ describe('groups', () => {
   })
 
   // kafkajs 2.2 commits -1 and -2 for "latest" and "earliest" (admin.resetOffsets).
-  test.each([-3, -1000, Number.MIN_SAFE_INTEGER])('H44: committed offset %i', async (offset) => {
+  test.each([-3, -1000, Number.MIN_SAFE_INTEGER])('committed offset %i', async (offset) => {
     const response = await suite.send('OffsetCommit', 5, commit('commits', offset, ''))
     expect(response.topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.INVALID_REQUEST)
   })
@@ -143,7 +143,7 @@ describe('topics', () => {
     'x'.repeat(32_767),
   ]
 
-  test.each(names)('H45: %j is not a valid topic name', async (name) => {
+  test.each(names)('%j is not a valid topic name', async (name) => {
     expect(await createError(name)).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION)
     const metadata = await suite.send('Metadata', 9, {
       topics: [{ name }],
@@ -154,13 +154,13 @@ describe('topics', () => {
     expect(deleted.responses[0]!.errorCode).not.toBe(ErrorCode.NONE)
   })
 
-  test('H45: names that differ only in . and _ collide', async () => {
+  test('names that differ only in . and _ collide', async () => {
     expect(await createError('collision.one_two')).toBe(ErrorCode.NONE)
     expect(await createError('collision_one.two')).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION)
   })
 
   test.each(['__consumer_offsets', '__transaction_state', '__cluster_metadata'])(
-    'H46: %s is reserved for the broker',
+    '%s is reserved for the broker',
     async (name) => {
       expect([ErrorCode.INVALID_TOPIC_EXCEPTION, ErrorCode.TOPIC_ALREADY_EXISTS]).toContain(
         await createError(name),
@@ -170,13 +170,16 @@ describe('topics', () => {
     },
   )
 
-  test.each([0, -2, -2147483648, 2147483647, 1_000_000])('H47: %i partitions', async (count) => {
-    expect([ErrorCode.INVALID_PARTITIONS, ErrorCode.POLICY_VIOLATION]).toContain(
-      await createError('absurd', { numPartitions: count }),
-    )
-  })
+  test.each([0, -2, -2147483648, 2147483647, 1_000_000])(
+    'a topic with %i partitions',
+    async (count) => {
+      expect([ErrorCode.INVALID_PARTITIONS, ErrorCode.POLICY_VIOLATION]).toContain(
+        await createError('absurd', { numPartitions: count }),
+      )
+    },
+  )
 
-  test.each([0, -2, 2, 32767])('H47: replication factor %i', async (replicationFactor) => {
+  test.each([0, -2, 2, 32767])('replication factor %i', async (replicationFactor) => {
     const code = await createError('absurd', { replicationFactor })
     expect(code).toBe(ErrorCode.INVALID_REPLICATION_FACTOR)
   })
@@ -187,12 +190,12 @@ describe('topics', () => {
     ['a negative broker', [{ partitionIndex: 0, brokerIds: [-1] }]],
     ['no broker', [{ partitionIndex: 0, brokerIds: [] }]],
     ['a hole', [{ partitionIndex: 7, brokerIds: [1] }]],
-  ])('H47: an assignment to %s', async (_name, assignments) => {
+  ])('an assignment to %s', async (_name, assignments) => {
     const shape = { numPartitions: -1, replicationFactor: -1, assignments }
     expect(await createError('absurd', shape)).toBe(ErrorCode.INVALID_REPLICA_ASSIGNMENT)
   })
 
-  test('H47: fewer partitions, and absurdly many', async () => {
+  test('fewer partitions, and absurdly many', async () => {
     await suite.topic('growing')
     const client = await suite.connect()
     for (const count of [0, 1, -1, 2147483647]) {
@@ -217,7 +220,7 @@ describe('topics', () => {
     ['segment.bytes', '-1'],
     ['cleanup.policy', 'burn'],
     ['compression.type', '../../codec.js'],
-  ])('H48: config %j = %j', async (name, value) => {
+  ])('topic config %j = %j', async (name, value) => {
     const code = await createError('configured', { configs: [{ name, value }] })
     expect(code).toBe(ErrorCode.INVALID_CONFIG)
     const altered = await suite.send('IncrementalAlterConfigs', 0, {
@@ -240,14 +243,14 @@ describe('long lists', () => {
   const listOf = <Item>(count: number, item: (index: number) => Item) =>
     Array.from({ length: count }, (_, index) => item(index))
 
-  test('H20: thirty thousand users to describe', async () => {
+  test('thirty thousand users to describe', async () => {
     const client = await suite.connect()
     const users = listOf(30_000, (index) => ({ name: `user-${index}` }))
     const { results } = await client.send('DescribeUserScramCredentials', 0, { users })
     expect(results).toHaveLength(users.length)
   })
 
-  test('H20: ten thousand users whose credentials are deleted', async () => {
+  test('ten thousand users whose credentials are deleted', async () => {
     const client = await suite.connect()
     const deletions = listOf(10_000, (index) => ({ name: `user-${index}`, mechanism: 1 }))
     const { results } = await client.send('AlterUserScramCredentials', 0, {
@@ -257,7 +260,7 @@ describe('long lists', () => {
     expect(results).toHaveLength(deletions.length)
   })
 
-  test('H20: leader elections for forty thousand partitions', async () => {
+  test('leader elections for forty thousand partitions', async () => {
     const client = await suite.connect()
     const partitions = listOf(40_000, (index) => index + 1)
     const { replicaElectionResults } = await client.send('ElectLeaders', 2, {
@@ -268,7 +271,7 @@ describe('long lists', () => {
     expect(replicaElectionResults[0]?.partitionResult).toHaveLength(partitions.length)
   })
 
-  test('H20: start offsets of a share group in three thousand partitions', async () => {
+  test('start offsets of a share group in three thousand partitions', async () => {
     // Opening all partitions may take longer than the timeout of the request.
     const created = await createError('wide', { numPartitions: 3_000 })
     expect([ErrorCode.NONE, ErrorCode.REQUEST_TIMED_OUT]).toContain(created)
@@ -283,7 +286,7 @@ describe('long lists', () => {
     expect(response.errorCode).toBe(ErrorCode.NONE)
   })
 
-  test('H20: markers for twenty thousand unknown topics', async () => {
+  test('markers for twenty thousand unknown topics', async () => {
     const client = await suite.connect()
     const partitions = [{ partitionIndex: 0, timestamp: -1 }]
     const topics = listOf(20_000, (index) => ({ name: `unknown-${index}`, partitions }))

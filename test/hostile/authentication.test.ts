@@ -61,7 +61,7 @@ describe('before authentication', () => {
     await client.mustClose(Buffer.from([0, 0, 4, 0, 0, 36]))
   })
 
-  test('a control message closes the connection, even after authentication (H39)', async () => {
+  test('a control message closes the connection, even after authentication', async () => {
     const client = await connect()
     await client.mustClose(client.frame('OttlaControl', 0, control('')))
     const ann = await as('ann')
@@ -74,7 +74,7 @@ describe('before authentication', () => {
     expect(closed).toBeGreaterThan(0)
   })
 
-  test('SCRAM answers unknown users like known ones, and always the same (H51)', async () => {
+  test('SCRAM answers unknown users like known ones, and always the same', async () => {
     const firstResponse = async (user: string) => {
       const client = await begin('SCRAM-SHA-256')
       const authBytes = Buffer.from(`n,,n=${user},r=abcdef`)
@@ -94,7 +94,7 @@ describe('before authentication', () => {
     expect(await firstResponse('nobody')).toBe(before)
   })
 
-  test('unsigned tokens, and those signed with a public key, are refused (H52)', async () => {
+  test('unsigned tokens, and those signed with a public key, are refused', async () => {
     const encoded = (part: object) => Buffer.from(JSON.stringify(part)).toString('base64url')
     const claims = encoded({ sub: 'root', exp: Math.floor(Date.now() / 1000) + 3600 })
     const unsigned = `${encoded({ alg: 'none' })}.${claims}.`
@@ -110,7 +110,7 @@ describe('before authentication', () => {
 })
 
 describe('after authentication', () => {
-  test('a client without permissions sees nothing, not even log directories (H60)', async () => {
+  test('a client without permissions sees nothing, not even log directories', async () => {
     const ann = await as('ann')
     const metadata = await ann.send('Metadata', 9, { topics: null })
     expect(metadata.topics).toEqual([])
@@ -119,7 +119,7 @@ describe('after authentication', () => {
     expect(await ann.send('ListGroups', 4, {})).toMatchObject({ groups: [] })
   })
 
-  test('another client id does not evade the quota of a user (H57)', async () => {
+  test('another client id does not evade the quota of a user', async () => {
     const root = await as('root')
     const entity = [{ entityType: 'user', entityName: 'root' }]
     const ops = [{ key: 'producer_byte_rate', value: 1, remove: false }]
@@ -138,7 +138,7 @@ describe('after authentication', () => {
     expect(await produced('two')).toBeGreaterThan(first)
   })
 
-  test('invalid ACLs are refused (H49)', async () => {
+  test('invalid ACLs are refused', async () => {
     const root = await connect(0)
     const acl = {
       ...{ resourceType: 2, resourceName: 'a', resourcePatternType: 3, principal: 'User:a' },
@@ -160,7 +160,7 @@ describe('after authentication', () => {
   })
 })
 
-describe('a listener for nodes (H58)', () => {
+describe('a listener for nodes', () => {
   test('closes the connection on garbage, and refuses another cluster', async () => {
     const garbage = await connect(0)
     await garbage.mustClose(garbage.frame('OttlaControl', 0, { message: Buffer.alloc(100, 0xff) }))

@@ -16,25 +16,28 @@ const metadataOfAll = { topics: null, allowAutoTopicCreation: false }
 const heartbeat = { groupId: 'nobody', generationId: 1, memberId: 'nobody' }
 
 describe('frames', () => {
-  test.each([-1, 0, -2147483648, 104_857_601, 2147483647])('H1: length %i', async (bytes) => {
-    const client = await suite.connect()
-    await client.mustClose(length(bytes))
-  })
+  test.each([-1, 0, -2147483648, 104_857_601, 2147483647])(
+    'a frame of length %i',
+    async (bytes) => {
+      const client = await suite.connect()
+      await client.mustClose(length(bytes))
+    },
+  )
 
-  test('H2: a huge length, then silence', async () => {
+  test('a huge length, then silence', async () => {
     const clients = await Promise.all(Array.from({ length: 50 }, () => suite.connect()))
     for (const client of clients) client.raw.send(length(100 * MIB))
     await Promise.all(clients.map((client) => client.closed()))
   })
 
-  test('H3: a connection that closes in the middle of a frame', async () => {
+  test('a connection that closes in the middle of a frame', async () => {
     const client = await suite.connect()
     const frame = client.frame('Metadata', 9, metadataOfAll)
     client.raw.socket.end(frame.subarray(0, frame.length - 3))
     await client.closed()
   })
 
-  test('H4: a frame that arrives too slowly', async () => {
+  test('a frame that arrives too slowly', async () => {
     const client = await suite.connect()
     await client.send('Metadata', 9, metadataOfAll)
     client.raw.send(length(1000))
@@ -49,14 +52,14 @@ describe('frames', () => {
     ['SSH', Buffer.from('SSH-2.0-OpenSSH_9.6\r\n')],
     ['0xff', Buffer.alloc(4096, 0xff)],
     ['zeros', Buffer.alloc(4096)],
-  ])('H5: %s on the port', async (_name, bytes) => {
+  ])('%s on the port', async (_name, bytes) => {
     const client = await suite.connect()
     await client.mustClose(bytes)
   })
 })
 
 describe('headers', () => {
-  test.each([-1, 5, 6, 7, 999, 32767])('H7: api key %i', async (apiKey) => {
+  test.each([-1, 5, 6, 7, 999, 32767])('unknown api key %i', async (apiKey) => {
     const client = await suite.connect()
     const frame = client.frame('Metadata', 9, metadataOfAll)
     frame.writeInt16BE(apiKey, 4)
@@ -69,7 +72,7 @@ describe('headers', () => {
     ['Fetch', 3],
     ['Produce', 2],
     ['Heartbeat', 32767],
-  ] as const)('H8: %s version %i', async (name, version) => {
+  ] as const)('unsupported: %s version %i', async (name, version) => {
     const client = await suite.connect()
     const frame = client.frame('Metadata', 9, metadataOfAll)
     frame.writeInt16BE(ApiKey[name], 4)
@@ -77,7 +80,7 @@ describe('headers', () => {
     await client.mustClose(frame)
   })
 
-  test.each([6, 100, -1])('H8: ApiVersions version %i', async (version) => {
+  test.each([6, 100, -1])('unsupported: ApiVersions version %i', async (version) => {
     const client = await suite.connect()
     const frame = client.frame('ApiVersions', 3, {
       clientSoftwareName: 'hostile',
@@ -91,7 +94,7 @@ describe('headers', () => {
     expect(response.apiKeys.find(({ apiKey }) => apiKey === ApiKey.ApiVersions)).toBeDefined()
   })
 
-  test('H9: header version 1 in front of a flexible request', async () => {
+  test('header version 1 in front of a flexible request', async () => {
     const client = await suite.connect()
     const frame = client.frame('Heartbeat', 4, heartbeat)
     const tagSection = 4 + 8 + 2 + 'hostile'.length
@@ -102,7 +105,7 @@ describe('headers', () => {
   })
 
   test.each([null, '', '\0\u001b[2J\r\n', 'x'.repeat(32767), '😀'.repeat(100)])(
-    'H10, H61: a client id like %j is accepted',
+    'a client id like %j is accepted',
     async (clientId) => {
       const client = await suite.connect()
       const body = (writer: Writer) => {
@@ -118,7 +121,7 @@ describe('headers', () => {
     },
   )
 
-  test.each([0, -1, 2147483647, -2147483648])('H11: correlation id %i', async (correlationId) => {
+  test.each([0, -1, 2147483647, -2147483648])('correlation id %i', async (correlationId) => {
     const client = await suite.connect()
     const frame = client.frame('Metadata', 9, metadataOfAll)
     frame.writeInt32BE(correlationId, 8)
@@ -134,12 +137,12 @@ describe('bodies', () => {
     number,
     (writer: Writer) => void,
   ][] = [
-    ['H12: 2^31-1 topics', 'Metadata', 1, (writer) => writer.int32(2147483647)],
-    ['H12: -2 topics', 'Metadata', 1, (writer) => writer.int32(-2)],
-    ['H12: 2^32-2 topics', 'Metadata', 9, (writer) => writer.uvarint(0xffffffff)],
-    ['H12: more topics than bytes', 'Metadata', 1, (writer) => writer.int32(1000)],
+    ['2^31-1 topics', 'Metadata', 1, (writer) => writer.int32(2147483647)],
+    ['-2 topics', 'Metadata', 1, (writer) => writer.int32(-2)],
+    ['2^32-2 topics', 'Metadata', 9, (writer) => writer.uvarint(0xffffffff)],
+    ['more topics than bytes', 'Metadata', 1, (writer) => writer.int32(1000)],
     [
-      'H13: null where a string must be',
+      'null where a string must be',
       'Metadata',
       1,
       (writer) => {
@@ -148,20 +151,20 @@ describe('bodies', () => {
       },
     ],
     [
-      'H14: a varint of six bytes',
+      'a varint of six bytes',
       'Metadata',
       9,
       (writer) => writer.chunk(Buffer.from('ffffffffff01', 'hex')),
     ],
     [
-      'H14: a varint above 32 bits',
+      'a varint above 32 bits',
       'Metadata',
       9,
       (writer) => writer.chunk(Buffer.from('ffffffff7f', 'hex')),
     ],
-    ['H15: a string of 4 GiB', 'Heartbeat', 4, (writer) => writer.uvarint(0xfffffffe)],
+    ['a string of 4 GiB', 'Heartbeat', 4, (writer) => writer.uvarint(0xfffffffe)],
     [
-      'H15: bytes of 2 GiB',
+      'bytes of 2 GiB',
       'JoinGroup',
       5,
       (writer) => {
@@ -197,25 +200,25 @@ describe('bodies', () => {
     ['twice', '0205000500'],
     ['longer than the body', '0105ff01aa'],
     ['counted but not there', 'ffffff0f'],
-  ])('H16: tagged fields %s', async (_name, tags) => {
+  ])('tagged fields %s', async (_name, tags) => {
     const client = await suite.connect()
     await client.mustClose(client.frame('Heartbeat', 4, withTags(tags)))
   })
 
-  test('H17: unknown tagged fields', async () => {
+  test('unknown tagged fields', async () => {
     const client = await suite.connect()
     client.raw.send(client.frame('Heartbeat', 4, withTags('020503aabbcc0900')))
     const response = await client.respond('Heartbeat', 4)
     expect(response.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
   })
 
-  test('H18: a topic name of 32,767 bytes', async () => {
+  test('a topic name of 32,767 bytes', async () => {
     const name = 'x'.repeat(32_767)
     const response = await suite.send('Metadata', 9, { topics: [{ name }] })
     expect(response.topics[0]!.errorCode).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION)
   })
 
-  test('H19: trailing bytes after the body', async () => {
+  test('trailing bytes after the body', async () => {
     const client = await suite.connect()
     const frame = Buffer.concat([client.frame('Heartbeat', 4, heartbeat), Buffer.alloc(100, 0xee)])
     frame.writeInt32BE(frame.length - 4)
@@ -224,7 +227,7 @@ describe('bodies', () => {
     expect(response.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
   })
 
-  test('H20: more elements than a request may have', async () => {
+  test('more elements than a request may have', async () => {
     const client = await suite.connect()
     const count = 50_001
     const frame = client.frame('Metadata', 1, (writer) => {
@@ -235,7 +238,7 @@ describe('bodies', () => {
     await client.closed()
   })
 
-  test('H20: 20,000 unknown topics', async () => {
+  test('20,000 unknown topics', async () => {
     const topics = Array.from({ length: 20_000 }, (_, index) => ({ name: `unknown-${index}` }))
     const response = await suite.send('Metadata', 9, { topics, allowAutoTopicCreation: false })
     expect(response.topics.length).toBe(20_000)
@@ -243,7 +246,7 @@ describe('bodies', () => {
 })
 
 describe('floods', () => {
-  test('H54: 900 connections at once, then gone', async () => {
+  test('900 connections at once, then gone', async () => {
     const clients = await Promise.all(Array.from({ length: 900 }, () => suite.connect()))
     for (const client of clients) client.raw.send(client.frame('Metadata', 9, { topics: [] }))
     await Promise.all(clients.map((client) => client.raw.responses(1)))
@@ -251,7 +254,7 @@ describe('floods', () => {
     for (const client of clients) client.raw.socket.resetAndDestroy()
   })
 
-  test('H55: a client that never reads its answers', async () => {
+  test('a client that never reads its answers', async () => {
     const topics = Array.from({ length: 1000 }, (_, index) => ({ name: `unknown-${index}` }))
     const client = await suite.connect()
     client.raw.socket.pause()
@@ -267,7 +270,7 @@ describe('floods', () => {
     clearInterval(writing)
   })
 
-  test('H56: 20,000 requests in a single write', async () => {
+  test('20,000 requests in a single write', async () => {
     const client = await suite.connect()
     const count = 20_000
     const frames = Array.from({ length: count }, () => client.frame('Heartbeat', 4, heartbeat))

@@ -43,21 +43,21 @@ describe('Fetch and ListOffsets', () => {
     [{ maxWaitMs: -2147483648, minBytes: 2147483647, maxBytes: 2147483647 }],
     [{ maxWaitMs: 0, minBytes: 2147483647, maxBytes: 0 }],
     [{ maxWaitMs: 1, minBytes: 0, maxBytes: 2147483647 }],
-  ])('H21: limits %j are clamped', async (limits) => {
+  ])('fetch limits %j are clamped', async (limits) => {
     await suite.produceError('plain', batchOf(oneRecord))
     const response = await suite.send('Fetch', 11, fetchOf(0, limits))
     expect(response.errorCode).toBe(ErrorCode.NONE)
     expect(response.responses[0]!.partitions[0]!.errorCode).toBe(ErrorCode.NONE)
   })
 
-  test.each([-1, 1_000_000, Number.MAX_SAFE_INTEGER])('H22: fetch offset %i', async (offset) => {
+  test.each([-1, 1_000_000, Number.MAX_SAFE_INTEGER])('fetch offset %i', async (offset) => {
     const limits = { maxWaitMs: 0, minBytes: 0, maxBytes: 1000 }
     const response = await suite.send('Fetch', 11, fetchOf(offset, limits))
     const { errorCode } = response.responses[0]!.partitions[0]!
     expect(errorCode).toBe(ErrorCode.OFFSET_OUT_OF_RANGE)
   })
 
-  test('H24: a fetch session that does not exist', async () => {
+  test('a fetch session that does not exist', async () => {
     const limits = { maxWaitMs: 0, minBytes: 0, maxBytes: 1000 }
     for (const sessionId of [12345, -1, 2147483647]) {
       const request = { ...fetchOf(0, limits), sessionId, sessionEpoch: 7 }
@@ -66,7 +66,7 @@ describe('Fetch and ListOffsets', () => {
     }
   })
 
-  test('H24: more sessions than there are slots', async () => {
+  test('more sessions than there are slots', async () => {
     const client = await suite.connect()
     const limits = { maxWaitMs: 0, minBytes: 0, maxBytes: 1 }
     for (let session = 0; session < 1500; session++) {
@@ -75,7 +75,7 @@ describe('Fetch and ListOffsets', () => {
     }
   })
 
-  test.each([-7, -100, -9_000_000_000])('H25: timestamp %i', async (timestamp) => {
+  test.each([-7, -100, -9_000_000_000])('ListOffsets for timestamp %i', async (timestamp) => {
     const response = await suite.send('ListOffsets', 6, {
       replicaId: -1,
       topics: [{ name: 'plain', partitions: [{ partitionIndex: 0, timestamp }] }],
@@ -87,7 +87,7 @@ describe('Fetch and ListOffsets', () => {
 })
 
 describe('Produce', () => {
-  test.each([2, -2, 32767, -32768])('H26: acks %i', async (acks) => {
+  test.each([2, -2, 32767, -32768])('acks %i', async (acks) => {
     const before = await suite.endOffset('plain')
     const response = await suite.send('Produce', 9, {
       acks,
@@ -102,7 +102,7 @@ describe('Produce', () => {
   test.each([
     ['an unknown topic', 'no-such-topic', 0],
     ['an unknown partition', 'plain', 99],
-  ])('H27: acks=0 to %s', async (_name, name, index) => {
+  ])('acks=0 to %s', async (_name, name, index) => {
     const client = await suite.connect()
     const records = batchOf(oneRecord)
     await client.mustClose(
@@ -114,7 +114,7 @@ describe('Produce', () => {
     )
   })
 
-  test('H28: a wrong checksum', async () => {
+  test('a wrong checksum', async () => {
     const right = batchOf(oneRecord).readUInt32BE(17)
     await refused(
       'plain',
@@ -146,7 +146,7 @@ describe('Produce', () => {
     ['eleven bytes', one.subarray(0, 11)],
     ['two batches', Buffer.concat([one, one])],
     ['bytes behind the batch', Buffer.concat([one, Buffer.alloc(7)])],
-  ])('H29: %s', async (_name, records) => {
+  ])('malformed batches: %s', async (_name, records) => {
     await refused('plain', records, ...bad)
   })
 
@@ -161,7 +161,7 @@ describe('Produce', () => {
     ['last offset delta negative', { lastOffsetDelta: -1 }],
     ['last offset delta 2^31-1', { lastOffsetDelta: 2147483647 }],
   ]
-  test.each(wrongCounts)('H30: %s', async (_name, fields) => {
+  test.each(wrongCounts)('wrong counts: %s', async (_name, fields) => {
     await refused('compacted', batchOf(two, fields), ...bad)
     await refused('plain', batchOf(two, fields), ...bad)
   })
@@ -171,11 +171,11 @@ describe('Produce', () => {
     ['the delete horizon bit', { attributes: 0x40 }],
     ['reserved bits', { attributes: 0x80 }],
     ['all bits above', { attributes: -256 }],
-  ])('H31: %s', async (_name, fields) => {
+  ])('header fields that producers may not set: %s', async (_name, fields) => {
     await refused('plain', batchOf(oneRecord, fields), ErrorCode.INVALID_RECORD)
   })
 
-  test('H29: no records, and bytes that are not records', async () => {
+  test('no records, and bytes that are not records', async () => {
     await refused('plain', Buffer.alloc(0), ...bad)
     // Read as a header, these bytes also have the transactional bit set.
     const text = Buffer.from('0123456789abcdef'.repeat(20))
@@ -191,18 +191,18 @@ describe('Produce', () => {
     ['a key of length -2', batchOf(oneRecord, { payload: withKeyLength(-2) })],
     ['an offset delta twice', batchOf([{ key }, { key, offsetDelta: 0 }])],
     ['bytes behind the records', batchOf(oneRecord, { payload: trailing() })],
-  ])('H32: %s', async (_name, records) => {
+  ])('malformed records: %s', async (_name, records) => {
     await refused('compacted', records, ...bad)
   })
 
   test.each([
     ['in the year 2500', Date.UTC(2500, 0, 1)],
     ['two hours ahead', Date.now() + 2 * HOUR_MS],
-  ])('H33: a timestamp %s', async (_name, timestampMs) => {
+  ])('a timestamp %s', async (_name, timestampMs) => {
     await refused('recent', batchOf(oneRecord, { timestampMs }), ErrorCode.INVALID_TIMESTAMP)
   })
 
-  test('H33: timestamps of 64 bits do no harm', async () => {
+  test('timestamps of 64 bits do no harm', async () => {
     const batch = batchOf(oneRecord, { timestampMs: Number.MIN_SAFE_INTEGER })
     const code = await suite.produceError('plain', batch)
     expect([ErrorCode.NONE, ErrorCode.INVALID_TIMESTAMP]).toContain(code)
@@ -219,7 +219,7 @@ describe('Produce', () => {
     const bomb = gzipSync(Buffer.alloc(200 * 1024 * 1024))
     const record = recordOf({ key, value: key }, 0)
 
-    test('H34: a gzip bomb', async () => {
+    test('a gzip bomb', async () => {
       await refused('plain', packed(1, bomb), ...bad, ErrorCode.MESSAGE_TOO_LARGE)
     })
 
@@ -245,27 +245,27 @@ describe('Produce', () => {
       ['lz4 block of 2 GiB', 3, Buffer.from('04224d186040820000007f00', 'hex')],
       ['zstd that is none', 4, Buffer.from('28b52ffdffffffffffffffff', 'hex')],
       ['zstd of 2^62 bytes', 4, Buffer.from('28b52ffde00000000000000040000000', 'hex')],
-    ])('H34: %s', async (_name, codec, payload) => {
+    ])('damaged compressed data: %s', async (_name, codec, payload) => {
       await refused('compacted', packed(codec, payload), ...bad)
     })
 
-    test('H34: a valid stream with a wrong number of records', async () => {
+    test('a valid stream with a wrong number of records', async () => {
       await refused('compacted', packed(1, gzipSync(record), 1000), ...bad)
     })
 
-    test.each([5, 6, 7])('H35: codec %i', async (codec) => {
+    test.each([5, 6, 7])('unknown codec %i', async (codec) => {
       const codes = [ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, ErrorCode.INVALID_RECORD]
       await refused('plain', packed(codec, record), ...codes)
     })
 
-    test('H35: zstd before Produce 7', async () => {
+    test('zstd before Produce 7', async () => {
       // The codec bits alone decide; the payload is not zstd.
       const code = await suite.produceError('plain', packed(4, record), 6)
       expect(code).toBe(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE)
     })
   })
 
-  describe('H36: sequences', () => {
+  describe('sequences', () => {
     async function producerId(): Promise<number> {
       const response = await suite.send('InitProducerId', 4, {
         transactionalId: null,

@@ -27,34 +27,52 @@ const FEW_SEEDS = 8
 const CUTS: FaultName[] = ['power cut']
 
 const worlds: readonly [string, Cast, Breakage, FaultName[], RegExp][] = [
-  ['an fdatasync that stores nothing', everyday, lyingSync, CUTS, /^(C4|INV-8|C15|C1) /],
+  [
+    'an fdatasync that stores nothing',
+    everyday,
+    lyingSync,
+    CUTS,
+    /^(nothing-lost|acked-is-durable|end-offset-never-back|one-value-per-offset) /,
+  ],
   [
     'directory changes lost in a power cut',
     everyday,
     droppedNames,
     CUTS,
-    /^(C4|C15|INV-8|C18|F7|C11) /,
+    /^(nothing-lost|end-offset-never-back|acked-is-durable|topic-lifetime|log-start-never-back|no-lag-at-the-end) /,
   ],
   [
     'producers that resend under a new producer id',
     everyday,
     noDeduplication,
     ['resets', 'process crash'],
-    /^C2 /,
+    /^no-duplicates /,
   ],
-  ['outdated committed offsets', everyday, staleReads, [], /^C14 /],
-  ['a last stable offset that is ignored', transactions, nothingHeldBack, [], /^C6 /],
-  ['markers lost in a power cut', transactions, markersLost, CUTS, /^(INV-15|T5) /],
+  ['outdated committed offsets', everyday, staleReads, [], /^committed-offsets /],
+  [
+    'a last stable offset that is ignored',
+    transactions,
+    nothingHeldBack,
+    [],
+    /^nothing-before-commit /,
+  ],
+  [
+    'markers lost in a power cut',
+    transactions,
+    markersLost,
+    CUTS,
+    /^(ended-as-acked|last-stable-offset) /,
+  ],
   [
     'transaction outcomes reported before they are durable',
     transactions,
     decisionsLost,
     CUTS,
-    /^INV-1[45] /,
+    /^(one-outcome|ended-as-acked) /,
   ],
-  ['committed offsets lost in a power cut', transactions, positionsLost, CUTS, /^C12 /],
-  ['acknowledgements lost in a power cut', groups, acknowledgementsLost, CUTS, /^S2 /],
-  ['abandoned transactions that never time out', transactions, noTimeouts, [], /^INV-15 /],
+  ['committed offsets lost in a power cut', transactions, positionsLost, CUTS, /^copied-once /],
+  ['acknowledgements lost in a power cut', groups, acknowledgementsLost, CUTS, /^done-once /],
+  ['abandoned transactions that never time out', transactions, noTimeouts, [], /^ended-as-acked /],
 ]
 
 test.each(worlds)('the checks detect %s', async (_name, cast, breakage, faults, check) => {

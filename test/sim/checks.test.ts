@@ -172,81 +172,97 @@ const healthy = historyOf(
 
 /** For each check, a history that violates its promise and, where possible, no other. */
 const mutants: Readonly<Record<string, History>> = {
-  C1: historyOf(send(0, ['a0']), poll(0, ['a0']), { ...poll(0, ['b0']), process: 'b' }),
-  C2: historyOf(send(0, ['a0']), poll(0, ['a0', 'a0'])),
-  C3: historyOf(send(0, ['a0', 'a1', 'a2']), poll(0, ['a0']), { ...poll(2, ['a2']), process: 'b' }),
-  C4: historyOf(send(0, ['a0', 'a1']), poll(0, ['a0'])),
-  C5: historyOf({ ...send(-1, ['a0']), outcome: 'fail' }, poll(0, ['a0'])),
-  C6: historyOf(
+  'one-value-per-offset': historyOf(send(0, ['a0']), poll(0, ['a0']), {
+    ...poll(0, ['b0']),
+    process: 'b',
+  }),
+  'no-duplicates': historyOf(send(0, ['a0']), poll(0, ['a0', 'a0'])),
+  'no-holes': historyOf(send(0, ['a0', 'a1', 'a2']), poll(0, ['a0']), {
+    ...poll(2, ['a2']),
+    process: 'b',
+  }),
+  'nothing-lost': historyOf(send(0, ['a0', 'a1']), poll(0, ['a0'])),
+  'nothing-refused-is-read': historyOf({ ...send(-1, ['a0']), outcome: 'fail' }, poll(0, ['a0'])),
+  'nothing-before-commit': historyOf(
     { ...poll(0, ['v t-0']), isolation: 'committed' },
     transaction(['t-0'], { endAskedAtMs: 1_000 }),
   ),
-  C7: historyOf(
+  'no-skip-within-polls': historyOf(
     send(0, ['a0', 'a1']),
     poll(0, [], { records: [{ offset: 1, value: 'a1' }], highWatermark: 2, lastStableOffset: 2 }),
   ),
-  C8: historyOf(send(0, ['a0', 'a1', 'a2']), poll(0, ['a0']), poll(2, ['a2'])),
-  C9: historyOf(send(5, ['a0']), send(4, ['a1'])),
-  C10: historyOf(
+  'no-skip-between-polls': historyOf(send(0, ['a0', 'a1', 'a2']), poll(0, ['a0']), poll(2, ['a2'])),
+  'send-order': historyOf(send(5, ['a0']), send(4, ['a1'])),
+  'no-cycles': historyOf(
     transaction(['t-0'], { reads: [{ key: 't-1', value: 'v t-1' }] }),
     transaction(['t-1'], { reads: [{ key: 't-0', value: 'v t-0' }] }),
   ),
-  C11: historyOf({ action: 'drained', key: 't-0', tookMs: 60_001, isAtEnd: true }),
-  C12: historyOf(
+  'no-lag-at-the-end': historyOf({ action: 'drained', key: 't-0', tookMs: 60_001, isAtEnd: true }),
+  'copied-once': historyOf(
     transaction([]),
     committed(1),
     { ...poll(0, ['a0']), isolation: 'committed' },
     { ...poll(0, ['b0<t-0@0', 'b1<t-0@0'], { key: 'u-0' }), isolation: 'committed' },
   ),
-  C13: historyOf(
+  fencing: historyOf(
     { ...init, process: 'x' },
     { ...init, process: 'y' },
     { ...transaction([], { endAskedAtMs: 15 }), process: 'x' },
   ),
-  C14: historyOf(own(1, 'm'), commit(1, 2), commit(1, 3), committed(2)),
-  C15: historyOf(send(0, ['a0', 'a1']), latest(1)),
-  C16: historyOf(send(0, ['a0']), { ...send(0, ['b0']), process: 'b' }),
-  C18: historyOf(
+  'committed-offsets': historyOf(own(1, 'm'), commit(1, 2), commit(1, 3), committed(2)),
+  'end-offset-never-back': historyOf(send(0, ['a0', 'a1']), latest(1)),
+  'unique-acked-offsets': historyOf(send(0, ['a0']), { ...send(0, ['b0']), process: 'b' }),
+  'topic-lifetime': historyOf(
     { action: 'createTopic', topic: 't', topicId: 'id' },
     { action: 'deleteTopic', topic: 't', topicId: undefined },
     { action: 'seeTopic', topic: 't', topicId: 'id' },
   ),
-  C19: historyOf(own(1, 'm'), own(1, 'n')),
-  'INV-6': historyOf(poll(0, [], { highWatermark: 4 }), poll(0, [], { highWatermark: 3 })),
-  'INV-8': historyOf(send(0, ['a0', 'a1']), crash, latest(1)),
-  'INV-10': historyOf(poll(0, [], { batches: [batch(0, 0, 0, 5), batch(1, 1, 1, 4)] })),
-  'INV-11': historyOf(
+  'one-owner': historyOf(own(1, 'm'), own(1, 'n')),
+  'high-watermark-never-back': historyOf(
+    poll(0, [], { highWatermark: 4 }),
+    poll(0, [], { highWatermark: 3 }),
+  ),
+  'acked-is-durable': historyOf(send(0, ['a0', 'a1']), crash, latest(1)),
+  'leader-epochs-rise': historyOf(poll(0, [], { batches: [batch(0, 0, 0, 5), batch(1, 1, 1, 4)] })),
+  'only-committed': historyOf(
     { ...poll(0, ['a0'], { lastStableOffset: 0 }), isolation: 'committed' },
     drained,
   ),
-  'INV-12': historyOf(poll(0, [], { batches: [batch(0, 0, 0), batch(1, 1, 0)] })),
-  'INV-13': historyOf(poll(0, [], { batches: [batch(0, 0, 0), batch(1, 1, 2)] })),
-  'INV-14': historyOf(
+  'one-batch-per-sequence': historyOf(poll(0, [], { batches: [batch(0, 0, 0), batch(1, 1, 0)] })),
+  'contiguous-sequences': historyOf(poll(0, [], { batches: [batch(0, 0, 0), batch(1, 1, 2)] })),
+  'one-outcome': historyOf(
     transaction(['t-0', 't-1']),
     log('t-0', ['v t-0'], 'commit'),
     log('t-1', ['v t-1'], 'abort'),
   ),
-  'INV-15': historyOf(transaction(['t-0']), log('t-0', ['v t-0'], 'abort'), drained),
-  'INV-16': historyOf(poll(0, [], { batches: [piece(0), piece(1, 'abort', 1), piece(2)] })),
-  'INV-17': historyOf(poll(0, [], { lastStableOffset: 3, highWatermark: 2 })),
-  'INV-20': historyOf(own(1, 'm'), own(2, 'n'), commit(1, 2)),
-  'INV-22': historyOf({ action: 'quiet', counts: { connections: 1 } }),
-  'INV-23': historyOf({ action: 'drained', key: 't-0', tookMs: 1, isAtEnd: true }),
-  T5: historyOf(poll(0, ['a0'], { batches: [piece(0)], lastStableOffset: 1 })),
-  G1: historyOf(
+  'ended-as-acked': historyOf(transaction(['t-0']), log('t-0', ['v t-0'], 'abort'), drained),
+  'no-stale-producer-epoch': historyOf(
+    poll(0, [], { batches: [piece(0), piece(1, 'abort', 1), piece(2)] }),
+  ),
+  'offset-order': historyOf(poll(0, [], { lastStableOffset: 3, highWatermark: 2 })),
+  'no-stale-commits': historyOf(own(1, 'm'), own(2, 'n'), commit(1, 2)),
+  'no-leaks': historyOf({ action: 'quiet', counts: { connections: 1 } }),
+  'readable-after-faults': historyOf({ action: 'drained', key: 't-0', tookMs: 1, isAtEnd: true }),
+  'last-stable-offset': historyOf(poll(0, ['a0'], { batches: [piece(0)], lastStableOffset: 1 })),
+  'nothing-skipped': historyOf(
     own(1, 'm'),
     { ...poll(0, ['a0', 'a1']), process: 'b' },
     commit(1, 1),
     committed(1),
   ),
-  S1: historyOf(acquire([0]), { ...acquire([0]), process: 'b' }, settle([0])),
-  S2: historyOf(acquire([0]), settle([0]), { ...acquire([0]), process: 'b' }),
-  S3: historyOf(acquire([0, 1]), settle([0]), settle([1], 't-0', false), poll(0, ['a0', 'a1'])),
-  F7: historyOf(
+  'one-holder': historyOf(acquire([0]), { ...acquire([0]), process: 'b' }, settle([0])),
+  'done-once': historyOf(acquire([0]), settle([0]), { ...acquire([0]), process: 'b' }),
+  'all-settled': historyOf(
+    acquire([0, 1]),
+    settle([0]),
+    settle([1], 't-0', false),
+    poll(0, ['a0', 'a1']),
+  ),
+  'log-start-never-back': historyOf(
     { action: 'deleteRecords', key: 't-0', beforeOffset: 5 },
     { action: 'earliest', key: 't-0', offset: 4 },
   ),
-  DeleteRecords: historyOf(
+  'deleted-stays-deleted': historyOf(
     { action: 'deleteRecords', key: 't-0', beforeOffset: 5 },
     poll(4, ['a4'], { logStartOffset: 4 }),
   ),
@@ -262,10 +278,10 @@ test.each(checks)('$name detects a violation of: $promise', ({ name, find }) => 
   expect(find(mutant!)).toHaveLength(1)
 })
 
-test('INV-20 detects a commit of a member whose partition belongs to another in a newer epoch', () => {
+test('no-stale-commits detects a commit of a member whose partition belongs to another in a newer epoch', () => {
   const history = historyOf(consumerOwn(6, 't-0'), commit(5, 2, 'h'))
   const names = checks.filter(({ find }) => find(history).length > 0).map(({ name }) => name)
-  expect(names).toEqual(['INV-20'])
+  expect(names).toEqual(['no-stale-commits'])
 })
 
 test('the checks accept a declared loss', () => {

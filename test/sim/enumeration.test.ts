@@ -3,7 +3,7 @@ import { lyingSync } from './breakages.ts'
 import type { LostWrite } from './disk-nodes.ts'
 import { logPoints } from './enumeration/all-points.ts'
 import { brokenCompactionBy, compactionPoints } from './enumeration/compaction.ts'
-import { brokenMetadataLogBy, metadataLogPoints } from './enumeration/journal.ts'
+import { brokenMetadataLogBy, metadataLogPoints } from './enumeration/metadata-log.ts'
 import { brokenBy, pointsOfRecovery, VARIANTS } from './enumeration/recovered-log.ts'
 
 // A test that takes a second on an idle machine may take a minute on a busy one.

@@ -139,7 +139,7 @@ export class Faults {
   }
 }
 
-/** Damages files that can be rebuilt from the batches (F27 to F29). */
+/** Damages files that can be rebuilt from the batches. */
 export function damageDerivedFiles(disk: SimulatedDisk, random: SeededRandom): void {
   for (const file of disk.files()) {
     if (!DERIVED.test(file) || random.oneIn(2)) continue

@@ -91,7 +91,7 @@ class Machine {
 }
 
 describe('a quorum whose machines lose power', () => {
-  it('INV-1, INV-6, INV-18: has at most one leader per epoch, and loses no committed records', async () => {
+  it('has at most one leader per epoch, and loses no committed records', async () => {
     for (let seed = 1; seed <= 3; seed++) {
       const world = new World(seed)
       const internet = new SimInternet(world)
@@ -140,7 +140,7 @@ describe('a quorum whose machines lose power', () => {
     ['runs', 'found'],
     ['starts later', 'given up'],
   ])(
-    'R10: two nodes with new disks do not replace the metadata of a third one, which %s, until the former disks are %s',
+    'two nodes with new disks do not replace the metadata of a third one, which %s, until the former disks are %s',
     async (third, fate) => {
       for (let seed = 1; seed <= 3; seed++) {
         const world = new World(seed)
@@ -245,7 +245,7 @@ describe('a quorum whose machines lose power', () => {
     expect(news).toEqual([expect.stringContaining('"leaderId":-1')])
   })
 
-  it('R9: a leader that loses power before its disk has caught up with its followers recovers', async () => {
+  it('a leader that loses power before its disk has caught up with its followers recovers', async () => {
     const world = new World(1)
     const internet = new SimInternet(world)
     const machines = IDS.map((id) => new Machine(world, internet, id))

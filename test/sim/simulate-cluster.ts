@@ -1,9 +1,9 @@
 import type { CrashKind, Settings, SimBroker } from './broker.ts'
 import { checks } from './checks/all.ts'
-import { topicsAreRegisters } from './checks/c18-topics.ts'
 import { brokenPromises, type Check } from './checks/check.ts'
-import { highWatermarkNeverBack } from './checks/inv6-high-watermark.ts'
+import { highWatermarkNeverBack } from './checks/high-watermark-never-back.ts'
 import { logStartNeverBack } from './checks/log-start-never-back.ts'
+import { topicsAreRegisters } from './checks/topic-lifetime.ts'
 import { keyOf, type Partition } from './client.ts'
 import { LOG_DIRECTORIES, SimCluster } from './cluster.ts'
 import { damageDerivedFiles } from './faults.ts'
@@ -193,7 +193,7 @@ class ClusterSimulation {
     for (const partition of [...partitions, ...unclean]) this.#requireEqualReplicas(partition)
   }
 
-  /** C20: once nothing is written anymore, all replicas of a partition end with the same bytes. */
+  /** Once nothing is written anymore, all replicas of a partition end with the same bytes. */
   #requireEqualReplicas(partition: Partition): void {
     const logs = this.#cluster.logsOf(partition)
     const longest = logs.reduce((a, b) => (a.length >= b.length ? a : b), Buffer.alloc(0))
@@ -202,7 +202,7 @@ class ClusterSimulation {
     const agree = (log: Buffer) => isEnd(log) && (isTrimmed || log.length === longest.length)
     if (logs.length > 0 && logs.every(agree)) return
     const sizes = logs.map(({ length }) => `${length} bytes`).join(', ')
-    throw new Error(`C20: the replicas of ${keyOf(partition)} differ: ${sizes}`)
+    throw new Error(`equal-replicas: the replicas of ${keyOf(partition)} differ: ${sizes}`)
   }
 
   #whole(why: string): Promise<void> {

@@ -1,7 +1,7 @@
 import type { Check } from './check.ts'
 
 export const deletedStaysDeleted: Check = {
-  name: 'DeleteRecords',
+  name: 'deleted-stays-deleted',
   promise:
     'after all faults, every log begins at or above the offset below which records were deleted',
   find(history) {

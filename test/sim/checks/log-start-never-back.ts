@@ -4,7 +4,7 @@ import type { Check } from './check.ts'
 import { decreases } from './decreases.ts'
 
 export const logStartNeverBack: Check = {
-  name: 'F7',
+  name: 'log-start-never-back',
   promise: 'the log start offset never decreases, and deleted records stay deleted',
   find(history) {
     const looks = history.ok('poll', 'earliest', 'deleteRecords')

@@ -32,6 +32,8 @@ export class Bookkeeper {
       if ((await this.#member.committed(partition)) !== undefined) return
       await this.#scene.pause(this.#random, 500)
     }
-    this.#scene.world.fail(new Error(`INV-23: offsets of ${this.#group} cannot be read`))
+    this.#scene.world.fail(
+      new Error(`readable-after-faults: offsets of ${this.#group} cannot be read`),
+    )
   }
 }

@@ -179,7 +179,7 @@ export class Producer {
     })
     if (wasLost || this.#options.forgetsItself) return
     const what = `${this.#options.name} on ${keyOf(partition)}`
-    world.fail(new Error(`C2: ${errorName(code)} for ${what}, which sends in order`))
+    world.fail(new Error(`no-duplicates: ${errorName(code)} for ${what}, which sends in order`))
   }
 
   #batch(values: readonly string[], baseSequence: number): Buffer {

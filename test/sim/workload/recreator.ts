@@ -10,7 +10,7 @@ const MAX_RECORDS = 30
 
 /**
  * Creates a topic, fills and reads it, deletes it, and starts again with the same name. The run
- * fails if a topic has a record of an earlier one (F68), or misses an acknowledged record (C4).
+ * fails if a topic has a record of an earlier one, or misses an acknowledged record.
  */
 export class Recreator {
   readonly #scene: Scene
@@ -65,7 +65,7 @@ export class Recreator {
       for (const { offset: at, value } of records) {
         const isOwn = value.startsWith(String(partition.topicId))
         if (isOwn && (acked.get(at) ?? value) === value) continue
-        const promise = isOwn ? 'C4' : 'F68'
+        const promise = isOwn ? 'nothing-lost' : 'no-records-of-deleted-topics'
         this.#scene.world.fail(new Error(`${promise}: ${partition.topicId} has ${value} at ${at}`))
       }
       offset = nextPosition

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { boundOf, brokerKeyRows, groupKeyRows, isBrokerKey } from '../../../src/config/keys.ts'
 import { sourcesBelow } from '../../repository/sources.ts'
 
-describe('keys and the rooms that read them', () => {
-  // All rooms, and the one file of config that reads keys for them.
+describe('keys and the modules that read them', () => {
+  // All modules, and the one file of config that reads keys for them.
   const code = sourcesBelow('src')
     .filter(({ path }) => !path.startsWith('src/config/') || path === 'src/config/listeners.ts')
     .map(({ text }) => text)
@@ -16,7 +16,7 @@ describe('keys and the rooms that read them', () => {
     [...groupKeyRows.values()].flatMap((row) => [boundOf(row, 'min'), boundOf(row, 'max')]),
   )
 
-  it('a key without the mark `effect` is read by some room', () => {
+  it('a key without the mark `effect` is read by some module', () => {
     const unread = [...brokerKeyRows]
       .filter(([key, row]) => row.effect === undefined && !synonyms.has(key))
       .filter(
@@ -27,7 +27,7 @@ describe('keys and the rooms that read them', () => {
     expect(unread).toEqual([])
   })
 
-  it('a key with the mark `effect` is read by no room', () => {
+  it('a key with the mark `effect` is read by no module', () => {
     // kafka-metadata-quorum reads the first one in the files of Apache Kafka; the other goes to the
     // codec, which has only one level.
     const exceptions = ['metadata.log.dir', 'compression.lz4.level']

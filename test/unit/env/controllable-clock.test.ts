@@ -10,8 +10,8 @@ function frozenClock(): ControllableClock {
   return clock
 }
 
-describe('SteeredClock', () => {
-  it('follows the inner clock until it is steered', async () => {
+describe('ControllableClock', () => {
+  it('follows the inner clock until it is controlled', async () => {
     const clock = new ControllableClock(new NodeClock())
     const startMs = clock.monotonicMs()
     const order: string[] = []

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { PauseAwareClock } from '../../../src/env/pause-aware-clock.ts'
 import { SettlingClock } from '../manual-clock.ts'
 
-describe('LivedClock', () => {
+describe('PauseAwareClock', () => {
   it('stops while its process is suspended', async () => {
     const inner = new SettlingClock()
     const clock = new PauseAwareClock(inner)

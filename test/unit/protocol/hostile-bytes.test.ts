@@ -19,7 +19,7 @@ function reading(read: Read, text: string, version: number): () => unknown {
   return () => read(bytes, 0, bytes.length, version)
 }
 
-describe('H12: array counts', () => {
+describe('array counts', () => {
   it.each<[string, Read, string, number]>([
     ['too big for the bytes that follow', readMetadataRequest, '7fffffff 0001 61', 0],
     ['one more than there are elements', readMetadataRequest, '00000002 0001 61', 0],
@@ -49,7 +49,7 @@ describe('H12: array counts', () => {
   })
 })
 
-describe('H13: null in a field that is not nullable', () => {
+describe('null in a field that is not nullable', () => {
   it.each<[string, Read, string, number]>([
     ['a string', readHeartbeatRequest, 'ffff 00000000 0000', 0],
     ['a compact string', readHeartbeatRequest, '00 00000000 01 00 00', 4],
@@ -61,7 +61,7 @@ describe('H13: null in a field that is not nullable', () => {
   })
 })
 
-describe('H14, H15: varints', () => {
+describe('varints', () => {
   it.each<[string, string]>([
     ['six bytes', '808080808001'],
     ['over 32 bits', 'ffffffff1f'],
@@ -78,7 +78,7 @@ describe('H14, H15: varints', () => {
   })
 })
 
-describe('H16: tagged sections', () => {
+describe('tagged sections', () => {
   const heartbeat = '02 67 00000001 02 6d 00'
 
   it.each<[string, string]>([
@@ -111,7 +111,7 @@ describe('H16: tagged sections', () => {
   })
 })
 
-describe('H17: unknown tagged fields', () => {
+describe('unknown tagged fields', () => {
   it('are ignored', () => {
     const read = reading(readApiVersionsRequest, '02 61 02 62 01 8080808001 02 0000', 3)
     expect(read()).toEqual(expect.objectContaining({ clientSoftwareName: 'a' }))

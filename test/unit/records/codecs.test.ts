@@ -282,7 +282,7 @@ describe.each([
   })
 })
 
-describe('unpackedLimit', () => {
+describe('decompressedLimit', () => {
   it('is a thousand times the compressed size plus 32 MiB, and at most 128 MiB', () => {
     const limits = { maxBytes: 128 << 20, maxRatio: 1000 }
     expect(decompressedLimit(100, limits)).toBe(100_000 + (32 << 20))

@@ -165,7 +165,7 @@ test('a small frame that arrives in many pieces is not copied for each of them',
   expect(memory.usedBytes).toBe(0)
 })
 
-test('H2: a length of 100 MiB and then silence holds at most 8 KiB', () => {
+test('a length of 100 MiB and then silence holds at most 8 KiB', () => {
   const { decoder, memory } = decoderOf()
   const length = Buffer.alloc(4)
   length.writeInt32BE(100 * MIB)
@@ -191,17 +191,14 @@ test('memory held for a growing frame stays in proportion to what has arrived', 
   expect(memory.usedBytes).toBe(0)
 })
 
-test.each([0, -1, -2147483648, 1001, 2147483647])(
-  'H1: a frame length of %i is refused',
-  (length) => {
-    const { decoder } = decoderOf(1000)
-    const bytes = Buffer.alloc(4)
-    bytes.writeInt32BE(length)
-    bytes.copy(decoder.readTarget())
-    decoder.received(4)
-    expect(() => decoder.next()).toThrow(ProtocolError)
-  },
-)
+test.each([0, -1, -2147483648, 1001, 2147483647])('a frame length of %i is refused', (length) => {
+  const { decoder } = decoderOf(1000)
+  const bytes = Buffer.alloc(4)
+  bytes.writeInt32BE(length)
+  bytes.copy(decoder.readTarget())
+  decoder.received(4)
+  expect(() => decoder.next()).toThrow(ProtocolError)
+})
 
 test('frames that may not start yet are kept, together with the bytes after them', () => {
   const { decoder, memory } = decoderOf()

@@ -52,7 +52,7 @@ test.each(['kafkajs', 'kafkaJs', 'kafkaj', 'é', 'Ã©', null])(
   },
 )
 
-test('H17: unknown tagged fields of the header are skipped', () => {
+test('unknown tagged fields of the header are skipped', () => {
   const bytes = Buffer.concat([header('c', 1), Buffer.from([2, 5, 3, 1, 2, 3, 9, 0])])
   expect(read(bytes, true).bodyStart).toBe(bytes.length)
 })
@@ -65,7 +65,7 @@ test.each([
   ['no tagged section', header('abc', 1), true],
   ['tags out of order', Buffer.concat([header('c', 1), Buffer.from([2, 5, 0, 5, 0])]), true],
   ['tag beyond the end', Buffer.concat([header('c', 1), Buffer.from([1, 5, 200, 1])]), true],
-])('H9: a header with %s is refused', (_name, bytes, flexible) => {
+])('a header with %s is refused', (_name, bytes, flexible) => {
   expect(() => read(bytes, flexible)).toThrow(ProtocolError)
 })
 

@@ -8,7 +8,7 @@ import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import type { Node } from '../controller/fixtures.ts'
 import { advertised, anonymousCaller, client as handlerClient } from './handler-client.ts'
 
-/** Returns a call from a client to that node. Only the rooms that admin APIs use exist. */
+/** Returns the context of a client's request to that node, with only the modules of admin APIs. */
 export function callOn(node: Node, apiVersion: number, address = advertised): RequestContext {
   const broker: Partial<BrokerContext> = {
     brokerId: 1,
@@ -23,7 +23,7 @@ export function callOn(node: Node, apiVersion: number, address = advertised): Re
     apiVersion,
     clientId: 'test',
     caller: { ...anonymousCaller, advertised: address },
-    // The missing rooms throw when accessed, which is the purpose of this test double.
+    // The missing modules throw when accessed, which is the purpose of this test double.
     broker: broker as BrokerContext,
   }
 }

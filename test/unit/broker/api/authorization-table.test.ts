@@ -5,7 +5,7 @@ import { authorizations } from '../../../../src/broker/api/authorization/table.t
 /**
  * A new API must define who may use it. APIs that are open to everyone must also be listed here.
  */
-describe('the gates of the APIs', () => {
+describe('the authorization of the APIs', () => {
   const entries = Object.entries(authorizations)
   const of = (kind: string) =>
     entries.filter(([, authorization]) => authorization === kind).map(([name]) => name)

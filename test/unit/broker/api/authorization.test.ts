@@ -413,7 +413,7 @@ function codesOf(response: unknown): number[] {
 }
 
 describe('a client without ACLs', () => {
-  it('is refused by every API with a gate, or sees less', () => {
+  it('is refused by every API that is authorized, or sees less', () => {
     const gated = Object.entries(authorizations).filter(
       ([, authorization]) => authorization !== 'open',
     )

@@ -5,7 +5,7 @@ import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 
 const [SET, DELETE, APPEND] = [0, 1, 2]
 
-/** Returns the rooms of broker 1 with the loggers `root` and `group`. */
+/** Returns the modules of broker 1 with the loggers `root` and `group`. */
 function brokerContext() {
   const levels = new Map([
     ['root', 'info'],

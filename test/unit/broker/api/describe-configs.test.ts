@@ -224,7 +224,7 @@ describe('DescribeConfigs', () => {
     expect(a?.configs).not.toBe(b?.configs)
   })
 
-  it('H20: limits the answer to a request that repeats the same resource', async () => {
+  it('limits the answer to a request that repeats the same resource', async () => {
     const node = await withTopic()
     const response = await describeConfigs(callOn(node, 4), {
       resources: Array.from({ length: 5_000 }, () => resource(BROKER, '1')),

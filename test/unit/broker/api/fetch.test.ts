@@ -95,7 +95,7 @@ describe('Fetch', () => {
   })
 
   describe('offsets', () => {
-    it('H22: below the log start offset or beyond the log end offset return OFFSET_OUT_OF_RANGE', async () => {
+    it('below the log start offset or beyond the log end offset return OFFSET_OUT_OF_RANGE', async () => {
       const world = await World.with({ a: 1 })
       await world.append('a', 0, batchOf(['x']), batchOf(['y']))
       await world.partition('a').deleteRecordsBefore(1)
@@ -183,7 +183,7 @@ describe('Fetch', () => {
       expect(bytesIn(response)).toEqual([2 * batch.length])
     })
 
-    it('H21: absurd limits are clamped', async () => {
+    it('absurd limits are clamped', async () => {
       const { world, size } = await filled()
       const silly = { maxBytes: -5, minBytes: -7, maxWaitMs: -3 }
       const response = await send(world.call(11), request([{ partitionMaxBytes: -1 }], silly))
@@ -328,7 +328,7 @@ describe('Fetch', () => {
       expect(await code(5)).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     })
 
-    it('H23: for the replica id of an unregistered broker', async () => {
+    it('for the replica id of an unregistered broker', async () => {
       const world = await World.with({ a: 1 })
       await world.append('a', 0, batchOf(['x']))
       const positions = [{ topicId: world.idOf('a') }]
@@ -640,7 +640,7 @@ describe('Fetch', () => {
       expect(partitionsOf(response.value!)).toHaveLength(1)
     })
 
-    it('INV-22: ends for ten thousand fetches in one turn, and cleans up', async () => {
+    it('ends for ten thousand fetches in one turn, and cleans up', async () => {
       const world = await World.with({ a: 1 })
       // The first record of a partition waits for its topic id.
       await world.append('a', 0, batchOf(['w']))
@@ -814,7 +814,7 @@ describe('Fetch', () => {
     })
   })
 
-  it('F26: a damaged batch only affects fetches at its own offset', async () => {
+  it('a damaged batch only affects fetches at its own offset', async () => {
     const disk = new MemoryDisk()
     const world = await World.with({ a: 1 }, { disk })
     const batch = batchOf(['x'])

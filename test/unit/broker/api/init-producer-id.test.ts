@@ -26,7 +26,7 @@ describe('InitProducerId', () => {
     expect(ids.size).toBe(5)
   })
 
-  it('INV-21: ids are unique across concurrent requests and restarts', async () => {
+  it('ids are unique across concurrent requests and restarts', async () => {
     const durable = { batches: [] }
     const node = await startNode({ durable })
     const responses = await Promise.all(

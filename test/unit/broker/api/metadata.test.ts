@@ -210,7 +210,7 @@ describe('Metadata of topics that do not exist yet', () => {
     expect(second.topics[0]).toMatchObject({ errorCode: ErrorCode.NONE, name: 'a' })
   })
 
-  it('creates hundreds of topics in pieces, and none of more than ten thousand (H20)', async () => {
+  it('creates hundreds of topics in pieces, and none of more than ten thousand', async () => {
     const node = await startNode()
     const create = vi.spyOn(node.controller.topics, 'createTopicsOnDemand')
     const names = Array.from({ length: 10_001 }, (_, index) => `topic-${index}`)

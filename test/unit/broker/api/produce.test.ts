@@ -111,7 +111,7 @@ describe('Produce', () => {
     expect(world.partition('a', 2).highWatermark).toBe(2)
   })
 
-  it('H26: returns an error for all partitions if acks is not -1, 0 or 1', async () => {
+  it('returns an error for all partitions if acks is not -1, 0 or 1', async () => {
     const world = await World.with({ a: 2 })
     const response = await send(
       world.call(9),
@@ -162,20 +162,20 @@ describe('Produce', () => {
   describe('batches', () => {
     const cases: [string, () => Buffer | null, ErrorCode][] = [
       ['no batch at all', () => null, ErrorCode.INVALID_RECORD],
-      ['H29: no bytes', () => Buffer.alloc(0), ErrorCode.INVALID_RECORD],
-      ['H29: cut short', () => batchOf(['x']).subarray(0, 60), ErrorCode.CORRUPT_MESSAGE],
+      ['no bytes', () => Buffer.alloc(0), ErrorCode.INVALID_RECORD],
+      ['cut short', () => batchOf(['x']).subarray(0, 60), ErrorCode.CORRUPT_MESSAGE],
       [
-        'H29: a second batch',
+        'a second batch',
         () => Buffer.concat([batchOf(['x']), batchOf(['y'])]),
         ErrorCode.INVALID_RECORD,
       ],
       [
-        'H29: magic 1',
+        'magic 1',
         () => altered(batchOf(['x']), (batch) => batch.writeInt8(1, 16)),
         ErrorCode.INVALID_RECORD,
       ],
       [
-        'H28: a wrong checksum',
+        'a wrong checksum',
         () => {
           const batch = batchOf(['x'])
           batch.writeUInt32BE((batch.readUInt32BE(17) ^ 1) >>> 0, 17)
@@ -183,19 +183,19 @@ describe('Produce', () => {
         },
         ErrorCode.CORRUPT_MESSAGE,
       ],
-      ['H31: a control batch', () => batchOf(['x'], { control: true }), ErrorCode.INVALID_RECORD],
+      ['a control batch', () => batchOf(['x'], { control: true }), ErrorCode.INVALID_RECORD],
       [
-        'H31: a base offset that is not 0',
+        'a base offset that is not 0',
         () => batchOf(['x'], { baseOffset: 5 }),
         ErrorCode.INVALID_RECORD,
       ],
       [
-        'H30: no records',
+        'no records',
         () => altered(batchOf(['x']), (batch) => batch.writeInt32BE(0, 57)),
         ErrorCode.INVALID_RECORD,
       ],
       [
-        'H30: a last offset delta that does not fit the count',
+        'a last offset delta that does not fit the count',
         () => altered(batchOf(['x']), (batch) => batch.writeInt32BE(4, 23)),
         ErrorCode.INVALID_RECORD,
       ],
@@ -205,12 +205,12 @@ describe('Produce', () => {
         ErrorCode.INVALID_RECORD,
       ],
       [
-        'H35: an unknown codec',
+        'an unknown codec',
         () => altered(batchOf(['x']), (batch) => batch.writeInt16BE(7, 21)),
         ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
       ],
       [
-        'H38: a transactional batch without a transactional id',
+        'a transactional batch without a transactional id',
         () =>
           batchOf(['x'], { transactional: true, producerId: 9, producerEpoch: 0, baseSequence: 0 }),
         ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
@@ -275,7 +275,7 @@ describe('Produce', () => {
       expect(older).toMatchObject({ errorCode: ErrorCode.INVALID_RECORD, recordErrors: [] })
     })
 
-    it('H33: a timestamp out of bounds is INVALID_TIMESTAMP', async () => {
+    it('a timestamp out of bounds is INVALID_TIMESTAMP', async () => {
       const world = await World.with({})
       await world.create('a', 1, { 'message.timestamp.after.max.ms': '1000' })
       const timestampMs = world.clock.now() + 1001
@@ -330,7 +330,7 @@ describe('Produce', () => {
       expect(world.partition('a').log.logEndOffset).toBe(6)
     })
 
-    it('H36: sequence gaps and fenced epochs fail, and a new epoch starts at 0', async () => {
+    it('sequence gaps and fenced epochs fail, and a new epoch starts at 0', async () => {
       const world = await World.with({ a: 1 })
       await sendOne(world, { records: from(0, ['x', 'y']) })
       const code = async (records: Buffer) => (await sendOne(world, { records })).errorCode
@@ -477,7 +477,7 @@ describe('Produce', () => {
       expect(world.partition('a').log.logEndOffset).toBe(1)
     })
 
-    it('H27: 0: closes the connection after an error, and keeps valid batches', async () => {
+    it('0: closes the connection after an error, and keeps valid batches', async () => {
       const world = await World.with({ a: 1 })
       const draft = request([{}, { topic: 'nowhere' }], { acks: 0 })
       expect(direct(world, draft)).toBe(CLOSE_CONNECTION)

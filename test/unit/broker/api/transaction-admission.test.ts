@@ -156,7 +156,7 @@ describe('the first batch of a transaction', () => {
     expect(first.value).toBe(ErrorCode.REQUEST_TIMED_OUT)
   })
 
-  it('H29: may be in the same request as the second one', async () => {
+  it('may be in the same request as the second one', async () => {
     const leader = await Leader.open()
     expect(await leader.sendAll(12, 0, [0, 1])).toEqual([ErrorCode.NONE, ErrorCode.NONE])
     expect(await leader.send(12, 0, 2)).toBe(ErrorCode.NONE)

@@ -96,7 +96,7 @@ describe('ACLs of the cluster', () => {
     expect(applied(records, image).acls.size).toBe(0)
   })
 
-  it('are returned ten thousand times at most, over all filters (H20)', () => {
+  it('are returned ten thousand times at most, over all filters', () => {
     const image = applied(decideCreateAcls(emptyImage('c'), [acl, another], rules()).records)
     const filters = Array.from({ length: 6_000 }, () => everything)
     const { records, response } = decideDeleteAcls(image, filters)
@@ -105,7 +105,7 @@ describe('ACLs of the cluster', () => {
     expect(response[5_000]?.error?.code).toBe(ErrorCode.POLICY_VIOLATION)
   })
 
-  it('are neither created nor deleted if a request names too many (H20)', () => {
+  it('are neither created nor deleted if a request names too many', () => {
     const acls = Array.from({ length: 10_001 }, () => acl)
     expect(() => decideCreateAcls(emptyImage('c'), acls, rules())).toThrow(/at most 10000 ACLs/)
     const filters = Array.from({ length: 10_001 }, () => everything)

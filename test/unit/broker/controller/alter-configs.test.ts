@@ -200,7 +200,7 @@ describe('altering configs', () => {
     expect(configsOf(node)).toEqual({})
   })
 
-  it('refuses unknown topic configs and invalid values: INVALID_CONFIG (H48)', async () => {
+  it('refuses unknown topic configs and invalid values: INVALID_CONFIG', async () => {
     const node = await withTopic()
     for (const bad of [set('no.such.config', '1'), set('retention.ms', 'soon')]) {
       expect(await alter(node, on(TOPIC, 'a', bad))).toEqual([ErrorCode.INVALID_CONFIG])

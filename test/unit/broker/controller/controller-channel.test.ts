@@ -184,7 +184,7 @@ describe('ControllerChannel', () => {
     expect(alterPartitionFromWire(alterPartitionToWire(request))).toEqual(request)
   })
 
-  it('INV-21: allocates each block of producer ids once, and retries until there is a controller', async () => {
+  it('allocates each block of producer ids once, and retries until there is a controller', async () => {
     const node = await startNode()
     const { channel, world } = remoteBroker(node)
     await channel.registerBroker(registration(2))

@@ -138,7 +138,7 @@ describe('the controller', () => {
     expect([...afterCommit.store.current.topicsByName.keys()]).toEqual(['a'])
   })
 
-  it('refuses and reverts pending operations when the journal fails', async () => {
+  it('refuses and reverts pending operations when the metadata log fails', async () => {
     const { controller, metadataLog, store } = await startNode()
     metadataLog.held = true
     const first = controller.topics.createTopics([topic('a')], now)
@@ -265,7 +265,7 @@ describe('leader epochs', () => {
 })
 
 describe('producer ids', () => {
-  it('INV-21: are never allocated twice, even after restarts', async () => {
+  it('are never allocated twice, even after restarts', async () => {
     const durable = { batches: [] }
     const seen = new Set<number>()
     let count = 0

@@ -65,7 +65,7 @@ describe('creating a topic', () => {
     }
   })
 
-  it('refuses "." and ".." and names that do not match [a-zA-Z0-9._-]{1,249} (H45)', async () => {
+  it('refuses "." and ".." and names that do not match [a-zA-Z0-9._-]{1,249}', async () => {
     const node = await startNode()
     const names = ['', '.', '..', 'a b', 'a/b', 'ä', 'a\u0000', '../x', 'x'.repeat(250)]
     expect(await created(node, ...names.map((name) => topic(name)))).toEqual(
@@ -77,7 +77,7 @@ describe('creating a topic', () => {
     )
   })
 
-  it('refuses a name that differs from another one only in "." and "_" (H45)', async () => {
+  it('refuses a name that differs from another one only in "." and "_"', async () => {
     const node = await startNode()
     expect(await created(node, topic('a.b_c'), topic('plain'))).toEqual([0, 0])
     expect(await created(node, topic('a_b_c'), topic('a.b.c'), topic('a-b-c'))).toEqual([
@@ -91,7 +91,7 @@ describe('creating a topic', () => {
     ])
   })
 
-  it('is refused for internal topics if a client asks for it (H46)', async () => {
+  it('is refused for internal topics if a client asks for it', async () => {
     const node = await startNode()
     const names = ['__consumer_offsets', '__transaction_state', '__cluster_metadata']
     expect(await created(node, ...names.map((name) => topic(name)))).toEqual(
@@ -138,7 +138,7 @@ describe('creating a topic', () => {
     expect(node.store.current.topicsByName.has('b')).toBe(false)
   })
 
-  it('refuses invalid numbers of partitions and replicas (H47)', async () => {
+  it('refuses invalid numbers of partitions and replicas', async () => {
     const node = await startNode()
     const partitions = [0, -2, 10_001, 2 ** 31 - 1].map((partitionCount, index) =>
       topic(`p${index}`, { partitionCount }),
@@ -154,7 +154,7 @@ describe('creating a topic', () => {
     )
   })
 
-  it('is limited to 10,000 partitions per request (H47)', async () => {
+  it('is limited to 10,000 partitions per request', async () => {
     const node = await startNode()
     expect(
       await created(node, topic('a', { partitionCount: 9_999 }), topic('b', { partitionCount: 2 })),
@@ -163,7 +163,7 @@ describe('creating a topic', () => {
     expect(await codeOf(created(node, ...many))).toBe(ErrorCode.POLICY_VIOLATION)
   })
 
-  it('is limited to ottla.partitions.per.broker.max partitions per broker (H47)', async () => {
+  it('is limited to ottla.partitions.per.broker.max partitions per broker', async () => {
     const node = await startNode({ configs: { 'ottla.partitions.per.broker.max': '5' } })
     expect(
       await created(node, topic('a', { partitionCount: 3 }), topic('b', { partitionCount: 3 })),
@@ -204,7 +204,7 @@ describe('creating a topic', () => {
     expect(await created(node, ...bad)).toEqual(bad.map(() => ErrorCode.INVALID_REPLICA_ASSIGNMENT))
   })
 
-  it('refuses unknown configs, and invalid, null or very long values: INVALID_CONFIG (H48)', async () => {
+  it('refuses unknown configs, and invalid, null or very long values: INVALID_CONFIG', async () => {
     const node = await startNode()
     const bad = [
       topic('a', config('no.such.config', '1')),

@@ -67,7 +67,7 @@ describe('deleting topics', () => {
     expect(result?.error?.code).toBe(ErrorCode.TOPIC_DELETION_DISABLED)
   })
 
-  it('is refused for internal topics (H46)', async () => {
+  it('is refused for internal topics', async () => {
     const node = await startNode()
     await node.controller.topics.ensureInternalTopic('__consumer_offsets')
     const [result] = await node.controller.topics.deleteTopics([byName('__consumer_offsets')])

@@ -19,7 +19,7 @@ import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { SeededRandom } from '../../../sim/seeded-random.ts'
 import { ManualClock } from '../../manual-clock.ts'
 
-/** The committed part of a metadata log, which survives the journals opened on it. */
+/** The committed part of a metadata log, which survives each `MetadataLog` opened on it. */
 export interface DurableLog {
   batches: MetadataRecord[][]
 }

@@ -27,7 +27,7 @@ const MIN_IN_SYNC = 2
 const STEPS = 300
 const SEEDS = 30
 
-/** Checks the rules for every image (INV-19), and for each change from one to the next. */
+/** Checks the rules for every image, and for each change from one to the next. */
 function checkImage(before: MetadataImage, after: MetadataImage): void {
   for (const [topicId, { partitions }] of after.topicsById) {
     for (const [index, partition] of partitions.entries()) {
@@ -84,7 +84,7 @@ function require(holds: boolean, rule: string, what: unknown): void {
 /**
  * Tracks for each partition the replicas that have all records acknowledged with acks=all. The
  * leader acknowledges when enough replicas are in sync, and only those are sure to have the
- * records. INV-5: a leader elected without loss must be one of them.
+ * records. A leader elected without loss must be one of them.
  */
 class Acknowledged {
   readonly #whole = new Map<string, Set<number>>()
@@ -109,7 +109,11 @@ class Acknowledged {
   #checkPartition(key: string, { leaderId, inSyncReplicas, replicas, recovering }: PartitionImage) {
     const whole = this.#whole.get(key) ?? new Set(inSyncReplicas)
     const lacksNothing = leaderId === -1 || recovering || whole.has(leaderId)
-    require(lacksNothing, 'INV-5', { key, leaderId, whole: [...whole] })
+    require(lacksNothing, 'an elected leader has all acknowledged records', {
+      key,
+      leaderId,
+      whole: [...whole],
+    })
     if (leaderId !== -1) {
       const isAcknowledging = inSyncReplicas.length >= Math.min(MIN_IN_SYNC, replicas.length)
       if (isAcknowledging || recovering) whole.clear()
@@ -256,7 +260,7 @@ class RandomCluster extends DecidedCluster {
 }
 
 describe('a cluster with random events', () => {
-  it('satisfies INV-19 and INV-5 after every decision', () => {
+  it('keeps partition states valid, and elects only complete replicas, in every decision', () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const cluster = new RandomCluster(seed)
       try {

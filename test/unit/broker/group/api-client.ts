@@ -24,7 +24,7 @@ function callOn(world: GroupWorld, apiVersion: number, caller: Caller): RequestC
     metadata: world.metadata,
     groups: world.groups,
   }
-  // The other rooms throw when they are accessed, since group APIs must not use them.
+  // The other modules throw when they are accessed, since group APIs must not use them.
   return { apiVersion, clientId: 'app', caller, broker: broker as BrokerContext }
 }
 

@@ -71,7 +71,7 @@ class History {
     if (client.epoch > 0) await client.leave(awhile ? -2 : -1).catch(() => undefined)
   }
 
-  /** Checks that no two members own the same partition (INV-20). */
+  /** Checks that no two members own the same partition. */
   expectOneOwner(): void {
     for (const [index, client] of this.clients.entries()) {
       const other = this.clients.slice(index + 1).find((later) => client.ownsWith(later))

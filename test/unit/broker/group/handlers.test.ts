@@ -110,7 +110,7 @@ describe('FindCoordinator', () => {
     expect(outcome.value?.coordinators).toHaveLength(100)
   })
 
-  it('refuses each of more than 10,000 keys with INVALID_REQUEST (H20)', async () => {
+  it('refuses each of more than 10,000 keys with INVALID_REQUEST', async () => {
     const world = new GroupWorld()
     const coordinatorKeys = Array.from({ length: 10_001 }, (_, index) => `g${index}`)
     const { coordinators } = await findCoordinator(world, 4, { coordinatorKeys })

@@ -7,7 +7,7 @@ import {
 import { GROUP, groupWorld, protocols, REBALANCE_MS, SESSION_MS } from './group-world.ts'
 
 describe('JoinGroup refuses', () => {
-  it('a group id too long to be stored: INVALID_GROUP_ID (H43)', async () => {
+  it('a group id too long to be stored: INVALID_GROUP_ID', async () => {
     const world = await groupWorld()
     const outcome = world.join({ groupId: 'é'.repeat(20_000) })
     await world.clock.settle()
@@ -15,7 +15,7 @@ describe('JoinGroup refuses', () => {
   })
 
   it.each([5_999, 1_800_001, -1])(
-    'a session timeout of %i ms: INVALID_SESSION_TIMEOUT (H40)',
+    'a session timeout of %i ms: INVALID_SESSION_TIMEOUT',
     async (sessionTimeoutMs) => {
       const world = await groupWorld()
       const response = await world.respond(world.join({ sessionTimeoutMs, memberId: 'me' }))
@@ -65,7 +65,7 @@ describe('JoinGroup refuses', () => {
     }
   })
 
-  it('metadata too large to be stored, and more than 1,000 protocols: INVALID_REQUEST (H40)', async () => {
+  it('metadata too large to be stored, and more than 1,000 protocols: INVALID_REQUEST', async () => {
     const world = await groupWorld()
     const huge = [{ name: 'range', metadata: Buffer.alloc(2 * 1024 * 1024) }]
     const many = protocols(...Array.from({ length: 1_001 }, (_, index) => `p${index}`))
@@ -195,7 +195,7 @@ describe('JoinGroup: member ids', () => {
     expect(response.errorCode).toBe(ErrorCode.GROUP_MAX_SIZE_REACHED)
   })
 
-  it('member ids stay storable and readable with a client id of 32,767 bytes (H10)', async () => {
+  it('member ids stay storable and readable with a client id of 32,767 bytes', async () => {
     const world = await groupWorld()
     const clientId = `${'x'.repeat(254)}😀${'y'.repeat(32_500)}`
     const response = await world.respond(world.join({ clientId }))

@@ -105,14 +105,11 @@ describe('OffsetCommit is allowed for', () => {
     expect(await world.offsets('')).toEqual({ 't-0': 5 })
   })
 
-  it.each([1_025, 32_768])(
-    'no group id of %i characters: INVALID_GROUP_ID (H43)',
-    async (length) => {
-      const world = await groupWorld()
-      const commit = world.commit({ 't-0': 5 }, { groupId: 'x'.repeat(length) })
-      expect(await codeOf(commit)).toBe(ErrorCode.INVALID_GROUP_ID)
-    },
-  )
+  it.each([1_025, 32_768])('no group id of %i characters: INVALID_GROUP_ID', async (length) => {
+    const world = await groupWorld()
+    const commit = world.commit({ 't-0': 5 }, { groupId: 'x'.repeat(length) })
+    expect(await codeOf(commit)).toBe(ErrorCode.INVALID_GROUP_ID)
+  })
 })
 
 describe('OffsetCommit', () => {
@@ -135,7 +132,7 @@ describe('OffsetCommit', () => {
     expect(third).toBeUndefined()
   })
 
-  it('limits metadata to offset.metadata.max.bytes: OFFSET_METADATA_TOO_LARGE for the partition (H43)', async () => {
+  it('limits metadata to offset.metadata.max.bytes: OFFSET_METADATA_TOO_LARGE for the partition', async () => {
     const world = await groupWorld({ 'offset.metadata.max.bytes': '8' })
     const offsets = [
       { ...offset, metadata: '12345678' },
@@ -155,7 +152,7 @@ describe('OffsetCommit', () => {
   })
 
   it.each([-3, -4_000_000, 2 ** 53])(
-    'refuses offset %d with INVALID_REQUEST for the partition (H44)',
+    'refuses offset %d with INVALID_REQUEST for the partition',
     async (wrong) => {
       const world = await groupWorld()
       const offsets = [
@@ -273,7 +270,7 @@ describe('OffsetCommit', () => {
     expect(await world.offsets()).toMatchObject({ 't-19999': 77 })
   })
 
-  it('accepts at most 100,000 offsets at once: INVALID_REQUEST (H20)', async () => {
+  it('accepts at most 100,000 offsets at once: INVALID_REQUEST', async () => {
     const world = await groupWorld()
     const offsets = Array.from({ length: 100_001 }, () => offset)
     expect(await codeOf(world.commit({}, { offsets }))).toBe(ErrorCode.INVALID_REQUEST)

@@ -278,7 +278,7 @@ const runs = { numRuns: 300 }
 const steps = fc.array(step, { minLength: 5, maxLength: 60, size: 'max' })
 
 describe('for any sequence of events', () => {
-  it('a partition has one owner per generation, and older generations are fenced (INV-20)', async () => {
+  it('a partition has one owner per generation, and older generations are fenced', async () => {
     let stableGenerations = 0
     await fc.assert(
       fc.asyncProperty(steps, async (each) => {
@@ -293,7 +293,7 @@ describe('for any sequence of events', () => {
     expect(stableGenerations).toBeGreaterThan(runs.numRuns)
   })
 
-  it('all requests are answered, and no sessions or timers remain (INV-22)', async () => {
+  it('all requests are answered, and no sessions or timers remain', async () => {
     await fc.assert(
       fc.asyncProperty(steps, async (each) => {
         const world = await groupWorld()
@@ -330,7 +330,7 @@ describe('for any sequence of events', () => {
     )
   })
 
-  it('replay restores the same state, compacted or not (INV-20)', async () => {
+  it('replay restores the same state, compacted or not', async () => {
     let compared = 0
     await fc.assert(
       fc.asyncProperty(steps, fc.boolean(), async (each, compacted) => {

@@ -4,7 +4,7 @@ import { codeOf } from '../../code-of.ts'
 import { GROUP, groupWorld, protocols, REBALANCE_MS, SESSION_MS } from './group-world.ts'
 
 describe('SyncGroup', () => {
-  it('returns UNKNOWN_MEMBER_ID for an unknown group or member (H41)', async () => {
+  it('returns UNKNOWN_MEMBER_ID for an unknown group or member', async () => {
     const world = await groupWorld()
     const stranger = { memberId: 'me', generation: 1 }
     const [a] = await world.joined({})
@@ -15,7 +15,7 @@ describe('SyncGroup', () => {
     for (const { errorCode } of responses) expect(errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
   })
 
-  it('returns ILLEGAL_GENERATION for another generation (H41)', async () => {
+  it('returns ILLEGAL_GENERATION for another generation', async () => {
     const world = await groupWorld()
     const [a] = await world.joined({})
     for (const generation of [0, 2, -1]) {

@@ -412,7 +412,7 @@ export class RaftWorld {
   #proposals = 0
   #cut: ReadonlySet<string> = new Set()
   #healed = false
-  /** INV-4: the first committed entry at each offset. */
+  /** The first committed entry at each offset. */
   readonly committedEntries: Entry[] = []
   readonly #leaders = new Map<number, string>()
   readonly #votes = new Map<string, string>()
@@ -602,26 +602,28 @@ export class RaftWorld {
     const name = `${node.id}/${node.life}`
     const other = this.#leaders.get(raft.epoch)
     if (other === name) return
-    if (other !== undefined) throw new Error(`INV-1: ${other} and ${name} lead epoch ${raft.epoch}`)
+    if (other !== undefined)
+      throw new Error(`one-leader-per-epoch: ${other} and ${name} lead epoch ${raft.epoch}`)
     this.#leaders.set(raft.epoch, name)
     this.elections++
     const missing = this.committedEntries.findIndex((entry, offset) => {
       const own = node.entryAt(offset)
       return own?.payload !== entry.payload || own.epoch !== entry.epoch
     })
-    if (missing !== -1) throw new Error(`INV-5: new leader ${name} has not offset ${missing}`)
+    if (missing !== -1)
+      throw new Error(`leader-completeness: new leader ${name} has not offset ${missing}`)
   }
 
   persisted({ disk }: Node, vote: DurableVote): void {
     const before = disk.vote
     if (before !== undefined && vote.epoch < before.epoch) {
-      throw new Error(`INV-2: epoch ${vote.epoch} after ${before.epoch}`)
+      throw new Error(`quorum-epochs-rise: epoch ${vote.epoch} after ${before.epoch}`)
     }
     if (vote.voted === undefined) return
     const key = `${disk.directoryId} in ${vote.epoch}`
     const name = `${vote.voted.id}/${vote.voted.directoryId}`
     const other = this.#votes.get(key) ?? name
-    if (other !== name) throw new Error(`INV-2: ${key} votes for ${name} and ${other}`)
+    if (other !== name) throw new Error(`one-vote-per-epoch: ${key} votes for ${name} and ${other}`)
     this.#votes.set(key, name)
   }
 
@@ -630,10 +632,13 @@ export class RaftWorld {
     for (let offset = 0; offset < highWatermark; offset++) {
       const own = node.entryAt(offset)
       const first = this.committedEntries[offset]
-      if (own === undefined) throw new Error(`INV-4: ${node.id} committed what it has not`)
+      if (own === undefined)
+        throw new Error(`committed-never-changes: ${node.id} committed what it has not`)
       if (first === undefined) this.committedEntries.push(own)
       else if (first.payload !== own.payload || first.epoch !== own.epoch) {
-        throw new Error(`INV-4: offset ${offset} is ${first.payload} and ${own.payload}`)
+        throw new Error(
+          `committed-never-changes: offset ${offset} is ${first.payload} and ${own.payload}`,
+        )
       }
     }
     if (raft.leaderState === undefined) return
@@ -644,7 +649,9 @@ export class RaftWorld {
       return (snapshot?.id.endOffset ?? 0) + durable >= highWatermark
     })
     if (have.length < voters.majority) {
-      throw new Error(`INV-7: ${highWatermark} is durable on ${have.length} of ${voters.size}`)
+      throw new Error(
+        `committed-on-a-majority: ${highWatermark} is durable on ${have.length} of ${voters.size}`,
+      )
     }
   }
 
@@ -657,7 +664,7 @@ export class RaftWorld {
         while (offset >= 0 && one.entryAt(offset)?.epoch !== other.entryAt(offset)?.epoch) offset--
         for (; offset >= 0; offset--) {
           if (one.entryAt(offset)?.payload === other.entryAt(offset)?.payload) continue
-          throw new Error(`INV-3: ${one.id} and ${other.id} differ at offset ${offset}`)
+          throw new Error(`log-matching: ${one.id} and ${other.id} differ at offset ${offset}`)
         }
       }
     }
@@ -668,7 +675,8 @@ export class RaftWorld {
     const lowest = Math.min(...[...this.nodes.values()].map(({ highWatermark }) => highWatermark))
     const known = this.committedEntries.length
     if (known === 0) throw new Error('nothing was ever committed')
-    if (lowest < known - 20) throw new Error(`INV-23: a node knows ${lowest} of ${known} committed`)
+    if (lowest < known - 20)
+      throw new Error(`quorum-converges: a node knows ${lowest} of ${known} committed`)
   }
 }
 

@@ -136,7 +136,7 @@ function content({ store }: Started) {
   }
 }
 
-describe('the journal of a single voter', () => {
+describe('the metadata log of a single voter', () => {
   it('leads from the start, and passes on what it commits', async () => {
     const { metadataLog, store } = await start(new MemoryDisk())
     // The leader change and the first voter each take one record.

@@ -17,13 +17,13 @@ interface Acknowledged {
  * Three brokers and producers with acks=all and min.insync.replicas 2, under random faults:
  * crashes, power cuts, broken links, moved leaders and late metadata, while records are deleted and
  * replicas move between log directories. Throws at the first violated invariant:
- * - INV-4, INV-8: at the end, acknowledged records are on all replicas at their offsets, unless
+ * - acked-is-durable: at the end, acknowledged records are on all replicas at their offsets, unless
  *   they were deleted.
- * - INV-6: the highest high watermark never decreases.
- * - INV-9: at any time, all running members of the committed ISR have durable copies of what the
- *   leader considers committed.
- * - INV-3: at the end, all replicas are equal byte by byte, as far as they go back, and no request
- *   is still waiting.
+ * - high-watermark-never-back: the highest high watermark never decreases.
+ * - in-sync-is-durable: at any time, all running members of the committed ISR have durable copies
+ *   of what the leader considers committed.
+ * - equal-replicas: at the end, all replicas are equal byte by byte, as far as they go back, and
+ *   no request is still waiting.
  */
 export class RandomRun {
   readonly #random: SeededRandom
@@ -167,7 +167,7 @@ export class RandomRun {
     )
     const longest = logs.reduce((a, b) => (a.length >= b.length ? a : b))
     if (!logs.every((log) => longest.subarray(longest.length - log.length).equals(log))) {
-      throw new Error('INV-3: the replicas differ')
+      throw new Error('equal-replicas: the replicas differ')
     }
     const starts = cluster.nodes.map((node) => node.find(TOPIC)!.log.logStartOffset)
     const { requested, acknowledged } = this.#deletedUpTo
@@ -182,7 +182,7 @@ export class RandomRun {
     for (const { offset, value } of this.#acknowledged) {
       if (offset < requested) continue
       if (!values.get(offset)?.includes(value)) {
-        throw new Error(`INV-8: ${value} was acknowledged at ${offset} and is not there`)
+        throw new Error(`acked-is-durable: ${value} was acknowledged at ${offset} and is not there`)
       }
     }
   }
@@ -201,7 +201,9 @@ export class RandomRun {
       if (log === undefined) continue
       const durable = this.#flushPolicy === 'os' ? log.writtenOffset : log.recoveryPoint
       if (durable < this.#highest) {
-        throw new Error(`INV-9: ${id} is in sync with ${durable} of ${this.#highest} offsets`)
+        throw new Error(
+          `in-sync-is-durable: ${id} is in sync with ${durable} of ${this.#highest} offsets`,
+        )
       }
     }
   }

@@ -267,7 +267,7 @@ export class ReplicaNode {
       replicas,
       fetchSessions: sessions,
     }
-    // Missing rooms throw when they are used.
+    // Missing modules throw when they are used.
     return { apiVersion, clientId: 'broker', caller, broker: broker as BrokerContext }
   }
 

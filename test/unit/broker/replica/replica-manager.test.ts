@@ -23,7 +23,7 @@ function folders(world: World): string[] {
   return entries.map(({ name }) => name)
 }
 
-describe('Replicas', () => {
+describe('ReplicaManager', () => {
   it('opens the partitions that the metadata assigns to this broker, and leads those it should', async () => {
     const world = await World.open()
     const elsewhere = { replicas: [2], inSyncReplicas: [2], leaderId: 2 }

@@ -204,7 +204,7 @@ export class World {
       replicas: this.replicas,
       fetchSessions: this.fetchSessions,
     }
-    // Missing rooms throw when they are used, since the data plane must not need them.
+    // Missing modules throw when they are used, since the data plane must not need them.
     return { apiVersion, clientId, caller, broker: broker as BrokerContext }
   }
 

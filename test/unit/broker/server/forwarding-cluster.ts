@@ -299,7 +299,7 @@ async function startNode(settings: NodeSettings) {
     logger: quietLogger,
     config,
     apis,
-    // The missing rooms throw when accessed. Forwarded requests do not need them.
+    // The missing modules throw when accessed. Forwarded requests do not need them.
     context: broker as BrokerContext,
     quotas,
     forwarder: new Forwarder({ clock, config, metadata: store, controller, channel, partitions }),

@@ -51,7 +51,7 @@ export function newServer(
     logger,
     config: BrokerConfig.of({ 'max.connections.per.ip': '100000', ...options.keys }),
     apis,
-    // The handlers in these tests do not use the rooms.
+    // The handlers in these tests do not use the modules.
     context: {} as BrokerContext,
     listeners: [plain],
     onBrokenInvariant: (error) => brokenInvariants.push(error),

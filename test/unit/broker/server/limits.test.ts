@@ -67,19 +67,15 @@ describe('malformed input closes only its own connection', () => {
   const cut = heartbeat(1).subarray(0, -8)
   cut.writeInt32BE(cut.length - 4)
   const cases: [string, Buffer, CloseReason][] = [
-    ['H1: a negative length', length(-1), 'malformed request'],
-    ['H1: length zero', length(0), 'malformed request'],
-    ['H1: a length over the limit', length(100 * MIB + 1), 'malformed request'],
-    ['H5: HTTP', Buffer.from('GET / HTTP/1.1\r\nHost: x\r\n\r\n'), 'malformed request'],
-    ['H5: TLS', Buffer.from('16030100a5010000a10303', 'hex'), 'malformed request'],
-    ['H7: an unknown api key', unknownKey, 'unsupported api or version'],
-    ['H7: a negative api key', negativeKey, 'unsupported api or version'],
-    ['H8: an unsupported version', unknownVersion, 'unsupported api or version'],
-    [
-      'H9: a header that ends early',
-      Buffer.concat([length(3), Buffer.alloc(3)]),
-      'malformed request',
-    ],
+    ['a negative length', length(-1), 'malformed request'],
+    ['length zero', length(0), 'malformed request'],
+    ['a length over the limit', length(100 * MIB + 1), 'malformed request'],
+    ['HTTP', Buffer.from('GET / HTTP/1.1\r\nHost: x\r\n\r\n'), 'malformed request'],
+    ['TLS', Buffer.from('16030100a5010000a10303', 'hex'), 'malformed request'],
+    ['an unknown api key', unknownKey, 'unsupported api or version'],
+    ['a negative api key', negativeKey, 'unsupported api or version'],
+    ['an unsupported version', unknownVersion, 'unsupported api or version'],
+    ['a header that ends early', Buffer.concat([length(3), Buffer.alloc(3)]), 'malformed request'],
     ['a body that ends early', cut, 'malformed request'],
   ]
 
@@ -102,7 +98,7 @@ describe('malformed input closes only its own connection', () => {
     expect(client.correlationIds).toEqual([1, 2])
   })
 
-  test('H61: text from clients is escaped and truncated in the log', async () => {
+  test('text from clients is escaped and truncated in the log', async () => {
     const { connect, log } = await serve(apis)
     const client = await connect()
     const clientId = `\u001b[2J\r\n\u202e${'x'.repeat(100)}`
@@ -125,7 +121,7 @@ describe('malformed input closes only its own connection', () => {
 })
 
 describe('deadlines', () => {
-  test('H2: a large length followed by silence', async () => {
+  test('a large length followed by silence', async () => {
     const { connect, server, closeReasons } = await serve(apis, {
       keys: { 'ottla.connection.frame.timeout.ms': '100' },
     })
@@ -138,7 +134,7 @@ describe('deadlines', () => {
     expect(server.memory.usedBytes).toBe(0)
   })
 
-  test('H4: a frame below the minimum rate', async () => {
+  test('a frame below the minimum rate', async () => {
     const { connect, closeReasons } = await serve(apis, {
       keys: { 'ottla.connection.frame.timeout.ms': '100' },
     })
@@ -252,7 +248,7 @@ describe('deadlines', () => {
     await waiting.closing()
   })
 
-  test('H55: answers for a client that never reads are limited, then the connection closes', async () => {
+  test('answers for a client that never reads are limited, then the connection closes', async () => {
     let fetches = 0
     const unsentBytes: number[] = []
     const { connect, closeReasons } = await serve(
@@ -309,7 +305,7 @@ describe('deadlines', () => {
   })
 })
 
-test('H56: a flood of requests is handled in portions and does not block other clients', async () => {
+test('a flood of requests is handled in portions and does not block other clients', async () => {
   const { connect } = await serve(apis)
   const [flood, other] = [await connect(), await connect()]
   const count = 20_000
@@ -320,7 +316,7 @@ test('H56: a flood of requests is handled in portions and does not block other c
   expect(flood.correlationIds).toEqual(Array.from({ length: count }, (_, index) => index))
 })
 
-test('H56: a flood of requests that take long lets other clients go first', async () => {
+test('a flood of requests that take long lets other clients go first', async () => {
   let handled = 0
   const handle = () => {
     handled++
@@ -687,7 +683,7 @@ describe('request memory', () => {
   })
 })
 
-describe('H54: connections', () => {
+describe('connections', () => {
   test('limited per address', async () => {
     const { connect, server, closeReasons } = await serve(apis, {
       keys: { 'max.connections.per.ip': '3' },

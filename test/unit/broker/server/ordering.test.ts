@@ -326,7 +326,7 @@ test('acks=0 gets no answer; a failure closes the connection after earlier answe
   expect(server.connectionCount).toBe(0)
 })
 
-test('a request held by `admit` starts when its room is ready, and nothing overtakes it', async () => {
+test('a request held by `admit` starts when its module is ready, and nothing overtakes it', async () => {
   const gate = new Latch<void>()
   let open = false
   const order: number[] = []
@@ -465,7 +465,7 @@ describe('ApiVersions', () => {
   )
 })
 
-test('H10, H11: unusual client ids and any correlation id are accepted', async () => {
+test('unusual client ids and any correlation id are accepted', async () => {
   const ids: (string | null)[] = []
   const { connect } = await serve({
     Heartbeat: {

@@ -104,7 +104,7 @@ describe('kafkajs', () => {
   })
 })
 
-describe('invalid sequences (H50)', () => {
+describe('invalid sequences', () => {
   test('a request before authentication closes the connection without an answer', async () => {
     const client = await rawClient(await start())
     client.send(metadata)

@@ -157,19 +157,16 @@ test.each([
   ['SSL', Buffer.from([0, 0, 0, 20, 0, 18, 0, 3, 0, 0, 0, 1]), 'does not speak TLS'],
   ['PLAINTEXT', Buffer.from('160301020001000', 'hex'), 'speaks TLS to a listener without it'],
   ['PLAINTEXT', Buffer.from('GET /metrics HTTP/1.1\r\n'), 'speaks HTTP'],
-])(
-  'the wrong protocol on %s closes the connection and is logged (H5, H6)',
-  async (name, bytes, problem) => {
-    const broker = await start({ ...inline, listeners: `${name}://127.0.0.1:0` })
-    const socket = net.connect(broker.port, '127.0.0.1')
-    socket.on('error', () => {})
-    const closed = new Promise((resolve) => socket.on('close', resolve))
-    socket.resume()
-    socket.write(bytes)
-    await closed
-    await until(() => log.some(({ fields }) => String(fields['problem']).includes(problem)))
-  },
-)
+])('the wrong protocol on %s closes the connection and is logged', async (name, bytes, problem) => {
+  const broker = await start({ ...inline, listeners: `${name}://127.0.0.1:0` })
+  const socket = net.connect(broker.port, '127.0.0.1')
+  socket.on('error', () => {})
+  const closed = new Promise((resolve) => socket.on('close', resolve))
+  socket.resume()
+  socket.write(bytes)
+  await closed
+  await until(() => log.some(({ fields }) => String(fields['problem']).includes(problem)))
+})
 
 test('a health check that only connects is not logged as a failed handshake', async () => {
   const broker = await start({ ...inline, listeners: 'SSL://127.0.0.1:0' })

@@ -11,7 +11,7 @@ import {
   saltedPassword,
 } from '../../../../src/security/sasl/scram.ts'
 
-test('H51: no node, and no restart, gives away which SCRAM users exist', async () => {
+test('no node, and no restart, gives away which SCRAM users exist', async () => {
   const random = new NodeRandom()
   const salt = newSalt(random)
   const salted = saltedPassword('SCRAM-SHA-256', 'secret', salt, MIN_ITERATIONS)
