@@ -59,7 +59,7 @@ describe('the table of keys', () => {
     expect(new Set(claimed).size).toBe(claimed.length)
   })
 
-  it('matches KEYS.md (npm run docs)', () => {
+  it('matches docs/reference/configuration.md (npm run docs)', () => {
     const page = readFileSync(
       new URL('../../../docs/reference/configuration.md', import.meta.url),
       'utf8',
