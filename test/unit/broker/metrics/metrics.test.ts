@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Broker } from '../../../../src/broker/broker.ts'
@@ -116,6 +117,21 @@ describe('metrics', () => {
     // One name, one place, as the format asks.
     const headed = lines.filter((line) => line.startsWith('# TYPE'))
     expect(new Set(headed).size).toBe(headed.length)
+  })
+
+  it('are exactly those in docs/reference/metrics.md', async () => {
+    const { url, kafka } = await measured()
+    // Families without samples are omitted, so there must be a partition and a group.
+    const admin = await connected(kafka.admin())
+    await admin.createTopics({ topics: [{ topic: 'orders' }], timeout: 30_000 })
+    const partitions = [{ partition: 0, offset: '0' }]
+    await admin.setOffsets({ groupId: 'billing', topic: 'orders', partitions })
+
+    const page = new URL('../../../../docs/reference/metrics.md', import.meta.url)
+    const documented = readFileSync(page, 'utf8').match(/(?<=^\| `)\w+/gm) ?? []
+    const exposed = (await (await fetch(url)).text()).match(/(?<=^# TYPE )\w+/gm) ?? []
+    expect(exposed).not.toEqual([])
+    expect(documented.toSorted()).toEqual(exposed.toSorted())
   })
 
   it('count the records and bytes that clients write and read', async () => {

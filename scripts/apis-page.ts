@@ -1,0 +1,43 @@
+import { ApiKey, type ApiName } from '#protocol'
+import { apis, controllerApis } from '../src/broker/api/table.ts'
+
+const INTRODUCTION = `# APIs
+
+Written by \`npm run docs\` from \`src/broker/api/table.ts\`; do not edit.
+
+These are the Kafka APIs that a broker serves. A request of any other API or version closes its
+connection, except ApiVersions, which is answered with the supported versions.
+[Differences from Kafka](differences-from-kafka.md#apis) names the APIs that are missing.
+
+- **Old versions** are those of clients from before Kafka 0.11, which Kafka 4 no longer serves.
+  \`ottla.old.clients.enable=false\` turns them off. Produce is still advertised from version 0,
+  because librdkafka before 2.12 compresses only then (KAFKA-18659).
+- **Forwarded** requests are handled by the active controller, whichever broker gets them (KIP-590).
+- **Controller listener** means that a controller listener serves the API too (KIP-919).
+
+| key | API | versions | old versions | notes |
+| ---: | --- | --- | --- | --- |
+`
+
+const range = (lowest: number, highest: number): string =>
+  lowest === highest ? `${lowest}` : `${lowest}–${highest}`
+
+function line(name: ApiName): string {
+  const row = apis[name]
+  if (row === undefined) return ''
+  const { versions, modernFrom, enabledBy, forwarding, nodesOnly } = row
+  const old = modernFrom === undefined ? '' : range(versions[0], modernFrom - 1)
+  const notes = [
+    nodesOnly && 'only between nodes, not advertised',
+    enabledBy && `only with \`${enabledBy}\``,
+    forwarding && 'forwarded',
+    name in controllerApis && 'controller listener',
+  ].filter(Boolean)
+  return `| ${[ApiKey[name], name, range(...versions), old, notes.join('; ')].join(' | ')} |\n`
+}
+
+/** Returns the text of docs/reference/apis.md. */
+export function apisPage(): string {
+  const names = (Object.keys(apis) as ApiName[]).sort((one, other) => ApiKey[one] - ApiKey[other])
+  return INTRODUCTION + names.map(line).join('')
+}
