@@ -7,8 +7,9 @@ COPY . .
 # them.
 RUN npm run build \
  && mkdir -p /links/usr/bin /links/opt/kafka/bin \
- && for tool in server-start dump-log $(grep -oP "'kafka-\K[a-z-]+(?=',)" src/cli/tools/kafka/kafka-tools.ts | sort -u); do \
-      for link in usr/bin/kafka-$tool usr/bin/kafka-$tool.sh opt/kafka/bin/kafka-$tool.sh; do \
+ && tools=$(npx tsx scripts/kafka-commands.ts) \
+ && for tool in $tools; do \
+      for link in usr/bin/$tool usr/bin/$tool.sh opt/kafka/bin/$tool.sh; do \
         ln -s /opt/ottla/dist/main.js /links/$link; \
       done; \
     done

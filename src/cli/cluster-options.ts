@@ -1,7 +1,8 @@
 import { didYouMean } from '../base/nearest.ts'
 import { CONTROLLER_PORT_DISTANCE } from '../config/cluster-nodes.ts'
-import { serviceNames } from './options.ts'
-import { readArguments } from './read-arguments.ts'
+import { verbsInTable } from './command-table.ts'
+import { serveOptions, serviceNames } from './options.ts'
+import { type OptionTable, type ParsedOptions, parseOptions } from './parse-options.ts'
 import { UsageError } from './usage-error.ts'
 
 export interface ClusterOptions {
@@ -34,24 +35,49 @@ export type ClusterCommand =
     }
 
 const DEFAULT_DIRECTORY = './cluster-data'
+const DEFAULT_HOST = '127.0.0.1'
+const DEFAULT_BASE_PORT = 9092
+const DEFAULT_NODES = 3
 const MAX_NODES = 99
 const LAST_BASE_PORT = 65_535 - CONTROLLER_PORT_DISTANCE - MAX_NODES
 
+export const clusterOptions = {
+  nodes: { short: 'n', argument: 'N', doc: `number of nodes (default: ${DEFAULT_NODES})` },
+  'base-port': {
+    argument: 'PORT',
+    doc: `node i listens on PORT + i, and its controller ${CONTROLLER_PORT_DISTANCE} above; 0 for free ports (default: ${DEFAULT_BASE_PORT})`,
+  },
+  host: { argument: 'HOST', doc: `address to listen on (default: ${DEFAULT_HOST})` },
+  'data-dir': {
+    argument: 'DIR',
+    doc: `directory with a subdirectory for each node (default: ${DEFAULT_DIRECTORY})`,
+  },
+  memory: {
+    doc: 'keep all data in memory; a node loses it when it restarts. If most nodes were down at once, restart all of them',
+  },
+  'in-process': {
+    doc: 'run all nodes in one process: needs less memory, but nodes cannot be paused, and a crash ends all of them',
+  },
+  rack: { argument: 'A,B,C', doc: 'racks, assigned to the nodes in turn' },
+  set: { argument: 'KEY=VALUE', doc: 'set any broker key on all nodes; repeatable' },
+  with: serveOptions.with,
+  output: { short: 'o', argument: 'FORMAT', doc: 'with status: table or json (default: table)' },
+} as const satisfies OptionTable
+
 /** Parses `ottla cluster [OPTIONS]`, `ottla cluster status` and `ottla cluster ACTION NODE`. */
-export function parseCluster(argv: readonly string[]): ClusterCommand {
-  const { values, positionals } = read(argv)
-  const dataDir = values['data-dir'] ?? DEFAULT_DIRECTORY
-  const [word, node, ...rest] = positionals
-  const { output = 'table' } = values
+export function parseCluster(args: readonly string[]): ClusterCommand {
+  const parsed = parseOptions(clusterOptions, args, { command: 'ottla cluster' })
+  const dataDir = parsed.one('data-dir') ?? DEFAULT_DIRECTORY
+  const [word, node, ...rest] = parsed.words
   if (word === 'status' && node === undefined) {
-    if (output === 'table' || output === 'json') return { name: 'cluster status', dataDir, output }
-    throw new UsageError(`--output must be table or json, not "${output}"`)
+    const output = parsed.choice('output', ['table', 'json']) ?? 'table'
+    return { name: 'cluster status', dataDir, output }
   }
-  if (values.output !== undefined) throw new UsageError('--output is for ottla cluster status')
-  if (word === undefined) return { name: 'cluster', options: optionsOf(values, dataDir) }
+  if (parsed.has('output')) throw new UsageError('--output is for ottla cluster status')
+  if (word === undefined) return { name: 'cluster', options: optionsOf(parsed, dataDir) }
   const action = CLUSTER_ACTIONS.find((each) => each === word)
   if (action === undefined) {
-    const known = ['status', 'info', ...CLUSTER_ACTIONS]
+    const known = ['status', ...verbsInTable('cluster'), ...CLUSTER_ACTIONS]
     const hint = didYouMean(word, known, '; see ottla cluster --help')
     throw new UsageError(`unknown command "cluster ${word}"${hint}`)
   }
@@ -61,41 +87,16 @@ export function parseCluster(argv: readonly string[]): ClusterCommand {
   return { name: 'cluster action', action, nodeId: Number(node), dataDir }
 }
 
-function optionsOf(values: ReturnType<typeof read>['values'], dataDir: string): ClusterOptions {
+function optionsOf(parsed: ParsedOptions, dataDir: string): ClusterOptions {
   return {
     dataDir,
-    nodeCount: numberOf('nodes', values.nodes ?? '3', 1, MAX_NODES),
-    basePort: numberOf('base-port', values['base-port'] ?? '9092', 0, LAST_BASE_PORT),
-    host: values.host ?? '127.0.0.1',
-    racks: (values.rack ?? '').split(',').filter((rack) => rack !== ''),
-    memory: values.memory ?? false,
-    inProcess: values['in-process'] ?? false,
-    set: values.set ?? [],
-    services: serviceNames(values.with ?? []),
+    nodeCount: parsed.numberBetween('nodes', 1, MAX_NODES) ?? DEFAULT_NODES,
+    basePort: parsed.numberBetween('base-port', 0, LAST_BASE_PORT) ?? DEFAULT_BASE_PORT,
+    host: parsed.one('host') ?? DEFAULT_HOST,
+    racks: (parsed.one('rack') ?? '').split(',').filter((rack) => rack !== ''),
+    memory: parsed.has('memory'),
+    inProcess: parsed.has('in-process'),
+    set: parsed.all('set'),
+    services: serviceNames(parsed.all('with')),
   }
-}
-
-function read(argv: readonly string[]) {
-  return readArguments('ottla cluster', {
-    args: [...argv],
-    allowPositionals: true,
-    options: {
-      nodes: { type: 'string', short: 'n' },
-      'data-dir': { type: 'string' },
-      'base-port': { type: 'string' },
-      host: { type: 'string' },
-      rack: { type: 'string' },
-      memory: { type: 'boolean' },
-      'in-process': { type: 'boolean' },
-      output: { type: 'string', short: 'o' },
-      set: { type: 'string', multiple: true },
-      with: { type: 'string', multiple: true },
-    },
-  })
-}
-
-function numberOf(name: string, text: string, least: number, most: number): number {
-  const number = Number(text)
-  if (/^\d+$/.test(text) && number >= least && number <= most) return number
-  throw new UsageError(`--${name} must be a number between ${least} and ${most}, not "${text}"`)
 }

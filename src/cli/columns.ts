@@ -34,6 +34,13 @@ export function title(style: Style, name: string, summary: string): string {
   return style.bold(name) + text.slice(name.length)
 }
 
+/** Wraps a text to the width, with `indent` before each line. */
+export function paragraph({ width }: Style, text: string, indent = ''): string {
+  return wrapped(text, width - indent.length)
+    .map((line) => indent + line)
+    .join('\n')
+}
+
 /** Breaks a text into lines of at most `width` characters. A longer word gets its own line. */
 export function wrapped(text: string, width: number): string[] {
   const lines: string[] = []

@@ -1,33 +1,23 @@
 import type { TopicToCreate } from '../config/environment.ts'
 import type { UserPassword } from '../config/users.ts'
+import { SERVICES } from '../launch/table.ts'
+import type { OptionTable } from './parse-options.ts'
 import { UsageError } from './usage-error.ts'
 
-/** An option of `ottla serve`. Parsing and help both use this table. */
-export interface OptionRow {
-  readonly short?: string
-  /** Name of the argument in the help. Absent for a switch. */
-  readonly argument?: string
-  readonly doc: string
-  /** The default, in words. */
-  readonly otherwise?: string
-}
-
+/** The options of `ottla serve` and `ottla run`. */
 export const serveOptions = {
   host: {
     argument: 'HOST',
-    doc: 'address to listen on; 0.0.0.0 for all interfaces',
-    otherwise: '127.0.0.1',
+    doc: 'address to listen on; 0.0.0.0 for all interfaces (default: 127.0.0.1)',
   },
   port: {
     short: 'p',
     argument: 'PORT',
-    doc: 'port to listen on; 0 for any free port',
-    otherwise: '9092',
+    doc: 'port to listen on; 0 for any free port (default: 9092)',
   },
   'data-dir': {
     argument: 'DIR',
-    doc: 'directory for the logs, created if it is missing',
-    otherwise: './data',
+    doc: 'directory for the logs, created if it is missing (default: ./data)',
   },
   memory: {
     doc: 'keep all data in memory, at most half of what is free; it is lost when the broker stops',
@@ -66,17 +56,15 @@ export const serveOptions = {
   },
   with: {
     argument: 'NAME,…',
-    doc: 'also run these services, on their usual ports: registry, console',
+    doc: `also run these services, on their usual ports: ${SERVICES.map(({ name }) => name).join(', ')}`,
   },
   'log-level': {
     argument: 'LEVEL',
-    doc: 'trace, debug, info, warn, error or silent',
-    otherwise: 'info',
+    doc: 'trace, debug, info, warn, error or silent (default: info)',
   },
   'log-format': {
     argument: 'FORMAT',
-    doc: 'pretty or json',
-    otherwise: 'pretty on a terminal, else json',
+    doc: 'pretty or json (default: pretty on a terminal, else json)',
   },
   'admin-port': {
     argument: 'PORT',
@@ -90,7 +78,7 @@ export const serveOptions = {
     argument: 'NAME',
     doc: 'once ready, print the log lines of kafka or redpanda that other programs wait for',
   },
-} as const satisfies Readonly<Record<string, OptionRow>>
+} as const satisfies OptionTable
 
 export type ServeOptionName = keyof typeof serveOptions
 

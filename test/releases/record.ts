@@ -5,9 +5,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type { KafkaTool } from '../../src/cli/tools/kafka/kafka-tool.ts'
-import type { ToolOptions } from '../../src/cli/tools/options.ts'
-import type { Noun } from '../../src/cli/tools/ottla/command.ts'
+import type { OptionTable } from '../../src/cli/parse-options.ts'
 import { archive, extract, fileOf } from './archives.ts'
 import { contentOf, fill, resume } from './content.ts'
 import { DEPLOYMENTS } from './deployments.ts'
@@ -28,7 +26,7 @@ async function inNewFolder(work: (folder: string) => Promise<void>): Promise<voi
   rmSync(folder, { recursive: true })
 }
 
-function spelled(options: ToolOptions): string {
+function spelled(options: OptionTable): string {
   const { help: _, version: __, ...others } = options
   const words = Object.entries(others).flatMap(([name, { short, aliases = [], argument }]) => {
     const flags = [
@@ -40,37 +38,40 @@ function spelled(options: ToolOptions): string {
   return words.join(' ')
 }
 
-/** For commands whose options are written out for Node's parser. */
-function parsedIn(path: string): string {
-  const rows = source(path).matchAll(/'?([\w-]+)'?: \{ type: '(\w+)'(?:, short: '(\w)')?/g)
-  const options = [...rows].map(([, name, type, short]) => {
-    return [name, { short, argument: type === 'string' ? 'X' : undefined }]
-  })
-  return spelled(Object.fromEntries(options))
+/** Returns the options of every command of the checkout, by the words that call it. */
+async function optionTables(): Promise<[command: string, options: OptionTable][]> {
+  const { COMMANDS, isKafkaCommand }: typeof import('../../src/cli/command-table.ts') = await load(
+    'src/cli/command-table.ts',
+  )
+  const { loadBrokerCommand }: typeof import('../../src/cli/commands/dispatch.ts') = await load(
+    'src/cli/commands/dispatch.ts',
+  )
+  const { loadKafkaTool, loadNoun }: typeof import('../../src/cli/tools/run-tool.ts') = await load(
+    'src/cli/tools/run-tool.ts',
+  )
+  const { optionsOf }: typeof import('../../src/cli/tools/ottla/command.ts') = await load(
+    'src/cli/tools/ottla/command.ts',
+  )
+  const tables: [string, OptionTable][] = []
+  for (const row of COMMANDS) {
+    const add = (verb: string, options: OptionTable) =>
+      tables.push([`${row.name} ${verb}`.trim(), options])
+    if (row.program === 'broker') {
+      for (const [verb, options] of Object.entries((await loadBrokerCommand(row)).options))
+        add(verb, options)
+    } else if (isKafkaCommand(row)) {
+      add('', (await loadKafkaTool(row)).options)
+    } else {
+      for (const [verb, command] of Object.entries((await loadNoun(row)).commands))
+        add(verb, optionsOf(command))
+    }
+  }
+  return tables
 }
 
 async function commands(): Promise<Surface['commands']> {
-  const serve = spelled((await load('src/cli/options.ts')).serveOptions)
-  const found: Record<string, string> = {
-    serve,
-    run: serve,
-    cluster: parsedIn('src/cli/cluster-options.ts'),
-    'logs dump': '--batches --records',
-    'logs verify': '--deep',
-    'logs repair': '--give-up-damaged',
-    'kafka-dump-log': parsedIn('src/cli/logs/options.ts'),
-  }
-  const { optionsOf } = await load('src/cli/tools/ottla/command.ts')
-  const nouns: Map<string, () => Promise<Noun>> = (await load('src/cli/tools/ottla/nouns.ts')).nouns
-  for (const [name, noun] of nouns) {
-    for (const [verb, command] of Object.entries((await noun()).commands)) {
-      found[`${name} ${verb}`.trim()] = spelled(optionsOf(command))
-    }
-  }
-  const tools: Map<string, () => Promise<KafkaTool>> = (
-    await load('src/cli/tools/kafka/kafka-tools.ts')
-  ).kafkaTools
-  for (const [name, tool] of tools) found[name] = spelled((await tool()).options)
+  const tables = await optionTables()
+  const found = Object.fromEntries(tables.map(([command, options]) => [command, spelled(options)]))
   for (const [command, options] of Object.entries(found)) {
     const complaint = await complaintAbout(main, command, options)
     if (complaint !== undefined) throw new Error(`${command}: ${complaint}`)

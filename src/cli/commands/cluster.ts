@@ -11,11 +11,10 @@ import { NodeNetwork } from '../../env/node/network.ts'
 import { NodeRandom } from '../../env/node/random.ts'
 import { onStopRequest } from '../../env/node/stop-requests.ts'
 import type { ClusterCommand } from '../cluster-options.ts'
-import { parseCommandLine } from '../command-line.ts'
 import { clusterCommand } from '../local-cluster/command.ts'
 import { NodeInProcess, type StartedNode } from '../local-cluster/node-in-process.ts'
+import { parseServe } from '../parse-serve.ts'
 import { styleFor, wantsColour } from '../style.ts'
-import { UsageError } from '../usage-error.ts'
 import { configure } from './configuration.ts'
 import { openLogs, reportFailure } from './failure.ts'
 import { start } from './start.ts'
@@ -70,18 +69,14 @@ async function startNode(
   { args, env, logFile, heard }: ChildOptions,
   network: Network,
 ): Promise<StartedNode> {
-  const command = parseCommandLine(args)
-  if (command.name !== 'serve') throw new UsageError(`a node serves, it does not ${command.name}`)
+  const options = parseServe(args.slice(1))
   // Stays open if the start fails, for the lines that explain why.
   const logTo = openSync(logFile, 'a')
-  const { broker, log, announce, stop, serviceUrls } = await start(
-    await configure(command.options, env),
-    {
-      logTo,
-      wrapNetwork: () => network,
-      onWaiting: (obstacles) => heard({ type: 'waiting', obstacles }),
-    },
-  )
+  const { broker, log, announce, stop, serviceUrls } = await start(await configure(options, env), {
+    logTo,
+    wrapNetwork: () => network,
+    onWaiting: (obstacles) => heard({ type: 'waiting', obstacles }),
+  })
   announce()
   const close: StartedNode['close'] = async (how) => {
     await stop(how)

@@ -1,9 +1,20 @@
 import { isIP } from 'node:net'
-import { parseArgs } from 'node:util'
 import type { Endpoint } from '../../config/listeners.ts'
 import { EarlyPorts } from '../../env/node/early-ports.ts'
+import { type OptionTable, parseOptions } from '../parse-options.ts'
 
 const CONFIGURING_VARIABLE = /^(KAFKA|OTTLA)_/
+/**
+ * The options of `ottla serve` that leave no doubt about its address, and --help, which must not be
+ * taken for a value. The whole table would bring the table of services into this bundle.
+ */
+const OPTIONS: OptionTable = {
+  host: { argument: 'HOST', doc: '' },
+  port: { short: 'p', argument: 'PORT', doc: '' },
+  'data-dir': { argument: 'DIR', doc: '' },
+  memory: { doc: '' },
+  help: { short: 'h', doc: '' },
+}
 
 /** The ports that are open while the rest of the program is loaded. */
 export const earlyPorts = new EarlyPorts()
@@ -30,17 +41,11 @@ export function endpointIn(
 ): Endpoint | undefined {
   if (Object.keys(variables).some((name) => CONFIGURING_VARIABLE.test(name))) return undefined
   try {
-    const { values } = parseArgs({
-      args: [...words],
-      options: {
-        host: { type: 'string', default: '127.0.0.1' },
-        port: { type: 'string', short: 'p', default: '9092' },
-        'data-dir': { type: 'string' },
-        memory: { type: 'boolean' },
-      },
-    })
-    const isKnown = isIP(values.host) !== 0 && /^\d{1,5}$/.test(values.port)
-    return isKnown ? { host: values.host, port: Number(values.port) } : undefined
+    const parsed = parseOptions(OPTIONS, words)
+    const host = parsed.one('host') ?? '127.0.0.1'
+    const port = parsed.numberBetween('port', 0, 65_535) ?? 9092
+    const isKnown = isIP(host) !== 0 && parsed.words.length === 0 && !parsed.has('help')
+    return isKnown ? { host, port } : undefined
   } catch {
     // The options include others, or mistakes that are reported later.
     return undefined

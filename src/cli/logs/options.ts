@@ -1,4 +1,4 @@
-import { readArguments } from '../read-arguments.ts'
+import { type OptionTable, parseOptions } from '../parse-options.ts'
 import { UsageError } from '../usage-error.ts'
 
 export type LogsCommand =
@@ -32,77 +32,67 @@ export interface KafkaDumpOptions {
 const DEFAULT_DIRECTORY = './data'
 const MAX_BYTES = 2 ** 31 - 1
 
+export const logsOptions = {
+  dump: {
+    batches: { doc: 'also show each batch' },
+    records: { doc: 'also show each batch and its records' },
+  },
+  verify: { deep: { doc: 'also decompress and check all records' } },
+  repair: { 'give-up-damaged': { doc: 'move damaged batches out of the log, to separate files' } },
+} as const satisfies Readonly<Record<string, OptionTable>>
+
+export const kafkaDumpOptions = {
+  files: { argument: 'FILE,…', doc: 'the segments and indexes to print' },
+  'deep-iteration': { doc: 'also print a line for each record' },
+  'print-data-log': { doc: 'like --deep-iteration, with keys and values' },
+  'cluster-metadata-decoder': { doc: 'print the records of the metadata log as JSON' },
+  'skip-record-metadata': { doc: 'leave out the offset, time and sizes of each record' },
+  'index-sanity-check': { doc: 'only check that the indexes are well-formed' },
+  'verify-index-only': { doc: 'check the indexes against the log without printing them' },
+  'max-bytes': { argument: 'N', doc: 'read at most this much of each segment' },
+  'max-message-size': { argument: 'N', doc: 'accepted, without effect' },
+} as const satisfies OptionTable
+
 /** Parses `ottla logs dump|verify|repair [OPTIONS] [PATH…]`. */
-export function parseLogs(argv: readonly string[]): LogsCommand {
-  const [action, ...rest] = argv
-  switch (action) {
+export function parseLogs(args: readonly string[]): LogsCommand {
+  const [verb, ...rest] = args
+  if (verb !== 'dump' && verb !== 'verify' && verb !== 'repair') {
+    throw new UsageError('expected ottla logs dump, verify or repair; see ottla logs --help')
+  }
+  const parsed = parseOptions(logsOptions[verb], rest, { command: 'ottla logs' })
+  const paths = parsed.words.length === 0 ? [DEFAULT_DIRECTORY] : parsed.words
+  switch (verb) {
     case 'dump': {
-      const { values, paths } = read(rest, ['batches', 'records'])
-      return {
-        name: 'logs dump',
-        paths,
-        batches: values.has('batches') || values.has('records'),
-        records: values.has('records'),
-      }
+      const records = parsed.has('records')
+      return { name: 'logs dump', paths, batches: records || parsed.has('batches'), records }
     }
-    case 'verify': {
-      const { values, paths } = read(rest, ['deep'])
-      return { name: 'logs verify', paths, deep: values.has('deep') }
-    }
-    case 'repair': {
-      const { values, paths } = read(rest, ['give-up-damaged'])
-      return { name: 'logs repair', paths, giveUpDamaged: values.has('give-up-damaged') }
-    }
-    default:
-      throw new UsageError('expected ottla logs dump, verify or repair; see ottla logs --help')
+    case 'verify':
+      return { name: 'logs verify', paths, deep: parsed.has('deep') }
+    case 'repair':
+      return { name: 'logs repair', paths, giveUpDamaged: parsed.has('give-up-damaged') }
   }
 }
 
-function read(
-  argv: readonly string[],
-  switches: readonly string[],
-): { values: ReadonlySet<string>; paths: readonly string[] } {
-  const options = Object.fromEntries(switches.map((name) => [name, { type: 'boolean' as const }]))
-  const { values, positionals } = readArguments('ottla logs', {
-    args: [...argv],
-    options,
-    allowPositionals: true,
-  })
-  const paths = positionals.length === 0 ? [DEFAULT_DIRECTORY] : positionals
-  return { values: new Set(Object.keys(values)), paths }
-}
-
 /** Parses `ottla kafka-dump-log …`, with the options of Kafka's tool. */
-export function parseKafkaDumpLog(argv: readonly string[]): LogsCommand {
-  const { values } = readArguments('ottla logs', {
-    args: [...argv],
-    options: {
-      files: { type: 'string' },
-      'deep-iteration': { type: 'boolean' },
-      'print-data-log': { type: 'boolean' },
-      'cluster-metadata-decoder': { type: 'boolean' },
-      'skip-record-metadata': { type: 'boolean' },
-      'index-sanity-check': { type: 'boolean' },
-      'verify-index-only': { type: 'boolean' },
-      'max-bytes': { type: 'string' },
-      'max-message-size': { type: 'string' },
-    },
-  })
-  const files = (values.files ?? '').split(',').filter((file) => file !== '')
+export function parseKafkaDumpLog(args: readonly string[]): LogsCommand {
+  const parsed = parseOptions(kafkaDumpOptions, args, { command: 'kafka-dump-log' })
+  const [extra] = parsed.words
+  if (extra !== undefined) throw new UsageError(`unexpected argument "${extra}"`)
+  const files = (parsed.one('files') ?? '').split(',').filter((file) => file !== '')
   if (files.length === 0) throw new UsageError('Missing required argument "[files]"')
-  const decodesMetadata = values['cluster-metadata-decoder'] ?? false
-  const printDataLog = values['print-data-log'] ?? decodesMetadata
+  const decodesMetadata = parsed.has('cluster-metadata-decoder')
+  const printDataLog = decodesMetadata || parsed.has('print-data-log')
   return {
     name: 'kafka-dump-log',
     options: {
       files,
       printDataLog,
       decodesMetadata,
-      deepIteration: printDataLog || (values['deep-iteration'] ?? false),
-      skipRecordMetadata: values['skip-record-metadata'] ?? false,
-      indexSanityCheck: values['index-sanity-check'] ?? false,
-      verifyIndexOnly: values['verify-index-only'] ?? false,
-      maxBytes: bytesOf('max-bytes', values['max-bytes']),
+      deepIteration: printDataLog || parsed.has('deep-iteration'),
+      skipRecordMetadata: parsed.has('skip-record-metadata'),
+      indexSanityCheck: parsed.has('index-sanity-check'),
+      verifyIndexOnly: parsed.has('verify-index-only'),
+      maxBytes: bytesOf('max-bytes', parsed.one('max-bytes')),
     },
   }
 }

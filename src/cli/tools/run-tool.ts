@@ -1,21 +1,44 @@
-import { didYouMean } from '../../base/nearest.ts'
+import {
+  type CommandRow,
+  type FoundCommand,
+  fileNameOf,
+  findCommand,
+  isKafkaCommand,
+  KAFKA_PREFIX,
+} from '../command-table.ts'
+import { UsageError } from '../usage-error.ts'
 import type { ToolWorld } from './context.ts'
-import { kafkaTools } from './kafka/kafka-tools.ts'
+import type { KafkaTool } from './kafka/kafka-tool.ts'
 import { runKafkaTool } from './kafka/run-kafka-tool.ts'
-import { nouns } from './ottla/nouns.ts'
+import type { Noun } from './ottla/command.ts'
 import { runCommand } from './ottla/run-command.ts'
 
 const MISUSED = 2
 
-/** Runs the given command. Resolves to the exit code, and rejects only in case of a bug. */
-export async function runTool(args: readonly string[], world: ToolWorld): Promise<number> {
-  const [name = '', ...rest] = args
-  if (name === 'help') return runTool([...rest, '--help'], world)
-  const kafkaTool = kafkaTools.get(name)
-  if (kafkaTool !== undefined) return runKafkaTool(name, await kafkaTool(), rest, world)
-  const noun = nouns.get(name)
-  if (noun !== undefined) return runCommand(name, await noun(), rest, world)
-  const hint = didYouMean(name, [...kafkaTools.keys(), ...nouns.keys()], '; see ottla --help')
-  world.terminal.complain(`ottla: unknown command "${name}"${hint}\n`)
-  return MISUSED
+/** The bundler includes every file that fits the path. Only the one that is imported runs. */
+export async function loadNoun(row: CommandRow): Promise<Noun> {
+  const file: { command: Noun } = await import(`./ottla/${fileNameOf(row)}.ts`)
+  return file.command
+}
+
+export async function loadKafkaTool({ name }: CommandRow): Promise<KafkaTool> {
+  const file: { command: KafkaTool } = await import(`./kafka/${name.slice(KAFKA_PREFIX.length)}.ts`)
+  return file.command
+}
+
+/** Runs a client command. Resolves to the exit code, and rejects only in case of a bug. */
+export async function runTool(words: readonly string[], world: ToolWorld): Promise<number> {
+  let found: FoundCommand
+  try {
+    found = findCommand(words)
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error
+    world.terminal.complain(`ottla: ${error.message}\n`)
+    return MISUSED
+  }
+  const { row, isHelp } = found
+  const args = isHelp ? [...found.args, '--help'] : found.args
+  return isKafkaCommand(row)
+    ? runKafkaTool(row, await loadKafkaTool(row), args, world)
+    : runCommand(row, await loadNoun(row), args, world)
 }

@@ -1,8 +1,27 @@
 import { describe, expect, it } from 'vitest'
-import type { ClusterOptions } from '../../../src/cli/cluster-options.ts'
-import { type Command, parseCommandLine } from '../../../src/cli/command-line.ts'
+import { type ClusterOptions, parseCluster } from '../../../src/cli/cluster-options.ts'
+import { resolveCommand } from '../../../src/cli/commands/dispatch.ts'
+import { parseKafkaDumpLog, parseLogs } from '../../../src/cli/logs/options.ts'
 import type { ServeOptions } from '../../../src/cli/options.ts'
+import { parseRun, parseServe, parseServerStart } from '../../../src/cli/parse-serve.ts'
 import { UsageError } from '../../../src/cli/usage-error.ts'
+
+const parsers: Readonly<Record<string, (args: readonly string[]) => object>> = {
+  serve: (args) => ({ name: 'serve', options: parseServe(args) }),
+  'kafka-server-start': (args) => ({ name: 'serve', options: parseServerStart(args) }),
+  run: (args) => ({ name: 'run', ...parseRun(args) }),
+  cluster: parseCluster,
+  logs: parseLogs,
+  'kafka-dump-log': parseKafkaDumpLog,
+}
+
+/** Returns what a command line asks for, without running it. */
+async function parse(line: string): Promise<object> {
+  const { row, args, isHelp } = await resolveCommand(line.split(' ').filter((word) => word !== ''))
+  if (row.name === 'help') return { name: 'help', topic: 'ottla' }
+  if (isHelp) return { name: 'help', topic: row.name }
+  return parsers[row.name]?.(args) ?? { name: row.name, args }
+}
 
 const nothing: ServeOptions = {
   host: undefined,
@@ -26,7 +45,7 @@ const nothing: ServeOptions = {
   readyLines: undefined,
 }
 
-function run(program: string, options: Partial<ServeOptions> = {}): Command {
+function run(program: string, options: Partial<ServeOptions> = {}): object {
   const [file = '', ...args] = program.split(' ')
   const inBackground: Partial<ServeOptions> = { port: 0, memory: true, logLevel: 'error' }
   return {
@@ -36,7 +55,7 @@ function run(program: string, options: Partial<ServeOptions> = {}): Command {
   }
 }
 
-function cluster(options: Partial<ClusterOptions>): Command {
+function cluster(options: Partial<ClusterOptions>): object {
   const defaults: ClusterOptions = {
     nodeCount: 3,
     dataDir: './cluster-data',
@@ -51,18 +70,32 @@ function cluster(options: Partial<ClusterOptions>): Command {
   return { name: 'cluster', options: { ...defaults, ...options } }
 }
 
-function serve(options: Partial<ServeOptions>): Command {
+function serve(options: Partial<ServeOptions>): object {
   return { name: 'serve', options: { ...nothing, ...options } }
 }
 
-describe('parseCommandLine', () => {
-  const good: [argv: string, command: Command][] = [
+describe('the command line of the broker program', () => {
+  const good: [argv: string, command: object][] = [
     ['', serve({})],
     ['serve', serve({})],
     ['--memory', serve({ memory: true })],
     ['serve --host 0.0.0.0 --port 0', serve({ host: '0.0.0.0', port: 0 })],
     ['serve -p 65535', serve({ port: 65_535 })],
     ['serve --port=1 --port=2', serve({ port: 2 })],
+    ['serve -p9092 --', serve({ port: 9092 })],
+    ['serve --mem --po 1', serve({ memory: true, port: 1 })],
+    ['serve --tls', serve({ tls: true })],
+    ['serve --ready-file -', serve({ readyFile: '-' })],
+    [
+      'kafka-server-start f --override a=b --override c=d',
+      serve({ configFiles: ['f'], overrides: ['a=b', 'c=d'], readyLines: 'kafka' }),
+    ],
+    ['cluster -n1 -n2 --rack=', cluster({ nodeCount: 2 })],
+    [
+      'cluster -ojson status',
+      { name: 'cluster status', dataDir: './cluster-data', output: 'json' },
+    ],
+    ['logs verify -- --deep', { name: 'logs verify', paths: ['--deep'], deep: false }],
     ['-c a.properties', serve({ configFiles: ['a.properties'] })],
     ['serve --config=a --data-dir=b', serve({ configFiles: ['a'], dataDir: 'b' })],
     ['serve --set a=b --set c=d=e', serve({ set: ['a=b', 'c=d=e'] })],
@@ -114,21 +147,24 @@ describe('parseCommandLine', () => {
     ['-h', { name: 'help', topic: 'ottla' }],
     ['help', { name: 'help', topic: 'ottla' }],
     ['help --help', { name: 'help', topic: 'ottla' }],
-    ['help version', { name: 'help', topic: 'ottla' }],
+    ['help ottla', { name: 'help', topic: 'ottla' }],
+    ['help help', { name: 'help', topic: 'ottla' }],
+    ['help version', { name: 'help', topic: 'version' }],
+    ['help kafka-dump-log', { name: 'help', topic: 'kafka-dump-log' }],
     ['help serve', { name: 'help', topic: 'serve' }],
-    ['help config', { name: 'help', topic: 'config' }],
+    ['help config keys', { name: 'help', topic: 'config keys' }],
     ['serve --help', { name: 'help', topic: 'serve' }],
     ['serve --port 1 -h', { name: 'help', topic: 'serve' }],
-    ['config --help', { name: 'help', topic: 'config' }],
-    ['--version', { name: 'version' }],
-    ['-v', { name: 'version' }],
-    ['-V', { name: 'version' }],
-    ['version', { name: 'version' }],
-    ['config keys', { name: 'config keys', pattern: undefined }],
-    ['config keys retention', { name: 'config keys', pattern: 'retention' }],
+    ['config keys --help', { name: 'help', topic: 'config keys' }],
+    ['--version', { name: 'version', args: [] }],
+    ['-v', { name: 'version', args: [] }],
+    ['-V', { name: 'version', args: [] }],
+    ['version', { name: 'version', args: [] }],
+    ['config keys', { name: 'config keys', args: [] }],
+    ['config keys retention', { name: 'config keys', args: ['retention'] }],
   ]
-  it.each(good)('ottla %s', (argv, command) => {
-    expect(parseCommandLine(argv.split(' ').filter((word) => word !== ''))).toEqual(command)
+  it.each(good)('ottla %s', async (argv, command) => {
+    expect(await parse(argv)).toEqual(command)
   })
 
   const bad: [argv: string, message: string][] = [
@@ -136,6 +172,10 @@ describe('parseCommandLine', () => {
     ['help srve', 'unknown command "srve"; did you mean serve?'],
     ['--prot 1', 'unknown option --prot; did you mean --port?'],
     ['serve -x', 'unknown option -x; see ottla serve --help'],
+    ['serve --log x', '--log is ambiguous: --log-level or --log-format'],
+    ['run -x -- y', 'unknown option -x; see ottla run --help'],
+    ['imprt', 'unknown command "imprt"; did you mean import?'],
+    ['cluster inf', 'unknown command "cluster inf"; did you mean info?'],
     ['serve extra', 'unexpected argument "extra"'],
     ['serve --port', '--port needs a value'],
     ['serve -p', '--port needs a value'],
@@ -151,7 +191,7 @@ describe('parseCommandLine', () => {
       'serve --log-level loud',
       '--log-level must be one of trace, debug, info, warn, error, silent, not "loud"',
     ],
-    ['serve --log-format xml', '--log-format must be one of pretty, json, not "xml"'],
+    ['serve --log-format xml', '--log-format must be pretty or json, not "xml"'],
     ['serve --join a', '--join must be HOST:PORT, not "a"'],
     ['serve --with a,', '--with must be NAME or NAME,NAME,…'],
     ['serve --voter', '--voter needs --join'],
@@ -175,10 +215,15 @@ describe('parseCommandLine', () => {
     ['logs', 'expected ottla logs dump, verify or repair; see ottla logs --help'],
     ['logs verify --deeper', 'unknown option --deeper; did you mean --deep?'],
     ['kafka-dump-log', 'Missing required argument "[files]"'],
-    ['config', 'expected ottla config keys [PATTERN]; see ottla config --help'],
-    ['config keys a b', 'expected ottla config keys [PATTERN]; see ottla config --help'],
   ]
-  it.each(bad)('ottla %s: one clear line', (argv, message) => {
-    expect(() => parseCommandLine(argv.split(' '))).toThrow(new UsageError(message))
+  it.each(bad)('ottla %s: one clear line', async (argv, message) => {
+    await expect(parse(argv)).rejects.toThrow(new UsageError(message))
+  })
+
+  it('ottla config keys a b: one clear line', async () => {
+    const { command, args } = await resolveCommand(['config', 'keys', 'a', 'b'])
+    expect(() => command.run(args)).toThrow(
+      new UsageError('expected ottla config keys [PATTERN]; see ottla config keys --help'),
+    )
   })
 })

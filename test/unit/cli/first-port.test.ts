@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
-import { parseCommandLine } from '../../../src/cli/command-line.ts'
 import { endpointIn } from '../../../src/cli/commands/first-port.ts'
 import { loadConfig } from '../../../src/cli/load-config.ts'
+import { parseServe } from '../../../src/cli/parse-serve.ts'
 import { listenersOf } from '../../../src/config/listeners.ts'
 import { freePort } from '../../start-node.ts'
 import { OttlaProcess } from './process.ts'
@@ -17,11 +17,10 @@ it.each([
   '-p 19092 --data-dir /x',
   '--host=0.0.0.0 --port=19092',
   '--host ::1',
+  '-p1 -p19092 --mem',
 ])('agrees with the configuration: ottla serve %s', (line) => {
   const words = line.split(' ').filter((word) => word !== '')
-  const command = parseCommandLine(words)
-  if (command.name !== 'serve') throw new Error('not a serve command')
-  const [{ host, port } = {}] = listenersOf(loadConfig(command.options, {}, () => '').config)
+  const [{ host, port } = {}] = listenersOf(loadConfig(parseServe(words), {}, () => '').config)
   expect(endpointIn(words, { PATH: '/bin' })).toEqual({ host, port })
 })
 
@@ -31,6 +30,9 @@ it.each([
   ['--join 127.0.0.1:9092', {}],
   ['--host localhost', {}],
   ['--port 9o92', {}],
+  ['--help', {}],
+  ['--data-dir --help', {}],
+  ['--data-dir --set listeners=PLAINTEXT://:1', {}],
   ['--memory', { KAFKA_LISTENERS: 'PLAINTEXT://:1' }],
   ['--memory', { OTTLA_DEFAULT_HOST: '0.0.0.0' }],
 ])('leaves it to the configuration: ottla serve %s, with %o', (line, variables) => {
@@ -40,7 +42,7 @@ it.each([
 it('opens the port before the program is loaded', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-first-port-'))
   try {
-    for (const name of ['main.js', 'first-port.js', 'package.json']) {
+    for (const name of ['main.js', 'first-port.js', 'errors.js', 'package.json']) {
       copyFileSync(
         fileURLToPath(new URL(`../../../dist/${name}`, import.meta.url)),
         join(folder, name),

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { parseCommandLine } from '../../../src/cli/command-line.ts'
 import { loadConfig } from '../../../src/cli/load-config.ts'
+import { parseServe } from '../../../src/cli/parse-serve.ts'
 import { listenersOf, printEndpoint } from '../../../src/config/listeners.ts'
 
 const files: Record<string, string> = {
@@ -10,9 +10,8 @@ const files: Record<string, string> = {
 }
 
 function load(argv: string, variables: Record<string, string> = {}) {
-  const command = parseCommandLine(argv.split(' ').filter((word) => word !== ''))
-  if (command.name !== 'serve') throw new Error('not a serve command')
-  return loadConfig(command.options, variables, (path) => {
+  const options = parseServe(argv.split(' ').filter((word) => word !== ''))
+  return loadConfig(options, variables, (path) => {
     const text = files[path]
     if (text === undefined) throw new Error(`ENOENT: no such file or directory, open '${path}'`)
     return text

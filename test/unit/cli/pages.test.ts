@@ -4,11 +4,15 @@ import { MetadataLogError } from '../../../src/broker/quorum/metadata-log-error.
 import { ListenerError } from '../../../src/broker/server/server-options.ts'
 import { banner } from '../../../src/cli/banner.ts'
 import { columns } from '../../../src/cli/columns.ts'
+import { COMMANDS, findCommand } from '../../../src/cli/command-table.ts'
+import { loadBrokerCommand } from '../../../src/cli/commands/dispatch.ts'
+import { configKeys } from '../../../src/cli/config-keys.ts'
 import { explain } from '../../../src/cli/failure.ts'
-import { page } from '../../../src/cli/help.ts'
+import { helpPage } from '../../../src/cli/help.ts'
 import { serveOptions } from '../../../src/cli/options.ts'
+import { overview } from '../../../src/cli/overview.ts'
 import { StartProgress } from '../../../src/cli/start-progress.ts'
-import { styleFor, wantsColour } from '../../../src/cli/style.ts'
+import { type Style, styleFor, wantsColour } from '../../../src/cli/style.ts'
 import { UsageError } from '../../../src/cli/usage-error.ts'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import { ConfigError } from '../../../src/config/config-error.ts'
@@ -16,34 +20,43 @@ import { DirectoryInUse, DiskError, type Logger, NetworkError } from '../../../s
 
 const plain = styleFor(false)
 
+async function helpOn(name: string, style: Style): Promise<string> {
+  const { row } = findCommand(name.split(' '))
+  const { help } = await loadBrokerCommand(row)
+  return help === undefined
+    ? overview(style, '1.2.3')
+    : helpPage(style, `ottla ${name}`, row.summary, help)
+}
+
 describe('help', () => {
-  it('lists and describes every option of serve', () => {
-    const text = page({ name: 'help', topic: 'serve' }, plain, '1.2.3').replace(/\s+/g, ' ')
+  it('lists and describes every option of serve', async () => {
+    const text = (await helpOn('serve', plain)).replace(/\s+/g, ' ')
     for (const [name, { doc }] of Object.entries(serveOptions)) {
       expect(text).toContain(`--${name}`)
       expect(text).toContain(doc)
     }
   })
 
-  it.each(['ottla', 'serve', 'run', 'cluster', 'logs', 'config'] as const)(
+  it('names every command', () => {
+    const words = overview(plain, '1.2.3').replaceAll(/[\s,]+/g, ' ')
+    expect(COMMANDS.filter(({ name }) => !words.includes(` ${name} `))).toEqual([])
+  })
+
+  it.each(COMMANDS.filter(({ program }) => program === 'broker').map(({ name }) => name))(
     'on %s fits a terminal of 80 columns',
-    (topic) => {
-      const text = page({ name: 'help', topic }, styleFor(false, 80), '1.2.3')
+    async (name) => {
+      const text = await helpOn(name, styleFor(false, 80))
       expect(text.endsWith('\n')).toBe(true)
       expect(text.split('\n').filter((line) => line.length > 80)).toEqual([])
     },
   )
 
   it('explains the configuration keys that contain a pattern', () => {
-    const text = page({ name: 'config keys', pattern: 'retention.ms' }, plain, '1.2.3')
+    const text = configKeys(plain, 'retention.ms')
     expect(text).toContain('log.retention.ms (long; >= -1; default as log.retention.minutes')
     expect(text).toContain('\n  retention.ms (long; >= -1; default 604800000; dynamic)')
     expect(text).not.toContain('num.partitions')
-    expect(page({ name: 'config keys', pattern: 'xyz' }, plain, '')).toBe('no key contains "xyz"\n')
-  })
-
-  it('prints only the version for --version', () => {
-    expect(page({ name: 'version' }, plain, '1.2.3')).toBe('1.2.3\n')
+    expect(configKeys(plain, 'xyz')).toBe('no key contains "xyz"\n')
   })
 })
 

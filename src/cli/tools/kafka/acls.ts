@@ -12,6 +12,7 @@ import {
   ResourceType,
   WILDCARD,
 } from '../../../security/acls/acl.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import {
   operationName,
@@ -23,7 +24,6 @@ import {
   resourceName,
 } from '../acl-words.ts'
 import type { ToolContext } from '../context.ts'
-import type { ParsedOptions } from '../options.ts'
 import {
   chosenAction,
   connect,
@@ -52,8 +52,7 @@ const CLUSTER: Resource = {
   patternType: PatternType.LITERAL,
 }
 
-export const kafkaAcls: KafkaTool = {
-  summary: 'Lists, adds and removes access control lists.',
+export const command: KafkaTool = {
   options: {
     ...controllerOptions,
     add: { doc: 'add ACLs' },

@@ -4,8 +4,7 @@ import type { Node } from '../../../client/kafka-client.ts'
 import { clientApis } from './api-names.ts'
 import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
 
-export const kafkaBrokerApiVersions: KafkaTool = {
-  summary: 'Lists the API versions that each broker supports.',
+export const command: KafkaTool = {
   options: connectionOptions,
   className: 'org.apache.kafka.tools.BrokerApiVersionsCommand',
   failure: { prefix: '', to: 'error' },

@@ -7,17 +7,16 @@ import {
   ResourceType,
 } from '../../../client/configs.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { ParsedOptions } from '../options.ts'
 import { chosenAction, connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
 
 const ACTIONS = ['alter', 'delete', 'describe', 'list'] as const
 /** The options that set a configuration. */
 const KEYS = { interval: 'interval.ms', metrics: 'metrics', match: 'match' } as const
 
-export const kafkaClientMetrics: KafkaTool = {
-  summary: 'Describes and changes which clients push which metrics to the brokers.',
+export const command: KafkaTool = {
   options: {
     ...connectionOptions,
     list: { doc: 'list the names of the subscriptions' },

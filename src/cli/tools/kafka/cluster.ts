@@ -3,8 +3,7 @@ import { UsageError } from '../../usage-error.ts'
 import { type Column, grid } from './columns.ts'
 import { connect, connectionOptions, controllerOptions, type KafkaTool } from './kafka-tool.ts'
 
-export const kafkaCluster: KafkaTool = {
-  summary: 'Shows the id or the brokers of a cluster, or unregisters a broker.',
+export const command: KafkaTool = {
   usage: 'cluster-id | list-endpoints | unregister --id ID [OPTIONS]',
   options: {
     ...controllerOptions,
@@ -21,17 +20,17 @@ export const kafkaCluster: KafkaTool = {
   className: 'org.apache.kafka.tools.ClusterTool',
   failure: { prefix: '', to: 'error', namesException: true },
   async run(options, context) {
-    const [command, extra] = options.words
+    const [verb, extra] = options.words
     if (extra !== undefined) throw new UsageError(`unexpected argument "${extra}"`)
     const client = await connect(options, context)
-    if (command === 'cluster-id') {
+    if (verb === 'cluster-id') {
       context.print(`Cluster ID: ${(await describeCluster(client)).clusterId}`)
-    } else if (command === 'unregister') {
+    } else if (verb === 'unregister') {
       const id = options.number('id')
       if (id === undefined) throw new UsageError('argument --id/-i is required')
       await unregisterBroker(client, id)
       context.print(`Broker ${id} is no longer registered.`)
-    } else if (command === 'list-endpoints') {
+    } else if (verb === 'list-endpoints') {
       const { brokers } = await describeCluster(client)
       const areControllers = options.has('bootstrap-controller')
       const columns: Column<BrokerInfo>[] = [

@@ -12,9 +12,9 @@ import {
 import { listGroups } from '../../../client/groups.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { listTopics } from '../../../client/topics.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { ParsedOptions } from '../options.ts'
 import { PlainFailure } from '../tool-failure.ts'
 import {
   alterClients,
@@ -47,8 +47,7 @@ interface Resource {
   readonly name: string | undefined
 }
 
-export const kafkaConfigs: KafkaTool = {
-  summary: 'Describes and changes configurations, log levels, quotas and SCRAM users.',
+export const command: KafkaTool = {
   options: {
     ...controllerOptions,
     describe: { doc: 'show configurations' },

@@ -2,15 +2,14 @@ import { Consumer } from '../../../client/consumer.ts'
 import type { IsolationLevel } from '../../../client/offsets.ts'
 import { describeUnreadable, type ReceivedRecord } from '../../../client/received-records.ts'
 import type { Start } from '../../../client/starting-points.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { ParsedOptions } from '../options.ts'
 import { connectionOptions, type KafkaTool } from './kafka-tool.ts'
 import { messageFormatter } from './message-formatter.ts'
 import { topicsOf } from './topic-filter.ts'
 
-export const kafkaConsoleConsumer: KafkaTool = {
-  summary: 'Prints the records of topics.',
+export const command: KafkaTool = {
   options: {
     ...connectionOptions,
     'command-config': {

@@ -1,15 +1,14 @@
 import { errorText } from '../../../base/error-text.ts'
 import { Producer, type ProducerOptions } from '../../../client/producer.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { linesOf } from '../lines.ts'
-import type { ParsedOptions } from '../options.ts'
 import { acksOf, codecOf } from '../producer-words.ts'
 import { DEFAULT_LINE_FORMAT, type LineFormat, recordParser } from '../record-line.ts'
 import { connectionOptions, type KafkaTool } from './kafka-tool.ts'
 
 const WITHOUT_EFFECT = 'accepted, without effect'
 
-export const kafkaConsoleProducer: KafkaTool = {
-  summary: 'Sends each line of standard input as a record.',
+export const command: KafkaTool = {
   options: {
     ...connectionOptions,
     'command-config': {

@@ -16,9 +16,9 @@ import {
 } from '../../../client/groups.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Position, TopicPartition } from '../../../client/topic-partition.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { ParsedOptions } from '../options.ts'
 import { type Column, capitalized, grid, widthOf } from './columns.ts'
 import { javaText } from './exceptions.ts'
 import { groupColumn, isOfGroup, printDeletion, statesOf, wordsOf } from './group-actions.ts'
@@ -36,8 +36,7 @@ import { assigned, partitionsOf } from './partition-words.ts'
 const ACTIONS = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'] as const
 const MISSING = '-'
 
-export const kafkaConsumerGroups: KafkaTool = {
-  summary: 'Lists, describes and deletes consumer groups, and sets their offsets.',
+export const command: KafkaTool = {
   options: {
     ...connectionOptions,
     list: { doc: 'list all groups' },

@@ -10,8 +10,7 @@ const TURN_MS = 100
 const COLUMNS =
   'data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec'
 
-export const kafkaConsumerPerfTest: KafkaTool = {
-  summary: 'Measures how fast records can be consumed.',
+export const command: KafkaTool = {
   options: {
     ...connectionOptions,
     'command-config': {

@@ -13,8 +13,7 @@ import { chosenAction, connect, connectionOptions, type KafkaTool } from './kafk
 
 const ACTIONS = ['create', 'renew', 'expire', 'describe'] as const
 
-export const kafkaDelegationTokens: KafkaTool = {
-  summary: 'Creates, renews, ends and describes delegation tokens.',
+export const command: KafkaTool = {
   options: {
     ...connectionOptions,
     create: { doc: 'create a token' },

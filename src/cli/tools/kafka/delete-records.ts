@@ -5,8 +5,7 @@ import { ToolFailure } from '../tool-failure.ts'
 import { javaText } from './exceptions.ts'
 import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
 
-export const kafkaDeleteRecords: KafkaTool = {
-  summary: 'Deletes the records before given offsets.',
+export const command: KafkaTool = {
   options: {
     ...connectionOptions,
     'offset-json-file': {

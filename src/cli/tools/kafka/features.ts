@@ -1,6 +1,6 @@
 import { describeFeatures, FeatureChange, updateFeatures } from '../../../client/cluster-info.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
-import type { ParsedOptions } from '../options.ts'
 import { connect, controllerOptions, type KafkaTool } from './kafka-tool.ts'
 
 const METADATA = 'metadata.version'
@@ -30,8 +30,7 @@ const DONE = {
 } as const
 type Change = keyof typeof DONE
 
-export const kafkaFeatures: KafkaTool = {
-  summary: 'Describes and changes the feature levels of a cluster.',
+export const command: KafkaTool = {
   usage: 'describe | upgrade | downgrade | disable [OPTIONS]',
   options: {
     ...controllerOptions,
@@ -52,10 +51,10 @@ export const kafkaFeatures: KafkaTool = {
   className: 'org.apache.kafka.tools.FeatureCommand',
   failure: { prefix: '', to: 'error' },
   async run(options, context) {
-    const [command = '', extra] = options.words
+    const [verb = '', extra] = options.words
     if (extra !== undefined) throw new UsageError(`unexpected argument "${extra}"`)
-    const change = (['upgrade', 'downgrade', 'disable'] as const).find((each) => each === command)
-    if (command !== 'describe' && change === undefined) {
+    const change = (['upgrade', 'downgrade', 'disable'] as const).find((each) => each === verb)
+    if (verb !== 'describe' && change === undefined) {
       throw new UsageError('expected describe, upgrade, downgrade or disable')
     }
     const levels = change === undefined ? new Map<string, number>() : levelsOf(options, change)

@@ -1,8 +1,8 @@
 import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import type { TopicPartition } from '../../../client/topic-partition.ts'
 import { listTopics } from '../../../client/topics.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
-import type { ParsedOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
 import { topicFilter } from './topic-filter.ts'
@@ -15,8 +15,7 @@ const TIMES: ReadonlyMap<string, number> = new Map([
   ['latest-tiered', OffsetTime.latestTiered],
 ])
 
-export const kafkaGetOffsets: KafkaTool = {
-  summary: 'Prints an offset of each partition, as TOPIC:PARTITION:OFFSET.',
+export const command: KafkaTool = {
   options: {
     ...connectionOptions,
     topic: { argument: 'REGEX', doc: 'only these topics' },

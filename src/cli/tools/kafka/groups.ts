@@ -5,8 +5,7 @@ import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
 
 const TYPES = ['classic', 'consumer', 'share', 'streams'] as const
 
-export const kafkaGroups: KafkaTool = {
-  summary: 'Lists groups of every kind.',
+export const command: KafkaTool = {
   options: {
     ...connectionOptions,
     list: { doc: 'accepted; this is what the tool does anyway' },

@@ -1,14 +1,13 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { ParsedOptions, ToolOptions } from '../options.ts'
 
-/** A program of Kafka's bin folder. */
+/** A program of Kafka's bin folder. Its file exports it as `command`. */
 export interface KafkaTool {
-  readonly summary: string
   /** Arguments after the name of the tool, if it takes more than options. */
   readonly usage?: string
-  readonly options: ToolOptions
+  readonly options: OptionTable
   /**
    * Whether the last value of a repeated option counts. In most of Kafka's tools, an option with
    * one value cannot be repeated.
@@ -47,7 +46,7 @@ export const connectionOptions = {
     argument: 'HOST:PORT',
     doc: 'accepted, without effect, for scripts from before Kafka 3',
   },
-} as const satisfies ToolOptions
+} as const satisfies OptionTable
 
 /** The options of tools that can ask controllers, too. */
 export const controllerOptions = {
@@ -56,7 +55,7 @@ export const controllerOptions = {
     argument: 'HOST:PORT,…',
     doc: 'controllers to connect to, in place of brokers',
   },
-} as const satisfies ToolOptions
+} as const satisfies OptionTable
 
 /** What a tool does for an option such as --list. */
 export type Action = (

@@ -2,16 +2,15 @@ import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../../client/broker-error.ts'
 import { type Election, electLeaders } from '../../../client/elections.ts'
 import { partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { partitionsInFile } from '../json-file.ts'
-import type { ParsedOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { javaText } from './exceptions.ts'
 import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
 
-export const kafkaLeaderElection: KafkaTool = {
-  summary: 'Elects new leaders for partitions.',
+export const command: KafkaTool = {
   options: {
     ...connectionOptions,
     'command-config': {

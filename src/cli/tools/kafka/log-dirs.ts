@@ -6,8 +6,7 @@ import { exceptionOf } from './exceptions.ts'
 import { wordsOf } from './group-actions.ts'
 import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
 
-export const kafkaLogDirs: KafkaTool = {
-  summary: 'Describes the log directories of brokers as JSON.',
+export const command: KafkaTool = {
   options: {
     ...connectionOptions,
     describe: { doc: 'accepted; this is what the tool does anyway' },

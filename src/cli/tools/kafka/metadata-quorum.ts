@@ -16,16 +16,15 @@ import { listenersOf } from '../../../config/listeners.ts'
 import { hasRole } from '../../../config/node-roles.ts'
 import { NodeDisk } from '../../../env/node/disk.ts'
 import { hostname } from '../../../env/node/network-host.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { ParsedOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { table } from './columns.ts'
 import { connect, controllerOptions, type KafkaTool } from './kafka-tool.ts'
 import { directoriesOf, metaOf, serverConfig } from './server-config.ts'
 
-export const kafkaMetadataQuorum: KafkaTool = {
-  summary: 'Describes the metadata quorum, and gives votes to controllers or removes them.',
+export const command: KafkaTool = {
   usage: 'describe | add-controller | remove-controller',
   options: {
     ...controllerOptions,
@@ -48,12 +47,12 @@ export const kafkaMetadataQuorum: KafkaTool = {
   className: 'org.apache.kafka.tools.MetadataQuorumCommand',
   failure: { prefix: '', to: 'error' },
   async run(options, context) {
-    const [command, extra] = options.words
+    const [verb, extra] = options.words
     if (extra !== undefined) throw new UsageError(`unexpected argument "${extra}"`)
     const client = await connect(options, context)
-    if (command === 'describe') context.print(await describe(client, options, context))
-    else if (command === 'add-controller') context.print(await add(client, options, context))
-    else if (command === 'remove-controller') context.print(await remove(client, options))
+    if (verb === 'describe') context.print(await describe(client, options, context))
+    else if (verb === 'add-controller') context.print(await add(client, options, context))
+    else if (verb === 'remove-controller') context.print(await remove(client, options))
     else throw new UsageError('expected describe, add-controller or remove-controller')
   },
 }

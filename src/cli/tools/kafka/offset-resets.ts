@@ -15,10 +15,10 @@ import {
   partitionKey,
   type TopicPartition,
 } from '../../../client/topic-partition.ts'
+import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { durationOf, momentOf } from '../moments.ts'
-import type { ParsedOptions, ToolOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type Column, grid } from './columns.ts'
 import { partitionsOf } from './partition-words.ts'
@@ -37,7 +37,7 @@ export const resetOptions = {
     doc: 'reset to the first record since this time',
   },
   'from-file': { argument: 'FILE', doc: 'reset to the offsets in a file of --export' },
-} as const satisfies ToolOptions
+} as const satisfies OptionTable
 
 /** Offsets can also be reset for a group that does not exist yet; its state is 'Empty'. */
 export async function stateForReset(described: Promise<GroupDescription[]>): Promise<string> {

@@ -1,17 +1,16 @@
 import { errorText } from '../../../base/error-text.ts'
 import { Producer } from '../../../client/producer.ts'
 import { pause } from '../../../env/pause.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { ParsedOptions } from '../options.ts'
 import { acksOf, codecOf } from '../producer-words.ts'
 import { connectionOptions, type KafkaTool } from './kafka-tool.ts'
 
 const MIB = 1024 * 1024
 const REPORT_MS = 5_000
 
-export const kafkaProducerPerfTest: KafkaTool = {
-  summary: 'Measures how fast records can be produced.',
+export const command: KafkaTool = {
   options: {
     ...connectionOptions,
     'command-config': {

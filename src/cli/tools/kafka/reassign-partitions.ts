@@ -10,9 +10,9 @@ import {
 } from '../../../client/reassignments.ts'
 import { inOrder, partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
 import { describeTopics } from '../../../client/topics.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import type { ToolContext } from '../context.ts'
 import { partitionsInFile, topicsInFile } from '../json-file.ts'
-import type { ParsedOptions } from '../options.ts'
 import { PlainFailure, ToolFailure } from '../tool-failure.ts'
 import {
   type Action,
@@ -25,8 +25,7 @@ import { clearThrottles, throttleMoves, throttleReplication } from './reassignme
 
 const ACTIONS = ['generate', 'execute', 'verify', 'cancel', 'list'] as const
 
-export const kafkaReassignPartitions: KafkaTool = {
-  summary: 'Moves partitions between brokers.',
+export const command: KafkaTool = {
   options: {
     ...controllerOptions,
     'bootstrap-controller': {

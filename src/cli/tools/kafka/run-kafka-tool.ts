@@ -2,11 +2,13 @@ import { BrokerError } from '../../../client/broker-error.ts'
 import { ClientSettingsError } from '../../../client/client-settings.ts'
 import { NetworkError } from '../../../env/env.ts'
 import { dateAt } from '../../../env/node/date-at.ts'
+import { columns, title } from '../../columns.ts'
+import type { CommandRow } from '../../command-table.ts'
+import { optionRows } from '../../help.ts'
+import { parseOptions } from '../../parse-options.ts'
 import { type Style, styleFor } from '../../style.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ToolContext, type ToolWorld } from '../context.ts'
-import { optionTable } from '../help.ts'
-import { parseOptions } from '../options.ts'
 import { PlainFailure, ToolFailure } from '../tool-failure.ts'
 import { javaText } from './exceptions.ts'
 import type { KafkaTool } from './kafka-tool.ts'
@@ -16,7 +18,7 @@ const TIMEOUT_MS = 60_000
 
 /** Runs one of Kafka's tools like its script. Resolves to the exit code. */
 export async function runKafkaTool(
-  name: string,
+  row: CommandRow,
   tool: KafkaTool,
   args: readonly string[],
   world: ToolWorld,
@@ -24,7 +26,7 @@ export async function runKafkaTool(
   const { terminal } = world
   const style = styleFor(false, terminal.width)
   if (args.length === 0 || args.includes('--help')) {
-    const help = `${page(name, tool, style)}\n`
+    const help = `${page(row, tool, style)}\n`
     if (args.length === 0) terminal.complain(help)
     else terminal.write(help)
     return args.length === 0 ? 1 : 0
@@ -33,13 +35,14 @@ export async function runKafkaTool(
     terminal.write(`${world.version}\n`)
     return 0
   }
-  const context = new ToolContext(world, name, TIMEOUT_MS)
+  const context = new ToolContext(world, row.name, TIMEOUT_MS)
   try {
-    await tool.run(parseOptions(tool.options, args, tool.takesLastValue !== true), context)
+    const refusesSeveral = tool.takesLastValue !== true
+    await tool.run(parseOptions(tool.options, args, { refusesSeveral }), context)
     return 0
   } catch (error) {
     if (error instanceof UsageError) {
-      terminal.complain(`${error.message}\n${page(name, tool, style)}\n`)
+      terminal.complain(`${error.message}\n${page(row, tool, style)}\n`)
       return 1
     }
     if (error instanceof PlainFailure) {
@@ -77,9 +80,14 @@ function isExpected(error: Error): boolean {
 }
 
 function page(
-  name: string,
-  { summary, usage = '[OPTIONS]', options }: KafkaTool,
+  { name, summary }: CommandRow,
+  { usage = '[OPTIONS]', options }: KafkaTool,
   style: Style,
 ): string {
-  return `${summary}\n\nUsage: ${name} ${usage}\n\n${optionTable(style, options)}`
+  const parts = [
+    title(style, name, summary),
+    `Usage: ${name} ${usage}`,
+    columns(style, optionRows(options)),
+  ]
+  return parts.join('\n\n')
 }

@@ -15,9 +15,9 @@ import {
   shareProgress,
 } from '../../../client/share-offsets.ts'
 import { inOrder } from '../../../client/topic-partition.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { ParsedOptions } from '../options.ts'
 import { PlainFailure } from '../tool-failure.ts'
 import { type Column, grid } from './columns.ts'
 import { javaText } from './exceptions.ts'
@@ -37,8 +37,7 @@ const ACTIONS = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'
 const STATES = ['Empty', 'Stable', 'Dead']
 const MISSING = '-'
 
-export const kafkaShareGroups: KafkaTool = {
-  summary: 'Lists, describes and deletes share groups, and sets their offsets.',
+export const command: KafkaTool = {
   options: {
     ...connectionOptions,
     list: { doc: 'list all share groups' },

@@ -17,15 +17,14 @@ import {
   SCRAM_CODES,
   saltedPassword,
 } from '../../../security/sasl/scram.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext, ToolWorld } from '../context.ts'
-import type { ParsedOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type KafkaTool, refuseTogether } from './kafka-tool.ts'
 import { directoriesOf, metaOf, serverConfig } from './server-config.ts'
 
-export const kafkaStorage: KafkaTool = {
-  summary: 'Formats or describes log directories, or prints a new cluster id.',
+export const command: KafkaTool = {
   usage: 'format -t ID -c FILE | info -c FILE | random-uuid [OPTIONS]',
   options: {
     config: { short: 'c', argument: 'FILE', doc: "the broker's server.properties" },

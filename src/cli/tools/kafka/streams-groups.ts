@@ -6,9 +6,9 @@ import { groupProgress } from '../../../client/group-offsets.ts'
 import { listGroups } from '../../../client/groups.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { startingPoints } from '../../../client/starting-points.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { ParsedOptions } from '../options.ts'
 import { type Column, grid } from './columns.ts'
 import { groupColumn, printGroups } from './group-actions.ts'
 import { chosenAction, connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
@@ -16,8 +16,7 @@ import { chosenAction, connect, connectionOptions, type KafkaTool } from './kafk
 const STATES = ['Empty', 'NotReady', 'Stable', 'Assigning', 'Reconciling', 'Dead']
 const MISSING = '-'
 
-export const kafkaStreamsGroups: KafkaTool = {
-  summary: 'Lists and describes streams groups.',
+export const command: KafkaTool = {
   options: {
     ...connectionOptions,
     list: { doc: 'list all streams groups' },

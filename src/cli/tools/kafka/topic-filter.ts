@@ -1,5 +1,5 @@
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
-import type { ParsedOptions } from '../options.ts'
 
 /**
  * Returns a predicate for `--topic`: regular expressions, separated by commas, that must match the

@@ -18,8 +18,8 @@ import {
   type TopicDescription,
   type TopicListing,
 } from '../../../client/topics.ts'
+import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
-import type { ParsedOptions, ToolOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import {
   type Action,
@@ -64,12 +64,11 @@ const topicOptions = {
     doc: 'maximum number of partitions per response',
   },
   'delete-config': { argument: 'KEY', doc: 'accepted, without effect; use kafka-configs' },
-} as const satisfies ToolOptions
+} as const satisfies OptionTable
 
 const ACTIONS = ['create', 'list', 'alter', 'describe', 'delete'] as const
 
-export const kafkaTopics: KafkaTool = {
-  summary: 'Creates, deletes, describes and changes topics.',
+export const command: KafkaTool = {
   options: topicOptions,
   className: 'org.apache.kafka.tools.TopicCommand',
   failure: { prefix: 'Error while executing topic command : ', to: 'output' },

@@ -11,9 +11,9 @@ import {
   listTransactions,
   terminateTransaction,
 } from '../../../client/transactions.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import type { ParsedOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { table } from './columns.ts'
 import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
@@ -172,8 +172,7 @@ const commands: Readonly<Record<string, Command>> = {
   },
 }
 
-export const kafkaTransactions: KafkaTool = {
-  summary: 'Shows the state of transactions, and ends those that hang.',
+export const command: KafkaTool = {
   usage: ['COMMAND [OPTIONS]\n\nCommands:', ...Object.keys(commands)].join('\n  '),
   options: {
     ...connectionOptions,

@@ -8,9 +8,9 @@ import {
   ResourceType,
   WILDCARD,
 } from '../../../security/acls/acl.ts'
+import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { operationName, operationOf, permissionName, resourceName } from '../acl-words.ts'
-import type { ParsedOptions, ToolOptions } from '../options.ts'
 import type { Noun } from './command.ts'
 import { type Output, table } from './output.ts'
 
@@ -23,17 +23,16 @@ const resourceOptions = {
   group: { short: 'g', argument: 'GROUP', doc: 'a group, or a prefix; repeatable' },
   'transactional-id': { argument: 'ID', doc: 'a transactional id, or a prefix; repeatable' },
   cluster: { doc: 'the cluster itself' },
-} as const satisfies ToolOptions
+} as const satisfies OptionTable
 
 const whoOptions = {
   allow: { argument: 'USER', doc: 'allow this user, or * for everyone; repeatable' },
   deny: { argument: 'USER', doc: 'deny this user, or * for everyone; repeatable' },
   operation: { argument: 'OPERATION', doc: 'read, write, describe, … (default: all); repeatable' },
   host: { argument: 'ADDRESS', doc: 'only from this address' },
-} as const satisfies ToolOptions
+} as const satisfies OptionTable
 
-export const acl: Noun = {
-  summary: 'access control lists (ACLs)',
+export const command: Noun = {
   examples: [
     ['ottla acl create --allow shop --operation write -t orders', ''],
     ["ottla acl create --allow billing --operation read -t 'orders*' -g billing", ''],

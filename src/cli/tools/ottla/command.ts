@@ -1,8 +1,9 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { helpOption } from '../../help.ts'
+import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { keyValues } from '../key-values.ts'
-import type { ParsedOptions, ToolOptions } from '../options.ts'
 import type { Output } from './output.ts'
 
 /** A command `ottla NOUN VERB`, or `ottla NOUN` if the verb is empty. */
@@ -12,7 +13,7 @@ interface CommandFacts {
   /** The arguments after the verb, such as `TOPIC…`. */
   readonly words: string
   readonly summary: string
-  readonly options: ToolOptions
+  readonly options: OptionTable
   /** Minimum and maximum number of arguments. */
   readonly wordCount: readonly [least: number, most: number]
 }
@@ -31,18 +32,19 @@ interface ClusterCommand extends CommandFacts {
   ) => Promise<Output | undefined>
 }
 
+/** What the file of a client command exports as `command`. */
 export interface Noun {
-  readonly summary: string
+  /** By their verbs. A command without verbs has the single key ''. */
   readonly commands: Readonly<Record<string, Command>>
   readonly examples: readonly (readonly [string, string])[]
 }
 
 const localOptions = {
   output: { short: 'o', argument: 'FORMAT', doc: 'table or json (default: table)' },
-  help: { short: 'h', doc: 'show this help' },
-} as const satisfies ToolOptions
+  ...helpOption,
+} as const satisfies OptionTable
 
-const clusterOptions = {
+export const clusterOptions = {
   brokers: {
     short: 'b',
     argument: 'HOST:PORT,…',
@@ -56,10 +58,10 @@ const clusterOptions = {
     doc: 'a client property; repeatable',
   },
   ...localOptions,
-} as const satisfies ToolOptions
+} as const satisfies OptionTable
 
 /** Returns the command's own options, followed by those that it shares with others. */
-export function optionsOf(command: Command): ToolOptions {
+export function optionsOf(command: Command): OptionTable {
   const shared = 'runLocally' in command ? localOptions : clusterOptions
   return { ...command.options, ...shared, ...command.options }
 }

@@ -5,8 +5,8 @@ import {
   describeConfigs,
   ResourceType,
 } from '../../../client/configs.ts'
+import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
-import type { ParsedOptions, ToolOptions } from '../options.ts'
 import { type Noun, pairsOf } from './command.ts'
 import { done, table } from './output.ts'
 
@@ -14,10 +14,9 @@ const resourceOptions = {
   topic: { short: 't', argument: 'TOPIC', doc: 'a topic' },
   broker: { argument: 'ID', doc: 'a single broker' },
   group: { short: 'g', argument: 'GROUP', doc: 'a group' },
-} as const satisfies ToolOptions
+} as const satisfies OptionTable
 
-export const config: Noun = {
-  summary: 'configuration of topics, brokers and groups',
+export const command: Noun = {
   examples: [
     ['ottla config get -t orders', 'the settings of the topic itself'],
     ['ottla config get -t orders --all', 'its complete configuration'],

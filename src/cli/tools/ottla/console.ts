@@ -4,8 +4,7 @@ import type { Noun } from './command.ts'
 const DEFAULT_HOST = '127.0.0.1'
 const DEFAULT_PORT = 8080
 
-export const webConsole: Noun = {
-  summary: 'look into a cluster with a browser',
+export const command: Noun = {
   examples: [
     ['ottla console', 'the cluster at localhost:9092'],
     ['ottla console -b kafka.example.com:9092 --port 8081', 'any other, also of Apache Kafka'],

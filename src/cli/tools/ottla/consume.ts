@@ -6,9 +6,9 @@ import { describeUnreadable, type ReceivedRecord } from '../../../client/receive
 import type { Start } from '../../../client/starting-points.ts'
 import { dateAt } from '../../../env/node/date-at.ts'
 import { RecordDecoder } from '../../../services/registry/record-decoder.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { momentOf } from '../moments.ts'
-import type { ParsedOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { Noun } from './command.ts'
 import { recordToJson } from './json-record.ts'
@@ -16,8 +16,7 @@ import { recordToJson } from './json-record.ts'
 /** Interval at which the command checks whether it should stop. */
 const TURN_MS = 200
 
-export const consume: Noun = {
-  summary: 'print records',
+export const command: Noun = {
   examples: [
     ['ottla consume orders', 'new records, until Ctrl-C'],
     ['ottla consume orders --from start --exit', 'all records so far'],

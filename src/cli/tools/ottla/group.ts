@@ -10,16 +10,15 @@ import { deleteGroups, listGroups } from '../../../client/groups.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { TopicPartition } from '../../../client/topic-partition.ts'
 import { describeTopics } from '../../../client/topics.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { durationOf, momentOf } from '../moments.ts'
-import type { ParsedOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type Noun, oneOf } from './command.ts'
 import { all, done, facts, type Output, sections, table } from './output.ts'
 
-export const group: Noun = {
-  summary: 'consumer groups and their offsets',
+export const command: Noun = {
   examples: [
     ['ottla group describe billing', 'members, assigned partitions and lag'],
     ['ottla group seek billing --to start', 'read everything again'],

@@ -15,8 +15,7 @@ const DEFAULT_DIRECTORY = './data'
 const SERVED_NODE_ID = 1
 const SILENCE_MS = 10_000
 
-export const importData: Noun = {
-  summary: 'move from Apache Kafka to Ottla',
+export const command: Noun = {
   examples: [
     ['ottla import /var/lib/kafka/data --data-dir /var/lib/ottla', ''],
     ['ottla import /mnt/broker-1 /mnt/broker-2 /mnt/broker-3', 'a whole cluster into one node'],

@@ -1,23 +1,21 @@
-import { columns, title } from '../../columns.ts'
+import type { CommandRow } from '../../command-table.ts'
+import { helpPage, optionRows, type Row } from '../../help.ts'
 import type { Style } from '../../style.ts'
-import { optionTable } from '../help.ts'
 import { type Command, type Noun, optionsOf } from './command.ts'
 
 export function nounPage(
-  name: string,
-  { summary, commands, examples }: Noun,
+  { name, summary }: CommandRow,
+  { commands, examples }: Noun,
   style: Style,
 ): string {
-  const rows = Object.entries(commands).map(([verb, command]): [string, string] => [
-    `ottla ${name} ${verb} ${command.words}`.trimEnd(),
-    command.summary,
-  ])
-  return page(
-    title(style, `ottla ${name}`, summary),
-    [style.bold('Commands'), columns(style, rows)],
-    [style.bold('Examples'), columns(style, examples)],
-    [style.dim(`ottla ${name} COMMAND --help lists its options.`)],
+  const rows = Object.entries(commands).map(
+    ([verb, command]): Row => [`ottla ${name} ${verb} ${command.words}`.trimEnd(), command.summary],
   )
+  const page = helpPage(style, `ottla ${name}`, summary, [
+    { heading: 'Commands', rows },
+    { heading: 'Examples', rows: examples },
+  ])
+  return `${page}\n${style.dim(`ottla ${name} COMMAND --help lists its options.`)}\n`
 }
 
 export function commandPage(
@@ -28,14 +26,9 @@ export function commandPage(
 ): string {
   const { summary, words } = command
   const own = examples.filter(([example]) => example.includes(full))
-  return page(
-    title(style, full, summary),
-    [style.bold('Usage'), `  ${full} ${words} [OPTIONS]`.replace('  [', ' [')],
-    [style.bold('Options'), optionTable(style, optionsOf(command))],
-    ...(own.length === 0 ? [] : [[style.bold('Examples'), columns(style, own)]]),
-  )
-}
-
-function page(head: string, ...parts: readonly (readonly string[])[]): string {
-  return `${[head, ...parts.map((part) => part.join('\n'))].join('\n\n')}\n`
+  return helpPage(style, full, summary, [
+    { heading: 'Usage', usage: [`${`${full} ${words}`.trimEnd()} [OPTIONS]`] },
+    { heading: 'Options', rows: optionRows(optionsOf(command)) },
+    ...(own.length === 0 ? [] : [{ heading: 'Examples', rows: own }]),
+  ])
 }

@@ -1,15 +1,14 @@
 import { Producer } from '../../../client/producer.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { linesOf } from '../lines.ts'
-import type { ParsedOptions } from '../options.ts'
 import { acksOf, codecOf } from '../producer-words.ts'
 import { DEFAULT_LINE_FORMAT, recordParser } from '../record-line.ts'
 import type { Noun } from './command.ts'
 import { type RecordInPartition, recordFromJson } from './json-record.ts'
 import { done } from './output.ts'
 
-export const produce: Noun = {
-  summary: 'send records',
+export const command: Noun = {
   examples: [
     ['echo hello | ottla produce orders', 'one record per line'],
     ['ottla produce orders -k 42 -v hello -H source=shop', 'one record'],

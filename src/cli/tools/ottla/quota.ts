@@ -1,6 +1,6 @@
 import { alterQuota, describeQuotas, type QuotaEntityType } from '../../../client/quotas.ts'
+import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
-import type { ParsedOptions, ToolOptions } from '../options.ts'
 import { type Noun, pairsOf } from './command.ts'
 import { done, table } from './output.ts'
 
@@ -14,10 +14,9 @@ const entityOptions = {
   },
   client: { short: 'c', argument: 'ID', doc: 'a client id; can be combined with --user' },
   ip: { argument: 'ADDRESS', doc: 'an IP address' },
-} as const satisfies ToolOptions
+} as const satisfies OptionTable
 
-export const quota: Noun = {
-  summary: 'limits for clients',
+export const command: Noun = {
   examples: [
     ['ottla quota set -u shop producer_byte_rate=1048576', 'one MiB per second'],
     ['ottla quota list', ''],

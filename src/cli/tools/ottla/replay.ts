@@ -3,8 +3,7 @@ import type { Noun } from './command.ts'
 import { table } from './output.ts'
 import { readRecording } from './recording.ts'
 
-export const replay: Noun = {
-  summary: 'repeat the requests of a flight recorder',
+export const command: Noun = {
   examples: [
     ['ottla run -- ottla replay failed-test.jsonl', 'against a new, empty broker'],
     ['ottla replay failed-test.jsonl -b localhost:9092', ''],

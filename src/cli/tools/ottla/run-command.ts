@@ -2,10 +2,11 @@ import { didYouMean } from '../../../base/nearest.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import { ClientSettingsError } from '../../../client/client-settings.ts'
 import { NetworkError, TlsError } from '../../../env/env.ts'
+import { type CommandRow, verbsInTable } from '../../command-table.ts'
+import { type ParsedOptions, parseOptions } from '../../parse-options.ts'
 import { styleFor, wantsColour } from '../../style.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ToolContext, type ToolWorld } from '../context.ts'
-import { type ParsedOptions, parseOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type Command, connect, type Noun, optionsOf } from './command.ts'
 import { commandPage, nounPage } from './pages.ts'
@@ -21,38 +22,46 @@ const MISUSED = 2
  * line.
  */
 export async function runCommand(
-  name: string,
+  row: CommandRow,
   noun: Noun,
   args: readonly string[],
   world: ToolWorld,
 ): Promise<number> {
+  const { name } = row
   const { terminal } = world
   const style = styleFor(wantsColour(terminal.isInteractive, terminal.variables), terminal.width)
   const single = noun.commands['']
   const [verb = '', ...afterVerb] = args
-  const command = single ?? noun.commands[verb]
+  const command = single ?? (Object.hasOwn(noun.commands, verb) ? noun.commands[verb] : undefined)
   const rest = single === undefined ? afterVerb : args
   const isHelp = args.includes('--help') || args.includes('-h')
   const full = `ottla ${name}${command === undefined || command === single ? '' : ` ${verb}`}`
   if (isHelp || (command === undefined && verb === '')) {
     terminal.write(
-      command === undefined ? nounPage(name, noun, style) : commandPage(full, command, noun, style),
+      command === undefined ? nounPage(row, noun, style) : commandPage(full, command, noun, style),
     )
     return isHelp ? 0 : MISUSED
   }
   const context = new ToolContext(world, 'ottla', TIMEOUT_MS)
   try {
     if (command === undefined) {
-      const hint = didYouMean(verb, Object.keys(noun.commands), `; see ottla ${name} --help`)
+      const verbs = [...Object.keys(noun.commands), ...verbsInTable(name)]
+      const hint = didYouMean(verb, verbs, `; see ottla ${name} --help`)
       throw new UsageError(`unknown command "${name} ${verb}"${hint}`)
     }
-    const options = read(command, rest, full)
+    const options = parseOptions(optionsOf(command), rest, { command: full })
+    // Abbreviated, such as --he.
+    if (options.has('help')) {
+      terminal.write(commandPage(full, command, noun, style))
+      return 0
+    }
+    checkWords(command, options, full)
+    const isJson = options.choice('output', ['table', 'json']) === 'json'
     const output =
       'runLocally' in command
         ? await command.runLocally(options, context)
         : await command.run(await connect(options, context), options, context)
     if (output !== undefined) {
-      const isJson = options.one('output') === 'json'
       terminal.write(isJson ? `${JSON.stringify(output.json, null, 2)}\n` : output.text(style))
     }
     return output?.isFailure === true ? FAILED : 0
@@ -66,9 +75,7 @@ export async function runCommand(
   }
 }
 
-function read(command: Command, args: readonly string[], full: string): ParsedOptions {
-  const options = parseOptions(optionsOf(command), args)
-  const { wordCount, words } = command
+function checkWords({ wordCount, words }: Command, options: ParsedOptions, full: string): void {
   const [least, most] = wordCount
   if (options.words.length < least) {
     throw new UsageError(`expected ${words}; see ${full} --help`)
@@ -77,9 +84,6 @@ function read(command: Command, args: readonly string[], full: string): ParsedOp
   if (extra !== undefined) {
     throw new UsageError(`unexpected argument "${extra}"; see ${full} --help`)
   }
-  const format = options.one('output') ?? 'table'
-  if (format === 'table' || format === 'json') return options
-  throw new UsageError(`--output must be table or json, not "${format}"`)
 }
 
 const REASONS: ReadonlyMap<string, string> = new Map([

@@ -19,14 +19,13 @@ import {
   listTopics,
   type TopicDescription,
 } from '../../../client/topics.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
-import type { ParsedOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type Noun, pairsOf } from './command.ts'
 import { all, done, facts, type Output, sections, table } from './output.ts'
 
-export const topic: Noun = {
-  summary: 'topics of a cluster',
+export const command: Noun = {
   examples: [
     ['ottla topic create orders -p 6 -c retention.ms=86400000', ''],
     ['ottla topic describe orders', 'partitions, leaders, offsets, configuration'],

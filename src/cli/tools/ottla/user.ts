@@ -1,10 +1,10 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { alterScramUser, scramUsers } from '../../../client/users.ts'
 import type { ScramMechanism } from '../../../security/sasl/scram.ts'
+import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { linesOf } from '../lines.ts'
-import type { ParsedOptions, ToolOptions } from '../options.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { Noun } from './command.ts'
 import { done, table } from './output.ts'
@@ -20,12 +20,11 @@ const passwordOptions = {
     argument: 'N',
     doc: 'iterations of the hash function, 4096 to 16384 (default: 4096)',
   },
-} as const satisfies ToolOptions
+} as const satisfies OptionTable
 
 const MECHANISMS = ['SCRAM-SHA-512', 'SCRAM-SHA-256'] as const
 
-export const user: Noun = {
-  summary: 'users for SCRAM authentication',
+export const command: Noun = {
   examples: [
     ['ottla user create shop -p secret', ''],
     ['ottla user create shop < password.txt', 'without showing the password in the process list'],

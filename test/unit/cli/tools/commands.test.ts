@@ -3,8 +3,8 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { kafkaTools } from '../../../../src/cli/tools/kafka/kafka-tools.ts'
-import { nouns } from '../../../../src/cli/tools/ottla/nouns.ts'
+import { COMMANDS, isKafkaCommand } from '../../../../src/cli/command-table.ts'
+import { loadNoun } from '../../../../src/cli/tools/run-tool.ts'
 import { connected } from '../../../connected.ts'
 import { HostileClient } from '../../../hostile/hostile-client.ts'
 import { startTestBroker, type TestBroker } from '../../../start-broker.ts'
@@ -306,6 +306,8 @@ describe('errors', () => {
     ['topic list -X security.protocol=SSL', 1, 'listener may not accept TLS connections'],
     ['topic create', 2, 'expected TOPIC…; see ottla topic create --help'],
     ['topic lst', 2, 'unknown command "topic lst"; did you mean list?'],
+    ['topic constructor', 2, 'unknown command "topic constructor"'],
+    ['config kyes', 2, 'did you mean keys?'],
     ['topic list --outptu json', 2, 'unknown option --outptu'],
     ['topic list -o yaml', 2, '--output must be table or json, not "yaml"'],
     ['group describe nobody', 1, 'Group nobody not found.'],
@@ -321,16 +323,21 @@ describe('errors', () => {
   })
 
   it('help on every command fits a terminal of 80 columns', async () => {
-    const ofNouns = [...nouns].map(async ([name, load]) =>
-      Object.keys((await load()).commands).map((verb) =>
-        [name, verb].filter((word) => word !== ''),
-      ),
-    )
-    const commands = [...nouns.keys(), ...kafkaTools.keys()].map((name) => [name])
-    for (const command of [...commands, ...(await Promise.all(ofNouns)).flat()]) {
-      const { stdout } = await tool([...command, '--help'], { width: 80 })
+    const rows = COMMANDS.filter(({ program }) => program === 'client')
+    const verbs = rows
+      .filter((row) => !isKafkaCommand(row))
+      .map(async (row) =>
+        Object.keys((await loadNoun(row)).commands).map((verb) => `${row.name} ${verb}`.trim()),
+      )
+    for (const command of [...rows.map(({ name }) => name), ...(await Promise.all(verbs)).flat()]) {
+      const { stdout } = await tool([...command.split(' '), '--help'], { width: 80 })
+      expect(stdout).toContain(`${command}: `)
       expect(stdout.split('\n').filter((line) => line.length > 80)).toEqual([])
     }
+  })
+
+  it('an abbreviated --help does not run the command', async () => {
+    expect(await told('topic delete nothing --he')).toContain('ottla topic delete TOPIC… [OPTIONS]')
   })
 
   it('help lists the commands', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { parseOptions } from '../../../../src/cli/tools/options.ts'
+import { parseOptions } from '../../../src/cli/parse-options.ts'
 
 const table = {
   topic: { short: 't', argument: 'NAME', doc: '' },
@@ -51,6 +51,16 @@ describe('options', () => {
     expect(() => parse('--throughput', 'many').number('throughput', -Infinity)).toThrow(
       '--throughput must be a whole number, not "many"',
     )
+  })
+
+  it('are not what every object inherits', () => {
+    expect(() => parse('--constructor')).toThrow('unknown option --constructor')
+  })
+
+  it('refer to the help of the command if no option is similar', () => {
+    const rules = { command: 'ottla x' }
+    expect(() => parseOptions(table, ['--zzz'], rules)).toThrow('--zzz; see ottla x --help')
+    expect(() => parseOptions(table, ['-describe'], rules)).toThrow('did you mean --describe?')
   })
 
   it('end at two dashes', () => {

@@ -1,9 +1,9 @@
-import { getOrMake } from '../../base/get-or-make.ts'
-import { didYouMean } from '../../base/nearest.ts'
-import { UsageError } from '../usage-error.ts'
+import { getOrMake } from '../base/get-or-make.ts'
+import { didYouMean } from '../base/nearest.ts'
+import { UsageError } from './usage-error.ts'
 
 /** An option of a command. Parsing and help both use it. */
-export interface ToolOption {
+export interface Option {
   readonly short?: string
   /** Name of the argument in the help. Absent for a switch. */
   readonly argument?: string
@@ -16,7 +16,15 @@ export interface ToolOption {
   readonly doc: string
 }
 
-export type ToolOptions = Readonly<Record<string, ToolOption>>
+export type OptionTable = Readonly<Record<string, Option>>
+
+/** How one command reads its options. */
+export interface ParseRules {
+  /** Such as `ottla serve`. The message about an unknown option refers to its help. */
+  readonly command?: string
+  /** As in most of Kafka's tools, an option that has one value cannot be repeated. */
+  readonly refusesSeveral?: boolean
+}
 
 /** The parsed command line. */
 export class ParsedOptions {
@@ -81,21 +89,40 @@ export class ParsedOptions {
     const range = Number.isFinite(least) ? ` of at least ${least}` : ''
     throw new UsageError(`--${name} must be a whole number${range}, not "${text}"`)
   }
+
+  /** Throws `UsageError` unless the value is a whole number from `min` to `max`. */
+  numberBetween(name: string, min: number, max: number): number | undefined {
+    const text = this.one(name)
+    if (text === undefined) return undefined
+    const number = Number(text)
+    if (/^\d+$/.test(text) && number >= min && number <= max) return number
+    throw new UsageError(`--${name} must be a number between ${min} and ${max}, not "${text}"`)
+  }
+
+  /** Throws `UsageError` unless the value is one of `choices`. */
+  choice<Choice extends string>(name: string, choices: readonly Choice[]): Choice | undefined {
+    const text = this.one(name)
+    if (text === undefined) return undefined
+    const choice = choices.find((each) => each === text)
+    if (choice !== undefined) return choice
+    const list = choices.length === 2 ? choices.join(' or ') : `one of ${choices.join(', ')}`
+    throw new UsageError(`--${name} must be ${list}, not "${text}"`)
+  }
 }
 
 /**
  * Parses `--name value`, `--name=value`, `-n value` and `-nvalue`. As in Kafka's tools, names may
- * be abbreviated if that is unambiguous. Throws `UsageError`. With `refusesSeveral`, an option that
- * has one value cannot be repeated.
+ * be abbreviated if that is unambiguous. Throws `UsageError`.
  */
 export function parseOptions(
-  table: ToolOptions,
+  table: OptionTable,
   args: readonly string[],
-  refusesSeveral = false,
+  { command, refusesSeveral = false }: ParseRules = {},
 ): ParsedOptions {
   const values = new Map<string, string[]>()
   const words: string[] = []
   const order: string[] = []
+  const seeHelp = command === undefined ? '' : `; see ${command} --help`
   for (let at = 0; at < args.length; at++) {
     const arg = args[at] ?? ''
     if (arg === '--') {
@@ -106,7 +133,7 @@ export function parseOptions(
       words.push(arg)
       continue
     }
-    const { name, attached } = optionOf(table, arg)
+    const { name, attached } = optionOf(table, arg, seeHelp)
     const own = getOrMake(values, name, () => [])
     order.push(name)
     const option = table[name]
@@ -136,9 +163,9 @@ function isOption(word: string): boolean {
  * Reports whether a word is an existing option: `--throughput -1` and `--property -x` have a value,
  * `--group --describe` does not.
  */
-function looksKnown(table: ToolOptions, word: string): boolean {
+function looksKnown(table: OptionTable, word: string): boolean {
   try {
-    optionOf(table, word)
+    optionOf(table, word, '')
     return true
   } catch {
     return false
@@ -146,35 +173,38 @@ function looksKnown(table: ToolOptions, word: string): boolean {
 }
 
 function optionOf(
-  table: ToolOptions,
+  table: OptionTable,
   word: string,
+  seeHelp: string,
 ): { readonly name: string; readonly attached: string | undefined } {
   if (!word.startsWith('--')) {
     const [name] = Object.entries(table).find(([, { short }]) => short === word[1]) ?? []
-    if (name === undefined) throw new UsageError(`unknown option ${word}`)
+    if (name === undefined) throw unknownOption(table, word, seeHelp)
     const rest = word.slice(2).replace(/^=/, '')
     return { name, attached: word.length > 2 ? rest : undefined }
   }
   const equals = word.indexOf('=')
   const written = word.slice(2, equals === -1 ? undefined : equals)
   const attached = equals === -1 ? undefined : word.slice(equals + 1)
-  return { name: fullName(table, written), attached }
+  return { name: fullName(table, written, seeHelp), attached }
 }
 
-function fullName(table: ToolOptions, written: string): string {
-  if (written in table) return written
+function fullName(table: OptionTable, written: string, seeHelp: string): string {
+  if (Object.hasOwn(table, written)) return written
   const alias = Object.entries(table).find(([, { aliases }]) => aliases?.includes(written))
   if (alias !== undefined) return alias[0]
   const longer = Object.keys(table).filter((name) => name.startsWith(written))
   const [only] = longer
-  if (only === undefined) {
-    const known = Object.keys(table).map((name) => `--${name}`)
-    throw new UsageError(`unknown option --${written}${didYouMean(`--${written}`, known)}`)
-  }
+  if (only === undefined) throw unknownOption(table, `--${written}`, seeHelp)
   if (longer.length > 1) {
     throw new UsageError(
       `--${written} is ambiguous: ${longer.map((name) => `--${name}`).join(' or ')}`,
     )
   }
   return only
+}
+
+function unknownOption(table: OptionTable, word: string, seeHelp: string): UsageError {
+  const known = Object.keys(table).map((name) => `--${name}`)
+  return new UsageError(`unknown option ${word}${didYouMean(word, known, seeHelp)}`)
 }

@@ -3,11 +3,10 @@ import { listTopics } from '../../../client/topics.ts'
 import type { Noun } from './command.ts'
 import { facts, sections, table } from './output.ts'
 
-export const cluster: Noun = {
-  summary: 'information about a cluster',
+export const command: Noun = {
   examples: [['ottla cluster info -b kafka.example.com:9092', '']],
   commands: {
-    info: {
+    '': {
       words: '',
       wordCount: [0, 0],
       summary: 'show brokers, controller and features',

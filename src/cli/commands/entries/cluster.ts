@@ -1,0 +1,41 @@
+import { CLUSTER_ACTIONS, clusterOptions, parseCluster } from '../../cluster-options.ts'
+import { helpOption, optionRows } from '../../help.ts'
+import type { BrokerCommand } from '../broker-command.ts'
+
+export const command: BrokerCommand = {
+  options: { '': clusterOptions },
+  help: [
+    {
+      heading: 'Usage',
+      usage: [
+        'ottla cluster [OPTIONS]',
+        'ottla cluster status [--data-dir DIR] [-o json]',
+        `ottla cluster ${CLUSTER_ACTIONS.join('|')} NODE [--data-dir DIR]`,
+      ],
+    },
+    {
+      text: 'The nodes are numbered from 0. Each one is a separate process, and both broker and controller. Topics get three replicas, two of which must be in sync, or fewer in a smaller cluster. Ctrl-C stops all nodes. Each node writes its log to its directory.',
+    },
+    {
+      text: 'status says whether the cluster is healthy, degraded or unavailable, and why. It exits with 1 if it is unavailable: it has no controller, or a partition has no leader.',
+    },
+    { heading: 'Options', rows: optionRows({ ...clusterOptions, ...helpOption }) },
+    {
+      heading: 'Actions, from another terminal',
+      rows: [
+        ['kill NODE', 'end the process at once, like a crash (SIGKILL)'],
+        ['pause NODE, resume NODE', 'suspend and continue the process (SIGSTOP, SIGCONT)'],
+        ['restart NODE', 'stop the node cleanly if it is running, and start it'],
+        [
+          'isolate NODE, heal NODE',
+          'disconnect the node from clients and other nodes, and reconnect it',
+        ],
+      ],
+    },
+  ],
+  async run(args) {
+    const parsed = parseCluster(args)
+    const { cluster } = await import('../cluster.ts')
+    return cluster(parsed)
+  },
+}

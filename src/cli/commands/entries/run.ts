@@ -1,0 +1,42 @@
+import { SERVICES } from '../../../launch/table.ts'
+import type { Row } from '../../help.ts'
+import { serveOptions } from '../../options.ts'
+import { parseRun } from '../../parse-serve.ts'
+import type { BrokerCommand } from '../broker-command.ts'
+import { configure } from '../configuration.ts'
+
+export const command: BrokerCommand = {
+  options: { '': serveOptions },
+  runsProgram: true,
+  help: [
+    { heading: 'Usage', usage: ['ottla run [OPTIONS] -- PROGRAM [ARGUMENTS]'] },
+    {
+      text: 'Starts a broker in memory on any free port, without log output, and runs PROGRAM. When PROGRAM ends, the broker stops, and ottla exits with the exit code of PROGRAM. These environment variables tell PROGRAM how to connect:',
+    },
+    {
+      rows: [
+        ['KAFKA_BROKERS', 'HOST:PORT'],
+        ['BOOTSTRAP_SERVERS', 'the same'],
+        ['KAFKA_BOOTSTRAP_SERVERS', 'the same'],
+        ['OTTLA_ADMIN_URL', 'http://HOST:PORT, with --admin-port'],
+        ...SERVICES.map(
+          ({ name, urlVariable }): Row => [urlVariable, `http://HOST:PORT, with --with ${name}`],
+        ),
+      ],
+    },
+    { heading: 'Options', text: 'The options of ottla serve, before the two dashes.' },
+    {
+      heading: 'Examples',
+      rows: [
+        ['ottla run -- npm test', ''],
+        ['ottla run -t orders:3 -t payments -- pytest -q', 'with two topics'],
+        ['ottla run --log-level info -- ./integration.sh', "with the broker's log"],
+      ],
+    },
+  ],
+  async run(args) {
+    const { options, program } = parseRun(args)
+    const { run } = await import('../run.ts')
+    return run(await configure(options, process.env), program)
+  },
+}

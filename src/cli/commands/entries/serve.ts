@@ -1,0 +1,50 @@
+import { onStopRequest } from '../../../env/node/stop-requests.ts'
+import { helpOption, optionRows } from '../../help.ts'
+import { type ServeOptions, serveOptions } from '../../options.ts'
+import { parseServe } from '../../parse-serve.ts'
+import { firstStopSignal } from '../../stop-signals.ts'
+import type { BrokerCommand } from '../broker-command.ts'
+import { configure, openEarly } from '../configuration.ts'
+
+/**
+ * Threads for files. While a sync waits for the disk it occupies one, and each partition syncs on
+ * its own. Node's four would limit a broker with many partitions. With more than eight on two
+ * cores, glibc runs out of separate arenas, and compaction threads leave free memory in one after
+ * the other.
+ */
+const FILE_THREADS = '8'
+
+export const command: BrokerCommand = {
+  options: { '': serveOptions },
+  help: [
+    { heading: 'Usage', usage: ['ottla serve [OPTIONS]'] },
+    { heading: 'Options', rows: optionRows({ ...serveOptions, ...helpOption }) },
+    {
+      heading: 'Settings',
+      text: 'Any key of a Kafka broker can be set in a file, by an environment variable (KAFKA_NUM_PARTITIONS for num.partitions) or with --set. If several of them set a key, the last in this order wins. ottla config keys explains the keys.',
+    },
+    {
+      heading: 'Examples',
+      rows: [
+        ['ottla serve --data-dir /var/lib/ottla --host 0.0.0.0', ''],
+        ['ottla serve --set num.partitions=12 --set log.retention.hours=24', ''],
+        [
+          'ottla serve --set ottla.flush.policy=os',
+          'acknowledge records before they are on disk, like Kafka',
+        ],
+      ],
+    },
+  ],
+  run: (args) => serveWith(parseServe(args)),
+}
+
+/** Opens the ports before it loads the broker. */
+export async function serveWith(options: ServeOptions): Promise<void> {
+  // Node reads it when the first thread is needed.
+  process.env['UV_THREADPOOL_SIZE'] ??= FILE_THREADS
+  const signal = firstStopSignal(onStopRequest, process.exit)
+  const configuration = await configure(options, process.env)
+  const earlyPorts = await openEarly(configuration)
+  const { serve } = await import('../serve.ts')
+  return serve(configuration, signal, earlyPorts)
+}

@@ -1,0 +1,119 @@
+import type { TopicToCreate } from '../config/environment.ts'
+import type { UserPassword } from '../config/users.ts'
+import {
+  LOG_FORMATS,
+  LOG_LEVELS,
+  type ServeOptionName,
+  type ServeOptions,
+  serveOptions,
+  serviceNames,
+} from './options.ts'
+import { type OptionTable, parseOptions } from './parse-options.ts'
+import { UsageError } from './usage-error.ts'
+
+/** The program that `ottla run` starts with a broker. */
+export interface Program {
+  readonly file: string
+  readonly args: readonly string[]
+}
+
+const MAX_PORT = 65_535
+
+export const serverStartOptions = {
+  override: { argument: 'KEY=VALUE', doc: 'set a key, whatever FILE says; repeatable' },
+} as const satisfies OptionTable
+
+/** Parses the words after `ottla serve`. */
+export function parseServe(args: readonly string[], command = 'ottla serve'): ServeOptions {
+  const parsed = parseOptions(serveOptions, args, { command })
+  const [extra] = parsed.words
+  if (extra !== undefined) throw new UsageError(`unexpected argument "${extra}"`)
+  const one = (name: ServeOptionName): string | undefined => {
+    const value = parsed.one(name)
+    if (value === '') throw new UsageError(`--${name} needs a value`)
+    return value
+  }
+  const options: ServeOptions = {
+    host: one('host'),
+    port: parsed.numberBetween('port', 0, MAX_PORT),
+    dataDir: one('data-dir'),
+    memory: parsed.has('memory'),
+    tls: parsed.has('tls') || parsed.has('tls-certificate'),
+    tlsCertificateFile: one('tls-certificate'),
+    users: parsed.all('user').map(userOf),
+    join: parsed.all('join').map(nodeAddress),
+    voter: parsed.has('voter'),
+    configFiles: parsed.all('config'),
+    set: parsed.all('set'),
+    overrides: [],
+    topics: parsed.all('topic').map(topicOf),
+    services: serviceNames(parsed.all('with')),
+    logLevel: parsed.choice('log-level', LOG_LEVELS),
+    logFormat: parsed.choice('log-format', LOG_FORMATS),
+    adminPort: parsed.numberBetween('admin-port', 0, MAX_PORT),
+    readyFile: one('ready-file'),
+    readyLines: parsed.choice('ready-lines', ['kafka', 'redpanda']),
+  }
+  if (options.memory && options.dataDir !== undefined) {
+    throw new UsageError('--memory and --data-dir cannot be combined')
+  }
+  if (options.voter && options.join.length === 0) throw new UsageError('--voter needs --join')
+  if (options.voter && options.port === 0) {
+    throw new UsageError('--voter needs a fixed --port, because the other voters remember it')
+  }
+  return options
+}
+
+/** Parses `FILE [--override KEY=VALUE]…`, the words after Kafka's kafka-server-start.sh. */
+export function parseServerStart(args: readonly string[]): ServeOptions {
+  const parsed = parseOptions(serverStartOptions, args, { command: 'kafka-server-start' })
+  if (parsed.words.length !== 1) {
+    throw new UsageError('expected kafka-server-start FILE [--override KEY=VALUE]…')
+  }
+  return {
+    ...parseServe([]),
+    configFiles: parsed.words,
+    overrides: parsed.all('override'),
+    readyLines: 'kafka',
+  }
+}
+
+/**
+ * Parses `[OPTIONS] -- PROGRAM [ARGUMENTS]`, the words after `ottla run`. Everything after the
+ * dashes belongs to the program.
+ */
+export function parseRun(words: readonly string[]): { options: ServeOptions; program: Program } {
+  const dashes = words.indexOf('--')
+  const [file, ...args] = dashes === -1 ? [] : words.slice(dashes + 1)
+  if (file === undefined || file === '') {
+    throw new UsageError('expected ottla run [OPTIONS] -- PROGRAM; see ottla run --help')
+  }
+  const own = parseServe(words.slice(0, dashes), 'ottla run')
+  const options: ServeOptions = {
+    ...own,
+    port: own.port ?? 0,
+    memory: own.memory || own.dataDir === undefined,
+    logLevel: own.logLevel ?? 'error',
+  }
+  return { options, program: { file, args } }
+}
+
+function nodeAddress(text: string): string {
+  if (/^(\[[^[\]]+\]|[^[\]:,/\s]+):\d{1,5}$/.test(text)) return text
+  throw new UsageError(`--join must be HOST:PORT, not "${text}"`)
+}
+
+/** The error message does not repeat the text, which may contain a password. */
+function userOf(text: string): UserPassword {
+  const [, username, password] = /^([^:]+):([\s\S]+)$/.exec(text) ?? []
+  if (username === undefined || password === undefined) {
+    throw new UsageError('--user must be NAME:PASSWORD')
+  }
+  return { username, password }
+}
+
+function topicOf(text: string): TopicToCreate {
+  const [, name, partitions] = /^([^:]+)(?::([1-9]\d{0,5}))?$/.exec(text) ?? []
+  if (name === undefined) throw new UsageError(`--topic must be NAME or NAME:N, not "${text}"`)
+  return { name, partitionCount: partitions === undefined ? -1 : Number(partitions), configs: [] }
+}
