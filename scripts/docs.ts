@@ -1,9 +1,9 @@
-// Writes docs/reference/configuration.md from the table of keys.
+// Writes the pages of docs/reference that come from the tables of keys and of commands.
 import { writeFileSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
 import { keysPage } from '../src/config/keys-page.ts'
+import { cliPage } from './cli-page.ts'
 
-writeFileSync(
-  fileURLToPath(new URL('../docs/reference/configuration.md', import.meta.url)),
-  keysPage(),
-)
+const pages = { 'configuration.md': keysPage(), 'cli.md': await cliPage() }
+for (const [name, text] of Object.entries(pages)) {
+  writeFileSync(new URL(`../docs/reference/${name}`, import.meta.url), text)
+}

@@ -18,9 +18,9 @@ export const command: BrokerCommand = {
         ['KAFKA_BROKERS', 'HOST:PORT'],
         ['BOOTSTRAP_SERVERS', 'the same'],
         ['KAFKA_BOOTSTRAP_SERVERS', 'the same'],
-        ['OTTLA_ADMIN_URL', 'http://HOST:PORT, with --admin-port'],
+        ['OTTLA_ADMIN_URL', 'http://HOST:PORT; needs --admin-port'],
         ...SERVICES.map(
-          ({ name, urlVariable }): Row => [urlVariable, `http://HOST:PORT, with --with ${name}`],
+          ({ name, urlVariable }): Row => [urlVariable, `http://HOST:PORT; needs --with ${name}`],
         ),
       ],
     },

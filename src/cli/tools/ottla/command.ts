@@ -39,7 +39,7 @@ export interface Noun {
   readonly examples: readonly (readonly [string, string])[]
 }
 
-const localOptions = {
+export const localOptions = {
   output: { short: 'o', argument: 'FORMAT', doc: 'table or json (default: table)' },
   ...helpOption,
 } as const satisfies OptionTable

@@ -1,0 +1,133 @@
+import { wrapped } from '../src/cli/columns.ts'
+import {
+  COMMANDS,
+  type CommandRow,
+  DEFAULT_COMMAND,
+  fileNameOf,
+  isKafkaCommand,
+} from '../src/cli/command-table.ts'
+import { loadBrokerCommand } from '../src/cli/commands/dispatch.ts'
+import { optionRows, type Row, type Section } from '../src/cli/help.ts'
+import { clusterOptions, localOptions } from '../src/cli/tools/ottla/command.ts'
+import { loadNoun } from '../src/cli/tools/run-tool.ts'
+
+const WIDTH = 100
+
+/** Returns the content of docs/reference/cli.md. */
+export async function cliPage(): Promise<string> {
+  const own = COMMANDS.filter((row) => !isKafkaCommand(row))
+  const parts = [
+    '# Commands',
+    prose(
+      'Written by `npm run docs` from `src/cli/command-table.ts` and the options of each command; do not edit.',
+    ),
+    table(
+      ['command', 'what it does'],
+      own.map((row) => [`[\`${row.name}\`](#ottla-${fileNameOf(row)})`, row.summary]),
+    ),
+    prose(
+      `Without a command, \`ottla\` runs \`${DEFAULT_COMMAND}\`. [Kafka's tools](#kafkas-tools) are commands, too.`,
+    ),
+    '## Options',
+    prose(
+      'An option is written as `--name value`, `--name=value`, `-n value` or `-nvalue`. A name may be abbreviated while that is unambiguous; scripts should spell it out, because a release may add options. If an option is given twice and is not repeatable, the last value counts. `--` ends the options.',
+    ),
+    '### Client options',
+    prose(
+      'The commands that connect to a cluster work with any Kafka cluster, and have these options besides their own.',
+    ),
+    optionTable(optionRows(clusterOptions)),
+    ...(await Promise.all(own.map(commandParts))).flat(),
+    "## Kafka's tools",
+    prose(
+      'These take the options of the programs in the `bin` folder of Apache Kafka. Run `ottla kafka-topics`, or a link to `ottla` with the name `kafka-topics` or `kafka-topics.sh`. `--help` lists the options.',
+    ),
+    termTable(
+      ['command', 'what it does'],
+      COMMANDS.filter(isKafkaCommand).map(({ name, summary }) => [name, summary]),
+    ),
+  ]
+  return `${parts.join('\n\n')}\n`
+}
+
+async function commandParts(row: CommandRow): Promise<string[]> {
+  const head = `## ottla ${row.name}`
+  if (row.program === 'broker') {
+    const usage = [usageOf(row.name, row.words ?? '')]
+    const { help = [{ usage }] } = await loadBrokerCommand(row)
+    return [head, sentence(row.summary), ...help.flatMap(sectionParts)]
+  }
+  const { commands, examples } = await loadNoun(row)
+  const verbs = Object.entries(commands).flatMap(([verb, command]) => {
+    const isLocal = 'runLocally' in command
+    const options = optionRows({ ...command.options, ...(isLocal ? localOptions : {}) })
+    return [
+      ...(verb === '' ? [] : [`### ottla ${row.name} ${verb}`]),
+      sentence(command.summary),
+      shell([
+        usageOf(
+          row.name,
+          verb,
+          command.words,
+          isLocal
+            ? '[OPTIONS]'
+            : options.length === 0
+              ? '[CLIENT OPTIONS]'
+              : '[OPTIONS] [CLIENT OPTIONS]',
+        ),
+      ]),
+      ...(options.length === 0 ? [] : [optionTable(options)]),
+    ]
+  })
+  const shown = examples.length === 0 ? [] : sectionParts({ heading: 'Examples', rows: examples })
+  return Object.hasOwn(commands, '')
+    ? [head, ...verbs, ...shown]
+    : [head, sentence(row.summary), ...shown, ...verbs]
+}
+
+function sectionParts(section: Section): string[] {
+  const { heading } = section
+  if ('usage' in section) return [shell(section.usage)]
+  const title = heading === undefined ? [] : [`**${heading}**`]
+  if ('text' in section) return [...title, prose(section.text)]
+  if (heading === 'Examples') {
+    return [
+      ...title,
+      shell(section.rows.map(([line, why]) => (why === '' ? line : `${line}  # ${why}`))),
+    ]
+  }
+  if (heading === 'Options') return [optionTable(section.rows)]
+  return [...title, termTable(['name', 'meaning'], section.rows)]
+}
+
+function usageOf(...words: readonly string[]): string {
+  return ['ottla', ...words].filter((word) => word !== '').join(' ')
+}
+
+function optionTable(rows: readonly Row[]): string {
+  return termTable(['option', 'meaning'], rows)
+}
+
+function termTable(head: Row, rows: readonly Row[]): string {
+  return table(
+    head,
+    rows.map(([term, text]) => [`\`${term.trim()}\``, text.replaceAll(/[*<]/g, '\\$&')]),
+  )
+}
+
+function table(head: Row, rows: readonly Row[]): string {
+  const line = (cells: Row) => `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`
+  return [head, ['---', '---'] as const, ...rows].map(line).join('\n')
+}
+
+function shell(lines: readonly string[]): string {
+  return ['```sh', ...lines, '```'].join('\n')
+}
+
+function sentence(summary: string): string {
+  return prose(`${summary.charAt(0).toUpperCase()}${summary.slice(1)}.`)
+}
+
+function prose(text: string): string {
+  return wrapped(text, WIDTH).join('\n')
+}
