@@ -24,7 +24,7 @@ interface Results {
 }
 
 const resultsFile = join(compatFolder, 'results.json')
-const readme = join(compatFolder, '..', 'README.md')
+const page = join(compatFolder, '..', 'docs', 'compatibility.md')
 
 function readResults(): Results {
   if (!existsSync(resultsFile)) return { ottla: {} }
@@ -68,9 +68,9 @@ function table({ ottla }: Results): string {
 const [opening, closing] = ['<!-- results -->', '<!-- /results -->']
 
 function writeTable(content: string): void {
-  const text = readFileSync(readme, 'utf8')
+  const text = readFileSync(page, 'utf8')
   const start = text.indexOf(opening)
   const end = text.indexOf(closing)
-  if (start === -1 || end === -1) throw new Error(`${readme} has lost the marks of its table`)
-  writeFileSync(readme, `${text.slice(0, start)}${opening}\n${content}${text.slice(end)}`)
+  if (start === -1 || end === -1) throw new Error(`${page} has lost the marks of its table`)
+  writeFileSync(page, `${text.slice(0, start)}${opening}\n${content}${text.slice(end)}`)
 }
