@@ -113,11 +113,14 @@ async function installed(flags: readonly string[]): Promise<string> {
   return folder
 }
 
-async function npm(folder: string, ...args: string[]): Promise<string> {
-  // Without what `npm test` says about the checkout, such as its prefix.
+/** The variables of this process, without what `npm test` says about the checkout. */
+export function variablesForNpm(): NodeJS.ProcessEnv {
   const own = /^npm_(package|lifecycle|config_(local_prefix|allow_scripts))/i
-  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !own.test(name)))
-  const options = { cwd: folder, env, shell: process.platform === 'win32' }
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !own.test(name)))
+}
+
+async function npm(folder: string, ...args: string[]): Promise<string> {
+  const options = { cwd: folder, env: variablesForNpm(), shell: process.platform === 'win32' }
   return (await run('npm', args, options)).stdout.trim()
 }
 
@@ -125,7 +128,7 @@ async function npm(folder: string, ...args: string[]): Promise<string> {
  * Packs a copy of the checkout, and returns the path of the archive. In the checkout itself npm
  * would run `prepare`, which replaces dist/ while other tests use it.
  */
-async function pack(destination: string): Promise<string> {
+export async function pack(destination: string): Promise<string> {
   const copy = join(destination, 'checkout')
   mkdirSync(copy)
   const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))

@@ -1,0 +1,26 @@
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { root } from '../repository/sources.ts'
+import { readPage } from './markdown.ts'
+import { ShellCommand } from './shell.ts'
+import { stepsOf } from './steps.ts'
+
+const commands = stepsOf(readPage('examples/README.md')).filter((step) => 'command' in step)
+
+describe('examples/README.md', () => {
+  it('has a command for each example', () => {
+    const folders = readdirSync(join(root, 'examples')).filter((name) => name !== 'README.md')
+    const isRun = (name: string) =>
+      commands.some((step) => step.command.includes(`examples/${name}`))
+    expect(folders.filter((name) => !isRun(name))).toEqual([])
+  })
+
+  for (const { command, output } of commands) {
+    it(command, async () => {
+      // Rejects if the command fails.
+      const printed = await new ShellCommand(command, root).output()
+      if (output !== undefined) expect(printed).toBe(output)
+    })
+  }
+})
