@@ -1,11 +1,18 @@
 import { MAX_NESTED } from '../json.ts'
+import { decimalTypeOf } from './avro-logical-types.ts'
 import type { AvroType } from './avro-types.ts'
 
 /**
- * More items come only from damaged data: those of type null take no bytes, so that their number
- * could be anything.
+ * Nulls and records take no bytes, so that a few bytes can stand for any number of values. The
+ * allowance grows with the data: a topic of tiny records must not cost the most for each.
  */
-const MAX_ITEMS = 1_000_000
+const FREE_VALUES = 100_000
+const VALUES_PER_BYTE = 16
+const MAX_VALUES = 5_000_000
+/** Of what the schema can make long: names of fields, symbols, and the zeros of decimals. */
+const MAX_CHARACTERS = 64 * 1024 * 1024
+/** Longer decimals are shown as bytes: their digits take more than linear time. */
+const MAX_DECIMAL_BYTES = 512
 
 /**
  * Converts data in Avro's binary encoding to JSON. Longs and decimals keep all digits. Unlike in
@@ -23,10 +30,13 @@ class Decoding {
   readonly #bytes: Buffer
   #at = 0
   #depth = 0
-  #items = 0
+  #values = 0
+  #characters = 0
+  readonly #maxValues: number
 
   constructor(bytes: Buffer) {
     this.#bytes = bytes
+    this.#maxValues = Math.min(MAX_VALUES, FREE_VALUES + VALUES_PER_BYTE * bytes.length)
   }
 
   get rest(): number {
@@ -34,6 +44,8 @@ class Decoding {
   }
 
   value(type: AvroType): string {
+    if (++this.#values > this.#maxValues)
+      throw new RangeError(`more than ${this.#maxValues} values`)
     switch (type.kind) {
       case 'null':
         return 'null'
@@ -47,13 +59,13 @@ class Decoding {
       case 'double':
         return numberText(this.#take(8).readDoubleLE())
       case 'bytes':
-        return binaryText(this.#sized(), type.properties)
+        return this.#counted(binaryText(this.#sized(), type))
       case 'fixed':
-        return binaryText(this.#take(type.sizeBytes), type.properties)
+        return this.#counted(binaryText(this.#take(type.sizeBytes), type))
       case 'string':
         return JSON.stringify(this.#sized().toString('utf8'))
       case 'enum':
-        return JSON.stringify(chosen(type.symbols, this.#long()))
+        return this.#counted(JSON.stringify(chosen(type.symbols, this.#long())))
       case 'union':
         return this.value(chosen(type.branches, this.#long()))
       case 'array':
@@ -62,7 +74,9 @@ class Decoding {
         return `{${this.#blocks(() => `${this.value(KEY)}:${this.value(type.values)}`)}}`
       case 'record':
         return `{${this.#inside(() =>
-          type.fields.map((field) => `${JSON.stringify(field.name)}:${this.value(field.type)}`),
+          type.fields.map(
+            (field) => `${this.#counted(JSON.stringify(field.name))}:${this.value(field.type)}`,
+          ),
         )}}`
     }
   }
@@ -77,12 +91,19 @@ class Decoding {
       for (let count = this.#long(); count !== 0n; count = this.#long()) {
         if (count < 0n) this.#long()
         for (let left = count < 0n ? -count : count; left > 0n; left--) {
-          if (++this.#items > MAX_ITEMS) throw new RangeError(`more than ${MAX_ITEMS} items`)
           items.push(item())
         }
       }
       return items
     })
+  }
+
+  #counted(text: string): string {
+    this.#characters += text.length
+    if (this.#characters > MAX_CHARACTERS) {
+      throw new RangeError(`more than ${MAX_CHARACTERS} characters`)
+    }
+    return text
   }
 
   #inside(read: () => readonly string[]): string {
@@ -130,11 +151,10 @@ function numberText(value: number): string {
 /**
  * A decimal number, or else a text with one character for each byte, as in Avro's JSON encoding.
  */
-function binaryText(bytes: Buffer, properties: readonly (readonly [string, unknown])[]): string {
-  const facts = new Map(properties)
-  if (facts.get('logicalType') !== 'decimal') return JSON.stringify(bytes.toString('latin1'))
+function binaryText(bytes: Buffer, type: AvroType): string {
+  const scale = bytes.length > MAX_DECIMAL_BYTES ? undefined : decimalTypeOf(type)?.scale
+  if (scale === undefined) return JSON.stringify(bytes.toString('latin1'))
   const unscaled = BigInt.asIntN(bytes.length * 8, BigInt(`0x0${bytes.toString('hex')}`))
-  const scale = Number(facts.get('scale') ?? 0)
   if (scale === 0) return String(unscaled)
   const digits = String(unscaled < 0n ? -unscaled : unscaled).padStart(scale + 1, '0')
   return `${unscaled < 0n ? '-' : ''}${digits.slice(0, -scale)}.${digits.slice(-scale)}`

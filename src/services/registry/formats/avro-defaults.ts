@@ -1,66 +1,72 @@
-import { isObject, type Json, numberText, ownValue } from '../json.ts'
 import type { AvroType } from './avro-types.ts'
+import { type ExactJson, isExactObject, isList, JsonNumber, member } from './exact-json.ts'
 import { InvalidSchema } from './format.ts'
 
-/** Each branch of a union is tried, which multiplies in nested ones. */
-const MAX_STEPS = 100_000
-const MAX_LONG = 20
-const LOWEST_LONG = -(2n ** 63n)
-const HIGHEST_LONG = 2n ** 63n - 1n
+/** For all defaults of a schema. Each branch of a union is tried, which multiplies in nested ones. */
+const MAX_STEPS = 2_000_000
+const NOT_FINITE = /^[-+]?(?:NaN|Infinity)$/
 
-/**
- * Whether a value may be the default of a field. The default of a union may belong to any of its
- * branches (Avro 1.12).
- */
-export function isDefault(type: AvroType, value: Json): boolean {
-  return new Check().fits(type, value)
-}
-
-class Check {
+/** Tells which values Avro 1.12 for Java takes as defaults. */
+export class DefaultCheck {
   #steps = 0
 
-  fits(type: AvroType, value: Json): boolean {
-    if (this.#steps++ > MAX_STEPS) throw new InvalidSchema('a default is too complex')
-    const number = numberText(value)
+  fitsField(type: AvroType, value: ExactJson): boolean {
+    const isFloating = type.kind === 'float' || type.kind === 'double'
+    if (isFloating && typeof value === 'string') return NOT_FINITE.test(value)
+    return this.#fits(type, value)
+  }
+
+  #fits(type: AvroType, value: ExactJson): boolean {
+    this.#step()
     switch (type.kind) {
       case 'null':
         return value === null
       case 'boolean':
         return typeof value === 'boolean'
       case 'int':
-        return typeof value === 'number' && value === (value | 0)
+        return isIntegerOf(32, value)
       case 'long':
-        return number !== undefined && isLong(number)
+        return isIntegerOf(64, value)
       case 'float':
       case 'double':
-        return (
-          number !== undefined || value === 'NaN' || value === 'Infinity' || value === '-Infinity'
-        )
+        return value instanceof JsonNumber
       case 'bytes':
       case 'string':
       case 'fixed':
       case 'enum':
-        return typeof value === 'string' && number === undefined
+        return typeof value === 'string'
       case 'array':
-        return Array.isArray(value) && value.every((each) => this.fits(type.items, each))
-      case 'map':
-        return isObject(value) && Object.values(value).every((each) => this.fits(type.values, each))
+        return isList(value) && value.every((each) => this.#fits(type.items, each))
+      case 'map': {
+        if (!isExactObject(value)) return false
+        const values = Object.values(value)
+        this.#step(values.length)
+        return values.every((each) => this.#fits(type.values, each))
+      }
       case 'union':
-        return type.branches.some((branch) => this.fits(branch, value))
+        return type.branches.some((branch) => this.#fits(branch, value))
       case 'record':
         return (
-          isObject(value) &&
+          isExactObject(value) &&
           type.fields.every(({ name, type: own, defaultValue }) => {
-            const given = ownValue(value, name)
-            return given === undefined ? defaultValue !== undefined : this.fits(own, given)
+            this.#step()
+            const given = member(value, name)
+            return given === undefined ? defaultValue !== undefined : this.#fits(own, given)
           })
         )
     }
   }
+
+  #step(count = 1): void {
+    this.#steps += count
+    if (this.#steps > MAX_STEPS) {
+      throw new InvalidSchema(`its defaults take more than ${MAX_STEPS} steps to check`)
+    }
+  }
 }
 
-function isLong(number: string): boolean {
-  if (!/^-?\d+$/.test(number) || number.length > MAX_LONG) return false
-  const value = BigInt(number)
-  return value >= LOWEST_LONG && value <= HIGHEST_LONG
+function isIntegerOf(bits: number, value: ExactJson): boolean {
+  if (!(value instanceof JsonNumber) || !/^-?\d{1,19}$/.test(value.text)) return false
+  const integer = BigInt(value.text)
+  return BigInt.asIntN(bits, integer) === integer
 }

@@ -1,17 +1,8 @@
-import type { Json } from '../json.ts'
+import type { ExactJson } from './exact-json.ts'
 
-export type Properties = readonly (readonly [key: string, value: Json])[]
+export type Properties = readonly (readonly [key: string, value: ExactJson])[]
 
-export const PRIMITIVES = [
-  'null',
-  'boolean',
-  'int',
-  'long',
-  'float',
-  'double',
-  'bytes',
-  'string',
-] as const
+const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const
 export type Primitive = (typeof PRIMITIVES)[number]
 
 export interface Named {
@@ -29,7 +20,7 @@ export interface AvroField {
   readonly name: string
   readonly type: AvroType
   readonly aliases: readonly string[]
-  readonly defaultValue: Json | undefined
+  readonly defaultValue: ExactJson | undefined
   readonly doc: string | undefined
   readonly order: string
   readonly properties: Properties
@@ -61,3 +52,16 @@ export type AvroType =
   | { readonly kind: 'map'; readonly values: AvroType; readonly properties: Properties }
   | { readonly kind: 'union'; readonly branches: readonly AvroType[] }
   | NamedType
+
+export function fullName({ name, namespace }: Pick<Named, 'name' | 'namespace'>): string {
+  return namespace === '' ? name : `${namespace}.${name}`
+}
+
+/** What tells a type from the others in a union. */
+export function typeName(type: AvroType): string {
+  return 'name' in type ? fullName(type) : type.kind
+}
+
+export function isPrimitive(name: string): name is Primitive {
+  return PRIMITIVES.some((each) => each === name)
+}
