@@ -9,7 +9,7 @@ import {
 } from './keys.ts'
 import { formatValue } from './value.ts'
 
-/** A key as help pages and KEYS.md show it. */
+/** A key as help pages and the reference show it. */
 export interface KeyFacts {
   readonly name: string
   readonly type: string

@@ -7,7 +7,7 @@ import {
 } from './key-facts.ts'
 import { clientMetricsKeyRows, groupKeyRows, type OverridingRow, topicKeyRows } from './keys.ts'
 
-/** Returns the content of KEYS.md. */
+/** Returns the content of docs/reference/configuration.md. */
 export function keysPage(): string {
   return `${[
     '# Configuration keys',

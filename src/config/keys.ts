@@ -18,8 +18,8 @@ const brokerParts = [
 ] as const
 
 /**
- * Types, parsing, validation, DescribeConfigs, help, KEYS.md and the unusual values for the
- * simulation derive from these rows.
+ * Types, parsing, validation, DescribeConfigs, help, the reference page and the unusual values for
+ * the simulation derive from these rows.
  */
 type BrokerRows = typeof brokerOnlyKeys &
   typeof networkKeys &

@@ -1,11 +1,14 @@
-// npx tsx test/releases/record.ts CHECKOUT Records what the release in that checkout promises, in a
-// folder here. The checkout must be built, with `npm ci`.
+// npx tsx test/releases/record.ts CHECKOUT
+//
+// Records what the release in that checkout promises, in a folder here. The checkout must be built,
+// with `npm ci`.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { OptionTable } from '../../src/cli/parse-options.ts'
+import type { Route } from '../../src/http/router.ts'
 import { archive, extract, fileOf } from './archives.ts'
 import { contentOf, fill, resume } from './content.ts'
 import { DEPLOYMENTS } from './deployments.ts'
@@ -79,24 +82,20 @@ async function commands(): Promise<Surface['commands']> {
   return found
 }
 
-/** Returns a request for each row of the table of routes in a file. */
-function routesIn(path: string): string[] {
-  const rows = source(path).matchAll(/\[\s*(?:'([A-Z]+)',\s*)?\/\^(\\\/.*?)\$\/,/g)
-  return [...rows].flatMap(([, method = 'GET', pattern = '']) => {
-    const plain = pattern.replaceAll('\\/', '/').replaceAll('([^/]+)', '1')
-    const variants = ['', '$1'].map((kept) => plain.replace(/\(\?:([^)]*)\)\?/, kept))
-    return variants.filter((each) => !each.includes('(')).map((each) => `${method} ${each}`)
-  })
+/** Returns a request for each route. 1 is a valid name, id and version. */
+function requestsFor(table: readonly Route<unknown>[]): string[] {
+  return table.map(([method, path]) => `${method} ${path.replace(/:\w+/g, '1')}`)
 }
 
 async function routes(): Promise<Surface['routes']> {
-  const probes = ['/livez', '/readyz', '/healthz', '/v1/status/ready'].map((path) => `GET ${path}`)
-  const brokers = ['GET /v1/test/brokers', 'POST /v1/test/brokers', 'DELETE /v1/test/brokers/1']
   const found = {
-    admin: [...new Set([...probes, ...brokers, ...routesIn('src/embed/admin-api.ts')])],
-    metrics: [...probes, 'GET /metrics'],
-    registry: [...new Set(routesIn('src/services/registry/http-api.ts'))],
-    console: [...new Set(['GET /', ...routesIn('src/services/console/console-server.ts')])],
+    // The routes of further brokers repeat the others.
+    admin: requestsFor((await load('src/embed/admin-api.ts')).adminApi().routes).filter(
+      (route) => !route.includes('/brokers/1/'),
+    ),
+    metrics: [...requestsFor((await load('src/launch/probes.ts')).probeRoutes()), 'GET /metrics'],
+    registry: requestsFor((await load('src/services/registry/routes.ts')).routes),
+    console: ['GET /', ...requestsFor((await load('src/services/console/http-api.ts')).routes)],
   }
   const ports = await openPorts(main)
   try {

@@ -31,7 +31,7 @@ const REALM = 'ottla-console'
 const { READ, DESCRIBE } = Operation
 const { TOPIC, GROUP } = ResourceType
 
-const routes: readonly Route<DataHandler>[] = [
+export const routes: readonly Route<DataHandler>[] = [
   ['GET', '/api/cluster', ({ client, user }) => clusterData(client, user)],
   ['GET', '/api/topics', ({ client, user }) => topicsData(client, user)],
   [
