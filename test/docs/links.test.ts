@@ -1,0 +1,105 @@
+import { execFileSync } from 'node:child_process'
+import { posix } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { root } from '../repository/sources.ts'
+import { anchors, codeBlocks, codeSpans, readPage, relativeLinks } from './markdown.ts'
+
+function git(...args: string[]): string[] {
+  return execFileSync('git', args, { cwd: root, encoding: 'utf8' }).split('\n').filter(Boolean)
+}
+
+// From git, not from the disk: a link to a file that only this checkout has is broken for others.
+const deleted = git('ls-files', '--deleted')
+const files = git('ls-files', '--cached', '--others', '--exclude-standard').filter(
+  (path) => !deleted.includes(path),
+)
+const withFolders = (path: string): string[] =>
+  path === '.' ? [path] : [path, ...withFolders(posix.dirname(path))]
+const existing = new Set(files.flatMap(withFolders))
+const pages = files.filter((path) => path.endsWith('.md'))
+
+/** Folders that builds and tests create. */
+const GENERATED = /^(protocol\/generated|compat-tests\/\.tools)(\/|$)/
+const REPOSITORY_PATH =
+  /^(?:src|test|scripts|docs|bench|compat-tests|deploy|examples|protocol|\.ci|\.github)\/[\w./-]*$/
+
+/** Returns the file or folder that a link on the page leads to. */
+function fileOf(page: string, link: string): string {
+  const [path] = link.split('#')
+  if (path === '') return page
+  return posix.join(posix.dirname(page), decodeURIComponent(path!)).replace(/\/$/, '')
+}
+
+function brokenLinks(page: string, text: string): string[] {
+  return relativeLinks(text).filter((link) => {
+    const file = fileOf(page, link)
+    if (!existing.has(file)) return true
+    const anchor = link.split('#')[1]
+    return anchor !== undefined && file.endsWith('.md') && !anchors(readPage(file)).includes(anchor)
+  })
+}
+
+/** Paths with a placeholder (`NAME`, `<name>`, `*`) stand for many files, and are not checked. */
+function missingPaths(text: string): string[] {
+  const commands = codeBlocks(text)
+    .filter(({ language }) => language === 'sh' || language === 'console')
+    .flatMap(({ lines }) => lines)
+  return [...codeSpans(text), ...commands]
+    .flatMap((code) => code.split(/\s+/))
+    .filter((word) => REPOSITORY_PATH.test(word) && !/\bNAME\b/.test(word) && !GENERATED.test(word))
+    .filter((path) => !existing.has(path.replace(/\/$/, '')))
+}
+
+/** Dates inside code, and those with a time, are examples of input. */
+function dates(text: string): string[] {
+  const prose = text.replace(/```[\s\S]*?```|`[^`]+`/g, '')
+  const month =
+    'January|February|March|April|May|June|July|August|September|October|November|December'
+  const date = new RegExp(`\\b20\\d\\d-[01]\\d\\b(?!-\\d\\dT)|\\b(?:${month})\\s+20\\d\\d\\b`, 'g')
+  return prose.match(date) ?? []
+}
+
+function inAllPages(find: (text: string, page: string) => string[]): string[] {
+  return pages.flatMap((page) => find(readPage(page), page).map((found) => `${page}: ${found}`))
+}
+
+describe('the Markdown files', () => {
+  it('link only to files and headings that exist', () => {
+    expect(inAllPages((text, page) => brokenLinks(page, text))).toEqual([])
+  })
+
+  it('name only paths that exist', () => {
+    expect(inAllPages(missingPaths)).toEqual([])
+  })
+
+  it('have no dated entries', () => {
+    expect(inAllPages(dates)).toEqual([])
+  })
+
+  it('are listed in docs/README.md if they are in docs/', () => {
+    const index = 'docs/README.md'
+    const listed = relativeLinks(readPage(index)).map((link) => fileOf(index, link))
+    const manual = pages.filter((page) => page.startsWith('docs/') && page !== index)
+    expect(manual.filter((page) => !listed.includes(page))).toEqual([])
+  })
+})
+
+describe('these checks', () => {
+  it('find a missing file and a missing heading', () => {
+    const text = `[a](testing.md#faults) [b](testing.md#nothing) [c](gone.md) [d](../src/)
+      [e](https://example.com/gone.md) \`[f](code.md)\` ![g](gone.png)`
+    expect(brokenLinks('docs/page.md', text)).toEqual(['testing.md#nothing', 'gone.md', 'gone.png'])
+  })
+
+  it('find a missing path, also in a command', () => {
+    const text = '`src/gone.ts` `src/` `src/<name>.ts`\n```sh\nnpx tsx bench/gone.ts\n```\n'
+    expect(missingPaths(text)).toEqual(['src/gone.ts', 'bench/gone.ts'])
+  })
+
+  it('find dates outside of code', () => {
+    expect(dates('- 2001-11: so. In May 2001. `--from 2001-12-24` 2001-12-24T18:00Z')).toEqual([
+      '2001-11',
+      'May 2001',
+    ])
+  })
+})
