@@ -1,5 +1,17 @@
-import protobufjs from 'protobufjs'
 import { getOrMake } from '../../../base/get-or-make.ts'
+import {
+  type Container,
+  type Element,
+  type Field,
+  type Label,
+  type Message,
+  mapOf,
+  type ProtoFile,
+  SCALARS,
+} from './proto-file.ts'
+
+const MAX_PROBLEMS = 100
+const MAX_PROBLEM_LENGTH = 1_000
 
 /** Types of a group have the same wire format, if the value fits. */
 const SCALAR_GROUPS: Readonly<Record<string, string>> = {
@@ -21,104 +33,165 @@ const SCALAR_GROUPS: Readonly<Record<string, string>> = {
 }
 
 /**
- * Returns why data of one set of messages cannot be read with another, by the rules of Confluent's
- * registry: messages are matched by name, and fields by number.
+ * Returns why data of one file cannot be read with another, by the rules of Confluent's registry:
+ * messages are matched by name, and fields by number. Enums, services, options and extensions may
+ * change freely.
  */
-export function problemsReading(
-  reader: protobufjs.NamespaceBase,
-  writer: protobufjs.NamespaceBase,
-): readonly string[] {
-  return new Comparison().types(reader, writer)
+export function problemsReading(reader: ProtoFile, writer: ProtoFile): readonly string[] {
+  return new Comparison(reader, writer).problems()
 }
 
+/** Two versions of an imported message, and the first field that has led to them. */
+type Imported = readonly [reader: Message, writer: Message, at: string]
+
 class Comparison {
-  readonly #compared = new Map<protobufjs.Type, Set<protobufjs.Type>>()
+  readonly #reader: ProtoFile
+  readonly #writer: ProtoFile
+  readonly #compared = new Map<Message, Set<Message>>()
+  /** A queue, since a chain of fields can be longer than the stack is deep. */
+  readonly #imported: Imported[] = []
+  readonly #problems: string[] = []
 
-  types(reader: protobufjs.NamespaceBase, writer: protobufjs.NamespaceBase): readonly string[] {
-    return writer.nestedArray.flatMap((old) => {
-      if (!(old instanceof protobufjs.Type)) return []
-      const next = reader.nested?.[old.name]
-      return next instanceof protobufjs.Type
-        ? this.#messages(next, old)
-        : [`MESSAGE_REMOVED: ${old.name}`]
-    })
+  constructor(reader: ProtoFile, writer: ProtoFile) {
+    this.#reader = reader
+    this.#writer = writer
   }
 
-  #messages(reader: protobufjs.Type, writer: protobufjs.Type): readonly string[] {
+  problems(): readonly string[] {
+    const [next, old] = [this.#reader.packageName, this.#writer.packageName]
+    if (next !== old) this.#add(`PACKAGE_CHANGED: ${next || 'none'} instead of ${old || 'none'}`)
+    this.#types(this.#reader, this.#writer)
+    for (const [reader, writer, at] of this.#imported) {
+      const before = this.#problems.length
+      this.#messages(reader, writer)
+      if (this.#problems.length === before) continue
+      this.#add(`FIELD_NAMED_TYPE_CHANGED: ${at} has another version of ${reader.fullName}`)
+    }
+    return this.#problems
+  }
+
+  #add(problem: string): void {
+    if (this.#problems.length < MAX_PROBLEMS) {
+      this.#problems.push(problem.slice(0, MAX_PROBLEM_LENGTH))
+    }
+  }
+
+  #types(reader: Container, writer: Container): void {
+    const byName = new Map(reader.messages.map((each) => [each.name, each]))
+    for (const old of writer.messages) {
+      // Entries of maps are compared with their fields.
+      if (old.isMapEntry) continue
+      const next = byName.get(old.name)
+      if (next !== undefined) this.#messages(next, old)
+      else if (!old.isImplicit) this.#add(`MESSAGE_REMOVED: ${localName(old)}`)
+    }
+  }
+
+  #messages(reader: Message, writer: Message): void {
     const compared = getOrMake(this.#compared, reader, () => new Set())
-    if (compared.has(writer)) return []
+    if (reader === writer || compared.has(writer)) return
     compared.add(writer)
-    const numbers = new Set([...writer.fieldsArray, ...reader.fieldsArray].map(({ id }) => id))
-    return [
-      ...[...numbers].flatMap((id) =>
-        this.#fields(reader.fieldsById[id], writer.fieldsById[id], `${reader.name}.${id}`),
-      ),
-      ...reader.oneofsArray.flatMap((oneof) => oneofProblems(oneof, writer, reader)),
-      ...this.types(reader, writer),
-    ]
+    const name = localName(reader)
+    const nextFields = new Map(reader.fields.map((each) => [each.number, each]))
+    const oldFields = new Map(writer.fields.map((each) => [each.number, each]))
+    this.#oneofs(reader, oldFields)
+    // A oneof may go only as a whole.
+    const remaining = new Set([
+      ...reader.oneofs.map((oneof) => oneof.name),
+      ...writer.fields.map(({ number, oneof }) => nextFields.has(number) && oneof?.name),
+    ])
+    for (const [number, old] of oldFields) {
+      const next = nextFields.get(number)
+      if (next !== undefined) this.#fields(next, old, `${name}.${number}`)
+      else if (old.isRequired) this.#add(`REQUIRED_FIELD_REMOVED: ${name}.${number}`)
+      else if (old.oneof !== undefined && remaining.has(old.oneof.name)) {
+        this.#add(`ONEOF_FIELD_REMOVED: ${name}.${old.oneof.name}.${number}`)
+      }
+    }
+    for (const { number, isRequired } of reader.fields) {
+      if (isRequired && !oldFields.has(number)) this.#add(`REQUIRED_FIELD_ADDED: ${name}.${number}`)
+    }
+    this.#types(reader, writer)
   }
 
-  #fields(
-    reader: protobufjs.Field | undefined,
-    writer: protobufjs.Field | undefined,
-    at: string,
-  ): readonly string[] {
-    if (reader === undefined) return writer?.required ? [`REQUIRED_FIELD_REMOVED: ${at}`] : []
-    if (writer === undefined) return reader.required ? [`REQUIRED_FIELD_ADDED: ${at}`] : []
-    const isMap = reader instanceof protobufjs.MapField
-    if (isMap !== writer instanceof protobufjs.MapField) return [`FIELD_KIND_CHANGED: ${at}`]
-    if (isMap && writer instanceof protobufjs.MapField) {
-      const hasSameKeys = SCALAR_GROUPS[reader.keyType] === SCALAR_GROUPS[writer.keyType]
-      if (!hasSameKeys) return [`FIELD_SCALAR_KIND_CHANGED: the keys of ${at}`]
+  /**
+   * Fields of a oneof must have excluded each other before: of several, the reader would keep the
+   * last.
+   */
+  #oneofs(reader: Message, oldFields: ReadonlyMap<number, Field>): void {
+    const origins = new Map<Element, Set<Element>>()
+    for (const { oneof, number } of reader.fields) {
+      const old = oldFields.get(number)
+      if (oneof && old) getOrMake(origins, oneof, () => new Set()).add(old.oneof ?? old)
     }
-    const { resolvedType: next } = reader
-    const { resolvedType: old } = writer
-    if (next instanceof protobufjs.Type !== old instanceof protobufjs.Type) {
-      return [`FIELD_KIND_CHANGED: ${at}`]
+    for (const [oneof, from] of origins) {
+      if (from.size === 1) continue
+      const moved = [...from].filter((origin) => 'number' in origin).length
+      const problem = moved > 1 ? 'MULTIPLE_FIELDS_MOVED_TO_ONEOF' : 'FIELD_MOVED_TO_EXISTING_ONEOF'
+      this.#add(`${problem}: ${localName(reader)}.${oneof.name}`)
     }
-    if (next instanceof protobufjs.Type && old instanceof protobufjs.Type) {
-      return next.name === old.name
-        ? this.#messages(next, old)
-        : [`FIELD_NAMED_TYPE_CHANGED: ${at} is ${next.name} instead of ${old.name}`]
-    }
-    if (groupOf(reader) !== groupOf(writer)) {
-      return [`FIELD_SCALAR_KIND_CHANGED: ${at} is ${reader.type} instead of ${writer.type}`]
-    }
-    // Repeated numbers are packed, which readers of a single one do not understand.
-    const isPacked = groupOf(reader) !== 'text' && reader.repeated !== writer.repeated
-    return isPacked ? [`FIELD_NUMERIC_LABEL_CHANGED: ${at}`] : []
   }
+
+  #fields(reader: Field, writer: Field, at: string): void {
+    const [nextMap, oldMap] = [mapOf(reader), mapOf(writer)]
+    if (nextMap !== undefined && oldMap !== undefined) {
+      this.#values(nextMap.key, oldMap.key, `the key of ${at}`)
+      this.#values(nextMap.value, oldMap.value, `the value of ${at}`)
+    } else if (this.#values(reader, writer, at) && groupOf(reader) !== 'text') {
+      // Confluent's registry compares only labels that are written, so not a plain field of proto3.
+      const [next, old] = [labelOf(reader), labelOf(writer)]
+      if (next && old && next !== old) {
+        this.#add(`FIELD_NUMERIC_LABEL_CHANGED: ${at} is ${next} instead of ${old}`)
+      }
+    }
+  }
+
+  /** Returns true for scalars of the same group. */
+  #values(reader: Field, writer: Field, at: string): boolean {
+    const [kind, oldKind] = [kindOf(reader), kindOf(writer)]
+    const change = `${at} is ${typeNameOf(reader)} instead of ${typeNameOf(writer)}`
+    if (kind !== oldKind)
+      this.#add(`FIELD_KIND_CHANGED: ${at} is a ${kind} instead of a ${oldKind}`)
+    else if (kind !== 'scalar') {
+      if (!this.#isSameMessage(reader, writer, at)) this.#add(`FIELD_NAMED_TYPE_CHANGED: ${change}`)
+    } else if (groupOf(reader) === groupOf(writer)) return true
+    else this.#add(`FIELD_SCALAR_KIND_CHANGED: ${change}`)
+    return false
+  }
+
+  /** A message may move to another file and another package. */
+  #isSameMessage(reader: Field, writer: Field, at: string): boolean {
+    const [next, old] = [reader.type, writer.type]
+    if (next?.kind !== 'message' || old?.kind !== 'message') {
+      return reader.typeName === writer.typeName
+    }
+    if (localName(next) !== localName(old)) return false
+    if (next.file !== this.#reader || old.file !== this.#writer)
+      this.#imported.push([next, old, at])
+    return true
+  }
+}
+
+function kindOf(field: Field): 'scalar' | 'map' | 'group' | 'message' {
+  if (field.type?.kind === 'enum' || SCALARS.has(field.typeName)) return 'scalar'
+  if (mapOf(field) !== undefined) return 'map'
+  return field.isDelimited ? 'group' : 'message'
 }
 
 /** Enums are sent as numbers. */
-function groupOf({ type, resolvedType }: protobufjs.Field): string {
-  return resolvedType instanceof protobufjs.Enum ? 'number' : (SCALAR_GROUPS[type] ?? type)
+function groupOf({ type, typeName }: Field): string | undefined {
+  return type?.kind === 'enum' ? 'number' : SCALAR_GROUPS[typeName]
 }
 
-/**
- * Where the writer's field was: fields of one oneof exclude each other, any others may be set
- * together.
- */
-function originOf(field: protobufjs.Field): protobufjs.Field | protobufjs.OneOf {
-  const { partOf } = field
-  return partOf === null || partOf.isProto3Optional ? field : partOf
+function labelOf({ label, isRequired }: Field): Label | undefined {
+  return isRequired ? 'required' : label
 }
 
-/**
- * Fields of a oneof must have excluded each other before: of several, the reader would keep the
- * last.
- */
-function oneofProblems(
-  oneof: protobufjs.OneOf,
-  writer: protobufjs.Type,
-  reader: protobufjs.Type,
-): readonly string[] {
-  if (oneof.isProto3Optional) return []
-  const at = `${reader.name}.${oneof.name}`
-  const before = oneof.fieldsArray.flatMap(({ id }) => writer.fieldsById[id] ?? [])
-  const [origin, ...others] = new Set(before.map(originOf))
-  if (others.length > 0) return [`MULTIPLE_FIELDS_MOVED_TO_ONEOF: ${at}`]
-  if (!(origin instanceof protobufjs.OneOf)) return []
-  const removed = origin.fieldsArray.filter(({ id }) => reader.fieldsById[id] === undefined)
-  return removed.map(({ id }) => `ONEOF_FIELD_REMOVED: ${at}.${id}`)
+function typeNameOf({ type, typeName }: Field): string {
+  return type?.fullName ?? typeName
+}
+
+/** Without the package. */
+function localName({ fullName, file }: Message): string {
+  return file?.packageName ? fullName.slice(file.packageName.length + 1) : fullName
 }

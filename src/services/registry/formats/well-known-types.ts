@@ -1,8 +1,18 @@
-import protobufjs from 'protobufjs'
+import * as wkt from '@bufbuild/protobuf/wkt'
+import { fileOfDescriptor } from './proto-descriptor-reader.ts'
+import type { ProtoFile } from './proto-file.ts'
+import { parseProto } from './proto-parser.ts'
 
-/** Files that schemas may import without a reference, apart from those of google/protobuf. */
+/** Each is proto3, in the package that its folder names. */
 const FILES: Readonly<Record<string, string>> = {
-  'confluent/meta.proto': '',
+  'confluent/meta.proto': `import "google/protobuf/descriptor.proto";
+    message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; repeated Rule rules = 4; }
+    message Rule { string name = 1; string doc = 2; string expr = 3; string sql = 4; }
+    extend google.protobuf.FileOptions { Meta file_meta = 1088; }
+    extend google.protobuf.MessageOptions { Meta message_meta = 1088; }
+    extend google.protobuf.FieldOptions { Meta field_meta = 1088; }
+    extend google.protobuf.EnumOptions { Meta enum_meta = 1088; }
+    extend google.protobuf.EnumValueOptions { Meta enum_value_meta = 1088; }`,
   'confluent/type/decimal.proto':
     'message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }',
   'confluent/type/variant.proto': 'message Variant { bytes metadata = 1; bytes value = 2; }',
@@ -36,25 +46,24 @@ const FILES: Readonly<Record<string, string>> = {
     'message TimeOfDay { int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = 4; }',
 }
 
-/** Adds the types of these files, unless they are among `known`, which it adds them to. */
-export function addWellKnown(
-  root: protobufjs.Root,
-  files: readonly string[],
-  known: Set<string>,
-): void {
-  for (const file of files) {
-    if (known.has(file)) continue
-    known.add(file)
-    const types = protobufjs.common.get(file)
-    if (types?.nested !== undefined) root.addJSON(types.nested)
-    const text = Object.hasOwn(FILES, file) ? FILES[file] : undefined
-    if (text === undefined) continue
-    const packageName = file.slice(0, file.lastIndexOf('/')).replace('/', '.')
-    const { imports = [] } = protobufjs.parse(
-      `syntax = "proto3"; package ${packageName}; ${text}`,
-      root,
-      { keepCase: true },
-    )
-    addWellKnown(root, imports, known)
-  }
+/** The files that a schema may import without a reference: those of Confluent's registry. */
+export function wellKnownFiles(): readonly ProtoFile[] {
+  const descriptors = [
+    wkt.file_google_protobuf_descriptor,
+    wkt.file_google_protobuf_any,
+    wkt.file_google_protobuf_api,
+    wkt.file_google_protobuf_duration,
+    wkt.file_google_protobuf_empty,
+    wkt.file_google_protobuf_field_mask,
+    wkt.file_google_protobuf_source_context,
+    wkt.file_google_protobuf_struct,
+    wkt.file_google_protobuf_timestamp,
+    wkt.file_google_protobuf_type,
+    wkt.file_google_protobuf_wrappers,
+  ]
+  const texts = Object.entries(FILES).map(([path, text]) => {
+    const packageName = path.slice(0, path.lastIndexOf('/')).replace('/', '.')
+    return parseProto(path, `syntax = "proto3"; package ${packageName}; ${text}`, false)
+  })
+  return [...descriptors.map(({ proto }) => fileOfDescriptor(proto.name, proto)), ...texts]
 }

@@ -232,12 +232,12 @@ describe('Protobuf', () => {
       'two oneofs in one',
       message('oneof o { int32 a = 1; } oneof p { int32 b = 2; }'),
       message('oneof o { int32 a = 1; int32 b = 2; }'),
-      /MULTIPLE_FIELDS_MOVED_TO_ONEOF/,
+      /FIELD_MOVED_TO_EXISTING_ONEOF/,
     ],
     ['a list of texts', message('string a = 1;'), message('repeated string a = 1;')],
     [
       'a list of numbers',
-      message('int32 a = 1;'),
+      message('optional int32 a = 1;'),
       message('repeated int32 a = 1;'),
       /FIELD_NUMERIC_LABEL_CHANGED/,
     ],
@@ -247,17 +247,20 @@ describe('Protobuf', () => {
       message('M next = 1; map<string, M> all = 2; int32 a = 3;'),
     ],
   ])
-  it('refuses a descriptor with too many fields', () => {
+  it('refuses a descriptor with many fields of one name', () => {
     // FileDescriptorProto.message_type, with the fields f of type int32.
     const field = Buffer.from([0x12, 7, 0x0a, 1, 0x66, 0x18, 1, 0x28, 5])
-    const message = Buffer.concat(Array.from({ length: 3_000 }, () => field))
+    const message = Buffer.concat([
+      Buffer.of(0x0a, 1, 0x4d),
+      ...Array.from({ length: 3_000 }, () => field),
+    ])
     const size = Buffer.from([
       0x80 | (message.length & 0x7f),
       0x80 | ((message.length >> 7) & 0x7f),
       message.length >> 14,
     ])
     const file = Buffer.concat([Buffer.from([0x22]), size, message]).toString('base64')
-    expect(() => formatOf('PROTOBUF').parse(file, [])).toThrow(/too many fields/)
+    expect(() => formatOf('PROTOBUF').parse(file, [])).toThrow(/"M" has the name "f" twice/)
   })
 
   it('accepts many fields in many messages', () => {
@@ -280,17 +283,21 @@ describe('Protobuf', () => {
     const { parse } = formatOf('PROTOBUF')
     const text = `syntax = "proto3";
 package shop;
+
 import "google/protobuf/timestamp.proto";
+
 message Order {
+  map<string, .shop.Order.Line> lines = 1;
+  optional string customerName = 2;
+  .google.protobuf.Timestamp placed_at = 3;
+
+  oneof kind {
+    .shop.Size size = 4;
+    bytes other = 5;
+  }
+
   message Line {
     repeated int32 codes = 1 [packed = false];
-  }
-  map<string, Order.Line> lines = 1;
-  optional string customerName = 2;
-  google.protobuf.Timestamp placed_at = 3;
-  oneof kind {
-    Size size = 4;
-    bytes other = 5;
   }
 }
 enum Size {
@@ -307,9 +314,11 @@ enum Size {
   refuses('PROTOBUF', [
     ['message M {', /./],
     [
-      message(Array.from({ length: 3_000 }, (_, at) => `int32 f${at} = ${at + 1};`).join('')),
-      /too many fields in one message/,
+      message(
+        Array.from({ length: 3_000 }, (_, at) => `int32 f${at} = ${(at % 2_999) + 1};`).join(''),
+      ),
+      /"f2999" of "shop.M" has the number 1, like "f0"/,
     ],
-    [message('N n = 1;'), /no such Type or Enum 'N'/],
+    [message('N n = 1;'), /has the type "N", which is not defined/],
   ])
 })

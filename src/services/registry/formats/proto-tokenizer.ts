@@ -1,0 +1,150 @@
+import type { InvalidSchema } from './format.ts'
+import { invalidAt, MAX_DEPTH, quoted } from './proto-file.ts'
+import { integerOf, unescaped } from './proto-literals.ts'
+
+/** A name with its dots, or a number. A hyphen stays inside, so that a message can quote it all. */
+const WORD = /[\w.][\w.+-]*/y
+const SPACE = /[ \t\r\n\f\v]+/y
+const ANY_SPACE = /\s+/y
+const REST_OF_LINE = /[^\r\n]*/y
+const NAME = /^[A-Za-z_]\w*$/
+
+export function isName(name: string): boolean {
+  return NAME.test(name)
+}
+
+/** Reads the tokens of a .proto file, in one pass. All methods throw `InvalidSchema`. */
+export class Tokenizer {
+  readonly #text: string
+  readonly #space: RegExp
+  #end = 0
+  #depth = 0
+  /** The next token, which is empty at the end. A string has its quotes. */
+  token = ''
+  /** Where the next token begins. */
+  at = 0
+
+  constructor(text: string, isLenient: boolean) {
+    this.#text = text
+    this.#space = isLenient ? ANY_SPACE : SPACE
+    this.next()
+  }
+
+  get isAtString(): boolean {
+    return this.token.startsWith('"') || this.token.startsWith("'")
+  }
+
+  get isAtWord(): boolean {
+    return /^[\w.]/.test(this.token)
+  }
+
+  /** The first character of the token after the next. */
+  get following(): string {
+    return this.#text.charAt(this.#afterLayout(this.#end))
+  }
+
+  next(): string {
+    const { token } = this
+    this.at = this.#afterLayout(this.#end)
+    this.#end = this.#endOfToken(this.at)
+    this.token = this.#text.slice(this.at, this.#end)
+    return token
+  }
+
+  /** Skips the token if it is the next one. */
+  take(token: string): boolean {
+    if (this.token !== token) return false
+    this.next()
+    return true
+  }
+
+  expect(token: string): void {
+    if (!this.take(token)) throw this.unexpected(`"${token}"`)
+  }
+
+  word(what: string): string {
+    if (!this.isAtWord) throw this.unexpected(what)
+    return this.next()
+  }
+
+  /** There may be spaces around the dots: formatters break long names there. */
+  dottedName(what: string): string {
+    const words = [this.word(what)]
+    while (this.isAtWord && (words.at(-1)?.endsWith('.') || this.token.startsWith('.'))) {
+      words.push(this.next())
+    }
+    return words.join('')
+  }
+
+  integer(what: string): number {
+    const sign = this.take('-') ? '-' : ''
+    const value = integerOf(sign + this.token)
+    if (value === undefined) throw this.unexpected(what)
+    if (BigInt.asIntN(32, value) !== value) {
+      throw this.invalid(`${quoted(sign + this.token)} is too large for ${what}`)
+    }
+    this.next()
+    return Number(value)
+  }
+
+  /** Strings in a row are one. */
+  string(what: string): Buffer {
+    if (!this.isAtString) throw this.unexpected(what)
+    const parts: Buffer[] = []
+    while (this.isAtString) parts.push(unescaped(this.next().slice(1, -1)))
+    return Buffer.concat(parts)
+  }
+
+  /** Reads something inside of something else. */
+  nested<Result>(read: () => Result): Result {
+    if (++this.#depth > MAX_DEPTH) throw this.invalid(`nested more than ${MAX_DEPTH} levels deep`)
+    const result = read()
+    this.#depth--
+    return result
+  }
+
+  unexpected(what: string): InvalidSchema {
+    return this.invalid(`expected ${what}, but found ${this.#described()}`)
+  }
+
+  invalid(cause: string, at = this.at): InvalidSchema {
+    return invalidAt(this.#text, at, cause)
+  }
+
+  #described(): string {
+    const code = this.#text.codePointAt(this.at)
+    if (code === undefined) return 'the end of the file'
+    if (code > 0x20 && code < 0x7f) return quoted(this.token)
+    return `the character U+${code.toString(16).toUpperCase().padStart(4, '0')}`
+  }
+
+  #afterLayout(start: number): number {
+    const text = this.#text
+    for (let at = start; ; ) {
+      at = this.#after(this.#space, at)
+      if (text.startsWith('//', at)) at = this.#after(REST_OF_LINE, at)
+      else if (text.startsWith('/*', at)) {
+        const end = text.indexOf('*/', at + 2)
+        if (end < 0) throw this.invalid('the comment is not closed', at)
+        at = end + 2
+      } else return at
+    }
+  }
+
+  #endOfToken(start: number): number {
+    const text = this.#text
+    const first = text[start]
+    if (first === undefined) return start
+    if (first !== '"' && first !== "'") return Math.max(this.#after(WORD, start), start + 1)
+    // Confluent's parser lets a string run over several lines.
+    for (let at = start + 1; at < text.length; at += text[at] === '\\' ? 2 : 1) {
+      if (text[at] === first) return at + 1
+    }
+    throw this.invalid('the string is not closed', start)
+  }
+
+  #after(pattern: RegExp, at: number): number {
+    pattern.lastIndex = at
+    return pattern.test(this.#text) ? pattern.lastIndex : at
+  }
+}

@@ -1,0 +1,274 @@
+import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
+import {
+  byNumber,
+  camelCase,
+  type Enum,
+  type EnumValue,
+  type Field,
+  MAX_DEPTH,
+  type Message,
+  SCALARS,
+} from './proto-file.ts'
+import type { Symbols } from './proto-symbols.ts'
+
+// Messages in the binary format. The decoders of protobufjs and protobuf-es spend time on every
+// field of a type for each message, also on those that it does not have; this one only on its bytes.
+
+/** Integers and enums are `bigint`, and strings are bytes. */
+export type Scalar = bigint | number | boolean | Uint8Array
+export type Value = Scalar | Values
+/** The fields of a message that are set. One that is not repeated has one value. */
+export type Values = Map<Field, Value[]>
+
+export interface Members {
+  readonly byNumber: ReadonlyMap<number, Field>
+  /** Also by the name in JSON. */
+  readonly byName: ReadonlyMap<string, Field>
+  readonly required: readonly Field[]
+}
+
+const WIRE_TYPES: Readonly<Record<string, WireType>> = {
+  double: WireType.Bit64,
+  fixed64: WireType.Bit64,
+  sfixed64: WireType.Bit64,
+  float: WireType.Bit32,
+  fixed32: WireType.Bit32,
+  sfixed32: WireType.Bit32,
+  string: WireType.LengthDelimited,
+  bytes: WireType.LengthDelimited,
+}
+
+const members = new WeakMap<Message, Members>()
+const enumValues = new WeakMap<Enum, ReadonlyMap<string | number, EnumValue>>()
+
+/** Without the fields of types that lead nowhere, which are skipped like unknown ones. */
+export function membersOf(message: Message): Members {
+  const known = members.get(message)
+  if (known !== undefined) return known
+  const fields = message.fields.filter(hasType)
+  const made = {
+    byNumber: new Map(fields.map((each) => [each.number, each])),
+    byName: new Map([
+      ...fields.map((each) => [each.jsonName ?? camelCase(each.name), each] as const),
+      ...fields.map((each) => [each.name, each] as const),
+    ]),
+    required: fields.filter(({ isRequired }) => isRequired),
+  }
+  members.set(message, made)
+  return made
+}
+
+/** By name, or the first with the number. */
+export function enumValueOf(type: Enum, key: string | number): EnumValue | undefined {
+  const known =
+    enumValues.get(type) ??
+    new Map<string | number, EnumValue>(
+      type.values
+        .toReversed()
+        .flatMap((each) => [[each.name, each] as const, [each.number, each] as const]),
+    )
+  enumValues.set(type, known)
+  return known.get(key)
+}
+
+export function hasType({ type, typeName }: Field): boolean {
+  return type !== undefined || SCALARS.has(typeName)
+}
+
+export function isPackable(field: Field): boolean {
+  return field.type?.kind !== 'message' && wireTypeOf(field) !== WireType.LengthDelimited
+}
+
+/** Whether the type of the field has this integer. */
+export function holds(field: Field, value: bigint): boolean {
+  const name = scalarOf(field)
+  const bits = name.endsWith('64') ? 64 : 32
+  return value === (/^[uf]/.test(name) ? BigInt.asUintN(bits, value) : BigInt.asIntN(bits, value))
+}
+
+/** The fields by number, without those that only have the value of an absent one. */
+export function written(values: Values): (readonly [Field, readonly Value[]])[] {
+  const set = [...values].filter(
+    ([field, [first]]) => first !== undefined && (field.hasPresence !== false || !isZero(first)),
+  )
+  return set.sort(([left], [right]) => byNumber(left, right))
+}
+
+export function encoded(values: Values): Uint8Array {
+  const writer = new BinaryWriter()
+  writeFields(writer, values)
+  return writer.finish()
+}
+
+/**
+ * Throws an `Error` if the bytes are no message. `onUnknown` is called for each field that is
+ * skipped.
+ */
+export function decoded(
+  type: Message,
+  bytes: Uint8Array,
+  symbols: Symbols,
+  onUnknown?: () => void,
+): Values {
+  const values: Values = new Map()
+  new Decoder(bytes, symbols, onUnknown).message(type, values, bytes.length, 0)
+  return values
+}
+
+class Decoder {
+  readonly #reader: BinaryReader
+  readonly #symbols: Symbols
+  readonly #onUnknown: (() => void) | undefined
+  /** The field that is set, for each oneof of a message. */
+  readonly #cases = new Map<Values, Map<object, Field>>()
+
+  constructor(bytes: Uint8Array, symbols: Symbols, onUnknown?: () => void) {
+    this.#reader = new BinaryReader(bytes)
+    this.#symbols = symbols
+    this.#onUnknown = onUnknown
+  }
+
+  /** Reads up to `end`, or up to the end tag of the group with this number. */
+  message(type: Message, values: Values, end: number, depth: number, group?: number): void {
+    if (depth > MAX_DEPTH) throw new RangeError(`messages are nested more than ${MAX_DEPTH} deep`)
+    const reader = this.#reader
+    const { byNumber } = membersOf(type)
+    while (reader.pos < end) {
+      const [number, wireType] = reader.tag()
+      if (wireType === WireType.EndGroup) {
+        if (number === group) return
+        throw new RangeError(`${type.fullName} has the end of a group that has not begun`)
+      }
+      const field = byNumber.get(number) ?? this.#symbols.extensionOf(type, number)
+      if (field !== undefined && hasType(field) && fits(field, wireType)) {
+        this.#field(field, this.#listOf(field, values), wireType, end, depth)
+      } else {
+        reader.skip(wireType, number, MAX_DEPTH)
+        this.#onUnknown?.()
+      }
+    }
+    if (reader.pos > end || group !== undefined) throw new RangeError(`${type.fullName} is cut off`)
+  }
+
+  #listOf(field: Field, values: Values): Value[] {
+    if (field.oneof !== undefined) {
+      const cases = this.#cases.get(values) ?? new Map<object, Field>()
+      const other = cases.get(field.oneof)
+      if (other !== undefined && other !== field) values.delete(other)
+      this.#cases.set(values, cases.set(field.oneof, field))
+    }
+    const list = values.get(field) ?? []
+    values.set(field, list)
+    return list
+  }
+
+  #field(field: Field, list: Value[], wireType: WireType, end: number, depth: number): void {
+    const reader = this.#reader
+    const index = field.label === 'repeated' ? list.length : 0
+    if (field.type?.kind === 'message') {
+      // A message that comes twice is merged.
+      const before = list[index]
+      const values: Values = before instanceof Map ? before : new Map()
+      list[index] = values
+      if (field.isDelimited) this.message(field.type, values, end, depth + 1, field.number)
+      else this.message(field.type, values, this.#endOfValue(field, end), depth + 1)
+    } else if (wireType === wireTypeOf(field)) list[index] = readScalar(reader, field)
+    else {
+      const last = this.#endOfValue(field, end)
+      while (reader.pos < last) list.push(readScalar(reader, field))
+      if (reader.pos > last) throw new RangeError(`the field ${field.name} is cut off`)
+    }
+  }
+
+  #endOfValue({ name }: Field, limit: number): number {
+    const end = this.#reader.uint32() + this.#reader.pos
+    if (end > limit) throw new RangeError(`the field ${name} is cut off`)
+    return end
+  }
+}
+
+function fits(field: Field, wireType: WireType): boolean {
+  if (wireType === wireTypeOf(field)) return true
+  return wireType === WireType.LengthDelimited && field.label === 'repeated' && isPackable(field)
+}
+
+function wireTypeOf(field: Field): WireType {
+  if (field.type?.kind !== 'message') return WIRE_TYPES[scalarOf(field)] ?? WireType.Varint
+  return field.isDelimited ? WireType.StartGroup : WireType.LengthDelimited
+}
+
+function scalarOf({ type, typeName }: Field): string {
+  return type === undefined && SCALARS.has(typeName) ? typeName : 'int32'
+}
+
+function isZero(value: Value): boolean {
+  if (value instanceof Uint8Array) return value.length === 0
+  return value === false || value === 0n || Object.is(value, 0)
+}
+
+function readScalar(reader: BinaryReader, field: Field): Scalar {
+  const name = scalarOf(field)
+  switch (name) {
+    case 'string':
+    case 'bytes':
+      return reader.bytes()
+    case 'bool':
+    case 'float':
+    case 'double':
+      return reader[name]()
+    case 'int64':
+    case 'uint64':
+    case 'sint64':
+    case 'fixed64':
+    case 'sfixed64':
+    case 'uint32':
+    case 'sint32':
+    case 'fixed32':
+    case 'sfixed32':
+      return BigInt(reader[name]())
+    default:
+      return BigInt(reader.int32())
+  }
+}
+
+function writeFields(writer: BinaryWriter, values: Values): void {
+  for (const [field, list] of written(values)) {
+    if (field.isPacked) writer.tag(field.number, WireType.LengthDelimited).fork()
+    for (const value of list) {
+      if (!field.isPacked) writer.tag(field.number, wireTypeOf(field))
+      if (!(value instanceof Map)) writeScalar(writer, field, value)
+      else if (field.isDelimited) {
+        writeFields(writer, value)
+        writer.tag(field.number, WireType.EndGroup)
+      } else {
+        writeFields(writer.fork(), value)
+        writer.join()
+      }
+    }
+    if (field.isPacked) writer.join()
+  }
+}
+
+function writeScalar(writer: BinaryWriter, field: Field, value: Scalar): BinaryWriter {
+  const name = scalarOf(field)
+  if (value instanceof Uint8Array) return writer.bytes(value)
+  if (typeof value === 'boolean') return writer.bool(value)
+  if (typeof value === 'number') {
+    return name === 'float' ? writer.float(Math.fround(value)) : writer.double(value)
+  }
+  switch (name) {
+    case 'int64':
+    case 'uint64':
+    case 'sint64':
+    case 'fixed64':
+    case 'sfixed64':
+      return writer[name](value)
+    case 'uint32':
+    case 'sint32':
+    case 'fixed32':
+    case 'sfixed32':
+      return writer[name](Number(value))
+    default:
+      return writer.int32(Number(value))
+  }
+}

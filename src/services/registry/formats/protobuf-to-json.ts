@@ -1,0 +1,84 @@
+import { type Field, mapOf } from './proto-file.ts'
+import { shortestFloat, textOf } from './proto-literals.ts'
+import { enumValueOf, type Scalar, type Value, type Values, written } from './proto-wire.ts'
+
+/** In characters. Two bytes of a record can stand for a long name. */
+const MAX_JSON = 64 * 2 ** 20
+
+/**
+ * Writes the fields that are set under the names that the file gives them. Integers of 64 bits are
+ * strings, bytes are base64, and enums are names. Well-known types are messages like any other.
+ */
+export function jsonOf(values: Values): string {
+  const writer = new JsonWriter()
+  writer.message(values)
+  return writer.text
+}
+
+class JsonWriter {
+  text = ''
+
+  message(values: Values): void {
+    this.#items('{}', written(values), ([field, list]) => {
+      this.#write(`${JSON.stringify(field.fullName ? `[${field.fullName}]` : field.name)}:`)
+      const map = mapOf(field)
+      if (map !== undefined) this.#map(map.key, map.value, list)
+      else if (field.label !== 'repeated') this.#value(field, list[0])
+      else this.#items('[]', list, (each) => this.#value(field, each))
+    })
+  }
+
+  #map(keyField: Field, valueField: Field, entries: readonly Value[]): void {
+    const byKey = new Map<string, Value | undefined>()
+    for (const entry of entries) {
+      if (!(entry instanceof Map)) continue
+      const key = entry.get(keyField)?.[0] ?? zeroOf(keyField)
+      byKey.set(key instanceof Uint8Array ? textOf(key) : String(key), entry.get(valueField)?.[0])
+    }
+    this.#items('{}', [...byKey], ([key, value]) => {
+      this.#write(`${JSON.stringify(key)}:`)
+      this.#value(valueField, value)
+    })
+  }
+
+  #value(field: Field, value: Value = zeroOf(field)): void {
+    if (value instanceof Map) this.message(value)
+    else this.#write(scalarJson(field, value))
+  }
+
+  #items<Item>(brackets: string, items: readonly Item[], write: (item: Item) => void): void {
+    this.#write(brackets.charAt(0))
+    for (const [index, item] of items.entries()) {
+      if (index > 0) this.#write(',')
+      write(item)
+    }
+    this.#write(brackets.charAt(1))
+  }
+
+  #write(text: string): void {
+    this.text += text
+    if (this.text.length > MAX_JSON) {
+      throw new RangeError(`the record takes more than ${MAX_JSON} characters as JSON`)
+    }
+  }
+}
+
+function scalarJson({ type, typeName }: Field, value: Scalar): string {
+  if (value instanceof Uint8Array) {
+    return JSON.stringify(textOf(value, typeName === 'bytes' ? 'base64' : 'utf8'))
+  }
+  if (typeof value === 'number') {
+    if (!Number.isFinite(value)) return `"${value}"`
+    return Object.is(value, -0) ? '-0' : String(typeName === 'float' ? shortestFloat(value) : value)
+  }
+  if (type?.kind !== 'enum') return typeName.endsWith('64') ? `"${value}"` : String(value)
+  return JSON.stringify(enumValueOf(type, Number(value))?.name ?? Number(value))
+}
+
+/** What an entry of a map has for a key or a value that it leaves out. */
+function zeroOf({ type, typeName }: Field): Value {
+  if (type !== undefined)
+    return type.kind === 'enum' ? BigInt(type.values[0]?.number ?? 0) : new Map()
+  if (typeName === 'string' || typeName === 'bytes') return new Uint8Array()
+  return typeName === 'bool' ? false : 0n
+}
