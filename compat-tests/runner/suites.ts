@@ -17,6 +17,7 @@ import {
   kcat,
   node24,
   nodeOf,
+  protoc,
   python,
   requireProgram,
   rustProgram,
@@ -433,6 +434,18 @@ export const suites: readonly Suite[] = [
     prepare() {
       if (target() !== 'ottla') throw new ToolchainMissing('Apache Kafka has no Schema Registry')
       return pythonProgram('schema-registry')
+    },
+  },
+  {
+    name: 'protoc',
+    what: "the Schema Registry's descriptors beside those of protoc",
+    limitMs: minutes(10),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      if (target() !== 'ottla') throw new ToolchainMissing('Apache Kafka has no Schema Registry')
+      protoc()
+      return typescript('protoc/protoc.ts')
     },
   },
   goClient('franz-go', 'franz-go'),

@@ -1,5 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import {
+  chmodSync,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -77,6 +78,24 @@ export function streamsJars(): string {
   return installOnce(`streams-${kafkaVersion}`, (folder) =>
     copyJars('clients-pom.xml', folder, define),
   )
+}
+
+/** The compiler of Protocol Buffers. */
+export function protoc(): string {
+  const version = '4.33.5'
+  const platform = process.arch === 'arm64' ? 'linux-aarch_64' : 'linux-x86_64'
+  const file = `protoc-${version}-${platform}.exe`
+  const folder = installOnce(`protoc-${version}`, (target) => {
+    requireProgram('mvn')
+    const artifact = `-Dartifact=com.google.protobuf:protoc:${version}:exe:${platform}`
+    download(
+      'mvn',
+      ['-q', '-B', 'dependency:copy', artifact, `-DoutputDirectory=${target}`],
+      target,
+    )
+    chmodSync(join(target, file), 0o755)
+  })
+  return join(folder, file)
 }
 
 /** Node 24 and @platformatic/kafka, which does not support Node 20. */
