@@ -1,6 +1,5 @@
 import { ConfigError, type Setting } from './config-error.ts'
-import { requireReachable } from './connection-overrides.ts'
-import { requireConsistentGroups } from './group-config.ts'
+import { requireConsistentGroups, requireReachable } from './consistency.ts'
 import type { KeyRow, Value } from './keys/row.ts'
 import {
   type BrokerKey,

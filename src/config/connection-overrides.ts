@@ -1,6 +1,4 @@
 import { canonicalAddress } from '../base/ip-address.ts'
-import type { BrokerConfig } from './broker-config.ts'
-import { ConfigError } from './config-error.ts'
 import { splitList } from './value.ts'
 
 /**
@@ -23,14 +21,6 @@ export function refuseConnectionOverrides(text: string): string | undefined {
     ({ address, count }) => address !== undefined && Number.isInteger(count) && count >= 0,
   )
   return isGood ? undefined : 'is not of the form ADDRESS:COUNT,ADDRESS:COUNT'
-}
-
-/** Throws `ConfigError` if no client could ever connect. */
-export function requireReachable(config: BrokerConfig): void {
-  const key = 'max.connections.per.ip'
-  const overrides = 'max.connections.per.ip.overrides'
-  if (config.get(key) > 0 || config.get(overrides) !== '') return
-  throw new ConfigError(key, '0', `can only be 0 if ${overrides} is set`, config.sourceOf(key))
 }
 
 function pairsOf(text: string): { address: string | undefined; count: number }[] {
