@@ -239,6 +239,8 @@ const bundles = await Promise.all([
   }),
   build({
     ...options,
+    // No object leaves a thread, and an upgrade may replace other files before it starts.
+    plugins: options.plugins.filter((plugin) => plugin !== errorsApart),
     entryPoints: ['src/broker/log/cleaner/thread.ts'],
     outfile: 'dist/cleaner-thread.js',
   }),
