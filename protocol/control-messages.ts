@@ -18,7 +18,7 @@ export type ControlRequestBody = Omit<
 export type ControlResponseBody = Omit<ottla.control.ControlResponse.$Properties, 'version'>
 export type { ottla as controlWire } from './generated/proto/control.js'
 
-/** Another node, for rooms that only send it such messages. Implemented by `client`. */
+/** Another node, for modules that only send it such messages. Implemented by `broker/peer`. */
 export interface ControlPeer {
   /** Adds this node's cluster id and node id to the request. Rejects with `NetworkError`. */
   control(request: ControlRequestBody, timeoutMs: number): Promise<ControlResponse>

@@ -23,7 +23,7 @@ import org.apache.kafka.common.serialization.IntegerSerializer;
 public final class Failover {
   private static final int PARTITIONS = 3;
   private static final Duration POLL = Duration.ofMillis(100);
-  private static final long PATIENCE_MS = 60_000;
+  private static final long TIMEOUT_MS = 60_000;
 
   public static void main(String[] arguments) throws Exception {
     String bootstrap = arguments[0];
@@ -89,7 +89,7 @@ public final class Failover {
       consumer.assign(partitions);
       consumer.seekToBeginning(partitions);
       int[] next = new int[PARTITIONS];
-      long deadline = System.currentTimeMillis() + PATIENCE_MS;
+      long deadline = System.currentTimeMillis() + TIMEOUT_MS;
       while (IntStream.of(next).anyMatch(number -> number < count)) {
         if (System.currentTimeMillis() > deadline) fail("records are missing: " + List.of(next[0], next[1], next[2]));
         consumer
@@ -150,7 +150,7 @@ public final class Failover {
     }
 
     void expect(int count) throws InterruptedException {
-      long deadline = System.currentTimeMillis() + PATIENCE_MS;
+      long deadline = System.currentTimeMillis() + TIMEOUT_MS;
       while (seen.stream().anyMatch(numbers -> numbers.size() < count)) {
         if (System.currentTimeMillis() > deadline) fail("the group has not read everything");
         Thread.sleep(20);

@@ -91,7 +91,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  */
 public final class Checks {
   private static final String BOOTSTRAP = System.getenv("BOOTSTRAP");
-  private static final long PATIENCE_MS = 60_000;
+  private static final long TIMEOUT_MS = 60_000;
   private static final Duration POLL = Duration.ofMillis(100);
   private static final BufferedReader ANSWERS =
       new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
@@ -1226,7 +1226,7 @@ public final class Checks {
     public void close() throws Exception {
       going.set(false);
       try {
-        loop.get(PATIENCE_MS, TimeUnit.MILLISECONDS);
+        loop.get(TIMEOUT_MS, TimeUnit.MILLISECONDS);
       } finally {
         executor.shutdown();
       }
@@ -1459,7 +1459,7 @@ public final class Checks {
   }
 
   private static void until(String what, Condition condition) throws Exception {
-    long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(PATIENCE_MS);
+    long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(TIMEOUT_MS);
     while (!condition.holds()) {
       if (System.nanoTime() > deadline) throw new AssertionError("never came: " + what);
       Thread.sleep(20);

@@ -43,7 +43,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
  */
 public final class ShareChecks {
   private static final String BOOTSTRAP = System.getenv("BOOTSTRAP");
-  private static final long PATIENCE_MS = 60_000;
+  private static final long TIMEOUT_MS = 60_000;
   private static final BufferedReader ANSWERS =
       new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
   private static Admin admin;
@@ -290,7 +290,7 @@ public final class ShareChecks {
   private static void hold(String topic, String group) throws Exception {
     Member member = new Member(topic, group, "share.acknowledgement.mode", "explicit");
     print(String.valueOf(member.take(5).size()));
-    Thread.sleep(PATIENCE_MS);
+    Thread.sleep(TIMEOUT_MS);
   }
 
   private static final class Member implements AutoCloseable {
@@ -313,7 +313,7 @@ public final class ShareChecks {
     List<ConsumerRecord<String, String>> take(int count) throws Exception {
       List<ConsumerRecord<String, String>> records = new ArrayList<>();
       until(() -> {
-        consumer.poll(Duration.ofMillis(PATIENCE_MS)).forEach(records::add);
+        consumer.poll(Duration.ofMillis(TIMEOUT_MS)).forEach(records::add);
         return records.size() >= count;
       });
       return records;
@@ -427,7 +427,7 @@ public final class ShareChecks {
   }
 
   private static void until(Callable<Boolean> isDone) throws Exception {
-    long end = System.currentTimeMillis() + PATIENCE_MS;
+    long end = System.currentTimeMillis() + TIMEOUT_MS;
     while (!isDone.call()) {
       if (System.currentTimeMillis() > end) throw new AssertionError("still not so after a minute");
     }

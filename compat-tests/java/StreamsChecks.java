@@ -53,7 +53,7 @@ import org.apache.kafka.tools.streams.StreamsGroupCommand;
  */
 public final class StreamsChecks {
   private static final String BOOTSTRAP = System.getenv("BOOTSTRAP");
-  private static final long PATIENCE_MS = 90_000;
+  private static final long TIMEOUT_MS = 90_000;
   private static final int PARTITIONS = 4;
   private static final BufferedReader ANSWERS =
       new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
@@ -346,9 +346,9 @@ public final class StreamsChecks {
   }
 
   private static void until(Callable<Boolean> isDone) throws Exception {
-    long end = System.currentTimeMillis() + PATIENCE_MS;
+    long end = System.currentTimeMillis() + TIMEOUT_MS;
     while (!isDone.call()) {
-      if (System.currentTimeMillis() > end) throw new AssertionError("still not so after " + PATIENCE_MS + " ms");
+      if (System.currentTimeMillis() > end) throw new AssertionError("still not so after " + TIMEOUT_MS + " ms");
       Thread.sleep(20);
     }
   }

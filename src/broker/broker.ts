@@ -210,20 +210,14 @@ async function openLogs(options: BrokerOptions, fail: (error: Error) => void): P
 
 function makeServer(
   options: BrokerOptions,
-  {
-    context: broker,
-    metadata,
-    forwarder,
-    quotas,
-    connectionRates,
-  }: ReturnType<typeof makeBrokerContext>,
+  { context, metadata, forwarder, quotas, connectionRates }: ReturnType<typeof makeBrokerContext>,
   served: { readonly apis: ApiTable; readonly listeners: readonly ListenerConfig[] },
   fail: (error: Error) => void,
 ): Server {
   const { env, config, connectionClock = env.clock } = options
   return new Server({
     ...served,
-    context: broker,
+    context,
     quotas,
     connectionRates,
     clock: connectionClock,
@@ -236,7 +230,7 @@ function makeServer(
     readFile: options.readFile,
     forwarder,
     onUnsentChanged: (bytes) => {
-      broker.replicas.fetchMemory.unsentBytes = bytes
+      context.replicas.fetchMemory.unsentBytes = bytes
     },
     onBrokenInvariant: fail,
   })
@@ -294,24 +288,24 @@ async function stopParts(
   how: 'in order' | 'alone' | 'before service',
 ): Promise<void> {
   const { server, controllerServer, groups, transactions, replicas, controller, peers } = parts
-  const { logs, metadata, context: broker, lifecycle, autoJoin } = parts
+  const { logs, metadata, context, lifecycle, autoJoin } = parts
   autoJoin?.stop()
-  const handsOver = how === 'in order' && broker.config.get('controlled.shutdown.enable')
+  const handsOver = how === 'in order' && context.config.get('controlled.shutdown.enable')
   const leftInOrder = handsOver ? await lifecycle?.shutDown(STOP_DEADLINE_MS) : undefined
   lifecycle?.stop()
-  if (leftInOrder === false) broker.logger.warn({}, 'stopping before leadership was handed over')
+  if (leftInOrder === false) context.logger.warn({}, 'stopping before leadership was handed over')
   await server?.stop(STOP_DEADLINE_MS, () => {
     replicas.completeParkedFetches()
-    broker.sharePartitionManager.completeParked()
+    context.sharePartitionManager.completeParked()
     transactions.stop()
     groups.stop()
-    broker.shareCoordinator.stop()
+    context.shareCoordinator.stop()
     replicas.leaveFollowers()
   })
   replicas.stop()
   const isMetadataClean = await controller.stop()
   peers.close()
   await controllerServer?.stop(STOP_DEADLINE_MS)
-  const brokerEpoch = metadata.current.brokers.get(broker.brokerId)?.brokerEpoch
+  const brokerEpoch = metadata.current.brokers.get(context.brokerId)?.brokerEpoch
   await logs.close(brokerEpoch, how !== 'before service', isMetadataClean)
 }

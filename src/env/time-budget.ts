@@ -47,7 +47,7 @@ export class TimeBudget {
  * Number of items that `eachInChunks` works on at the same time. Thousands at once would block the
  * event loop for a second.
  */
-export const PIECE_SIZE = 250
+export const CHUNK_SIZE = 250
 
 /**
  * Runs `work` for all items, a piece at a time with turns for other requests in between. Returns
@@ -59,9 +59,9 @@ export async function eachInChunks<Item, Result>(
   work: (item: Item) => Promise<Result>,
 ): Promise<Result[]> {
   const results: Result[] = []
-  for (let from = 0; from < items.length; from += PIECE_SIZE) {
+  for (let from = 0; from < items.length; from += CHUNK_SIZE) {
     if (from > 0) await othersTurn(clock)
-    results.push(...(await Promise.all(items.slice(from, from + PIECE_SIZE).map(work))))
+    results.push(...(await Promise.all(items.slice(from, from + CHUNK_SIZE).map(work))))
   }
   return results
 }

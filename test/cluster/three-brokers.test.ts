@@ -16,7 +16,7 @@ import { Machine } from './machine.ts'
 const TOPIC = 'orders'
 const GROUP = 'app'
 const PARTITIONS = 3
-const PATIENCE_MS = 60_000
+const TIMEOUT_MS = 60_000
 
 async function threeMachines(): Promise<Machine[]> {
   const ports = await freePorts(new NodeNetwork({ logger: quietLogger }), HOST, 6)
@@ -40,14 +40,14 @@ function clientOf(machines: readonly Machine[]): Kafka {
   return new Kafka({
     brokers: machines.map(({ address }) => address),
     logLevel: logLevel.NOTHING,
-    connectionTimeout: PATIENCE_MS,
+    connectionTimeout: TIMEOUT_MS,
     requestTimeout: 10_000,
     retry: { retries: 200, initialRetryTime: 20, maxRetryTime: 200 },
   })
 }
 
 async function until(done: () => boolean, waitingFor: string): Promise<void> {
-  const deadline = performance.now() + PATIENCE_MS
+  const deadline = performance.now() + TIMEOUT_MS
   while (!done()) {
     if (performance.now() > deadline) throw new Error(`in vain: ${waitingFor}`)
     await new Promise((resolve) => setTimeout(resolve, 10))
@@ -146,7 +146,7 @@ describe('three brokers on real sockets', () => {
         const topic = `topic-${requested.id}-${number}`
         await admin.createTopics({
           topics: [{ topic }],
-          timeout: PATIENCE_MS,
+          timeout: TIMEOUT_MS,
           waitForLeaders: false,
         })
         for (const { broker } of machines) {
@@ -167,7 +167,7 @@ describe('three brokers on real sockets', () => {
     onTestFinished(() => admin.disconnect())
     await admin.createTopics({
       topics: [{ topic: TOPIC, numPartitions: PARTITIONS, replicationFactor: 3 }],
-      timeout: PATIENCE_MS,
+      timeout: TIMEOUT_MS,
     })
     const sender = new Sender(kafka)
     onTestFinished(() => sender.stop())
@@ -309,7 +309,7 @@ describe('three brokers on real sockets', () => {
     await admin.connect()
     onTestFinished(() => admin.disconnect())
     const topics = [{ topic: TOPIC, numPartitions: PARTITIONS, replicationFactor: 3 }]
-    await admin.createTopics({ topics, timeout: PATIENCE_MS })
+    await admin.createTopics({ topics, timeout: TIMEOUT_MS })
     const allInSync = () =>
       partitionsOf(machines).length === PARTITIONS &&
       partitionsOf(machines).every(({ inSyncReplicas }) => inSyncReplicas.length === 3)

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { PATIENCE_MS, pack } from '../package/project.ts'
+import { pack, TIMEOUT_MS } from '../package/project.ts'
 import { readPage } from './markdown.ts'
 import { ShellCommand } from './shell.ts'
 import { stepsOf } from './steps.ts'
@@ -18,12 +18,12 @@ async function addressOf(broker: ShellCommand): Promise<string> {
       broker.assertRunning()
       return READY.exec(broker.stdout)?.[0]
     },
-    { timeout: PATIENCE_MS },
+    { timeout: TIMEOUT_MS },
   )
   return JSON.parse(line).addresses[0]
 }
 
-it('docs/getting-started.md works as written', { timeout: PATIENCE_MS }, async () => {
+it('docs/getting-started.md works as written', { timeout: TIMEOUT_MS }, async () => {
   const home = mkdtempSync(join(tmpdir(), 'ottla-getting-started-'))
   onTestFinished(() => rmSync(home, { recursive: true }))
   const [clone, project] = [join(home, 'ottla'), join(home, 'shop')]

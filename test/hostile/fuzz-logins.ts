@@ -1,5 +1,5 @@
 import { SeededRandom } from '../sim/seeded-random.ts'
-import { HostileClient, withinPatience } from './hostile-client.ts'
+import { HostileClient, withinTimeout } from './hostile-client.ts'
 
 const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'OAUTHBEARER', 'GSSAPI', ''] as const
 
@@ -39,13 +39,13 @@ export async function fuzzLogins(port: number, cases: number, seed: number): Pro
       if (client.raw.closed) break
       const due = client.raw.frames.length + 1
       client.raw.send(step)
-      await withinPatience(client.raw.responses(due), `an answer to ${step.toString('hex')}`)
+      await withinTimeout(client.raw.responses(due), `an answer to ${step.toString('hex')}`)
     }
     if (client.raw.closed) counts.closed++
     else {
       counts.refused++
       client.raw.send(client.frame('Metadata', 1, { topics: null }))
-      await withinPatience(client.raw.closing(), `a close after ${steps.map(String)}`)
+      await withinTimeout(client.raw.closing(), `a close after ${steps.map(String)}`)
     }
     client.destroy()
   }

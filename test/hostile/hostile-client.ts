@@ -2,7 +2,7 @@ import type { ApiName, RequestDrafts, Responses, Writer } from '#protocol'
 import { RawClient, requestFrame, responseIn } from '../raw-client.ts'
 
 /** Idle time within which the broker must answer, or close the connection. */
-const PATIENCE_MS = 1000
+const TIMEOUT_MS = 1000
 /**
  * Processor time within which the broker must answer. The largest request takes less than half of
  * it.
@@ -63,7 +63,7 @@ export class HostileClient {
 
   async nextFrame(): Promise<Buffer> {
     const due = this.#seen + 1
-    await withinPatience(this.raw.responses(due), 'an answer')
+    await withinTimeout(this.raw.responses(due), 'an answer')
     const frame = this.raw.frames[this.#seen]
     if (frame === undefined) throw new Unanswered('the broker closed the connection')
     this.#seen = due
@@ -77,7 +77,7 @@ export class HostileClient {
   }
 
   async closed(): Promise<void> {
-    await withinPatience(this.raw.closing(), 'a close')
+    await withinTimeout(this.raw.closing(), 'a close')
     const responses = this.raw.frames.length - this.#seen
     if (responses > 0) throw new Error(`${responses} answers before the close`)
   }
@@ -88,10 +88,10 @@ export class HostileClient {
 }
 
 /**
- * Rejects once the event loop, which the broker shares, has been idle for `PATIENCE_MS` or has used
+ * Rejects once the event loop, which the broker shares, has been idle for `TIMEOUT_MS` or has used
  * `MAX_CPU_MS`. Neither depends on how busy the machine is.
  */
-export async function withinPatience<T>(promise: Promise<T>, what: string): Promise<T> {
+export async function withinTimeout<T>(promise: Promise<T>, what: string): Promise<T> {
   let done = false
   const finished = promise.finally(() => {
     done = true
@@ -101,7 +101,7 @@ export async function withinPatience<T>(promise: Promise<T>, what: string): Prom
   const given = async (): Promise<never> => {
     let idleMs = 0
     let usedMs = 0
-    while (!done && idleMs < PATIENCE_MS && usedMs < MAX_CPU_MS) {
+    while (!done && idleMs < TIMEOUT_MS && usedMs < MAX_CPU_MS) {
       await new Promise((resolve) => setTimeout(resolve, TICK_MS))
       idleMs = Math.round(performance.eventLoopUtilization(loop).idle)
       usedMs = Math.round(cpuMs() - startCpuMs)

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { BrokerClient } from '../broker-client.ts'
 import { HOST } from '../host.ts'
 import { compressedCases } from '../hostile/compressed-batches.ts'
-import { INSTALLS, PATIENCE_MS, Project } from './project.ts'
+import { INSTALLS, Project, TIMEOUT_MS } from './project.ts'
 
 const CODECS = ['gzip', 'snappy', 'lz4', 'zstd']
 
@@ -13,7 +13,7 @@ const LINES = TEXT.split(/\r?\n/).filter((line) => line.trim() !== '')
 const keyed = (round: number) => LINES.map((line, index) => `${index}|${round} ${line}\n`).join('')
 const PRINT_KEYED = '--from start -e -f %k|%v\\n'
 
-describe.each(INSTALLS)('the package, installed $how', { timeout: PATIENCE_MS }, ({ flags }) => {
+describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, ({ flags }) => {
   const project = new Project(flags)
 
   async function serve(directory: string): Promise<string> {

@@ -8,11 +8,11 @@ import { BrokerClient } from '../broker-client.ts'
 import { connected } from '../connected.ts'
 import { HOST } from '../host.ts'
 import { root } from '../repository/sources.ts'
-import { INSTALLS, PATIENCE_MS, Project } from './project.ts'
+import { INSTALLS, Project, TIMEOUT_MS } from './project.ts'
 
 const MAX_INSTALLED_BYTES = 25_000_000
 
-describe.each(INSTALLS)('the package, installed $how', { timeout: PATIENCE_MS }, ({ flags }) => {
+describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, ({ flags }) => {
   const project = new Project(flags)
   const inPackage = (name: string) => project.path('node_modules/ottla', name)
 

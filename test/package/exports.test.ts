@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { extract, RELEASES, recorded } from '../releases/archives.ts'
 import type { Surface } from '../releases/surface.ts'
 import { root } from '../repository/sources.ts'
-import { INSTALLS, PATIENCE_MS, Project } from './project.ts'
+import { INSTALLS, Project, TIMEOUT_MS } from './project.ts'
 
 const tsc = join(root, 'node_modules/typescript/bin/tsc')
 // Without --types: since TypeScript 6, a project only gets the types that it names.
@@ -17,7 +17,7 @@ const USE = `
   console.log(broker.port > 0, broker.brokers.length)
 `
 
-describe.each(INSTALLS)('the package, installed $how', { timeout: PATIENCE_MS }, ({ flags }) => {
+describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, ({ flags }) => {
   const project = new Project(flags, ['vitest', 'kafkajs', 'testcontainers', '@types'])
   const write = (name: string, text: string) => project.write(name, text)
   const node = (...args: string[]) => project.node(args)

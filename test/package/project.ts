@@ -20,7 +20,7 @@ import { OttlaProcess } from '../unit/cli/process.ts'
 
 const run = promisify(execFile)
 /** Generous, since npm, a compiler or a test runner has to start while other tests are running. */
-export const PATIENCE_MS = 120_000
+export const TIMEOUT_MS = 120_000
 
 /** The two ways in which users get the package. */
 export const INSTALLS = [
@@ -43,7 +43,7 @@ export class Project {
       for (const name of tools) {
         symlinkSync(join(root, 'node_modules', name), this.path('node_modules', name), 'junction')
       }
-    }, PATIENCE_MS)
+    }, TIMEOUT_MS)
     afterAll(() => rmSync(this.folder, { recursive: true }))
   }
 
@@ -66,7 +66,7 @@ export class Project {
    */
   async node(args: readonly string[], variables: Record<string, string> = {}): Promise<string> {
     const env = { PATH: process.env['PATH'], ...variables }
-    const options = { cwd: this.folder, env, timeout: PATIENCE_MS, maxBuffer: 1 << 26 }
+    const options = { cwd: this.folder, env, timeout: TIMEOUT_MS, maxBuffer: 1 << 26 }
     return (await run(process.execPath, args, options)).stdout.trim()
   }
 

@@ -152,7 +152,7 @@ export interface RequestContext {
    * Set by the handler of a pipelined API if the next request has to wait: until the promise
    * resolves, or for the response.
    */
-  nextWaits?: Promise<void> | 'for the answer'
+  nextWaits?: Promise<void> | 'for the response'
 }
 
 /** Returned instead of a response for Produce with acks=0: nothing is sent. */

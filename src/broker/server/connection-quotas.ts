@@ -36,7 +36,7 @@ export class ConnectionQuotas {
   }
 
   /** Calls `serve` once the connection may be served, and never if it is refused. */
-  knock(socket: Socket, listener: ListenerOptions, serve: () => void): void {
+  admit(socket: Socket, listener: ListenerOptions, serve: () => void): void {
     const { remoteAddress: address } = socket.addresses
     const refusal = this.#refusal(listener, address)
     if (refusal !== undefined) {

@@ -28,7 +28,7 @@ import { ConnectedClient, type Origin } from './connected-client.ts'
 import { Connection, type ConnectionHost } from './connection.ts'
 import { ConnectionQuotas } from './connection-quotas.ts'
 import type { Forwarder } from './forwarder.ts'
-import { ReadGate } from './read-gate.ts'
+import { ReadThrottle } from './read-throttle.ts'
 import { SaslListeners } from './sasl-listeners.ts'
 import {
   MAX_RESPONSE_BYTES,
@@ -43,7 +43,7 @@ import { TlsListeners } from './tls-listeners.ts'
  * How long a server that stops waits for pauses of clients, and how long a pause must be, as a
  * share of the time that is left.
  */
-const PAUSE_PATIENCE_MS = 2_000
+const PAUSE_TIMEOUT_MS = 2_000
 const PAUSE_SHARE = 0.01
 
 export interface OpenListener {
@@ -73,7 +73,7 @@ export class Server implements ConnectionHost {
 
   readonly #options: ServerOptions
   readonly #closingLog: ClosingLog
-  readonly #gate: ReadGate
+  readonly #readThrottle: ReadThrottle
   readonly #tls: TlsListeners
   readonly #sasl: SaslListeners | undefined
   readonly #certificatePrincipals = new Map<string, CertificatePrincipals>()
@@ -114,12 +114,12 @@ export class Server implements ConnectionHost {
     const { config, logger, saslOf } = options
     this.#sasl = saslOf && new SaslListeners({ config, logger, saslOf })
     const queuedBytes = options.config.get('queued.max.request.bytes')
-    this.#gate = new ReadGate(
+    this.#readThrottle = new ReadThrottle(
       queuedBytes < 0 ? Number.MAX_VALUE : queuedBytes,
       this.#connections,
       (run) => this.clock.endOfTick(run),
     )
-    this.memory = this.#gate.memory
+    this.memory = this.#readThrottle.memory
     this.#connectionQuotas = new ConnectionQuotas({
       clock: this.clock,
       config: options.config,
@@ -260,7 +260,7 @@ export class Server implements ConnectionHost {
    * this takes, the shorter a pause is enough.
    */
   async #endBetweenRequests(): Promise<void> {
-    const endMs = this.clock.monotonicMs() + PAUSE_PATIENCE_MS
+    const endMs = this.clock.monotonicMs() + PAUSE_TIMEOUT_MS
     const quietSince = new Map<Connection, number>()
     for (;;) {
       const nowMs = this.clock.monotonicMs()
@@ -290,7 +290,7 @@ export class Server implements ConnectionHost {
   }
 
   frameCompleted(connection: Connection): void {
-    this.#gate.frameCompleted(connection)
+    this.#readThrottle.frameCompleted(connection)
   }
 
   unsentChanged(bytes: number): void {
@@ -305,7 +305,7 @@ export class Server implements ConnectionHost {
 
   gone(connection: Connection): void {
     this.#connections.delete(connection)
-    this.#gate.gone(connection)
+    this.#readThrottle.gone(connection)
     const { listenerName, remoteAddress } = connection.client
     if (!this.#inMemory.delete(connection)) this.#connectionQuotas.left(listenerName, remoteAddress)
     if (this.#connections.size === 0) this.#allGone?.()
@@ -380,7 +380,7 @@ export class Server implements ConnectionHost {
 
   #accept(socket: Socket, listener: ListenerOptions): void {
     if (this.#state === 'accepting') {
-      this.#connectionQuotas.knock(socket, listener, () =>
+      this.#connectionQuotas.admit(socket, listener, () =>
         this.#serve(socket, listener, this.#originOf(socket, listener)),
       )
       return
@@ -397,7 +397,7 @@ export class Server implements ConnectionHost {
     const connection = new Connection(this, socket, client)
     this.#connections.add(connection)
     socket.start(connection)
-    this.#gate.opened(connection)
+    this.#readThrottle.opened(connection)
     return connection
   }
 
@@ -455,9 +455,9 @@ export class Server implements ConnectionHost {
     this.#sweeper = this.clock.after(sweepIntervalMs(this.limits), () => {
       this.nowMs = this.clock.monotonicMs()
       this.limits = serverLimits(this.#options.config, this.#options.openFiles)
-      const { staysExhausted } = this.#gate
+      const { staysExhausted } = this.#readThrottle
       for (const connection of this.#connections) connection.sweep(staysExhausted)
-      this.#gate.sweep()
+      this.#readThrottle.sweep()
       this.#tls.sweep(this.nowMs)
       this.#sweepLater()
     })

@@ -2,7 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import type { Clock, Timer } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
-import { PIECE_SIZE } from '../../env/time-budget.ts'
+import { CHUNK_SIZE } from '../../env/time-budget.ts'
 import type { AcquiredRange } from './delivery.ts'
 import type { Acquisition } from './in-flight.ts'
 import type { SharePartition } from './share-partition.ts'
@@ -130,9 +130,9 @@ export class ShareFetch {
     let sizeBytes = 0
     for (const [index, key] of keys.entries()) {
       if (acquisition.isOver || sizeBytes >= maxBytes || (sizeBytes > 0 && memory.isFull)) break
-      if (index % PIECE_SIZE === 0) {
+      if (index % CHUNK_SIZE === 0) {
         if (index > 0) await endOfTurn(this.#clock)
-        const chunk = keys.slice(index, index + PIECE_SIZE)
+        const chunk = keys.slice(index, index + CHUNK_SIZE)
         this.#each(chunk, (partition) => partition.prepare())
         this.#openedCount = Math.max(this.#openedCount, index + chunk.length)
       }

@@ -5,7 +5,7 @@ import { keepNewest } from '../../base/keep-newest.ts'
 type Resolve = (host: string) => Promise<readonly LookupAddress[]>
 
 /** Time after which the previous addresses are used. */
-const PATIENCE_MS = 500
+const TIMEOUT_MS = 500
 const MAX_KNOWN_HOSTS = 1_000
 
 /**
@@ -20,7 +20,7 @@ export class HostNames {
   readonly #underWay = new Map<string, Promise<readonly LookupAddress[]>>()
   readonly #known = new Map<string, readonly LookupAddress[]>()
 
-  constructor(resolve: Resolve = systemResolver, timeoutMs = PATIENCE_MS) {
+  constructor(resolve: Resolve = systemResolver, timeoutMs = TIMEOUT_MS) {
     this.#resolve = resolve
     this.#timeoutMs = timeoutMs
   }

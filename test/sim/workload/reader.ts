@@ -7,7 +7,7 @@ import type { Scene } from './scene.ts'
 const EARLIEST = -2
 export const LATEST = -1
 
-const PATIENCE_MS = 60_000
+const TIMEOUT_MS = 60_000
 
 /** A consumer with manual assignment that reads partitions from the beginning. */
 export class Reader {
@@ -41,7 +41,7 @@ export class Reader {
     }
   }
 
-  /** Reads a partition from the beginning to the end, within `PATIENCE_MS`. */
+  /** Reads a partition from the beginning to the end, within `TIMEOUT_MS`. */
   async readAll(partition: Partition): Promise<void> {
     const { world, recorder } = this.#scene
     const key = keyOf(partition)
@@ -50,7 +50,7 @@ export class Reader {
     const start = await this.#untilKnown(() => this.#bound(partition, 'earliest'), startMs)
     if (start !== undefined) this.#seek(partition, start)
     const isAtEnd = () => end !== undefined && (this.#positions.get(key) ?? 0) >= end
-    while (!isAtEnd() && world.nowMs < startMs + PATIENCE_MS) {
+    while (!isAtEnd() && world.nowMs < startMs + TIMEOUT_MS) {
       const position = this.#at(partition)
       await this.#poll(partition, 'final')
       if (this.#at(partition) === position) await this.#scene.pause(this.#random, 200)
@@ -65,7 +65,7 @@ export class Reader {
     send: () => Promise<number | undefined>,
     startMs: number,
   ): Promise<number | undefined> {
-    while (this.#scene.world.nowMs < startMs + PATIENCE_MS) {
+    while (this.#scene.world.nowMs < startMs + TIMEOUT_MS) {
       const response = await send()
       if (response !== undefined) return response
       await this.#scene.pause(this.#random, 200)

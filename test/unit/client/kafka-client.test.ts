@@ -9,7 +9,7 @@ import { NodeNetwork } from '../../../src/env/node/network.ts'
 import { NodeRandom } from '../../../src/env/node/random.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 
-const PATIENCE_MS = 5_000
+const TIMEOUT_MS = 5_000
 
 it.each([
   ['takes connections and says nothing', false],
@@ -38,14 +38,14 @@ it.each([
     settings: await clientSettings(
       new Map([['bootstrap.servers', servers]]),
       () => Buffer.alloc(0),
-      { clientId: 'test', softwareVersion: '1', timeoutMs: PATIENCE_MS },
+      { clientId: 'test', softwareVersion: '1', timeoutMs: TIMEOUT_MS },
     ),
   })
   onTestFinished(() => cluster.close())
 
   const response = cluster.metadata(['orders'])
   await isReached
-  await clock.advance(PATIENCE_MS)
+  await clock.advance(TIMEOUT_MS)
   expect((await response).topics).toMatchObject([{ name: 'orders', errorCode: 0 }])
   expect(told).toContain(`127.0.0.1:${silent.port} has not answered yet`)
   // The silent broker is not asked again: no time passes here.
@@ -71,7 +71,7 @@ it('opens one new connection for all requests that find the old one closed', asy
     settings: await clientSettings(
       new Map([['bootstrap.servers', broker.bootstrapServers]]),
       () => Buffer.alloc(0),
-      { clientId: 'test', softwareVersion: '1', timeoutMs: PATIENCE_MS },
+      { clientId: 'test', softwareVersion: '1', timeoutMs: TIMEOUT_MS },
     ),
   })
   onTestFinished(() => cluster.close())

@@ -10,7 +10,7 @@ import { connected } from '../../connected.ts'
 import { HOST } from '../../host.ts'
 import { RawClient, requestFrame, responseIn } from '../../raw-client.ts'
 
-const PATIENCE_MS = 60_000
+const TIMEOUT_MS = 60_000
 
 async function started(options: StartBrokerOptions = {}): Promise<EmbeddedBroker> {
   const broker = await startBroker({ host: HOST, topics: ['orders', 'other'], ...options })
@@ -114,7 +114,7 @@ describe('faults', () => {
     const producer = await producerOf(broker)
     const fault = broker.faults.add({ api: 'Produce', action: { hang: true } })
     const sending = producer.send({ topic: 'orders', messages: [{ value: 'a' }] })
-    await expect.poll(() => fault.fired, { timeout: PATIENCE_MS }).toBe(1)
+    await expect.poll(() => fault.fired, { timeout: TIMEOUT_MS }).toBe(1)
     expect(await values(broker)).toEqual([])
     broker.faults.clear()
     await sending
@@ -128,7 +128,7 @@ describe('faults', () => {
       const fault = broker.faults.add({ api: 'Produce', nth: 1, action })
       const seeded = broker.snapshot()
       const sending = producer.send({ topic: 'orders', messages: [{ value: 'a' }] })
-      await expect.poll(() => fault.fired, { timeout: PATIENCE_MS }).toBe(1)
+      await expect.poll(() => fault.fired, { timeout: TIMEOUT_MS }).toBe(1)
       await broker.restore(seeded)
       // Closed at once, not when the deadline of the stop had passed.
       const produce = broker.recorder.requests.find(({ api }) => api === 'Produce')
@@ -161,7 +161,7 @@ describe('faults', () => {
       action: { error: 'UNKNOWN_SERVER_ERROR' },
     })
     await producer.send({ topic: 'orders', acks: 0, messages: [{ value: 'a' }] })
-    await expect.poll(() => fault.fired, { timeout: PATIENCE_MS }).toBe(1)
+    await expect.poll(() => fault.fired, { timeout: TIMEOUT_MS }).toBe(1)
     expect(broker.recorder.requests.at(-1)).toMatchObject({ api: 'Produce', response: 'closed' })
   })
 
@@ -266,7 +266,7 @@ describe('the flight recorder', () => {
     const waiting = await RawClient.connect(broker.port, HOST)
     onTestFinished(() => waiting.destroy())
     waiting.send(fetchFrame(60_000))
-    await vi.waitFor(() => expect(fetches()).toHaveLength(1), PATIENCE_MS)
+    await vi.waitFor(() => expect(fetches()).toHaveLength(1), TIMEOUT_MS)
     const client = await RawClient.connect(broker.port, HOST)
     onTestFinished(() => client.destroy())
     client.send(fetchFrame(0))

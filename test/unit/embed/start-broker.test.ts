@@ -14,7 +14,7 @@ import {
 import { connected } from '../../connected.ts'
 import { HostileClient } from '../../hostile/hostile-client.ts'
 
-const PATIENCE_MS = 60_000
+const TIMEOUT_MS = 60_000
 
 async function started(options: StartBrokerOptions = {}): Promise<EmbeddedBroker> {
   const broker = await startBroker(options)
@@ -87,7 +87,7 @@ describe('startBroker', () => {
     const broker = await started({ topics: ['orders'] })
     await send(broker, 'orders', ['a', 'b'])
     const { values } = await consumerOf(broker, 'orders', 'app')
-    await expect.poll(() => values, { timeout: PATIENCE_MS }).toEqual(['a', 'b'])
+    await expect.poll(() => values, { timeout: TIMEOUT_MS }).toEqual(['a', 'b'])
   })
 
   it('creates the given topics with their configs, and groups with offsets', async () => {
@@ -211,7 +211,7 @@ describe('records', () => {
     const waiting = broker.waitForRecords('orders', {
       count: 2,
       where: (record) => record.text() !== 'noise',
-      timeoutMs: PATIENCE_MS,
+      timeoutMs: TIMEOUT_MS,
     })
     await send(broker, 'orders', ['noise', 'one', 'noise', 'two'])
     expect((await waiting).map((record) => record.text())).toEqual(['one', 'two'])
@@ -247,15 +247,15 @@ describe('groups', () => {
       /there is no topic ordres/,
     )
     const { consumer } = await consumerOf(broker, 'orders', 'app')
-    const group = await broker.waitForGroup('app', 'Stable', { timeoutMs: PATIENCE_MS })
+    const group = await broker.waitForGroup('app', 'Stable', { timeoutMs: TIMEOUT_MS })
     expect(group.members).toHaveLength(1)
     await consumer.commitOffsets([{ topic: 'orders', partition: 0, offset: '3' }])
-    await broker.caughtUp('app', { timeoutMs: PATIENCE_MS })
+    await broker.caughtUp('app', { timeoutMs: TIMEOUT_MS })
     await expect(broker.waitForGroup('app', 'Dead', { timeoutMs: 1 })).rejects.toThrow(/Stable/)
     await consumer.stop()
     await consumer.disconnect()
     await broker.reset()
-    await broker.waitForGroup('app', 'Dead', { timeoutMs: PATIENCE_MS })
+    await broker.waitForGroup('app', 'Dead', { timeoutMs: TIMEOUT_MS })
   })
 })
 
@@ -271,7 +271,7 @@ describe('a member that disconnects without leaving', () => {
     const kafka = new Kafka({
       brokers: [...broker.brokers],
       logLevel: logLevel.NOTHING,
-      connectionTimeout: PATIENCE_MS,
+      connectionTimeout: TIMEOUT_MS,
       socketFactory: ({ host, port, onConnect }) => {
         const socket = connect(port, host, onConnect)
         sockets.push(socket)
@@ -283,7 +283,7 @@ describe('a member that disconnects without leaving', () => {
     await consumer.connect()
     await consumer.subscribe({ topic: 'orders' })
     await consumer.run({ eachMessage: async () => {} })
-    await broker.waitForGroup('app', 'Stable', { timeoutMs: PATIENCE_MS })
+    await broker.waitForGroup('app', 'Stable', { timeoutMs: TIMEOUT_MS })
     consumer.on(consumer.events.CRASH, () => consumer.disconnect())
     broker.faults.add({ api: 'ApiVersions', action: { drop: 'before' } })
     for (const socket of sockets) socket.destroy()
@@ -292,7 +292,7 @@ describe('a member that disconnects without leaving', () => {
   it('is removed from its group at once', async () => {
     const broker = await started({ topics: ['orders'] })
     await killed(broker)
-    await broker.waitForGroup('app', 'Empty', { timeoutMs: PATIENCE_MS / 2 })
+    await broker.waitForGroup('app', 'Empty', { timeoutMs: TIMEOUT_MS / 2 })
   })
 
   it('does not delay the group if it has not used its new member id yet', async () => {
@@ -356,7 +356,7 @@ describe('reset', () => {
     expect(await admin.listTopics()).toEqual(['__consumer_offsets'])
     expect((await admin.listGroups()).groups).toEqual([])
     await producer.send({ topic: 'orders', messages: [{ value: 'after' }] })
-    const records = await broker.waitForRecords('orders', { timeoutMs: PATIENCE_MS })
+    const records = await broker.waitForRecords('orders', { timeoutMs: TIMEOUT_MS })
     expect(records.map((record) => [record.offset, record.text()])).toEqual([[0, 'after']])
   })
 })
@@ -376,10 +376,10 @@ describe('clock', () => {
   it('a session times out on request', async () => {
     const broker = await started({ topics: ['orders'] })
     await consumerOf(broker, 'orders', 'app')
-    await broker.waitForGroup('app', 'Stable', { timeoutMs: PATIENCE_MS })
+    await broker.waitForGroup('app', 'Stable', { timeoutMs: TIMEOUT_MS })
     broker.clock.freeze()
     await broker.clock.advance('11s')
-    expect((await broker.waitForGroup('app', 'Empty', { timeoutMs: PATIENCE_MS })).members).toEqual(
+    expect((await broker.waitForGroup('app', 'Empty', { timeoutMs: TIMEOUT_MS })).members).toEqual(
       [],
     )
   })
@@ -395,7 +395,7 @@ describe('tls and users', () => {
     const kafka = new Kafka({
       brokers: [...broker.brokers],
       logLevel: logLevel.NOTHING,
-      connectionTimeout: PATIENCE_MS,
+      connectionTimeout: TIMEOUT_MS,
       retry: { retries: 0 },
       ...config,
     })

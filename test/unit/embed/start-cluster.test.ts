@@ -7,14 +7,14 @@ import { type EmbeddedCluster, startCluster } from '../../../src/embed/index.ts'
 import { connected } from '../../connected.ts'
 import { HOST } from '../../host.ts'
 
-const PATIENCE_MS = 25_000
+const TIMEOUT_MS = 25_000
 const ALL_IN_SYNC = [3, 3, 3, 3, 3, 3]
 
 function clientOf(cluster: EmbeddedCluster): Kafka {
   return new Kafka({
     brokers: [...cluster.brokers],
     logLevel: logLevel.NOTHING,
-    connectionTimeout: PATIENCE_MS,
+    connectionTimeout: TIMEOUT_MS,
     retry: { retries: 60, initialRetryTime: 30, maxRetryTime: 300 },
   })
 }
@@ -43,7 +43,7 @@ describe('startCluster', () => {
       expect(node.state).toBe('stopped')
       await node.start()
     }
-    await expect.poll(() => inSync(kafka, 'orders'), { timeout: PATIENCE_MS }).toEqual([3, 3, 3])
+    await expect.poll(() => inSync(kafka, 'orders'), { timeout: TIMEOUT_MS }).toEqual([3, 3, 3])
     expect(await readAll(kafka, sent.length)).toEqual(sent)
   }, 120_000)
 
@@ -67,9 +67,9 @@ describe('startCluster', () => {
     const kafka = clientOf(cluster)
     cluster.nodes[2]?.isolate()
     expect(cluster.nodes.map(({ state }) => state)).toEqual(['running', 'running', 'isolated'])
-    await expect.poll(() => inSync(kafka, 'orders'), { timeout: PATIENCE_MS }).toEqual([2])
+    await expect.poll(() => inSync(kafka, 'orders'), { timeout: TIMEOUT_MS }).toEqual([2])
     cluster.nodes[2]?.heal()
-    await expect.poll(() => inSync(kafka, 'orders'), { timeout: PATIENCE_MS }).toEqual([3])
+    await expect.poll(() => inSync(kafka, 'orders'), { timeout: TIMEOUT_MS }).toEqual([3])
   }, 120_000)
 })
 
@@ -113,7 +113,7 @@ async function readAll(kafka: Kafka, count: number): Promise<string[]> {
       values.set(`${partition}@${message.offset}`, message.value?.toString() ?? '')
     },
   })
-  await expect.poll(() => values.size, { timeout: PATIENCE_MS }).toBeGreaterThanOrEqual(count)
+  await expect.poll(() => values.size, { timeout: TIMEOUT_MS }).toBeGreaterThanOrEqual(count)
   await consumer.disconnect()
   return [...values.values()].toSorted()
 }
@@ -134,6 +134,6 @@ it('a killed node is replaced without waiting for its session to end', async () 
     const messages = [0, 1, 2, 3, 4, 5].map((partition) => ({ partition, value: 'a' }))
     await producer.send({ topic: 'orders', acks: -1, messages })
     await node.start()
-    await expect.poll(() => inSync(kafka, 'orders'), { timeout: PATIENCE_MS }).toEqual(ALL_IN_SYNC)
+    await expect.poll(() => inSync(kafka, 'orders'), { timeout: TIMEOUT_MS }).toEqual(ALL_IN_SYNC)
   }
 }, 120_000)

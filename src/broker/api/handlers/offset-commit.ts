@@ -40,7 +40,7 @@ async function commit(
   }
   try {
     return await context.broker.groups.commitOffsets(toCommit, () => {
-      context.nextWaits = 'for the answer'
+      context.nextWaits = 'for the response'
     })
   } catch (error) {
     if (error instanceof KafkaError) return error.code

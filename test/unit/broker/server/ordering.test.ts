@@ -128,7 +128,7 @@ test('pipelined requests start at once and are answered in order', async () => {
 
 test('a pipelined request that is to be alone is answered before the next one starts', async () => {
   const { apis, started, respond } = manualProduce((context) => {
-    context.nextWaits = 'for the answer'
+    context.nextWaits = 'for the response'
   })
   const { connect } = await serve(apis)
   const client = await connect()

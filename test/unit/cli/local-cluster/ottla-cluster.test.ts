@@ -12,7 +12,7 @@ import { HOST } from '../../../host.ts'
 import { freePort } from '../../../start-node.ts'
 import { built, OttlaProcess } from '../process.ts'
 
-const PATIENCE_MS = 60_000
+const TIMEOUT_MS = 60_000
 const ANY_PORTS = ['--host', HOST, '--base-port', '0']
 const NO_DELAY = '--set=group.initial.rebalance.delay.ms=0'
 
@@ -35,7 +35,7 @@ function clientOf(addresses: string): Kafka {
   return new Kafka({
     brokers: addresses.split(','),
     logLevel: logLevel.NOTHING,
-    connectionTimeout: PATIENCE_MS,
+    connectionTimeout: TIMEOUT_MS,
     retry: { retries: 60, initialRetryTime: 30, maxRetryTime: 300 },
   })
 }
@@ -64,7 +64,7 @@ async function consume(kafka: Kafka, topic: string, count: number): Promise<stri
   await consumer.run({
     eachMessage: async ({ message }) => void values.add(message.value?.toString() ?? ''),
   })
-  await expect.poll(() => values.size, { timeout: PATIENCE_MS }).toBe(count)
+  await expect.poll(() => values.size, { timeout: TIMEOUT_MS }).toBe(count)
   await consumer.disconnect()
   return [...values]
 }
@@ -78,7 +78,7 @@ it('all nodes run in one process, and can fail and return one by one', async () 
   const admin = await adminOf(kafka)
   await admin.createTopics({
     topics: [{ topic: 'orders', numPartitions: 1 }],
-    timeout: PATIENCE_MS,
+    timeout: TIMEOUT_MS,
   })
   await produce(kafka, 'orders', ['a'])
 
@@ -112,7 +112,7 @@ it.each(['starting', 'ready'])(
     })
     onTestFinished(() => void node.signal('SIGKILL'))
     if (state === 'ready') {
-      await expect.poll(() => messages, { timeout: PATIENCE_MS }).toContainEqual({ type: 'ready' })
+      await expect.poll(() => messages, { timeout: TIMEOUT_MS }).toContainEqual({ type: 'ready' })
     }
     node.signal('SIGTERM')
     expect(await node.exited).toEqual({ code: 0, signal: null })
@@ -185,10 +185,10 @@ it('a new node needs only the address of another one', async () => {
   const kafka = clientOf(address)
   const admin = await adminOf(kafka)
   const ids = async () => (await admin.describeCluster()).brokers.map(({ nodeId }) => nodeId).sort()
-  await expect.poll(ids, { timeout: PATIENCE_MS }).toEqual([0, 1, 2, 3, 4])
+  await expect.poll(ids, { timeout: TIMEOUT_MS }).toEqual([0, 1, 2, 3, 4])
   await admin.createTopics({
     topics: [{ topic: 'wide', numPartitions: 1, replicationFactor: 5 }],
-    timeout: PATIENCE_MS,
+    timeout: TIMEOUT_MS,
   })
   await produce(kafka, 'wide', ['a'])
   expect(await consume(kafka, 'wide', 1)).toEqual(['a'])
@@ -197,7 +197,7 @@ it('a new node needs only the address of another one', async () => {
   joined[1]?.process.kill('SIGTERM')
   await joined[1]?.end()
   await ottla(directory, ...serve, '--set', 'log.dirs=new,two').ready()
-  await expect.poll(ids, { timeout: PATIENCE_MS }).toEqual([0, 1, 2, 3, 4])
+  await expect.poll(ids, { timeout: TIMEOUT_MS }).toEqual([0, 1, 2, 3, 4])
 }, 120_000)
 
 it('a node that joins as a voter becomes a voter', async () => {

@@ -15,7 +15,7 @@ const SWEEPS_OF_HIGH_LOAD = 3
  * began first, until that frame is complete or its deadline closes the connection. The limit is
  * therefore exceeded by one frame at most.
  */
-export class ReadGate {
+export class ReadThrottle {
   readonly memory: FrameMemory
   readonly #connections: ReadonlySet<Connection>
   readonly #nextTurn: (run: () => void) => void
