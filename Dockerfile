@@ -3,8 +3,8 @@ WORKDIR /build
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY . .
-# Besides dist/, creates links named like the programs in Kafka's bin folder, with and without .sh, where other images have
-# them.
+# Besides dist/, creates links named like the programs in Kafka's bin folder, with and without .sh,
+# where other images have them.
 RUN npm run build \
  && mkdir -p /links/usr/bin /links/opt/kafka/bin \
  && tools=$(npx tsx scripts/kafka-commands.ts) \

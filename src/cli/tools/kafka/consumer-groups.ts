@@ -319,7 +319,7 @@ async function forgetOffsets(
     if (!(error instanceof BrokerError)) throw error
     return partitions.map((partition) => ({ ...partition, refusal: error }))
   })
-  const failure = results.find(({ refusal: brokerError }) => brokerError !== undefined)?.refusal
+  const failure = results.find(({ refusal }) => refusal !== undefined)?.refusal
   context.print(
     failure === undefined
       ? `Request succeeded for deleting offsets from group ${groupId}.`
@@ -332,8 +332,7 @@ async function forgetOffsets(
     {
       title: 'STATUS',
       width: 15,
-      cell: ({ refusal: brokerError }) =>
-        brokerError === undefined ? 'Successful' : `Error: ${javaText(brokerError)}`,
+      cell: ({ refusal }) => (refusal === undefined ? 'Successful' : `Error: ${javaText(refusal)}`),
     },
   ]
   for (const line of ['', ...grid(columns, statuses)]) context.print(line)

@@ -26,11 +26,9 @@ export const command: KafkaTool = {
     context.print('Executing records delete operation')
     const results = await deleteRecords(client, positions)
     context.print('Records delete operation completed:')
-    for (const { topic, partition, lowWatermark, refusal: brokerError } of results) {
+    for (const { topic, partition, lowWatermark, refusal } of results) {
       const result =
-        brokerError === undefined
-          ? `low_watermark: ${lowWatermark}`
-          : `error: ${javaText(brokerError)}`
+        refusal === undefined ? `low_watermark: ${lowWatermark}` : `error: ${javaText(refusal)}`
       context.print(`partition: ${topic}-${partition}\t${result}`)
     }
   },

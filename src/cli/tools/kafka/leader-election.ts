@@ -48,9 +48,8 @@ export const command: KafkaTool = {
       context.print(reason)
       throw new ToolFailure(reason)
     })
-    const isNoop = ({ refusal: brokerError }: Election) =>
-      brokerError?.code === ErrorCode.ELECTION_NOT_NEEDED
-    const elected = elections.filter(({ refusal: brokerError }) => brokerError === undefined)
+    const isNoop = ({ refusal }: Election) => refusal?.code === ErrorCode.ELECTION_NOT_NEEDED
+    const elected = elections.filter(({ refusal }) => refusal === undefined)
     const idle = elections.filter(isNoop)
     const failed = elections.filter((each) => each.refusal !== undefined && !isNoop(each))
     const kind = type.toUpperCase()

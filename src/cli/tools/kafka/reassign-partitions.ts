@@ -348,10 +348,10 @@ async function assignmentOf(
 
 async function carryOut(client: KafkaClient, moves: readonly Move[]): Promise<void> {
   const results = await reassignPartitions(client, moves)
-  const failures = results.flatMap(({ refusal: brokerError, ...partition }) =>
-    brokerError === undefined || brokerError.code === ErrorCode.NO_REASSIGNMENT_IN_PROGRESS
+  const failures = results.flatMap(({ refusal, ...partition }) =>
+    refusal === undefined || refusal.code === ErrorCode.NO_REASSIGNMENT_IN_PROGRESS
       ? []
-      : [`${partitionKey(partition)}: ${brokerError.message}`],
+      : [`${partitionKey(partition)}: ${refusal.message}`],
   )
   if (failures.length > 0) {
     throw new ToolFailure(`Error reassigning partition(s):\n${failures.join('\n')}`)

@@ -105,12 +105,12 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
     const groupIds = options.has('all-groups') ? [...listed.keys()] : options.all('group')
     const results = new Map<string, BrokerError | undefined>()
     const deletable = groupIds.filter((groupId) => {
-      const brokerError = errorOfDeleting(groupId, listed.get(groupId)?.state)
-      if (brokerError !== undefined) results.set(groupId, brokerError)
-      return brokerError === undefined
+      const error = errorOfDeleting(groupId, listed.get(groupId)?.state)
+      if (error !== undefined) results.set(groupId, error)
+      return error === undefined
     })
-    for (const [groupId, brokerError] of await deleteGroups(client, deletable)) {
-      results.set(groupId, brokerError)
+    for (const [groupId, error] of await deleteGroups(client, deletable)) {
+      results.set(groupId, error)
     }
     printDeletion('share', results, print)
   },
@@ -258,7 +258,7 @@ async function deleteOffsets(client: KafkaClient, options: ParsedOptions, { prin
       return topics.map((topic) => ({ topic, refusal: error }))
     },
   )
-  const failure = results.find(({ refusal: brokerError }) => brokerError !== undefined)?.refusal
+  const failure = results.find(({ refusal }) => refusal !== undefined)?.refusal
   if (failure !== undefined && !OF_TOPICS.has(failure.code)) {
     print(
       isOfGroup(failure.code)
@@ -270,8 +270,7 @@ async function deleteOffsets(client: KafkaClient, options: ParsedOptions, { prin
     { title: 'TOPIC', fits: 15, cell: ({ topic }) => topic },
     {
       title: 'STATUS',
-      cell: ({ refusal: brokerError }) =>
-        brokerError === undefined ? 'Successful' : `Error: ${brokerError.message}`,
+      cell: ({ refusal }) => (refusal === undefined ? 'Successful' : `Error: ${refusal.message}`),
     },
   ]
   for (const line of ['', ...grid(columns, results)]) print(line)

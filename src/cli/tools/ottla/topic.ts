@@ -169,7 +169,7 @@ export const command: Noun = {
           .map(({ partition }) => ({ topic: name, partition, offset }))
         if (positions.length === 0) throw new ToolFailure(`${name} has no partition ${only}`)
         const results = await deleteRecords(client, positions)
-        const failure = results.find(({ refusal: brokerError }) => brokerError !== undefined)
+        const failure = results.find(({ refusal }) => refusal !== undefined)
         if (failure?.refusal !== undefined) {
           throw about(`${name}, partition ${failure.partition}`, failure.refusal)
         }
