@@ -37,6 +37,8 @@ export interface OttlaOptions {
   /** Module to load before the broker's code. */
   readonly preload?: string
   readonly node?: string
+  /** The program of another build. */
+  readonly main?: string | undefined
   /** Data folder, which is kept. Default: a temporary folder, removed when the server stops. */
   readonly folder?: string
 }
@@ -53,7 +55,7 @@ export async function startOttla(options: OttlaOptions = {}): Promise<Server> {
     options.node ?? process.execPath,
     [
       ...(options.preload === undefined ? [] : ['--require', here(options.preload)]),
-      ...[here('../dist/main.js'), 'serve', '--port', '0', '--ready-file', ready],
+      ...[options.main ?? here('../dist/main.js'), 'serve', '--port', '0', '--ready-file', ready],
       ...(options.memory ? ['--memory'] : ['--data-dir', join(folder, 'data')]),
       ...set,
     ],
@@ -157,9 +159,14 @@ export interface Start {
 export async function measureStart(
   kind: keyof typeof commands,
   node = process.execPath,
+  main?: string,
 ): Promise<Start> {
+  const [own = '', ...args] = commands[kind]
   const begin = performance.now()
-  const child = spawn(node, [...commands[kind], '0'], { env, stdio: ['ignore', 'pipe', 'inherit'] })
+  const child = spawn(node, [main ?? own, ...args, '0'], {
+    env,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
   await new Promise<void>((resolve, reject) => {
     child.stdout!.once('data', () => resolve())
     child.once('exit', (code) => reject(new Error(`${kind} ended with ${code}`)))
