@@ -30,7 +30,7 @@ export async function cliPage(): Promise<string> {
     ),
     '## Options',
     prose(
-      'An option is written as `--name value`, `--name=value`, `-n value` or `-nvalue`. A name may be abbreviated while that is unambiguous; scripts should spell it out, because a release may add options. If an option is given twice and is not repeatable, the last value counts. `--` ends the options.',
+      'An option is written as `--name value`, `--name=value`, `-n value` or `-nvalue`. Commands that connect to a cluster accept a name that is abbreviated while that is unambiguous; scripts should spell it out, because a release may add options. If an option is given twice and is not repeatable, the last value counts. `--` ends the options.',
     ),
     '### Client options',
     prose(

@@ -24,6 +24,8 @@ export interface ParseRules {
   readonly command?: string
   /** As in most of Kafka's tools, an option that has one value cannot be repeated. */
   readonly refusesSeveral?: boolean
+  /** As in Kafka's tools, a name may be abbreviated if that is unambiguous. */
+  readonly abbreviates?: boolean
 }
 
 /** The parsed command line. */
@@ -111,13 +113,12 @@ export class ParsedOptions {
 }
 
 /**
- * Parses `--name value`, `--name=value`, `-n value` and `-nvalue`. As in Kafka's tools, names may
- * be abbreviated if that is unambiguous. Throws `UsageError`.
+ * Parses `--name value`, `--name=value`, `-n value` and `-nvalue`. Throws `UsageError`.
  */
 export function parseOptions(
   table: OptionTable,
   args: readonly string[],
-  { command, refusesSeveral = false }: ParseRules = {},
+  { command, refusesSeveral = false, abbreviates = false }: ParseRules = {},
 ): ParsedOptions {
   const values = new Map<string, string[]>()
   const words: string[] = []
@@ -133,7 +134,7 @@ export function parseOptions(
       words.push(arg)
       continue
     }
-    const { name, attached } = optionOf(table, arg, seeHelp)
+    const { name, attached } = optionOf(table, arg, abbreviates, seeHelp)
     const own = getOrMake(values, name, () => [])
     order.push(name)
     const option = table[name]
@@ -143,7 +144,8 @@ export function parseOptions(
       own.push(attached)
     } else {
       const next = args[at + 1]
-      const hasValue = next !== undefined && !(isOption(next) && looksKnown(table, next))
+      const hasValue =
+        next !== undefined && !(isOption(next) && looksKnown(table, next, abbreviates))
       if (!hasValue && option.isOptional !== true) throw new UsageError(`--${name} needs a value`)
       if (hasValue) own.push(args[++at] ?? '')
     }
@@ -163,9 +165,9 @@ function isOption(word: string): boolean {
  * Reports whether a word is an existing option: `--throughput -1` and `--property -x` have a value,
  * `--group --describe` does not.
  */
-function looksKnown(table: OptionTable, word: string): boolean {
+function looksKnown(table: OptionTable, word: string, abbreviates: boolean): boolean {
   try {
-    optionOf(table, word, '')
+    optionOf(table, word, abbreviates, '')
     return true
   } catch {
     return false
@@ -175,6 +177,7 @@ function looksKnown(table: OptionTable, word: string): boolean {
 function optionOf(
   table: OptionTable,
   word: string,
+  abbreviates: boolean,
   seeHelp: string,
 ): { readonly name: string; readonly attached: string | undefined } {
   if (!word.startsWith('--')) {
@@ -186,14 +189,19 @@ function optionOf(
   const equals = word.indexOf('=')
   const written = word.slice(2, equals === -1 ? undefined : equals)
   const attached = equals === -1 ? undefined : word.slice(equals + 1)
-  return { name: fullName(table, written, seeHelp), attached }
+  return { name: fullName(table, written, abbreviates, seeHelp), attached }
 }
 
-function fullName(table: OptionTable, written: string, seeHelp: string): string {
+function fullName(
+  table: OptionTable,
+  written: string,
+  abbreviates: boolean,
+  seeHelp: string,
+): string {
   if (Object.hasOwn(table, written)) return written
   const alias = Object.entries(table).find(([, { aliases }]) => aliases?.includes(written))
   if (alias !== undefined) return alias[0]
-  const longer = Object.keys(table).filter((name) => name.startsWith(written))
+  const longer = Object.keys(table).filter((name) => abbreviates && name.startsWith(written))
   const [only] = longer
   if (only === undefined) throw unknownOption(table, `--${written}`, seeHelp)
   if (longer.length > 1) {
@@ -206,5 +214,7 @@ function fullName(table: OptionTable, written: string, seeHelp: string): string 
 
 function unknownOption(table: OptionTable, word: string, seeHelp: string): UsageError {
   const known = Object.keys(table).map((name) => `--${name}`)
-  return new UsageError(`unknown option ${word}${didYouMean(word, known, seeHelp)}`)
+  const [longer, another] = known.filter((name) => name.startsWith(word))
+  const meant = longer !== undefined && another === undefined ? longer : word
+  return new UsageError(`unknown option ${word}${didYouMean(meant, known, seeHelp)}`)
 }

@@ -83,7 +83,6 @@ describe('the command line of the broker program', () => {
     ['serve -p 65535', serve({ port: 65_535 })],
     ['serve --port=1 --port=2', serve({ port: 2 })],
     ['serve -p9092 --', serve({ port: 9092 })],
-    ['serve --mem --po 1', serve({ memory: true, port: 1 })],
     ['serve --tls', serve({ tls: true })],
     ['serve --ready-file -', serve({ readyFile: '-' })],
     [
@@ -172,7 +171,7 @@ describe('the command line of the broker program', () => {
     ['help srve', 'unknown command "srve"; did you mean serve?'],
     ['--prot 1', 'unknown option --prot; did you mean --port?'],
     ['serve -x', 'unknown option -x; see ottla serve --help'],
-    ['serve --log x', '--log is ambiguous: --log-level or --log-format'],
+    ['serve --mem', 'unknown option --mem; did you mean --memory?'],
     ['run -x -- y', 'unknown option -x; see ottla run --help'],
     ['imprt', 'unknown command "imprt"; did you mean import?'],
     ['cluster inf', 'unknown command "cluster inf"; did you mean info?'],

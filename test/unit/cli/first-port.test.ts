@@ -17,7 +17,7 @@ it.each([
   '-p 19092 --data-dir /x',
   '--host=0.0.0.0 --port=19092',
   '--host ::1',
-  '-p1 -p19092 --mem',
+  '-p1 -p19092 --memory',
 ])('agrees with the configuration: ottla serve %s', (line) => {
   const words = line.split(' ').filter((word) => word !== '')
   const [{ host, port } = {}] = listenersOf(loadConfig(parseServe(words), {}, () => '').config)

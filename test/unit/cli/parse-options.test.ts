@@ -10,7 +10,7 @@ const table = {
   'producer-props': { argument: 'KEY=VALUE', takesMany: true, doc: '' },
   'bootstrap-server': { argument: 'HOST', aliases: ['broker-list'], doc: '' },
 }
-const parse = (...args: string[]) => parseOptions(table, args)
+const parse = (...args: string[]) => parseOptions(table, args, { abbreviates: true })
 
 describe('options', () => {
   it('have the forms --name value, --name=value, -n value and -nvalue; the last one counts', () => {

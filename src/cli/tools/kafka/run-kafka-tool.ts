@@ -38,7 +38,7 @@ export async function runKafkaTool(
   const context = new ToolContext(world, row.name, TIMEOUT_MS)
   try {
     const refusesSeveral = tool.takesLastValue !== true
-    await tool.run(parseOptions(tool.options, args, { refusesSeveral }), context)
+    await tool.run(parseOptions(tool.options, args, { refusesSeveral, abbreviates: true }), context)
     return 0
   } catch (error) {
     if (error instanceof UsageError) {

@@ -23,20 +23,20 @@ export const command: Noun = {
         },
         'allowed-origins': { argument: 'URL,…', doc: 'other sites whose pages may read its data' },
       },
-      async run(cluster, given, { terminal, print }) {
+      async run(client, options, { terminal, print }) {
         const { startStandalone } = await import('../../../launch/service-host.ts')
         const server = await startStandalone('console', {
-          host: given.one('host') ?? DEFAULT_HOST,
-          port: given.number('port') ?? DEFAULT_PORT,
-          client: cluster.settings,
+          host: options.one('host') ?? DEFAULT_HOST,
+          port: options.number('port') ?? DEFAULT_PORT,
+          client: client.settings,
           settings: (['origins', 'hosts'] as const).map((kind) => ({
             key: `ottla.http.allowed.${kind}`,
-            value: given.one(`allowed-${kind}`) ?? '',
+            value: options.one(`allowed-${kind}`) ?? '',
             source: `--allowed-${kind}`,
           })),
           failed: (error) => terminal.complain(`ottla: unexpected failure: ${errorText(error)}\n`),
         })
-        const [first] = cluster.settings.bootstrap
+        const [first] = client.settings.bootstrap
         print(`Console of ${first?.host}:${first?.port}: ${server.urls.console}`)
         print('Press Ctrl-C to stop.')
         await new Promise<void>((resolve) => terminal.onStop(resolve))

@@ -49,7 +49,7 @@ export async function runCommand(
       const hint = didYouMean(verb, verbs, `; see ottla ${name} --help`)
       throw new UsageError(`unknown command "${name} ${verb}"${hint}`)
     }
-    const options = parseOptions(optionsOf(command), rest, { command: full })
+    const options = parseOptions(optionsOf(command), rest, { command: full, abbreviates: true })
     // Abbreviated, such as --he.
     if (options.has('help')) {
       terminal.write(commandPage(full, command, noun, style))
