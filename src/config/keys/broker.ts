@@ -88,6 +88,38 @@ export const brokerOnlyKeys = {
     default: null,
     doc: 'File with client properties, such as security.protocol, with which the Schema Registry connects to the inter-broker listener of other nodes. Unset: it logs in as this node does.',
   },
+  'ottla.schema.registry.topic': {
+    type: 'string',
+    default: '_schemas',
+    check: (name) => (/^[\w.-]{1,249}$/.test(name) ? undefined : 'is not the name of a topic'),
+    doc: 'Topic in which the Schema Registry keeps its schemas, and in which the web console looks for them.',
+  },
+  'ottla.schema.registry.topic.replication.factor': {
+    type: 'int',
+    default: null,
+    min: 1,
+    doc: 'Replication factor with which the Schema Registry creates its topic; lower if there are fewer brokers. Unset: default.replication.factor.',
+  },
+  'ottla.schema.registry.compatibility.level': {
+    type: 'string',
+    default: 'BACKWARD',
+    values: [
+      'NONE',
+      'BACKWARD',
+      'BACKWARD_TRANSITIVE',
+      'FORWARD',
+      'FORWARD_TRANSITIVE',
+      'FULL',
+      'FULL_TRANSITIVE',
+    ],
+    spelledAs: (text) => text.toUpperCase(),
+    doc: 'Compatibility level of the Schema Registry as long as none is set through its API.',
+  },
+  'ottla.schema.registry.mode.mutability': {
+    type: 'boolean',
+    default: true,
+    doc: 'Whether clients may change the mode of the Schema Registry, for instance to IMPORT.',
+  },
   'ottla.console.port': {
     type: 'int',
     default: null,

@@ -9,7 +9,6 @@ import { jsonResponse, response } from '../../http/responses.ts'
 import type { Route } from '../../http/router.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import { RecordDecoder } from '../registry/record-decoder.ts'
-import { SCHEMAS_TOPIC } from '../registry/schemas-topic.ts'
 import type { ProblemData } from './data.ts'
 import { groupDetails, groupsData } from './groups.ts'
 import { recordsData } from './records.ts'
@@ -18,6 +17,7 @@ import { clusterData, topicDetails, topicsData } from './topics.ts'
 interface ConsoleRequest {
   readonly client: KafkaClient
   readonly decoder: RecordDecoder
+  readonly schemasTopic: string
   /** Sees what a client with this login would. */
   readonly user: EndUser
   /** The name in the path; empty if there is none. */
@@ -55,12 +55,20 @@ export const routes: readonly Route<DataHandler>[] = [
 ]
 
 /** Serves `page`, a single HTML file, and its data as JSON. Changes nothing in the cluster. */
-export function consoleApi(client: KafkaClient, security: ListenerSecurity, page: string): HttpApi {
-  const decoder = new RecordDecoder(client)
+export function consoleApi(
+  client: KafkaClient,
+  security: ListenerSecurity,
+  page: string,
+  schemasTopic: string,
+): HttpApi {
+  const decoder = new RecordDecoder(client, schemasTopic)
   const respond = async (handle: DataHandler, request: HttpRequest, name: string) => {
     const user = await logIn(security, request, REALM)
     try {
-      return jsonResponse(200, await handle({ client, decoder, user, name, query: request.query }))
+      return jsonResponse(
+        200,
+        await handle({ client, decoder, schemasTopic, user, name, query: request.query }),
+      )
     } catch (error) {
       if (error instanceof BrokerError) return problem(statusOf(error), error.message)
       if (error instanceof NetworkError) return problem(503, error.message)
@@ -86,9 +94,16 @@ export function consoleApi(client: KafkaClient, security: ListenerSecurity, page
   }
 }
 
-async function records({ client, decoder, user, name, query }: ConsoleRequest): Promise<unknown> {
+async function records({
+  client,
+  decoder,
+  schemasTopic,
+  user,
+  name,
+  query,
+}: ConsoleRequest): Promise<unknown> {
   if (!user.may(READ, TOPIC, name)) throw forbidden(`read the topic ${name}`)
-  const mayDecode = user.may(READ, TOPIC, SCHEMAS_TOPIC)
+  const mayDecode = user.may(READ, TOPIC, schemasTopic)
   const data = await recordsData(client, name, query, async (bytes) =>
     mayDecode ? decoder.toJson(bytes) : undefined,
   )

@@ -12,7 +12,8 @@ export const start: StartService = (context) => {
   const listener =
     config.get('ottla.console.listener') ?? forUsers(servedListeners(config).ofClients)
   const security = context.security(listener)
-  const api = consoleApi(context.client('ottla-console'), security, page)
+  const schemasTopic = config.get('ottla.schema.registry.topic')
+  const api = consoleApi(context.client('ottla-console'), security, page, schemasTopic)
   return security.open((tls) =>
     openHttpPort(env, api, {
       host: security.host,

@@ -11,7 +11,6 @@ import { isObject, type JsonObject, parsedJson } from './json.ts'
 import type { Registry } from './registry.ts'
 import { RegistryError, RegistryErrorCode } from './registry-error.ts'
 import { RawText, type RegistryFacts, type RegistryHandler, routes } from './routes.ts'
-import { SCHEMAS_TOPIC } from './schemas-topic.ts'
 
 const CONTENT_TYPE = 'application/vnd.schemaregistry.v1+json'
 /** The words of Confluent's. */
@@ -29,8 +28,7 @@ export function registryApi(
   const respond = async (handle: RegistryHandler, request: HttpRequest, inPath: PathParameters) => {
     const user = await logIn(security, request, 'schema-registry')
     const operation = isChange(request) ? Operation.WRITE : Operation.READ
-    if (!user.may(operation, ResourceType.TOPIC, SCHEMAS_TOPIC))
-      throw new HttpError(403, 'Forbidden')
+    if (!user.may(operation, ResourceType.TOPIC, facts.topic)) throw new HttpError(403, 'Forbidden')
     const { query } = request
     try {
       const body = parsed(await readText(request))

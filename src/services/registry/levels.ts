@@ -20,8 +20,6 @@ export const COMPATIBILITY_LEVELS = [
  */
 export type CompatibilityLevel = (typeof COMPATIBILITY_LEVELS)[number]
 
-export const DEFAULT_LEVEL: CompatibilityLevel = 'BACKWARD'
-
 /** The versions that a new schema is compared with, of all earlier ones in ascending order. */
 export function comparedAt<Version>(
   level: CompatibilityLevel,

@@ -3,7 +3,7 @@ import { othersTurn } from '../../env/pause.ts'
 import { type Contract, mergedContracts, numbered, propertyOf } from './contract.ts'
 import { InvalidSchema, type ParsedSchema, type Reference } from './formats/format.ts'
 import type { JsonObject } from './json.ts'
-import { comparedAt, incompatibilities } from './levels.ts'
+import { type CompatibilityLevel, comparedAt, incompatibilities } from './levels.ts'
 import { SchemaParser } from './parse-schema.ts'
 import {
   RegistryError,
@@ -33,6 +33,9 @@ export interface RegistryOptions {
   readonly log: SchemaLog
   /** What the log contains. */
   readonly stored: StoredSchemas
+  /** In force as long as the log has none. */
+  readonly defaultLevel: CompatibilityLevel
+  readonly isModeMutable: boolean
 }
 
 /** A version number, or the latest that is not deleted. */
@@ -61,8 +64,12 @@ export class Registry {
   readonly #log: SchemaLog
   readonly #stored: StoredSchemas
   readonly #parser: SchemaParser
+  readonly #defaultLevel: CompatibilityLevel
+  readonly #isModeMutable: boolean
 
-  constructor({ clock, log, stored }: RegistryOptions) {
+  constructor({ clock, log, stored, defaultLevel, isModeMutable }: RegistryOptions) {
+    this.#defaultLevel = defaultLevel
+    this.#isModeMutable = isModeMutable
     this.#clock = clock
     this.#log = log
     this.#stored = stored
@@ -257,7 +264,7 @@ export class Registry {
       return { records: own === undefined ? [] : [settingsRecord(subject, undefined)], result: own }
     })
     if (before === undefined && subject !== ALL) throw subjectNotFound(subject)
-    return settingsInForce(before)
+    return settingsInForce(before, {}, this.#defaultLevel)
   }
 
   /** Returns the mode of a subject, or undefined if it has none of its own. */
@@ -271,6 +278,10 @@ export class Registry {
    * existing ones.
    */
   async setMode(subject: string, mode: Mode | undefined, force = false): Promise<Mode | undefined> {
+    if (!this.#isModeMutable) {
+      const reason = 'Mode changes are not allowed'
+      throw new RegistryError(RegistryErrorCode.OPERATION_NOT_PERMITTED, reason)
+    }
     return this.#log.change(() => {
       const before = this.#stored.modeOf(subject)
       const affected = subject === ALL ? this.#stored.subjects : [subject]
@@ -400,7 +411,11 @@ export class Registry {
   }
 
   #settingsFor(subject: string) {
-    return settingsInForce(this.#stored.settingsOf(subject), this.#stored.settingsOf(ALL))
+    return settingsInForce(
+      this.#stored.settingsOf(subject),
+      this.#stored.settingsOf(ALL),
+      this.#defaultLevel,
+    )
   }
 
   #isNormalizing(subject: string): boolean {

@@ -19,6 +19,8 @@ import { ALL, MODES, oneOf, type Schema, type StoredSchema } from './stored-sche
 export interface RegistryFacts {
   readonly clusterId: () => Promise<string>
   readonly version: string
+  /** Its ACLs decide who may read and change schemas. */
+  readonly topic: string
 }
 
 interface RegistryRequest {

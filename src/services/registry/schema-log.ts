@@ -15,6 +15,8 @@ export interface SchemaLogOptions {
   readonly cluster: KafkaClient
   /** The topic with the schemas, `_schemas` by default. */
   readonly topic: string
+  /** Of a new topic, as far as there are brokers. Default: that of the cluster. */
+  readonly replicationFactor?: number | undefined
   readonly state: SchemaState
 }
 
@@ -143,10 +145,12 @@ export class SchemaLog {
   }
 
   async #createTopic(): Promise<void> {
-    const { cluster, topic } = this.#options
+    const { cluster, topic, replicationFactor: wanted } = this.#options
     const configs = new Map([['cleanup.policy', 'compact']])
+    const replicationFactor =
+      wanted && Math.min(wanted, (await cluster.metadata([])).brokers.length)
     try {
-      await createTopic(cluster, { name: topic, partitionCount: 1, configs })
+      await createTopic(cluster, { name: topic, partitionCount: 1, replicationFactor, configs })
     } catch (error) {
       const isThere = error instanceof BrokerError && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
       if (!isThere) throw error

@@ -1,2 +1,2 @@
-/** Where registries keep their schemas. Its ACLs also decide who may read and change them. */
+/** Where registries keep their schemas, unless they are configured otherwise. */
 export const SCHEMAS_TOPIC = '_schemas'

@@ -5,7 +5,6 @@ import type { StartService } from '../service.ts'
 import { registryApi } from './http-api.ts'
 import { Registry } from './registry.ts'
 import { SchemaLog } from './schema-log.ts'
-import { SCHEMAS_TOPIC } from './schemas-topic.ts'
 import { StoredSchemas } from './stored-schemas.ts'
 
 /** A Schema Registry over HTTP, which keeps its schemas in a topic. */
@@ -13,11 +12,20 @@ export const start: StartService = async (context) => {
   const { env, config } = context
   const client = context.client('schema-registry')
   const stored = new StoredSchemas()
-  const log = new SchemaLog({ cluster: client, topic: SCHEMAS_TOPIC, state: stored })
-  const registry = new Registry({ clock: client.world.clock, log, stored })
+  const topic = config.get('ottla.schema.registry.topic')
+  const replicationFactor =
+    config.get('ottla.schema.registry.topic.replication.factor') ?? undefined
+  const log = new SchemaLog({ cluster: client, topic, replicationFactor, state: stored })
+  const registry = new Registry({
+    clock: client.world.clock,
+    log,
+    stored,
+    defaultLevel: config.get('ottla.schema.registry.compatibility.level'),
+    isModeMutable: config.get('ottla.schema.registry.mode.mutability'),
+  })
   const clusterId = async () => (await client.metadata([])).clusterId ?? ''
   const security = context.security(config.get('ottla.schema.registry.listener'))
-  const api = registryApi(registry, { version, clusterId }, security)
+  const api = registryApi(registry, { version, clusterId, topic }, security)
   const { url, close } = await security.open((tls) =>
     openHttpPort(env, api, {
       host: security.host,

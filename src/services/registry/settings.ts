@@ -1,6 +1,6 @@
 import { type Contract, metadataIn, ruleSetIn } from './contract.ts'
 import type { Json, JsonObject } from './json.ts'
-import { COMPATIBILITY_LEVELS, type CompatibilityLevel, DEFAULT_LEVEL } from './levels.ts'
+import { COMPATIBILITY_LEVELS, type CompatibilityLevel } from './levels.ts'
 import { RegistryError, RegistryErrorCode } from './registry-error.ts'
 
 /** The settings of a subject, or those for all others, as they are stored and returned. */
@@ -41,8 +41,12 @@ export function changedSettings(before: Settings, change: JsonObject): Settings 
  * What is in force for a subject. Its own metadata and rules take the place of those for all
  * subjects.
  */
-export function settingsInForce(own: Settings | undefined, ofAll: Settings = {}) {
-  const { compatibilityLevel = DEFAULT_LEVEL, normalize, compatibilityGroup } = ofAll
+export function settingsInForce(
+  own: Settings | undefined,
+  ofAll: Settings | undefined = {},
+  defaultLevel: CompatibilityLevel,
+) {
+  const { compatibilityLevel = defaultLevel, normalize, compatibilityGroup } = ofAll
   if (own === undefined) return { ...ofAll, compatibilityLevel }
   return {
     ...own,

@@ -64,7 +64,7 @@ afterAll(async () => {
 function open(of: KafkaClient): Promise<HttpPort> {
   const host = '127.0.0.1'
   const logger = { ...quietLogger, error: (fields: object) => failures.push(fields) }
-  const api = consoleApi(of, withoutSecurity(host), '<p>page</p>')
+  const api = consoleApi(of, withoutSecurity(host), '<p>page</p>', '_schemas')
   return openHttpPort({ http: nodeHttp, logger }, api, {
     host,
     port: 0,
@@ -326,7 +326,7 @@ describe('the console', () => {
   })
 
   it('serves its page, but not under the name of a stranger', async () => {
-    expect(await (await fetch(server.url)).text()).toBe('<p>page</p>')
+    expect(await (await fetch(server.url)).text()).toBe('<p>page</p>', '_schemas')
     const rebound = get({ port: new URL(server.url).port, headers: { host: 'evil.example' } })
     const [{ statusCode }] = (await once(rebound, 'response')) as [IncomingMessage]
     expect(statusCode).toBe(421)
