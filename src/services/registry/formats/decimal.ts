@@ -38,6 +38,14 @@ export function decimalText({ digits, exponent }: Decimal): string {
   return exponent === 0 ? String(digits) : `${digits}e${exponent}`
 }
 
+/** For messages: without an exponent where that is short. */
+export function shortText(decimal: Decimal): string {
+  if (isInteger(decimal) && decimal.exponent <= 20) return String(scaled(decimal, 0))
+  const usual = String(Number(decimalText(decimal)))
+  const again = parseDecimal(usual)
+  return again && compareDecimals(again, decimal) === 0 ? usual : decimalText(decimal)
+}
+
 /** The number of digits before the point; below 0.1 it is negative. */
 export function magnitude({ digits, exponent }: Decimal): number {
   return String(digits < 0n ? -digits : digits).length + exponent

@@ -1,394 +1,357 @@
-import { getOrMake } from '../../../base/get-or-make.ts'
-import { compileRe2, type RE2JS, RE2JSException } from '../../../base/re2.ts'
-import { isObject, type Json, MAX_NESTED, ownValue } from '../json.ts'
-import { referred, type SchemaPart } from './json-schema-document.ts'
+import { decimalOf, isMultiple, shortText } from './decimal.ts'
+import { type ExactJson, excerpt } from './exact-json.ts'
+import {
+  type Constraint,
+  flattened,
+  NUMBERS,
+  type Of,
+  type Schema,
+  TYPE,
+  typeNames,
+} from './json-schema-constraints.ts'
+import { pointer } from './json-schema-document.ts'
+import { itemChecks, type MemberCheck, propertyChecks } from './json-schema-members.ts'
+import { type Problems, Results } from './json-schema-results.ts'
+import { Steps, TooComplex } from './json-schema-steps.ts'
+import { asAdditional, conditionsOf } from './json-schema-unevaluated.ts'
+import { isClosed, isFalse, isWithin, ValueSets, type Values } from './json-schema-values.ts'
 
-type Keywords = { readonly [keyword: string]: Json }
-
-const UPPER_LIMITS = [
-  'maximum',
-  'exclusiveMaximum',
-  'maxLength',
-  'maxItems',
-  'maxProperties',
-  'maxContains',
-]
-const LOWER_LIMITS = [
-  'minimum',
-  'exclusiveMinimum',
-  'minLength',
-  'minItems',
-  'minProperties',
-  'minContains',
-]
-/** Keywords that are not understood any further: the writer's schema must have the same. */
-const MUST_BE_EQUAL = [
-  'pattern',
-  'not',
-  'if',
-  'then',
-  'else',
-  'contains',
-  'propertyNames',
-  // Those that lead somewhere have been followed.
-  '$ref',
-]
-/** The writer's schema must have all their entries, and may have more. */
-const MUST_BE_CONTAINED = ['dependencies', 'dependentRequired', 'dependentSchemas']
-/**
- * Comparing alternatives with alternatives multiplies. A comparison that takes more steps is given
- * up.
- */
-const MAX_STEPS = 50_000
+/** A comparison that takes more steps is given up. */
+const MAX_STEPS = 3_000_000
 /** Of each part. Those of a part count again wherever it is referred to. */
 const MAX_PROBLEMS = 20
+const STEPS_PER_CHECK = 5
+const SINGLE_TYPES = [TYPE.null, TYPE.boolean, TYPE.string, NUMBERS, TYPE.array, TYPE.object]
 
 /**
- * Returns why a value that is valid for `writer` may be invalid for `reader`. A required property
- * with a default may be missing, because Confluent's registry accepts that.
+ * Returns why a value that is valid for `writer` may be invalid for `reader`. It is empty only if
+ * each constraint of the reader is proved from those of the writer. One exception is Confluent's:
+ * a required property with a default may be missing, since its deserializer fills that in.
  */
-export function problemsReading(reader: SchemaPart, writer: SchemaPart): readonly string[] {
+export function problemsReading(reader: Schema, writer: Schema): Problems {
+  const sets = new ValueSets(new Steps(MAX_STEPS))
   try {
-    return new Comparison().problems(reader, writer, '#')
+    return new Comparison(sets).problems(reader, sets.of([writer]))
   } catch (error) {
-    if (error instanceof TooComplex) return ['TOO_COMPLEX: the comparison was given up']
+    if (error instanceof TooComplex) return [`TOO_COMPLEX: the comparison ${error.message}`]
     throw error
   }
 }
-
-class TooComplex extends Error {}
 
 class Comparison {
-  readonly #compared = new Map<Json, Map<Json, readonly string[]>>()
-  readonly #merged = new Map<Json, SchemaPart>()
-  readonly #patterns = new Map<string, RE2JS | undefined>()
-  #steps = 0
-  #depth = 0
+  readonly #sets: ValueSets
+  readonly #results = new Results<Values>()
+  /** The constraint that no value meets. To prove it is to prove that there are no values. */
+  readonly #nothing: Constraint
+  /** False while proving that values are excluded, where a default must not stand in. */
+  #fillsDefaults = true
 
-  problems(readerPart: SchemaPart, writerPart: SchemaPart, at: string): readonly string[] {
-    const reader = referred(readerPart)
-    const writer = referred(writerPart)
-    this.#take(1)
-    if (reader.json === true || writer.json === false) return []
-    if (reader.json === false) return [`SCHEMA_REMOVED at ${at}: no value is allowed any more`]
-    const compared = getOrMake(this.#compared, reader.json, () => new Map())
-    const known = compared.get(writer.json)
-    if (known !== undefined) return known
-    // Schemas can contain themselves.
-    compared.set(writer.json, [])
-    const all = this.#deeper(() => this.#compare(this.#merge(reader), this.#merge(writer), at))
-    const found = all.slice(0, MAX_PROBLEMS)
-    compared.set(writer.json, found)
-    return found
+  constructor(sets: ValueSets) {
+    this.#sets = sets
+    this.#nothing = sets.typed(0)
   }
 
-  #take(steps: number): void {
-    this.#steps += steps
-    if (this.#steps > MAX_STEPS) throw new TooComplex()
-  }
-
-  #compare(reader: SchemaPart, writer: SchemaPart, at: string): readonly string[] {
-    const required = partsOf(reader)
-    if (required.length > 0) return required.flatMap((each) => this.problems(each, writer, at))
-    const fulfilled = partsOf(writer)
-    if (fulfilled.length > 0) {
-      return fulfilled.some((each) => this.problems(reader, each, at).length === 0)
-        ? []
-        : [`PRODUCT_TYPE_EXTENDED at ${at}: no part of allOf ensures that a value is allowed`]
-    }
-    const written = this.#alternatives(writer)
-    const own = this.#keywordProblems(reader, writer, at)
-    const accepts = (one: SchemaPart, each: SchemaPart) => this.problems(one, each, at).length === 0
-    const around = withoutAlternatives(reader)
-    const isCovered = written.length > 0 && written.every((each) => accepts(around, each))
-    if (own.length > 0 && !isCovered) return own
-    const allowed = this.#alternatives(reader)
-    if (allowed.length === 0) return []
-    const values = written.length === 0 ? [writer] : written
-    return values.every((each) => allowed.some((one) => accepts(one, each)))
-      ? []
-      : [`SUM_TYPE_NARROWED at ${at}: none of the alternatives accepts all values`]
-  }
-
-  #keywordProblems(reader: SchemaPart, writer: SchemaPart, at: string): readonly string[] {
-    const wanted = keywordsOf(reader)
-    const given = keywordsOf(writer)
-    return [
-      ...typeProblems(wanted, given, at),
-      ...valueProblems(wanted, given, at),
-      ...limitProblems(wanted, given, at),
-      ...MUST_BE_EQUAL.filter(
-        (keyword) => wanted[keyword] !== undefined && !isEqual(wanted[keyword], given[keyword]),
-      ).map((keyword) => `${upper(keyword)}_CHANGED at ${at}/${keyword}`),
-      ...MUST_BE_CONTAINED.flatMap((keyword) => {
-        const before = objectIn(given, keyword)
-        return Object.entries(objectIn(wanted, keyword))
-          .filter(([name, value]) => !isEqual(value, ownValue(before, name)))
-          .map(([name]) => `DEPENDENCY_CHANGED at ${at}/${keyword}/${name}`)
-      }),
-      ...this.#propertyProblems(reader, writer, at),
-      ...this.#itemProblems(reader, writer, at),
-    ]
-  }
-
-  #propertyProblems(reader: SchemaPart, writer: SchemaPart, at: string): readonly string[] {
-    const wanted = keywordsOf(reader)
-    const given = keywordsOf(writer)
-    const properties = objectIn(wanted, 'properties')
-    const written = new Set(listIn(given, 'required'))
-    const required = listIn(wanted, 'required').filter((name) => {
-      const property = ownValue(properties, String(name))
-      const hasDefault = isObject(property) && property['default'] !== undefined
-      return !written.has(name) && !hasDefault
-    })
-    const names = new Set([
-      ...Object.keys(properties),
-      ...Object.keys(objectIn(given, 'properties')),
-    ])
-    const patterns = new Set(
-      [wanted, given].flatMap((each) => Object.keys(objectIn(each, 'patternProperties'))),
+  problems(reader: Schema, writer: Values): Problems {
+    return collected(flattened(reader.constraints, this.#sets.steps), (each) =>
+      this.#check(each, writer),
     )
-    const rest = (part: SchemaPart) => partIn(part, otherProperties(keywordsOf(part)))
-    const matching = (part: SchemaPart, pattern: string) => {
-      const schema = ownValue(objectIn(keywordsOf(part), 'patternProperties'), pattern)
-      return schema === undefined ? rest(part) : partIn(part, schema)
-    }
-    return [
-      ...required.map((name) => `REQUIRED_ATTRIBUTE_ADDED at ${at}/required: ${name}`),
-      ...[...names].flatMap((name) =>
-        this.problems(
-          this.#property(reader, name),
-          this.#property(writer, name),
-          `${at}/properties/${name}`,
-        ),
-      ),
-      ...[...patterns].flatMap((pattern) =>
-        this.problems(
-          matching(reader, pattern),
-          matching(writer, pattern),
-          `${at}/patternProperties/${pattern}`,
-        ),
-      ),
-      ...this.problems(rest(reader), rest(writer), `${at}/additionalProperties`),
-    ]
   }
 
-  #itemProblems(reader: SchemaPart, writer: SchemaPart, at: string): readonly string[] {
-    const wanted = itemsOf(reader)
-    const given = itemsOf(writer)
-    const count = Math.max(wanted.first.length, given.first.length)
-    const problems: string[] = []
-    for (let index = 0; index < count; index++) {
-      const own = wanted.first[index] ?? wanted.rest
-      problems.push(...this.problems(own, given.first[index] ?? given.rest, `${at}/items/${index}`))
-    }
-    return [...problems, ...this.problems(wanted.rest, given.rest, `${at}/items`)]
+  #accepts(reader: Schema, writer: Values): boolean {
+    return flattened(reader.constraints, this.#sets.steps).every(
+      (each) => this.#check(each, writer).length === 0,
+    )
   }
 
-  /** The schema that applies to a property of this name. */
-  #property(part: SchemaPart, name: string): SchemaPart {
-    const keywords = keywordsOf(part)
-    const own = ownValue(objectIn(keywords, 'properties'), name)
-    if (own !== undefined) return partIn(part, own)
-    const patterns = Object.entries(objectIn(keywords, 'patternProperties'))
-    this.#take(patterns.length)
-    const matching = patterns.find(([pattern]) => this.#isMatch(pattern, name))
-    return partIn(part, matching?.[1] ?? otherProperties(keywords))
-  }
-
-  #isMatch(pattern: string, name: string): boolean {
-    if (!this.#patterns.has(pattern)) this.#patterns.set(pattern, compiled(pattern))
-    return this.#patterns.get(pattern)?.matcher(name).find() ?? false
-  }
-
-  /**
-   * The schema with the keywords of `allOf`, if they are about different things. Otherwise `allOf`
-   * remains.
-   */
-  #merge(part: SchemaPart): SchemaPart {
-    const known = this.#merged.get(part.json)
-    if (known !== undefined) return known
-    // A schema can contain itself.
-    this.#merged.set(part.json, part)
-    const merged = this.#deeper(() => this.#mergeParts(part))
-    this.#merged.set(part.json, merged)
-    return merged
-  }
-
-  #mergeParts(part: SchemaPart): SchemaPart {
-    const { allOf, ...around } = keywordsOf(part)
-    if (!Array.isArray(allOf)) return part
-    const keywords = new Map<string, Json>()
-    const properties = new Map<string, Json>()
-    const names = new Set<Json>()
-    for (const each of [around, ...allOf]) {
-      const { json, document } = this.#merge(referred(partIn(part, each)))
-      // References inside it would resolve in another document.
-      if (document !== part.document || !isObject(json)) return part
-      const { properties: own = {}, required = [], ...others } = json
-      if (others['allOf'] !== undefined) return part
-      const areNew = addNew(keywords, others) && isObject(own) && addNew(properties, own)
-      if (!areNew || !Array.isArray(required)) return part
-      for (const name of required) names.add(name)
-    }
-    const merged = {
-      ...Object.fromEntries(keywords),
-      properties: Object.fromEntries(properties),
-      required: [...names],
-    }
-    return { json: merged, document: part.document }
-  }
-
-  /**
-   * The schemas of `anyOf` or `oneOf`, each with the keywords around it. Empty without these
-   * keywords.
-   */
-  #alternatives(part: SchemaPart): readonly SchemaPart[] {
-    const { anyOf, oneOf, ...around } = keywordsOf(part)
-    const alternatives = Array.isArray(anyOf) ? anyOf : Array.isArray(oneOf) ? oneOf : []
-    this.#take(alternatives.length * Object.keys(around).length)
-    return alternatives.map((each) => {
-      const { json, document } = referred(partIn(part, each))
-      if (!isObject(json) || document !== part.document) return { json, document }
-      return { json: { ...around, ...json }, document }
-    })
-  }
-
-  /** Ends the comparison of schemas that have no end, before it exhausts the stack. */
-  #deeper<Result>(run: () => Result): Result {
-    if (this.#depth >= MAX_NESTED) throw new TooComplex()
-    this.#depth++
+  #exactly<Result>(run: () => Result): Result {
+    const before = this.#fillsDefaults
+    this.#fillsDefaults = false
     const result = run()
-    this.#depth--
+    this.#fillsDefaults = before
     return result
   }
-}
 
-function keywordsOf({ json }: SchemaPart): Keywords {
-  return isObject(json) ? json : {}
-}
-
-function partIn({ document }: SchemaPart, json: Json | undefined): SchemaPart {
-  return { json: json ?? true, document }
-}
-
-function objectIn(keywords: Keywords, keyword: string): Keywords {
-  const value = keywords[keyword]
-  return isObject(value) ? value : {}
-}
-
-function listIn(keywords: Keywords, keyword: string): readonly Json[] {
-  const value = keywords[keyword]
-  return Array.isArray(value) ? value : []
-}
-
-/** What `allOf` and the keywords around it demand. Empty without this keyword. */
-function partsOf(part: SchemaPart): readonly SchemaPart[] {
-  const { allOf, ...around } = keywordsOf(part)
-  return Array.isArray(allOf) ? [around, ...allOf].map((each) => partIn(part, each)) : []
-}
-
-/** False if one of the keys is there with another value. */
-function addNew(map: Map<string, Json>, entries: Keywords): boolean {
-  return Object.entries(entries).every(([key, value]) => {
-    if (map.has(key)) return isEqual(map.get(key), value)
-    map.set(key, value)
-    return true
-  })
-}
-
-function isEqual(left: Json | undefined, right: Json | undefined): boolean {
-  return JSON.stringify(left) === JSON.stringify(right)
-}
-
-function withoutAlternatives(part: SchemaPart): SchemaPart {
-  const { anyOf, oneOf, ...around } = keywordsOf(part)
-  return anyOf === undefined && oneOf === undefined ? part : partIn(part, around)
-}
-
-function typeProblems(reader: Keywords, writer: Keywords, at: string): readonly string[] {
-  if (reader['type'] === undefined) return []
-  const allowed = [reader['type']].flat()
-  const written = writtenTypes(writer)
-  const isAllowed = (type: Json) =>
-    allowed.includes(type) || (type === 'integer' && allowed.includes('number'))
-  if (written.length > 0 && written.every(isAllowed)) return []
-  const types = written.length === 0 ? 'any type' : written.join(' or ')
-  return [`TYPE_NARROWED at ${at}/type: ${allowed.join(' or ')} instead of ${types}`]
-}
-
-/** Empty for any type. */
-function writtenTypes(writer: Keywords): readonly Json[] {
-  const values = valuesOf(writer)
-  if (writer['type'] !== undefined) return [writer['type']].flat()
-  return (values ?? []).map((value) => {
-    if (value === null) return 'null'
-    if (Array.isArray(value)) return 'array'
-    return Number.isInteger(value) ? 'integer' : typeof value
-  })
-}
-
-/** The values of `enum` or `const`; undefined without them. */
-function valuesOf(keywords: Keywords): readonly Json[] | undefined {
-  const { const: only, enum: values } = keywords
-  if (only !== undefined) return [only]
-  return Array.isArray(values) ? values : undefined
-}
-
-function valueProblems(reader: Keywords, writer: Keywords, at: string): readonly string[] {
-  const values = valuesOf(reader)
-  if (values === undefined) return []
-  const allowed = new Set(values.map((value) => JSON.stringify(value)))
-  const missing = valuesOf(writer)?.filter((value) => !allowed.has(JSON.stringify(value)))
-  if (missing?.length === 0) return []
-  const lost = missing === undefined ? 'any value' : JSON.stringify(missing.slice(0, MAX_PROBLEMS))
-  return [`ENUM_ARRAY_NARROWED at ${at}/enum: ${lost} is no longer allowed`]
-}
-
-function limitProblems(reader: Keywords, writer: Keywords, at: string): readonly string[] {
-  const problem = (keyword: string, isWithin: (given: number, limit: number) => boolean) => {
-    const limit = reader[keyword]
-    if (typeof limit !== 'number') return []
-    const given = writer[keyword]
-    if (typeof given === 'number' && isWithin(given, limit)) return []
-    const change = given === undefined ? 'ADDED' : 'CHANGED'
-    return [`${upper(keyword)}_${change} at ${at}/${keyword}: ${limit}`]
+  #check(reader: Constraint, writer: Values): Problems {
+    const { steps } = this.#sets
+    steps.take(1)
+    if (!(reader.about & writer.types) || writer.has(reader)) return []
+    const question = this.#sets.idOf(reader) * 2 + Number(this.#fillsDefaults)
+    return this.#results.of(
+      writer,
+      question,
+      () => steps.deeper(() => this.#byCases(reader, writer)),
+      () => [problem(reader, 'CHANGED', 'it contains itself without end')],
+    )
   }
-  return [
-    ...UPPER_LIMITS.flatMap((keyword) => problem(keyword, (given, limit) => given <= limit)),
-    ...LOWER_LIMITS.flatMap((keyword) => problem(keyword, (given, limit) => given >= limit)),
-    ...problem('multipleOf', (given, limit) => given % limit === 0),
-    ...(reader['uniqueItems'] === true && writer['uniqueItems'] !== true
-      ? [`UNIQUE_ITEMS_ADDED at ${at}/uniqueItems`]
-      : []),
-  ]
-}
 
-function compiled(pattern: string): RE2JS | undefined {
-  try {
-    return compileRe2(pattern)
-  } catch (error) {
-    if (error instanceof RE2JSException) return undefined
-    throw error
+  #byCases(reader: Constraint, writer: Values): Problems {
+    this.#sets.steps.take(STEPS_PER_CHECK)
+    const problems = this.#direct(reader, writer)
+    if (problems.length === 0) return problems
+    let hasCases = false
+    for (const each of writer.cases()) {
+      hasCases = true
+      const found = this.#check(reader, each)
+      if (found.length > 0) return found
+    }
+    return hasCases || (reader !== this.#nothing && this.#isEmpty(writer)) ? [] : problems
+  }
+
+  #direct(reader: Constraint, writer: Values): Problems {
+    if (reader === this.#nothing) return this.#isContradiction(writer) ? [] : ['there are values']
+    const lost = writer.listed?.filter((value) => !this.#sets.validator.meets(reader, value))
+    if (lost?.length === 0) return []
+    switch (reader.kind) {
+      case 'items':
+        return collected(itemChecks(reader, writer), (each) => this.#member(each))
+      case 'properties':
+        return collected(propertyChecks(reader, writer, this.#sets), (each) => this.#member(each))
+      case 'unevaluated':
+        return this.#unevaluated(reader, writer)
+      case 'required': {
+        this.#sets.steps.take(reader.names.length)
+        const isGiven = (name: string) =>
+          writer.required.has(name) || (this.#fillsDefaults && reader.withDefault.has(name))
+        return collected(reader.names, (name) =>
+          isGiven(name) ? [] : [`REQUIRED_ATTRIBUTE_ADDED at ${reader.at}/required: ${name}`],
+        )
+      }
+      case 'dependency':
+        return this.#dependency(reader, writer)
+      case 'anyOf':
+      case 'oneOf':
+        return this.#alternatives(reader, writer)
+      case 'if':
+        return this.#conditional(reader, writer)
+      case 'not':
+        return reader.schemas.every(
+          (each, index) => index === reader.except || this.#excludes(writer, each),
+        )
+          ? []
+          : [problem(reader, 'TYPE_EXTENDED', 'it may exclude values of the other schema')]
+      case 'contains':
+        return this.#contains(reader, writer) ? [] : [problem(reader, 'CHANGED')]
+      case 'propertyNames':
+        return this.#hasNames(reader, writer) ? [] : [problem(reader, 'CHANGED')]
+      default:
+        return valueProblems(reader, writer, lost)
+    }
+  }
+
+  #member({ reader, proofs, change }: MemberCheck): Problems {
+    let problems: Problems = []
+    for (const cases of proofs) {
+      problems = this.#results.inMember(() =>
+        collected(cases, (schemas) => this.problems(reader, this.#sets.of(schemas))),
+      )
+      if (problems.length === 0) return problems
+    }
+    if (change === undefined) return problems
+    return isFalse(reader) ? [change] : [change, ...problems]
+  }
+
+  #unevaluated(reader: Of<'unevaluated'>, writer: Values): Problems {
+    const { steps, equality } = this.#sets
+    const wanted = asAdditional(reader, 'stricter', steps)
+    if (wanted === undefined) return []
+    // What the writer evaluates under a condition that the reader has too, the reader evaluates.
+    const conditions = conditionsOf(reader, steps)
+    const known = writer.all('unevaluated').flatMap((each) => {
+      const isShared = conditionsOf(each, steps).every((one) =>
+        conditions.some((other) => equality.areEqual(one, other)),
+      )
+      return (
+        (isShared && each.about === reader.about && asAdditional(each, 'stricter', steps)) || []
+      )
+    })
+    return this.#direct(wanted, writer.and(known))
+  }
+
+  #dependency(reader: Of<'dependency'>, writer: Values): Problems {
+    const { name, schema, at, keyword } = reader
+    const demanded = writer
+      .all('dependency')
+      .flatMap((each) => (each.name === name ? each.schema.constraints : []))
+    const having = writer.and([this.#sets.typed(TYPE.object), this.#sets.having(name), ...demanded])
+    const problems = this.problems(schema, having)
+    return problems.length === 0
+      ? []
+      : [`DEPENDENCY_CHANGED at ${pointer(`${at}/${keyword}`, name)}`, ...problems]
+  }
+
+  #alternatives(reader: Of<'anyOf' | 'oneOf'>, writer: Values): Problems {
+    const near = [...reader.schemas.entries()].filter(
+      ([, each]) => !writer.isPlainlyApartFrom(this.#sets.of([each])),
+    )
+    const taking = near.find(([, each]) => this.#accepts(each, writer))
+    if (taking !== undefined) {
+      const rival =
+        reader.kind === 'oneOf' &&
+        near.find((each) => each !== taking && !this.#excludes(writer, each[1]))
+      if (!rival) return []
+      return [
+        `ONE_OF_OVERLAPS at ${reader.at}/oneOf: a value of alternative ${taking[0]} may also fit alternative ${rival[0]}, which makes it invalid; use anyOf, or a required property with a const in each`,
+      ]
+    }
+    const types = SINGLE_TYPES.filter((type) => type & writer.types)
+    if (types.length > 1) {
+      return collected(types, (type) => this.#check(reader, writer.and([this.#sets.typed(type)])))
+    }
+    const [only, second] = near
+    const causes = only && !second ? this.problems(only[1], writer) : []
+    return [
+      `SUM_TYPE_NARROWED at ${reader.at}/${reader.kind}: no alternative accepts all values of the type ${typeNames(writer.types)}`,
+      ...causes,
+    ]
+  }
+
+  #conditional(reader: Of<'if'>, writer: Values): Problems {
+    const { condition, met, unmet } = reader
+    const alike = writer
+      .all('if')
+      .filter((each) => this.#sets.equality.areEqual(each.condition, condition))
+    const ifMet = writer.and(
+      [condition, ...alike.map((each) => each.met)].flatMap((each) => each.constraints),
+    )
+    const ifUnmet = writer.and([
+      this.#sets.noneOf(reader, [condition]),
+      ...alike.flatMap((each) => each.unmet.constraints),
+    ])
+    const problems = [...this.problems(met, ifMet), ...this.problems(unmet, ifUnmet)]
+    return problems.length === 0 ? [] : [problem(reader, 'CHANGED'), ...problems]
+  }
+
+  #contains({ schema, least, most }: Of<'contains'>, writer: Values): boolean {
+    const includes = (outer: Schema, inner: Schema) =>
+      this.#results.inMember(() =>
+        this.#exactly(() => this.#accepts(outer, this.#sets.of([inner]))),
+      )
+    const all = writer.all('contains')
+    const longest = writer.bound(TYPE.array, true)
+    const isShort =
+      most === Infinity ||
+      (longest && isWithin(longest, { limit: decimalOf(most), isExclusive: false }, true))
+    return (
+      (least === 0 || all.some((each) => each.least >= least && includes(schema, each.schema))) &&
+      (isShort || all.some((each) => each.most <= most && includes(each.schema, schema)))
+    )
+  }
+
+  #hasNames({ schema }: Of<'propertyNames'>, writer: Values): boolean {
+    const { validator } = this.#sets
+    const isValid = (name: string) =>
+      schema.constraints.every((each) => validator.meets(each, name))
+    if (
+      writer
+        .all('properties')
+        .some((each) => isClosed(each) && [...each.named.keys()].every(isValid))
+    )
+      return true
+    const names = this.#sets.of(writer.all('propertyNames').map((each) => each.schema))
+    return this.#results.inMember(() =>
+      this.#accepts(schema, names.and([this.#sets.typed(TYPE.string)])),
+    )
+  }
+
+  /** Whether none of the values is valid for the schema. */
+  #excludes(values: Values, schema: Schema): boolean {
+    const { equality } = this.#sets
+    const isRuledOut = values
+      .all('not')
+      .some(({ schemas, except }) =>
+        schemas.some((each, index) => index !== except && equality.areEqual(each, schema)),
+      )
+    return isRuledOut || this.#isEmpty(values.and(schema.constraints))
+  }
+
+  #isEmpty(values: Values): boolean {
+    return this.#exactly(() => this.#check(this.#nothing, values).length === 0)
+  }
+
+  #isContradiction(values: Values): boolean {
+    const sets = this.#sets
+    const lacks = (name: string) =>
+      this.#results.inMember(() => this.#isEmpty(sets.of(values.schemasOf(name))))
+    if (values.types === TYPE.object && [...values.required].some(lacks)) return true
+    const denials = values.all('not')
+    if (denials.length === 0) return false
+    // Without them, or each would be tried in the proof of each other.
+    const rest = values.without('not')
+    const isMet = (each: Constraint) => values.has(each) || this.#check(each, rest).length === 0
+    return denials.some(({ schemas, except }) =>
+      schemas.some((schema, index) => {
+        const denied = sets.of([schema])
+        return (
+          index !== except && !values.isPlainlyApartFrom(denied) && denied.constraints.every(isMet)
+        )
+      }),
+    )
   }
 }
 
-/** The schema for properties that are not mentioned. */
-function otherProperties(keywords: Keywords): Json | undefined {
-  return keywords['additionalProperties'] ?? keywords['unevaluatedProperties']
+/** For the constraints without schemas inside. `lost` are the listed values that violate it. */
+function valueProblems(
+  reader: Constraint,
+  writer: Values,
+  lost: readonly ExactJson[] | undefined,
+): Problems {
+  switch (reader.kind) {
+    case 'type':
+      if (!(writer.types & ~reader.types)) return []
+      if (reader.types === 0)
+        return [`SCHEMA_REMOVED at ${reader.at}: no value is allowed any more`]
+      return [
+        problem(
+          reader,
+          'NARROWED',
+          `${typeNames(reader.types)} instead of ${typeNames(writer.types)}`,
+        ),
+      ]
+    case 'enum': {
+      const what = lost
+        ? `${excerpt(lost.slice(0, MAX_PROBLEMS))} is no longer allowed`
+        : 'the other schema allows further values'
+      return [`ENUM_ARRAY_NARROWED at ${reader.at}/${reader.keyword}: ${what}`]
+    }
+    case 'bound': {
+      const given = writer.bound(reader.about, reader.isUpper)
+      if (given && isWithin(given, reader, reader.isUpper)) return []
+      const wasThere = writer.all('bound').some(({ keyword }) => keyword === reader.keyword)
+      return [problem(reader, wasThere ? 'CHANGED' : 'ADDED', shortText(reader.limit))]
+    }
+    case 'multipleOf': {
+      const stated = writer.all('multipleOf').map(({ divisor }) => divisor)
+      const divisors = writer.types & TYPE.fraction ? stated : [...stated, decimalOf(1)]
+      if (divisors.some((each) => isMultiple(each, reader.divisor))) return []
+      return [problem(reader, stated.length > 0 ? 'CHANGED' : 'ADDED', shortText(reader.divisor))]
+    }
+    case 'uniqueItems': {
+      const longest = writer.bound(TYPE.array, true)
+      const isShort =
+        longest && isWithin(longest, { limit: decimalOf(1), isExclusive: false }, true)
+      return isShort ? [] : [problem(reader, 'ADDED')]
+    }
+    case 'unknown':
+      return [
+        `KEYWORD_NOT_COMPARABLE at ${reader.at}/${reader.keyword}: it must stay as it is, since ${reader.why}`,
+      ]
+    default:
+      return [problem(reader, writer.all(reader.kind).length > 0 ? 'CHANGED' : 'ADDED')]
+  }
 }
 
-/** The schemas of the first items of an array, and that of all others. */
-function itemsOf(part: SchemaPart): {
-  readonly first: readonly SchemaPart[]
-  readonly rest: SchemaPart
-} {
-  const { items, prefixItems, additionalItems, unevaluatedItems } = keywordsOf(part)
-  const first = Array.isArray(prefixItems) ? prefixItems : Array.isArray(items) ? items : []
-  const rest = (Array.isArray(items) ? additionalItems : items) ?? unevaluatedItems
-  return { first: first.map((each) => partIn(part, each)), rest: partIn(part, rest) }
+function problem({ keyword, at }: Constraint, change: string, detail?: string): string {
+  const name = keyword.replace(/[A-Z]/g, '_$&').toUpperCase()
+  return `${name}_${change} at ${at}/${keyword}${detail === undefined ? '' : `: ${detail}`}`
 }
 
-function upper(keyword: string): string {
-  return keyword.replace(/[A-Z]/g, '_$&').toUpperCase()
+/** The first problems of all items, each once. */
+function collected<Item>(items: Iterable<Item>, problemsOf: (item: Item) => Problems): Problems {
+  let all: string[] = []
+  for (const item of items) {
+    const problems = problemsOf(item)
+    if (problems.length > 0) all = [...new Set([...all, ...problems])]
+    if (all.length >= MAX_PROBLEMS) return all.slice(0, MAX_PROBLEMS)
+  }
+  return all
 }

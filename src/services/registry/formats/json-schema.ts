@@ -1,88 +1,106 @@
-import { Ajv } from 'ajv'
-import { Ajv2020 } from 'ajv/dist/2020.js'
-import {
-  exactText,
-  isObject,
-  type Json,
-  MAX_NESTED,
-  parsedExactly,
-  parsedJson,
-  sorted,
-  withoutLayout,
-} from '../json.ts'
+import { withoutLayout } from '../json.ts'
+import { type ExactJson, exactText, isExactObject, parseExactJson, sorted } from './exact-json.ts'
 import { InvalidSchema, type ParsedSchema, type SchemaFormat } from './format.ts'
 import { problemsReading } from './json-schema-compatibility.ts'
-import { deadReference, SchemaDocument } from './json-schema-document.ts'
+import type { Schema } from './json-schema-constraints.ts'
+import { ANY_DRAFT, Documents, declaredDraft } from './json-schema-document.ts'
+import { JsonEncoder } from './json-schema-encoding.ts'
+import { type ParsedDocuments, parseDocuments } from './json-schema-parser.ts'
 
-const DRAFT_7 = 'http://json-schema.org/draft-07/schema'
-const CHECKERS = [
-  [DRAFT_7, withoutSlowKeyword(new Ajv({ validateFormats: false }))],
-  [
-    'https://json-schema.org/draft/2020-12/schema',
-    withoutSlowKeyword(new Ajv2020({ validateFormats: false })),
-  ],
-] as const
+/** The address of whichever draft is the newest. Confluent's registry takes it for draft 4. */
+const NEWEST_DRAFT = /^https?:\/\/json-schema\.org\/schema#?$/
 
-/** Ajv compares each value of an `enum` with all others, and a repeated one does no harm. */
-function withoutSlowKeyword(checker: Ajv | Ajv2020): Ajv | Ajv2020 {
-  return checker.removeKeyword('uniqueItems').addKeyword('uniqueItems')
-}
-
-/**
- * JSON Schema. Schemas of draft 7 and 2020-12 are checked against their meta-schema, those of other
- * drafts are not.
- */
+/** JSON Schema, drafts 4, 6, 7, 2019-09 and 2020-12. */
 export const jsonSchema: SchemaFormat = {
-  parse(schema, references) {
-    const json = jsonOf(schema)
-    const others = new Map<string, SchemaDocument>()
-    for (const each of references) {
-      others.set(each.name, new SchemaDocument(jsonOf(each.schema), others))
-    }
-    return new JsonSchema(withoutLayout(schema), new SchemaDocument(json, others))
+  parse(schema, references, { isLenient = false } = {}) {
+    const json = jsonOf(schema, 'it')
+    const others = new Map(
+      references.map(({ name, schema: text }) => [name, jsonOf(text, `the reference ${name}`)]),
+    )
+    return new JsonSchema(withoutLayout(schema), json, others, isLenient)
   },
 }
 
 class JsonSchema implements ParsedSchema {
-  readonly document: SchemaDocument
   readonly text: string
+  readonly #json: ExactJson
+  readonly #others: ReadonlyMap<string, ExactJson>
+  readonly #parsed: ParsedDocuments
+  readonly #namesDraft: boolean
+  readonly #hasUnknownDialect: boolean
+  #inAnyDraft: Schema | undefined
+  #encoder: JsonEncoder | undefined
 
-  constructor(text: string, document: SchemaDocument) {
+  constructor(
+    text: string,
+    json: ExactJson,
+    others: ReadonlyMap<string, ExactJson>,
+    isLenient: boolean,
+  ) {
     this.text = text
-    this.document = document
+    this.#json = json
+    this.#others = others
+    const { $schema } = isExactObject(json) ? json : {}
+    const declared = declaredDraft(json)
+    const isNewest = typeof $schema === 'string' && NEWEST_DRAFT.test($schema)
+    this.#namesDraft = declared !== undefined
+    this.#hasUnknownDialect = $schema !== undefined && !this.#namesDraft && !isNewest
+    const documents = new Documents(json, others, declared ?? (isNewest ? 4 : 7))
+    this.#parsed = parseDocuments(documents, { isLenient, hasUnknownDialect: false })
   }
 
   get normalized(): string {
-    return exactText(sorted(parsedExactly(this.text) ?? null))
+    return exactText(sorted(this.#json))
   }
 
   get missing(): string | undefined {
-    return deadReference(this.document)
+    return this.#parsed.missing
   }
 
+  /**
+   * Without a draft that it knows, Confluent's registry assumes draft 7, and other validators obey
+   * every keyword. A change between such schemas must be compatible for both.
+   */
   problemsReading(writer: ParsedSchema): readonly string[] {
-    return writer instanceof JsonSchema
-      ? problemsReading(this.document.whole, writer.document.whole)
-      : ['TYPE_CHANGED: the earlier schema is not a JSON schema']
+    if (!(writer instanceof JsonSchema))
+      return ['TYPE_CHANGED: the earlier schema is not a JSON schema']
+    const problems = problemsReading(this.#parsed.schema, writer.#parsed.schema)
+    const isOpen =
+      !this.#namesDraft && !writer.#namesDraft && (this.#dependsOnDraft || writer.#dependsOnDraft)
+    return problems.length === 0 && isOpen
+      ? problemsReading(this.#withAllKeywords(), writer.#withAllKeywords())
+      : problems
   }
 
   toJson(data: Buffer): string {
     return data.toString('utf8')
   }
+
+  fromJson(json: string): Buffer {
+    this.#encoder ??= new JsonEncoder(this.#parsed.schema)
+    return this.#encoder.encode(json)
+  }
+
+  get #dependsOnDraft(): boolean {
+    return this.#parsed.dependsOnDraft || this.#hasUnknownDialect
+  }
+
+  #withAllKeywords(): Schema {
+    const options = { isLenient: true, hasUnknownDialect: this.#hasUnknownDialect }
+    this.#inAnyDraft ??= parseDocuments(
+      new Documents(this.#json, this.#others, ANY_DRAFT),
+      options,
+    ).schema
+    return this.#inAnyDraft
+  }
 }
 
-function jsonOf(text: string): Json {
-  const json = parsedJson(text)
-  if (json === undefined || !(isObject(json) || typeof json === 'boolean')) {
-    throw new InvalidSchema(`it is not a JSON object, or nested more than ${MAX_NESTED} deep`)
+function jsonOf(text: string, what: string): ExactJson {
+  try {
+    const json = parseExactJson(text)
+    if (isExactObject(json) || typeof json === 'boolean') return json
+  } catch (error) {
+    throw error instanceof SyntaxError ? new InvalidSchema(`${what} is ${error.message}`) : error
   }
-  const { $schema = DRAFT_7 } = isObject(json) ? json : {}
-  for (const [draft, checker] of CHECKERS) {
-    // Many schemas name it with https, or without the # at the end.
-    const isDraft = typeof $schema === 'string' && $schema.includes(draft.replace(/^\w+:/, ''))
-    if (isDraft && checker.validate(draft, json) !== true) {
-      throw new InvalidSchema(checker.errorsText(checker.errors, { dataVar: '#' }))
-    }
-  }
-  return json
+  throw new InvalidSchema(`${what} is not a JSON object`)
 }

@@ -139,7 +139,13 @@ describe('JSON Schema', () => {
       { anyOf: [{ type: 'string' }] },
       /SUM_TYPE_NARROWED/,
     ],
-    ['parts in allOf', closed(ab), { allOf: [closed(a), { properties: { b: ab.b } }] }],
+    ['parts in allOf', closed(ab), { allOf: [open(a), { properties: { b: ab.b } }] }],
+    [
+      'a closed part in allOf',
+      closed(ab),
+      { allOf: [closed(a), { properties: { b: ab.b } }] },
+      /PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL.*b/,
+    ],
     ['a schema that contains itself', tree, tree],
     ['a schema that demands itself', { allOf: [{ $ref: '#' }] }, { allOf: [{ $ref: '#' }] }],
     ['parts that exclude each other', { type: 'string' }, contradiction, /TYPE_NARROWED/],
@@ -206,7 +212,9 @@ describe('schemas that double', () => {
   it('in alternatives that contain themselves', () => {
     const schema = JSON.stringify({ title: 'a', anyOf: [{ $ref: '#' }, { type: 'string' }] })
     const parsed = formatOf('JSON').parse(schema, [])
-    expect(parsed.problemsReading(parsed)).toEqual([expect.stringMatching(/TOO_COMPLEX/)])
+    const number = formatOf('JSON').parse('{"type":"number"}', [])
+    expect(parsed.problemsReading(parsed)).toEqual([])
+    expect(parsed.problemsReading(number).join()).toMatch(/SUM_TYPE_NARROWED/)
   })
 })
 

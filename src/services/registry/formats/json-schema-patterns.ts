@@ -1,0 +1,105 @@
+import { compileRe2, type RE2JS, RE2JSException } from '../../../base/re2.ts'
+import type { Steps } from './json-schema-steps.ts'
+
+/** What compiling costs, in steps of a comparison. */
+const STEPS_PER_INSTRUCTION = 20
+const STEPS_PER_CHARACTER = 20
+/** A Unicode class, or a range beyond ASCII, whose case may have to be folded. */
+const STEPS_PER_WIDE_CLASS = 5_000
+const WIDE_CLASSES = /\\p|-(?:\\[xu]|[^\0-\x7f])/gi
+/** Matching takes at most the length of the text times the instructions, this many in a step. */
+const MATCHING_PER_STEP = 10
+/** Instructions of the patterns that are kept. */
+const MAX_KEPT = 200_000
+
+/** Not as a range, of which `compileRe2` allows few. */
+const EM_SPACES = String.fromCharCode(...Array.from({ length: 11 }, (_, index) => 0x2000 + index))
+const SPACES = String.raw`\t-\r \x{a0}\x{1680}${EM_SPACES}\x{2028}\x{2029}\x{202f}\x{205f}\x{3000}\x{feff}`
+const ANY = String.raw`\s\S`
+const TOKENS = /\\ud[89ab][\da-f]{2}\\ud[c-f][\da-f]{2}|\\u[\da-f]{4}|\\u\{[\da-f]{1,6}\}|\\?./gis
+
+/** Matches the patterns of schemas with RE2, which never backtracks. */
+export class Patterns {
+  readonly #compiled = new Map<string, RE2JS | undefined>()
+  #kept = 0
+
+  /** Undefined if RE2 cannot run the pattern: it has lookaround or backreferences, or is huge. */
+  matches(pattern: string, text: string, steps: Steps): boolean | undefined {
+    if (!this.#compiled.has(pattern)) this.#compile(pattern, steps)
+    const program = this.#compiled.get(pattern)
+    steps.take(1 + (text.length * (program?.programSize() ?? 0)) / MATCHING_PER_STEP)
+    return program?.matcher(text).find()
+  }
+
+  #compile(pattern: string, steps: Steps): void {
+    const wide = pattern.match(WIDE_CLASSES)?.length ?? 0
+    steps.take(pattern.length * STEPS_PER_CHARACTER + wide * STEPS_PER_WIDE_CLASS)
+    const program = compiled(pattern)
+    const size = program?.programSize() ?? 0
+    steps.take(size * STEPS_PER_INSTRUCTION)
+    this.#kept += size
+    if (this.#kept > MAX_KEPT) {
+      this.#compiled.clear()
+      this.#kept = size
+    }
+    this.#compiled.set(pattern, program)
+  }
+}
+
+/** Whether no text matches both, as far as their literal beginnings tell. */
+export function areDisjoint(left: string, right: string): boolean {
+  const [one, other] = [prefixOf(left), prefixOf(right)]
+  return !one.startsWith(other) && !other.startsWith(one)
+}
+
+function prefixOf(pattern: string): string {
+  if (pattern.includes('|')) return ''
+  const [, literal = '', repetition] = /^\^([\w:/@-]*)([*?{])?/.exec(pattern) ?? []
+  return repetition === undefined ? literal : literal.slice(0, -1)
+}
+
+function compiled(pattern: string): RE2JS | undefined {
+  try {
+    return compileRe2(translated(pattern))
+  } catch (error) {
+    if (error instanceof RE2JSException) return undefined
+    throw error
+  }
+}
+
+/** From ECMAScript's syntax, where RE2's differs or means something else. */
+function translated(pattern: string): string {
+  const tokens = pattern.match(TOKENS) ?? []
+  const result: string[] = []
+  /** Where the characters of the open class begin in the result. */
+  let classStart: number | undefined
+  for (const token of tokens) {
+    if (token.startsWith('\\u') && token.length > 2) result.push(codePoint(token))
+    else if (classStart === undefined) {
+      result.push(OUTSIDE_CLASSES.get(token) ?? token)
+      if (token === '[') classStart = result.length
+    } else if (token === ']') {
+      const inside = result.splice(classStart).join('')
+      result.push(inside === '^' ? ANY : inside || `^${ANY}`, ']')
+      classStart = undefined
+    } else result.push(INSIDE_CLASSES.get(token) ?? token)
+  }
+  return result.join('')
+}
+
+const OUTSIDE_CLASSES = new Map([
+  ['.', String.raw`[^\n\r\x{2028}\x{2029}]`],
+  ['\\s', `[${SPACES}]`],
+  ['\\S', `[^${SPACES}]`],
+])
+const INSIDE_CLASSES = new Map([
+  ['[', '\\['],
+  ['\\b', '\\x08'],
+  ['\\s', SPACES],
+])
+
+function codePoint(token: string): string {
+  const units = (token.match(/[\da-f]+/gi) ?? []).map((hex) => Number.parseInt(hex, 16))
+  const code = units.length === 1 ? units[0] : String.fromCharCode(...units).codePointAt(0)
+  return `\\x{${code?.toString(16)}}`
+}

@@ -1,0 +1,55 @@
+import { getOrMake } from '../../../base/get-or-make.ts'
+
+export type Problems = readonly string[]
+
+interface Entry {
+  /** Undefined while the check runs. */
+  problems: Problems | undefined
+  /** How far inside the value the check began. */
+  readonly level: number
+  isAssumed: boolean
+}
+
+/**
+ * The results of checks, for schemas that contain themselves. A check that meets itself further
+ * inside the value may assume its own success: that is induction over the size of values.
+ */
+export class Results<Subject> {
+  readonly #entries = new Map<Subject, Map<number, Entry>>()
+  /** The successes in their order, to take back those that rest on a false assumption. */
+  readonly #successes: (readonly [Map<number, Entry>, number])[] = []
+  #level = 0
+
+  /** `circular` is the result of a check that meets itself at the same value. */
+  of(
+    subject: Subject,
+    question: number,
+    check: () => Problems,
+    circular: () => Problems,
+  ): Problems {
+    const entries = getOrMake(this.#entries, subject, () => new Map<number, Entry>())
+    const known = entries.get(question)
+    if (known?.problems !== undefined) return known.problems
+    if (known !== undefined) {
+      if (known.level === this.#level) return circular()
+      known.isAssumed = true
+      return []
+    }
+    const entry: Entry = { problems: undefined, level: this.#level, isAssumed: false }
+    entries.set(question, entry)
+    const before = this.#successes.length
+    entry.problems = check()
+    if (entry.problems.length === 0) this.#successes.push([entries, question])
+    else if (entry.isAssumed)
+      for (const [map, key] of this.#successes.splice(before)) map.delete(key)
+    return entry.problems
+  }
+
+  /** Runs checks about a property or an item. */
+  inMember<Result>(run: () => Result): Result {
+    this.#level++
+    const result = run()
+    this.#level--
+    return result
+  }
+}
