@@ -77,8 +77,8 @@ function comparable(base64: string | undefined, registry: Registry): JsonValue {
   return toJson(FileSchema, file, { registry })
 }
 
-const parsed = (schema: string, common: string) =>
-  protobuf.parse(schema, [{ name: 'common.proto', schema: common }])
+const referenceTo = (schema: string) => [{ name: 'common.proto', schema }]
+const parsed = (schema: string, common: string) => protobuf.parse(schema, referenceTo(common))
 
 function forAll(test: string, body: (files: ProtoFiles) => void): Promise<void> {
   return check('admin', test, async () => {
@@ -101,6 +101,7 @@ await forAll('a text and the descriptor of protoc are one schema', (files) => {
   const { main, common } = compiled(files)
   equal(parsed(main, common).normalized, parsed(files.main, files.common).normalized)
   equal(protoTokens(common), protoTokens(files.common))
+  equal(protoTokens(main, referenceTo(common)), protoTokens(files.main, referenceTo(files.common)))
 })
 
 await forAll('protoc reads a normalized text as the same schema', (files) => {

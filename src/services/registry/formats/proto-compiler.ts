@@ -2,10 +2,11 @@ import { InvalidSchema, type ReferencedSchema } from './format.ts'
 import { checkFile } from './proto-checks.ts'
 import { isDescriptor, parseDescriptor } from './proto-descriptor-reader.ts'
 import { applyFeatures } from './proto-features.ts'
-import { type ProtoFile, quoted } from './proto-file.ts'
+import { fieldsIn, messagesIn, type ProtoFile, quoted } from './proto-file.ts'
 import { Options } from './proto-options.ts'
 import { parseProto } from './proto-parser.ts'
 import { Symbols } from './proto-symbols.ts'
+import { hasType } from './proto-wire.ts'
 import { wellKnownFiles } from './well-known-types.ts'
 
 /** A file whose names are resolved. */
@@ -32,6 +33,7 @@ export function compile(
   const file = read(OWN_NAME, schema, isLenient)
   const others = references.map(readReference)
   const symbols = new Symbols([...others, file], builtInSymbols)
+  for (const each of isLenient ? [...others, file] : others) guessTypes(each, symbols)
   for (const each of others) complete(each, symbols)
   const options = complete(file, symbols)
   if (!isLenient) checkFile(file, symbols)
@@ -55,6 +57,17 @@ function readReference({ name, schema }: ReferencedSchema): ProtoFile {
     if (!(error instanceof InvalidSchema)) throw error
     throw new InvalidSchema(`the reference ${quoted(name)}: ${error.message}`)
   }
+}
+
+/** protobufjs finds a type by its plain name anywhere, and stored schemas may rely on it. */
+function guessTypes(file: ProtoFile, symbols: Symbols): void {
+  const unresolved = fieldsIn(file).filter((field) => !hasType(field))
+  // The name may also be that of a type in an import that is not at hand.
+  const hasImports = file.imports.every(({ path }) => symbols.file(path) !== undefined)
+  if (unresolved.length === 0 || !hasImports) return
+  const types = messagesIn(file).flatMap(({ messages, enums }) => [...messages, ...enums])
+  const byName = new Map(types.toReversed().map((type) => [type.name, type]))
+  for (const field of unresolved) field.type = byName.get(field.typeName)
 }
 
 /**

@@ -16,7 +16,7 @@ const DEFAULTS: Readonly<Record<string, Features>> = {
   proto3: { field_presence: 'IMPLICIT' },
 }
 
-/** Notes in each field and enum what the syntax, its label and the options around it mean for it. */
+/** Notes in each field and enum what the syntax, its label and the options around it mean. */
 export function applyFeatures(file: ProtoFile): void {
   applyInside(file, inherited(DEFAULTS[file.syntax] ?? {}, file))
 }

@@ -33,6 +33,7 @@ export const SCALARS: ReadonlyMap<string, number> = new Map([
 export const EDITIONS: ReadonlyMap<string, number> = new Map([
   ['2023', 1000],
   ['2024', 1001],
+  ['2026', 1002],
 ])
 
 export type Constant =
@@ -203,6 +204,10 @@ export function mapOf({ type, label }: Field): { key: Field; value: Field } | un
 
 export function byNumber(left: { number: number }, right: { number: number }): number {
   return left.number - right.number
+}
+
+export function compared(left: string, right: string): number {
+  return left < right ? -1 : Number(left > right)
 }
 
 /** The name in JSON of a field without the option `json_name`. */

@@ -3,7 +3,9 @@ import { InvalidSchema } from './format.ts'
 import {
   type Constant,
   type Container,
+  compared,
   type Element,
+  type Enum,
   type Field,
   MAX_WRITTEN,
   type Message,
@@ -54,6 +56,7 @@ export class Options {
   readonly #symbols: Symbols
   readonly #values = new Map<Element, Values>()
   readonly #extensions = new Set<Field>()
+  readonly #types = new Map<Kind, Message | Enum | undefined>()
   #size = 0
 
   constructor(file: ProtoFile, symbols: Symbols) {
@@ -87,7 +90,9 @@ export class Options {
   #interpretAll(elements: readonly Element[], kind: Kind, container: Container): void {
     for (const element of elements) {
       if (element.options.length === 0 && element.encodedOptions === undefined) continue
-      const type = this.#symbols.type(`.google.protobuf.${kind}Options`)
+      const type = getOrMake(this.#types, kind, () =>
+        this.#symbols.type(`.google.protobuf.${kind}Options`),
+      )
       if (type?.kind === 'message') this.#interpret(element, type, this.#symbols.scopeOf(container))
     }
   }
@@ -180,7 +185,7 @@ export class Options {
       return list.map((value): Option => {
         this.#count(name)
         if (!(value instanceof Map)) return { name, value: constantOf(field, value) }
-        return { name, value: { kind: 'message', fields: this.#optionsOf(value).sort(byName) } }
+        return { name, value: { kind: 'message', fields: this.#optionsOf(value).sort(byKey) } }
       })
     })
   }
@@ -191,7 +196,7 @@ export class Options {
     const name = extension ? `[${extension.fullName}]` : given
     this.#count(name)
     if (value.kind !== 'message') return { name, value }
-    const fields = value.fields.map((each) => this.#uninterpreted(each, scope)).sort(byName)
+    const fields = value.fields.map((each) => this.#uninterpreted(each, scope)).sort(byKey)
     return { name, value: { kind: 'message', fields } }
   }
 
@@ -249,8 +254,12 @@ function constantOf({ type, typeName }: Field, value: Scalar): Constant {
 
 /** Confluent's order, in which the brackets of a custom option do not count. */
 export function byName(left: Option, right: Option): number {
-  const [first, second] = [bare(left.name), bare(right.name)]
-  return first < second ? -1 : Number(first > second)
+  return compared(bare(left.name), bare(right.name))
+}
+
+/** Inside a value they do. */
+function byKey(left: Option, right: Option): number {
+  return compared(left.name, right.name)
 }
 
 function bare(name: string): string {

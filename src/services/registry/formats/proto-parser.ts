@@ -24,13 +24,16 @@ import { textOf } from './proto-literals.ts'
 import { readOption, readOptionList } from './proto-option-parser.ts'
 import { Tokenizer } from './proto-tokenizer.ts'
 
+type Place = Pick<Field, 'oneof' | 'extendeeName'>
+
 const LABELS: readonly Label[] = ['optional', 'required', 'repeated']
 const IMPORT_MODIFIERS = ['public', 'weak', 'option'] as const
 const VISIBILITIES = ['export', 'local'] as const
 
 /**
  * Reads the text of a .proto file: what protoc reads, and what Confluent's parser (Wire) lets pass
- * besides. Names are neither checked nor resolved. Throws `InvalidSchema`.
+ * besides. Names are neither checked nor resolved. `isLenient` adds what protobufjs lets pass,
+ * which stored schemas may have. Throws `InvalidSchema`.
  */
 export function parseProto(name: string, text: string, isLenient: boolean): ProtoFile {
   return new Parser(text, isLenient).file(name, text)
@@ -120,7 +123,7 @@ class Parser {
     const tokens = this.#tokens
     if (!this.#takeKeyword('option')) return false
     readOption(tokens, options)
-    tokens.expect(';')
+    if (!this.#isLenient) tokens.expect(';')
     return true
   }
 
@@ -133,6 +136,7 @@ class Parser {
   #block(readStatement: () => void): void {
     const tokens = this.#tokens
     const { at } = tokens
+    if (this.#isLenient && tokens.take(';')) return
     tokens.expect('{')
     tokens.nested(() => {
       while (!tokens.take('}')) {
@@ -168,7 +172,7 @@ class Parser {
     if (message.fields.length > before) message.oneofs.push(oneof)
   }
 
-  #field(container: Container, place: Pick<Field, 'oneof' | 'extendeeName'>): Field {
+  #field(container: Container, place: Place): Field {
     const tokens = this.#tokens
     const { at } = tokens
     const label = LABELS.find((each) => tokens.take(each))
@@ -178,29 +182,46 @@ class Parser {
     tokens.expect('=')
     const number = tokens.integer('the number of a field')
     const options = this.#fieldOptions()
-    const field: Field = { at, name, number, label, typeName, ...options, ...place }
-    const problem = this.#labelProblem(field, entryFields !== undefined)
+    const problem = this.#labelProblem(label, entryFields !== undefined, place)
     if (problem !== undefined && !this.#isLenient) {
       throw tokens.invalid(`the field ${quoted(name)} ${problem}`, at)
     }
+    const rest = { at, number, ...options, ...place }
     if (typeName === 'group' && tokens.token === '{') {
       const type = this.#messageBody({ at, isImplicit: true, ...emptyMessage(name) })
       container.messages.push(type)
-      return { ...field, name: name.toLowerCase(), typeName: name, type, isGroup: true }
+      return { name: name.toLowerCase(), label, typeName: name, type, isGroup: true, ...rest }
     }
-    tokens.expect(';')
-    if (entryFields === undefined) return field
+    this.#end()
+    if (entryFields === undefined) return { name, label, typeName, ...rest }
     const entry = emptyMessage(`${camelCase(`_${name}`)}Entry`)
-    const type = { ...entry, at, fields: entryFields, isImplicit: true, isMapEntry: true }
+    const type: Message = { at, isImplicit: true, isMapEntry: true, ...entry }
+    type.fields.push(...entryFields)
     type.options.push({ name: 'map_entry', value: { kind: 'word', text: 'true' } })
     // As in protoc, the features of a map also hold for its keys and values.
-    const features = field.options.filter((each) => each.name === 'features')
+    const features = options.options.filter((each) => each.name === 'features')
     for (const each of entryFields) each.options = features
     container.messages.push(type)
-    return { ...field, label: 'repeated', typeName: type.name, type }
+    return { name, label: 'repeated', typeName: type.name, type, ...rest }
   }
 
-  #labelProblem({ label, oneof, extendeeName }: Field, isMap: boolean): string | undefined {
+  /** Ends a statement. A stored schema may have a block of options there, as protobufjs allows. */
+  #end(): void {
+    if (!this.#isLenient || this.#tokens.token !== '{') this.#tokens.expect(';')
+    else this.#optionBlock({ name: '', options: [] })
+  }
+
+  #optionBlock(element: Element): void {
+    this.#block(() => {
+      if (!this.#option(element)) throw this.#tokens.unexpected('"option" or "}"')
+    })
+  }
+
+  #labelProblem(
+    label: Label | undefined,
+    isMap: boolean,
+    { oneof, extendeeName }: Place,
+  ): string | undefined {
     if (isMap && (oneof ?? extendeeName) !== undefined) {
       return 'is a map, which can be neither in a oneof nor an extension'
     }
@@ -245,6 +266,7 @@ class Parser {
       else if (/^[A-Za-z_]/.test(tokens.token)) reservedNames.push(tokens.next())
       else reservedRanges.push(this.#range(max))
     } while (tokens.take(','))
+    if (this.#isLenient) readOptionList(tokens)
     tokens.expect(';')
   }
 
@@ -277,7 +299,7 @@ class Parser {
       tokens.expect('=')
       const number = tokens.integer('the number of a value')
       type.values.push({ at, name, number, options: readOptionList(tokens) })
-      tokens.expect(';')
+      this.#end()
     })
     return type
   }
@@ -296,11 +318,7 @@ class Parser {
     tokens.expect('returns')
     const method = { input, output: this.#methodType(), ...named }
     if (tokens.token !== '{') tokens.expect(';')
-    else {
-      this.#block(() => {
-        if (!this.#option(method)) throw tokens.unexpected('"option" or "}"')
-      })
-    }
+    else this.#optionBlock(method)
     return method
   }
 

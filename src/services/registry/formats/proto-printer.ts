@@ -4,6 +4,7 @@ import {
   byNumber,
   type Container,
   camelCase,
+  compared,
   type Element,
   type Enum,
   type Field,
@@ -28,7 +29,7 @@ import { byName, defaultOf } from './proto-options.ts'
 /**
  * - `readable`: for clients that read only text.
  * - `normalized`: as Confluent's `normalize`, with imports, fields and values in order.
- * - `key`: only to be compared, for a file that was compiled without its references.
+ * - `key`: only to be compared, also for a file that was compiled without its references.
  */
 export type Form = 'readable' | 'normalized' | 'key'
 
@@ -350,8 +351,4 @@ function literal(text: string): string {
 
 function byStart(left: Range, right: Range): number {
   return left.from - right.from
-}
-
-function compared(left: string, right: string): number {
-  return left < right ? -1 : Number(left > right)
 }

@@ -16,7 +16,7 @@ export function isName(name: string): boolean {
 /** Reads the tokens of a .proto file, in one pass. All methods throw `InvalidSchema`. */
 export class Tokenizer {
   readonly #text: string
-  readonly #space: RegExp
+  readonly #isLenient: boolean
   #end = 0
   #depth = 0
   /** The next token, which is empty at the end. A string has its quotes. */
@@ -26,7 +26,7 @@ export class Tokenizer {
 
   constructor(text: string, isLenient: boolean) {
     this.#text = text
-    this.#space = isLenient ? ANY_SPACE : SPACE
+    this.#isLenient = isLenient
     this.next()
   }
 
@@ -80,11 +80,12 @@ export class Tokenizer {
     const sign = this.take('-') ? '-' : ''
     const value = integerOf(sign + this.token)
     if (value === undefined) throw this.unexpected(what)
-    if (BigInt.asIntN(32, value) !== value) {
+    const int32 = BigInt.asIntN(32, value)
+    if (int32 !== value && !this.#isLenient) {
       throw this.invalid(`${quoted(sign + this.token)} is too large for ${what}`)
     }
     this.next()
-    return Number(value)
+    return Number(int32)
   }
 
   /** Strings in a row are one. */
@@ -121,7 +122,7 @@ export class Tokenizer {
   #afterLayout(start: number): number {
     const text = this.#text
     for (let at = start; ; ) {
-      at = this.#after(this.#space, at)
+      at = this.#after(this.#isLenient ? ANY_SPACE : SPACE, at)
       if (text.startsWith('//', at)) at = this.#after(REST_OF_LINE, at)
       else if (text.startsWith('/*', at)) {
         const end = text.indexOf('*/', at + 2)

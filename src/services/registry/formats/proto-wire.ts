@@ -12,7 +12,7 @@ import {
 import type { Symbols } from './proto-symbols.ts'
 
 // Messages in the binary format. The decoders of protobufjs and protobuf-es spend time on every
-// field of a type for each message, also on those that it does not have; this one only on its bytes.
+// field of a type for each message, also on absent ones; this one only on its bytes.
 
 /** Integers and enums are `bigint`, and strings are bytes. */
 export type Scalar = bigint | number | boolean | Uint8Array

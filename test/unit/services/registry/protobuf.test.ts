@@ -103,6 +103,17 @@ describe('a Protobuf file', () => {
     expect(attempt).toThrow(message)
   })
 
+  it.each([
+    'message M { N a = 1; } message Other { message N {} }',
+    'option a = { b: 1 } message M { M a = 1 { option c = 2; } }',
+    'message M { M a = 1; reserved 5 [a = 1]; } message N; enum E { A = 0xFFFFFFFF; }',
+    'message\u00a0M { M a = 1; }',
+  ])('opens if it is stored as %j, which protobufjs reads', (body) => {
+    expect(() => parse(proto3(body))).toThrow(InvalidSchema)
+    const schema = protobuf.parse(proto3(body), [], { isLenient: true })
+    expect(schema.toJson(Buffer.of(0, 10, 0))).toBe('{"a":{}}')
+  })
+
   it('opens with faults if it is stored or imported', () => {
     const text = 'message M { int32 a-b = 1; Gone c = 2; }'
     expect(() => parse(text)).toThrow('unless the file begins with syntax = "proto3"')
@@ -158,7 +169,7 @@ describe('Protobuf schemas are the same', () => {
       'option (level) = 2;',
     ].map(proto3)
     const descriptors = texts.slice(3).map((text) => parse(text, { rules }).serialized ?? '')
-    expect(new Set([...texts, ...descriptors].map(protoTokens)).size).toBe(7)
+    expect(new Set([...texts, ...descriptors].map((each) => protoTokens(each))).size).toBe(7)
   })
 
   it('once they are normalized', () => {
