@@ -20,7 +20,9 @@ function recordLine({ partition, offset, key, value }: StoredRecord): string {
 
 function bytesText(bytes: Buffer | null): string {
   if (bytes === null) return 'null'
-  const text = bytes.toString('utf8', 0, SHOWN_CHARACTERS * 4).replace(/\p{Cc}/gu, '.')
+  const text = bytes
+    .toString('utf8', 0, SHOWN_CHARACTERS * 4)
+    .replace(/[\p{Cc}\p{Bidi_Control}]/gu, '.')
   return text.length > SHOWN_CHARACTERS ? `${text.slice(0, SHOWN_CHARACTERS)}…` : text
 }
 

@@ -1,4 +1,5 @@
 import { pino } from 'pino'
+import { escapeControlsInLines } from '../base/escape-controls.ts'
 import type { Logger } from '../env/env.ts'
 import { quietLogger } from '../env/quiet-logger.ts'
 import type { BrokerLogger, LogLevel } from './contract.ts'
@@ -12,5 +13,6 @@ export function loggerOf({
   // Even a silent pino takes time at the start, and at the end of the process, where each instance
   // flushes the standard output.
   if (logger === 'silent') return quietLogger
-  return typeof logger === 'string' ? pino({ level: logger }) : logger
+  if (typeof logger !== 'string') return logger
+  return pino({ level: logger, hooks: { streamWrite: escapeControlsInLines } })
 }

@@ -1,3 +1,4 @@
+import { escapeControlsInLines } from '../../base/escape-controls.ts'
 import type { Logger } from '../../env/env.ts'
 import type { ProcessLog } from '../../env/node/logger.ts'
 import { explain } from '../failure.ts'
@@ -14,6 +15,7 @@ export const openLogs = new Set<ProcessLog>()
 export function fail(error: unknown): never {
   for (const log of openLogs) log.flush()
   const stack = error instanceof Error ? error.stack : String(error)
-  process.stderr.write(`ottla: ${explain(error) ?? `unexpected failure: ${stack}`}\n`)
+  const reason = explain(error) ?? `unexpected failure: ${stack}`
+  process.stderr.write(`ottla: ${escapeControlsInLines(reason)}\n`)
   process.exit(1)
 }

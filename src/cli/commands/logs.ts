@@ -11,6 +11,7 @@ export async function logs(command: LogsCommand): Promise<void> {
   endWithReader()
   const code = await logsCommand(command, {
     disk: new NodeDisk(),
+    isTerminal: isatty(STDOUT),
     style: styleFor(wantsColour(isatty(STDOUT), process.env)),
     // On an error the promise stays pending: the reader has gone or the disk is full, and the
     // process ends.

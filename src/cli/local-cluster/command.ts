@@ -1,3 +1,4 @@
+import { escapeControlsInLines } from '../../base/escape-controls.ts'
 import type { Clock } from '../../env/env.ts'
 import type { ClusterCommand, ClusterOptions } from '../cluster-options.ts'
 import { UsageError } from '../usage-error.ts'
@@ -36,7 +37,7 @@ export async function clusterCommand(
   const control = new RemoteControl(world.disk, command.dataDir)
   if (command.name === 'cluster status') {
     const health = healthOf(await control.status())
-    const json = `${JSON.stringify(health, null, 2)}\n`
+    const json = `${escapeControlsInLines(JSON.stringify(health, null, 2))}\n`
     terminal.write(command.output === 'json' ? json : statusPage(terminal.paint, health, []))
     return health.health === 'unavailable' ? 1 : 0
   }

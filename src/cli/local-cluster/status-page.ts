@@ -1,3 +1,4 @@
+import { escapeControls } from '../../base/escape-controls.ts'
 import { SERVICES } from '../../launch/table.ts'
 import { counted } from '../logs/words.ts'
 import type { Style } from '../style.ts'
@@ -12,8 +13,8 @@ export function statusPage(paint: Paint, health: ClusterHealth, events: readonly
   const heads = ['node', 'address', ...(hasRacks ? ['rack'] : []), 'state', 'leads', '']
   const rows = nodes.map((node) => [
     String(node.id),
-    node.address,
-    ...(hasRacks ? [node.rack ?? ''] : []),
+    escapeControls(node.address),
+    ...(hasRacks ? [escapeControls(node.rack ?? '')] : []),
     node.state,
     node.inService ? String(node.leads) : '',
     controllerId === node.id ? 'controller' : '',
@@ -28,8 +29,10 @@ export function statusPage(paint: Paint, health: ClusterHealth, events: readonly
     paint.dim(line(heads)),
     ...rows.map((row, index) => coloured(paint, nodes[index], line(row))),
     '',
-    ...[...summary(health), ...serviceLines(health)].map((text) => `  ${text}`),
-    ...(events.length === 0 ? [] : ['', ...events.map((event) => `  ${paint.dim(event)}`)]),
+    ...[...summary(health), ...serviceLines(health)].map((text) => `  ${escapeControls(text)}`),
+    ...(events.length === 0
+      ? []
+      : ['', ...events.map((event) => `  ${paint.dim(escapeControls(event))}`)]),
     '',
   ].join('\n')
 }

@@ -1,4 +1,5 @@
 import { dirname, resolve } from 'node:path'
+import { escapeControlsInLines } from '../../base/escape-controls.ts'
 import { partitionFoldersAt } from '../../broker/log/inspection/partition-folders.ts'
 import {
   type PartitionReport,
@@ -18,13 +19,17 @@ export interface LogsWorld {
   readonly disk: Disk
   readonly style: Style
   readonly write: Write
+  /** Whether the output is a terminal. Default: no. */
+  readonly isTerminal?: boolean
 }
 
 const INDEX_INTERVAL_BYTES = 4096
 
 /** Runs `ottla logs …` or `ottla kafka-dump-log`. Resolves to the exit code. */
 export async function logsCommand(command: LogsCommand, world: LogsWorld): Promise<number> {
-  const out = new Output(world.write)
+  // Kafka's tool prints keys and values as they are, and has no colours.
+  const isEscaped = command.name === 'kafka-dump-log' && world.isTerminal === true
+  const out = new Output((text) => world.write(isEscaped ? escapeControlsInLines(text) : text))
   try {
     switch (command.name) {
       case 'kafka-dump-log':
@@ -126,7 +131,7 @@ async function repair(
       for (const { file, text, isDone } of done) {
         await out.line(`  ${isDone ? 'done' : 'LEFT'}  ${file}: ${text}`)
       }
-      repairs.push(...done)
+      for (const each of done) repairs.push(each)
     }
   } finally {
     for (const lock of locks) lock.release()

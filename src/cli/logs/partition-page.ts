@@ -1,4 +1,5 @@
 import { basename } from 'node:path'
+import { escapeControls } from '../../base/escape-controls.ts'
 import { fileName } from '../../broker/log/file-names.ts'
 import { reportPartition } from '../../broker/log/inspection/partition-report.ts'
 import type { SegmentReport } from '../../broker/log/inspection/segment-report.ts'
@@ -112,9 +113,9 @@ function recordText(bytes: Buffer, at: number, cursor: RecordCursor): string {
   ].join('')
 }
 
-/** Quotes a text, which escapes control characters that would affect the terminal. */
+/** Quotes a text, and escapes the control characters that would affect a terminal. */
 function shown(bytes: Buffer | string | null): string {
-  return bytes === null ? 'null' : JSON.stringify(bytes.toString())
+  return bytes === null ? 'null' : escapeControls(JSON.stringify(bytes.toString()))
 }
 
 function batchText({ bytes, at, position, size }: SegmentWalk): string {

@@ -1,4 +1,5 @@
 import { errorText } from '../../base/error-text.ts'
+import { escapeControls, escapeControlsInLines } from '../../base/escape-controls.ts'
 import { clientSettings } from '../../client/client-settings.ts'
 import type { ClientWorld } from '../../client/dial.ts'
 import { KafkaClient } from '../../client/kafka-client.ts'
@@ -8,6 +9,7 @@ import type { Terminal } from '../../env/terminal.ts'
 import { UsageError } from '../usage-error.ts'
 import { keyValues } from './key-values.ts'
 import { linesOf } from './lines.ts'
+import { printable } from './printable.ts'
 import { ToolFailure } from './tool-failure.ts'
 
 export interface ToolWorld extends ClientWorld {
@@ -38,7 +40,19 @@ export class ToolContext {
 
   /** Prints a line to standard output. Can be called without `this`. */
   readonly print = (line: string): void => {
-    this.world.terminal.write(`${line}\n`)
+    this.terminal.write(printable(this.terminal, `${line}\n`))
+  }
+
+  /**
+   * Prepares a name or a row of a table for standard output: on a terminal it stays on one line.
+   * Can be called without `this`.
+   */
+  readonly shown = (text: string): string =>
+    this.terminal.isInteractive ? escapeControls(text) : text
+
+  /** Prints a line to standard error. It may quote clients. Can be called without `this`. */
+  readonly complain = (line: string): void => {
+    this.terminal.complain(`${escapeControlsInLines(line)}\n`)
   }
 
   /** Throws `ToolFailure`. */
@@ -103,7 +117,7 @@ export class ToolContext {
       waiting: ({ message }) => {
         if (isTold || clock.monotonicMs() - startMs < SILENCE_MS) return
         isTold = true
-        this.terminal.complain(`still trying: ${message}\n`)
+        this.complain(`still trying: ${message}`)
       },
     })
     return this.#client

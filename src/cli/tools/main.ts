@@ -1,3 +1,4 @@
+import { escapeControlsInLines } from '../../base/escape-controls.ts'
 import { version } from '../../base/version.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 import { NodeNetwork } from '../../env/node/network.ts'
@@ -19,7 +20,7 @@ runTool(terminal.args, world).then(
   (code) => terminal.exit(code),
   (error: unknown) => {
     const stack = error instanceof Error ? error.stack : String(error)
-    terminal.complain(`ottla: unexpected failure: ${stack}\n`)
+    terminal.complain(`ottla: unexpected failure: ${escapeControlsInLines(stack ?? '')}\n`)
     terminal.exit(1)
   },
 )

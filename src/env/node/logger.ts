@@ -1,4 +1,5 @@
 import { type Logger as PinoLogger, pino } from 'pino'
+import { escapeControlsInLines } from '../../base/escape-controls.ts'
 import type { Logger } from '../env.ts'
 import type { LogLevels } from '../log-levels.ts'
 import { LineWriter } from './line-writer.ts'
@@ -21,6 +22,9 @@ export class ProcessLog {
 
   constructor(options: LogOptions) {
     const writer = new LineWriter(options.fileDescriptor)
+    // JSON, too, ends up on terminals, as with `docker logs`.
+    const formatted = (line: string) =>
+      options.format === 'json' ? escapeControlsInLines(line) : prettyLine(line, options.hasColour)
     const logger: PinoLogger = pino(
       {
         level: options.level,
@@ -28,9 +32,7 @@ export class ProcessLog {
         timestamp: pino.stdTimeFunctions.isoTime,
         formatters: { level: (level) => ({ level }) },
       },
-      options.format === 'json'
-        ? writer
-        : { write: (line) => writer.write(prettyLine(line, options.hasColour)) },
+      { write: (line) => writer.write(formatted(line)) },
     )
     this.levels = new PinoLevels(logger)
     this.logger = logger

@@ -1,3 +1,5 @@
+import { escapeControls } from '../../base/escape-controls.ts'
+
 const COLOURS: Readonly<Record<string, number>> = {
   trace: 90,
   debug: 90,
@@ -17,7 +19,7 @@ export function prettyLine(json: string, hasColour: boolean): string {
   const clock = paint(90, localTime(time))
   const label = paint(COLOURS[level] ?? 0, String(level).padEnd(5))
   const rest = Object.entries(fields).map(
-    ([name, value]) => ` ${paint(90, `${name}=`)}${printed(value)}`,
+    ([name, value]) => ` ${paint(90, `${escapeControls(name)}=`)}${printed(value)}`,
   )
   return `${clock} ${label} ${escapeControls(String(msg ?? ''))}${rest.join('')}${printedError(err)}\n`
 }
@@ -29,7 +31,7 @@ function localTime(time: string): string {
   return `${clock}.${String(date.getMilliseconds()).padStart(3, '0')}`
 }
 
-/** JSON escapes all control characters that affect a terminal, except C1. */
+/** JSON leaves C1 controls and bidirectional overrides as they are. */
 function printed(value: unknown): string {
   if (typeof value === 'string' && /^[\w.:/@-]+$/.test(value)) return value
   return escapeControls(JSON.stringify(value) ?? '')
@@ -42,10 +44,4 @@ function printedError(error: unknown): string {
     .split('\n')
     .map((line) => `\n    ${escapeControls(line.trim())}`)
     .join('')
-}
-
-function escapeControls(text: string): string {
-  return text.replace(/\p{Cc}/gu, (character) => {
-    return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
-  })
 }

@@ -29,6 +29,13 @@ function lines(): string[] {
 }
 
 describe('the log of the process', () => {
+  it('escapes in JSON what a terminal would obey', async () => {
+    const log = createLog('json')
+    log.logger.warn({ groupId: '\u009b2J\u202e' }, 'odd')
+    await log.drain(10_000)
+    expect(lines()[0]).toContain('"groupId":"\\u009b2J\\u202e"')
+  })
+
   it('is JSON with level, time and fields, without pid and host', async () => {
     const log = createLog('json')
     log.logger.child({ room: 'log' }).warn({ waitMs: 5 }, 'disk is slow')
@@ -163,7 +170,7 @@ describe('prettyLine', () => {
   })
 
   it('escapes control characters that affect a terminal', () => {
-    const nasty = '\u001b[2J\u009b31m\nfake line'
+    const nasty = '\u001b[2J\u009b31m\u202e\nfake line'
     const json = JSON.stringify({
       level: 'info',
       time,
@@ -174,6 +181,7 @@ describe('prettyLine', () => {
     const text = prettyLine(json, false)
     expect(text).not.toContain('\u001b')
     expect(text).not.toContain('\u009b')
+    expect(text).not.toContain('\u202e')
     expect(text.split('\n').filter((line) => line.startsWith('fake'))).toEqual([])
   })
 })

@@ -47,8 +47,9 @@ export function javaDouble(value: number): string {
 export function table(
   headers: readonly string[],
   rows: readonly (readonly (string | number)[])[],
+  shown = (text: string) => text,
 ): string {
-  const lines = [headers, ...rows].map((cells) => cells.map(String))
+  const lines = [headers, ...rows].map((cells) => cells.map((cell) => shown(String(cell))))
   const widths = headers.map((_, index) =>
     widthOf(
       0,

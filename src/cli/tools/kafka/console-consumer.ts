@@ -5,6 +5,7 @@ import type { Start } from '../../../client/starting-points.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
+import { printable } from '../printable.ts'
 import { connectionOptions, type KafkaTool } from './kafka-tool.ts'
 import { messageFormatter } from './message-formatter.ts'
 import { topicsOf } from './topic-filter.ts'
@@ -119,7 +120,7 @@ async function print(
       consumer.passed(record)
     }
     count += taken.length
-    if (lines.length > 0) terminal.write(Buffer.concat(lines))
+    if (lines.length > 0) terminal.write(printable(terminal, Buffer.concat(lines)))
     const nowMs = clock.monotonicMs()
     if (taken.length > 0) lastMs = nowMs
     if (timeoutMs >= 0 && nowMs - lastMs > timeoutMs) {

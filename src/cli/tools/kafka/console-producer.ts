@@ -87,7 +87,7 @@ export const command: KafkaTool = {
           const { delivery } = await producer.send({ topic, ...toRecord(line, number) })
           const reported = delivery.catch((error: unknown) => {
             const why = errorText(error)
-            terminal.complain(`ERROR Error when sending message to topic ${topic}: ${why}\n`)
+            context.complain(`ERROR Error when sending message to topic ${topic}: ${why}`)
           })
           if (options.has('sync')) await reported
         }

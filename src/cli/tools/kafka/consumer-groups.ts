@@ -110,7 +110,7 @@ async function groupsOf(client: KafkaClient, options: ParsedOptions): Promise<re
 async function list(
   client: KafkaClient,
   options: ParsedOptions,
-  { print }: ToolContext,
+  { print, shown }: ToolContext,
 ): Promise<void> {
   const states = statesOf(options, STATES)
   const types = wordsOf(options.one('type')).map((type) => type.toLowerCase())
@@ -118,7 +118,7 @@ async function list(
   const hasType = options.has('type')
   const hasState = options.has('state')
   if (!hasType && !hasState) {
-    for (const { groupId } of groups) print(groupId)
+    for (const { groupId } of groups) print(shown(groupId))
     return
   }
   const ids = groups.map(({ groupId }) => groupId)
@@ -127,7 +127,7 @@ async function list(
     { title: 'TYPE', width: 20, isShown: hasType, cell: ({ type }) => capitalized(type) },
     { title: 'STATE', width: 20, isShown: hasState, cell: ({ state }) => state },
   ]
-  for (const line of grid(columns, groups)) print(line)
+  for (const line of grid(columns, groups)) print(shown(line))
 }
 
 const STATES = [
@@ -151,29 +151,30 @@ async function describe(
   if (options.has('state')) {
     for (const group of await describeConsumerGroups(client, groupIds)) {
       tell(group, context)
-      for (const line of stateTable(group, isVerbose)) context.print(line)
+      for (const line of stateTable(group, isVerbose)) context.print(context.shown(line))
     }
   } else if (options.has('members')) {
     for (const group of await describeConsumerGroups(client, groupIds)) {
       tell(group, context)
-      for (const line of memberTable(group, isVerbose)) context.print(line)
+      for (const line of memberTable(group, isVerbose)) context.print(context.shown(line))
     }
   } else {
     const groups = await describeConsumerGroups(client, groupIds)
     for (const { group, partitions } of await groupProgress(client, groups)) {
       tell(group, context)
       if (partitions.length === 0) continue
-      for (const line of offsetTable(group.groupId, partitions, isVerbose)) context.print(line)
+      for (const line of offsetTable(group.groupId, partitions, isVerbose))
+        context.print(context.shown(line))
     }
   }
 }
 
 /** Prints the warnings that Kafka's tool adds to the table. */
-function tell({ groupId, state }: GroupDescription, { terminal }: ToolContext): void {
+function tell({ groupId, state }: GroupDescription, { complain }: ToolContext): void {
   if (state === 'Empty') {
-    terminal.complain(`\nConsumer group '${groupId}' has no active members.\n`)
+    complain(`\nConsumer group '${groupId}' has no active members.`)
   } else if (state !== 'Stable') {
-    terminal.complain(`\nWarning: Consumer group '${groupId}' is rebalancing.\n`)
+    complain(`\nWarning: Consumer group '${groupId}' is rebalancing.`)
   }
 }
 
@@ -335,7 +336,7 @@ async function forgetOffsets(
       cell: ({ refusal }) => (refusal === undefined ? 'Successful' : `Error: ${javaText(refusal)}`),
     },
   ]
-  for (const line of ['', ...grid(columns, statuses)]) context.print(line)
+  for (const line of ['', ...grid(columns, statuses)]) context.print(context.shown(line))
 }
 
 function reasonOf({ code, message }: BrokerError): string {

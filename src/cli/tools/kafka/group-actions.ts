@@ -31,18 +31,18 @@ export async function printGroups(
   type: 'share' | 'streams',
   states: readonly string[],
   options: ParsedOptions,
-  { print }: ToolContext,
+  { print, shown }: ToolContext,
 ): Promise<void> {
   const groups = await listGroups(client, { states: statesOf(options, states), types: [type] })
   if (!options.has('state')) {
-    for (const { groupId } of groups) print(groupId)
+    for (const { groupId } of groups) print(shown(groupId))
     return
   }
   const columns: Column<GroupListing>[] = [
     { title: 'GROUP', fits: 15, cell: ({ groupId }) => groupId },
     { title: 'STATE', cell: ({ state }) => state },
   ]
-  for (const line of grid(columns, groups)) print(line)
+  for (const line of grid(columns, groups)) print(shown(line))
 }
 
 /** The first column of tables about one group. */

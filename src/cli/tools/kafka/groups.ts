@@ -43,6 +43,6 @@ export const command: KafkaTool = {
       // In Kafka's table, the last cells are one character wider than their title.
       { title: 'PROTOCOL', width, cell: ({ protocolType }) => `${protocolType.padEnd(width)} ` },
     ]
-    for (const line of grid(columns, groups)) context.print(line)
+    for (const line of grid(columns, groups)) context.print(context.shown(line))
   },
 }

@@ -108,10 +108,10 @@ async function requireExisting(
 export function printResets(
   planned: ReadonlyMap<string, readonly Position[]>,
   options: ParsedOptions,
-  { print }: ToolContext,
+  { print, shown }: ToolContext,
 ): void {
   if (!options.has('export')) {
-    for (const line of resetTable(planned)) print(line)
+    for (const line of resetTable(planned)) print(shown(line))
     return
   }
   const isSingle = options.all('group').length === 1

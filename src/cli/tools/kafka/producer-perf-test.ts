@@ -69,7 +69,7 @@ export const command: KafkaTool = {
       delivery.then(
         () => stats.delivered(clock.monotonicMs() - sentMs, value.length),
         (error: unknown) => {
-          context.terminal.complain(`a record was not sent: ${errorText(error)}\n`)
+          context.complain(`a record was not sent: ${errorText(error)}`)
         },
       )
     }

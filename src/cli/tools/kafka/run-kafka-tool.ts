@@ -42,11 +42,11 @@ export async function runKafkaTool(
     return 0
   } catch (error) {
     if (error instanceof UsageError) {
-      terminal.complain(`${error.message}\n${page(row, tool, style)}\n`)
+      context.complain(`${error.message}\n${page(row, tool, style)}`)
       return 1
     }
     if (error instanceof PlainFailure) {
-      terminal.complain(`${error.message}\n`)
+      context.complain(error.message)
       return 1
     }
     if (!(error instanceof Error) || !isExpected(error)) throw error
@@ -54,16 +54,16 @@ export async function runKafkaTool(
     const named = javaText(error)
     const before = typeof prefix === 'string' ? prefix : prefix(args)
     const isNamed = typeof namesException === 'boolean' ? namesException : namesException(args)
-    const line = `${before}${isNamed ? named : error.message}\n`
-    if (to === 'output') terminal.write(line)
-    else terminal.complain(line)
+    const line = `${before}${isNamed ? named : error.message}`
+    if (to === 'output') context.print(line)
+    else context.complain(line)
     // Scripts search for the names of Java's exceptions.
     const time = dateAt(world.clock.now())
       .toISOString()
       .replace('T', ' ')
       .replace('.', ',')
       .slice(0, -1)
-    terminal.complain(`[${time}] ERROR ${named} (${tool.className})\n`)
+    context.complain(`[${time}] ERROR ${named} (${tool.className})`)
     return exitCode
   } finally {
     context.close()

@@ -144,12 +144,12 @@ async function describe(
     const { groupId, state, members } = group
     if (options.has('members') || options.has('state')) {
       if (state === 'Empty') {
-        context.terminal.complain(`\nShare group '${groupId}' has no active members.\n`)
+        context.complain(`\nShare group '${groupId}' has no active members.`)
       }
       const hasMembers = options.has('members')
       if (hasMembers && members.length === 0) continue
       const lines = hasMembers ? memberTable(group, isVerbose) : stateTable(group, isVerbose)
-      for (const line of lines) context.print(line)
+      for (const line of lines) context.print(context.shown(line))
       continue
     }
     const partitions = await shareProgress(client, groupId)
@@ -157,7 +157,8 @@ async function describe(
       context.print(`\nShare group '${groupId}' has no offset information.`)
       continue
     }
-    for (const line of offsetTable(groupId, partitions, isVerbose)) context.print(line)
+    for (const line of offsetTable(groupId, partitions, isVerbose))
+      context.print(context.shown(line))
   }
 }
 
@@ -250,7 +251,11 @@ const OF_TOPICS: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
 ])
 
-async function deleteOffsets(client: KafkaClient, options: ParsedOptions, { print }: ToolContext) {
+async function deleteOffsets(
+  client: KafkaClient,
+  options: ParsedOptions,
+  { print, shown }: ToolContext,
+) {
   const topics = [...new Set(options.all('topic'))].sort()
   const results = await forgetShareOffsets(client, options.required('group'), topics).catch(
     (error: unknown) => {
@@ -273,5 +278,5 @@ async function deleteOffsets(client: KafkaClient, options: ParsedOptions, { prin
       cell: ({ refusal }) => (refusal === undefined ? 'Successful' : `Error: ${refusal.message}`),
     },
   ]
-  for (const line of ['', ...grid(columns, results)]) print(line)
+  for (const line of ['', ...grid(columns, results)]) print(shown(line))
 }

@@ -53,7 +53,7 @@ export const command: KafkaTool = {
 async function describe(
   client: KafkaClient,
   options: ParsedOptions,
-  { print }: ToolContext,
+  { print, shown }: ToolContext,
 ): Promise<void> {
   const groupIds = options.has('all-groups')
     ? (await listGroups(client, { types: ['streams'] })).map(({ groupId }) => groupId)
@@ -65,12 +65,12 @@ async function describe(
       if (group.state === 'Empty') {
         print(`\nError: Streams group '${groupId}' has no active members.`)
       }
-      for (const line of stateTable(group, isVerbose)) print(line)
+      for (const line of stateTable(group, isVerbose)) print(shown(line))
     } else if (group.members.length > 0) {
       const lines = options.has('members')
         ? memberTable(group, isVerbose)
         : await offsetTable(client, group, isVerbose)
-      for (const line of lines) print(line)
+      for (const line of lines) print(shown(line))
     }
   }
 }

@@ -42,6 +42,7 @@ const commands: Readonly<Record<string, Command>> = {
             producerId,
             state,
           ]),
+          context.shown,
         ),
       )
     }
@@ -69,7 +70,7 @@ const commands: Readonly<Record<string, Command>> = {
         TransactionDurationMs: startMs === undefined ? 'None' : context.world.clock.now() - startMs,
         TopicPartitions: partitions.map(partitionKey).join(),
       }
-      context.print(table(Object.keys(cells), [Object.values(cells)]))
+      context.print(table(Object.keys(cells), [Object.values(cells)], context.shown))
     }
   },
 

@@ -77,5 +77,5 @@ function report(imported: Imported, to: string): Output {
     ...leftOut.map((what) => `Left out: ${what}`),
     `Start it with: ottla serve --data-dir ${directory}${settings}`,
   ]
-  return { json: imported, text: () => `${lines.join('\n')}\n` }
+  return { json: imported, text: ({ shown }) => `${lines.map(shown).join('\n')}\n` }
 }

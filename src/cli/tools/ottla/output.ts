@@ -1,8 +1,13 @@
 import type { Style } from '../../style.ts'
 
+export interface OutputStyle extends Style {
+  /** Prepares one line that clients may have chosen, such as a group id, for this output. */
+  shown(text: string): string
+}
+
 /** The result of a command, as text for people and as JSON for programs. */
 export interface Output {
-  readonly text: (style: Style) => string
+  readonly text: (style: OutputStyle) => string
   readonly json: unknown
   /** Whether the exit code reports a failure. */
   readonly isFailure?: boolean
@@ -26,22 +31,23 @@ export function table(
   )
   return {
     json,
-    text: (style) => (rows.length === 0 ? `${style.dim(empty)}\n` : drawn(columns, rows, style)),
+    text: (style) =>
+      rows.length === 0 ? `${style.dim(style.shown(empty))}\n` : drawn(columns, rows, style),
   }
 }
 
 function drawn(
   columns: readonly string[],
   rows: readonly (readonly Cell[])[],
-  style: Style,
+  style: OutputStyle,
 ): string {
-  const texts = rows.map((row) => columns.map((_, index) => textOf(row[index])))
+  const texts = rows.map((row) => columns.map((_, index) => style.shown(textOf(row[index]))))
   const isNumeric = columns.map((_, index) => {
     const given = rows.flatMap((row) => row[index] ?? [])
     return given.length > 0 && given.every((cell) => typeof cell === 'number')
   })
   const widths = columns.map((column, index) =>
-    Math.max(column.length, ...texts.map((row) => row[index]?.length ?? 0)),
+    texts.reduce((width, row) => Math.max(width, row[index]?.length ?? 0), column.length),
   )
   const line = (cells: readonly string[], paint: (text: string) => string = (text) => text) =>
     cells
@@ -66,13 +72,16 @@ function camelCase(column: string): string {
 
 /** Formats names and values, one pair per line. */
 export function facts(title: string, entries: readonly (readonly [string, Cell])[]): Output {
-  const width = Math.max(0, ...entries.map(([name]) => name.length))
+  const width = entries.reduce((widest, [name]) => Math.max(widest, name.length), 0)
   return {
     json: Object.fromEntries(entries.map(([name, value]) => [camelCase(name), value ?? null])),
     text: (style) =>
       [
-        style.bold(title),
-        ...entries.map(([name, value]) => `  ${style.dim(name.padEnd(width))}  ${textOf(value)}`),
+        style.bold(style.shown(title)),
+        ...entries.map(
+          ([name, value]) =>
+            `  ${style.dim(style.shown(name).padEnd(width))}  ${style.shown(textOf(value))}`,
+        ),
         '',
       ].join('\n'),
   }
@@ -93,12 +102,12 @@ export function all(outputs: readonly Output[], empty: string): Output {
     json: outputs.map(({ json }) => json),
     text: (style) =>
       outputs.length === 0
-        ? `${style.dim(empty)}\n`
+        ? `${style.dim(style.shown(empty))}\n`
         : outputs.map(({ text }) => text(style)).join('\n'),
   }
 }
 
 /** Reports a completed action. */
 export function done(sentence: string, json: unknown = {}): Output {
-  return { json, text: () => `${sentence}\n` }
+  return { json, text: (style) => `${style.shown(sentence)}\n` }
 }

@@ -62,13 +62,14 @@ export async function runCommand(
         ? await command.runLocally(options, context)
         : await command.run(await connect(options, context), options, context)
     if (output !== undefined) {
-      terminal.write(isJson ? `${JSON.stringify(output.json, null, 2)}\n` : output.text(style))
+      if (isJson) context.print(JSON.stringify(output.json, null, 2))
+      else terminal.write(output.text({ ...style, shown: context.shown }))
     }
     return output?.isFailure === true ? FAILED : 0
   } catch (error) {
     const reason = reasonOf(error)
     if (reason === undefined) throw error
-    terminal.complain(`ottla: ${reason}\n`)
+    context.complain(`ottla: ${reason}`)
     return error instanceof UsageError ? MISUSED : FAILED
   } finally {
     context.close()
