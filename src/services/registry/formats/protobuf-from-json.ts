@@ -1,14 +1,17 @@
 import { type DescMessage, fromJsonString, toBinary } from '@bufbuild/protobuf'
 import * as wkt from '@bufbuild/protobuf/wkt'
 import {
+  type ExactJson,
+  type ExactObject,
   exactText,
-  isObject,
-  type Json,
-  type JsonObject,
-  numberText,
-  ownValue,
-  parsedExactly,
-} from '../json.ts'
+  excerpt,
+  isExactObject,
+  isList,
+  JsonNumber,
+  MAX_NUMBER_LENGTH,
+  member,
+  parseExactJson,
+} from './exact-json.ts'
 import { type Enum, type Field, MAX_DEPTH, type Message, mapOf, quoted } from './proto-file.ts'
 import type { Symbols } from './proto-symbols.ts'
 import {
@@ -37,7 +40,6 @@ const AS_JSON = new Map<string, DescMessage>([
 const WRAPPER = /^google\.protobuf\.(Double|Float|U?Int(32|64)|Bool|String|Bytes)Value$/
 const DECIMAL = /^([-+]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:[eE]([-+]?\d+))?$/
 const BASE64 = /^[\w+/-]*={0,2}$/
-const MAX_DIGITS = 1_000
 
 /**
  * Reads a message in the JSON mapping of proto3, or as `jsonOf` writes it. Since CSV has only
@@ -45,9 +47,7 @@ const MAX_DIGITS = 1_000
  * Throws an `Error` that names the field and the cause.
  */
 export function valuesOfJson(type: Message, text: string, symbols: Symbols): Values {
-  const json = parsedExactly(text)
-  if (json === undefined) throw new Error('the value is not JSON, or is nested too deeply')
-  return new JsonReader(symbols).message(type, json, '', 0)
+  return new JsonReader(symbols).message(type, parseExactJson(text), '', 0)
 }
 
 class JsonReader {
@@ -57,11 +57,11 @@ class JsonReader {
     this.#symbols = symbols
   }
 
-  message(type: Message, json: Json, path: string, depth: number): Values {
+  message(type: Message, json: ExactJson, path: string, depth: number): Values {
     if (depth > MAX_DEPTH) throw refusal(path, `is nested more than ${MAX_DEPTH} levels deep`)
     const wellKnown = this.#wellKnown(type, json, path, depth)
     if (wellKnown !== undefined) return wellKnown
-    if (!isObject(json)) throw mismatch(path, json, `an object for ${type.fullName}`)
+    if (!isExactObject(json)) throw mismatch(path, json, `an object for ${type.fullName}`)
     const values: Values = new Map()
     const keys = new Map<object, string>()
     for (const [key, value] of Object.entries(json)) {
@@ -90,10 +90,10 @@ class JsonReader {
     return extension?.extendee === type && hasType(extension) ? extension : undefined
   }
 
-  #field(field: Field, json: Json, path: string, depth: number): Value[] {
+  #field(field: Field, json: ExactJson, path: string, depth: number): Value[] {
     const map = mapOf(field)
     if (map !== undefined) {
-      if (!isObject(json)) throw mismatch(path, json, 'an object')
+      if (!isExactObject(json)) throw mismatch(path, json, 'an object')
       return Object.entries(json).map(([key, value]): Values => {
         const at = inside(path, key)
         return new Map([
@@ -103,11 +103,11 @@ class JsonReader {
       })
     }
     if (field.label !== 'repeated') return [this.#value(field, json, path, depth)]
-    if (!Array.isArray(json)) throw mismatch(path, json, 'an array')
-    return json.map((item: Json, index) => this.#value(field, item, `${path}[${index}]`, depth))
+    if (!isList(json)) throw mismatch(path, json, 'an array')
+    return json.map((item, index) => this.#value(field, item, `${path}[${index}]`, depth))
   }
 
-  #value(field: Field, json: Json, path: string, depth: number): Value {
+  #value(field: Field, json: ExactJson, path: string, depth: number): Value {
     const { type, typeName } = field
     if (type?.kind === 'message') return this.message(type, json, path, depth + 1)
     if (type?.kind === 'enum') return enumOf(field, type, json, path)
@@ -144,17 +144,17 @@ class JsonReader {
   }
 
   /** Undefined unless the value is in a form that JSON has for this type alone. */
-  #wellKnown(type: Message, json: Json, path: string, depth: number): Values | undefined {
+  #wellKnown(type: Message, json: ExactJson, path: string, depth: number): Values | undefined {
     const { fullName, fields } = type
     if (!fullName.startsWith('google.protobuf.')) return undefined
     const [first] = fields
-    if (WRAPPER.test(fullName) && !isObject(json) && first !== undefined) {
+    if (WRAPPER.test(fullName) && !isExactObject(json) && first !== undefined) {
       return new Map([[first, [this.#value(first, json, path, depth)]]])
     }
-    if (fullName === 'google.protobuf.Any' && isObject(json) && Object.hasOwn(json, '@type')) {
+    if (fullName === 'google.protobuf.Any' && isExactObject(json) && Object.hasOwn(json, '@type')) {
       return this.#any(type, json, path, depth)
     }
-    const [ofString, example] = (isObject(json) ? undefined : AS_STRING.get(fullName)) ?? []
+    const [ofString, example] = (isExactObject(json) ? undefined : AS_STRING.get(fullName)) ?? []
     const schema = ofString ?? (isSpelledOut(fullName, json) ? undefined : AS_JSON.get(fullName))
     if (schema === undefined) return undefined
     try {
@@ -165,7 +165,7 @@ class JsonReader {
     }
   }
 
-  #any({ fields }: Message, json: JsonObject, path: string, depth: number): Values {
+  #any({ fields }: Message, json: ExactObject, path: string, depth: number): Values {
     const { '@type': url = null, ...rest } = json
     const text = stringOf(url) ?? ''
     const type = this.#symbols.type(text.slice(text.lastIndexOf('/') + 1))
@@ -183,32 +183,32 @@ class JsonReader {
 const KINDS_OF_VALUE = /^(null|number|string|bool|struct|list)_value$/
 
 /** Whether a `Struct`, `Value` or `ListValue` is written as `jsonOf` does, field by field. */
-function isSpelledOut(fullName: string, json: Json): boolean {
-  if (!isObject(json)) return false
+function isSpelledOut(fullName: string, json: ExactJson): boolean {
+  if (!isExactObject(json)) return false
   const [key = '', ...more] = Object.keys(json)
   if (more.length > 0) return false
-  const inner = ownValue(json, key)
-  const areValues = (items: readonly Json[]) =>
+  const inner = member(json, key)
+  const areValues = (items: readonly ExactJson[]) =>
     items.length > 0 && items.every((each) => isSpelledOut('google.protobuf.Value', each))
   switch (fullName) {
     case 'google.protobuf.Value':
       return KINDS_OF_VALUE.test(key)
     case 'google.protobuf.Struct':
-      return key === 'fields' && isObject(inner) && areValues(Object.values(inner))
+      return key === 'fields' && isExactObject(inner) && areValues(Object.values(inner))
     case 'google.protobuf.ListValue':
-      return key === '' || (key === 'values' && Array.isArray(inner) && areValues(inner))
+      return key === '' || (key === 'values' && isList(inner) && areValues(inner))
     default:
       return false
   }
 }
 
-function isAbsent({ type, typeName, label }: Field, json: Json): boolean {
+function isAbsent({ type, typeName, label }: Field, json: ExactJson): boolean {
   const name = label === 'repeated' ? '' : (type?.fullName ?? typeName)
   if (json === null) return !/^google\.protobuf\.(Null)?Value$/.test(name)
   return json === '' && !/^(string|bytes|google\.protobuf\.(String|Bytes|)Value)$/.test(name)
 }
 
-function enumOf(field: Field, type: Enum, json: Json, path: string): bigint {
+function enumOf(field: Field, type: Enum, json: ExactJson, path: string): bigint {
   if (json === null && type.fullName === 'google.protobuf.NullValue') return 0n
   const text = stringOf(json) ?? numberText(json)
   const number = wholeNumberOf(text)
@@ -222,31 +222,31 @@ function enumOf(field: Field, type: Enum, json: Json, path: string): bigint {
 
 /** Exact, also for forms like `1.0` and `1e3`. */
 function wholeNumberOf(text: string | undefined): bigint | undefined {
-  const match = text === undefined || text.length > MAX_DIGITS ? null : DECIMAL.exec(text)
+  const match = text === undefined || text.length > MAX_NUMBER_LENGTH ? null : DECIMAL.exec(text)
   if (match === null) return undefined
   const [, sign, whole = '', fraction = '', exponent = '0'] = match
   const shift = Number(exponent) - fraction.length
-  if (Math.abs(shift) > MAX_DIGITS) return undefined
+  if (Math.abs(shift) > MAX_NUMBER_LENGTH) return undefined
   const digits = BigInt(whole + fraction) * (sign === '-' ? -1n : 1n)
   const scale = 10n ** BigInt(Math.abs(shift))
   if (shift >= 0) return digits * scale
   return digits % scale === 0n ? digits / scale : undefined
 }
 
-function stringOf(json: Json): string | undefined {
-  return typeof json === 'string' && numberText(json) === undefined ? json : undefined
+function stringOf(json: ExactJson): string | undefined {
+  return typeof json === 'string' ? json : undefined
+}
+
+function numberText(json: ExactJson): string | undefined {
+  return json instanceof JsonNumber ? json.text : undefined
 }
 
 function inside(path: string, key: string): string {
   return path === '' ? key : `${path}.${key}`
 }
 
-function mismatch(path: string, json: Json, expected: string): Error {
-  const text = exactText(json)
-  return refusal(
-    path,
-    `must be ${expected}, not ${text.length > 60 ? `${text.slice(0, 60)}…` : text}`,
-  )
+function mismatch(path: string, json: ExactJson, expected: string): Error {
+  return refusal(path, `must be ${expected}, not ${excerpt(json)}`)
 }
 
 function refusal(path: string, cause: string): Error {

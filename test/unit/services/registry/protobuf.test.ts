@@ -285,6 +285,7 @@ describe('Protobuf records', () => {
     ],
     ['{"order_id":"","lines":"","at":null,"mail":"","weight":"0.1"}', '{"weight":0.1,"mail":""}'],
     ['{"at":"1970-01-01T00:00:01.5Z"}', '{"at":{"seconds":"1","nanos":500000000}}'],
+    ['{"mail":"\\u000012"}', '{"mail":"\\u000012"}'],
     ['{"flags":{"__proto__":false}}', '{"flags":{"__proto__":false}}'],
     [
       '{"extra":{"@type":"x/shop.Order.Line","count":1}}',
@@ -310,7 +311,7 @@ describe('Protobuf records', () => {
     ['{"mail":"a","phone":""}', '"phone" cannot be set beside "mail"'],
     ['{"orderId":1,"order_id":1}', 'which is the same field'],
     ['[]', 'the value must be an object for shop.Order'],
-    ['{', 'the value is not JSON'],
+    ['{', 'at line 1, column 2'],
   ])('are not made of %s', (json, message) => {
     expect(() => schema.fromJson?.(json)).toThrow(message)
   })
