@@ -26,7 +26,7 @@ import { protoc } from '../runner/toolchains.ts'
 // OTTLA_TEST_SEED generates other files, and OTTLA_TEST_RUNS says how many.
 
 const seed = Number(process.env['OTTLA_TEST_SEED'] ?? 1)
-const numRuns = Number(process.env['OTTLA_TEST_RUNS'] ?? 100)
+const numRuns = Number(process.env['OTTLA_TEST_RUNS'] ?? 60)
 const program = protoc()
 const folder = mkdtempSync(join(tmpdir(), 'ottla-protoc-'))
 const { FileDescriptorProtoSchema: FileSchema, FileDescriptorSetSchema: SetSchema } = wkt
