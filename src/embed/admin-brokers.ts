@@ -1,6 +1,7 @@
 import { HttpError } from '../http/http-error.ts'
 import type { EmbeddedBroker, StartBroker, StartBrokerOptions } from './contract.ts'
 import { KeptSnapshots } from './kept-snapshots.ts'
+import { warnOfOtherFields } from './other-fields.ts'
 
 const MAX_BROKERS = 1_000
 
@@ -36,10 +37,12 @@ export class AdminBrokers {
     topics,
     properties,
     snapshot,
+    ...others
   }: Readonly<Record<string, unknown>>): Promise<{ id: string; bootstrapServers: string }> {
     if (this.#others.size >= MAX_BROKERS) {
       throw new HttpError(400, `the limit of ${MAX_BROKERS} brokers is reached`)
     }
+    warnOfOtherFields('POST /brokers', others, ['topics', 'properties', 'snapshot'])
     // `startBroker` checks the options, and its errors become the response.
     const options = {
       host: this.main.host,

@@ -3,6 +3,7 @@ import type { Route } from '../http/router.ts'
 import type { EmbeddedBroker, FaultRule, StoredRecord } from './contract.ts'
 import type { KeptSnapshots } from './kept-snapshots.ts'
 import { GROUP_STATES } from './running-broker.ts'
+import { isNewTopic } from './topic-fields.ts'
 
 export type Body = Readonly<Record<string, unknown>>
 
@@ -110,9 +111,7 @@ export const brokerRoutes: readonly Route<AdminHandler>[] = [
 ]
 
 function topicsOf({ topics }: Body): Parameters<EmbeddedBroker['createTopics']>[0] {
-  const isSpec = (each: unknown) =>
-    typeof each === 'string' || typeof Object(each).name === 'string'
-  if (Array.isArray(topics) && topics.every(isSpec)) return topics
+  if (Array.isArray(topics) && topics.every(isNewTopic)) return topics
   throw new HttpError(400, 'expected {"topics": ["a", {"name": "b", "partitions": 3}]}')
 }
 

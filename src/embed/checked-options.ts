@@ -1,9 +1,13 @@
 import { didYouMean } from '../base/nearest.ts'
+import { warnOfOtherFields } from './other-fields.ts'
+import { isNewTopic } from './topic-fields.ts'
 
 /** What an option must be, for the message, and the values that are. */
 interface Kind {
   readonly is: string
   readonly accepts: (value: unknown) => boolean
+  /** Of an object, or of each object of a list. Others get a warning. */
+  readonly fields?: readonly string[]
 }
 
 /** The options of `Options`, each with what it must be. */
@@ -36,14 +40,16 @@ export const BYTES: Kind = {
 export const STORAGE: Kind = {
   is: "'memory' or { dir }",
   accepts: (value) => value === 'memory' || hasTexts(value, 'dir'),
+  fields: ['dir'],
 }
 export const USERS: Kind = {
   is: 'a list of { username, password }',
   accepts: (value) => isListOf(value, (user) => hasTexts(user, 'username', 'password')),
+  fields: ['username', 'password'],
 }
 export const TOPICS: Kind = {
   is: 'a list of names or { name, partitions, configs }',
-  accepts: (value) => isListOf(value, (topic) => isText(topic) || hasTexts(topic, 'name')),
+  accepts: (value) => isListOf(value, isNewTopic),
 }
 export const GROUPS: Kind = {
   is: 'a list of { groupId, offsets }',
@@ -52,6 +58,7 @@ export const GROUPS: Kind = {
       value,
       (group) => hasTexts(group, 'groupId') && Array.isArray(fieldOf(group, 'offsets')),
     ),
+  fields: ['groupId', 'offsets'],
 }
 export const PROPERTIES: Kind = {
   is: 'an object with keys of server.properties',
@@ -82,6 +89,10 @@ export function checkOptions<Options extends object>(
     }
     if (value !== undefined && !kind.accepts(value)) {
       throw new TypeError(`${caller}: ${name} must be ${kind.is}`)
+    }
+    if (kind.fields === undefined) continue
+    for (const each of [value].flat().filter(PROPERTIES.accepts)) {
+      warnOfOtherFields(`${caller}: ${name}`, each, kind.fields)
     }
   }
 }

@@ -43,7 +43,7 @@ export interface EmbeddedBroker extends ServiceAddresses, AsyncDisposable {
   /** Records the latest requests and their answers. */
   readonly recorder: FlightRecorder
   /** Creates the topics that do not exist yet. Resolves when clients can use all of them. */
-  createTopics(topics: readonly (string | TopicSpec)[]): Promise<void>
+  createTopics(topics: readonly NewTopic[]): Promise<void>
   /**
    * Deletes all topics, records, groups, committed offsets and altered configs. Takes milliseconds;
    * connections stay open. Group members rejoin, and clients find recreated topics with their next
@@ -114,7 +114,7 @@ export interface StartBrokerOptions extends ServiceOptions {
    */
   readonly users?: readonly { readonly username: string; readonly password: string }[]
   /** Topics to create before `startBroker` resolves. */
-  readonly topics?: readonly (string | TopicSpec)[]
+  readonly topics?: readonly NewTopic[]
   /**
    * Groups with committed offsets, created before `startBroker` resolves. Their topics must be
    * among `topics`.
@@ -152,7 +152,16 @@ export interface TopicSpec {
   /** Number of partitions. Default: the broker's `num.partitions`, which is 1 unless set. */
   readonly partitions?: number
   readonly configs?: Readonly<Record<string, string | number | boolean>>
+  /** kafkajs's name for `partitions`. */
+  readonly numPartitions?: number
+  /** Lowered, with a warning, to the number of brokers. */
+  readonly replicationFactor?: number
+  /** kafkajs's form of `configs`. */
+  readonly configEntries?: readonly { readonly name: string; readonly value: string }[]
 }
+
+/** A name, or a topic with settings. As in kafkajs, its name may be in the field `topic`. */
+export type NewTopic = string | TopicSpec | (Omit<TopicSpec, 'name'> & { readonly topic: string })
 
 export interface GroupSpec {
   readonly groupId: string
@@ -344,7 +353,7 @@ export interface EmbeddedCluster extends ServiceAddresses, AsyncDisposable {
    * Creates the topics that do not exist yet, by default with up to three replicas. Resolves when
    * clients can use all of them.
    */
-  createTopics(topics: readonly (string | TopicSpec)[]): Promise<void>
+  createTopics(topics: readonly NewTopic[]): Promise<void>
   /** Stops all nodes. Idempotent. */
   close(): Promise<void>
 }
@@ -376,7 +385,7 @@ export interface StartClusterOptions extends ServiceOptions {
    * and is kept.
    */
   readonly storage?: 'memory' | { readonly dir: string }
-  readonly topics?: readonly (string | TopicSpec)[]
+  readonly topics?: readonly NewTopic[]
   /** Broker configuration for all nodes. */
   readonly properties?: Readonly<Record<string, string | number | boolean>>
   readonly logger?: LogLevel | BrokerLogger

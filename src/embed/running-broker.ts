@@ -14,9 +14,9 @@ import type {
   GroupSnapshot,
   GroupSpec,
   GroupState,
+  NewTopic,
   ReadOptions,
   StoredRecord,
-  TopicSpec,
   WaitForRecordsOptions,
   WaitOptions,
 } from './contract.ts'
@@ -141,7 +141,7 @@ export class RunningBroker implements EmbeddedBroker {
     this.#reader = this.#listenTo(this.#broker)
   }
 
-  async createTopics(topics: readonly (string | TopicSpec)[]): Promise<void> {
+  async createTopics(topics: readonly NewTopic[]): Promise<void> {
     this.#requireOpen()
     await createTopics(this.#context, topics)
   }

@@ -41,9 +41,9 @@ import {
 import type {
   EmbeddedCluster,
   EmbeddedNode,
+  NewTopic,
   StartCluster,
   StartClusterOptions,
-  TopicSpec,
 } from './contract.ts'
 import { loggerOf } from './logger.ts'
 import { limitMemory } from './memory-limit.ts'
@@ -141,7 +141,7 @@ class InProcessCluster implements EmbeddedCluster {
     Object.assign(this, addressesOf(this.nodes[0]?.serviceUrls ?? {}))
   }
 
-  async createTopics(topics: readonly (string | TopicSpec)[]): Promise<void> {
+  async createTopics(topics: readonly NewTopic[]): Promise<void> {
     if (topics.length === 0) return
     const brokers = this.nodes.flatMap(({ broker }) => (broker === undefined ? [] : [broker]))
     const active = brokers.find(({ context }) => context.controller.isActive)

@@ -1,7 +1,9 @@
 import { ErrorCode, type KafkaError } from '#protocol'
 import type { BrokerContext } from '../broker/api/request-context.ts'
 import type { TopicToCreate } from '../config/environment.ts'
-import type { TopicSpec } from './contract.ts'
+import { warn } from '../env/node/warning.ts'
+import type { NewTopic, TopicSpec } from './contract.ts'
+import { countIn, specOf } from './topic-fields.ts'
 
 const TIMEOUT_MS = 30_000
 
@@ -14,25 +16,45 @@ export async function createMissingTopics(
   topics: readonly TopicToCreate[],
   refused: (name: string, error: KafkaError) => Error,
 ): Promise<void> {
-  if (topics.length === 0) return
-  const wanted = topics.map((topic) => ({ ...topic, replicationFactor: -1, assignments: [] }))
-  const options = { validateOnly: false, timeoutMs: TIMEOUT_MS }
-  for (const [name, { error }] of await controller.topics.createTopics(wanted, options)) {
-    if (error === undefined || error.code === ErrorCode.TOPIC_ALREADY_EXISTS) continue
-    throw refused(name, error)
-  }
+  const [first] = await refusals(controller, topics)
+  if (first !== undefined) throw refused(...first)
 }
 
 export async function createTopics(
-  broker: Pick<BrokerContext, 'controller'>,
-  topics: readonly (string | TopicSpec)[],
+  broker: Pick<BrokerContext, 'controller' | 'metadata'>,
+  topics: readonly NewTopic[],
 ): Promise<void> {
-  const wanted = topics.map((topic) =>
-    topicToCreate(typeof topic === 'string' ? { name: topic } : topic),
-  )
-  await createMissingTopics(broker, wanted, (name, error) => {
+  const specs = topics.map(specOf)
+  const brokerCount = broker.metadata.current.brokers.size
+  const wanted = specs.map((spec) => withKafkaJsFields(spec, brokerCount))
+  const errors = await refusals(broker.controller, wanted)
+  // Only what Ottla's own fields ask for is worth an error: objects that are shared with kafkajs
+  // may be meant for another cluster, with other keys.
+  const refused = specs.filter(({ name }) => errors.has(name))
+  await createMissingTopics(broker, refused.map(topicToCreate), (name, error) => {
     return new Error(`topic ${name} cannot be created: ${error.message}`, { cause: error })
   })
+  for (const [name, { message }] of errors) {
+    warn(
+      `topic ${name}: numPartitions, replicationFactor and configEntries have no effect: ${message}`,
+    )
+  }
+}
+
+/** Creates the topics, and returns the errors other than that one exists. */
+async function refusals(
+  controller: BrokerContext['controller'],
+  topics: readonly (TopicToCreate & { readonly replicationFactor?: number })[],
+): Promise<Map<string, KafkaError>> {
+  const errors = new Map<string, KafkaError>()
+  if (topics.length === 0) return errors
+  const wanted = topics.map((topic) => ({ replicationFactor: -1, ...topic, assignments: [] }))
+  const options = { validateOnly: false, timeoutMs: TIMEOUT_MS }
+  for (const [name, { error }] of await controller.topics.createTopics(wanted, options)) {
+    if (error !== undefined && error.code !== ErrorCode.TOPIC_ALREADY_EXISTS)
+      errors.set(name, error)
+  }
+  return errors
 }
 
 function topicToCreate({ name, partitions = -1, configs = {} }: TopicSpec): TopicToCreate {
@@ -40,5 +62,26 @@ function topicToCreate({ name, partitions = -1, configs = {} }: TopicSpec): Topi
     name,
     partitionCount: partitions,
     configs: Object.entries(configs).map(([key, value]) => ({ name: key, value: String(value) })),
+  }
+}
+
+function withKafkaJsFields(spec: TopicSpec, brokerCount: number) {
+  const { name, configEntries } = spec
+  const replicas = countIn(spec, 'replicationFactor')
+  if (replicas > brokerCount) {
+    warn(
+      `topic ${name}: replicationFactor is ${brokerCount}, the number of brokers, not ${replicas}`,
+    )
+  }
+  const isList = Array.isArray(configEntries) && configEntries.every((entry) => entry?.name)
+  if (!isList && configEntries !== undefined) {
+    warn(`topic ${name}: configEntries is not a list of { name, value } and has no effect`)
+  }
+  const entries = isList ? configEntries.map((entry) => [entry.name, entry.value]) : []
+  const partitions = spec.partitions ?? countIn(spec, 'numPartitions')
+  const configs = { ...Object.fromEntries(entries), ...spec.configs }
+  return {
+    ...topicToCreate({ name, partitions, configs }),
+    replicationFactor: Math.min(replicas, brokerCount),
   }
 }

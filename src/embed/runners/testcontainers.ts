@@ -8,11 +8,15 @@ import {
   type StartedTestContainer,
   Wait,
 } from 'testcontainers'
+import { warn } from '../../env/node/warning.ts'
+import type { NewTopic } from '../contract.ts'
+import { warnOfOtherFields } from '../other-fields.ts'
 import { TEST_DEFAULTS } from '../test-defaults.ts'
+import { countIn, specOf } from '../topic-fields.ts'
 
 export interface OttlaContainerOptions {
-  /** Topics to create before `start()` resolves. */
-  readonly topics?: readonly (string | { readonly name: string; readonly partitions?: number })[]
+  /** Topics to create before `start()` resolves. Only names and partition counts apply. */
+  readonly topics?: readonly NewTopic[]
   /**
    * If given, clients must authenticate as one of these users, with SASL PLAIN, SCRAM-SHA-256 or
    * SCRAM-SHA-512.
@@ -31,6 +35,7 @@ export interface OttlaContainerOptions {
   readonly schemaRegistry?: boolean
 }
 
+const OPTIONS = ['topics', 'users', 'properties', 'port', 'schemaRegistry']
 const PORT = 9092
 const REGISTRY_PORT = 8081
 const ATTEMPTS = 5
@@ -49,6 +54,7 @@ export class OttlaContainer extends GenericContainer {
 
   constructor(image: string, options: OttlaContainerOptions = {}) {
     super(image)
+    warnOfOtherFields('OttlaContainer', options, OPTIONS)
     this.#port = options.port
     this.withCommand(argumentsOf(options))
     if (options.schemaRegistry === true) this.withExposedPorts(REGISTRY_PORT)
@@ -137,9 +143,16 @@ function argumentsOf(options: OttlaContainerOptions): string[] {
     ...(schemaRegistry === true ? ['--with=registry'] : []),
     ...settings.map(([key, value]) => `--set=${key}=${value}`),
     ...users.map(({ username, password }) => `--user=${username}:${password}`),
-    ...topics.map((topic) => {
-      const { name, partitions } = typeof topic === 'string' ? { name: topic } : topic
-      return partitions === undefined ? `--topic=${name}` : `--topic=${name}:${partitions}`
-    }),
+    ...topics.map(topicArgument),
   ]
+}
+
+function topicArgument(topic: NewTopic): string {
+  const spec = specOf(topic)
+  const { name, partitions = countIn(spec, 'numPartitions') } = spec
+  for (const field of ['configs', 'configEntries', 'replicationFactor'] as const) {
+    if (spec[field] === undefined || spec[field] === 1) continue
+    warn(`topic ${name}: ${field} has no effect in an OttlaContainer`)
+  }
+  return partitions === -1 ? `--topic=${name}` : `--topic=${name}:${partitions}`
 }

@@ -1,0 +1,60 @@
+import { ConfigResourceTypes, Kafka, logLevel } from 'kafkajs'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { startBroker, startCluster } from '../../../src/embed/index.ts'
+
+function warnings(): string[] {
+  const all: string[] = []
+  const spy = vi.spyOn(process, 'emitWarning').mockImplementation((text) => {
+    if (String(text).startsWith('topic ')) all.push(String(text))
+  })
+  onTestFinished(() => spy.mockRestore())
+  return all
+}
+
+async function described(started: Promise<{ brokers: readonly string[]; close(): Promise<void> }>) {
+  const running = await started
+  onTestFinished(() => running.close())
+  const admin = new Kafka({ brokers: [...running.brokers], logLevel: logLevel.NOTHING }).admin()
+  await admin.connect()
+  const { topics } = await admin.fetchTopicMetadata({ topics: ['a'] })
+  const { resources } = await admin.describeConfigs({
+    includeSynonyms: false,
+    resources: [{ type: ConfigResourceTypes.TOPIC, name: 'a', configNames: ['cleanup.policy'] }],
+  })
+  await admin.disconnect()
+  return {
+    replicas: topics[0]?.partitions.map(({ replicas }) => replicas.length),
+    policy: resources[0]?.configEntries[0]?.configValue,
+  }
+}
+
+describe("topics in kafkajs's form", () => {
+  const configEntries = [{ name: 'cleanup.policy', value: 'compact' }]
+
+  it('are created as they say', async () => {
+    const warned = warnings()
+    const topics = [{ topic: 'a', numPartitions: 3, replicationFactor: 2, configEntries }]
+    expect(await described(startCluster({ topics }))).toEqual({
+      replicas: [2, 2, 2],
+      policy: 'compact',
+    })
+    expect(warned).toEqual([])
+  }, 25_000)
+
+  it('get warnings for too many replicas and for unknown fields', async () => {
+    const warned = warnings()
+    const topics = [{ name: 'a', numPartitions: 2, replicationFactor: 3, partition: 5 }]
+    expect(await described(startBroker({ topics }))).toEqual({ replicas: [1, 1], policy: 'delete' })
+    expect(warned).toEqual([
+      expect.stringMatching(/^topic a: the field partition is unknown.*partitions/),
+      'topic a: replicationFactor is 1, the number of brokers, not 3',
+    ])
+  })
+
+  it('are created without entries that the broker refuses', async () => {
+    const warned = warnings()
+    const topics = [{ name: 'a', partitions: 2, configEntries: [{ name: 'no.such', value: '1' }] }]
+    expect((await described(startBroker({ topics }))).replicas).toEqual([1, 1])
+    expect(warned).toEqual([expect.stringMatching(/configEntries have no effect: .*no\.such/)])
+  })
+})
