@@ -24,7 +24,7 @@ export interface ParseRules {
   readonly command?: string
   /** As in most of Kafka's tools, an option that has one value cannot be repeated. */
   readonly refusesSeveral?: boolean
-  /** As in Kafka's tools, a name may be abbreviated if that is unambiguous. */
+  /** As in Kafka's tools, a name may have one dash, and be abbreviated if that is unambiguous. */
   readonly abbreviates?: boolean
 }
 
@@ -124,6 +124,7 @@ export function parseOptions(
   const words: string[] = []
   const order: string[] = []
   const seeHelp = command === undefined ? '' : `; see ${command} --help`
+  const spelled = (word: string) => (abbreviates ? withTwoDashes(table, word) : word)
   for (let at = 0; at < args.length; at++) {
     const arg = args[at] ?? ''
     if (arg === '--') {
@@ -134,7 +135,7 @@ export function parseOptions(
       words.push(arg)
       continue
     }
-    const { name, attached } = optionOf(table, arg, abbreviates, seeHelp)
+    const { name, attached } = optionOf(table, spelled(arg), abbreviates, seeHelp)
     const own = getOrMake(values, name, () => [])
     order.push(name)
     const option = table[name]
@@ -143,7 +144,9 @@ export function parseOptions(
     } else if (attached !== undefined) {
       own.push(attached)
     } else {
-      const next = args[at + 1]
+      const following = args[at + 1]
+      // As in Java, a word with one dash is the value of an option that needs one.
+      const next = option.isOptional === true && following ? spelled(following) : following
       const hasValue =
         next !== undefined && !(isOption(next) && looksKnown(table, next, abbreviates))
       if (!hasValue && option.isOptional !== true) throw new UsageError(`--${name} needs a value`)
@@ -154,6 +157,18 @@ export function parseOptions(
     }
   }
   return new ParsedOptions(values, words, order, refusesSeveral)
+}
+
+/** Adds a dash to `-name` or `-name=value` if it is a long option, or the beginning of one. */
+function withTwoDashes(table: OptionTable, word: string): string {
+  const written = /^-([A-Za-z][^=]*)/.exec(word)?.[1]
+  if (written === undefined || Object.values(table).some(({ short }) => short === written)) {
+    return word
+  }
+  const isLong = Object.entries(table).some(
+    ([name, { aliases }]) => name.startsWith(written) || aliases?.includes(written),
+  )
+  return isLong ? `-${word}` : word
 }
 
 /** -1 is a number, and - stands for standard input. */

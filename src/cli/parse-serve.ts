@@ -66,7 +66,10 @@ export function parseServe(args: readonly string[], command = 'ottla serve'): Se
 
 /** Parses `FILE [--override KEY=VALUE]…`, the words after Kafka's kafka-server-start.sh. */
 export function parseServerStart(args: readonly string[]): ServeOptions {
-  const parsed = parseOptions(serverStartOptions, args, { command: 'kafka-server-start' })
+  const parsed = parseOptions(serverStartOptions, args, {
+    command: 'kafka-server-start',
+    abbreviates: true,
+  })
   if (parsed.words.length !== 1) {
     throw new UsageError('expected kafka-server-start FILE [--override KEY=VALUE]…')
   }

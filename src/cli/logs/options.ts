@@ -75,7 +75,10 @@ export function parseLogs(args: readonly string[]): LogsCommand {
 
 /** Parses `ottla kafka-dump-log …`, with the options of Kafka's tool. */
 export function parseKafkaDumpLog(args: readonly string[]): LogsCommand {
-  const parsed = parseOptions(kafkaDumpOptions, args, { command: 'kafka-dump-log' })
+  const parsed = parseOptions(kafkaDumpOptions, args, {
+    command: 'kafka-dump-log',
+    abbreviates: true,
+  })
   const [extra] = parsed.words
   if (extra !== undefined) throw new UsageError(`unexpected argument "${extra}"`)
   const files = (parsed.one('files') ?? '').split(',').filter((file) => file !== '')

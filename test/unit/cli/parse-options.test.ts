@@ -27,6 +27,13 @@ describe('options', () => {
     )
   })
 
+  it('may have one dash, also abbreviated, with a value or by another name', () => {
+    const given = parse('-topic', 'a', '-thr=5', '-broker-list', 'h', '-state', '-describe')
+    expect(given.order).toEqual(['topic', 'throughput', 'bootstrap-server', 'state', 'describe'])
+    expect([given.one('topic'), given.one('throughput')]).toEqual(['a', '5'])
+    expect(parse('--topic', '-describe').one('topic')).toBe('-describe')
+  })
+
   it('accept a negative number, but no other option, as their value', () => {
     expect(parse('--throughput', '-1').number('throughput', -1)).toBe(-1)
     expect(() => parse('--topic', '--describe')).toThrow('--topic needs a value')

@@ -25,13 +25,13 @@ export async function runKafkaTool(
 ): Promise<number> {
   const { terminal } = world
   const style = styleFor(false, terminal.width)
-  if (args.length === 0 || args.includes('--help')) {
+  if (args.length === 0 || args.some((word) => /^(--?help|-h)$/.test(word))) {
     const help = `${page(row, tool, style)}\n`
     if (args.length === 0) terminal.complain(help)
     else terminal.write(help)
     return args.length === 0 ? 1 : 0
   }
-  if (args.includes('--version')) {
+  if (args.some((word) => /^--?version$/.test(word))) {
     terminal.write(`${world.version}\n`)
     return 0
   }
