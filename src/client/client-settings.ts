@@ -1,5 +1,6 @@
 import { errorText } from '../base/error-text.ts'
 import type { Endpoint } from '../base/host-port.ts'
+import { fileText } from '../config/file-text.ts'
 import type { TlsClientSettings, TlsIdentity } from '../env/env.ts'
 import { identityOf, readPem, readStore, trustedOf } from '../security/key-store.ts'
 import { JaasError, parseJaas, parseJaasFile } from '../security/sasl/jaas.ts'
@@ -224,7 +225,7 @@ function jaasOptions(
   try {
     const entries =
       inline === undefined
-        ? parseJaasFile(readFile(file ?? '').toString('utf8')).get('KafkaClient')
+        ? parseJaasFile(fileText(readFile(file ?? ''))).get('KafkaClient')
         : parseJaas(inline)
     return entries?.[0]?.options ?? new Map()
   } catch (error) {

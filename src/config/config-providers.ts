@@ -1,3 +1,4 @@
+import { relative } from 'node:path'
 import { errorText } from '../base/error-text.ts'
 import { ConfigError, type Setting } from './config-error.ts'
 import type { Variables } from './environment.ts'
@@ -27,7 +28,7 @@ export function withProvidedValues(
   const classes = new Map(
     splitList(last.get(PROVIDERS)?.value ?? '').map((name) => [
       name,
-      last.get(`${PROVIDERS}.${name}.class`)?.value ?? '',
+      last.get(`${PROVIDERS}.${name}.class`)?.value.trim() ?? '',
     ]),
   )
   const resolve = ({ key, source }: Setting, reference: string, parts: readonly string[]) => {
@@ -41,6 +42,11 @@ export function withProvidedValues(
     }
     let value: string | undefined
     try {
+      requireAllowed(
+        path,
+        wanted,
+        (param) => last.get(`${PROVIDERS}.${name}.param.${param}`)?.value,
+      )
       value = provider(path, wanted)
     } catch (error) {
       throw refuse(`needs ${reference}, which cannot be read: ${errorText(error)}`)
@@ -50,12 +56,28 @@ export function withProvidedValues(
   }
   return [...last.values()]
     .filter(({ key }) => key !== PROVIDERS && !key.startsWith(`${PROVIDERS}.`))
-    .map((setting) => ({
-      ...setting,
-      value: setting.value.replace(REFERENCE, (reference, ...parts) =>
+    .map((setting) => {
+      const value = setting.value.replace(REFERENCE, (reference, ...parts) =>
         resolve(setting, reference, parts),
-      ),
-    }))
+      )
+      // Files with a secret end with a line break, and Kafka trims after it has replaced.
+      return value === setting.value ? setting : { ...setting, value: value.trim() }
+    })
+}
+
+/** Throws if the parameters of a provider exclude the variable or the file (KIP-887, KIP-993). */
+function requireAllowed(
+  path: string,
+  key: string,
+  param: (name: string) => string | undefined,
+): void {
+  const pattern = param('allowlist.pattern')?.trim()
+  if (pattern !== undefined && !new RegExp(`^(?:${pattern})$`).test(key)) {
+    throw new Error('it does not match allowlist.pattern')
+  }
+  const allowed = splitList(param('allowed.paths') ?? '')
+  const isInside = (folder: string) => !/^\.\.(\/|$)/.test(relative(folder, `${path}/${key}`))
+  if (allowed.length > 0 && !allowed.some(isInside)) throw new Error('it is outside allowed.paths')
 }
 
 function providerOf(

@@ -9,11 +9,13 @@ import {
 import { type ClientWorld, type Dial, dialWith } from '../client/dial.ts'
 import type { KafkaClientOptions } from '../client/kafka-client.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
+import { clientFileSettings, clientProperties } from '../config/client-properties.ts'
 import { ConfigError } from '../config/config-error.ts'
+import { fileText } from '../config/file-text.ts'
 import { nodeListeners } from '../config/listeners.ts'
-import { parseProperties } from '../config/properties.ts'
 import type { Clock, Env, Socket } from '../env/env.ts'
 import { readConfigFile } from '../env/node/config-file.ts'
+import { environmentVariables } from '../env/node/variables.ts'
 import { NodeLogin } from '../security/node-login.ts'
 import type { Service } from './table.ts'
 
@@ -76,8 +78,9 @@ async function settingsIn(
   const path = config.get(key)
   if (path === null) return undefined
   try {
-    const properties = parseProperties(readConfigFile(path).toString('utf8'))
-    return await settingsOf(new Map(properties.map(({ key, value }) => [key, value])))
+    const read = (file: string) => fileText(readConfigFile(file))
+    const written = clientFileSettings(read(path), path)
+    return await settingsOf(clientProperties(written, environmentVariables(), read))
   } catch (error) {
     throw new ConfigError(key, path, `cannot be used: ${errorText(error)}`, config.sourceOf(key))
   }

@@ -4,6 +4,7 @@ import { errorText } from '../../base/error-text.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'
 import type { Variables } from '../../config/environment.ts'
+import { fileText } from '../../config/file-text.ts'
 import { listenersOf } from '../../config/listeners.ts'
 import { isAlone } from '../../config/node-roles.ts'
 import type { EarlyPorts } from '../../env/node/early-ports.ts'
@@ -60,5 +61,5 @@ async function certificateFor(options: ServeOptions): Promise<OwnCertificate> {
 }
 
 function readText(path: string): string {
-  return readFileSync(path, 'utf8')
+  return fileText(readFileSync(path))
 }

@@ -3,6 +3,9 @@ import { escapeControls, escapeControlsInLines } from '../../base/escape-control
 import { clientSettings } from '../../client/client-settings.ts'
 import type { ClientWorld } from '../../client/dial.ts'
 import { KafkaClient } from '../../client/kafka-client.ts'
+import { clientFileSettings, clientProperties } from '../../config/client-properties.ts'
+import { ConfigError } from '../../config/config-error.ts'
+import { fileText } from '../../config/file-text.ts'
 import { jaasFileOf } from '../../config/jaas-file.ts'
 import { PropertiesError, parseProperties } from '../../config/properties.ts'
 import type { Terminal } from '../../env/terminal.ts'
@@ -58,22 +61,43 @@ export class ToolContext {
   /** Throws `ToolFailure`. */
   textIn(path: string): string {
     try {
-      return this.terminal.readFile(path).toString('utf8')
+      return fileText(this.terminal.readFile(path))
     } catch (error) {
       throw new ToolFailure(`cannot read ${path}: ${errorText(error)}`)
     }
   }
 
   /**
-   * Reads a properties file, if there is one. `words` such as `key=value` take precedence. Throws
-   * `UsageError`.
+   * Reads the properties of a client from a file, if there is one. `words` such as `key=value` take
+   * precedence. Throws `UsageError`.
    */
   properties(path: string | undefined, words: readonly string[] = []): Map<string, string> {
-    if (path === undefined) return keyValues(words)
+    const written = this.#parsed(path, clientFileSettings)
+    const source = 'command line'
+    const given = [...keyValues(words)].map(([key, value]) => ({ key, value, source }))
+    const read = (file: string) => fileText(this.terminal.readFile(file))
     try {
-      const text = this.terminal.readFile(path).toString('utf8')
-      const written = parseProperties(text).map(({ key, value }) => [key, value] as const)
-      return new Map([...written, ...keyValues(words)])
+      return clientProperties([...written, ...given], this.terminal.variables, read)
+    } catch (error) {
+      throw error instanceof ConfigError ? new UsageError(error.message) : error
+    }
+  }
+
+  /** Like `properties`, for values that count as they are written, such as separators. */
+  literalProperties(path: string | undefined, words: readonly string[] = []): Map<string, string> {
+    const written = this.#parsed(path, parseProperties).map(
+      ({ key, value }) => [key, value] as const,
+    )
+    return new Map([...written, ...keyValues(words)])
+  }
+
+  #parsed<Entry>(
+    path: string | undefined,
+    parse: (text: string, name: string) => Entry[],
+  ): Entry[] {
+    if (path === undefined) return []
+    try {
+      return parse(fileText(this.terminal.readFile(path)), path)
     } catch (error) {
       const why = errorText(error)
       throw new UsageError(

@@ -1,5 +1,6 @@
 import { errorText } from '../../base/error-text.ts'
 import { partitionKey } from '../../client/topic-partition.ts'
+import { fileText } from '../../config/file-text.ts'
 import type { ToolContext } from './context.ts'
 import { ToolFailure } from './tool-failure.ts'
 
@@ -47,7 +48,7 @@ function listInFile(
 ): Record<string, unknown>[] {
   let content: unknown
   try {
-    content = JSON.parse(readFile(path).toString('utf8'))
+    content = JSON.parse(fileText(readFile(path)))
   } catch (error) {
     throw new ToolFailure(`${path}: ${errorText(error)}`)
   }

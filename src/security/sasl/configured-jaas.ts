@@ -1,6 +1,7 @@
 import { errorText } from '../../base/error-text.ts'
 import type { BrokerConfig, BrokerKey } from '../../config/broker-config.ts'
 import { ConfigError } from '../../config/config-error.ts'
+import { fileText } from '../../config/file-text.ts'
 import type { ReadFile } from '../listener-tls.ts'
 import { type JaasEntry, JaasError, parseJaas, parseJaasFile } from './jaas.ts'
 
@@ -28,7 +29,7 @@ export function configuredJaas(place: Place, mechanism: string): readonly JaasEn
 
 function read({ readFile }: Place, path: string): string {
   try {
-    return readFile(path).toString('utf8')
+    return fileText(readFile(path))
   } catch (error) {
     throw new JaasError(`names ${path}, which cannot be read: ${errorText(error)}`)
   }

@@ -96,8 +96,9 @@ class Tokens {
  */
 function tokensOf(text: string): Token[] {
   if (text.length > MAX_TEXT_LENGTH) throw new JaasError('is too long')
+  if (text.includes('\0')) throw new JaasError('is not UTF-8 text; save it in that encoding')
   const pattern =
-    /\s+|\/\/[^\n]*|#[^\n]*|\/\*[\s\S]*?\*\/|"((?:\\[\s\S]|[^"\\])*)"|'((?:\\[\s\S]|[^'\\])*)'|([{};=])|([^\s{};="']+)/y
+    /\s+|\/\/[^\r\n]*|#[^\r\n]*|\/\*[\s\S]*?\*\/|"((?:\\[\s\S]|[^"\\])*)"|'((?:\\[\s\S]|[^'\\])*)'|([{};=])|([^\s{};="']+)/y
   const tokens: Token[] = []
   while (pattern.lastIndex < text.length) {
     const match = pattern.exec(text)

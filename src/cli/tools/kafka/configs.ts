@@ -178,7 +178,7 @@ function changesOf(options: ParsedOptions, context: ToolContext): Changes {
   const text = options.one('add-config')
   const added =
     text === undefined
-      ? context.properties(options.one('add-config-file'))
+      ? context.literalProperties(options.one('add-config-file'))
       : new Map(addedConfigs(text))
   const deleted = options
     .all('delete-config')

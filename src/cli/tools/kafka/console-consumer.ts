@@ -63,7 +63,7 @@ export const command: KafkaTool = {
       options.one('command-config'),
       options.all('command-property'),
     )
-    const formatting = context.properties(options.one('formatter-config'), [
+    const formatting = context.literalProperties(options.one('formatter-config'), [
       ...deserializersOf(options),
       ...options.all('formatter-property'),
     ])

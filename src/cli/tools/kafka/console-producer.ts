@@ -71,7 +71,10 @@ export const command: KafkaTool = {
       const value = options.one(option)
       if (value !== undefined) properties.set(key, value)
     }
-    const format = context.properties(options.one('reader-config'), options.all('reader-property'))
+    const format = context.literalProperties(
+      options.one('reader-config'),
+      options.all('reader-property'),
+    )
     const toRecord = recordParser(lineFormat(format))
     const producerOptions = optionsOf(options, properties)
     const client = await context.connect(options.one('bootstrap-server'), properties)

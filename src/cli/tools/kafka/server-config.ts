@@ -8,6 +8,7 @@ import { BrokerConfig } from '../../../config/broker-config.ts'
 import { ConfigError } from '../../../config/config-error.ts'
 import { withProvidedValues } from '../../../config/config-providers.ts'
 import { environmentSettings } from '../../../config/environment.ts'
+import { fileText } from '../../../config/file-text.ts'
 import { PropertiesError } from '../../../config/properties.ts'
 import { fileSettings } from '../../../config/settings.ts'
 import type { Disk } from '../../../env/env.ts'
@@ -19,7 +20,7 @@ import { ToolFailure } from '../tool-failure.ts'
  * of it.
  */
 export function serverConfig(path: string, { terminal }: ToolContext): BrokerConfig {
-  const read = (file: string) => terminal.readFile(file).toString('utf8')
+  const read = (file: string) => fileText(terminal.readFile(file))
   try {
     const { settings } = environmentSettings(terminal.variables, read)
     const written = [...fileSettings(read(path), path), ...settings]

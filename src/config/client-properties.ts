@@ -1,0 +1,24 @@
+import type { Setting } from './config-error.ts'
+import { withProvidedValues } from './config-providers.ts'
+import type { Variables } from './environment.ts'
+import { parseProperties } from './properties.ts'
+
+/** Parses the properties file of a client. `name` is for messages. Throws `PropertiesError`. */
+export function clientFileSettings(text: string, name: string): Setting[] {
+  return parseProperties(text).map(({ key, value, line }) => ({
+    key,
+    // Java's clients trim every value, passwords too.
+    value: value.trim(),
+    source: `${name} line ${line}`,
+  }))
+}
+
+/** Returns the last value of each key, with those of config providers. Throws `ConfigError`. */
+export function clientProperties(
+  settings: readonly Setting[],
+  variables: Variables,
+  readFile: (path: string) => string,
+): Map<string, string> {
+  const provided = withProvidedValues(settings, variables, readFile)
+  return new Map(provided.map(({ key, value }) => [key, value]))
+}
