@@ -244,6 +244,11 @@ const bundles = await Promise.all([
     entryPoints: ['src/broker/log/cleaner/thread.ts'],
     outfile: 'dist/cleaner-thread.js',
   }),
+  build({
+    ...options,
+    entryPoints: ['src/services/registry/worker.ts'],
+    outfile: 'dist/schema-worker.js',
+  }),
   build({ ...program, entryPoints: ['src/embed/index.ts'], outfile: 'dist/library.js' }),
   build({ ...runner, entryPoints: ['src/embed/runners/jest.ts'], outfile: 'dist/runner-jest.js' }),
   build({

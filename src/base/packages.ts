@@ -28,6 +28,14 @@ export function readBundledFile(name: string, file: string): Buffer {
 }
 
 /**
+ * The path of a worker's script. Node cannot run the sources, so they use that of the last
+ * build.
+ */
+export function bundledScript(file: string): string {
+  return load.resolve(isBundled ? `./${file}` : `../../dist/${file}`)
+}
+
+/**
  * Loads an optional dependency. Returns undefined if it is not installed or has no binary for this
  * machine.
  */

@@ -330,6 +330,22 @@ export type StartThread = (
   failed: (error: Error) => void,
 ) => Thread
 
+/** A process of its own, for work that may need any amount of time or memory. */
+export interface Worker extends Thread {
+  /** Whether it keeps this process alive, as it does at first. */
+  keepProcessAlive(isKept: boolean): void
+}
+
+export interface WorkerOptions {
+  readonly heapMegabytes: number
+  readonly heard: (message: unknown) => void
+  /** Called if it ends without `end`. */
+  readonly failed: (error: Error, isOutOfMemory: boolean) => void
+}
+
+/** Starts a worker with one of the scripts in the package. */
+export type StartWorker = (script: string, options: WorkerOptions) => Worker
+
 /**
  * The part of pino's interface in use. Messages are constant; values are passed as fields, with
  * their units.

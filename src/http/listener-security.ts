@@ -45,6 +45,11 @@ export function withoutSecurity(host: string): ListenerSecurity {
   return { host, open: (listen) => listen(undefined), logIn: async () => anybody }
 }
 
+/** Tells apart the clients of a port, for a fair share of something. */
+export function clientName({ principal }: EndUser, { remoteAddress }: HttpRequest): string {
+  return JSON.stringify([principal, remoteAddress])
+}
+
 /** Resolves to the user of a request. Rejects with `HttpError`, which asks for a password. */
 export async function logIn(
   security: ListenerSecurity,

@@ -4,6 +4,7 @@ import { errorText } from '../base/error-text.ts'
 import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { NetworkError } from '../env/env.ts'
+import { startWorker } from '../env/node/worker-process.ts'
 import type { RunningService, ServiceContext } from '../services/service.ts'
 import { type LocalNode, nodeClientOptions } from './node-client.ts'
 import { type Standalone, standaloneContext } from './standalone.ts'
@@ -20,8 +21,10 @@ export interface RunningServices {
   close(): Promise<void>
 }
 
-/** A `ServiceContext` that has the options for clients in place of `client`. */
-type Surroundings = Omit<ServiceContext, 'client'> & { readonly clients: KafkaClientOptions }
+/** What differs in the contexts of services, with the options for clients in place of `client`. */
+type Surroundings = Omit<ServiceContext, 'client' | 'startWorker'> & {
+  readonly clients: KafkaClientOptions
+}
 
 /** Rejects with `ConfigError`. */
 export function startBesideBroker(
@@ -97,7 +100,7 @@ async function startOne(
     for (const each of clients) each.close()
   }
   try {
-    const service = await (await load()).start({ ...context, client })
+    const service = await (await load()).start({ ...context, client, startWorker })
     return {
       ...(service.url === undefined ? {} : { url: service.url }),
       restored: () => service.restored?.(),

@@ -31,7 +31,7 @@ export interface Standalone {
 export function standaloneContext(
   { portKey }: Service,
   { host, port, client, settings, failed }: Standalone,
-): Omit<ServiceContext, 'client'> & { readonly clients: KafkaClientOptions } {
+): Omit<ServiceContext, 'client' | 'startWorker'> & { readonly clients: KafkaClientOptions } {
   const logger: Logger = { ...quietLogger, error: (fields) => failed(Reflect.get(fields, 'err')) }
   const env = {
     clock: new NodeClock(),

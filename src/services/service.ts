@@ -1,6 +1,6 @@
 import type { KafkaClient } from '../client/kafka-client.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import type { Env } from '../env/env.ts'
+import type { Env, StartWorker } from '../env/env.ts'
 import type { ListenerSecurity } from '../http/listener-security.ts'
 
 /**
@@ -10,6 +10,8 @@ export interface ServiceContext {
   /** Tests may stop and move its clock. That of a client always follows the machine. */
   readonly env: Env
   readonly config: BrokerConfig
+  /** For work whose cost a client decides. The service ends those that it has started. */
+  readonly startWorker: StartWorker
   /** Returns a new client with the rights of the node. It is closed after the service. */
   client(clientId: string): KafkaClient
   /**

@@ -85,6 +85,11 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     async 'services.js'() {
       const { schemaRegistry, console: page } = await serve('--with=registry,console')
       expect(await (await fetch(page)).text()).toContain('<script type="module">')
+      expect(await (await fetch(`${schemaRegistry}/subjects`)).json()).toEqual([])
+    },
+
+    async 'schema-worker.js'() {
+      const { schemaRegistry } = await serve('--with=registry')
       const schemas = {
         AVRO: '"string"',
         JSON: '{"type":"string","pattern":"^a"}',

@@ -4,11 +4,16 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import { type HttpRequest, type HttpResponse, NetworkError } from '../../env/env.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { HttpApi } from '../../http/http-port.ts'
-import { type EndUser, type ListenerSecurity, logIn } from '../../http/listener-security.ts'
+import {
+  clientName,
+  type EndUser,
+  type ListenerSecurity,
+  logIn,
+} from '../../http/listener-security.ts'
 import { jsonResponse, response } from '../../http/responses.ts'
 import type { Route } from '../../http/router.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
-import { RecordDecoder } from '../registry/record-decoder.ts'
+import type { RecordDecoder } from '../registry/record-decoder.ts'
 import type { ProblemData } from './data.ts'
 import { groupDetails, groupsData } from './groups.ts'
 import { recordsData } from './records.ts'
@@ -17,9 +22,10 @@ import { clusterData, topicDetails, topicsData } from './topics.ts'
 interface ConsoleRequest {
   readonly client: KafkaClient
   readonly decoder: RecordDecoder
-  readonly schemasTopic: string
   /** Sees what a client with this login would. */
   readonly user: EndUser
+  /** Tells the clients of the console apart. */
+  readonly asker: string
   /** The name in the path; empty if there is none. */
   readonly name: string
   readonly query: URLSearchParams
@@ -28,6 +34,8 @@ interface ConsoleRequest {
 type DataHandler = (request: ConsoleRequest) => Promise<unknown>
 
 const REALM = 'ottla-console'
+/** Of the fields of a page. A record may have thousands of headers, and each a long text as JSON. */
+const MAX_DECODED = 500
 const { READ, DESCRIBE } = Operation
 const { TOPIC, GROUP } = ResourceType
 
@@ -59,16 +67,13 @@ export function consoleApi(
   client: KafkaClient,
   security: ListenerSecurity,
   page: string,
-  schemasTopic: string,
+  decoder: RecordDecoder,
 ): HttpApi {
-  const decoder = new RecordDecoder(client, schemasTopic)
   const respond = async (handle: DataHandler, request: HttpRequest, name: string) => {
     const user = await logIn(security, request, REALM)
     try {
-      return jsonResponse(
-        200,
-        await handle({ client, decoder, schemasTopic, user, name, query: request.query }),
-      )
+      const [{ query }, asker] = [request, clientName(user, request)]
+      return jsonResponse(200, await handle({ client, decoder, user, asker, name, query }))
     } catch (error) {
       if (error instanceof BrokerError) return problem(statusOf(error), error.message)
       if (error instanceof NetworkError) return problem(503, error.message)
@@ -94,18 +99,12 @@ export function consoleApi(
   }
 }
 
-async function records({
-  client,
-  decoder,
-  schemasTopic,
-  user,
-  name,
-  query,
-}: ConsoleRequest): Promise<unknown> {
+async function records(request: ConsoleRequest): Promise<unknown> {
+  const { client, decoder, user, asker, name, query } = request
   if (!user.may(READ, TOPIC, name)) throw forbidden(`read the topic ${name}`)
-  const mayDecode = user.may(READ, TOPIC, schemasTopic)
+  let left = user.may(READ, TOPIC, decoder.schemasTopic) ? MAX_DECODED : 0
   const data = await recordsData(client, name, query, async (bytes) =>
-    mayDecode ? decoder.toJson(bytes) : undefined,
+    left-- > 0 ? decoder.toJson(bytes, { topic: name, client: asker }) : undefined,
   )
   const bytes = data.records.reduce((sum, { value }) => sum + (value?.bytes ?? 0), 0)
   const quota = user.quota(client.settings.clientId)

@@ -2,19 +2,25 @@ import type { ListenerConfig } from '../../config/listeners.ts'
 import { servedListeners } from '../../config/node-roles.ts'
 import { openHttpPort } from '../../http/http-port.ts'
 import { allowedBy } from '../../http/origin-guard.ts'
+import { RecordDecoder } from '../registry/record-decoder.ts'
 import type { StartService } from '../service.ts'
 import { consoleApi } from './http-api.ts'
 import page from './page/index.html'
 
 /** A web page with the topics, records and groups of the cluster. */
-export const start: StartService = (context) => {
+export const start: StartService = async (context) => {
   const { env, config } = context
   const listener =
     config.get('ottla.console.listener') ?? forUsers(servedListeners(config).ofClients)
   const security = context.security(listener)
-  const schemasTopic = config.get('ottla.schema.registry.topic')
-  const api = consoleApi(context.client('ottla-console'), security, page, schemasTopic)
-  return security.open((tls) =>
+  const client = context.client('ottla-console')
+  const decoder = new RecordDecoder(
+    client,
+    config.get('ottla.schema.registry.topic'),
+    context.startWorker,
+  )
+  const api = consoleApi(client, security, page, decoder)
+  const { url, close } = await security.open((tls) =>
     openHttpPort(env, api, {
       host: security.host,
       port: config.get('ottla.console.port') ?? 0,
@@ -22,6 +28,7 @@ export const start: StartService = (context) => {
       tls,
     }),
   )
+  return { url, close: () => close().finally(() => decoder.close()) }
 }
 
 /** The console shows records, so it is never more open than a listener. */

@@ -107,6 +107,12 @@ export function propertyOf({ metadata }: Contract, name: string): Json | undefin
   return Object.hasOwn(properties, name) ? properties[name] : undefined
 }
 
+export function hasRuleOfType({ ruleSet }: Contract, type: string): boolean {
+  return PHASE_NAMES.some((phase) =>
+    listIn(ruleSet?.[phase]).some((rule) => objectIn(rule)['type'] === type),
+  )
+}
+
 /** The contract of a new version. */
 export function numbered(contract: Contract, version: number): Contract {
   if (propertyOf(contract, VERSION) === undefined) return contract
@@ -118,13 +124,15 @@ export function numbered(contract: Contract, version: number): Contract {
  * both have one.
  */
 export function isSameContract(left: Contract, right: Contract): boolean {
-  const countsVersion = [left, right].every((each) => propertyOf(each, VERSION) !== undefined)
-  const textOf = ({ metadata = {}, ruleSet = {} }: Contract) => {
-    const { [VERSION]: _, ...properties } = objectIn(metadata['properties'])
-    const unnumbered = filled({ ...metadata, properties })
-    return JSON.stringify([countsVersion ? metadata : unnumbered, ruleSet])
-  }
-  return textOf(left) === textOf(right)
+  const [one, other] = [propertyOf(left, VERSION), propertyOf(right, VERSION)]
+  const isSameNumber = one === undefined || other === undefined || one === other
+  return isSameNumber && unnumberedText(left) === unnumberedText(right)
+}
+
+/** Equal for contracts that differ in nothing but the number of the version. */
+export function unnumberedText({ metadata = {}, ruleSet = {} }: Contract): string {
+  const { [VERSION]: _, ...properties } = objectIn(metadata['properties'])
+  return JSON.stringify([filled({ ...metadata, properties }), ruleSet])
 }
 
 /** The texts that identify a contract, in the order in which Confluent's registry hashes them. */
@@ -148,18 +156,22 @@ function* textsOf(json: Json, hasOwnKeys: boolean): Generator<string> {
 function objectIn(value: Json | undefined): JsonObject {
   if (value === undefined || value === null) return {}
   if (isObject(value)) return value
-  throw invalid(value)
+  throw invalid(value, 'an object')
 }
 
 function listIn(value: Json | undefined): readonly Json[] {
   if (value === undefined || value === null) return []
   if (Array.isArray(value)) return value
-  throw invalid(value)
+  throw invalid(value, 'a list')
 }
 
 /** A set of names. */
 function textsIn(value: Json | undefined): readonly string[] {
-  return [...new Set(listIn(value).map(String))].sort()
+  const texts = listIn(value).map((each) => {
+    if (typeof each === 'object' && each !== null) throw invalid(each, 'a string')
+    return String(each)
+  })
+  return [...new Set(texts)].sort()
 }
 
 function ordered(map: JsonObject): JsonObject {
@@ -177,8 +189,9 @@ function filled(fields: { readonly [key: string]: Json | undefined }): JsonObjec
   return Object.fromEntries(entries)
 }
 
-function invalid(value: Json): RegistryError {
-  const reason = `Invalid metadata or rules: ${JSON.stringify(value).slice(0, 200)}`
+function invalid(value: Json, expected: string): RegistryError {
+  const given = JSON.stringify(value).slice(0, 200)
+  const reason = `Invalid metadata or rules: ${given} is not ${expected}`
   return new RegistryError(RegistryErrorCode.INVALID_REQUEST, reason)
 }
 

@@ -1,16 +1,19 @@
 import { BrokerError } from '../../client/broker-error.ts'
-import { type HttpRequest, type HttpResponse, NetworkError } from '../../env/env.ts'
+import { type Clock, type HttpRequest, type HttpResponse, NetworkError } from '../../env/env.ts'
+import { othersTurn } from '../../env/pause.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { HttpApi } from '../../http/http-port.ts'
-import { type ListenerSecurity, logIn } from '../../http/listener-security.ts'
+import { clientName, type ListenerSecurity, logIn } from '../../http/listener-security.ts'
 import { readText } from '../../http/request-body.ts'
 import { response } from '../../http/responses.ts'
-import type { PathParameters } from '../../http/router.ts'
+import type { PathParameters, Route } from '../../http/router.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
+import { mustBeSupported } from './http-fields.ts'
 import { isObject, type JsonObject, parsedJson } from './json.ts'
 import type { Registry } from './registry.ts'
 import { RegistryError, RegistryErrorCode } from './registry-error.ts'
 import { RawText, type RegistryFacts, type RegistryHandler, routes } from './routes.ts'
+import { contextNamed, qualified } from './subjects.ts'
 
 const CONTENT_TYPE = 'application/vnd.schemaregistry.v1+json'
 /** The words of Confluent's. */
@@ -19,21 +22,35 @@ const MESSAGES: ReadonlyMap<number, string> = new Map([
   [405, 'HTTP 405 Method Not Allowed'],
 ])
 
-/** Serves the routes with the media type, the paging and the errors of Confluent's registry. */
+/** A list is sent in parts of this size, with a turn for others in between. */
+const PART_CHARACTERS = 256 * 1024
+
+/** Serves the routes with the media type and the errors of Confluent's registry. */
 export function registryApi(
   registry: Registry,
   facts: RegistryFacts,
   security: ListenerSecurity,
+  clock: Clock,
 ): HttpApi {
-  const respond = async (handle: RegistryHandler, request: HttpRequest, inPath: PathParameters) => {
+  const respond = async (
+    route: Route<RegistryHandler>,
+    request: HttpRequest,
+    path: PathParameters,
+  ) => {
     const user = await logIn(security, request, 'schema-registry')
-    const operation = isChange(request) ? Operation.WRITE : Operation.READ
+    const operation = isChange(route) ? Operation.WRITE : Operation.READ
     if (!user.may(operation, ResourceType.TOPIC, facts.topic)) throw new HttpError(403, 'Forbidden')
+    const [, , handle] = route
     const { query } = request
     try {
+      mustBeSupported(query)
       const body = parsed(await readText(request))
-      const result = await handle({ registry, facts, path: withoutContext(inPath), query, body })
-      return reply(200, Array.isArray(result) ? pageOf(result, query) : result)
+      const context = contextNamed(path['context'] ?? '')
+      const subject = qualified(path['subject'] ?? '', context)
+      const client = clientName(user, request)
+      const result = await handle({ registry, facts, path, context, subject, query, body, client })
+      if (result === undefined) return { status: 204, headers: {}, body: '' }
+      return Array.isArray(result) ? listResponse(result, clock) : reply(200, result)
     } catch (error) {
       if (error instanceof RegistryError) return failure(error.code, error.message, error.status)
       if (!(error instanceof BrokerError || error instanceof NetworkError)) throw error
@@ -42,30 +59,21 @@ export function registryApi(
   }
   return {
     name: 'the schema registry',
-    routes: routes.map(([method, path, handle]) => [
-      method,
-      path,
-      (request, parameters) => respond(handle, request, parameters),
+    routes: routes.map((route) => [
+      route[0],
+      route[1],
+      (request, parameters) => respond(route, request, parameters),
     ]),
     errorResponse: ({ status, message }) => failure(status, MESSAGES.get(status) ?? message),
   }
 }
 
 /**
- * Whether the request could change schemas or settings. Schemas are looked up and compared with
- * POST.
+ * Whether the route could change schemas or settings. Schemas are looked up and compared with POST.
  */
-function isChange({ method, path }: HttpRequest): boolean {
-  if (method === 'GET' || method === 'HEAD') return false
-  return method !== 'POST' || /^\/subjects\/[^/]+\/versions/.test(path)
-}
-
-/** `:.:` before a subject names the default context, which is the only one. */
-function withoutContext(parameters: PathParameters): PathParameters {
-  const { subject } = parameters
-  return subject === undefined
-    ? parameters
-    : { ...parameters, subject: subject.replace(/^:\.:/, '') }
+function isChange([method, path]: Route<RegistryHandler>): boolean {
+  if (method !== 'POST') return method !== 'GET'
+  return path.includes('/versions') && !path.includes('/compatibility/')
 }
 
 function parsed(body: string): JsonObject {
@@ -75,10 +83,24 @@ function parsed(body: string): JsonObject {
   throw new HttpError(400, 'The body of the request is not a JSON object')
 }
 
-function pageOf(list: readonly unknown[], query: URLSearchParams): readonly unknown[] {
-  const offset = Number(query.get('offset') ?? 0)
-  const limit = Number(query.get('limit') ?? -1)
-  return limit < 0 ? list.slice(offset) : list.slice(offset, offset + limit)
+function listResponse(list: readonly unknown[], clock: Clock): HttpResponse {
+  let at = 0
+  const nextPart = () => {
+    let part = at === 0 ? '[' : ''
+    for (; at < list.length && part.length < PART_CHARACTERS; at++) {
+      part += (at === 0 ? '' : ',') + JSON.stringify(list[at])
+    }
+    return at < list.length ? part : `${part}]`
+  }
+  const first = nextPart()
+  async function* parts(): AsyncGenerator<string> {
+    yield first
+    while (at < list.length) {
+      await othersTurn(clock)
+      yield nextPart()
+    }
+  }
+  return response(200, CONTENT_TYPE, at < list.length ? parts() : first)
 }
 
 function reply(status: number, value: unknown): HttpResponse {

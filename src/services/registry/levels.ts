@@ -20,13 +20,19 @@ export const COMPATIBILITY_LEVELS = [
  */
 export type CompatibilityLevel = (typeof COMPATIBILITY_LEVELS)[number]
 
-/** The versions that a new schema is compared with, of all earlier ones in ascending order. */
+/**
+ * The versions that a new schema is compared with, the latest first, of all earlier ones in
+ * ascending order.
+ */
 export function comparedAt<Version>(
   level: CompatibilityLevel,
   earlier: readonly Version[],
+  counts: (version: Version) => boolean,
 ): readonly Version[] {
   if (level === 'NONE') return []
-  return level.endsWith('_TRANSITIVE') ? earlier : earlier.slice(-1)
+  if (level.endsWith('_TRANSITIVE')) return earlier.filter(counts).reverse()
+  const latest = earlier.findLast(counts)
+  return latest === undefined ? [] : [latest]
 }
 
 /** Returns why a schema may not follow an earlier one; empty if it may. */

@@ -1,72 +1,38 @@
-import { keepNewest } from '../../base/keep-newest.ts'
-import {
-  InvalidSchema,
-  type ParsedSchema,
-  type Reference,
-  type ReferencedSchema,
-} from './formats/format.ts'
+import type { ParsedSchema } from './formats/format.ts'
 import { formatOf } from './formats/formats.ts'
-import type { Schema, StoredSchemas } from './stored-schemas.ts'
+import { RecentValues } from './recent-values.ts'
+import type { StoredSchema } from './schema.ts'
+import { type SchemaSource, sourceOf } from './schema-source.ts'
+import type { StoredSchemas } from './stored-schemas.ts'
 
-const MAX_REFERENCES = 200
-const MAX_KEPT = 8
+const MAX_KEPT = 64
+const MAX_KEPT_CHARACTERS = 4 * 1024 * 1024
 
 /**
- * Parses a schema together with those that it refers to, also deleted ones. Throws `InvalidSchema`.
+ * Parses a stored schema together with those that it refers to. Throws `InvalidSchema`. It runs in
+ * the caller's process and without limits, so it is for commands, never for a service.
  */
-export function parseSchema(stored: StoredSchemas, schema: Schema): ParsedSchema {
-  return formatOf(schema.schemaType).parse(schema.schema, resolved(stored, schema.references))
+export function parseSchema(stored: StoredSchemas, schema: StoredSchema): ParsedSchema {
+  return parsed(sourceOf(stored, schema.subject, schema), true)
 }
 
-/**
- * Keeps the last schemas that it has parsed. A registration looks at the same ones several times,
- * and again if another registry was faster; large ones block the event loop for 100 ms each time.
- */
+/** Keeps the last schemas that it has parsed: most jobs are about the same ones as the last. */
 export class SchemaParser {
-  readonly #stored: StoredSchemas
-  readonly #parsed = new Map<string, ParsedSchema>()
-
-  constructor(stored: StoredSchemas) {
-    this.#stored = stored
-  }
+  readonly #kept = new RecentValues<ParsedSchema>(MAX_KEPT, MAX_KEPT_CHARACTERS)
 
   /** Throws `InvalidSchema`. */
-  parse({ schemaType, schema, references }: Schema): ParsedSchema {
-    const others = resolved(this.#stored, references)
-    const key = JSON.stringify([schemaType, schema, others])
-    const parsed = this.#parsed.get(key) ?? formatOf(schemaType).parse(schema, others)
-    this.#parsed.delete(key)
-    this.#parsed.set(key, parsed)
-    keepNewest(this.#parsed, MAX_KEPT)
-    return parsed
+  parse(source: SchemaSource, isLenient: boolean): ParsedSchema {
+    const { key, schema, references } = source
+    // What is valid is read the same way by the lenient rules.
+    const known = this.#kept.get(key) ?? (isLenient ? this.#kept.get(`lenient ${key}`) : undefined)
+    if (known !== undefined) return known
+    const result = parsed(source, isLenient)
+    const characters = references.reduce((sum, each) => sum + each.schema.length, schema.length)
+    this.#kept.set(isLenient ? `lenient ${key}` : key, result, characters)
+    return result
   }
 }
 
-/**
- * Finds all schemas that these references lead to, each once, and after those that it refers to
- * itself.
- */
-function resolved(
-  stored: StoredSchemas,
-  references: readonly Reference[],
-): readonly ReferencedSchema[] {
-  const found: ReferencedSchema[] = []
-  const visited = new Set<string>()
-  const visit = ({ name, subject, version }: Reference) => {
-    if (visited.has(name)) return
-    visited.add(name)
-    if (visited.size > MAX_REFERENCES) {
-      throw new InvalidSchema(`it refers to more than ${MAX_REFERENCES} schemas`)
-    }
-    const other = stored.versionsOf(subject).find((each) => each.version === version)
-    if (other === undefined) {
-      throw new InvalidSchema(
-        `there is no schema for the reference ${name} (${subject} ${version})`,
-      )
-    }
-    for (const each of other.references) visit(each)
-    found.push({ name, schema: other.schema })
-  }
-  for (const each of references) visit(each)
-  return found
+function parsed({ schemaType, schema, references }: SchemaSource, isLenient: boolean) {
+  return formatOf(schemaType).parse(schema, references, { isLenient })
 }

@@ -1,11 +1,17 @@
+import { getOrMake } from '../../base/get-or-make.ts'
 import { BrokerError } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import { type Clock, NetworkError } from '../../env/env.ts'
-import type { ParsedSchema } from './formats/format.ts'
-import { parseSchema } from './parse-schema.ts'
+import { type Clock, NetworkError, type StartWorker } from '../../env/env.ts'
+import { startWorker } from '../../env/node/worker-process.ts'
+import { endOfTurn } from '../../env/pause.ts'
+import { InvalidSchema } from './formats/format.ts'
+import { RegistryError } from './registry-error.ts'
+import type { StoredSchema } from './schema.ts'
 import { SchemaLog } from './schema-log.ts'
+import { sourceOf } from './schema-source.ts'
+import { LimitExceeded, SchemaWorkers } from './schema-workers.ts'
 import { SCHEMAS_TOPIC } from './schemas-topic.ts'
-import { type StoredSchema, StoredSchemas } from './stored-schemas.ts'
+import { StoredSchemas } from './stored-schemas.ts'
 
 /** Confluent's wire format: a zero byte, the id of the schema, the data. */
 const MAGIC = 0
@@ -17,48 +23,116 @@ const DATA_START = 5
 const STALE_MS = 1_000
 /** How long records stay undecoded after the schemas could not be read. */
 const RETRY_MS = 10_000
+/** How long the records of a schema stay undecoded after it has exceeded a limit. */
+const SKIPPED_MS = 60_000
+/** Of one job for a worker. */
+const MAX_RECORDS = 200
+const MAX_BYTES = 256 * 1024
+
+export interface Decoding {
+  /** Where the record is from. Its subjects tell the context of the id. */
+  readonly topic?: string
+  /** Those with the same name share a place in the queue for the workers. */
+  readonly client?: string
+}
+
+interface Waiting {
+  readonly data: Buffer
+  readonly resolve: (json: string | undefined) => void
+  readonly reject: (error: unknown) => void
+}
 
 /**
- * Converts keys and values in Confluent's wire format to JSON. Reads the schemas from the topic in
- * which a registry keeps them, so that nobody has to name the registry.
+ * Converts keys and values in Confluent's wire format to JSON, in another process. Reads the schemas
+ * from the topic in which a registry keeps them, so that nobody has to name the registry.
  */
 export class RecordDecoder {
+  readonly schemasTopic: string
   readonly #clock: Clock
   readonly #stored = new StoredSchemas()
   readonly #log: SchemaLog
-  readonly #parsed = new WeakMap<StoredSchema, ParsedSchema>()
+  readonly #workers: SchemaWorkers
+  /** By client and schema. */
+  readonly #waiting = new Map<string, Map<StoredSchema, Waiting[]>>()
+  readonly #skippedUntilMs = new WeakMap<StoredSchema, number>()
   /** When to read the schemas again for an id that is known, and for one that is not. */
   #staleAtMs = 0
   #retryAtMs = 0
 
-  constructor(cluster: KafkaClient, topic = SCHEMAS_TOPIC) {
-    this.#clock = cluster.world.clock
-    this.#log = new SchemaLog({ cluster, topic, state: this.#stored })
+  constructor(client: KafkaClient, topic = SCHEMAS_TOPIC, start: StartWorker = startWorker) {
+    this.schemasTopic = topic
+    this.#clock = client.world.clock
+    this.#log = new SchemaLog({ client, topic, state: this.#stored })
+    this.#workers = new SchemaWorkers(this.#clock, start)
   }
 
   /**
-   * Resolves to undefined for bytes in another format, without a known schema, or not fitting it.
+   * Resolves to undefined for bytes in another format, without a known schema, not fitting it, or
+   * past a limit. Records that are asked for in the same turn are decoded together, which is faster.
    */
-  async toJson(bytes: Buffer): Promise<string | undefined> {
+  async toJson(bytes: Buffer, { topic, client = '' }: Decoding = {}): Promise<string | undefined> {
     if (bytes.length < DATA_START || bytes[0] !== MAGIC) return undefined
-    const stored = await this.#schemaOf(bytes.readUInt32BE(1))
+    const stored = await this.#schemaOf(bytes.readUInt32BE(1), topic)
     if (stored === undefined) return undefined
+    return new Promise((resolve, reject) => {
+      const isFirst = !this.#waiting.has(client)
+      const bySchema = getOrMake(this.#waiting, client, () => new Map())
+      const data = bytes.subarray(DATA_START)
+      getOrMake(bySchema, stored, (): Waiting[] => []).push({ data, resolve, reject })
+      if (isFirst) void this.#decodeAll(client, bySchema)
+    })
+  }
+
+  /** Ends the workers. They keep no process alive, so a command need not call it. */
+  close(): void {
+    this.#workers.close()
+  }
+
+  async #decodeAll(client: string, bySchema: Map<StoredSchema, Waiting[]>): Promise<void> {
+    await endOfTurn(this.#clock)
+    for (const [stored, records] of bySchema) {
+      bySchema.delete(stored)
+      try {
+        for (let at = 0; at < records.length; ) {
+          const texts = await this.#decode(stored, batchAt(records, at), client)
+          for (const text of texts) records[at++]?.resolve(text)
+        }
+      } catch (error) {
+        for (const { reject } of records) reject(error)
+      }
+    }
+    this.#waiting.delete(client)
+  }
+
+  /** Resolves to the texts of one or more of the first records. */
+  async #decode(stored: StoredSchema, records: readonly Buffer[], client: string) {
+    const none = records.map(() => undefined)
+    if (this.#clock.monotonicMs() < (this.#skippedUntilMs.get(stored) ?? 0)) return none
     try {
-      const schema = this.#parsed.get(stored) ?? parseSchema(this.#stored, stored)
-      this.#parsed.set(stored, schema)
-      return schema.toJson(bytes.subarray(DATA_START))
-    } catch {
-      // Any bytes may begin like this format.
-      return undefined
+      const source = sourceOf(this.#stored, stored.subject, stored)
+      const [data, lengths] = [Buffer.concat(records), records.map(({ length }) => length)]
+      return await this.#workers.run('decode', { source, data, lengths }, client)
+    } catch (error) {
+      if (error instanceof RegistryError) return none
+      if (!(error instanceof LimitExceeded || error instanceof InvalidSchema)) throw error
+      this.#skippedUntilMs.set(stored, this.#clock.monotonicMs() + SKIPPED_MS)
+      return none
     }
   }
 
-  async #schemaOf(id: number): Promise<StoredSchema | undefined> {
-    const isKnown = this.#stored.withId(id).length > 0
-    if (this.#clock.monotonicMs() >= (isKnown ? this.#staleAtMs : this.#retryAtMs)) {
-      await this.#readSchemas()
+  async #schemaOf(id: number, topic: string | undefined): Promise<StoredSchema | undefined> {
+    const subjects = topic === undefined ? [] : [`${topic}-value`, `${topic}-key`]
+    const find = () => {
+      const contexts = subjects.map((subject) => this.#stored.contextWithId(id, subject))
+      return this.#stored.firstWithId(
+        id,
+        contexts.find((each) => each !== undefined),
+      )
     }
-    return this.#stored.withId(id)[0]
+    const known = find()
+    if (this.#clock.monotonicMs() < (known ? this.#staleAtMs : this.#retryAtMs)) return known
+    await this.#readSchemas()
+    return find()
   }
 
   /**
@@ -75,4 +149,15 @@ export class RecordDecoder {
       this.#staleAtMs = this.#retryAtMs
     }
   }
+}
+
+function batchAt(records: readonly Waiting[], start: number): readonly Buffer[] {
+  const batch: Buffer[] = []
+  let bytes = 0
+  for (const { data } of records.slice(start, start + MAX_RECORDS)) {
+    if (bytes > MAX_BYTES) break
+    batch.push(data)
+    bytes += data.length
+  }
+  return batch
 }

@@ -17,6 +17,7 @@ export class RegistryError extends Error {
 }
 
 export const RegistryErrorCode = {
+  BAD_REQUEST: 400,
   SUBJECT_NOT_FOUND: 40401,
   VERSION_NOT_FOUND: 40402,
   SCHEMA_NOT_FOUND: 40403,
@@ -36,8 +37,12 @@ export const RegistryErrorCode = {
   REFERENCE_EXISTS: 42206,
   ID_DOES_NOT_MATCH: 42207,
   INVALID_SUBJECT: 42208,
+  SCHEMA_TOO_LARGE: 42209,
   INVALID_RULES: 42210,
+  CONTEXT_NOT_EMPTY: 42211,
+  TOO_MANY_REQUESTS: 429,
   STORE_FAILED: 50001,
+  UNAVAILABLE: 503,
 } as const
 
 export function subjectNotFound(subject: string): RegistryError {
@@ -51,4 +56,25 @@ export function versionNotFound(version: number | string): RegistryError {
 export function schemaNotFound(id?: number | string): RegistryError {
   const which = id === undefined ? 'Schema' : `Schema ${id}`
   return new RegistryError(RegistryErrorCode.SCHEMA_NOT_FOUND, `${which} not found`)
+}
+
+export function invalidSchema(schemaType: string, cause: string): RegistryError {
+  const reason = `Invalid schema of type ${schemaType}, details: ${cause}`
+  return new RegistryError(RegistryErrorCode.INVALID_SCHEMA, reason)
+}
+
+/** For a part of Confluent's API that this registry would otherwise have to ignore. */
+export function notSupported(what: string): RegistryError {
+  const reason = `${what.slice(0, 200)} is not supported by this registry`
+  return new RegistryError(RegistryErrorCode.INVALID_REQUEST, reason)
+}
+
+/** Undefined for what a later version of Confluent's registry may have stored. */
+export function understood<Value>(read: () => Value): Value | undefined {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof RegistryError) return undefined
+    throw error
+  }
 }

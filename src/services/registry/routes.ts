@@ -1,20 +1,24 @@
 import { HttpError } from '../../http/http-error.ts'
 import type { PathParameters, Route } from '../../http/router.ts'
+import { hasRuleOfType } from './contract.ts'
 import { SCHEMA_TYPES } from './formats/format.ts'
 import {
   isSet,
   newSchemaIn,
-  prefixIn,
+  pageOf,
   schemaIn,
   textFields,
   versionFields,
   versionNamed,
-  writingIn,
 } from './http-fields.ts'
 import type { JsonObject } from './json.ts'
 import type { Registry } from './registry.ts'
-import { RegistryError, RegistryErrorCode } from './registry-error.ts'
-import { ALL, MODES, oneOf, type Schema, type StoredSchema } from './stored-schemas.ts'
+import { notSupported, RegistryError, RegistryErrorCode } from './registry-error.ts'
+import { isDescriptor, type Schema, type StoredSchema } from './schema.ts'
+import { oneOf } from './schema-records.ts'
+import type { Asking } from './schema-work.ts'
+import { MODES } from './settings.ts'
+import { ANY_CONTEXT, contextName, contextOf, nameOf, qualified } from './subjects.ts'
 
 export interface RegistryFacts {
   readonly clusterId: () => Promise<string>
@@ -27,17 +31,30 @@ interface RegistryRequest {
   readonly registry: Registry
   readonly facts: RegistryFacts
   readonly path: PathParameters
+  /** The context that the path begins with, or the default one. */
+  readonly context: string
+  /** The subject in the path, with its context; only that if there is no subject. */
+  readonly subject: string
   readonly query: URLSearchParams
   readonly body: JsonObject
+  /** Tells clients apart. */
+  readonly client: string
 }
 
-/** Returns what is sent as JSON. */
+/** Returns what is sent as JSON, or undefined for no content. */
 export type RegistryHandler = (request: RegistryRequest) => unknown
 
-/** With the paths and fields of Confluent's Schema Registry. */
-export const routes: readonly Route<RegistryHandler>[] = [
-  ['GET', '/', () => ({})],
-  ['GET', '/contexts', () => ['.']],
+/** A schema as the whole body of the response. */
+export class RawText {
+  readonly text: string
+
+  constructor(text: string) {
+    this.text = text
+  }
+}
+
+/** These are also below `/contexts/:context`. */
+const inContext: readonly Route<RegistryHandler>[] = [
   [
     'GET',
     '/v1/metadata/id',
@@ -58,132 +75,120 @@ export const routes: readonly Route<RegistryHandler>[] = [
   [
     'GET',
     '/schemas/ids/:id',
-    async (request) => textFields(formatted(request, (await withId(request))[0])),
+    async (request) => {
+      const stored = await withId(request)
+      const isAsked = isSet(request.query, 'fetchMaxId')
+      const maxId = isAsked ? request.registry.catalog.highestId(stored) : undefined
+      return { ...textFields(stored), maxId }
+    },
   ],
   [
     'GET',
     '/schemas/ids/:id/schema',
-    async (request) => rawSchema(formatted(request, (await withId(request))[0])),
+    async (request) => new RawText((await withId(request)).schema),
   ],
   [
     'GET',
     '/schemas/ids/:id/subjects',
-    async (request) => [...new Set((await placesOf(request)).map(({ subject }) => subject))],
+    async (request) => {
+      const subjects = new Set((await placesOf(request)).map(({ subject }) => subject))
+      return pageOf([...subjects], request.query)
+    },
   ],
   [
     'GET',
     '/schemas/ids/:id/versions',
-    async (request) =>
-      (await placesOf(request)).map(({ subject, version }) => ({ subject, version })),
+    async (request) => {
+      const places = pageOf(await placesOf(request), request.query)
+      return places.map(({ subject, version }) => ({ subject, version }))
+    },
   ],
   [
     'GET',
     '/schemas/guids/:guid',
-    async (request) => textFields(formatted(request, (await withGuid(request))[0])),
+    async (request) => {
+      const stored = await request.registry.catalog.withGuid(guidIn(request))
+      return textFields(await formatted(request, stored))
+    },
   ],
   [
     'GET',
     '/schemas/guids/:guid/ids',
     async (request) => {
-      const ids = new Set((await withGuid(request)).map(({ id }) => id))
-      return [...ids].map((id) => ({ context: '.', id }))
+      const places = await request.registry.catalog.placesOfGuid(guidIn(request))
+      const ids = places.map(({ subject, id }) => ({
+        context: contextName(contextOf(subject)),
+        id,
+      }))
+      return [...new Map(ids.map((each) => [`${each.id}${each.context}`, each])).values()]
     },
   ],
 
-  [
-    'GET',
-    '/subjects',
-    async ({ registry, query }) => {
-      const subjects = isSet(query, 'deletedOnly')
-        ? onlyDeleted(await registry.schemas(true)).map(({ subject }) => subject)
-        : await registry.subjects(isSet(query, 'deleted'))
-      return [...new Set(subjects)].filter((subject) => subject.startsWith(prefixIn(query)))
-    },
-  ],
+  ['GET', '/subjects', listSubjects],
   [
     'POST',
     '/subjects/:subject',
-    async ({ registry, path: { subject = '' }, query, body }) =>
-      versionFields(
-        await registry.lookUp(subject, schemaIn(body), isSet(query, 'deleted'), writingIn(query)),
-      ),
+    async (request) => {
+      const { registry, subject, query, body } = request
+      const [given, withDeleted] = [schemaIn(body), isSet(query, 'deleted')]
+      const found = await registry.registration.lookUp(subject, given, withDeleted, asking(request))
+      return versionFields(await answered(request, given, found))
+    },
   ],
   [
     'GET',
     '/subjects/:subject/metadata',
     async (request) => {
-      const {
-        registry,
-        path: { subject = '' },
-        query,
-      } = request
+      const { registry, subject, query } = request
       const values = query.getAll('value')
-      const properties = query.getAll('key').map((key, at) => [key, values[at] ?? ''] as const)
-      const isForDeleted = isSet(query, 'deleted')
-      const found = await registry.latestWith(subject, new Map(properties), isForDeleted)
-      return versionFields(formatted(request, found))
+      const properties = new Map(query.getAll('key').map((key, at) => [key, values[at] ?? '']))
+      const found = await registry.catalog.latestWith(subject, properties, isSet(query, 'deleted'))
+      return versionFields(await formatted(request, found))
     },
   ],
   [
     'DELETE',
     '/subjects/:subject',
-    ({ registry, path: { subject = '' }, query }) =>
-      registry.deleteSubject(subject, isSet(query, 'permanent')),
+    ({ registry, subject, query }) =>
+      registry.deletion.deleteSubject(subject, isSet(query, 'permanent')),
   ],
-  [
-    'GET',
-    '/subjects/:subject/versions',
-    async ({ registry, path: { subject = '' }, query }) => {
-      const isForDeleted = isSet(query, 'deletedOnly')
-      const versions = await registry.versions(subject, isForDeleted || isSet(query, 'deleted'))
-      return (isForDeleted ? onlyDeleted(versions) : versions).map(({ version }) => version)
-    },
-  ],
-  [
-    'POST',
-    '/subjects/:subject/versions',
-    async (request) => {
-      const {
-        registry,
-        path: { subject = '' },
-        query,
-        body,
-      } = request
-      const stored = await registry.register(subject, newSchemaIn(body), writingIn(query))
-      // Clients keep it in place of what they have sent, so a descriptor must remain one.
-      const answered = query.has('format') ? formatted(request, stored) : stored
-      const { subject: _, id, ...fields } = versionFields(answered)
-      // The id comes first, as from Confluent's, for scripts that cut it out.
-      return { id, ...fields }
-    },
-  ],
+  ['GET', '/subjects/:subject/versions', listVersions],
+  ['POST', '/subjects/:subject/versions', register],
   [
     'GET',
     '/subjects/:subject/versions/:version',
-    async (request) => versionFields(formatted(request, await version(request))),
+    async (request) => versionFields(await version(request)),
   ],
   [
     'GET',
     '/subjects/:subject/versions/:version/schema',
-    async (request) => rawSchema(formatted(request, await version(request))),
+    async (request) => new RawText((await version(request)).schema),
   ],
   [
     'GET',
     '/subjects/:subject/versions/:version/referencedby',
-    ({ registry, path: { subject = '', version: name = '' } }) =>
-      registry.referringTo(subject, versionNamed(name)),
+    async ({ registry: { catalog }, subject, path: { version: name = '' }, query }) =>
+      pageOf(
+        await catalog.referringTo(subject, versionNamed(name), isSet(query, 'deleted')),
+        query,
+      ),
+  ],
+  [
+    'POST',
+    '/subjects/:subject/versions/:version/tags',
+    () => Promise.reject(notSupported('Changing the tags inside a schema')),
   ],
   [
     'DELETE',
     '/subjects/:subject/versions/:version',
-    ({ registry, path: { subject = '', version: name = '' }, query }) =>
-      registry.deleteVersion(subject, versionNamed(name), isSet(query, 'permanent')),
+    ({ registry, subject, path: { version: name = '' }, query }) =>
+      registry.deletion.deleteVersion(subject, versionNamed(name), isSet(query, 'permanent')),
   ],
 
   ['POST', '/compatibility/subjects/:subject/versions', checkCompatibility],
   ['POST', '/compatibility/subjects/:subject/versions/:version', checkCompatibility],
 
-  // Without a subject, for all subjects.
+  // Without a subject, for the context.
   ...['', '/:subject'].flatMap((subject): Route<RegistryHandler>[] => [
     ['GET', `/config${subject}`, getSettings],
     ['PUT', `/config${subject}`, putSettings],
@@ -194,125 +199,183 @@ export const routes: readonly Route<RegistryHandler>[] = [
   ]),
 ]
 
-function onlyDeleted(schemas: readonly StoredSchema[]): readonly StoredSchema[] {
-  return schemas.filter(({ deleted }) => deleted)
+/** With the paths and fields of Confluent's Schema Registry. */
+export const routes: readonly Route<RegistryHandler>[] = [
+  ['GET', '/', () => ({})],
+  ['POST', '/', () => ({})],
+  ['GET', '/contexts', listContexts],
+  [
+    'DELETE',
+    '/contexts/:context',
+    ({ registry, context }) => registry.deletion.deleteContext(context),
+  ],
+  ...inContext,
+  ...inContext.map(
+    ([method, path, handle]) => [method, `/contexts/:context${path}`, handle] as const,
+  ),
+]
+
+async function listContexts({ registry, query }: RegistryRequest): Promise<unknown> {
+  const names = (await registry.catalog.contexts()).map(contextName)
+  const chosen = names.filter((name) => name.startsWith(query.get('contextPrefix') ?? ''))
+  return pageOf(chosen, query)
 }
 
-async function listSchemas({ registry, query }: RegistryRequest): Promise<unknown> {
-  const schemas = await registry.schemas(isSet(query, 'deleted'))
-  const chosen = schemas.filter(({ subject }) => subject.startsWith(prefixIn(query)))
-  const latestOnly = isSet(query, 'latestOnly')
-  return chosen
-    .filter(({ subject }, at) => !latestOnly || chosen[at + 1]?.subject !== subject)
-    .map(versionFields)
+async function listSubjects({ registry, path, context, query }: RegistryRequest): Promise<unknown> {
+  const prefix = query.get('subjectPrefix') ?? ('context' in path ? '' : ANY_CONTEXT)
+  const others = isSet(query, 'deleted') ? 'any' : 'visible'
+  const kind = isSet(query, 'deletedOnly') ? 'deleted' : others
+  return pageOf(await registry.catalog.subjects(qualified(prefix, context), kind), query)
 }
 
-function formatted({ registry, query }: RegistryRequest, stored: StoredSchema): StoredSchema {
-  return registry.formatted(stored, query.get('format') === 'serialized')
+async function listVersions({ registry, subject, query }: RegistryRequest): Promise<unknown> {
+  const isSigned = isSet(query, 'deletedAsNegative')
+  const isForDeleted = isSet(query, 'deletedOnly') && !isSigned
+  const withDeleted = isSigned || isForDeleted || isSet(query, 'deleted')
+  const versions = await registry.catalog.versions(subject, withDeleted)
+  const chosen = isForDeleted ? versions.filter(({ deleted }) => deleted) : versions
+  return pageOf(chosen, query).map((each) => (isSigned && each.deleted ? -1 : 1) * each.version)
 }
 
-async function withId({ registry, path: { id = '' } }: RegistryRequest) {
+async function listSchemas({ registry, context, query }: RegistryRequest): Promise<unknown> {
+  const schemas = await registry.catalog.schemas({
+    prefix: qualified(query.get('subjectPrefix') ?? '', context),
+    withDeleted: isSet(query, 'deleted'),
+    latestOnly: isSet(query, 'latestOnly'),
+    withAliases: isSet(query, 'aliases'),
+  })
+  const ruleType = query.get('ruleType')
+  const chosen = schemas.filter(({ stored }) => !ruleType || hasRuleOfType(stored, ruleType))
+  return pageOf(chosen, query).map(({ stored, aliases }) => ({ ...versionFields(stored), aliases }))
+}
+
+async function register(request: RegistryRequest): Promise<unknown> {
+  const { registry, subject, query, body } = request
+  const given = newSchemaIn(body)
+  // Before anything is stored.
+  mustHaveFormat(query, given)
+  const how = { ...asking(request), force: isSet(query, 'force') }
+  const stored = await registry.registration.register(subject, given, how)
+  const { subject: _, id, ...fields } = versionFields(await answered(request, given, stored))
+  // The id comes first, as from Confluent's, for scripts that cut it out.
+  return { id, ...fields }
+}
+
+function asking({ client, query }: RegistryRequest): Asking {
+  return { client, normalize: isSet(query, 'normalize') }
+}
+
+/** Clients keep the answer in place of what they have sent, so a descriptor must remain one. */
+async function answered(request: RegistryRequest, given: Schema, stored: StoredSchema) {
+  const format = request.query.get('format') ?? 'serialized'
+  const isEchoed = format === 'serialized' && given.schema !== '' && isDescriptor(given)
+  return isEchoed ? { ...stored, schema: given.schema } : formatted(request, stored)
+}
+
+function formatted({ registry, query, client }: RegistryRequest, stored: StoredSchema) {
+  mustHaveFormat(query, stored)
+  const isQualified = query.get('referenceFormat') === 'qualified'
+  const shown = isQualified ? registry.catalog.withQualifiedReferences(stored) : stored
+  return registry.work.formatted(shown, query.get('format') === 'serialized', client)
+}
+
+/** As in Confluent's, a format of another type of schema leaves this one as it is. */
+function mustHaveFormat(query: URLSearchParams, { schemaType, references }: Schema): void {
+  const format = query.get('format') ?? ''
+  const isKnown =
+    ['', 'default', 'serialized'].includes(format) ||
+    (format === 'resolved' && (schemaType !== 'AVRO' || references.length === 0)) ||
+    (format === 'ignore_extensions' && schemaType !== 'PROTOBUF')
+  if (!isKnown) throw notSupported(`The query parameter format=${format} for this schema`)
+}
+
+/** The id, and the subject or context that it is asked for in. */
+function idIn({ path: { id = '' }, context, query }: RegistryRequest): [number, string] {
   if (!/^\d{1,10}$/.test(id)) throw new HttpError(404, 'the id is not a number')
-  return registry.withId(Number(id))
+  return [Number(id), qualified(query.get('subject') ?? '', context)]
 }
 
-function withGuid({ registry, path: { guid = '' } }: RegistryRequest) {
-  return registry.withGuid(guid.toLowerCase())
+function guidIn({ path: { guid = '' } }: RegistryRequest): string {
+  return guid.toLowerCase()
+}
+
+async function withId(request: RegistryRequest): Promise<StoredSchema> {
+  return formatted(request, await request.registry.catalog.withId(...idIn(request)))
 }
 
 async function placesOf(request: RegistryRequest): Promise<readonly StoredSchema[]> {
-  const places = await withId(request)
-  return places.filter(({ deleted }) => !deleted || isSet(request.query, 'deleted'))
+  const places = await request.registry.catalog.placesOf(...idIn(request))
+  return isSet(request.query, 'deleted') ? places : places.filter(({ deleted }) => !deleted)
 }
 
-function version({
-  registry,
-  path: { subject = '', version: name = '' },
-  query,
-}: RegistryRequest): Promise<StoredSchema> {
-  return registry.version(subject, versionNamed(name), isSet(query, 'deleted'))
+async function version(request: RegistryRequest): Promise<StoredSchema> {
+  const { registry, subject, path, query } = request
+  const name = versionNamed(path['version'] ?? '')
+  return formatted(request, await registry.catalog.version(subject, name, isSet(query, 'deleted')))
 }
 
 async function checkCompatibility(request: RegistryRequest): Promise<unknown> {
-  const { registry, path, query, body } = request
-  const { subject = '', version: name } = path
-  const against = name === undefined ? undefined : versionNamed(name)
-  const messages = await registry.problemsAfter(subject, schemaIn(body), against)
+  const { registry, subject, path, query, body } = request
+  const against = path['version'] === undefined ? undefined : versionNamed(path['version'])
+  const given = schemaIn(body)
+  const messages = await registry.registration.problemsAfter(
+    subject,
+    given,
+    against,
+    asking(request),
+  )
   const verdict = { is_compatible: messages.length === 0 }
   return isSet(query, 'verbose') ? { ...verdict, messages } : verdict
 }
 
-async function getSettings({
-  registry,
-  path: { subject = ALL },
-  query,
-}: RegistryRequest): Promise<unknown> {
-  const own = await registry.settings(subject)
-  const settings =
-    own ?? (isSet(query, 'defaultToGlobal') ? await registry.settings(ALL) : undefined)
+/** A context may be written without its last colon. */
+function scopeIn({ subject }: RegistryRequest): string {
+  return nameOf(subject) === '' ? qualified(contextOf(subject)) : subject
+}
+
+async function getSettings(request: RegistryRequest): Promise<unknown> {
+  const { registry, subject, query } = request
+  const mayInherit = isSet(query, 'defaultToGlobal')
+  const settings = await registry.configuration.settings(scopeIn(request), mayInherit)
   if (settings !== undefined) return settings
   const reason = `Subject '${subject}' does not have subject-level compatibility configured`
   throw new RegistryError(RegistryErrorCode.SUBJECT_HAS_NO_CONFIG, reason)
 }
 
-async function putSettings({
-  registry,
-  path: { subject = ALL },
-  body: { compatibility, ...others },
-}: RegistryRequest): Promise<unknown> {
-  const change = compatibility === undefined ? {} : { compatibilityLevel: compatibility }
-  const settings = await registry.changeSettings(subject, { ...others, ...change })
+async function putSettings(request: RegistryRequest): Promise<unknown> {
+  const { compatibility, ...others } = request.body
+  const level = compatibility === undefined ? {} : { compatibilityLevel: compatibility }
+  const change = { ...others, ...level }
+  const settings = await request.registry.configuration.changeSettings(scopeIn(request), change)
   const { compatibilityLevel, ...rest } = settings
   return { compatibility: compatibilityLevel, ...rest }
 }
 
-function deleteSettings({ registry, path: { subject = ALL } }: RegistryRequest): Promise<unknown> {
-  return registry.deleteSettings(subject)
+function deleteSettings(request: RegistryRequest): Promise<unknown> {
+  return request.registry.configuration.deleteSettings(scopeIn(request))
 }
 
-async function getMode({
-  registry,
-  path: { subject = ALL },
-  query,
-}: RegistryRequest): Promise<unknown> {
-  const own = await registry.mode(subject)
-  const mode = own ?? (isSet(query, 'defaultToGlobal') ? await registry.mode(ALL) : undefined)
+async function getMode(request: RegistryRequest): Promise<unknown> {
+  const { registry, subject, query } = request
+  const mode = await registry.configuration.mode(scopeIn(request), isSet(query, 'defaultToGlobal'))
   if (mode !== undefined) return { mode }
   const reason = `Subject '${subject}' does not have subject-level mode configured`
   throw new RegistryError(RegistryErrorCode.SUBJECT_HAS_NO_MODE, reason)
 }
 
-async function putMode({
-  registry,
-  path: { subject = ALL },
-  query,
-  body,
-}: RegistryRequest): Promise<unknown> {
+async function putMode(request: RegistryRequest): Promise<unknown> {
+  const { registry, query, body } = request
   const mode = oneOf(MODES, body['mode'])
   if (mode === undefined) {
-    const reason = `Invalid mode. Valid values are ${MODES.join(', ')}`
+    const reason = `Invalid mode ${JSON.stringify(body['mode'] ?? null)}. Valid values are ${MODES.join(', ')}`
     throw new RegistryError(RegistryErrorCode.INVALID_MODE, reason)
   }
-  await registry.setMode(subject, mode, isSet(query, 'force'))
+  await registry.configuration.setMode(scopeIn(request), mode, isSet(query, 'force'))
   return { mode }
 }
 
-async function deleteMode({
-  registry,
-  path: { subject = ALL },
-}: RegistryRequest): Promise<unknown> {
-  return { mode: (await registry.setMode(subject, undefined)) ?? null }
-}
-
-/** A schema as the whole body of the response. */
-export class RawText {
-  readonly text: string
-
-  constructor(text: string) {
-    this.text = text
-  }
-}
-
-function rawSchema({ schema }: Schema): RawText {
-  return new RawText(schema)
+async function deleteMode(request: RegistryRequest): Promise<unknown> {
+  const { registry, query } = request
+  const mode = await registry.configuration.deleteMode(scopeIn(request), isSet(query, 'recursive'))
+  return { mode: mode ?? null }
 }

@@ -10,9 +10,10 @@ import {
   TransactionalProducer,
 } from '../../client/transactional-producer.ts'
 import { pause } from '../../env/pause.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
 
 export interface SchemaLogOptions {
-  readonly cluster: KafkaClient
+  readonly client: KafkaClient
   /** The topic with the schemas, `_schemas` by default. */
   readonly topic: string
   /** Of a new topic, as far as there are brokers. Default: that of the cluster. */
@@ -40,6 +41,7 @@ export interface Decision<Result> {
   readonly result: Result
 }
 
+/** All other changes wait meanwhile, so it must be quick. */
 type Decide<Result> = () => Decision<Result> | Promise<Decision<Result>>
 
 const TRANSACTION_TIMEOUT_MS = 10_000
@@ -48,7 +50,8 @@ const TRANSACTION_TIMEOUT_MS = 10_000
  */
 const MAX_LOOKS = 20
 const LOOK_PAUSE_MS = 25
-const PARTITION_MAX_BYTES = 1024 * 1024
+/** The records of one response are applied in one turn of the event loop. */
+const PARTITION_MAX_BYTES = 256 * 1024
 
 /**
  * The compacted topic that stores the schemas. Any number of registries may use it at the same
@@ -93,7 +96,7 @@ export class SchemaLog {
    * faster. What it throws is passed on.
    */
   change<Result>(decide: Decide<Result>): Promise<Result> {
-    const run = () => this.#options.cluster.withRetries(() => this.#tryToChange(decide))
+    const run = () => this.#options.client.withRetries(() => this.#tryToChange(decide))
     const changing = this.#changing.then(run, run)
     this.#changing = changing
     return changing
@@ -138,19 +141,18 @@ export class SchemaLog {
    * EndTxn is answered before readers can see the records, and the next decision depends on them.
    */
   #readUntil(offset: number): Promise<void> {
-    return this.#options.cluster.withRetries(async () => {
+    return this.#options.client.withRetries(async () => {
       await this.catchUp()
       if (this.#nextOffset <= offset) throw new BrokerError(ErrorCode.CONCURRENT_TRANSACTIONS)
     })
   }
 
   async #createTopic(): Promise<void> {
-    const { cluster, topic, replicationFactor: wanted } = this.#options
+    const { client, topic, replicationFactor: wanted } = this.#options
     const configs = new Map([['cleanup.policy', 'compact']])
-    const replicationFactor =
-      wanted && Math.min(wanted, (await cluster.metadata([])).brokers.length)
+    const replicationFactor = wanted && Math.min(wanted, (await client.metadata([])).brokers.length)
     try {
-      await createTopic(cluster, { name: topic, partitionCount: 1, replicationFactor, configs })
+      await createTopic(client, { name: topic, partitionCount: 1, replicationFactor, configs })
     } catch (error) {
       const isThere = error instanceof BrokerError && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
       if (!isThere) throw error
@@ -163,12 +165,12 @@ export class SchemaLog {
    * deleted after a week.
    */
   async #keepForever(): Promise<void> {
-    const { cluster, topic } = this.#options
+    const { client, topic } = this.#options
     const resource = { type: ResourceType.topic, name: topic }
-    const [entries = []] = await describeConfigs(cluster, [resource])
+    const [entries = []] = await describeConfigs(client, [resource])
     const policy = entries.find(({ name }) => name === 'cleanup.policy')?.value ?? ''
     if (!policy.includes('delete')) return
-    await alterConfigs(cluster, resource, [
+    await alterConfigs(client, resource, [
       { name: 'cleanup.policy', operation: 'set', value: 'compact' },
     ])
   }
@@ -176,8 +178,8 @@ export class SchemaLog {
   /** Ends any transaction in progress, and shuts out its writer. */
   async #takeOver(): Promise<TransactionalProducer> {
     const transactionalId = this.#transactionalId
-    const { cluster } = this.#options
-    const coordinator = await cluster.transactionCoordinator(transactionalId)
+    const { client } = this.#options
+    const coordinator = await client.transactionCoordinator(transactionalId)
     // An interrupted registry would only begin again. One that has crashed leaves its transaction
     // behind.
     for (let looks = 0; looks < MAX_LOOKS; looks++) {
@@ -185,9 +187,9 @@ export class SchemaLog {
         transactionalIds: [transactionalId],
       })
       if (transactionStates[0]?.transactionState !== 'Ongoing') break
-      await pause(cluster.world.clock, LOOK_PAUSE_MS)
+      await pause(client.world.clock, LOOK_PAUSE_MS)
     }
-    const writer = new TransactionalProducer(cluster, {
+    const writer = new TransactionalProducer(client, {
       transactionalId,
       transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
       // The topic would not be compacted.
@@ -199,12 +201,14 @@ export class SchemaLog {
 
   /** Returns the offset of the last record. */
   async #commit(writer: TransactionalProducer, records: readonly KeyAndValue[]): Promise<number> {
-    const { topic } = this.#options
+    const { client, topic } = this.#options
+    const budget = new TimeBudget(client.world.clock)
     await writer.begin()
     const deliveries: Promise<Position>[] = []
     for (const { key, value } of records) {
       const bytes = { key: Buffer.from(key), value: value === null ? null : Buffer.from(value) }
       deliveries.push((await writer.send({ topic, partition: 0, ...bytes })).delivery)
+      if (budget.isOver()) await budget.pause()
     }
     const positions = await Promise.all(deliveries)
     await this.#leader()
@@ -224,13 +228,13 @@ export class SchemaLog {
   async #read(): Promise<void> {
     let endOffset: number
     do {
-      endOffset = await this.#options.cluster.withRetries(() => this.#fetch())
+      endOffset = await this.#options.client.withRetries(() => this.#fetch())
     } while (this.#nextOffset < endOffset)
   }
 
   /** Applies the next records, and returns the last stable offset. */
   async #fetch(): Promise<number> {
-    const { cluster, topic, state } = this.#options
+    const { client, topic, state } = this.#options
     const leader = await this.#leader()
     if (leader === undefined) return 0
     const partition = {
@@ -238,7 +242,7 @@ export class SchemaLog {
       fetchOffset: this.#nextOffset,
       partitionMaxBytes: PARTITION_MAX_BYTES,
     }
-    const { errorCode, responses } = await cluster.sendToBroker(leader, 'Fetch', {
+    const { errorCode, responses } = await client.sendToBroker(leader, 'Fetch', {
       maxWaitMs: 0,
       minBytes: 0,
       maxBytes: PARTITION_MAX_BYTES,
@@ -260,8 +264,8 @@ export class SchemaLog {
 
   /** Undefined if there is no topic yet. Forgets what a deleted topic contained. */
   async #leader(): Promise<number | undefined> {
-    const { cluster, topic } = this.#options
-    const { topics } = await cluster.metadata([topic])
+    const { client, topic } = this.#options
+    const { topics } = await client.metadata([topic])
     const [found] = topics
     const exists = found !== undefined && found.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     if (exists) accepted(found)

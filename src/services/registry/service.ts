@@ -5,6 +5,7 @@ import type { StartService } from '../service.ts'
 import { registryApi } from './http-api.ts'
 import { Registry } from './registry.ts'
 import { SchemaLog } from './schema-log.ts'
+import { SchemaWorkers } from './schema-workers.ts'
 import { StoredSchemas } from './stored-schemas.ts'
 
 /** A Schema Registry over HTTP, which keeps its schemas in a topic. */
@@ -15,9 +16,12 @@ export const start: StartService = async (context) => {
   const topic = config.get('ottla.schema.registry.topic')
   const replicationFactor =
     config.get('ottla.schema.registry.topic.replication.factor') ?? undefined
-  const log = new SchemaLog({ cluster: client, topic, replicationFactor, state: stored })
+  const log = new SchemaLog({ client, topic, replicationFactor, state: stored })
+  const { clock } = client.world
+  const workers = new SchemaWorkers(clock, context.startWorker)
   const registry = new Registry({
-    clock: client.world.clock,
+    clock,
+    workers,
     log,
     stored,
     defaultLevel: config.get('ottla.schema.registry.compatibility.level'),
@@ -25,7 +29,7 @@ export const start: StartService = async (context) => {
   })
   const clusterId = async () => (await client.metadata([])).clusterId ?? ''
   const security = context.security(config.get('ottla.schema.registry.listener'))
-  const api = registryApi(registry, { version, clusterId, topic }, security)
+  const api = registryApi(registry, { version, clusterId, topic }, security, clock)
   const { url, close } = await security.open((tls) =>
     openHttpPort(env, api, {
       host: security.host,
@@ -34,5 +38,5 @@ export const start: StartService = async (context) => {
       tls,
     }),
   )
-  return { url, close, restored: () => log.forget() }
+  return { url, close: () => close().finally(() => workers.close()), restored: () => log.forget() }
 }

@@ -30,6 +30,7 @@ import type {
   TopicDetails,
 } from '../../../../src/services/console/data.ts'
 import { consoleApi } from '../../../../src/services/console/http-api.ts'
+import { RecordDecoder } from '../../../../src/services/registry/record-decoder.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { connected } from '../../../connected.ts'
 import { startTestBroker } from '../../../start-broker.ts'
@@ -64,7 +65,7 @@ afterAll(async () => {
 function open(of: KafkaClient): Promise<HttpPort> {
   const host = '127.0.0.1'
   const logger = { ...quietLogger, error: (fields: object) => failures.push(fields) }
-  const api = consoleApi(of, withoutSecurity(host), '<p>page</p>', '_schemas')
+  const api = consoleApi(of, withoutSecurity(host), '<p>page</p>', new RecordDecoder(of))
   return openHttpPort({ http: nodeHttp, logger }, api, {
     host,
     port: 0,
@@ -326,7 +327,7 @@ describe('the console', () => {
   })
 
   it('serves its page, but not under the name of a stranger', async () => {
-    expect(await (await fetch(server.url)).text()).toBe('<p>page</p>', '_schemas')
+    expect(await (await fetch(server.url)).text()).toBe('<p>page</p>')
     const rebound = get({ port: new URL(server.url).port, headers: { host: 'evil.example' } })
     const [{ statusCode }] = (await once(rebound, 'response')) as [IncomingMessage]
     expect(statusCode).toBe(421)

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest'
 import { SchemaParser } from '../../../../src/services/registry/parse-schema.ts'
-import {
-  type Schema,
-  StoredSchemas,
-  schemaRecord,
-} from '../../../../src/services/registry/stored-schemas.ts'
+import type { Schema } from '../../../../src/services/registry/schema.ts'
+import { schemaRecord } from '../../../../src/services/registry/schema-records.ts'
+import { sourceOf } from '../../../../src/services/registry/schema-source.ts'
+import { StoredSchemas } from '../../../../src/services/registry/stored-schemas.ts'
 
 it('parses a schema once, and again when something else is behind its references', () => {
   const stored = new StoredSchemas()
-  const parser = new SchemaParser(stored)
+  const parser = new SchemaParser()
+  const parse = (schema: Schema) => parser.parse(sourceOf(stored, 's', schema), false)
   const store = (symbol: string) => {
     const schema = `{"type":"enum","name":"E","symbols":["${symbol}"]}`
     const version = { subject: 'e', version: 1, id: 1, guid: '', deleted: false }
@@ -17,10 +17,10 @@ it('parses a schema once, and again when something else is behind its references
   const references = [{ name: 'E', subject: 'e', version: 1 }]
   const schema: Schema = { schemaType: 'AVRO', schema: '{"type":"array","items":"E"}', references }
   store('A')
-  const first = parser.parse(schema)
-  expect(parser.parse({ ...schema })).toBe(first)
+  const first = parse(schema)
+  expect(parse({ ...schema })).toBe(first)
   store('B')
-  expect(first.problemsReading(parser.parse(schema))).toEqual([
+  expect(first.problemsReading(parse(schema))).toEqual([
     expect.stringMatching(/^MISSING_ENUM_SYMBOLS/),
   ])
 })

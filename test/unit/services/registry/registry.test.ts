@@ -6,8 +6,8 @@ import { describeConfigs, ResourceType } from '../../../../src/client/configs.ts
 import type { EmbeddedBroker, StartBrokerOptions } from '../../../../src/embed/contract.ts'
 import { startBroker } from '../../../../src/embed/start-broker.ts'
 import { startStandalone } from '../../../../src/launch/service-host.ts'
-import { AvroSchema } from '../../../../src/services/registry/formats/avro.ts'
 import { formatOf } from '../../../../src/services/registry/formats/formats.ts'
+import { SchemaWorkers } from '../../../../src/services/registry/schema-workers.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 
 let broker: EmbeddedBroker
@@ -122,19 +122,20 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
     expect((await register('a', 'int')).status).toBe(200)
   })
 
-  it('compares a schema with each version once, and gives others a turn in between', async () => {
+  it('compares a schema with each version once, and not on the event loop', async () => {
     await send('PUT', '/config/a', { compatibility: 'BACKWARD_TRANSITIVE' })
     for (const type of ['int', 'long', 'float']) await register('a', type)
-    const events: string[] = []
-    const comparing = vi.spyOn(AvroSchema.prototype, 'problemsReading')
-    onTestFinished(() => comparing.mockRestore())
-    comparing.mockImplementation(() => {
-      events.push('compared')
-      setImmediate(() => events.push('others'))
-      return []
-    })
+    const here = vi.spyOn(formatOf('AVRO'), 'parse')
+    const jobs = vi.spyOn(SchemaWorkers.prototype, 'run')
+    onTestFinished(() => void vi.restoreAllMocks())
     expect((await register('a', 'double')).status).toBe(200)
-    expect(events).toEqual(['compared', 'others', 'compared', 'others', 'compared', 'others'])
+    expect(jobs.mock.calls.map(([kind]) => kind)).toEqual([
+      'describe',
+      'compare',
+      'compare',
+      'compare',
+    ])
+    expect(here).not.toHaveBeenCalled()
   })
 
   it('finds schemas by the ids that records have in their headers', async () => {
@@ -152,7 +153,7 @@ message A { string url = 1 [json_name = "//a /* b"]; }`
     expect((await send('GET', '/schemas/guids/x')).body.error_code).toBe(40403)
   })
 
-  it('has only the default context, which clients may name', async () => {
+  it('has a default context, which clients may name', async () => {
     await register(':.:a', 'int')
     expect((await send('GET', '/subjects?subjectPrefix=:.:a')).body).toEqual(['a'])
     expect((await send('GET', '/config/:.:')).body).toEqual({ compatibilityLevel: 'BACKWARD' })

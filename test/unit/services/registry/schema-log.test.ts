@@ -27,7 +27,7 @@ it('lets another registry finish its change', async () => {
   })
   const applied: string[] = []
   const state = { apply: ({ key }: { key: string }) => applied.push(key), clear: () => undefined }
-  const log = new SchemaLog({ cluster, topic: 't', state })
+  const log = new SchemaLog({ client: cluster, topic: 't', state })
   const changed = log.change(() => ({
     records: applied.length === 0 ? [{ key: 'a', value: 'b' }] : [],
     result: undefined,
@@ -59,7 +59,7 @@ it.each([
       applied = []
     },
   }
-  const log = new SchemaLog({ cluster: client, topic: 't', state })
+  const log = new SchemaLog({ client, topic: 't', state })
   const next = () => ({ records: [{ key: String(applied.length), value: '' }], result: undefined })
   await log.change(next)
   await log.change(async () => {

@@ -1,0 +1,76 @@
+import type { Socket } from 'node:net'
+import { bundledScript } from '../../base/packages.ts'
+import type { StartWorker } from '../env.ts'
+
+// A thread would be cheaper, but its heap limit protects nobody: when one large allocation exceeds
+// it, such as that of a growing array, V8 aborts the whole process.
+
+const OUT_OF_MEMORY = /Last few GCs|out of memory|invalid (table )?size/i
+const MAX_STDERR_CHARACTERS = 2_000
+/** Ends a job whose parent has died, and so cannot end it. */
+const ORPHAN_MS = 30_000
+
+export const startWorker: StartWorker = (script, { heapMegabytes, heard, failed }) => {
+  // Loaded on first use: most brokers never start a worker.
+  const { spawn } = process.getBuiltinModule('node:child_process')
+  // The loaders, debuggers and limits of a process that embeds the broker are not for this script.
+  const { NODE_OPTIONS: _, ...env } = process.env
+  const args = [`--max-old-space-size=${heapMegabytes}`, bundledScript(script)]
+  const child = spawn(process.execPath, args, {
+    env: { ...env, ELECTRON_RUN_AS_NODE: '1' },
+    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+    serialization: 'advanced',
+    windowsHide: true,
+  })
+  let isEnded = false
+  let stderr = ''
+  const end = () => {
+    isEnded = true
+    child.kill('SIGKILL')
+  }
+  const fail = (error: Error, isOutOfMemory = false) => {
+    if (isEnded) return
+    end()
+    failed(error, isOutOfMemory)
+  }
+  child.stderr?.on('data', (chunk) => {
+    stderr = `${stderr}${chunk}`.slice(0, MAX_STDERR_CHARACTERS)
+    // Killed at once, it has no time to write a core dump.
+    if (OUT_OF_MEMORY.test(stderr)) fail(new Error(`${script} is out of memory`), true)
+  })
+  child.on('message', (message) => {
+    if (!isEnded) heard(message)
+  })
+  child.on('error', fail)
+  child.on('close', (code, signal) => {
+    fail(new Error(`the process of ${script} ended with ${signal ?? code}: ${stderr}`))
+  })
+  return {
+    tell: (message) => child.send(message),
+    keepProcessAlive: (isKept) => {
+      // The pipes to a child are sockets.
+      for (const each of [child, child.channel, child.stderr as Socket | null]) {
+        if (isKept) each?.ref()
+        else each?.unref()
+      }
+    },
+    end,
+  }
+}
+
+/**
+ * For the script of a worker: sends `first`, and then the answer to each message. The process ends
+ * with its parent.
+ */
+export function answerParent(first: object, answerTo: (message: unknown) => object): void {
+  const { createContext, Script } = process.getBuiltinModule('node:vm')
+  const context = createContext({ run: undefined })
+  const call = new Script('run()')
+  // A terminal sends these to the parent too, which may have requests to complete.
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => undefined)
+  process.on('message', (message) => {
+    context['run'] = () => answerTo(message)
+    process.send?.(call.runInContext(context, { timeout: ORPHAN_MS }))
+  })
+  process.send?.(first)
+}

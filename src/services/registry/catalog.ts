@@ -1,0 +1,166 @@
+import { getOrMake } from '../../base/get-or-make.ts'
+import { propertyOf } from './contract.ts'
+import { schemaNotFound, subjectNotFound, versionNotFound } from './registry-error.ts'
+import type { StoredSchema, VersionName } from './schema.ts'
+import type { SchemaLog } from './schema-log.ts'
+import type { StoredSchemas } from './stored-schemas.ts'
+import { contextOf, DEFAULT_CONTEXT, hasPrefix } from './subjects.ts'
+
+export interface SchemaSearch {
+  readonly prefix: string
+  readonly withDeleted: boolean
+  readonly latestOnly: boolean
+  /** Also the subjects whose aliases have the prefix. */
+  readonly withAliases: boolean
+}
+
+export interface ListedSchema {
+  readonly stored: StoredSchema
+  readonly aliases: readonly string[] | undefined
+}
+
+/** The reads that need no parser. They see everything that was stored before they began. */
+export class Catalog {
+  readonly #log: SchemaLog
+  readonly #stored: StoredSchemas
+
+  constructor(log: SchemaLog, stored: StoredSchemas) {
+    this.#log = log
+    this.#stored = stored
+  }
+
+  async contexts(): Promise<readonly string[]> {
+    await this.#log.catchUp()
+    return [DEFAULT_CONTEXT, ...this.#stored.contexts]
+  }
+
+  /** The subjects that have a version of this kind. */
+  async subjects(prefix: string, kind: 'visible' | 'deleted' | 'any'): Promise<readonly string[]> {
+    await this.#log.catchUp()
+    return this.#stored.subjects.filter((subject) => {
+      if (!hasPrefix(subject, prefix)) return false
+      const visible = this.#stored.versionsOf(subject, false).length
+      if (kind === 'deleted') return visible < this.#stored.versionsOf(subject).length
+      return kind === 'any' || visible > 0
+    })
+  }
+
+  /** By subject and version. */
+  async schemas(search: SchemaSearch): Promise<readonly ListedSchema[]> {
+    const { prefix, withDeleted, latestOnly, withAliases } = search
+    await this.#log.catchUp()
+    const aliases = new Map<string, string[]>()
+    for (const alias of withAliases ? this.#stored.settings.keys() : []) {
+      const subject = this.#stored.aliased(alias)
+      if (subject !== alias && hasPrefix(alias, prefix)) {
+        getOrMake(aliases, subject, () => []).push(alias)
+      }
+    }
+    return this.#stored.subjects
+      .filter((subject) => hasPrefix(subject, prefix) || aliases.has(subject))
+      .flatMap((subject) => {
+        const versions = this.#stored.versionsOf(subject, withDeleted)
+        const chosen = latestOnly ? versions.slice(-1) : versions
+        return chosen.map((stored) => ({ stored, aliases: aliases.get(subject) }))
+      })
+  }
+
+  async versions(name: string, withDeleted: boolean): Promise<readonly StoredSchema[]> {
+    await this.#log.catchUp()
+    const subject = this.#stored.aliased(name)
+    const versions = this.#stored.versionsOf(subject, withDeleted)
+    if (versions.length === 0) throw subjectNotFound(subject)
+    return versions
+  }
+
+  /** A subject that names no context is also looked for in the others. */
+  async version(name: string, which: VersionName, withDeleted: boolean): Promise<StoredSchema> {
+    await this.#log.catchUp()
+    const named = this.#stored.aliased(name)
+    for (const subject of this.#stored.inAnyContext(named)) {
+      const found =
+        which === 'latest'
+          ? this.#stored.versionsOf(subject, withDeleted).at(-1)
+          : this.#stored.version(subject, which)
+      if (found !== undefined && (withDeleted || !found.deleted)) return found
+    }
+    const exists = this.#stored.versionsOf(named, withDeleted).length > 0
+    throw exists ? versionNotFound(which) : subjectNotFound(named)
+  }
+
+  /** Finds the latest version whose metadata has these properties. */
+  async latestWith(
+    subject: string,
+    properties: ReadonlyMap<string, string>,
+    withDeleted: boolean,
+  ): Promise<StoredSchema> {
+    const wanted = [...properties]
+    const found = (await this.versions(subject, withDeleted)).findLast(
+      (each) =>
+        each.metadata !== undefined &&
+        wanted.every(([name, value]) => propertyOf(each, name) === value),
+    )
+    if (found === undefined) throw schemaNotFound()
+    return found
+  }
+
+  /**
+   * `subject` tells the context, and may be nothing else. An id never gets another schema, so known
+   * ones need no look at the log, unless the subject could have it in another context.
+   */
+  async withId(id: number, subject: string): Promise<StoredSchema> {
+    const find = () => {
+      const named = this.#stored.aliased(subject)
+      return this.#stored.firstWithId(id, this.#stored.contextWithId(id, named) ?? contextOf(named))
+    }
+    const mayBeElsewhere = this.#stored.inAnyContext(subject).length > 1
+    if (mayBeElsewhere || find() === undefined) await this.#log.catchUp()
+    const found = find()
+    if (found === undefined) throw schemaNotFound(id)
+    return found
+  }
+
+  /** Every place in its context where the schema with this id is registered. */
+  async placesOf(id: number, subject: string): Promise<readonly StoredSchema[]> {
+    await this.#log.catchUp()
+    return this.#stored.withId(id, contextOf((await this.withId(id, subject)).subject))
+  }
+
+  highestId({ subject }: StoredSchema): number {
+    return this.#stored.highestId(contextOf(subject))
+  }
+
+  async withGuid(guid: string): Promise<StoredSchema> {
+    if (this.#stored.withGuid(guid).size === 0) await this.#log.catchUp()
+    const [first] = this.#stored.withGuid(guid)
+    if (first === undefined) throw schemaNotFound(guid)
+    return first
+  }
+
+  /** Every place in any context where the schema is registered. */
+  async placesOfGuid(guid: string): Promise<readonly StoredSchema[]> {
+    await this.#log.catchUp()
+    await this.withGuid(guid)
+    return [...this.#stored.withGuid(guid)]
+  }
+
+  /** The ids of the schemas that refer to this version. */
+  async referringTo(
+    subject: string,
+    which: VersionName,
+    withDeleted: boolean,
+  ): Promise<readonly number[]> {
+    const referring = this.#stored.referringTo(await this.version(subject, which, true))
+    const ids = referring.filter(({ deleted }) => withDeleted || !deleted).map(({ id }) => id)
+    return [...new Set(ids)].sort((left, right) => left - right)
+  }
+
+  /** The schema with the context in the subjects of its references. */
+  withQualifiedReferences(stored: StoredSchema): StoredSchema {
+    const references = stored.references.map((each) => ({
+      ...each,
+      subject: this.#stored.referencedSubject(stored.subject, each.subject),
+    }))
+    return { ...stored, references }
+  }
+}

@@ -1,0 +1,156 @@
+import type { JsonObject } from './json.ts'
+import type { CompatibilityLevel } from './levels.ts'
+import { RegistryError, RegistryErrorCode, subjectNotFound } from './registry-error.ts'
+import type { SchemaLog } from './schema-log.ts'
+import { modeRecord, settingsRecord } from './schema-records.ts'
+import {
+  changedSettings,
+  type Mode,
+  type Settings,
+  type SettingsInForce,
+  settingsInForce,
+} from './settings.ts'
+import type { StoredSchemas } from './stored-schemas.ts'
+import { contextOf, DEFAULT_CONTEXT, GLOBAL_CONTEXT, mustBeValidScope, nameOf } from './subjects.ts'
+
+export interface ConfigurationOptions {
+  readonly log: SchemaLog
+  /** What the log contains. */
+  readonly stored: StoredSchemas
+  /** In force as long as the log has none. */
+  readonly defaultLevel: CompatibilityLevel
+  readonly isModeMutable: boolean
+}
+
+/**
+ * The settings and modes of subjects and contexts, both of which are a scope here. A subject
+ * inherits from its context, and a context from the global one.
+ */
+export class Configuration {
+  readonly #log: SchemaLog
+  readonly #stored: StoredSchemas
+  readonly #defaultLevel: CompatibilityLevel
+  readonly #isModeMutable: boolean
+
+  constructor({ log, stored, defaultLevel, isModeMutable }: ConfigurationOptions) {
+    this.#defaultLevel = defaultLevel
+    this.#isModeMutable = isModeMutable
+    this.#log = log
+    this.#stored = stored
+  }
+
+  settingsFor(scope: string): SettingsInForce {
+    const { settings } = this.#stored
+    const [inherited = {}] = this.#inherited(settings, scope)
+    return settingsInForce(settings.get(scope), inherited, this.#defaultLevel)
+  }
+
+  modeFor(scope: string): Mode {
+    const { modes } = this.#stored
+    const inherited = this.#inherited(modes, scope)
+    if (inherited.includes('READONLY_OVERRIDE')) return 'READONLY_OVERRIDE'
+    return modes.get(scope) ?? inherited[0] ?? 'READWRITE'
+  }
+
+  mustBeWritable(scope: string): Mode {
+    const mode = this.modeFor(scope)
+    if (mode !== 'READONLY' && mode !== 'READONLY_OVERRIDE') return mode
+    const reason = `Subject ${scope} is in read-only mode`
+    throw new RegistryError(RegistryErrorCode.OPERATION_NOT_PERMITTED, reason)
+  }
+
+  /** Undefined if the scope has none of its own, unless inherited ones will do. */
+  async settings(scope: string, mayInherit: boolean): Promise<Settings | undefined> {
+    await this.#log.catchUp()
+    const has = mayInherit || isTopLevel(scope) || this.#stored.settings.has(scope)
+    return has ? this.settingsFor(scope) : undefined
+  }
+
+  /** Returns the settings after the change. */
+  async changeSettings(scope: string, change: JsonObject): Promise<Settings> {
+    mustBeValidScope(scope)
+    return this.#log.change(() => {
+      this.mustBeWritable(scope)
+      const before = this.#stored.settings.get(scope)
+      const settings = changedSettings(before ?? {}, change)
+      if (change['alias'] && nameOf(scope) === '') {
+        const reason = 'The config field alias is only for subjects'
+        throw new RegistryError(RegistryErrorCode.INVALID_REQUEST, reason)
+      }
+      const isSame = before !== undefined && JSON.stringify(before) === JSON.stringify(settings)
+      return { records: isSame ? [] : [settingsRecord(scope, settings)], result: settings }
+    })
+  }
+
+  /** Returns the settings before. */
+  async deleteSettings(scope: string): Promise<Settings> {
+    const before = await this.#log.change(() => {
+      this.mustBeWritable(scope)
+      const own = this.#stored.settings.get(scope)
+      return { records: own === undefined ? [] : [settingsRecord(scope, undefined)], result: own }
+    })
+    if (before === undefined && !isTopLevel(scope)) throw subjectNotFound(scope)
+    return settingsInForce(before, {}, this.#defaultLevel)
+  }
+
+  /** Undefined if the scope has none of its own, unless an inherited one will do. */
+  async mode(scope: string, mayInherit: boolean): Promise<Mode | undefined> {
+    await this.#log.catchUp()
+    return mayInherit || isTopLevel(scope) ? this.modeFor(scope) : this.#stored.modes.get(scope)
+  }
+
+  /** With `force`, schemas may be imported beside existing ones. */
+  async setMode(scope: string, mode: Mode, force: boolean): Promise<void> {
+    this.#mustBeMutable()
+    mustBeValidScope(scope)
+    return this.#log.change(() => {
+      const isSame = this.#stored.modes.get(scope) === mode
+      if (mode === 'IMPORT' && !isSame && !force && this.#hasSchemas(scope)) {
+        const reason = 'Cannot import since found existing subjects'
+        throw new RegistryError(RegistryErrorCode.OPERATION_NOT_PERMITTED, reason)
+      }
+      return { records: isSame ? [] : [modeRecord(scope, mode)], result: undefined }
+    })
+  }
+
+  /** Returns the mode before. If `isRecursive`, the subjects of a context lose theirs, too. */
+  async deleteMode(scope: string, isRecursive: boolean): Promise<Mode | undefined> {
+    this.#mustBeMutable()
+    return this.#log.change(() => {
+      const { modes } = this.#stored
+      const inside = isRecursive
+        ? [...modes.keys()].filter((each) => contextOf(each) === scope)
+        : []
+      const scopes = [...new Set([scope, ...inside])].filter((each) => modes.has(each))
+      const records = scopes.map((each) => modeRecord(each, undefined))
+      return { records, result: modes.get(scope) }
+    })
+  }
+
+  #mustBeMutable(): void {
+    if (this.#isModeMutable) return
+    throw new RegistryError(
+      RegistryErrorCode.OPERATION_NOT_PERMITTED,
+      'Mode changes are not allowed',
+    )
+  }
+
+  /** What the scopes above this one have, the nearest first. */
+  #inherited<Value>(values: ReadonlyMap<string, Value>, scope: string): readonly Value[] {
+    const context = contextOf(scope)
+    const shared = this.#stored.isSharing(context) ? [DEFAULT_CONTEXT] : []
+    return [context, ...shared, GLOBAL_CONTEXT]
+      .filter((each) => each !== scope)
+      .flatMap((each) => values.get(each) ?? [])
+  }
+
+  #hasSchemas(scope: string): boolean {
+    const inScope = nameOf(scope) === '' ? [...this.#stored.subjectsIn(scope)] : [scope]
+    const subjects = scope === GLOBAL_CONTEXT ? this.#stored.subjects : inScope
+    return subjects.some((each) => this.#stored.versionsOf(each, false).length > 0)
+  }
+}
+
+function isTopLevel(scope: string): boolean {
+  return scope === DEFAULT_CONTEXT || scope === GLOBAL_CONTEXT
+}

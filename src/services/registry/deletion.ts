@@ -1,0 +1,121 @@
+import type { Configuration } from './configuration.ts'
+import {
+  RegistryError,
+  RegistryErrorCode,
+  subjectNotFound,
+  versionNotFound,
+} from './registry-error.ts'
+import type { StoredSchema, VersionName } from './schema.ts'
+import type { KeyAndValue, SchemaLog } from './schema-log.ts'
+import {
+  contextRecord,
+  deleteSubjectRecord,
+  modeRecord,
+  schemaRecord,
+  schemaTombstone,
+  settingsRecord,
+} from './schema-records.ts'
+import type { StoredSchemas } from './stored-schemas.ts'
+import { contextName, DEFAULT_CONTEXT, nameOf } from './subjects.ts'
+
+/** Deletes versions and subjects, first softly and then permanently, and empty contexts. */
+export class Deletion {
+  readonly #log: SchemaLog
+  readonly #stored: StoredSchemas
+  readonly #configuration: Configuration
+
+  constructor(log: SchemaLog, stored: StoredSchemas, configuration: Configuration) {
+    this.#log = log
+    this.#stored = stored
+    this.#configuration = configuration
+  }
+
+  /** Returns the version numbers that were deleted. */
+  deleteSubject(name: string, permanent: boolean): Promise<readonly number[]> {
+    return this.#log.change(() => {
+      const subject = this.#stored.aliased(name)
+      this.#configuration.mustBeWritable(subject)
+      const last = this.#stored.versionsOf(subject).at(-1)
+      if (last === undefined) throw subjectNotFound(subject)
+      const isVisible = this.#stored.versionsOf(subject, false).length > 0
+      if (permanent && isVisible) {
+        const reason = `Subject '${subject}' was not deleted first before being permanently deleted`
+        throw new RegistryError(RegistryErrorCode.SUBJECT_NOT_SOFT_DELETED, reason)
+      }
+      if (!permanent && !isVisible) {
+        const reason = `Subject '${subject}' was soft deleted. Set permanent=true to delete permanently`
+        throw new RegistryError(RegistryErrorCode.SUBJECT_SOFT_DELETED, reason)
+      }
+      const deleted = this.#stored.versionsOf(subject, permanent)
+      for (const each of deleted) this.#mustBeUnused(each, permanent, subject)
+      // A list is shortened fastest from its end.
+      const records = permanent
+        ? deleted.toReversed().map(schemaTombstone)
+        : [deleteSubjectRecord(subject, last.version)]
+      return {
+        records: records.concat(this.#withoutSettings(subject)),
+        result: deleted.map(({ version }) => version),
+      }
+    })
+  }
+
+  deleteVersion(name: string, which: VersionName, permanent: boolean): Promise<number> {
+    return this.#log.change(() => {
+      const subject = this.#stored.aliased(name)
+      this.#configuration.mustBeWritable(subject)
+      const versions = this.#stored.versionsOf(subject, which !== 'latest')
+      if (versions.length === 0) throw subjectNotFound(subject)
+      const found = which === 'latest' ? versions.at(-1) : this.#stored.version(subject, which)
+      if (found === undefined) throw versionNotFound(which)
+      const { version } = found
+      if (permanent && !found.deleted) {
+        const reason = `Subject '${subject}' Version ${version} was not deleted first before being permanently deleted`
+        throw new RegistryError(RegistryErrorCode.VERSION_NOT_SOFT_DELETED, reason)
+      }
+      if (!permanent && found.deleted) {
+        const reason = `Subject '${subject}' Version ${version} was soft deleted. Set permanent=true to delete permanently`
+        throw new RegistryError(RegistryErrorCode.VERSION_SOFT_DELETED, reason)
+      }
+      this.#mustBeUnused(found, permanent)
+      const record = permanent ? schemaTombstone(found) : schemaRecord({ ...found, deleted: true })
+      const isLast = this.#stored.versionsOf(subject, false).every((each) => each === found)
+      const records = [record, ...(isLast ? this.#withoutSettings(subject) : [])]
+      return { records, result: version }
+    })
+  }
+
+  deleteContext(context: string): Promise<void> {
+    return this.#log.change(() => {
+      if (this.#stored.subjectsIn(context).size > 0) {
+        const reason = `The specified context '${contextName(context)}' is not empty.`
+        throw new RegistryError(RegistryErrorCode.CONTEXT_NOT_EMPTY, reason)
+      }
+      const exists = context !== DEFAULT_CONTEXT && this.#stored.hasContext(context)
+      return { records: exists ? [contextRecord(context, false)] : [], result: undefined }
+    })
+  }
+
+  /**
+   * Deleted schemas can be read until they are deleted permanently, and need those that they refer
+   * to. `leaving` is a subject that is deleted as a whole.
+   */
+  #mustBeUnused(target: StoredSchema, permanent: boolean, leaving?: string): void {
+    const user = this.#stored
+      .referringTo(target)
+      .find(({ subject, deleted }) => subject !== leaving && (permanent || !deleted))
+    if (user === undefined) return
+    const { subject, version } = target
+    const reason = `One or more references exist to the schema {magic=1,keytype=SCHEMA,subject=${subject},version=${version}}. One is in version ${user.version} of subject '${user.subject}'.`
+    throw new RegistryError(RegistryErrorCode.REFERENCE_EXISTS, reason)
+  }
+
+  /** A subject without versions loses its settings, too. */
+  #withoutSettings(subject: string): readonly KeyAndValue[] {
+    // The settings under such a name are those of a whole context.
+    if (nameOf(subject) === '') return []
+    return [
+      ...(this.#stored.settings.has(subject) ? [settingsRecord(subject, undefined)] : []),
+      ...(this.#stored.modes.has(subject) ? [modeRecord(subject, undefined)] : []),
+    ]
+  }
+}

@@ -1,0 +1,155 @@
+import type { Clock } from '../../env/env.ts'
+import { within } from '../../env/pause.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
+import type { Scope } from './content-index.ts'
+import { isSameContract } from './contract.ts'
+import { RegistryError } from './registry-error.ts'
+import { isDescriptor, type Schema, type StoredSchema } from './schema.ts'
+import type { Description } from './schema-jobs.ts'
+import type { Asking, SchemaWork } from './schema-work.ts'
+import type { StoredSchemas } from './stored-schemas.ts'
+
+/** A schema as a client has written it, and what it amounts to. */
+export interface Sought {
+  readonly given: Schema
+  readonly description: Description
+  readonly normalize: boolean
+}
+
+/** How long one registration waits for the schemas of other subjects to be parsed. */
+const CONTEXT_MS = 2_000
+
+/**
+ * Finds stored schemas that are the same as a given one. Other registries and other releases have
+ * stored other canonical texts, so where no text is equal, the stored schemas are parsed, each once
+ * in the life of the process.
+ */
+export class EqualSchemas {
+  readonly #clock: Clock
+  readonly #stored: StoredSchemas
+  readonly #work: SchemaWork
+
+  constructor(clock: Clock, stored: StoredSchemas, work: SchemaWork) {
+    this.#clock = clock
+    this.#stored = stored
+    this.#work = work
+  }
+
+  /**
+   * Resolves to the latest version that has the first of `forms` that any has. They differ only in
+   * their contracts.
+   */
+  async inSubject(
+    subject: string,
+    forms: readonly [Schema, ...Schema[]],
+    withDeleted: boolean,
+    asking: Asking,
+  ): Promise<StoredSchema | undefined> {
+    const { content } = this.#stored
+    const scope = { subject }
+    const find = (candidates: (form: Schema) => Iterable<StoredSchema>) =>
+      forms
+        .map((form) => latestOf(candidates(form), form, withDeleted))
+        .find((each) => each !== undefined)
+    const asGiven = find((form) => content.withText(scope, form))
+    if (asGiven !== undefined && !asking.normalize) return asGiven
+    const description = await this.#work.describe(subject, forms[0], asking)
+    const { text: schema } = description
+    const asWritten = find((form) => content.withText(scope, { ...form, schema })) ?? asGiven
+    if (asWritten !== undefined) return asWritten
+    await this.#parseAll(scope, forms[0], asking.client, () => false)
+    const { normalize } = asking
+    return find((given) => this.#withFingerprint(scope, { given, description, normalize }))
+  }
+
+  /**
+   * Prepares `inContext`. In a large store that takes several registrations, and until then a
+   * schema that another subject has in another text may get a second id.
+   */
+  async prepareContext(context: string, schema: Schema, client: string): Promise<void> {
+    if (this.#stored.content.unparsed({ context }, schema.schemaType).size === 0) return
+    let isLate = false
+    const parsing = this.#parseAll({ context }, schema, client, () => isLate)
+    await within(this.#clock, CONTEXT_MS, parsing, () => {
+      isLate = true
+    })
+  }
+
+  /** A version of any subject that has this schema. */
+  inContext(context: string, sought: Sought): StoredSchema | undefined {
+    const { content } = this.#stored
+    const { given, description } = sought
+    const scope = { context }
+    for (const candidates of [
+      content.withText(scope, { ...given, schema: description.text }),
+      content.withText(scope, given),
+      content.withFingerprint(scope, given, description.fingerprints.normalized),
+    ]) {
+      for (const each of candidates) if (this.isSame(each, sought)) return each
+    }
+    return undefined
+  }
+
+  /** Compares only texts with a schema that has not been given to `parse`. */
+  isSame(stored: StoredSchema, { given, description, normalize }: Sought): boolean {
+    const form = normalize ? 'normalized' : 'text'
+    const hasSameText =
+      stored.schema === given.schema ||
+      stored.schema === description.text ||
+      this.#stored.content.fingerprintsOf(stored)?.[form] === description.fingerprints[form]
+    return (
+      hasSameText &&
+      stored.schemaType === given.schemaType &&
+      JSON.stringify(stored.references) === JSON.stringify(given.references) &&
+      isSameContract(stored, given)
+    )
+  }
+
+  async parse(stored: StoredSchema, client: string): Promise<void> {
+    const { content } = this.#stored
+    try {
+      const asking = { client, normalize: false }
+      const { fingerprints } = await this.#work.describe(stored.subject, stored, asking)
+      content.parsed(stored, fingerprints)
+    } catch (error) {
+      if (!(error instanceof RegistryError && error.status === 422)) throw error
+      content.parsed(stored, undefined)
+    }
+  }
+
+  async #parseAll(scope: Scope, like: Schema, client: string, isLate: () => boolean) {
+    const budget = new TimeBudget(this.#clock)
+    for (const stored of this.#stored.content.unparsed(scope, like.schemaType)) {
+      if (isLate()) return
+      await this.parse(stored, client)
+      if (budget.isOver(true)) await budget.pause()
+    }
+  }
+
+  #withFingerprint(scope: Scope, sought: Sought): readonly StoredSchema[] {
+    const { given, description } = sought
+    const candidates = this.#stored.content.withFingerprint(
+      scope,
+      given,
+      description.fingerprints.normalized,
+    )
+    return [...candidates].filter((each) => this.isSame(each, sought))
+  }
+}
+
+function latestOf(
+  candidates: Iterable<StoredSchema>,
+  form: Schema,
+  withDeleted: boolean,
+): StoredSchema | undefined {
+  const fitting = [...candidates]
+    .filter(({ deleted }) => withDeleted || !deleted)
+    .sort((left, right) => right.version - left.version)
+  const isEqual = (each: StoredSchema) => isSameContract(each, form)
+  const isSerialized = isDescriptor(form)
+  // Where a text and its descriptor are stored as two schemas, each keeps finding its own.
+  return (
+    fitting.find((each) => isDescriptor(each) === isSerialized && isEqual(each)) ??
+    fitting.find(isEqual)
+  )
+}

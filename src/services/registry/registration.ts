@@ -1,0 +1,324 @@
+import { ErrorCode } from '#protocol'
+import { BrokerError } from '../../client/broker-error.ts'
+import type { Configuration } from './configuration.ts'
+import { type Contract, mergedContracts, numbered, propertyOf } from './contract.ts'
+import type { EqualSchemas, Sought } from './equal-schemas.ts'
+import { comparedAt } from './levels.ts'
+import {
+  invalidSchema,
+  RegistryError,
+  RegistryErrorCode,
+  schemaNotFound,
+  subjectNotFound,
+  versionNotFound,
+} from './registry-error.ts'
+import { guidOf, MAX_NUMBER, type Schema, type StoredSchema, type VersionName } from './schema.ts'
+import type { Decision, SchemaLog } from './schema-log.ts'
+import { contextRecord, schemaRecord } from './schema-records.ts'
+import type { Asking, SchemaWork } from './schema-work.ts'
+import type { StoredSchemas } from './stored-schemas.ts'
+import { contextOf, mustBeValidSubject } from './subjects.ts'
+
+export interface RegistrationParts {
+  readonly log: SchemaLog
+  readonly stored: StoredSchemas
+  readonly configuration: Configuration
+  readonly work: SchemaWork
+  readonly equal: EqualSchemas
+}
+
+export interface NewSchema extends Schema {
+  /** Set to import a schema from another registry, which requires the mode IMPORT. */
+  readonly id?: number | undefined
+  readonly version?: number | undefined
+}
+
+export interface Registering extends Asking {
+  /** Without a check of compatibility. */
+  readonly force: boolean
+}
+
+/** A version that has passed all checks, and lacks only its id unless it is imported. */
+interface Accepted extends Sought {
+  readonly subject: string
+  readonly version: number
+  readonly id: number | undefined
+}
+
+/** What clients send a schema for: to find it, to check it, or to make it a new version. */
+export class Registration {
+  readonly #parts: RegistrationParts
+  /** The last registration of each client in each subject, while it lasts. */
+  readonly #last = new Map<string, Promise<unknown>>()
+
+  constructor(parts: RegistrationParts) {
+    this.#parts = parts
+  }
+
+  /** Finds the version of a subject that has this schema. */
+  async lookUp(
+    name: string,
+    given: Schema,
+    withDeleted: boolean,
+    asking: Asking,
+  ): Promise<StoredSchema> {
+    const { log, stored } = this.#parts
+    await log.catchUp()
+    const named = stored.aliased(name)
+    const subjects = stored
+      .inAnyContext(named)
+      .filter((each) => stored.versionsOf(each, withDeleted).length > 0)
+    if (subjects.length === 0) throw subjectNotFound(named)
+    for (const subject of subjects) {
+      const schema = this.#withVersions(subject, given)
+      // In another context, its references may lead nowhere.
+      const isForeign = schema.references.some((each) => !stored.referenced(subject, each))
+      if (isForeign && subject !== named) continue
+      const found = await this.#known(subject, schema, withDeleted, this.#asked(subject, asking))
+      if (found !== undefined) return found
+    }
+    throw schemaNotFound()
+  }
+
+  /** Returns why the schema could not follow those of the subject; empty if it could. */
+  async problemsAfter(
+    name: string,
+    given: Schema,
+    which: VersionName | undefined,
+    asking: Asking,
+  ): Promise<readonly string[]> {
+    const { log, stored, work } = this.#parts
+    await log.catchUp()
+    const subject = stored.aliased(name)
+    const schema = this.#withVersions(subject, given)
+    const { flaw } = await work.describe(subject, schema, asking)
+    this.#mustBeValid(subject, schema, flaw)
+    // Pipelines check a schema also before there is a first one.
+    const visible = stored.versionsOf(subject, false)
+    if (typeof which !== 'number') {
+      return this.#problems(subject, schema, which ? visible.slice(-1) : visible, asking)
+    }
+    const named = stored.version(subject, which)
+    if (named === undefined || named.deleted) throw versionNotFound(which)
+    return this.#problems(subject, schema, [named], asking)
+  }
+
+  /** Returns the version that has this schema, which is a new one unless it is already there. */
+  async register(name: string, schema: NewSchema, how: Registering): Promise<StoredSchema> {
+    await this.#parts.log.catchUp()
+    const subject = this.#parts.stored.aliased(name)
+    // At the same time, each of these would make all others begin again.
+    const key = JSON.stringify([subject, how.client])
+    const run = () => this.#register(subject, schema, how)
+    const registering = this.#last.get(key)?.then(run, run) ?? run()
+    this.#last.set(key, registering)
+    try {
+      return await registering
+    } catch (error) {
+      if (!(error instanceof BrokerError && error.code === ErrorCode.MESSAGE_TOO_LARGE)) throw error
+      const reason = `The schema is too large for max.message.bytes of the topic: ${error.message}`
+      throw new RegistryError(RegistryErrorCode.SCHEMA_TOO_LARGE, reason)
+    } finally {
+      if (this.#last.get(key) === registering) this.#last.delete(key)
+    }
+  }
+
+  /**
+   * The checks may take long, so they are made before the turn to write, and again if what they
+   * rest on has changed by then.
+   */
+  async #register(subject: string, schema: NewSchema, how: Registering): Promise<StoredSchema> {
+    const { log, stored } = this.#parts
+    for (;;) {
+      const latest = stored.versionsOf(subject, false).at(-1)
+      const filled = schema.schema === '' ? { ...schema, ...textOf(latest) } : schema
+      const wanted = this.#withVersions(subject, filled)
+      const basis = this.#basis(subject, wanted)
+      const checked = await this.#checked(subject, wanted, how)
+      if ('guid' in checked) return checked
+      const added = await log.change<StoredSchema | undefined>(() => {
+        const isCurrent = this.#basis(subject, wanted).every((each, at) => each === basis[at])
+        return isCurrent ? this.#added(checked) : { records: [], result: undefined }
+      })
+      if (added === undefined) continue
+      const applied = stored.version(subject, added.version)
+      const { text, fingerprints } = checked.description
+      if (applied?.schema === text) stored.content.parsed(applied, fingerprints)
+      return added
+    }
+  }
+
+  #basis(subject: string, { references }: Schema): readonly unknown[] {
+    const { stored, configuration } = this.#parts
+    return [
+      stored.revisionOf(subject),
+      configuration.modeFor(subject),
+      JSON.stringify(configuration.settingsFor(subject)),
+      ...references.flatMap((each) => {
+        const target = stored.referenced(subject, each)
+        return [target, target?.deleted]
+      }),
+    ]
+  }
+
+  /** Resolves to the version that has the schema already, or to a new one. */
+  async #checked(
+    subject: string,
+    { id, version: givenVersion, ...schema }: NewSchema,
+    how: Registering,
+  ): Promise<StoredSchema | Accepted> {
+    const { stored, configuration, work, equal } = this.#parts
+    const isImport = configuration.mustBeWritable(subject) === 'IMPORT'
+    if (id !== undefined && !isImport)
+      throw notPermitted(`Subject ${subject} is not in import mode`)
+    if (stored.versionsOf(subject).length === 0) mustBeValidSubject(subject)
+    const asking = isImport ? { ...how, normalize: false } : this.#asked(subject, how)
+    const known = await this.#known(subject, schema, false, asking)
+    if (known !== undefined && (id ?? known.id) === known.id) return known
+    const description = await work.describe(subject, schema, asking)
+    const next = (stored.versionsOf(subject).at(-1)?.version ?? 0) + 1
+    const version = givenVersion ?? next
+    if (version > MAX_NUMBER) throw notPermitted(`Subject ${subject} has used up its versions`)
+    const accepted = { subject, version, id, description, normalize: asking.normalize }
+    if (id !== undefined) {
+      const holder = stored.firstWithId(id, contextOf(subject))
+      if (holder !== undefined) await equal.parse(holder, how.client)
+      return { ...accepted, given: schema }
+    }
+    // Clients that register what they use also do so during an import, but only known schemas.
+    if (isImport) throw notPermitted(`Subject ${subject} is in import mode, which requires an id`)
+    if (version !== next) {
+      const reason = `Invalid schema: the next version is ${next}, not ${version}`
+      throw new RegistryError(RegistryErrorCode.INVALID_SCHEMA, reason)
+    }
+    this.#mustReferToVisible(subject, schema)
+    this.#mustBeValid(subject, schema, description.flaw)
+    const given = { ...schema, ...numbered(this.#contract(subject, schema), version) }
+    if (!how.force) await this.#mustBeCompatible(subject, given, how)
+    await equal.prepareContext(contextOf(subject), given, how.client)
+    return { ...accepted, given }
+  }
+
+  #added(accepted: Accepted): Decision<StoredSchema> {
+    const { stored, equal } = this.#parts
+    const { subject, version, given, description, id: givenId } = accepted
+    const context = contextOf(subject)
+    const same =
+      givenId === undefined
+        ? equal.inContext(context, accepted)
+        : stored.firstWithId(givenId, context)
+    if (same !== undefined && !equal.isSame(same, accepted)) {
+      throw notPermitted(`Overwrite new schema with id ${givenId} is not permitted.`)
+    }
+    const id = givenId ?? same?.id ?? stored.highestId(context) + 1
+    if (id > MAX_NUMBER) {
+      throw notPermitted(`There is no id for a new schema: the highest, ${MAX_NUMBER}, is taken`)
+    }
+    // An id stands for one text, also if others write it differently.
+    const content = { ...given, schema: same?.schema ?? description.text }
+    const added = { ...content, subject, version, id, guid: guidOf(content), deleted: false }
+    const ofContext = stored.hasContext(context) ? [] : [contextRecord(context, true)]
+    return { records: [...ofContext, schemaRecord(added)], result: added }
+  }
+
+  #asked(subject: string, { client, normalize }: Asking): Asking {
+    const settings = this.#parts.configuration.settingsFor(subject)
+    return { client, normalize: normalize || settings.normalize === true }
+  }
+
+  /** References may name the version -1, which is the latest one now. */
+  #withVersions<Given extends Schema>(subject: string, schema: Given): Given {
+    const { stored } = this.#parts
+    const references = schema.references.map((each) => {
+      if (each.version !== -1) return each
+      const latest = stored
+        .versionsOf(stored.referencedSubject(subject, each.subject), false)
+        .at(-1)
+      return latest === undefined ? each : { ...each, version: latest.version }
+    })
+    return { ...schema, references }
+  }
+
+  /** Clients need not repeat what the registry adds to a schema. */
+  #known(subject: string, schema: Schema, withDeleted: boolean, asking: Asking) {
+    const completed = { ...schema, ...this.#contract(subject, schema) }
+    const hasContract = completed.metadata !== undefined || completed.ruleSet !== undefined
+    const forms = hasContract ? ([schema, completed] as const) : ([schema] as const)
+    return this.#parts.equal.inSubject(subject, forms, withDeleted, asking)
+  }
+
+  /**
+   * A contract that the client leaves out is that of the version before. The settings of the
+   * subject add to it.
+   */
+  #contract(subject: string, { metadata, ruleSet }: Schema): Contract {
+    const before = this.#parts.stored.versionsOf(subject, false).at(-1)
+    const own = { metadata: metadata ?? before?.metadata, ruleSet: ruleSet ?? before?.ruleSet }
+    const settings = this.#parts.configuration.settingsFor(subject)
+    const { defaultMetadata, defaultRuleSet, overrideMetadata, overrideRuleSet } = settings
+    return mergedContracts(
+      mergedContracts({ metadata: defaultMetadata, ruleSet: defaultRuleSet }, own),
+      { metadata: overrideMetadata, ruleSet: overrideRuleSet },
+    )
+  }
+
+  /** Resolves to the problems with the latest of the earlier versions that has any. */
+  async #problems(
+    subject: string,
+    schema: Schema,
+    earlier: readonly StoredSchema[],
+    { client }: Asking,
+  ): Promise<readonly string[]> {
+    const { configuration, work } = this.#parts
+    const { compatibilityLevel: level, compatibilityGroup: group } =
+      configuration.settingsFor(subject)
+    const isInGroup = (old: StoredSchema) =>
+      group === undefined || propertyOf(old, group) === propertyOf(schema, group)
+    for (const old of comparedAt(level, earlier, isInGroup)) {
+      const problems = await work.problems(schema, old, level, client)
+      if (problems.length > 0) return [...problems, `oldSchemaVersion: ${old.version}`]
+    }
+    return []
+  }
+
+  async #mustBeCompatible(subject: string, schema: Schema, asking: Asking): Promise<void> {
+    const { stored, configuration } = this.#parts
+    const problems = await this.#problems(
+      subject,
+      schema,
+      stored.versionsOf(subject, false),
+      asking,
+    )
+    if (problems.length === 0) return
+    const { compatibilityLevel } = configuration.settingsFor(subject)
+    const details = [...problems, `compatibility: ${compatibilityLevel}`].join('; ')
+    const reason = `Schema being registered is incompatible with an earlier schema for subject "${subject}", details: [${details}]`
+    throw new RegistryError(RegistryErrorCode.INCOMPATIBLE_SCHEMA, reason)
+  }
+
+  #mustBeValid(subject: string, { schemaType }: Schema, flaw: string | undefined): void {
+    const isValidating = this.#parts.configuration.settingsFor(subject).validateNewSchemas ?? true
+    if (flaw !== undefined && isValidating) throw invalidSchema(schemaType, flaw)
+  }
+
+  #mustReferToVisible(parent: string, { references }: Schema): void {
+    const broken = references.find(
+      (each) => this.#parts.stored.referenced(parent, each)?.deleted !== false,
+    )
+    if (broken === undefined) return
+    const { name, subject, version } = broken
+    const reason = `Invalid schema: the reference ${name} leads to a deleted schema (${subject} ${version})`
+    throw new RegistryError(RegistryErrorCode.INVALID_SCHEMA, reason)
+  }
+}
+
+/** What a new version takes over that only changes the contract. */
+function textOf(latest: Schema | undefined): Partial<Schema> {
+  if (latest === undefined) return {}
+  const { schema, schemaType, references } = latest
+  return { schema, schemaType, references }
+}
+
+function notPermitted(reason: string): RegistryError {
+  return new RegistryError(RegistryErrorCode.OPERATION_NOT_PERMITTED, reason)
+}

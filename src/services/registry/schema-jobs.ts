@@ -1,0 +1,62 @@
+// What a worker for schemas is asked, and what it answers. All of it is plain data.
+import type { CompatibilityLevel } from './levels.ts'
+import type { SchemaSource } from './schema-source.ts'
+
+/** Hashes that are equal for schemas with the same canonical text, and the same normalized one. */
+export interface Fingerprints {
+  readonly text: string
+  readonly normalized: string
+}
+
+export interface Description {
+  /** The canonical text, or the normalized one if that was asked for. */
+  readonly text: string
+  readonly fingerprints: Fingerprints
+  /** Why it could not be a new schema, though it could be a stored one. */
+  readonly flaw: string | undefined
+}
+
+interface Jobs {
+  describe: {
+    given: { readonly source: SchemaSource; readonly isNormalizing: boolean }
+    result: Description
+  }
+  /** Why `source` may not follow `earlier`. */
+  compare: {
+    given: {
+      readonly source: SchemaSource
+      readonly earlier: SchemaSource
+      readonly level: CompatibilityLevel
+    }
+    result: readonly string[]
+  }
+  /** A Protobuf schema as a descriptor, or as text. */
+  convert: {
+    given: { readonly source: SchemaSource; readonly isSerialized: boolean }
+    result: string
+  }
+  /**
+   * Records, one after the other in `data`, as JSON; undefined for one that does not fit. If the
+   * texts are long, only those of the first records.
+   */
+  decode: {
+    given: {
+      readonly source: SchemaSource
+      readonly data: Uint8Array
+      readonly lengths: readonly number[]
+    }
+    result: readonly (string | undefined)[]
+  }
+}
+
+export type JobKind = keyof Jobs
+export type JobInput<Kind extends JobKind> = Jobs[Kind]['given']
+export type JobResult<Kind extends JobKind> = Jobs[Kind]['result']
+export type Job = { [Kind in JobKind]: { readonly kind: Kind } & JobInput<Kind> }[JobKind]
+
+export type FromWorker =
+  | { readonly kind: 'ready' }
+  | { readonly kind: 'done'; readonly result: JobResult<JobKind> }
+  /** A schema is to blame. */
+  | { readonly kind: 'invalid'; readonly message: string }
+  | { readonly kind: 'failed'; readonly message: string }

@@ -1,0 +1,240 @@
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { Clock, StartWorker, Timer, Worker } from '../../env/env.ts'
+import { othersTurn } from '../../env/pause.ts'
+import { InvalidSchema } from './formats/format.ts'
+import { RegistryError, RegistryErrorCode } from './registry-error.ts'
+import type { FromWorker, JobInput, JobKind, JobResult } from './schema-jobs.ts'
+
+export interface WorkerLimits {
+  /** For one job, from when a worker takes it. */
+  readonly timeMs: number
+  /** Of the heap of one worker. */
+  readonly heapMegabytes: number
+  /** Jobs that wait for a worker, of one client and of all. */
+  readonly waitingPerClient: number
+  readonly waiting: number
+}
+
+const LIMITS: WorkerLimits = {
+  timeMs: 5_000,
+  heapMegabytes: 256,
+  waitingPerClient: 256,
+  waiting: 1_024,
+}
+/** With two, a single client never delays another. One more is kept for reads. */
+const MAX_WORKERS = 2
+/** After this time without a job, a worker gives its memory back. */
+const IDLE_MS = 60_000
+
+/** A job needed more time or memory than it may have. */
+export class LimitExceeded extends Error {
+  override readonly name = 'LimitExceeded'
+}
+
+interface Task {
+  readonly job: { readonly kind: JobKind }
+  /** The queue that it is in. */
+  readonly client: string
+  readonly resolve: (result: JobResult<JobKind>) => void
+  readonly reject: (error: Error) => void
+}
+
+/** A worker, and what it is doing. */
+interface Slot {
+  readonly child: Worker
+  isReady: boolean
+  /** Whether earlier jobs may have left something in its memory. */
+  isUsed: boolean
+  task: Task | undefined
+  timer: Timer | undefined
+}
+
+/**
+ * Runs the work whose cost a schema decides in other processes, which start when they are needed. A
+ * worker that exceeds a limit is ended. Each client has one job running at most, and clients take
+ * turns.
+ */
+export class SchemaWorkers {
+  readonly #clock: Clock
+  readonly #start: StartWorker
+  readonly #limits: WorkerLimits
+  readonly #workers = new Set<Slot>()
+  /** In the order of their turns. */
+  readonly #queues = new Map<string, Task[]>()
+  #waiting = 0
+  #isClosed = false
+
+  constructor(clock: Clock, start: StartWorker, limits: Partial<WorkerLimits> = {}) {
+    this.#clock = clock
+    this.#limits = { ...LIMITS, ...limits }
+    this.#start = start
+  }
+
+  /**
+   * Rejects with `InvalidSchema`, with `LimitExceeded`, or with `RegistryError` if too many jobs
+   * wait. Conversions are part of reads, and do not wait for jobs of other kinds.
+   */
+  run<Kind extends JobKind>(
+    kind: Kind,
+    given: JobInput<Kind>,
+    clientName: string,
+  ): Promise<JobResult<Kind>> {
+    return new Promise((resolve, reject) => {
+      if (this.#isClosed) throw closed()
+      const client = `${kind === 'convert' ? 'reading' : 'checking'} ${clientName}`
+      const { waiting, waitingPerClient } = this.#limits
+      if ((this.#queues.get(client)?.length ?? 0) >= waitingPerClient) {
+        throw tooMany(`${waitingPerClient} schemas of this client`)
+      }
+      if (this.#waiting >= waiting) throw tooMany(`${waiting} schemas`)
+      getOrMake(this.#queues, client, () => []).push({
+        job: { ...given, kind },
+        client,
+        // The worker answers each kind of job with its kind of result.
+        resolve: (result) => resolve(result as JobResult<Kind>),
+        reject,
+      })
+      this.#waiting++
+      this.#dispatch()
+    })
+  }
+
+  close(): void {
+    this.#isClosed = true
+    const tasks = [...this.#running, ...[...this.#queues.values()].flat()]
+    this.#queues.clear()
+    for (const worker of this.#workers) this.#end(worker)
+    for (const task of tasks) task.reject(closed())
+  }
+
+  get #running(): readonly Task[] {
+    return [...this.#workers].flatMap(({ task }) => task ?? [])
+  }
+
+  #dispatch(): void {
+    for (const [client, queue] of this.#queues) {
+      const [task] = queue
+      if (task === undefined || !this.#mayRun(task)) continue
+      queue.shift()
+      this.#waiting--
+      if (queue.length === 0) this.#queues.delete(client)
+      this.#assign(
+        task,
+        [...this.#workers].find((each) => each.task === undefined),
+      )
+    }
+  }
+
+  #mayRun({ client, job }: Task): boolean {
+    const running = this.#running
+    if (running.length > MAX_WORKERS || running.some((each) => each.client === client)) return false
+    const checks = running.filter((each) => each.job.kind !== 'convert')
+    return job.kind === 'convert' || checks.length < MAX_WORKERS
+  }
+
+  #assign(task: Task, idle?: Slot): void {
+    try {
+      const worker = idle ?? this.#newWorker()
+      worker.task = task
+      worker.child.keepProcessAlive(true)
+      if (worker.isReady) this.#send(worker, task)
+    } catch (cause) {
+      task.reject(new Error('a worker for schemas cannot be started', { cause }))
+    }
+  }
+
+  #newWorker(): Slot {
+    const child = this.#start('schema-worker.js', {
+      heapMegabytes: this.#limits.heapMegabytes,
+      // All messages come from `worker.ts`.
+      heard: (message) => this.#heard(worker, message as FromWorker),
+      failed: (error, isOutOfMemory) => this.#failed(worker, error, isOutOfMemory),
+    })
+    const worker: Slot = {
+      child,
+      isReady: false,
+      isUsed: false,
+      task: undefined,
+      timer: undefined,
+    }
+    this.#workers.add(worker)
+    return worker
+  }
+
+  #send(worker: Slot, task: Task): void {
+    const { timeMs } = this.#limits
+    worker.timer?.cancel()
+    worker.timer = this.#clock.after(timeMs, async () => {
+      // If it was this process that was held up, the answer is waiting to be read.
+      await othersTurn(this.#clock)
+      if (worker.task !== task) return
+      this.#abandon(worker, new LimitExceeded(`the limit of ${timeMs} ms`))
+    })
+    worker.child.tell(task.job)
+  }
+
+  #heard(worker: Slot, message: FromWorker): void {
+    const { task } = worker
+    if (task === undefined) return
+    if (message.kind === 'ready') {
+      worker.isReady = true
+      this.#send(worker, task)
+    } else if (message.kind === 'failed') {
+      this.#abandon(worker, new Error(message.message))
+    } else {
+      worker.task = undefined
+      worker.isUsed = true
+      worker.child.keepProcessAlive(false)
+      worker.timer?.cancel()
+      worker.timer = this.#clock.after(IDLE_MS, () => this.#end(worker))
+      if (message.kind === 'done') task.resolve(message.result)
+      else task.reject(new InvalidSchema(message.message))
+      this.#next(task)
+    }
+  }
+
+  #failed(worker: Slot, error: Error, isOutOfMemory: boolean): void {
+    const { task, isUsed } = worker
+    if (!isOutOfMemory) this.#abandon(worker, error)
+    else if (task !== undefined && isUsed) {
+      // A job is not refused for the memory that others have taken.
+      this.#end(worker)
+      this.#assign(task)
+    } else {
+      const limit = `the limit of ${this.#limits.heapMegabytes} MB of memory`
+      this.#abandon(worker, new LimitExceeded(limit))
+    }
+  }
+
+  #abandon(worker: Slot, error: Error): void {
+    const { task } = worker
+    this.#end(worker)
+    if (task === undefined) return
+    task.reject(error)
+    this.#next(task)
+  }
+
+  /** The client whose job has ended goes behind all others. */
+  #next({ client }: Task): void {
+    const queue = this.#queues.get(client)
+    this.#queues.delete(client)
+    if (queue !== undefined) this.#queues.set(client, queue)
+    this.#dispatch()
+  }
+
+  #end(worker: Slot): void {
+    this.#workers.delete(worker)
+    worker.task = undefined
+    worker.timer?.cancel()
+    worker.child.end()
+  }
+}
+
+function tooMany(what: string): RegistryError {
+  const reason = `${what} are waiting to be parsed, which is the limit; try again later`
+  return new RegistryError(RegistryErrorCode.TOO_MANY_REQUESTS, reason)
+}
+
+function closed(): RegistryError {
+  return new RegistryError(RegistryErrorCode.UNAVAILABLE, 'The service is stopping')
+}

@@ -1,0 +1,51 @@
+import { createHash } from 'node:crypto'
+import { type Contract, hashedTexts } from './contract.ts'
+import type { Reference, SchemaType } from './formats/format.ts'
+
+export interface Schema extends Contract {
+  readonly schemaType: SchemaType
+  readonly schema: string
+  readonly references: readonly Reference[]
+}
+
+/** One version of a subject. */
+export interface StoredSchema extends Schema {
+  readonly subject: string
+  readonly version: number
+  readonly id: number
+  /**
+   * The same in every registry, for clients that write it into headers of records instead of the
+   * id.
+   */
+  readonly guid: string
+  /** Soft-deleted: hidden, but its id can still be looked up. */
+  readonly deleted: boolean
+}
+
+/** A version number, or the latest that is not deleted. */
+export type VersionName = number | 'latest'
+
+/** Of ids and versions: the wire format and the clients have 32 bits with a sign for them. */
+export const MAX_NUMBER = 2 ** 31 - 1
+
+/** A hash of the schema as a UUID, computed as Confluent's registry does. */
+export function guidOf({ schema, references, ...contract }: Omit<Schema, 'schemaType'>): string {
+  const hash = createHash('md5').update(schema)
+  for (const { name, subject, version } of references) {
+    const number = Buffer.alloc(4)
+    number.writeInt32BE(version)
+    hash.update(name).update(subject).update(number)
+  }
+  for (const text of hashedTexts(contract)) hash.update(text)
+  return hash.digest('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+}
+
+/** Stands for a text in an index. Unlike with MD5, nobody can make two texts with the same one. */
+export function hashOf(text: string): string {
+  return createHash('sha256').update(text).digest('base64')
+}
+
+/** Whether this is a `FileDescriptorProto` in base64, not the text of a .proto file. */
+export function isDescriptor({ schemaType, schema }: Schema): boolean {
+  return schemaType === 'PROTOBUF' && !/[^A-Za-z0-9+/=\s]/.test(schema)
+}
