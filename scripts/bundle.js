@@ -59,10 +59,10 @@ const withoutPinoStreams = {
   },
 }
 /**
- * Libraries for certificates (a third of all code), tokens, regular expressions and codecs, kept
- * out of the main bundle so that they are loaded only when needed.
+ * Libraries for certificates (a third of all code), tokens, regular expressions, codecs and CSV,
+ * kept out of the main bundle so that they are loaded only when needed.
  */
-const APART = ['node-forge', 'jose', 're2js', 'snappyjs', 'fzstd']
+const APART = ['node-forge', 'jose', 're2js', 'snappyjs', 'fzstd', 'csv-parse']
 const librariesApart = {
   name: 'libraries beside this file',
   setup: ({ onResolve }) =>

@@ -51,7 +51,7 @@ export const COMMANDS: readonly CommandRow[] = [
     summary: 'list and explain the configuration keys',
   },
 
-  { name: 'produce', program: 'client', words: 'TOPIC', summary: 'send records' },
+  { name: 'produce', program: 'client', words: 'TOPIC [FILE]', summary: 'send records' },
   { name: 'consume', program: 'client', words: 'TOPIC…', summary: 'print records' },
   { name: 'console', program: 'client', summary: 'look into a cluster with a browser' },
   { name: 'topic', program: 'client', summary: 'manage topics' },

@@ -2,26 +2,24 @@ import type { KafkaClient } from './kafka-client.ts'
 import { listOffsets, OffsetTime } from './offsets.ts'
 import type { Position, TopicPartition } from './topic-partition.ts'
 
-/** Where to start reading. `last` is a number of records before the end. */
+/** Where to start reading. `last` counts records before the end, `skipped` after the beginning. */
 export type Start =
   | 'earliest'
   | 'latest'
   | { readonly offset: number }
   | { readonly timeMs: number }
   | { readonly last: number }
+  | { readonly skipped: number }
 
 /**
- * Returns the offsets in the order of the partitions. A time after the last record stands for the
- * end.
+ * Returns the offsets in the order of the partitions. An offset or a time after the last record
+ * stands for the end.
  */
 export async function startingPoints(
   client: KafkaClient,
   partitions: readonly TopicPartition[],
   start: Start,
 ): Promise<Position[]> {
-  if (typeof start === 'object' && 'offset' in start) {
-    return partitions.map((partition) => ({ ...partition, offset: start.offset }))
-  }
   const at = async (time: number) => {
     const responses = await listOffsets(
       client,
@@ -31,6 +29,12 @@ export async function startingPoints(
   }
   if (typeof start === 'string') return located(partitions, await at(OffsetTime[start]))
   const ends = await at(OffsetTime.latest)
+  if ('offset' in start) {
+    return located(
+      partitions,
+      ends.map((end) => Math.min(end, start.offset)),
+    )
+  }
   if ('timeMs' in start) {
     const found = await at(start.timeMs)
     return located(
@@ -41,7 +45,12 @@ export async function startingPoints(
   const beginnings = await at(OffsetTime.earliest)
   return located(
     partitions,
-    ends.map((end, index) => Math.max(beginnings[index] ?? 0, end - start.last)),
+    ends.map((end, index) => {
+      const beginning = beginnings[index] ?? 0
+      return 'last' in start
+        ? Math.max(beginning, end - start.last)
+        : Math.min(end, beginning + start.skipped)
+    }),
   )
 }
 

@@ -1,3 +1,10 @@
+/** A file or a pipe that is open for reading. */
+export interface Input {
+  readonly chunks: AsyncIterable<Buffer>
+  /** Undefined for a pipe. */
+  readonly sizeBytes: number | undefined
+}
+
 /** What a command can access of its process. */
 export interface Terminal {
   /** Arguments after the name of the program. */
@@ -9,12 +16,16 @@ export interface Terminal {
   readonly width: number | undefined
   /** Whether standard input is a terminal. */
   readonly isTyped: boolean
+  /** Whether standard error is a terminal. */
+  readonly isWatched: boolean
   /** Writes to standard output. */
   write(content: string | Buffer): void
   /** Writes to standard error. */
   complain(text: string): void
   /** Returns standard input up to its end. */
   input(): AsyncIterable<Buffer>
+  /** Opens a file, or else standard input. Throws the errors of the file system. */
+  open(path: string | undefined): Input
   /** Throws the errors of the file system. */
   readFile(path: string): Buffer
   /**

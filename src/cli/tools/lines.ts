@@ -1,15 +1,32 @@
+import { ToolFailure } from './tool-failure.ts'
+
+export const MIB = 1024 * 1024
+/** More than brokers accept in a request, unless `socket.request.max.bytes` is raised. */
+export const MAX_LINE_MIB = 128
+
 /**
  * Returns the lines of a stream without their line ends. Each character stands for one byte
- * (latin1), so that bytes that are not valid UTF-8 are preserved.
+ * (latin1), so that bytes that are not valid UTF-8 are preserved. With `keepsReturn`, only LF ends
+ * a line, and not CRLF. Throws `ToolFailure` for a line beyond the limit.
  */
-export async function* linesOf(input: AsyncIterable<Buffer>): AsyncGenerator<string[]> {
+export async function* linesOf(
+  input: AsyncIterable<Buffer>,
+  keepsReturn = false,
+): AsyncGenerator<string[]> {
+  const cut = (lines: string[]) => (keepsReturn ? lines : lines.map(withoutReturn))
   let rest = ''
+  let count = 0
   for await (const chunk of input) {
-    const lines = (rest + chunk.toString('latin1')).split('\n')
+    const lines = chunk.toString('latin1').split('\n')
+    lines[0] = rest + lines[0]
+    if (lines[0].length > MAX_LINE_MIB * MIB) {
+      throw new ToolFailure(`line ${count + 1} is longer than ${MAX_LINE_MIB} MiB`)
+    }
     rest = lines.pop() ?? ''
-    if (lines.length > 0) yield lines.map(withoutReturn)
+    count += lines.length
+    if (lines.length > 0) yield cut(lines)
   }
-  if (rest !== '') yield [withoutReturn(rest)]
+  if (rest !== '') yield cut([rest])
 }
 
 function withoutReturn(line: string): string {

@@ -1,11 +1,12 @@
-import { readFileSync } from 'node:fs'
+import { createReadStream, fstatSync, openSync, readFileSync } from 'node:fs'
 import { isatty } from 'node:tty'
-import type { Terminal } from '../terminal.ts'
+import type { Input, Terminal } from '../terminal.ts'
 import { brokenPipeCheck } from './broken-pipe.ts'
 import { onStopRequest } from './stop-requests.ts'
 
 const STDIN = 0
 const STDOUT = 1
+const STDERR = 2
 /** How often a waiting command checks whether its output is still read. */
 const READER_CHECK_MS = 1_000
 /** Exit code that shells expect after Ctrl-C. */
@@ -30,6 +31,7 @@ export class NodeTerminal implements Terminal {
   readonly isInteractive = isatty(STDOUT)
   readonly width = process.stdout.columns
   readonly isTyped = isatty(STDIN)
+  readonly isWatched = isatty(STDERR)
 
   constructor() {
     endWithReader()
@@ -52,6 +54,17 @@ export class NodeTerminal implements Terminal {
 
   input(): AsyncIterable<Buffer> {
     return process.stdin
+  }
+
+  open(path: string | undefined): Input {
+    const fd = path === undefined ? STDIN : openSync(path, 'r')
+    const stats = fstatSync(fd)
+    // Node takes a directory as standard input for an empty file.
+    if (stats.isDirectory()) throw Object.assign(new Error('is a directory'), { code: 'EISDIR' })
+    return {
+      chunks: path === undefined ? process.stdin : createReadStream(path, { fd }),
+      sizeBytes: stats.isFile() ? stats.size : undefined,
+    }
   }
 
   readFile(path: string): Buffer {

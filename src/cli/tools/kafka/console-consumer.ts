@@ -151,7 +151,7 @@ function startOf(options: ParsedOptions, properties: ReadonlyMap<string, string>
   }
   const word = offset.toLowerCase()
   if (word === 'earliest' || word === 'latest') return word
-  if (/^\d{1,15}$/.test(offset)) return { offset: Number(offset) }
+  if (/^\d{1,19}$/.test(offset)) return { offset: Number(offset) }
   throw new UsageError(
     `The provided offset value '${offset}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long.`,
   )

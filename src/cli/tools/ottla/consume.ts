@@ -1,10 +1,12 @@
-import { Consumer } from '../../../client/consumer.ts'
+import { errorText } from '../../../base/error-text.ts'
+import { Consumer, type ConsumerOptions } from '../../../client/consumer.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { Leaders } from '../../../client/leaders.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import { describeUnreadable, type ReceivedRecord } from '../../../client/received-records.ts'
-import type { Start } from '../../../client/starting-points.ts'
-import { dateAt } from '../../../env/node/date-at.ts'
+import { type Start, startingPoints } from '../../../client/starting-points.ts'
+import { type Position, partitionKey } from '../../../client/topic-partition.ts'
+import { listTopics } from '../../../client/topics.ts'
 import { RecordDecoder } from '../../../services/registry/record-decoder.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
@@ -12,6 +14,7 @@ import { momentOf } from '../moments.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { Noun } from './command.ts'
 import { recordToJson } from './json-record.ts'
+import { type Printer, recordPrinter } from './record-format.ts'
 
 /** Interval at which the command checks whether it should stop. */
 const TURN_MS = 200
@@ -32,7 +35,7 @@ export const command: Noun = {
         from: {
           argument: 'WHERE',
           aliases: ['offset'],
-          doc: 'start, end, an offset, or a time such as 2026-12-24T18:00Z (default: end)',
+          doc: 'start, end, an offset, +N after the start, or a time: 2026-12-24T18:00Z, @MILLISECONDS (default: end)',
         },
         'from-beginning': { doc: 'short for --from start' },
         tail: { argument: 'N', doc: 'start with the last N records of each partition' },
@@ -44,6 +47,8 @@ export const command: Noun = {
           doc: 'stop after N records',
         },
         exit: { short: 'e', doc: 'stop at the end of the topic' },
+        until: { argument: 'WHERE', doc: 'like --exit, and stop before this offset or time' },
+        regex: { doc: 'the topics are regular expressions' },
         group: { short: 'g', argument: 'GROUP', doc: 'read as a member of this group' },
         committed: { doc: 'omit records of open and aborted transactions' },
         decode: {
@@ -52,7 +57,7 @@ export const command: Noun = {
         format: {
           short: 'f',
           argument: 'FORMAT',
-          doc: '%t topic, %p partition, %o offset, %k key, %v value, %h headers, %d time, \\n \\t (default: %v\\n)',
+          doc: '%t topic, %p partition, %o offset, %k key, %v value, %h headers, %d time, \\n \\t; %v{hex}, %v{base64}, %d{ms}; or rpk, rpk-compact for its JSON (default: %v\\n)',
         },
       },
       async run(client, options, { terminal }) {
@@ -63,14 +68,19 @@ export const command: Noun = {
         const partitions = partitionsOf(options.one('partition'))
         const maxCount = options.number('number', 1) ?? Infinity
         const isolation = options.has('committed') ? 'read_committed' : 'read_uncommitted'
-        const ends = options.has('exit')
-          ? await endsOf(client, options.words, isolation)
-          : undefined
+        const topics = options.has('regex') ? matcherOf(options.words) : options.words
+        const untilWord = options.one('until')
+        const until = untilWord === undefined ? undefined : placeOf(untilWord, 'until')
+        const hasEnd = options.has('exit') || until !== undefined
+        const ends = hasEnd ? await endsOf(client, topics, isolation, until) : undefined
+        const limits = new Map(ends?.map((end) => [partitionKey(end), end.offset]))
+        const isWanted = (record: ReceivedRecord) =>
+          until === undefined || record.offset < (limits.get(partitionKey(record)) ?? 0)
         const start = startOf(options)
         const groupId = options.one('group')
         let hasSkipped = false
         const consumer = new Consumer(client, {
-          topics: options.words,
+          topics,
           partitions,
           start,
           groupId,
@@ -83,17 +93,14 @@ export const command: Noun = {
         // Who has just sent a record would otherwise look at an empty screen and wonder where it
         // is.
         let hasToExplain =
-          terminal.isInteractive &&
-          start === 'latest' &&
-          groupId === undefined &&
-          !options.has('exit')
+          terminal.isInteractive && start === 'latest' && groupId === undefined && !hasEnd
         let isStopped = false
         terminal.onStop(() => {
           isStopped = true
         })
         let count = 0
         while (!isStopped && count < maxCount) {
-          const records = (await consumer.next(TURN_MS)).slice(0, maxCount - count)
+          const records = (await consumer.next(TURN_MS)).filter(isWanted).slice(0, maxCount - count)
           if (hasToExplain) terminal.complain('waiting for new records; --from start shows all\n')
           hasToExplain = false
           count += records.length
@@ -122,11 +129,33 @@ async function decoded(record: ReceivedRecord, decoder: RecordDecoder): Promise<
   return { ...record, key: await asJson(record.key), value: await asJson(record.value) }
 }
 
-/** Returns the end offsets of all partitions; with `read_committed`, the last stable offsets. */
-async function endsOf(client: KafkaClient, topics: readonly string[], isolation: IsolationLevel) {
-  const leaders = await client.withRetries(() => Leaders.of(client, topics))
-  const questions = leaders.partitions.map((each) => ({ ...each, time: OffsetTime.latest }))
-  return listOffsets(client, questions, isolation)
+/**
+ * Returns the offsets before which to stop: the ends of all partitions, or `until` if that is
+ * earlier. With `read_committed`, the ends are the last stable offsets.
+ */
+async function endsOf(
+  client: KafkaClient,
+  topics: ConsumerOptions['topics'],
+  isolation: IsolationLevel,
+  until: Start | undefined,
+): Promise<Position[]> {
+  const names =
+    typeof topics === 'function'
+      ? (await listTopics(client)).map(({ name }) => name).filter(topics)
+      : topics
+  const { partitions } = await client.withRetries(() => Leaders.of(client, names))
+  const questions = partitions.map((each) => ({ ...each, time: OffsetTime.latest }))
+  const ends = await listOffsets(client, questions, isolation)
+  const limits = until === undefined ? [] : await startingPoints(client, partitions, until)
+  return ends.map((end, at) => ({
+    ...end,
+    offset: Math.min(end.offset, limits[at]?.offset ?? Infinity),
+  }))
+}
+
+function printerOf(options: ParsedOptions): Printer {
+  if (options.one('output') === 'json') return (record) => Buffer.from(`${recordToJson(record)}\n`)
+  return recordPrinter(options.one('format') ?? '%v\\n')
 }
 
 function partitionsOf(text: string | undefined): number[] | undefined {
@@ -138,40 +167,27 @@ function startOf(options: ParsedOptions): Start {
   const last = options.number('tail', 1)
   if (last !== undefined) return { last }
   const word = options.has('from-beginning') ? 'start' : (options.one('from') ?? 'end')
+  return placeOf(word, 'from')
+}
+
+function placeOf(word: string, option: string): Start {
   if (word === 'start' || word === 'earliest' || word === 'beginning') return 'earliest'
   if (word === 'end' || word === 'latest') return 'latest'
   if (/^\d+$/.test(word)) return { offset: Number(word) }
+  if (/^\+\d+$/.test(word)) return { skipped: Number(word) }
+  if (/^@\d{1,15}$/.test(word)) return { timeMs: Number(word.slice(1)) }
   if (/^\d{4}-/.test(word)) return { timeMs: momentOf(word) }
-  throw new UsageError(`--from must be start, end, an offset or a time, not "${word}"`)
+  throw new UsageError(`--${option} must be start, end, an offset or a time, not "${word}"`)
 }
 
-type Printer = (record: ReceivedRecord) => Buffer
-
-function printerOf(options: ParsedOptions): Printer {
-  if (options.one('output') === 'json') return (record) => Buffer.from(`${recordToJson(record)}\n`)
-  const format = options.one('format') ?? '%v\\n'
-  const parts = format.split(/(%[tpokvhds%]|\\[nt\\])/).filter((part) => part !== '')
-  const fields = parts.map((part) => FIELDS.get(part) ?? (() => Buffer.from(part)))
-  return (record) => Buffer.concat(fields.map((field) => field(record)))
+function matcherOf(patterns: readonly string[]): (name: string) => boolean {
+  const expressions = patterns.map((pattern) => {
+    try {
+      return new RegExp(pattern)
+    } catch (error) {
+      throw new UsageError(errorText(error))
+    }
+  })
+  // Kafka's own topics are read only by their names.
+  return (name) => !name.startsWith('__') && expressions.some((each) => each.test(name))
 }
-
-const NOTHING = Buffer.alloc(0)
-const text = (of: (record: ReceivedRecord) => string | number): Printer => {
-  return (record) => Buffer.from(String(of(record)))
-}
-
-/** The format of kcat and rpk. */
-const FIELDS: ReadonlyMap<string, Printer> = new Map<string, Printer>([
-  ['%t', text(({ topic }) => topic)],
-  ['%p', text(({ partition }) => partition)],
-  ['%o', text(({ offset }) => offset)],
-  ['%k', ({ key }) => key ?? NOTHING],
-  ['%v', ({ value }) => value ?? NOTHING],
-  ['%s', ({ value }) => value ?? NOTHING],
-  ['%h', text(({ headers }) => headers.map(({ key, value }) => `${key}=${value ?? ''}`).join(','))],
-  ['%d', text(({ timestampMs }) => dateAt(timestampMs).toISOString())],
-  ['%%', text(() => '%')],
-  ['\\n', text(() => '\n')],
-  ['\\t', text(() => '\t')],
-  ['\\\\', text(() => '\\')],
-])

@@ -1,25 +1,33 @@
-import { Producer } from '../../../client/producer.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
-import { linesOf } from '../lines.ts'
+import type { ToolContext } from '../context.ts'
+import { inputOptionsOf, inputOptionTable } from '../input/input-options.ts'
+import { type InputRecord, inputRecords, singleRecord } from '../input/input-records.ts'
+import { openInput } from '../input/open-input.ts'
+import { Progress } from '../input/progress.ts'
+import { Sender } from '../input/sender.ts'
+import { counted } from '../input/text.ts'
 import { acksOf, codecOf } from '../producer-words.ts'
-import { DEFAULT_LINE_FORMAT, recordParser } from '../record-line.ts'
+import { ToolFailure } from '../tool-failure.ts'
 import type { Noun } from './command.ts'
-import { type RecordInPartition, recordFromJson } from './json-record.ts'
-import { done } from './output.ts'
+import { done, type Output } from './output.ts'
+import { reasonOf } from './run-command.ts'
 
 export const command: Noun = {
   examples: [
     ['echo hello | ottla produce orders', 'one record per line'],
     ['ottla produce orders -k 42 -v hello -H source=shop', 'one record'],
-    ['ottla produce orders -K : < keys-and-values.txt', ''],
+    ['ottla produce orders -K : keys-and-values.txt', ''],
+    ['ottla produce orders orders.csv --key-field id', 'each row as a JSON object'],
+    ['ottla produce orders orders.json --schema orders-value', 'as Avro, Protobuf or JSON Schema'],
     ['ottla produce orders -J < records.json', 'in the format of ottla consume -o json'],
   ],
   commands: {
     '': {
-      words: 'TOPIC',
-      wordCount: [1, 1],
-      summary: 'send each line of standard input as a record, or a single --value',
+      words: 'TOPIC [FILE]',
+      wordCount: [1, 2],
+      summary: 'send the lines, JSON or CSV of a file or of standard input, or a single --value',
       options: {
         value: {
           short: 'v',
@@ -28,16 +36,17 @@ export const command: Noun = {
         },
         key: { short: 'k', argument: 'TEXT', doc: 'key of all records' },
         header: { short: 'H', argument: 'NAME=VALUE', doc: 'header of all records; repeatable' },
-        'key-separator': {
-          short: 'K',
-          argument: 'TEXT',
-          doc: 'the text between key and value in each line',
+        ...inputOptionTable,
+        schema: {
+          argument: 'SUBJECT',
+          doc: 'encode values with the latest schema of this subject',
         },
-        json: {
-          short: 'J',
-          doc: 'lines are JSON: {"key", "value", "headers", "partition", "timestamp"}',
-        },
+        message: { argument: 'NAME', doc: 'the Protobuf message of values (default: the first)' },
+        'key-schema': { argument: 'SUBJECT', doc: 'like --schema, for keys' },
+        'key-message': { argument: 'NAME', doc: 'like --message, for keys' },
+        tombstones: { doc: 'send empty values as null' },
         partition: { short: 'p', argument: 'N', doc: 'the partition (default: chosen by the key)' },
+        repartition: { doc: 'with --json: ignore the partitions that the records name' },
         compression: {
           short: 'z',
           argument: 'CODEC',
@@ -45,78 +54,119 @@ export const command: Noun = {
         },
         acks: { argument: 'ACKS', doc: 'required acknowledgements: all, 1 or 0 (default: all)' },
       },
-      async run(client, options, { terminal }) {
-        const [topic = ''] = options.words
-        const partition = options.number('partition')
-        const toRecord = recordMaker(options)
-        const isJson = options.has('json')
-        const producer = new Producer(client, {
-          codec: codecOf(options.one('compression')),
-          acks: acksOf(options.one('acks')),
-        })
-        let count = 0
-        let failure: unknown
-        const send = async (record: RecordInPartition) => {
-          if (failure !== undefined) throw failure
-          const { delivery } = await producer.send({ partition, ...record, topic })
-          delivery.then(
-            () => count++,
-            (error: unknown) => {
-              failure ??= error
-            },
-          )
-        }
-        const value = options.one('value')
-        try {
-          if (value !== undefined) {
-            await send(toRecord(Buffer.from(value).toString('latin1'), 1))
-          } else {
-            if (terminal.isTyped) terminal.complain('each line is a record; Ctrl-D ends\n')
-            let number = 0
-            for await (const lines of linesOf(terminal.input())) {
-              for (const line of lines) {
-                number++
-                if (!isJson || line.trim() !== '') await send(toRecord(line, number))
-              }
-            }
-          }
-        } finally {
-          // The lines before an invalid one are sent.
-          await producer.flush()
-        }
-        if (failure !== undefined) throw failure
-        return done(`sent ${count} ${count === 1 ? 'record' : 'records'} to ${topic}`, {
-          topic,
-          count,
-        })
-      },
+      run: produce,
     },
   },
 }
 
-type Maker = (line: string, number: number) => RecordInPartition
+async function produce(
+  client: KafkaClient,
+  options: ParsedOptions,
+  { terminal, world }: ToolContext,
+): Promise<Output> {
+  const [topic = '', file] = options.words
+  const path = file === '-' ? undefined : file
+  const note = (text: string) => {
+    progress.clear()
+    terminal.complain(`ottla: ${text}\n`)
+  }
+  const reading = inputOptionsOf(options, path, note)
+  const sender = new Sender(client, {
+    topic,
+    partition: options.number('partition'),
+    repartitions: options.has('repartition'),
+    codec: codecOf(options.one('compression')),
+    acks: acksOf(options.one('acks')),
+  })
+  const complete = await completerOf(client, options)
+  const value = options.one('value')
+  const input = value === undefined ? openInput(terminal, path) : undefined
+  const progress = new Progress(terminal, world.clock, input?.sizeBytes)
+  const isTyped = input !== undefined && path === undefined && terminal.isTyped
+  if (isTyped) terminal.complain('each line is a record; Ctrl-D ends\n')
+  async function* chunks(): AsyncGenerator<Buffer> {
+    for await (const chunk of input?.chunks ?? []) {
+      progress.read(chunk.length)
+      yield chunk
+      if (!isTyped) progress.show(sender.count)
+    }
+  }
+  let fault: unknown
+  try {
+    const batches =
+      value === undefined ? inputRecords(chunks(), reading) : [[singleRecord(value, reading)]]
+    await sendAll(batches, (record) => sender.send(complete(record)), sender)
+  } catch (error) {
+    fault = error
+  }
+  // The records before a fault are sent.
+  await sender.flush()
+  progress.clear()
+  if (sender.failure !== undefined || fault !== undefined) {
+    throw input === undefined ? (sender.failure?.error ?? fault) : failureOf(sender, fault)
+  }
+  if (sender.movedCount > 0) {
+    note(
+      `${counted(sender.movedCount, 'record')} came from partitions that ${topic} does not have, and ` +
+        'went to others; --repartition chooses by the key for all',
+    )
+  }
+  return done(sender.summary, { topic, count: sender.count })
+}
 
-function recordMaker(options: ParsedOptions): Maker {
-  const key = options.one('key')
-  const separator = options.one('key-separator')
+async function sendAll(
+  batches: AsyncIterable<Iterable<InputRecord>> | Iterable<Iterable<InputRecord>>,
+  send: (record: InputRecord) => Promise<void>,
+  sender: Sender,
+): Promise<void> {
+  for await (const records of batches) {
+    for (const record of records) {
+      await send(record)
+      if (sender.failure !== undefined) return
+    }
+  }
+}
+
+/** Adds what was sent to the message. A record that the broker refused comes before any `fault`. */
+function failureOf({ failure, summary, count }: Sender, fault: unknown): unknown {
+  const error = failure?.error ?? fault
+  const reason = reasonOf(error)
+  const isBeforeAll = failure === undefined && count === 0 && !(error instanceof ToolFailure)
+  if (reason === undefined || isBeforeAll) return error
+  const place = failure === undefined ? '' : `the record in line ${failure.line} failed: `
+  return new ToolFailure(`${place}${reason}\n${summary}`)
+}
+
+/** Returns a function that adds to a record what the options say of all records. */
+async function completerOf(
+  client: KafkaClient,
+  options: ParsedOptions,
+): Promise<(record: InputRecord) => InputRecord> {
+  const keyText = options.one('key')
+  const key = keyText === undefined ? null : Buffer.from(keyText)
   const headers = options.all('header').map((word) => {
     const equals = word.search(/[=:]/)
     if (equals < 1) throw new UsageError(`--header must be NAME=VALUE, not "${word}"`)
     return { key: word.slice(0, equals), value: Buffer.from(word.slice(equals + 1)) }
   })
-  const parse = options.has('json')
-    ? recordFromJson
-    : recordParser({
-        ...DEFAULT_LINE_FORMAT,
-        hasKey: separator !== undefined,
-        keySeparator: separator ?? DEFAULT_LINE_FORMAT.keySeparator,
-      })
-  return (line, number) => {
-    const record = parse(line, number)
-    return {
-      ...record,
-      key: record.key ?? (key === undefined ? null : Buffer.from(key)),
-      headers: [...(record.headers ?? []), ...headers],
+  const hasTombstones = options.has('tombstones')
+  const complete = (record: InputRecord): InputRecord => ({
+    ...record,
+    key: record.key ?? key,
+    value: hasTombstones && record.value?.length === 0 ? null : record.value,
+    headers: record.headers === undefined ? headers : [...record.headers, ...headers],
+  })
+  const choiceOf = (prefix: string) => {
+    const subject = options.one(`${prefix}schema`)
+    const messageName = options.one(`${prefix}message`)
+    if (subject === undefined && messageName !== undefined) {
+      throw new UsageError(`--${prefix}message needs --${prefix}schema`)
     }
+    return { subject, messageName }
   }
+  const [ofKey, ofValue] = [choiceOf('key-'), choiceOf('')]
+  if (ofKey.subject === undefined && ofValue.subject === undefined) return complete
+  const { schemaEncoding } = await import('../input/schema-encoding.ts')
+  const encode = await schemaEncoding(client, ofKey, ofValue)
+  return (record) => encode(complete(record))
 }

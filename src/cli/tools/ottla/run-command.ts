@@ -96,7 +96,7 @@ const REASONS: ReadonlyMap<string, string> = new Map([
 ])
 
 /** Returns a one-line explanation, or undefined for a bug. */
-function reasonOf(error: unknown): string | undefined {
+export function reasonOf(error: unknown): string | undefined {
   if (error instanceof NetworkError && !(error instanceof TlsError)) {
     const reason = REASONS.get(error.code)
     return reason === undefined ? error.message : `${error.message.replace(/: .*$/, '')}: ${reason}`

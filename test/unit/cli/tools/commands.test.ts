@@ -77,7 +77,7 @@ describe('ottla produce and consume', () => {
   it('tell who uses a terminal what they wait for', async () => {
     await told('topic create typed -p 1')
     expect((await ottla('produce typed one')).stderr).toBe(
-      'ottla: unexpected argument "one"; see ottla produce --help\n',
+      'ottla: cannot read one: there is no such file; to send this text, use --value\n',
     )
     const isTerminal = true
     expect(await ottla('produce typed', { isTerminal, input: 'one\n' })).toMatchObject({
@@ -154,18 +154,19 @@ describe('ottla produce and consume', () => {
     }
     expect(await refusal('{"value":"good"}\r\n\r\n{"value":"bad"')).toEqual([
       1,
-      'ottla: line 3 is not JSON\n',
+      expect.stringMatching(/^ottla: line 3 is not JSON: .+\nsent 1 record to checked\n$/),
     ])
     expect(await refusal('{"id":7,"value":"x"}')).toEqual([
       1,
-      'ottla: line 1 has the unknown field "id"; without --json, the line becomes the value\n',
+      'ottla: line 1 has the unknown field "id"; without --json, the line becomes the value\n' +
+        'sent 0 records to checked\n',
     ])
     for (const field of ['"partition":"0"', '"timestamp":"2026-12-24"', '"headers":["a"]']) {
       expect(await refusal(`{${field}}`)).toEqual([1, expect.stringMatching(/^ottla: line 1 has /)])
     }
     expect(await refusal('{"value":"x","partition":-1}')).toEqual([
       1,
-      'ottla: checked has no partition -1, only 1\n',
+      expect.stringContaining('line 1 names partition -1, but checked has only 1'),
     ])
     await told('produce checked -J', { input: '\n{"value":"last","partition":null}\n\n' })
     expect(await told('consume checked --from start --exit')).toBe('good\nlast\n')

@@ -1,10 +1,10 @@
-import { readFileSync } from 'node:fs'
+import { createReadStream, readFileSync, statSync } from 'node:fs'
 import { runTool } from '../../../../src/cli/tools/run-tool.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { NodeNetwork } from '../../../../src/env/node/network.ts'
 import { NodeRandom } from '../../../../src/env/node/random.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
-import type { Terminal } from '../../../../src/env/terminal.ts'
+import type { Input, Terminal } from '../../../../src/env/terminal.ts'
 
 export interface ToolEnded {
   readonly code: number
@@ -13,7 +13,8 @@ export interface ToolEnded {
 }
 
 export interface ToolInput {
-  readonly input?: string
+  /** A list stands for the chunks in which the input arrives. */
+  readonly input?: string | Iterable<Buffer> | AsyncIterable<Buffer>
   readonly variables?: Readonly<Record<string, string>>
   /** Whether standard input and output are a terminal. Default: no. */
   readonly isTerminal?: boolean
@@ -32,6 +33,7 @@ class RecordingTerminal implements Terminal {
   readonly isInteractive: boolean
   readonly width: number | undefined
   readonly isTyped: boolean
+  readonly isWatched: boolean
   stdout = ''
   stderr = ''
   readonly #given: ToolInput
@@ -43,6 +45,7 @@ class RecordingTerminal implements Terminal {
     this.width = given.width
     this.isInteractive = given.isTerminal ?? false
     this.isTyped = this.isInteractive
+    this.isWatched = this.isInteractive
     this.#given = given
   }
 
@@ -57,7 +60,14 @@ class RecordingTerminal implements Terminal {
   }
 
   async *input(): AsyncIterable<Buffer> {
-    yield Buffer.from(this.#given.input ?? '')
+    const { input = '' } = this.#given
+    yield* typeof input === 'string' ? [Buffer.from(input)] : input
+  }
+
+  open(path: string | undefined): Input {
+    if (path === undefined) return { chunks: this.input(), sizeBytes: undefined }
+    const { size } = statSync(path)
+    return { chunks: createReadStream(path), sizeBytes: size }
   }
 
   readFile(path: string): Buffer {

@@ -1,0 +1,209 @@
+import { ToolFailure } from '../tool-failure.ts'
+import { type CsvDialect, type CsvRow, csvRows } from './csv-rows.ts'
+import { shown } from './text.ts'
+
+/** What the user has said about a table. */
+export interface CsvHints extends Pick<CsvDialect, 'hasQuoting'> {
+  readonly delimiter: string | undefined
+  /** The delimiter that the name of the file suggests. It only decides a tie. */
+  readonly likelyDelimiter: string | undefined
+  /** Number of lines above the header. */
+  readonly skipLines: number | undefined
+}
+
+export interface CsvLayout extends CsvDialect {
+  readonly headerLine: number
+  /** The first text above the header that the user has not asked to skip. */
+  readonly title: string | undefined
+}
+
+/** The header is looked for in this many lines. */
+export const SAMPLE_LINES = 100
+
+const DELIMITERS = [',', ';', '\t', '|']
+/** Tells Excel the delimiter. */
+const SEP_LINE = /^"?sep=([^\r\n])"?[,;\t ]*$/i
+/** A number, a date or a time. */
+const NUMERIC = /^[-+]?\d[\d.,:/ TZ+-]*$/
+
+interface Reading {
+  readonly delimiter: string
+  readonly header: CsvRow
+  readonly title: string | undefined
+  /** Number of rows that have as many fields as the header. */
+  readonly score: number
+  readonly fitsAll: boolean
+  /** Why the header may be another line. */
+  readonly doubt: string | undefined
+}
+
+/**
+ * Finds the delimiter and the header from the first lines. Throws `ToolFailure` if there
+ * are two ways to read them.
+ */
+export async function csvLayout(
+  lines: readonly string[],
+  { delimiter, likelyDelimiter, skipLines, hasQuoting }: CsvHints,
+): Promise<CsvLayout> {
+  const declared = SEP_LINE.exec(lines[0] ?? '')?.[1]
+  const skipped = Math.max(skipLines ?? 0, declared === undefined ? 0 : 1)
+  const start = Math.max(
+    skipped,
+    lines.findIndex((line, at) => at >= skipped && line !== ''),
+  )
+  const sample = lines.slice(start, start + SAMPLE_LINES).join('\n')
+  const known = delimiter ?? declared
+  const readings: Reading[] = []
+  for (const each of known === undefined ? DELIMITERS : [known]) {
+    // Spaces in front of quotes would hide them.
+    const isSpaced = sample.includes(`${each} "`)
+    const rows = await rowsIn(sample, { delimiter: each, isSpaced, hasQuoting }, start + 1)
+    const reading = readingOf(rows, each, skipLines !== undefined)
+    if (reading !== undefined) readings.push(reading)
+  }
+  // A header that fits all below it is no title, whatever another delimiter finds in its fields.
+  const lastLine = Math.min(
+    ...readings.filter(({ fitsAll }) => fitsAll).map(({ header }) => header.line),
+  )
+  const possible = readings.filter(({ header }) => header.line <= lastLine)
+  const best = Math.max(...possible.map(({ score }) => score))
+  const tied = possible.filter(({ score }) => score === best)
+  const likely = tied.find((each) => each.delimiter === likelyDelimiter)
+  const reading = likely ?? tied[0]
+  if (reading === undefined) {
+    // The lines are blank, or a quote is not closed, which the reader of the rows will say.
+    return {
+      delimiter: known ?? ',',
+      isSpaced: false,
+      hasQuoting,
+      headerLine: skipped + 1,
+      title: undefined,
+    }
+  }
+  if (tied.length > 1 && best > 0 && likely === undefined) {
+    const names = tied.map((each) => shown(each.delimiter)).join(' or ')
+    throw new ToolFailure(`the delimiter may be ${names}; name it with --delimiter`)
+  }
+  if (reading.doubt !== undefined) throw new ToolFailure(reading.doubt)
+  const [, ...rest] = lines[reading.header.line - 1]?.split(reading.delimiter) ?? []
+  const later = rest.filter((cell) => cell !== '')
+  const isSpaced = later.length > 0 && later.every((cell) => cell.startsWith(' '))
+  // `"Name, first"` is one quoted field, and no sign of spaces.
+  const isCutRight = rest.length + 1 === reading.header.cells.length
+  return {
+    ...reading,
+    hasQuoting,
+    isSpaced: isSpaced && isCutRight,
+    headerLine: reading.header.line,
+  }
+}
+
+async function rowsIn(sample: string, dialect: CsvDialect, firstLine: number): Promise<CsvRow[]> {
+  const rows: CsvRow[] = []
+  try {
+    for await (const some of csvRows([sample], dialect, firstLine)) {
+      for (const row of some) rows.push(row)
+    }
+  } catch (error) {
+    // The sample may end inside quotes, or the delimiter is another.
+    if (!(error instanceof ToolFailure)) throw error
+  }
+  return rows
+}
+
+function readingOf(
+  all: readonly CsvRow[],
+  delimiter: string,
+  isHeaderFirst: boolean,
+): Reading | undefined {
+  const rows = all.filter((row) => widthOf(row) > 0)
+  const followsBlank = (row: CsvRow) => {
+    const before = all[all.indexOf(row) - 1]
+    return before !== undefined && widthOf(before) === 0
+  }
+  const at = isHeaderFirst ? 0 : headerIndex(rows, followsBlank)
+  const header = rows[at]
+  if (header === undefined) return undefined
+  const isSplit = header.cells.length > 1 && !header.cells.some((cell) => cell.startsWith('"'))
+  const fitting = rows
+    .slice(at)
+    .filter((row) => row.cells.length >= widthOf(header) && widthOf(row) <= header.cells.length)
+  return {
+    delimiter,
+    header,
+    title: at > 0 ? rows[0]?.cells.find((cell) => cell.trim() !== '') : undefined,
+    score: isSplit ? fitting.length : 0,
+    fitsAll: isSplit && fitting.length > 1 && fitting.length === rows.length - at,
+    doubt: isHeaderFirst ? undefined : doubtAbout(rows, at, followsBlank),
+  }
+}
+
+/**
+ * A header below other text is wider than all of it. That text has one field a line, or ends with a
+ * blank line: anything else may be a header that lacks a name.
+ */
+function headerIndex(rows: readonly CsvRow[], followsBlank: (row: CsvRow) => boolean): number {
+  let found = 0
+  let widest = 0
+  for (const [at, row] of rows.entries()) {
+    const isWider = at > 0 && widthOf(row) > widest
+    // The search goes on: details such as `Author,Ann` may stand between title and header.
+    if (isWider && (followsBlank(row) || widest === 1) && isNames(row)) found = at
+    widest = Math.max(widest, widthOf(row))
+  }
+  return found
+}
+
+function doubtAbout(
+  rows: readonly CsvRow[],
+  at: number,
+  followsBlank: (row: CsvRow) => boolean,
+): string | undefined {
+  const [header, ...below] = rows.slice(at)
+  if (header === undefined) return undefined
+  const confirm = (row: CsvRow) => `--skip-lines ${row.line - 1}`
+  const number = header.cells.find(isNumeric)
+  if (number !== undefined) {
+    return (
+      `line ${header.line} does not look like a header, since it has ${shown(number)}; add a line ` +
+      `of names, name the lines above it with --skip-lines, or confirm it with ${confirm(header)}`
+    )
+  }
+  const isSetOff = followsBlank(header) || (rows[at - 1]?.cells.length ?? 0) > 1
+  const isList = at > 0 && !isSetOff && widthOf(header) < 3 && !headsNumbers(rows, at)
+  const other = isList
+    ? rows[0]
+    : below.find((row, index) => followsBlank(row) && headsNumbers(rows, at + 1 + index))
+  if (other === undefined) return undefined
+  const [upper, lower] = isList ? [other, header] : [header, other]
+  return (
+    `the header may be line ${upper.line} or line ${lower.line}; ` +
+    `choose with ${confirm(upper)} or ${confirm(lower)}`
+  )
+}
+
+/** Reports whether a row has names, and a column has numbers below it and none above. */
+function headsNumbers(rows: readonly CsvRow[], at: number): boolean {
+  const row = rows[at]
+  if (row === undefined || !isNames(row) || at + 1 === rows.length) return false
+  return row.cells.some(
+    (name, column) =>
+      name.trim() !== '' &&
+      rows.every(({ cells }, index) => isNumeric(cells[column] ?? '') === index > at),
+  )
+}
+
+function isNames({ cells }: CsvRow): boolean {
+  return !cells.some(isNumeric)
+}
+
+function isNumeric(cell: string): boolean {
+  return NUMERIC.test(cell.trim())
+}
+
+/** Number of fields without the blank ones at the end, which spreadsheets add. */
+export function widthOf({ cells }: CsvRow): number {
+  let width = cells.length
+  while (width > 0 && cells[width - 1]?.trim() === '') width--
+  return width
+}

@@ -1,0 +1,170 @@
+import { ToolFailure } from '../tool-failure.ts'
+import { type CsvHints, csvLayout, SAMPLE_LINES, widthOf } from './csv-layout.ts'
+import { type CsvRow, csvRows } from './csv-rows.ts'
+import type { JsonValue } from './json-values.ts'
+import { peek } from './peek.ts'
+import { counted, fieldNamed, lineBreaksIn, shown } from './text.ts'
+
+export interface CsvOptions extends CsvHints {
+  /** Columns whose fields become JSON numbers. All others are strings. */
+  readonly numbers: readonly string[]
+  /** Whether a row may end before the last column. */
+  readonly padsRows: boolean
+  /** Tells the user of lines that are left out, or may not be meant as records. */
+  readonly note: (text: string) => void
+}
+
+/** Limit for the lines from which the layout is told. */
+const MAX_SAMPLE_LENGTH = 1024 * 1024
+const JSON_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$/
+const TOTAL = /^\s*((grand |sub)?totals?|sum(me)?|gesamt):?\s*$/i
+
+/** Returns each row below the header as a JSON object. Throws `ToolFailure`. */
+export async function* csvObjects(
+  source: AsyncIterable<string>,
+  options: CsvOptions,
+): AsyncGenerator<Iterable<JsonValue>> {
+  let [breaks, length] = [0, 0]
+  const { head, chunks } = await peek(source, (chunk) => {
+    breaks += lineBreaksIn(chunk)
+    length += chunk.length
+    return breaks > SAMPLE_LINES + (options.skipLines ?? 0) || length > MAX_SAMPLE_LENGTH
+  })
+  const layout = await csvLayout(head.join('').split(/\r\n?|\n/), options)
+  const { headerLine, title } = layout
+  if (title !== undefined) {
+    options.note(`the header is line ${headerLine}; skipped what is above it: ${shown(title)}`)
+  }
+  const table = new Table(options)
+  for await (const rows of csvRows(afterLines(chunks, headerLine - 1), layout, headerLine)) {
+    yield table.objects(rows)
+  }
+  table.end()
+}
+
+async function* afterLines(chunks: AsyncIterable<string>, count: number): AsyncGenerator<string> {
+  let left = count
+  let lastWasReturn = false
+  for await (const chunk of chunks) {
+    let at = 0
+    for (; at < chunk.length && (left > 0 || lastWasReturn); at++) {
+      const isRest = lastWasReturn && chunk[at] === '\n'
+      lastWasReturn = left > 0 && chunk[at] === '\r'
+      if (left === 0 && !isRest) break
+      if (!isRest && (lastWasReturn || chunk[at] === '\n')) left--
+    }
+    yield chunk.slice(at)
+  }
+}
+
+interface Column {
+  /** The name as JSON, with the colon. Undefined if the header has none. */
+  readonly label: string | undefined
+  readonly name: string
+  readonly isNumber: boolean
+}
+
+class Table {
+  readonly #options: CsvOptions
+  #columns: readonly Column[] | undefined
+  #headerLine = 0
+  #last: CsvRow | undefined
+  #repeatedHeaders = 0
+
+  constructor(options: CsvOptions) {
+    this.#options = options
+  }
+
+  *objects(rows: readonly CsvRow[]): Generator<JsonValue> {
+    for (const row of rows) {
+      if (widthOf(row) === 0) continue
+      if (this.#columns === undefined) this.#columns = this.#columnsOf(row)
+      else if (isHeader(row, this.#columns)) this.#repeatedHeaders++
+      else yield { text: this.#objectOf(row, this.#columns), line: row.line }
+    }
+  }
+
+  end(): void {
+    const { note } = this.#options
+    if (this.#repeatedHeaders > 0) {
+      note(`skipped ${counted(this.#repeatedHeaders, 'line')} with the header again`)
+    }
+    if (
+      this.#last !== undefined &&
+      TOTAL.test(this.#last.cells.find((cell) => cell !== '') ?? '')
+    ) {
+      note(`line ${this.#last.line} looks like a row of totals, and is a record like the others`)
+    }
+  }
+
+  #columnsOf(header: CsvRow): Column[] {
+    this.#headerLine = header.line
+    const names = header.cells.slice(0, widthOf(header)).map((cell) => cell.trim())
+    const seen = new Set<string>()
+    for (const name of names) {
+      if (name !== '' && seen.has(name)) {
+        throw new ToolFailure(
+          `the header in line ${header.line} has ${shown(name)} twice; rename one${this.#hint()}`,
+        )
+      }
+      seen.add(name)
+    }
+    const numbers = this.#options.numbers.map((wanted) => fieldNamed(wanted, names, header.line))
+    // pandas and R leave the column of row labels without a name.
+    const hasLabels = names.lastIndexOf('') === 0
+    return names.map((name) => ({
+      name,
+      label: name === '' && !hasLabels ? undefined : `${JSON.stringify(name)}:`,
+      isNumber: numbers.includes(name),
+    }))
+  }
+
+  #objectOf(row: CsvRow, columns: readonly Column[]): string {
+    const { cells, line } = row
+    const isShort = cells.length < columns.length && !this.#options.padsRows
+    if (isShort || widthOf(row) > columns.length) {
+      const fix = isShort
+        ? `it begins with ${shown(cells[0] ?? '')}; --pad-rows takes missing fields as empty`
+        : 'quote a field that contains the delimiter, or name another with --delimiter'
+      throw new ToolFailure(
+        `line ${line} has ${counted(isShort ? cells.length : widthOf(row), 'field')}, but the header ` +
+          `in line ${this.#headerLine} has ${columns.length}; ${fix}${this.#hint()}`,
+      )
+    }
+    const members: string[] = []
+    for (const [at, { label, name, isNumber }] of columns.entries()) {
+      const cell = cells[at] ?? ''
+      if (label !== undefined) {
+        members.push(label + (isNumber ? numberOf(cell, name, line) : JSON.stringify(cell)))
+      } else if (cell.trim() !== '') {
+        throw new ToolFailure(
+          `line ${line} has ${shown(cell)} in column ${at + 1}, which has no name in the header in ` +
+            `line ${this.#headerLine}${this.#hint()}`,
+        )
+      }
+    }
+    this.#last = row
+    // An empty first column is the margin of a spreadsheet.
+    if (members[0] === '"":""') members.shift()
+    return `{${members.join(',')}}`
+  }
+
+  /** Once a row has fitted the header, it is the right one. */
+  #hint(): string {
+    return this.#last === undefined ? '; if the header is further down, use --skip-lines' : ''
+  }
+}
+
+/** Files that were joined have their header more than once. */
+function isHeader({ cells }: CsvRow, columns: readonly Column[]): boolean {
+  return columns.length > 1 && columns.every(({ name }, at) => cells[at]?.trim() === name)
+}
+
+function numberOf(cell: string, name: string, line: number): string {
+  const text = cell.trim()
+  if (text === '') return 'null'
+  if (JSON_NUMBER.test(text)) return text
+  throw new ToolFailure(
+    `line ${line} has ${shown(cell)} in the column ${shown(name)}, which is not a number like -1234.5`,
+  )
+}

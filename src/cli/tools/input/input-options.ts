@@ -1,0 +1,97 @@
+import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
+import { UsageError } from '../../usage-error.ts'
+import { BINARY, encodingNamed } from './encoding.ts'
+import { formatOfName, INPUT_FORMATS, type InputFormat } from './input-format.ts'
+import type { InputOptions } from './input-records.ts'
+
+/** The options of `ottla produce` that say how to read the input. */
+export const inputOptionTable = {
+  format: {
+    argument: 'FORMAT',
+    doc: 'lines, json, jsonl, csv or tsv (default: by the name of the file, else lines)',
+  },
+  'key-separator': {
+    short: 'K',
+    argument: 'TEXT',
+    doc: 'the text between key and value in each line',
+  },
+  'key-field': { argument: 'NAME', doc: 'the column or JSON field that is the key' },
+  json: {
+    short: 'J',
+    doc: 'each JSON object is a record: {"key", "value", "headers", "partition", "timestamp"}',
+  },
+  encoding: {
+    argument: 'NAME',
+    doc: 'such as windows-1252, or binary for lines as they are (default: UTF-8, or UTF-16 if marked)',
+  },
+  delimiter: {
+    argument: 'TEXT',
+    doc: 'CSV: the text between fields, or tab (default: whichever of , ; | and tab fits)',
+  },
+  'skip-lines': { argument: 'N', doc: 'CSV: the number of lines above the header' },
+  numbers: { argument: 'NAME,…', doc: 'CSV: these columns are JSON numbers, not strings' },
+  'literal-quotes': { doc: 'CSV: quotes are part of the text, and enclose nothing' },
+  'pad-rows': { doc: 'CSV: fields that are missing at the end of a row are empty' },
+} as const satisfies OptionTable
+
+const CSV_OPTIONS = ['delimiter', 'skip-lines', 'numbers', 'literal-quotes', 'pad-rows']
+
+/** Throws `UsageError`, also for an option that would have no effect. */
+export function inputOptionsOf(
+  options: ParsedOptions,
+  path: string | undefined,
+  note: (text: string) => void,
+): InputOptions {
+  const named = options.choice('format', INPUT_FORMATS)
+  const label = options.one('encoding')
+  const encoding = label === undefined ? undefined : encodingNamed(label)
+  const format = named ?? (encoding === BINARY ? 'lines' : impliedFormat(options, path))
+  const isTable = format === 'csv' || format === 'tsv'
+  const refuse = (names: readonly string[], beside: string) => {
+    const given = names.find((name) => options.has(name))
+    if (given !== undefined) throw new UsageError(`--${given} cannot be used with ${beside}`)
+  }
+  const beside = `the format ${format}`
+  if (!isTable) refuse(CSV_OPTIONS, beside)
+  if (isTable || format === 'lines') refuse(['json'], beside)
+  if (format === 'lines') refuse(['key-field'], beside)
+  else if (encoding === BINARY)
+    throw new UsageError(`--encoding binary cannot be used with ${beside}`)
+  else if (!options.has('json')) refuse(['key-separator'], beside)
+  if (options.has('json')) refuse(['key-field'], '--json')
+  if (options.has('value')) {
+    refuse([...CSV_OPTIONS, 'format', 'encoding'], '--value')
+    if (path !== undefined) throw new UsageError('a file cannot be used with --value')
+  }
+  return {
+    format,
+    isFormatNamed: named !== undefined,
+    encoding,
+    hasRecords: options.has('json'),
+    keySeparator: options.one('key-separator'),
+    keyField: options.one('key-field'),
+    csv: {
+      delimiter: delimiterOf(options.one('delimiter') ?? (named === 'tsv' ? 'tab' : undefined)),
+      hasQuoting: !options.has('literal-quotes'),
+      skipLines: options.number('skip-lines'),
+      numbers: options.all('numbers').flatMap((names) => names.split(',')),
+      padsRows: options.has('pad-rows'),
+      note,
+    },
+  }
+}
+
+function impliedFormat(options: ParsedOptions, path = ''): InputFormat | undefined {
+  if (options.has('json')) return 'json'
+  if (options.has('key-separator')) return 'lines'
+  const byName = formatOfName(path)
+  if (byName !== undefined) return byName
+  if (CSV_OPTIONS.some((name) => options.has(name))) return 'csv'
+  return options.has('key-field') || options.has('schema') ? undefined : 'lines'
+}
+
+function delimiterOf(text: string | undefined): string | undefined {
+  if (text === 'tab' || text === '\\t') return '\t'
+  if (text === undefined || /^[^"\r\n]+$/.test(text)) return text
+  throw new UsageError('--delimiter must be a text without quotes and line breaks, such as ";"')
+}

@@ -1,0 +1,144 @@
+import { linesOf } from '../lines.ts'
+import { isConsumedRecord, type RecordInPartition, recordFromJson } from '../ottla/json-record.ts'
+import { DEFAULT_LINE_FORMAT, recordParser } from '../record-line.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import type { CsvOptions } from './csv-objects.ts'
+import { BINARY, detectEncoding, type Encoded, textOf } from './encoding.ts'
+import {
+  formatOfText,
+  type InputFormat,
+  isArrayOfRecords,
+  refuseArrayAsLines,
+  tellsFormat,
+} from './input-format.ts'
+import { bytesOfJson, membersOf } from './json-members.ts'
+import { checkJson, type JsonValue, jsonValues } from './json-values.ts'
+import { peek } from './peek.ts'
+import { fieldNamed, shown } from './text.ts'
+
+export interface InputOptions {
+  /** Undefined for JSON or CSV, whichever the text is. */
+  readonly format: InputFormat | undefined
+  /** Whether the user has named the format. If not, input that looks like another is refused. */
+  readonly isFormatNamed: boolean
+  readonly encoding: string | undefined
+  /** Whether each JSON value describes a record, as in the output of `consume -o json`. */
+  readonly hasRecords: boolean
+  readonly keySeparator: string | undefined
+  readonly keyField: string | undefined
+  readonly csv: Omit<CsvOptions, 'likelyDelimiter'>
+}
+
+export interface InputRecord extends RecordInPartition {
+  /** Where it begins in the input. */
+  readonly line: number
+  /** The key as it is written in the value, if it is a field of it. */
+  readonly keyJson?: string
+}
+
+/** The records of one chunk of the input. They are parsed as they are taken. */
+type Records = Iterable<InputRecord>
+
+const HEAD_LENGTH = 1024 * 1024
+
+/** Reads records as the input arrives. Throws `ToolFailure`, after the records before the fault. */
+export async function* inputRecords(
+  source: AsyncIterable<Buffer>,
+  options: InputOptions,
+): AsyncGenerator<Records> {
+  const encoded = await detectEncoding(source, options.encoding, options.format === 'lines')
+  if (options.format === 'lines') {
+    yield* lineRecords(encoded, options)
+    return
+  }
+  const isSure = options.isFormatNamed || options.hasRecords
+  let head = ''
+  const { chunks } = await peek(textOf(encoded), (chunk) => {
+    head += chunk
+    return isSure || head.length >= HEAD_LENGTH || tellsFormat(head)
+  })
+  const format = options.format ?? formatOfText(head)
+  let values: AsyncIterable<Iterable<JsonValue>>
+  if (format === 'json' || format === 'jsonl') {
+    const isArray = options.hasRecords || format === 'json'
+    values = jsonValues(chunks, isSure ? isArray : isArrayOfRecords(head, format))
+  } else {
+    const { csvObjects } = await import('./csv-objects.ts')
+    const likelyDelimiter = format === 'tsv' ? '\t' : undefined
+    values = csvObjects(chunks, { ...options.csv, likelyDelimiter })
+  }
+  let isChecked = isSure || format.endsWith('sv')
+  for await (const some of values) {
+    yield mapped(some, (value) => {
+      if (!isChecked && isConsumedRecord(value.text)) {
+        throw new ToolFailure(
+          `line ${value.line} is a record as ottla consume -o json prints it; --json sends its ` +
+            `key, value and headers, --format ${format} all of it as a value`,
+        )
+      }
+      isChecked = true
+      return jsonRecord(value, options)
+    })
+  }
+}
+
+/** Returns the record for a text from the command line. Throws `ToolFailure`. */
+export function singleRecord(text: string, options: InputOptions): InputRecord {
+  if (!options.hasRecords && options.keyField === undefined) {
+    return { ...lineParser(options)(Buffer.from(text).toString('latin1'), 1), line: 1 }
+  }
+  checkJson(text, 1)
+  return jsonRecord({ text, line: 1 }, options)
+}
+
+async function* lineRecords(encoded: Encoded, options: InputOptions): AsyncGenerator<Records> {
+  const isBinary = options.encoding === BINARY
+  const isConverted = (encoded.encoding ?? 'utf-8') !== 'utf-8'
+  const parse = lineParser(options)
+  let line = 0
+  for await (const lines of linesOf(isConverted ? inUtf8(encoded) : encoded.chunks, isBinary)) {
+    if (line === 0 && !options.isFormatNamed && !isBinary) {
+      refuseArrayAsLines(`${lines.slice(0, 2).join('\n')}\n`)
+    }
+    yield mapped(lines, (text) => ({ ...parse(text, ++line), line }))
+  }
+}
+
+async function* inUtf8(encoded: Encoded): AsyncGenerator<Buffer> {
+  for await (const text of textOf(encoded)) yield Buffer.from(text)
+}
+
+function lineParser({ keySeparator }: InputOptions): ReturnType<typeof recordParser> {
+  return recordParser({
+    ...DEFAULT_LINE_FORMAT,
+    hasKey: keySeparator !== undefined,
+    keySeparator: keySeparator ?? DEFAULT_LINE_FORMAT.keySeparator,
+  })
+}
+
+function jsonRecord({ text, line }: JsonValue, options: InputOptions): InputRecord {
+  if (options.hasRecords) return { ...recordFromJson(text, line), line }
+  const value = Buffer.from(text)
+  if (options.keyField === undefined) return { key: null, value, line }
+  const keyJson = fieldOf(text, options.keyField, line)
+  // A table has no other way to say that a row has no key.
+  return { key: keyJson === '""' ? null : bytesOfJson(keyJson, line), keyJson, value, line }
+}
+
+/** `customer.id` is the field of this name, or else `id` in the object `customer`. */
+function fieldOf(json: string, path: string, line: number): string {
+  const members = membersOf(json)
+  if (members === undefined) {
+    throw new ToolFailure(`line ${line} has ${shown(json)}, not an object with ${shown(path)}`)
+  }
+  const exact = members.get(path)
+  if (exact !== undefined) return exact
+  const dot = path.indexOf('.')
+  const outer = dot < 0 ? undefined : members.get(path.slice(0, dot))
+  if (outer !== undefined) return fieldOf(outer, path.slice(dot + 1), line)
+  return members.get(fieldNamed(path, [...members.keys()], line)) ?? 'null'
+}
+
+function* mapped<From, To>(items: Iterable<From>, convert: (item: From) => To): Generator<To> {
+  for (const item of items) yield convert(item)
+}

@@ -1,0 +1,47 @@
+import { errorText } from '../../../base/error-text.ts'
+import type { Input, Terminal } from '../../../env/terminal.ts'
+import { ToolFailure } from '../tool-failure.ts'
+
+const REASONS: ReadonlyMap<unknown, string> = new Map([
+  ['ENOENT', 'there is no such file; to send this text, use --value'],
+  ['EISDIR', 'it is a directory; name a file in it'],
+  ['EACCES', 'permission denied'],
+])
+
+/**
+ * Opens a file, or else standard input. Throws `ToolFailure`, and so do its chunks, also when the
+ * user asks to stop.
+ */
+export function openInput(terminal: Terminal, path: string | undefined): Input {
+  const failure = (error: unknown) => {
+    const code = error instanceof Error && 'code' in error ? error.code : undefined
+    const reason = REASONS.get(code) ?? errorText(error)
+    return new ToolFailure(`cannot read ${path ?? 'standard input'}: ${reason}`)
+  }
+  let input: Input
+  try {
+    input = terminal.open(path)
+  } catch (error) {
+    throw failure(error)
+  }
+  async function* chunks(): AsyncGenerator<Buffer> {
+    const iterator = input.chunks[Symbol.asyncIterator]()
+    let isStopped = false
+    let wake: (nothing: undefined) => void = () => undefined
+    terminal.onStop(() => {
+      isStopped = true
+      wake(undefined)
+    })
+    while (!isStopped) {
+      // A pipe may stay silent for ever.
+      const next = await new Promise<IteratorResult<Buffer> | undefined>((resolve, reject) => {
+        wake = resolve
+        iterator.next().then(resolve, (error: unknown) => reject(failure(error)))
+      })
+      if (next?.done === true) return
+      if (next !== undefined) yield next.value
+    }
+    throw new ToolFailure('stopped before the end of the input')
+  }
+  return { sizeBytes: input.sizeBytes, chunks: chunks() }
+}

@@ -1,0 +1,95 @@
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { Leaders } from '../../../client/leaders.ts'
+import { Producer, type ProducerOptions } from '../../../client/producer.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import type { InputRecord } from './input-records.ts'
+import { counted } from './text.ts'
+
+export interface SenderOptions extends Pick<ProducerOptions, 'acks' | 'codec'> {
+  readonly topic: string
+  /** For records that name none. */
+  readonly partition: number | undefined
+  /** Whether the partitions that records name are ignored. */
+  readonly repartitions: boolean
+}
+
+/** A waiting record takes far more memory than its bytes, so the producer's default is too much. */
+const BUFFER_BYTES = 2 * 1024 * 1024
+/** A record of this size is waited for, so that none is sent after one that is too large. */
+const LARGE_BYTES = 512 * 1024
+
+/** Sends the records of an input to a topic, and keeps account of them. */
+export class Sender {
+  /** Number of acknowledged records. */
+  count = 0
+  /** Number of copies whose partition the topic does not have. */
+  movedCount = 0
+  /** The failed record that comes first in the input. */
+  failure: { readonly line: number; readonly error: unknown } | undefined
+  readonly #client: KafkaClient
+  readonly #options: SenderOptions
+  readonly #producer: Producer
+  #partitionCount: number | undefined
+  #failedCount = 0
+  #lastSentLine = 0
+
+  constructor(client: KafkaClient, options: SenderOptions) {
+    const { acks, codec } = options
+    this.#client = client
+    this.#options = options
+    this.#producer = new Producer(client, { acks, codec, bufferBytes: BUFFER_BYTES })
+  }
+
+  /** Resolves when there is room for more. A record that fails sets `failure`. */
+  async send(record: InputRecord): Promise<void> {
+    const { line, key, value } = record
+    const { topic, repartitions } = this.#options
+    const partition =
+      record.partition === undefined || repartitions
+        ? this.#options.partition
+        : await this.#placed(record, record.partition)
+    const failed = (error: unknown) => {
+      this.#failedCount++
+      if (this.failure === undefined || line < this.failure.line) this.failure = { line, error }
+    }
+    const isLarge = (key?.length ?? 0) + (value?.length ?? 0) > LARGE_BYTES
+    const { delivery } = await this.#producer.send({ ...record, topic, partition })
+    delivery.then(() => {
+      this.count++
+      this.#lastSentLine = Math.max(this.#lastSentLine, line)
+    }, failed)
+    if (isLarge) await this.flush()
+  }
+
+  flush(): Promise<void> {
+    return this.#producer.flush()
+  }
+
+  /** Says what has reached the topic. */
+  get summary(): string {
+    const sent = `sent ${counted(this.count, 'record')} to ${this.#options.topic}`
+    if (this.failure === undefined) return sent
+    const isMixed = this.#lastSentLine > this.failure.line
+    const last = isMixed ? `, the last from line ${this.#lastSentLine}` : ''
+    return `${sent}${last}${isMixed || this.#failedCount > 1 ? `; ${this.#failedCount} failed` : ''}`
+  }
+
+  /** Undefined leaves the choice to the key. Without one, a partition's records stay in order. */
+  async #placed({ key, line, isCopy }: InputRecord, wanted: number): Promise<number | undefined> {
+    const { topic, partition } = this.#options
+    const client = this.#client
+    this.#partitionCount ??= await client.withRetries(
+      async () => (await Leaders.of(client, [topic], { creating: true })).partitions.length,
+    )
+    const count = this.#partitionCount
+    if (wanted >= 0 && wanted < count) return wanted
+    if (wanted < 0 || isCopy !== true) {
+      throw new ToolFailure(
+        `line ${line} names partition ${wanted}, but ${topic} has only ${count}; ` +
+          '--repartition chooses by the key',
+      )
+    }
+    this.movedCount++
+    return partition ?? (key === null ? wanted % count : undefined)
+  }
+}

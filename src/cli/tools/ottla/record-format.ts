@@ -1,0 +1,69 @@
+import type { ReceivedRecord } from '../../../client/received-records.ts'
+import { dateAt } from '../../../env/node/date-at.ts'
+
+export type Printer = (record: ReceivedRecord) => Buffer
+
+const PART = /(%[tkv]\{(?:hex|base64)\}|%d\{ms\}|%[tpokvhdsTKVH%]|\\[ntr\\]|\\x[\da-fA-F]{2})/
+
+/** Returns the printer for a format like those of kcat and rpk, or for the name of rpk's JSON. */
+export function recordPrinter(format: string): Printer {
+  if (format === 'rpk') return text((record) => `${JSON.stringify(asInRpk(record), null, 2)}\n`)
+  if (format === 'rpk-compact') return text((record) => `${JSON.stringify(asInRpk(record))}\n`)
+  const fields = format
+    .split(PART)
+    .map((part, at) => (at % 2 === 0 ? constant(Buffer.from(part)) : fieldOf(part)))
+  return (record) => Buffer.concat(fields.map((field) => field(record)))
+}
+
+function fieldOf(part: string): Printer {
+  const [plain, encoding] = part.split(/[{}]/)
+  const field = FIELDS.get(part) ?? FIELDS.get(plain ?? '')
+  if (field === undefined) return constant(Buffer.from(part.slice('\\x'.length), 'hex'))
+  const isEncoded = encoding === 'hex' || encoding === 'base64'
+  return isEncoded ? text((record) => field(record).toString(encoding)) : field
+}
+
+/** rpk leaves out what is empty. */
+function asInRpk({ topic, key, value, headers, timestampMs, partition, offset }: ReceivedRecord) {
+  const list = headers.map((header) => ({ key: header.key, value: header.value?.toString() ?? '' }))
+  return {
+    topic,
+    key: key?.toString() || undefined,
+    value: value?.toString() || undefined,
+    headers: list.length > 0 ? list : undefined,
+    timestamp: timestampMs,
+    partition,
+    offset,
+  }
+}
+
+function constant(bytes: Buffer): Printer {
+  return () => bytes
+}
+
+function text(of: (record: ReceivedRecord) => string | number): Printer {
+  return (record) => Buffer.from(String(of(record)))
+}
+
+const NOTHING = Buffer.alloc(0)
+
+const FIELDS: ReadonlyMap<string, Printer> = new Map<string, Printer>([
+  ['%t', text(({ topic }) => topic)],
+  ['%p', text(({ partition }) => partition)],
+  ['%o', text(({ offset }) => offset)],
+  ['%k', ({ key }) => key ?? NOTHING],
+  ['%v', ({ value }) => value ?? NOTHING],
+  ['%s', ({ value }) => value ?? NOTHING],
+  ['%h', text(({ headers }) => headers.map(({ key, value }) => `${key}=${value ?? ''}`).join(','))],
+  ['%d', text(({ timestampMs }) => dateAt(timestampMs).toISOString())],
+  ['%d{ms}', text(({ timestampMs }) => timestampMs)],
+  ['%T', text(({ topic }) => topic.length)],
+  ['%K', text(({ key }) => key?.length ?? 0)],
+  ['%V', text(({ value }) => value?.length ?? 0)],
+  ['%H', text(({ headers }) => headers.length)],
+  ['%%', text(() => '%')],
+  ['\\n', text(() => '\n')],
+  ['\\r', text(() => '\r')],
+  ['\\t', text(() => '\t')],
+  ['\\\\', text(() => '\\')],
+])
