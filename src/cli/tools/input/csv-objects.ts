@@ -8,6 +8,8 @@ import { counted, fieldNamed, lineBreaksIn, shown } from './text.ts'
 export interface CsvOptions extends CsvHints {
   /** Columns whose fields become JSON numbers. All others are strings. */
   readonly numbers: readonly string[]
+  /** Whether those numbers are written like 1.234,5. */
+  readonly hasDecimalComma: boolean
   /** Whether a row may end before the last column. */
   readonly padsRows: boolean
   /** Tells the user of lines that are left out, or may not be meant as records. */
@@ -17,6 +19,7 @@ export interface CsvOptions extends CsvHints {
 /** Limit for the lines from which the layout is told. */
 const MAX_SAMPLE_LENGTH = 1024 * 1024
 const JSON_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$/
+const WITH_DECIMAL_COMMA = /^-?(\d+|[1-9]\d{0,2}([. \u00a0\u202f]\d{3})+)(,\d+)?([eE][-+]?\d+)?$/
 const TOTAL = /^\s*((grand |sub)?totals?|sum(me)?|gesamt):?\s*$/i
 
 /** Returns each row below the header as a JSON object. Throws `ToolFailure`. */
@@ -70,6 +73,7 @@ class Table {
   #headerLine = 0
   #last: CsvRow | undefined
   #repeatedHeaders = 0
+  #hasNotedComma = false
 
   constructor(options: CsvOptions) {
     this.#options = options
@@ -135,7 +139,7 @@ class Table {
     for (const [at, { label, name, isNumber }] of columns.entries()) {
       const cell = cells[at] ?? ''
       if (label !== undefined) {
-        members.push(label + (isNumber ? numberOf(cell, name, line) : JSON.stringify(cell)))
+        members.push(label + (isNumber ? this.#numberOf(cell, name, line) : JSON.stringify(cell)))
       } else if (cell.trim() !== '') {
         throw new ToolFailure(
           `line ${line} has ${shown(cell)} in column ${at + 1}, which has no name in the header in ` +
@@ -144,9 +148,40 @@ class Table {
       }
     }
     this.#last = row
+    if (!this.#hasNotedComma) this.#noteDecimalComma(row, columns)
     // An empty first column is the margin of a spreadsheet.
     if (members[0] === '"":""') members.shift()
     return `{${members.join(',')}}`
+  }
+
+  #numberOf(cell: string, name: string, line: number): string {
+    const text = cell.trim()
+    if (text === '') return 'null'
+    const { hasDecimalComma } = this.#options
+    const fitsComma = WITH_DECIMAL_COMMA.test(text)
+    const number = hasDecimalComma ? text.replace(/[.\s]/g, '').replace(',', '.') : text
+    if (JSON_NUMBER.test(number) && (fitsComma || !hasDecimalComma)) return number
+    const example = hasDecimalComma ? '-1.234,5' : '-1234.5'
+    const hint =
+      fitsComma && text.includes(',') && !hasDecimalComma
+        ? '; if that is a decimal comma, use --decimal-comma'
+        : ''
+    throw new ToolFailure(
+      `line ${line} has ${shown(cell)} in the column ${shown(name)}, which is not a number like ${example}${hint}`,
+    )
+  }
+
+  /** Tells of the first field of a row that looks like a number with a decimal comma. */
+  #noteDecimalComma({ cells, line }: CsvRow, columns: readonly Column[]): void {
+    const at = cells.findIndex(
+      (cell, at) => cell.includes(',') && WITH_DECIMAL_COMMA.test(cell) && !columns[at]?.isNumber,
+    )
+    if (at < 0) return
+    this.#hasNotedComma = true
+    this.#options.note(
+      `line ${line} has ${shown(cells[at] ?? '')}, which stays text; if that is a decimal comma, ` +
+        `--numbers ${shown(columns[at]?.name ?? '')} --decimal-comma makes it a number`,
+    )
   }
 
   /** Once a row has fitted the header, it is the right one. */
@@ -158,13 +193,4 @@ class Table {
 /** Files that were joined have their header more than once. */
 function isHeader({ cells }: CsvRow, columns: readonly Column[]): boolean {
   return columns.length > 1 && columns.every(({ name }, at) => cells[at]?.trim() === name)
-}
-
-function numberOf(cell: string, name: string, line: number): string {
-  const text = cell.trim()
-  if (text === '') return 'null'
-  if (JSON_NUMBER.test(text)) return text
-  throw new ToolFailure(
-    `line ${line} has ${shown(cell)} in the column ${shown(name)}, which is not a number like -1234.5`,
-  )
 }

@@ -30,6 +30,7 @@ export const inputOptionTable = {
   },
   'skip-lines': { argument: 'N', doc: 'CSV: the number of lines above the header' },
   numbers: { argument: 'NAME,…', doc: 'CSV: these columns are JSON numbers, not strings' },
+  'decimal-comma': { doc: 'CSV: the columns of --numbers are written like 1.234,5' },
   'literal-quotes': { doc: 'CSV: quotes are part of the text, and enclose nothing' },
   'pad-rows': { doc: 'CSV: fields that are missing at the end of a row are empty' },
 } as const satisfies OptionTable
@@ -59,6 +60,9 @@ export function inputOptionsOf(
     throw new UsageError(`--encoding binary cannot be used with ${beside}`)
   else if (!options.has('json')) refuse(['key-separator'], beside)
   if (options.has('json')) refuse(['key-field'], '--json')
+  if (options.has('decimal-comma') && !options.has('numbers')) {
+    throw new UsageError('--decimal-comma needs --numbers, with the names of the columns')
+  }
   if (options.has('value')) {
     refuse([...CSV_OPTIONS, 'format', 'encoding'], '--value')
     if (path !== undefined) throw new UsageError('a file cannot be used with --value')
@@ -76,8 +80,9 @@ export function inputOptionsOf(
       skipLines: options.number('skip-lines'),
       numbers: options.all('numbers').flatMap((names) => names.split(',')),
       padsRows: options.has('pad-rows'),
-      note,
+      hasDecimalComma: options.has('decimal-comma'),
     },
+    note,
   }
 }
 

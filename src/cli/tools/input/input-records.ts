@@ -26,7 +26,8 @@ export interface InputOptions {
   readonly hasRecords: boolean
   readonly keySeparator: string | undefined
   readonly keyField: string | undefined
-  readonly csv: Omit<CsvOptions, 'likelyDelimiter'>
+  readonly csv: Omit<CsvOptions, 'likelyDelimiter' | 'note'>
+  readonly note: CsvOptions['note']
 }
 
 export interface InputRecord extends RecordInPartition {
@@ -65,7 +66,7 @@ export async function* inputRecords(
   } else {
     const { csvObjects } = await import('./csv-objects.ts')
     const likelyDelimiter = format === 'tsv' ? '\t' : undefined
-    values = csvObjects(chunks, { ...options.csv, likelyDelimiter })
+    values = csvObjects(chunks, { ...options.csv, likelyDelimiter, note: options.note })
   }
   let isChecked = isSure || format.endsWith('sv')
   for await (const some of values) {
@@ -95,13 +96,26 @@ async function* lineRecords(encoded: Encoded, options: InputOptions): AsyncGener
   const isBinary = options.encoding === BINARY
   const isConverted = (encoded.encoding ?? 'utf-8') !== 'utf-8'
   const parse = lineParser(options)
+  const separator = options.keySeparator
   let line = 0
+  let hasReturns = false
+  function* records(lines: readonly string[]): Generator<InputRecord> {
+    for (const text of lines) {
+      line++
+      hasReturns = line === 1 && !isBinary && /[ -~]\r[ -~]/.test(text) && !text.includes('\0')
+      // Where each record has a key, a blank line is none.
+      const isBlank = separator !== undefined && /^[ \t]*$/.test(text) && !text.includes(separator)
+      if (!isBlank) yield { ...parse(text, line), line }
+    }
+  }
   for await (const lines of linesOf(isConverted ? inUtf8(encoded) : encoded.chunks, isBinary)) {
     if (line === 0 && !options.isFormatNamed && !isBinary) {
       refuseArrayAsLines(`${lines.slice(0, 2).join('\n')}\n`)
     }
-    yield mapped(lines, (text) => ({ ...parse(text, ++line), line }))
+    yield records(lines)
   }
+  if (hasReturns)
+    options.note('the input is one record: CR alone ends no line, only LF and CRLF do')
 }
 
 async function* inUtf8(encoded: Encoded): AsyncGenerator<Buffer> {

@@ -62,13 +62,13 @@ export const command: Noun = {
 async function produce(
   client: KafkaClient,
   options: ParsedOptions,
-  { terminal, world }: ToolContext,
+  { terminal, world, complain }: ToolContext,
 ): Promise<Output> {
   const [topic = '', file] = options.words
   const path = file === '-' ? undefined : file
   const note = (text: string) => {
     progress.clear()
-    terminal.complain(`ottla: ${text}\n`)
+    complain(`ottla: ${text}`)
   }
   const reading = inputOptionsOf(options, path, note)
   const sender = new Sender(client, {
@@ -134,7 +134,7 @@ function failureOf({ failure, summary, count }: Sender, fault: unknown): unknown
   const isBeforeAll = failure === undefined && count === 0 && !(error instanceof ToolFailure)
   if (reason === undefined || isBeforeAll) return error
   const place = failure === undefined ? '' : `the record in line ${failure.line} failed: `
-  return new ToolFailure(`${place}${reason}\n${summary}`)
+  return new ToolFailure(`${place}${reason} (${summary})`)
 }
 
 /** Returns a function that adds to a record what the options say of all records. */

@@ -154,12 +154,12 @@ describe('ottla produce and consume', () => {
     }
     expect(await refusal('{"value":"good"}\r\n\r\n{"value":"bad"')).toEqual([
       1,
-      expect.stringMatching(/^ottla: line 3 is not JSON: .+\nsent 1 record to checked\n$/),
+      expect.stringMatching(/^ottla: line 3 is not JSON: .+ \(sent 1 record to checked\)\n$/),
     ])
     expect(await refusal('{"id":7,"value":"x"}')).toEqual([
       1,
-      'ottla: line 1 has the unknown field "id"; without --json, the line becomes the value\n' +
-        'sent 0 records to checked\n',
+      'ottla: line 1 has the unknown field "id"; without --json, the line becomes the value ' +
+        '(sent 0 records to checked)\n',
     ])
     for (const field of ['"partition":"0"', '"timestamp":"2026-12-24"', '"headers":["a"]']) {
       expect(await refusal(`{${field}}`)).toEqual([1, expect.stringMatching(/^ottla: line 1 has /)])

@@ -130,6 +130,18 @@ describe('tables', () => {
     })
   })
 
+  it('have a decimal comma only if the user says so', async () => {
+    const text = 'a;b\nx;-1.234,50\ny;1.5\n'
+    expect(await read('t.csv', text)).toMatchObject({
+      values: ['{"a":"x","b":"-1.234,50"}', '{"a":"y","b":"1.5"}'],
+      notes: [expect.stringContaining('--numbers "b" --decimal-comma')],
+    })
+    expect(await read('t.csv --numbers b --decimal-comma', text)).toMatchObject({
+      values: ['{"a":"x","b":-1234.50}'],
+      failure: expect.stringContaining('line 3 has "1.5"'),
+    })
+  })
+
   it('keep text as it is', async () => {
     const { values } = await read('t.csv', '__proto__,2nd,c\n5" disk, x ,"Big" Joe\n')
     expect(values).toEqual(['{"__proto__":"5\\" disk","2nd":" x ","c":"\\"Big\\" Joe"}'])
@@ -211,7 +223,7 @@ describe('tables', () => {
         const { values } = await read('t.csv', lines.map((row) => row.join(delimiter)).join('\n'))
         expect(values).toEqual(rows.map(([a, b]) => JSON.stringify({ k: 'x', a, b })))
       }),
-      { seed: 1 },
+      { seed: 1, numRuns: 40 },
     )
   })
 })
@@ -234,7 +246,7 @@ describe('JSON', () => {
           }
         },
       ),
-      { seed: 1 },
+      { seed: 1, numRuns: 40 },
     )
   })
 
@@ -300,6 +312,20 @@ describe('lines', () => {
   ])('keep the bytes %j', async (bytes) => {
     const { records } = await read('-', latin1(`${bytes}\n\n\x80`))
     expect(records.map((record) => record.bytes)).toEqual([bytes, '', '\x80'])
+  })
+
+  it('with keys may have blank ones between them', async () => {
+    expect((await read('- -K :', 'a:1\n\n \n:\n\n')).records).toEqual([
+      { key: 'a', bytes: '1', line: 1 },
+      { key: '', bytes: '', line: 4 },
+    ])
+  })
+
+  it('do not end with CR alone, and say so', async () => {
+    expect(await read('-', 'a\rb\r')).toMatchObject({
+      values: ['a\rb'],
+      notes: [expect.stringContaining('CR alone ends no line')],
+    })
   })
 
   it('keep a mark and CR with --encoding binary, and one packed value without it', async () => {

@@ -59,7 +59,7 @@ describe('ottla produce', () => {
     const input = `a\nb\n${'x'.repeat(2_000_000)}\nc\n`
     const { code, stderr } = await ottla('produce large', { input })
     expect(code).toBe(1)
-    expect(stderr).toMatch(/^ottla: the record in line 3 failed: .+\nsent 2 records to large\n$/)
+    expect(stderr).toMatch(/^ottla: the record in line 3 failed: .+ \(sent 2 records to large\)\n$/)
     expect(await all('large', '-f %v')).toBe('ab')
   })
 
@@ -67,7 +67,7 @@ describe('ottla produce', () => {
     await told('topic create small -c max.message.bytes=200')
     const { stderr } = await ottla('produce small', { input: `a\n${'x'.repeat(300)}\nb\n` })
     expect(stderr).toMatch(
-      /line 2 failed: .+\nsent 2 records to small, the last from line 3; 1 failed\n$/,
+      /line 2 failed: .+ \(sent 2 records to small, the last from line 3; 1 failed\)\n$/,
     )
   })
 
@@ -131,13 +131,32 @@ describe('ottla produce --schema', () => {
     )
   })
 
+  it.each([
+    [
+      'PROTOBUF',
+      'syntax = "proto3"; message A {} message B { int64 id = 1; string name = 2; }',
+      ' --message B',
+      '020208818080808080801012045a6fc3ab',
+    ],
+    [
+      'JSON',
+      '{"type":"object","properties":{"id":{"type":"integer"}}}',
+      '',
+      Buffer.from('{"id":9007199254740993,"name":"Zoë"}').toString('hex'),
+    ],
+  ])('gives the fields of a table their types in %s', async (schemaType, schema, option, hex) => {
+    await register(schemaType, 1, { schemaType, schema })
+    await told(`produce ${schemaType} --schema ${schemaType}${option}`, table)
+    expect(await all(schemaType, '-f %v{hex}')).toBe(id.toString(16).padStart(10, '0') + hex)
+  })
+
   it('names the line and the field that does not fit, and a subject that is not there', async () => {
     await register('strict-value', 1, { schema: avro })
     const { stderr } = await ottla('produce strict --schema strict-value', {
       input: `${table}x,Bob`,
     })
     expect(stderr).toMatch(
-      /^ottla: the value in line 3 does not fit strict-value: field id: .*\nsent 1 record/,
+      /^ottla: the value in line 3 does not fit strict-value: field id: .* \(sent 1 record/,
     )
     expect((await ottla('produce strict --schema strict')).stderr).toBe(
       'ottla: the topic _schemas has no subject "strict"; did you mean strict-value?\n',
