@@ -11,6 +11,7 @@ import { RecordDecoder } from '../../../services/registry/record-decoder.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { momentOf } from '../moments.ts'
+import { printable } from '../printable.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { Noun } from './command.ts'
 import { recordToJson } from './json-record.ts'
@@ -60,7 +61,7 @@ export const command: Noun = {
           doc: '%t topic, %p partition, %o offset, %k key, %v value, %h headers, %d time, \\n \\t; %v{hex}, %v{base64}, %d{ms}; or rpk, rpk-compact for its JSON (default: %v\\n)',
         },
       },
-      async run(client, options, { terminal }) {
+      async run(client, options, { terminal, complain }) {
         const print = printerOf(options)
         // Programs get the exact bytes, unless they ask.
         const isDecoded = terminal.isInteractive || options.has('decode')
@@ -87,7 +88,7 @@ export const command: Noun = {
           isolation,
           onUnreadable: (batch) => {
             hasSkipped = true
-            terminal.complain(`ottla: ${describeUnreadable(batch)}; going on after it\n`)
+            complain(`ottla: ${describeUnreadable(batch)}; going on after it`)
           },
         })
         // Who has just sent a record would otherwise look at an empty screen and wonder where it
@@ -109,7 +110,7 @@ export const command: Noun = {
               ? records
               : await Promise.all(records.map((record) => decoded(record, decoder)))
           const text = readable.map(print)
-          if (text.length > 0) terminal.write(Buffer.concat(text))
+          if (text.length > 0) terminal.write(printable(terminal, Buffer.concat(text)))
           for (const record of records) consumer.passed(record)
           if (ends !== undefined && consumer.hasPassed(ends)) break
         }

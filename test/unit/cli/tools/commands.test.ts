@@ -208,7 +208,7 @@ describe('ottla produce and consume', () => {
     const consume = 'consume names --from start --exit'
     expect(await told(consume)).toBe(`${anna}\n${unknown}\n`)
     expect(await told(`${consume} --decode`)).toBe(`"Anna"\n${unknown}\n`)
-    expect(await told(consume, { isTerminal: true })).toBe(`"Anna"\n${unknown}\n`)
+    expect(await told(consume, { isTerminal: true })).toBe(`"Anna"\n${'\\u0000'.repeat(7)}*\n`)
   })
 
   it('a group shares the partitions, and its offsets can be changed', async () => {
