@@ -35,12 +35,12 @@ export class RecordEncoder {
    * messages of a Protobuf file. Rejects with `EncodingError`, or the errors of the client.
    */
   static async of(
-    cluster: KafkaClient,
+    client: KafkaClient,
     subject: string,
     messageName?: string,
   ): Promise<RecordEncoder> {
     const stored = new StoredSchemas()
-    await new SchemaLog({ cluster, topic: SCHEMAS_TOPIC, state: stored }).catchUp()
+    await new SchemaLog({ client, topic: SCHEMAS_TOPIC, state: stored }).catchUp()
     const latestOf = (name: string) =>
       stored
         .versionsOf(name)

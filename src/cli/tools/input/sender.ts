@@ -42,7 +42,7 @@ export class Sender {
 
   /** Resolves when there is room for more. A record that fails sets `failure`. */
   async send(record: InputRecord): Promise<void> {
-    const { line, key, value } = record
+    const { line, key, value, headers = [], timestampMs } = record
     const { topic, repartitions } = this.#options
     const partition =
       record.partition === undefined || repartitions
@@ -53,7 +53,10 @@ export class Sender {
       if (this.failure === undefined || line < this.failure.line) this.failure = { line, error }
     }
     const isLarge = (key?.length ?? 0) + (value?.length ?? 0) > LARGE_BYTES
-    const { delivery } = await this.#producer.send({ ...record, topic, partition })
+    const plain = { topic, partition, key, value, headers }
+    const { delivery } = await this.#producer.send(
+      timestampMs === undefined ? plain : { ...plain, timestampMs },
+    )
     delivery.then(() => {
       this.count++
       this.#lastSentLine = Math.max(this.#lastSentLine, line)

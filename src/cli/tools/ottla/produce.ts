@@ -150,12 +150,16 @@ async function completerOf(
     return { key: word.slice(0, equals), value: Buffer.from(word.slice(equals + 1)) }
   })
   const hasTombstones = options.has('tombstones')
-  const complete = (record: InputRecord): InputRecord => ({
-    ...record,
-    key: record.key ?? key,
-    value: hasTombstones && record.value?.length === 0 ? null : record.value,
-    headers: record.headers === undefined ? headers : [...record.headers, ...headers],
-  })
+  const addsNothing = key === null && headers.length === 0 && !hasTombstones
+  const complete = (record: InputRecord): InputRecord =>
+    addsNothing
+      ? record
+      : {
+          ...record,
+          key: record.key ?? key,
+          value: hasTombstones && record.value?.length === 0 ? null : record.value,
+          headers: record.headers === undefined ? headers : [...record.headers, ...headers],
+        }
   const choiceOf = (prefix: string) => {
     const subject = options.one(`${prefix}schema`)
     const messageName = options.one(`${prefix}message`)
