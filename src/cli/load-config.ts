@@ -7,9 +7,10 @@ import { withProvidedValues } from '../config/config-providers.ts'
 import { environmentSettings, type TopicToCreate, type Variables } from '../config/environment.ts'
 import { listenersOf, moveAdvertised, moveListener, usesSasl } from '../config/listeners.ts'
 import { PropertiesError } from '../config/properties.ts'
-import { commandLineSetting, fileSettings, unquote } from '../config/settings.ts'
+import { commandLineSetting, fileSettings, unquote, withOldNames } from '../config/settings.ts'
 import { userSettings } from '../config/users.ts'
 import { splitList } from '../config/value.ts'
+import type { UnusedVariables } from '../config/variable-names.ts'
 import { serviceSettings, servicesNamed } from '../launch/service-settings.ts'
 import { LOG_LEVELS, type LogLevel, type ServeOptions } from './options.ts'
 import { UsageError } from './usage-error.ts'
@@ -20,6 +21,7 @@ export interface LoadedConfig {
   readonly logLevel: LogLevel
   /** From the environment and --topic. */
   readonly topics: readonly TopicToCreate[]
+  readonly unused: UnusedVariables
 }
 
 /** PEM texts for --tls. */
@@ -45,8 +47,10 @@ export function loadConfig(
   const written = [...files.flat(), ...environment.settings, ...commandLineSettings(options)]
   const layers: Setting[][] = [
     [...joiningSettings(options), ...membership, ...enablingSettings(options, variables)],
-    withProvidedValues(written, variables, readFile),
+    withOldNames(withProvidedValues(written, variables, readFile)),
   ]
+  layers.unshift(environment.forListeners(() => new BrokerConfig(...layers)))
+  const unused = environment.unused()
   if (options.users.length > 0) layers.push(authenticatedListeners(new BrokerConfig(...layers)))
   if (ownCertificate !== undefined) {
     layers.push(encryptedListeners(new BrokerConfig(...layers), ownCertificate))
@@ -55,7 +59,8 @@ export function loadConfig(
   const fromEnvironment = LOG_LEVELS.find((level) => level === environment.logLevel)
   const logLevel = options.logLevel ?? fromEnvironment ?? 'info'
   const topics = [...environment.topics, ...options.topics]
-  if (options.host === undefined && options.port === undefined) return { config, logLevel, topics }
+  if (options.host === undefined && options.port === undefined)
+    return { config, logLevel, topics, unused }
   const listeners = moveListener(config, options.host, options.port)
   const source = options.host === undefined ? '--port' : '--host'
   const moved: Setting[] = [{ key: 'listeners', value: listeners, source }]
@@ -67,6 +72,7 @@ export function loadConfig(
     config: new BrokerConfig(...layers, moved),
     logLevel,
     topics,
+    unused,
   }
 }
 

@@ -1,5 +1,5 @@
 import { hostPort, isAllInterfaces } from '../base/host-port.ts'
-import type { BrokerConfig } from './broker-config.ts'
+import { type BrokerConfig, keyOfListenerKey } from './broker-config.ts'
 import { ConfigError } from './config-error.ts'
 import { splitList } from './value.ts'
 
@@ -205,6 +205,24 @@ export function moveAdvertised(config: BrokerConfig, port: number): string | und
   return advertisedEndpoints(config)
     .map((each) => printEndpoint(each.name === moved?.name ? { ...each, port } : each))
     .join(',')
+}
+
+/** Returns the `listener.name.…` keys that name no listener of the cluster, or no key. */
+export function strayListenerKeys(config: BrokerConfig): string[] {
+  const names = [
+    ...listenersOf(config).map(({ name }) => name),
+    ...config.get('controller.listener.names'),
+    ...splitList(config.get('listener.security.protocol.map')).map((pair) =>
+      pair.replace(/\s*:.*/, ''),
+    ),
+  ].map((name) => name.toLowerCase())
+  return [...config.listenerValues.keys()].filter((written) => {
+    const key = keyOfListenerKey(written)
+    if (key === undefined) return true
+    const scope = written.slice('listener.name.'.length, -key.length - 1)
+    const withoutMechanism = scope.replace(/\.(plain|scram-sha-\d+|oauthbearer|gssapi)$/, '')
+    return !names.includes(scope) && !names.includes(withoutMechanism)
+  })
 }
 
 export function printEndpoint({ name, host, port }: NamedEndpoint): string {

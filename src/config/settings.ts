@@ -5,10 +5,16 @@ import { parseProperties } from './properties.ts'
 
 /** Parses a server.properties file. `name` is the file name used in messages. */
 export function fileSettings(text: string, name: string): Setting[] {
-  const settings = parseProperties(text)
-    .filter(({ key }) => !key.startsWith('confluent.'))
+  return parseProperties(text)
+    .filter(({ key }) => !isHarmlessConfluentKey(key))
     .map(({ key, value, line }) => ({ key, value: unquote(value), source: `${name} line ${line}` }))
-  return withOldNames(settings)
+}
+
+/** Whether the key is for a part of Confluent's server that neither guards nor changes records. */
+export function isHarmlessConfluentKey(key: string): boolean {
+  return /^confluent\.((support|metrics|license|telemetry|balancer|reporters)\b|.*\.(replication\.factor|min\.isr)$)/.test(
+    key,
+  )
 }
 
 /** Parses `key=value` from the command line, where an unknown key is an error. */
@@ -34,34 +40,30 @@ export function unquote(value: string): string {
 
 /**
  * Translates keys of older releases that many files still contain: separate keys for host and port
- * instead of a listener. The keys that replaced them take precedence.
+ * instead of a listener. The keys that replaced them take precedence. Needs the settings of all
+ * sources at once, since the port may be in a file and the advertised host in a variable.
  */
 export function withOldNames(settings: readonly Setting[]): Setting[] {
-  const last = new Map(settings.map((setting) => [setting.key, setting]))
   // broker.id=-1 asked ZooKeeper for a generated id and counts as unset.
-  const result = settings.filter(
-    ({ key, value }) => !OLD_NAMES.has(key) && !(key === 'broker.id' && value.trim() === '-1'),
-  )
-  for (const [hostKey, portKey, key] of OLD_ENDPOINTS) {
-    const host = last.get(hostKey)
-    const port = last.get(portKey)
-    const source = host?.source ?? port?.source
-    if (source === undefined || last.has(key)) continue
-    result.push({ key, value: `PLAINTEXT://${host?.value ?? ''}:${port?.value ?? '9092'}`, source })
+  const result = settings
+    .filter(
+      ({ key, value }) => !OLD_NAMES.has(key) && !(key === 'broker.id' && value.trim() === '-1'),
+    )
+    .map((setting) =>
+      setting.key === 'cluster.id' ? { ...setting, key: 'ottla.cluster.id' } : setting,
+    )
+  const last = new Map(settings.map((setting) => [setting.key, setting]))
+  const [host, port, toldHost, toldPort] = [...OLD_NAMES].map((key) => last.get(key))
+  const add = (key: string, cause: Setting | undefined, name?: Setting, number?: Setting) => {
+    if (cause === undefined || last.has(key)) return
+    const value = `PLAINTEXT://${name?.value.trim() ?? ''}:${number?.value.trim() || '9092'}`
+    result.push({ key, value, source: cause.source })
   }
-  const clusterId = last.get('cluster.id')
-  if (clusterId !== undefined) result.push({ ...clusterId, key: 'ottla.cluster.id' })
+  // An advertised port does not move the listener: it is the outer end of a port mapping.
+  const mapped = last.has('advertised.listeners') ? undefined : toldPort
+  add('listeners', host ?? port ?? mapped, host, port)
+  add('advertised.listeners', toldHost ?? toldPort, toldHost ?? host, toldPort ?? port)
   return result
 }
 
-const OLD_ENDPOINTS = [
-  ['host.name', 'port', 'listeners'],
-  ['advertised.host.name', 'advertised.port', 'advertised.listeners'],
-] as const
-const OLD_NAMES = new Set([
-  'host.name',
-  'port',
-  'advertised.host.name',
-  'advertised.port',
-  'cluster.id',
-])
+const OLD_NAMES = new Set(['host.name', 'port', 'advertised.host.name', 'advertised.port'])

@@ -8,6 +8,8 @@ import type { BrokerOptions } from '../../broker/options.ts'
 import type { OnWaiting } from '../../broker/quorum/start-watch.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'
+import { strayListenerKeys } from '../../config/listeners.ts'
+import type { UnusedVariables } from '../../config/variable-names.ts'
 import type { AdminPort } from '../../embed/admin-port.ts'
 import { limitMemory } from '../../embed/memory-limit.ts'
 import { createMissingTopics } from '../../embed/topics.ts'
@@ -68,7 +70,7 @@ export interface StartOptions {
  * nothing is left running.
  */
 export async function start(
-  { options, config: given, logLevel, topics, withMembership }: Configuration,
+  { options, config: given, logLevel, topics, unused, withMembership }: Configuration,
   { logTo = STDOUT, earlyPorts, wrapNetwork = (network) => network, onWaiting }: StartOptions = {},
 ): Promise<Started> {
   const isTerminal = isatty(logTo)
@@ -102,7 +104,7 @@ export async function start(
       ports.starting(`looking for the cluster at ${options.join.join(', ')}`)
       config = withMembership(await keptAlive(membershipFor(options, given, env, dataDirs)))
     }
-    reportNotices(config, log.logger)
+    reportNotices(config, unused, log.logger)
     ports.starting('opening its logs')
     const progress = new StartProgress(env.clock, log.logger)
     const starting = Broker.start({
@@ -222,8 +224,18 @@ function realEnv(
 }
 
 /** Warns once, at the start, with one line for all keys. */
-function reportNotices({ notices }: BrokerConfig, logger: Logger): void {
-  const unknown = notices.unknown.map(({ key, source }) => `${key} (${source})`)
+function reportNotices(config: BrokerConfig, unused: UnusedVariables, logger: Logger): void {
+  if (unused.withoutEffect.length > 0) {
+    logger.warn({ variables: unused.withoutEffect }, 'environment variables have no effect')
+  }
+  if (unused.moot.length > 0) {
+    logger.info({ variables: unused.moot }, 'variables for Java and for scripts are not needed')
+  }
+  const { notices } = config
+  const unknown = [
+    ...notices.unknown.map(({ key, source }) => `${key} (${source})`),
+    ...strayListenerKeys(config),
+  ]
   if (unknown.length > 0) logger.warn({ keys: unknown }, 'unknown configuration keys are ignored')
   const withoutEffect = notices.withoutEffect.map(({ key }) => key)
   if (withoutEffect.length > 0) {

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import { environmentSettings, type Variables } from '../../../src/config/environment.ts'
 import { listenersOf } from '../../../src/config/listeners.ts'
+import { withOldNames } from '../../../src/config/settings.ts'
 
 function noFiles(path: string): string {
   throw new Error(`no file ${path}`)
@@ -9,7 +10,7 @@ function noFiles(path: string): string {
 
 function read(variables: Variables, readFile = noFiles): Record<string, string> {
   const { settings } = environmentSettings(variables, readFile)
-  return Object.fromEntries(settings.map(({ key, value }) => [key, value]))
+  return Object.fromEntries(withOldNames(settings).map(({ key, value }) => [key, value]))
 }
 
 /** Environments from the documentation of the images and from test modules, which users copy. */
@@ -117,7 +118,12 @@ const IMAGES: [name: string, variables: Variables, settings: Record<string, stri
       KAFKA_ZOOKEEPER_CONNECT: 'zookeeper:2181',
       KAFKA_BROKER_ID: '-1',
     },
-    { 'advertised.listeners': 'PLAINTEXT://192.168.99.100:9094' },
+    { listeners: 'PLAINTEXT://:9092', 'advertised.listeners': 'PLAINTEXT://192.168.99.100:9094' },
+  ],
+  [
+    'wurstmeister/kafka on another port',
+    { KAFKA_ADVERTISED_HOST_NAME: 'kafka', KAFKA_PORT: '9095' },
+    { listeners: 'PLAINTEXT://:9095', 'advertised.listeners': 'PLAINTEXT://kafka:9095' },
   ],
   [
     'bitnami/kafka with users',
@@ -152,6 +158,7 @@ const IMAGES: [name: string, variables: Variables, settings: Record<string, stri
       KAFKA_BROKERS: 'localhost:9092',
       KAFKA_BOOTSTRAP_SERVERS: 'localhost:9092',
       KAFKA_USERNAME: 'me',
+      KAFKA_PORT: '9095',
       OTTLA_BROKERS: 'localhost:9092',
       kafka_node_id: '9',
     },
@@ -165,7 +172,7 @@ describe('the environment', () => {
   })
 
   it.each(IMAGES)('of %s makes a configuration without unknown keys', (_, variables) => {
-    const config = new BrokerConfig(environmentSettings(variables, noFiles).settings)
+    const config = new BrokerConfig(withOldNames(environmentSettings(variables, noFiles).settings))
     expect(config.notices.unknown).toEqual([])
     expect(listenersOf(config).length).toBeGreaterThan(0)
   })
@@ -240,6 +247,53 @@ describe('the environment', () => {
       { name: 'c', partitionCount: -1, configs: [] },
     ])
     expect(() => topics('a:x')).toThrow('has a:x, which is not NAME:PARTITIONS:REPLICAS')
+  })
+
+  it.each([
+    ["$'\\n'", 'a:1:1\nb:2:1:compact,delete\n'],
+    ['"$$\'\\n\'"', 'a:1:1\r\nb:2:1:compact,delete'],
+    ['\n', 'a:1:1\nb:2:1:compact,delete'],
+    [';', 'a:1:1; b:2:1:compact,delete'],
+    [' ', 'a:1:1 b:2:1:compact,delete'],
+  ])('separates the topics by %j', (KAFKA_CREATE_TOPICS_SEPARATOR, KAFKA_CREATE_TOPICS) => {
+    const variables = { KAFKA_CREATE_TOPICS, KAFKA_CREATE_TOPICS_SEPARATOR }
+    const { topics, settings } = environmentSettings(variables, noFiles)
+    expect(topics).toEqual([
+      { name: 'a', partitionCount: 1, configs: [] },
+      {
+        name: 'b',
+        partitionCount: 2,
+        configs: [{ name: 'cleanup.policy', value: 'compact,delete' }],
+      },
+    ])
+    expect(settings).toEqual([])
+  })
+
+  it('knows the listeners and mechanisms whose names have underscores and dashes', () => {
+    const keys = read({
+      KAFKA_CFG_LISTENER_NAME_SASL_SSL_SCRAM_SHA_256_SASL_JAAS_CONFIG: 'x',
+      KAFKA_LISTENER_NAME_SASL_SSL_KEYSTORE_LOCATION: 'x',
+    })
+    expect(Object.keys(keys)).toEqual([
+      'listener.name.sasl.ssl.keystore.location',
+      'listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config',
+    ])
+  })
+
+  it('reports every variable of an image that is not used', () => {
+    const withoutEffect = [
+      'HOSTNAME_COMMAND',
+      'KAFKA_CLIENT_USERS',
+      'KAFKA_CONFLUENT_SCHEMA_REGISTRY_URL',
+      'KAFKA_INITIAL_CONTROLLERS',
+      'KAFKA_TLS_CLIENT_AUTH',
+      'KAFKA_ZOOKEEPER_CONNECT',
+    ]
+    const moot = ['KAFKA_CONFLUENT_SUPPORT_METRICS_ENABLE', 'KAFKA_HEAP_OPTS', 'KAFKA_JMX_PORT']
+    const others = ['KAFKA_BROKERS', 'KAFKA_SERVICE_HOST', 'KAFKA_BROKER_RACK', 'PATH']
+    const names = [...withoutEffect, ...moot, ...others]
+    const variables = Object.fromEntries(names.map((name) => [name, 'x']))
+    expect(environmentSettings(variables, noFiles).unused()).toEqual({ withoutEffect, moot })
   })
 
   it.each([

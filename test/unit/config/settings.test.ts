@@ -1,9 +1,14 @@
 import { describe, expect, it } from 'vitest'
-import { commandLineSetting, fileSettings, unquote } from '../../../src/config/settings.ts'
+import {
+  commandLineSetting,
+  fileSettings,
+  unquote,
+  withOldNames,
+} from '../../../src/config/settings.ts'
 
 function read(text: string): Record<string, string> {
   return Object.fromEntries(
-    fileSettings(text, 'server.properties').map(({ key, value }) => [key, value]),
+    withOldNames(fileSettings(text, 'server.properties')).map(({ key, value }) => [key, value]),
   )
 }
 
@@ -51,6 +56,23 @@ describe('a properties file', () => {
     })
     expect(read('port=1\nlisteners=PLAINTEXT://:5')).toEqual({ listeners: 'PLAINTEXT://:5' })
     expect(read('broker.id=-1\ncluster.id=abc')).toEqual({ 'ottla.cluster.id': 'abc' })
+  })
+
+  it('advertises the host and the port of the listener, unless it has others', () => {
+    expect(read('host.name=a \nport=1 \nadvertised.host.name=b')).toEqual({
+      listeners: 'PLAINTEXT://a:1',
+      'advertised.listeners': 'PLAINTEXT://b:1',
+    })
+    expect(read('host.name=a\nadvertised.port=2')).toEqual({
+      listeners: 'PLAINTEXT://a:9092',
+      'advertised.listeners': 'PLAINTEXT://a:2',
+    })
+  })
+
+  it("returns keys of Confluent's server that concern records, for a warning", () => {
+    expect(read('confluent.schema.registry.url=x')).toEqual({
+      'confluent.schema.registry.url': 'x',
+    })
   })
 
   it("ignores the keys of Confluent's other products", () => {

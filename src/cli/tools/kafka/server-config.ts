@@ -10,7 +10,7 @@ import { withProvidedValues } from '../../../config/config-providers.ts'
 import { environmentSettings } from '../../../config/environment.ts'
 import { fileText } from '../../../config/file-text.ts'
 import { PropertiesError } from '../../../config/properties.ts'
-import { fileSettings } from '../../../config/settings.ts'
+import { fileSettings, withOldNames } from '../../../config/settings.ts'
 import type { Disk } from '../../../env/env.ts'
 import type { ToolContext } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
@@ -24,7 +24,7 @@ export function serverConfig(path: string, { terminal }: ToolContext): BrokerCon
   try {
     const { settings } = environmentSettings(terminal.variables, read)
     const written = [...fileSettings(read(path), path), ...settings]
-    return new BrokerConfig(withProvidedValues(written, terminal.variables, read))
+    return new BrokerConfig(withOldNames(withProvidedValues(written, terminal.variables, read)))
   } catch (error) {
     if (!(error instanceof Error)) throw error
     const isKnown = error instanceof ConfigError || error instanceof PropertiesError
