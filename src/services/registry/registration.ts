@@ -16,6 +16,7 @@ import { guidOf, MAX_NUMBER, type Schema, type StoredSchema, type VersionName } 
 import type { Decision, SchemaLog } from './schema-log.ts'
 import { contextRecord, schemaRecord } from './schema-records.ts'
 import type { Asking, SchemaWork } from './schema-work.ts'
+import { tooMany, WORKER_LIMITS } from './schema-workers.ts'
 import type { StoredSchemas } from './stored-schemas.ts'
 import { contextOf, mustBeValidSubject } from './subjects.ts'
 
@@ -50,6 +51,8 @@ export class Registration {
   readonly #parts: RegistrationParts
   /** The last registration of each client in each subject, while it lasts. */
   readonly #last = new Map<string, Promise<unknown>>()
+  /** The client of each registration that is under way. */
+  readonly #clients: string[] = []
 
   constructor(parts: RegistrationParts) {
     this.#parts = parts
@@ -107,11 +110,17 @@ export class Registration {
   async register(name: string, schema: NewSchema, how: Registering): Promise<StoredSchema> {
     await this.#parts.log.catchUp()
     const subject = this.#parts.stored.aliased(name)
+    const { waiting, waitingPerClient } = WORKER_LIMITS
+    if (this.#clients.length >= waiting) throw tooMany(`${waiting} schemas`)
+    if (this.#clients.filter((each) => each === how.client).length >= waitingPerClient) {
+      throw tooMany(`${waitingPerClient} schemas of this client`)
+    }
     // At the same time, each of these would make all others begin again.
     const key = JSON.stringify([subject, how.client])
     const run = () => this.#register(subject, schema, how)
     const registering = this.#last.get(key)?.then(run, run) ?? run()
     this.#last.set(key, registering)
+    this.#clients.push(how.client)
     try {
       return await registering
     } catch (error) {
@@ -119,6 +128,7 @@ export class Registration {
       const reason = `The schema is too large for max.message.bytes of the topic: ${error.message}`
       throw new RegistryError(RegistryErrorCode.SCHEMA_TOO_LARGE, reason)
     } finally {
+      this.#clients.splice(this.#clients.indexOf(how.client), 1)
       if (this.#last.get(key) === registering) this.#last.delete(key)
     }
   }

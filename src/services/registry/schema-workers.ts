@@ -15,11 +15,12 @@ export interface WorkerLimits {
   readonly waiting: number
 }
 
-const LIMITS: WorkerLimits = {
+export const WORKER_LIMITS: WorkerLimits = {
   timeMs: 5_000,
   heapMegabytes: 256,
-  waitingPerClient: 256,
-  waiting: 1_024,
+  // As many as the port has connections. Only a client that leaves and comes back has more.
+  waitingPerClient: 192,
+  waiting: 256,
 }
 /** With two, a single client never delays another. One more is kept for reads. */
 const MAX_WORKERS = 2
@@ -35,6 +36,7 @@ interface Task {
   readonly job: { readonly kind: JobKind }
   /** The queue that it is in. */
   readonly client: string
+  readonly size: number
   readonly resolve: (result: JobResult<JobKind>) => void
   readonly reject: (error: Error) => void
 }
@@ -52,7 +54,7 @@ interface Slot {
 /**
  * Runs the work whose cost a schema decides in other processes, which start when they are needed. A
  * worker that exceeds a limit is ended. Each client has one job running at most, and clients take
- * turns.
+ * turns. Behind a proxy many are one client, so of its jobs the smallest comes first.
  */
 export class SchemaWorkers {
   readonly #clock: Clock
@@ -66,7 +68,7 @@ export class SchemaWorkers {
 
   constructor(clock: Clock, start: StartWorker, limits: Partial<WorkerLimits> = {}) {
     this.#clock = clock
-    this.#limits = { ...LIMITS, ...limits }
+    this.#limits = { ...WORKER_LIMITS, ...limits }
     this.#start = start
   }
 
@@ -87,9 +89,12 @@ export class SchemaWorkers {
         throw tooMany(`${waitingPerClient} schemas of this client`)
       }
       if (this.#waiting >= waiting) throw tooMany(`${waiting} schemas`)
-      getOrMake(this.#queues, client, () => []).push({
+      const queue = getOrMake(this.#queues, client, () => [])
+      const size = sizeOf(given)
+      queue.splice(queue.findLastIndex((each) => each.size <= size) + 1, 0, {
         job: { ...given, kind },
         client,
+        size,
         // The worker answers each kind of job with its kind of result.
         resolve: (result) => resolve(result as JobResult<Kind>),
         reject,
@@ -230,7 +235,14 @@ export class SchemaWorkers {
   }
 }
 
-function tooMany(what: string): RegistryError {
+function sizeOf(given: JobInput<JobKind>): number {
+  const sources = 'earlier' in given ? [given.source, given.earlier] : [given.source]
+  return sources
+    .flatMap((source) => [source, ...source.references])
+    .reduce((sum, { schema }) => sum + schema.length, 0)
+}
+
+export function tooMany(what: string): RegistryError {
   const reason = `${what} are waiting to be parsed, which is the limit; try again later`
   return new RegistryError(RegistryErrorCode.TOO_MANY_REQUESTS, reason)
 }

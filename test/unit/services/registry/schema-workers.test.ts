@@ -52,10 +52,16 @@ function setUp(limits: Partial<WorkerLimits> = {}) {
 it('refuses a job at the limit of time, and runs the next one', async () => {
   const { clock, counts, describe } = setUp()
   expect(counts.running).toBe(0)
-  const results = [describe(avro(ENDLESS), 'a'), describe(avro('{"type":"int"}'), 'a')]
+  const first = describe(avro(ENDLESS), 'a')
+  void describe(avro(ENDLESS), 'a')
+  const results = [first, describe(avro(' "int"'), 'a')]
   await expect.poll(() => counts.endless).toBe(1)
   await clock.advance(HOUR_MS)
   expect(await Promise.all(results)).toEqual([`the limit of ${HOUR_MS} ms`, '"int"'])
+  expect(counts.endless, 'the smaller job has overtaken the second').toBe(2)
+  await clock.advance(HOUR_MS)
+  await expect.poll(() => counts.running).toBe(0)
+  expect(await describe(avro('"long"'), 'a')).toBe('"long"')
   await clock.advance(60_000)
   expect(counts.running, 'an idle worker ends').toBe(0)
 })
