@@ -1,7 +1,9 @@
 import { assert } from '../../base/assert.ts'
 import { errorText } from '../../base/error-text.ts'
+import { loggable } from '../../base/loggable.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import type { ReadFile } from '../listener-tls.ts'
+import { whyUnusable } from './unusable-key.ts'
 
 /**
  * Resolves to the body of a GET response. Rejects on a timeout, if the body is too long, or if the
@@ -12,7 +14,7 @@ export type HttpGet = (
   limits: { readonly timeoutMs: number; readonly maxBytes: number },
 ) => Promise<Buffer>
 
-/** A JSON Web Key Set (RFC 7517). Its keys are validated when they are used. */
+/** A JSON Web Key Set (RFC 7517). Has only the keys that can verify tokens. */
 export interface PublishedKeys {
   readonly keys: readonly object[]
 }
@@ -35,6 +37,7 @@ export interface KeySetOptions {
 }
 
 const MAX_KEY_SET_BYTES = 1024 * 1024
+const MAX_KEYS_LOGGED = 10
 const GET_TIMEOUT_MS = 5_000
 /**
  * Minimum age before an unknown key id triggers a refresh, since tokens may name keys that do not
@@ -50,6 +53,8 @@ export class KeySet {
   readonly #options: KeySetOptions
   readonly #url: URL
   #keys: PublishedKeys | undefined
+  /** The JSON of all keys, usable or not. */
+  #published: string | undefined
   #loadedAtMs = Number.NEGATIVE_INFINITY
   #failures = 0
   #notBeforeMs = Number.NEGATIVE_INFINITY
@@ -116,9 +121,23 @@ export class KeySet {
    * Keeps the same object if the keys have not changed, so that values derived from it stay valid.
    */
   #take(content: Buffer): void {
-    const keys = parseKeySet(content)
-    if (JSON.stringify(keys) !== JSON.stringify(this.#keys)) this.#keys = keys
+    const { keys } = parseKeySet(content)
+    const published = JSON.stringify(keys)
+    if (published !== this.#published) this.#keys = { keys: this.#usable(keys) }
+    this.#published = published
     this.#loadedAtMs = this.#options.clock.monotonicMs()
+  }
+
+  /** One bad key must not spoil the others (RFC 7517, section 5). */
+  #usable(keys: readonly object[]): object[] {
+    const checked = keys.map((key) => ({ key, reason: whyUnusable(key) }))
+    const unusable = checked.filter(({ reason }) => reason !== undefined)
+    for (const { key, reason } of unusable.slice(0, MAX_KEYS_LOGGED)) {
+      const kid = 'kid' in key && typeof key.kid === 'string' ? loggable(key.kid) : null
+      const fields = { url: printable(this.#url), kid, reason }
+      this.#options.logger.warn(fields, 'a key for verifying tokens is ignored')
+    }
+    return checked.filter(({ reason }) => reason === undefined).map(({ key }) => key)
   }
 }
 
@@ -146,7 +165,7 @@ function parseKeySet(content: Buffer): PublishedKeys {
     throw new KeySetError(`has more than ${MAX_KEY_SET_BYTES} bytes`)
   let parsed: unknown
   try {
-    parsed = JSON.parse(content.toString('utf8'))
+    parsed = JSON.parse(content.toString('utf8').replace(/^\ufeff/, ''))
   } catch {
     throw new KeySetError('does not contain JSON')
   }

@@ -6,6 +6,7 @@ import {
   jwtVerify,
   UnsecuredJWT,
 } from 'jose'
+import { errorText } from '../../base/error-text.ts'
 import type { Clock } from '../../env/env.ts'
 import { dateAt } from '../../env/node/date-at.ts'
 import type { Authenticated } from './exchange.ts'
@@ -81,6 +82,10 @@ export class TokenCheck {
     try {
       return (await jwtVerify(token, keyOf, options)).payload
     } catch (error) {
+      // WebCrypto refuses some keys that are sound as such, as for their `key_ops`.
+      if (!(error instanceof errors.JOSEError)) {
+        throw new TokenRefused(`its key cannot be used: ${errorText(error)}`)
+      }
       if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error
       let tried = 0
       for await (const key of error) {

@@ -19,11 +19,22 @@ describe('key stores in common formats', () => {
     ['modern.p12', withStorePassword, 'CN=broker.example'],
     ['legacy-rc2.p12', withStorePassword, 'CN=broker.example'],
     ['ec.p12', withStorePassword, 'CN=ec.example'],
+    ['pss-key.p12', withStorePassword, 'CN=pss.example'],
+    ['umlaut.p12', { store: 'geheimß1€🔑', key: null }, 'CN=ec.example'],
+    ['umlaut-legacy.p12', { store: 'geheimß1€🔑', key: null }, 'CN=ec.example'],
+    ['unencrypted.p12', { store: null, key: null }, 'CN=ec.example'],
+    ['with-secret-key.p12', withStorePassword, 'CN=ec.example'],
   ])('%s contains a key and its certificate', async (name, passwords, subject) => {
     const identity = identityOf(await readStore(stored(name), passwords))
     const certificate = new X509Certificate(identity.certificateChain)
     expect(certificate.subject).toContain(subject)
     expect(certificate.checkPrivateKey(createPrivateKey(identity.privateKey))).toBe(true)
+  })
+
+  test.each(['pss-signed.p12', 'pss-key.p12'])('%s keeps its RSA-PSS signature', async (name) => {
+    const identity = identityOf(await readStore(stored(name), withStorePassword))
+    const certificate = new X509Certificate(identity.certificateChain)
+    expect(certificate.verify(certificate.publicKey)).toBe(true)
   })
 
   test.each(['trust.jks', 'trust.p12', 'certificate-only.p12', 'server.jks', 'rsa.crt'])(

@@ -197,6 +197,27 @@ describe('tokens', () => {
     )
   })
 
+  test('are not affected by unusable keys in the set, which the log names', async () => {
+    const weak = generateKeyPairSync('rsa', { modulusLength: 1024 })
+    const unusable = [
+      jwk(weak.publicKey, 'weak'),
+      { kty: 'RSA', kid: 'broken', e: 'AQAB' },
+      { ...jwk(strangerRsa.publicKey, 'signing'), key_ops: ['sign', 'verify'] },
+    ]
+    writeFileSync(keyFile, `\ufeff${keySet(...unusable, jwk(rsa.publicKey))}`)
+    const broker = await startWithFile()
+    expect(await refusalOf(broker, token({}, { alg: 'RS256' }))).toBeUndefined()
+    const weakly = (signed: Buffer) => sign('sha256', signed, weak.privateKey)
+    for (const kid of ['weak', 'broken', 'signing']) {
+      expect(await refusalOf(broker, token({}, { alg: 'RS256', kid }, weakly))).toMatch(/key/)
+    }
+    const ignored = log.filter(({ message }) => message === 'a key for verifying tokens is ignored')
+    expect(ignored.map(({ fields }) => fields)).toMatchObject([
+      { kid: 'weak', reason: 'an RSA key needs at least 2048 bits, not 1024' },
+      { kid: 'broken' },
+    ])
+  })
+
   test('use the configured claim names, per listener and mechanism', async () => {
     const broker = await startWithFile({
       'sasl.oauthbearer.sub.claim.name': 'email',
