@@ -3,8 +3,9 @@ import { apis } from '../broker/api/table.ts'
 import { CONTENT_TYPE } from '../broker/metrics/exposition.ts'
 import { RequestTimes } from '../broker/metrics/request-times.ts'
 import { type MeasuredBroker, scrape } from '../broker/metrics/scrape.ts'
-import type { Clock, Env } from '../env/env.ts'
+import type { Clock, Env, HttpRequest } from '../env/env.ts'
 import type { ProcessFigures } from '../env/process-figures.ts'
+import { HttpError } from '../http/http-error.ts'
 import {
   type HttpApi,
   type HttpPort,
@@ -13,10 +14,12 @@ import {
 } from '../http/http-port.ts'
 import { response, textResponse } from '../http/responses.ts'
 import { notReadyResponse, probeRoutes, type WhyNotReady } from './probes.ts'
+import { ScrapeQueue } from './scrape-queue.ts'
 
 /** The HTTP port for monitoring systems. It only reads. */
 export class MetricsPort {
   readonly #port: number
+  readonly #clock: Clock
   readonly #times: RequestTimes
   readonly #figures: () => ProcessFigures
   #broker: MeasuredBroker | undefined
@@ -24,6 +27,7 @@ export class MetricsPort {
 
   constructor(port: number, clock: Clock, figures: () => ProcessFigures) {
     this.#port = port
+    this.#clock = clock
     this.#times = new RequestTimes(clock)
     this.#figures = figures
   }
@@ -41,10 +45,13 @@ export class MetricsPort {
     options: Omit<HttpPortOptions, 'port'>,
     whyNotReady: WhyNotReady,
   ): Promise<string> {
-    const metrics = async () =>
-      this.#broker === undefined
-        ? notReadyResponse(whyNotReady())
-        : response(200, CONTENT_TYPE, await scrape(this.#broker, this.#times, this.#figures))
+    const queue = new ScrapeQueue()
+    const metrics = (request: HttpRequest) =>
+      queue.run(request, async () => {
+        if (this.#broker === undefined) return notReadyResponse(whyNotReady())
+        const chunks = await scrape(this.#broker, this.#times, this.#figures)
+        return response(200, CONTENT_TYPE, inTime(this.#clock, chunks))
+      })
     const api: HttpApi = {
       name: 'the metrics port',
       routes: [...probeRoutes(whyNotReady), ['GET', '/metrics', metrics]],
@@ -62,6 +69,19 @@ export class MetricsPort {
 
   async close(): Promise<void> {
     await this.#http?.close()
+  }
+}
+
+/** Longer than monitoring systems wait. A client that reads slowly would keep its turn for hours. */
+const MAX_SCRAPE_MS = 120_000
+
+async function* inTime(clock: Clock, chunks: AsyncIterable<string>): AsyncGenerator<string> {
+  const untilMs = clock.monotonicMs() + MAX_SCRAPE_MS
+  for await (const chunk of chunks) {
+    if (clock.monotonicMs() > untilMs) {
+      throw new HttpError(408, `a scrape was not read within ${MAX_SCRAPE_MS} ms`)
+    }
+    yield chunk
   }
 }
 

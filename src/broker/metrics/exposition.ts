@@ -23,28 +23,32 @@ export function gauge(name: string, help: string, samples: Iterable<Sample>): Fa
 
 export const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
+const CHUNK_CHARS = 64 * 1024
+
 /**
- * Formats metrics in Prometheus' text format, version 0.0.4. Families without samples are omitted.
- * Clients are served in between, since thousands of partitions have a hundred thousand samples.
+ * Formats metrics in Prometheus' text format, version 0.0.4, a chunk at a time. Families without
+ * samples are omitted. Clients are served in between, since there may be millions of samples.
  */
-export async function exposition(clock: Clock, families: readonly Family[]): Promise<string> {
+export async function* exposition(
+  clock: Clock,
+  families: readonly Family[],
+): AsyncGenerator<string> {
   const budget = new TimeBudget(clock)
   let text = ''
-  let lines: string[] = []
   for (const { name, type, help, samples } of families) {
     let isFirst = true
     for (const sample of samples) {
-      if (isFirst) lines.push(`# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`)
+      if (isFirst) text += `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`
       isFirst = false
-      lines.push(line(name, sample))
-      if (!budget.isOver()) continue
-      // A hundred thousand small strings would be copied by every garbage collection until the end.
-      text += lines.join('')
-      lines = []
-      await budget.pause()
+      text += line(name, sample)
+      if (text.length >= CHUNK_CHARS) {
+        yield text
+        text = ''
+      }
+      if (budget.isOver()) await budget.pause()
     }
   }
-  return text + lines.join('')
+  if (text !== '') yield text
 }
 
 function line(name: string, { value, labels = {}, suffix = '' }: Sample): string {

@@ -3,16 +3,14 @@ import type { BrokerContext } from '../api/request-context.ts'
 import type { GroupListing } from '../group/group-listing.ts'
 import { unlessRefused } from '../group/unless-refused.ts'
 import { type Family, gauge, type Sample } from './exposition.ts'
+import { OffsetTable } from './offset-table.ts'
 
 /**
  * Metrics of the groups that this broker coordinates; none while a coordinator is loading, as in
  * ListGroups.
  */
 export async function groupFamilies(broker: BrokerContext): Promise<readonly Family[]> {
-  const offsets: Sample[] = []
-  const lags: Sample[] = []
-  const offsetSums: Sample[] = []
-  const lagSums: Sample[] = []
+  const table = new OffsetTable()
   const members: Sample[] = []
   const listed = await unlessRefused(broker.groups.list())
   if (listed === undefined) return []
@@ -25,22 +23,12 @@ export async function groupFamilies(broker: BrokerContext): Promise<readonly Fam
     if (described !== undefined) members.push({ value: described.members.length, labels })
     const committed = await unlessRefused(broker.groups.allCommittedOffsets(groupId))
     for (const { topic, partitions } of committed ?? []) {
-      let offsetSum = 0
-      let lagSum = 0
       for (const { partition, committed: position } of partitions) {
-        const place = { ...labels, topic, partition }
-        offsets.push({ value: position.offset, labels: place })
-        offsetSum += position.offset
         if (budget.isOver()) await budget.pause()
-        const replica = broker.replicas.find(topic, false, partition)
-        const lag = replica && Math.max(0, replica.highWatermark - position.offset)
-        if (lag !== undefined) lags.push({ value: lag, labels: place })
-        lagSum += lag ?? Number.NaN
+        const end = broker.replicas.find(topic, false, partition)?.highWatermark ?? Number.NaN
+        table.add(partition, position.offset, Math.max(0, end - position.offset))
       }
-      const all = { ...labels, topic }
-      offsetSums.push({ value: offsetSum, labels: all })
-      // The sum of a part of the lags would look like an improvement.
-      if (!Number.isNaN(lagSum)) lagSums.push({ value: lagSum, labels: all })
+      table.endTopic(groupId, topic)
     }
   }
   return [
@@ -50,10 +38,18 @@ export async function groupFamilies(broker: BrokerContext): Promise<readonly Fam
       [{ value: listed.length }],
     ),
     gauge('kafka_consumergroup_members', 'Members of the group.', members),
-    gauge('kafka_consumergroup_current_offset', 'Committed offset.', offsets),
-    gauge('kafka_consumergroup_lag', 'Records behind the committed offset.', lags),
-    gauge('kafka_consumergroup_current_offset_sum', 'The same per topic.', offsetSums),
-    gauge('kafka_consumergroup_lag_sum', 'The same per topic.', lagSums),
+    gauge('kafka_consumergroup_current_offset', 'Committed offset.', table.perPartition('offsets')),
+    gauge(
+      'kafka_consumergroup_lag',
+      'Records behind the committed offset.',
+      table.perPartition('lags'),
+    ),
+    gauge(
+      'kafka_consumergroup_current_offset_sum',
+      'The same per topic.',
+      table.perTopic('offsets'),
+    ),
+    gauge('kafka_consumergroup_lag_sum', 'The same per topic.', table.perTopic('lags')),
   ]
 }
 

@@ -12,12 +12,12 @@ export interface MeasuredBroker {
   readonly connectionCount: number
 }
 
-/** Resolves to all metrics of a node, as Prometheus reads them. */
+/** Resolves to all metrics of a node, as Prometheus reads them, in chunks. */
 export async function scrape(
   { context, connectionCount }: MeasuredBroker,
   times: RequestTimes,
   figures: () => ProcessFigures,
-): Promise<string> {
+): Promise<AsyncIterable<string>> {
   const families = [
     ...clusterFamilies(context),
     ...quorumFamilies(context),

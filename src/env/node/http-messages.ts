@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { getOrMake } from '../../base/get-or-make.ts'
 import { type HttpRequest, type HttpResponse, NetworkError } from '../env.ts'
 import { printedAddress } from './network.ts'
 
@@ -57,6 +58,24 @@ export class NodeHttpRequest implements HttpRequest {
 }
 
 const BASE = 'http://localhost'
+
+/** Responses that wait behind another one, by connection. */
+const queued = new WeakMap<object, Set<ServerResponse>>()
+
+/** Node tells only the response that it is sending of the end of a pipelining connection. */
+export function closeWithConnection(outgoing: ServerResponse): void {
+  if (outgoing.socket !== null) return
+  const { socket } = outgoing.req
+  const waiting = getOrMake(queued, socket, () => {
+    const responses = new Set<ServerResponse>()
+    socket.once('close', () => {
+      for (const response of responses) response.destroy().emit('close')
+    })
+    return responses
+  })
+  waiting.add(outgoing)
+  outgoing.once('socket', () => waiting.delete(outgoing))
+}
 
 async function* chunksOf(incoming: IncomingMessage): AsyncGenerator<Buffer> {
   try {

@@ -14,7 +14,7 @@ import {
   TlsError,
   type TlsServerSettings,
 } from '../env.ts'
-import { NodeHttpRequest, sendResponse } from './http-messages.ts'
+import { closeWithConnection, NodeHttpRequest, sendResponse } from './http-messages.ts'
 
 /** How often in `receiveTimeoutMs` Node looks for requests that take too long. */
 const CHECKS_PER_TIMEOUT = 8
@@ -35,6 +35,7 @@ export async function listen(options: HttpListenOptions): Promise<HttpListener> 
     outgoing: ServerResponse,
     certificate?: Buffer,
   ) => {
+    closeWithConnection(outgoing)
     const request = NodeHttpRequest.of(incoming, outgoing, certificate)
     const response = request === undefined ? BAD_TARGET : await respond(request)
     await sendResponse(outgoing, response, limits.sendTimeoutMs)

@@ -1,4 +1,6 @@
 import { readFileSync } from 'node:fs'
+import { connect } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Broker } from '../../../../src/broker/broker.ts'
@@ -181,7 +183,7 @@ describe('metrics', () => {
       { disk, config: { 'ottla.flush.policy': 'sync' } },
     )
     await world.createShorthanded('orders', { 'min.insync.replicas': '2' })
-    const report = () => exposition(world.clock, partitionFamilies(world.call(0).broker))
+    const report = () => text(exposition(world.clock, partitionFamilies(world.call(0).broker)))
     const before = await report()
     expect(before).toContain('kafka_server_replicamanager_underminisrpartitioncount 1\n')
     expect(before).toContain(
@@ -225,14 +227,39 @@ describe('metrics', () => {
     const samples = Array.from({ length: 200 }, (_, value) => ({ value }))
     let others = 0
     setImmediate(() => others++)
-    await exposition(clock, [{ name: 'n', type: 'gauge', help: 'h', samples }])
+    await text(exposition(clock, [{ name: 'n', type: 'gauge', help: 'h', samples }]))
     expect(others).toBe(1)
+  })
+
+  it('are produced no faster than they are read', async () => {
+    let made = 0
+    function* samples() {
+      while (made < 1_000_000) yield { value: made++ }
+    }
+    const family = { name: 'n', type: 'gauge', help: 'h', samples: samples() } as const
+    const { value: first } = await exposition(new NodeClock(), [family]).next()
+    expect(first).toMatch(/^# HELP n h\n# TYPE n gauge\nn 0\n/)
+    expect(made).toBeLessThan(20_000)
+  })
+
+  it('answer many scrapes at once, also after clients have left pipelined ones', async () => {
+    const { url } = await measured()
+    for (let round = 0; round < 4; round++) {
+      const socket = connect(Number(new URL(url).port), '127.0.0.1')
+      await new Promise((resolve) =>
+        socket.write('GET /metrics HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n'.repeat(5), resolve),
+      )
+      socket.destroy()
+    }
+    const scrapes = Array.from({ length: 12 }, async () => (await fetch(url)).text())
+    for (const page of await Promise.all(scrapes))
+      expect(page).toMatch(/start_time_seconds 1000\n$/)
   })
 
   it('escape special characters in names of topics', async () => {
     const sample = { value: Number.POSITIVE_INFINITY, labels: { topic: 'a"b\\c\nd' } }
     const family = { name: 'n', type: 'gauge', help: 'h', samples: [sample] } as const
-    expect(await exposition(new NodeClock(), [family])).toBe(
+    expect(await text(exposition(new NodeClock(), [family]))).toBe(
       '# HELP n h\n# TYPE n gauge\nn{topic="a\\"b\\\\c\\nd"} +Inf\n',
     )
   })
