@@ -33,6 +33,17 @@ export const ConfigSource = {
 
 export type ConfigEntry = DescribeConfigsResponseResourceResult
 
+/** Keeps each response far below the size at which brokers refuse. */
+const RESOURCES_PER_REQUEST = 1_000
+
+function* requestsFor(resources: readonly ConfigResource[]) {
+  for (const [owner, own] of groupBy(resources, ownerOf)) {
+    for (let from = 0; from < own.length; from += RESOURCES_PER_REQUEST) {
+      yield [owner, own.slice(from, from + RESOURCES_PER_REQUEST)] as const
+    }
+  }
+}
+
 /**
  * Returns the entries of each resource, in the order of `resources`. The configuration of a single
  * node is requested from that node.
@@ -42,7 +53,7 @@ export async function describeConfigs(
   resources: readonly ConfigResource[],
 ): Promise<readonly (readonly ConfigEntry[])[]> {
   const entries = new Map<string, readonly ConfigEntry[]>()
-  for (const [owner, own] of groupBy(resources, ownerOf)) {
+  for (const [owner, own] of requestsFor(resources)) {
     const request = {
       resources: own.map(({ type, name }) => ({
         resourceType: type,

@@ -4,6 +4,7 @@ import { GROUP_OPERATIONS, OPERATIONS_NOT_REQUESTED } from './authorized-operati
 import { eachAtOnce } from './each-partition.ts'
 import type { RequestContext } from './request-context.ts'
 import { requireFeature } from './required-feature.ts'
+import { ResponseBudget } from './response-budget.ts'
 
 const FEATURES = {
   consumer: 'group.version',
@@ -33,7 +34,7 @@ export async function describeEachGroup<Described extends object>(
   const groups = await eachAtOnce<string, Described | ReturnType<typeof undescribed>>(
     context,
     [...new Set(groupIds)],
-    async (groupId) => {
+    new ResponseBudget('groups').around(async (groupId: string) => {
       requireFeature(context.broker, FEATURES[kind])
       if (groupId === '') throw new KafkaError(ErrorCode.INVALID_GROUP_ID)
       const described = await describe(groupId)
@@ -41,7 +42,7 @@ export async function describeEachGroup<Described extends object>(
       const isOther = await context.broker.groups.exists(groupId)
       const reason = isOther ? `is not a ${kind} group.` : 'not found.'
       throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} ${reason}`)
-    },
+    }),
     undescribed,
   )
   return { throttleTimeMs: 0, groups }

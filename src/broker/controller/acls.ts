@@ -27,6 +27,9 @@ export type AclsDeleted = readonly Acl[]
 /** Maximum length of names, principals and hosts. Kafka has no limit. */
 const MAX_TEXT_LENGTH = 4_096
 
+/** Limit on the text that a response repeats because several filters match the same ACLs. */
+const MAX_REPEATED_CHARS = 1024 * 1024
+
 /** Creates ACLs. Creating one that exists succeeds without a change. */
 export function decideCreateAcls(
   image: MetadataImage,
@@ -66,12 +69,17 @@ export function decideDeleteAcls(
   requireFewChanges(filters.length, 'filters')
   const deleted = new Set<string>()
   let returned = 0
+  let repeatedChars = 0
   const response = filters.map((filter) =>
     outcomeOf((): AclsDeleted => {
       requireKnown(filter)
       const matching = matchingAcls(image.acls.values(), filter)
       // Counts ACLs once for each filter, because that is how often they are returned.
       if (returned + matching.length > MAX_CHANGES_PER_REQUEST) throw tooMany()
+      for (const { id, resourceName, principal, host } of matching) {
+        if (deleted.has(id)) repeatedChars += resourceName.length + principal.length + host.length
+      }
+      if (repeatedChars > MAX_REPEATED_CHARS) throw invalid('the filters overlap too much')
       returned += matching.length
       for (const { id } of matching) deleted.add(id)
       return matching

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol'
 import type { Clock, Timer } from '../../env/env.ts'
+import { MAX_RECORD_ERRORS } from '../../records/validate.ts'
 import { ACKS_ALL, type Partition } from './partition.ts'
 import { PendingAppend } from './pending-appends.ts'
 
@@ -61,6 +62,8 @@ export class AppendRequest {
   #waiting = 0
   #appends: PartitionAppend[] = []
   #failed = false
+  /** A compressed record takes about a byte, and its error fifty. */
+  #recordErrorsLeft = MAX_RECORD_ERRORS
   #timer: Timer | undefined
   #resolve: (() => void) | undefined
 
@@ -111,7 +114,10 @@ export class AppendRequest {
       this.#failed = true
       append.fail(result.errorCode, result.message ?? null)
       if (result.recordErrors !== undefined) {
-        append.recordErrors = result.recordErrors.map(({ batchIndex, message }) => ({
+        // Each batch names at least one of its records.
+        const named = result.recordErrors.slice(0, Math.max(1, this.#recordErrorsLeft))
+        this.#recordErrorsLeft -= named.length
+        append.recordErrors = named.map(({ batchIndex, message }) => ({
           batchIndex,
           batchIndexErrorMessage: message,
         }))

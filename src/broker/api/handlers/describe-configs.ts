@@ -4,7 +4,6 @@ import {
   ErrorCode,
   KafkaError,
 } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { ConfigSource } from '../../../config/broker-config.ts'
 import {
   type ConfigEntry,
@@ -20,14 +19,17 @@ import { describeLoggers, requireThisBroker } from '../broker-loggers.ts'
 import { ConfigDrafts } from '../config-drafts.ts'
 import { eachElement } from '../each-partition.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
+import { ResponseBudget } from '../response-budget.ts'
 import { errorFields } from '../responses.ts'
 import { unknownTopicError } from '../topic-description.ts'
 
 type ResultDraft = DescribeConfigsResponseDraft['results'][number]
 type EntryDraft = ResultDraft['configs'][number]
 
-/** Limit on the configs in one response, for all resources together: enough for 25,000 topics. */
-const MAX_CONFIGS = 1_000_000
+type Resource = DescribeConfigsRequest['resources'][number]
+
+/** Limit on the part of a response that any client could have at any size, with nothing stored. */
+const MAX_EXTRA_BYTES = 12 * 1024 * 1024
 
 // DescribeConfigs v0–4
 // Returns the effective configs of topics, groups, client metrics subscriptions and this broker,
@@ -36,21 +38,21 @@ const MAX_CONFIGS = 1_000_000
 // v1: source and synonyms (KIP-226) instead of the default flag. v3: types and documentation
 // (KIP-569). v4: flexible.
 export const describeConfigs: Handler<'DescribeConfigs'> = async (context, request) => {
-  let described = 0
   const drafts = new ConfigDrafts((entry) => entryDraft(entry, context.apiVersion, request))
-  const known = new Map<string, ResultDraft>()
+  const budget = new ResponseBudget('configs')
+  const extras = new ResponseBudget('repeated or unconfigured resources', MAX_EXTRA_BYTES)
+  const named = new Set<string>()
   const results = await eachElement(
     context,
     request.resources,
     (resource): ResultDraft => {
-      if (described >= MAX_CONFIGS) {
-        const reason = `one answer describes at most ${MAX_CONFIGS} configs`
-        throw new KafkaError(ErrorCode.POLICY_VIOLATION, reason)
-      }
-      const key = JSON.stringify(resource)
-      const result = getOrMake(known, key, () => describe(context, resource, drafts))
-      described += result.configs.length
-      return result
+      const key = `${resource.resourceType}/${resource.resourceName}`
+      const isExtra = named.has(key) || hasOnlyDefaults(context, resource)
+      named.add(key)
+      budget.requireRoom()
+      if (isExtra) extras.requireRoom()
+      const result = describe(context, resource, drafts)
+      return budget.take(isExtra ? extras.take(result) : result)
     },
     ({ resourceType, resourceName }, errorCode, errorMessage) => ({
       errorCode,
@@ -63,9 +65,17 @@ export const describeConfigs: Handler<'DescribeConfigs'> = async (context, reque
   return { throttleTimeMs: 0, results }
 }
 
+/** Every name of a group or subscription has configs, whether anything of that name exists or not. */
+function hasOnlyDefaults({ broker }: RequestContext, resource: Resource): boolean {
+  const { resourceType: type, resourceName: name } = resource
+  const { groupConfigs, clientMetricsConfigs } = broker.metadata.current
+  if (type === ConfigResourceType.GROUP) return !groupConfigs.has(name)
+  return type === ConfigResourceType.CLIENT_METRICS && !clientMetricsConfigs.has(name)
+}
+
 function describe(
   context: RequestContext,
-  { resourceType, resourceName, configurationKeys }: DescribeConfigsRequest['resources'][number],
+  { resourceType, resourceName, configurationKeys }: Resource,
   drafts: ConfigDrafts<EntryDraft>,
 ): ResultDraft {
   const entries = entriesOf(context, resourceType, resourceName)

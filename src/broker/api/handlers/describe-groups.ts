@@ -2,6 +2,7 @@ import { type DescribeGroupsResponseDescribedGroupDraft, ErrorCode } from '#prot
 import { GROUP_OPERATIONS, OPERATIONS_NOT_REQUESTED } from '../authorized-operations.ts'
 import { eachAtOnce } from '../each-partition.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
+import { ResponseBudget } from '../response-budget.ts'
 
 const FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND = 6
 
@@ -19,14 +20,14 @@ export const describeGroups: Handler<'DescribeGroups'> = async (context, request
   const groups = await eachAtOnce(
     context,
     [...new Set(request.groups)],
-    async (groupId): Promise<Described> => {
+    new ResponseBudget('groups').around(async (groupId: string): Promise<Described> => {
       const described = await describe(context, groupId)
       const isFound = described.errorCode === ErrorCode.NONE
       return {
         authorizedOperations: isFound ? operations : OPERATIONS_NOT_REQUESTED,
         ...described,
       }
-    },
+    }),
     (groupId, errorCode, message): Described =>
       absent(groupId, '', errorCode, knowsMessage ? message : null),
   )

@@ -6,6 +6,7 @@ import {
 import { gathered } from '../../../base/gathered.ts'
 import { eachPartition } from '../each-partition.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
+import { ResponseBudget } from '../response-budget.ts'
 
 // DescribeProducers v0
 // Returns the state of the idempotent and transactional producers in a partition (KIP-664). Any
@@ -16,10 +17,14 @@ export const describeProducers: Handler<'DescribeProducers'> = async (context, r
   const requested = gathered<string, number>(
     request.topics.map(({ name, partitionIndexes }) => [name, partitionIndexes]),
   )
+  const budget = new ResponseBudget('producers')
   const topics = await eachPartition(
     context,
     [...requested].map(([name, partitions]) => ({ name, partitions: [...partitions] })),
-    (name, index) => describe(context, name, index),
+    (name, index) => {
+      budget.requireRoom()
+      return budget.take(describe(context, name, index))
+    },
     (partitionIndex, errorCode, errorMessage) => {
       return { partitionIndex, errorCode, errorMessage, activeProducers: [] }
     },

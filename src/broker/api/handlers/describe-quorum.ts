@@ -1,4 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import { gathered } from '../../../base/gathered.ts'
 import { CLUSTER_METADATA_TOPIC } from '../../../config/internal-topics.ts'
 import type { QuorumDescription, QuorumReplica } from '../../quorum/quorum-administration.ts'
 import type { Handler } from '../request-context.ts'
@@ -17,11 +18,18 @@ export const describeQuorum: Handler<'DescribeQuorum'> = ({ broker }, { topics }
     if (!(error instanceof KafkaError)) throw error
     return { ...errorFields(error), topics: [], nodes: [] }
   }
+  // The state lists all nodes, so it is described once, however often it is named.
+  const requested = gathered<string, number>(
+    topics.map(({ topicName, partitions }) => [
+      topicName,
+      partitions.map((each) => each.partitionIndex),
+    ]),
+  )
   return {
     ...errorFields(undefined),
-    topics: topics.map(({ topicName, partitions }) => ({
+    topics: [...requested].map(([topicName, partitions]) => ({
       topicName,
-      partitions: partitions.map(({ partitionIndex }) =>
+      partitions: [...partitions].map((partitionIndex) =>
         topicName === CLUSTER_METADATA_TOPIC && partitionIndex === 0
           ? { partitionIndex, ...errorFields(undefined), ...stateOf(quorum) }
           : { partitionIndex, ...errorFields(unknownPartition()), ...NO_STATE },

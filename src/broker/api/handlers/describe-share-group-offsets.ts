@@ -9,6 +9,7 @@ import { eachInChunks } from '../../../env/time-budget.ts'
 import type { ShareProgress } from '../../group/share/share-requests.ts'
 import { eachElement } from '../each-partition.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
+import { ResponseBudget } from '../response-budget.ts'
 import { errorFields } from '../responses.ts'
 import { withoutRepeats } from '../without-repeats.ts'
 
@@ -35,7 +36,7 @@ export const describeShareGroupOffsets: Handler<'DescribeShareGroupOffsets'> = a
   groups: await eachElement(
     context,
     withoutRepeats(request.groups),
-    (group) => describe(context, group),
+    new ResponseBudget('offsets').around((group: Requested) => describe(context, group)),
     ({ groupId }, errorCode, errorMessage): Described => ({
       groupId,
       topics: [],

@@ -5,6 +5,7 @@ import {
 } from '#protocol'
 import { eachAtOnce } from '../each-partition.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
+import { ResponseBudget } from '../response-budget.ts'
 
 // DescribeTransactions v0
 // Returns the state of transactions by transactional id (KIP-664).
@@ -13,7 +14,7 @@ export const describeTransactions: Handler<'DescribeTransactions'> = async (cont
   transactionStates: await eachAtOnce(
     context,
     [...new Set(request.transactionalIds)],
-    (transactionalId) => describe(context, transactionalId),
+    new ResponseBudget('transactions').around((id: string) => describe(context, id)),
     undescribed,
   ),
 })

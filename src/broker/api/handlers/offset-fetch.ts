@@ -10,12 +10,16 @@ import {
 import type { CommittedOffset } from '../../group/group-records.ts'
 import { UNSTABLE_OFFSET } from '../../group/offsets/pending-offsets.ts'
 import { eachAtOnce } from '../each-partition.ts'
+import { RepeatedMetadata } from '../repeated-metadata.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
+import { ResponseBudget } from '../response-budget.ts'
 import { withoutRepeats } from '../without-repeats.ts'
 
 const FIRST_VERSION_WITH_TOP_LEVEL_ERROR = 2
 const FIRST_VERSION_WITH_GROUPS = 8
 const FIRST_VERSION_WITH_TOPIC_IDS = 10
+
+type RequestedGroup = OffsetFetchRequest['groups'][number]
 
 interface RequestedTopic {
   readonly name: string
@@ -40,13 +44,15 @@ interface GroupResponse {
 export const offsetFetch: Handler<'OffsetFetch'> = async (context, request) => {
   const { apiVersion } = context
   if (apiVersion >= FIRST_VERSION_WITH_GROUPS) {
+    const repeats = new RepeatedMetadata()
     const groups = await eachAtOnce(
       context,
       withoutRepeats(request.groups),
-      async ({ groupId, topics, memberId, memberEpoch }) => {
+      new ResponseBudget('offsets').around(async (group: RequestedGroup) => {
+        const { groupId, topics, memberId, memberEpoch } = group
         await context.broker.groups.requireReadAllowed(groupId, memberId, memberEpoch)
-        return fetchGroup(context, request, groupId, topics)
-      },
+        return repeats.checked(await fetchGroup(context, request, groupId, topics))
+      }),
       ({ groupId }, errorCode): GroupResponse => ({ groupId, topics: [], errorCode }),
     )
     return { throttleTimeMs: 0, groups }
@@ -61,7 +67,8 @@ async function fetchSingle(
   const { apiVersion } = context
   const requested = request.topics?.map((topic) => ({ topicId: ZERO_UUID, ...topic })) ?? null
   try {
-    const { topics, errorCode } = await fetchGroup(context, request, request.groupId, requested)
+    const fetched = await fetchGroup(context, request, request.groupId, requested)
+    const { topics, errorCode } = new RepeatedMetadata().checked(fetched)
     const shown = apiVersion === 0 ? topics.map(absentUnknown) : topics
     return { throttleTimeMs: 0, topics: shown, errorCode }
   } catch (error) {

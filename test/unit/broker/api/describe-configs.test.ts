@@ -224,6 +224,23 @@ describe('DescribeConfigs', () => {
     expect(a?.configs).not.toBe(b?.configs)
   })
 
+  it('describes thousands of topics with their documentation', async () => {
+    const node = await startNode()
+    const names = Array.from({ length: 3_000 }, (_, index) => `t${index}`)
+    await node.controller.topics.createTopics(
+      names.map((name) => topic(name)),
+      now,
+    )
+    const response = await describeConfigs(callOn(node, 4), {
+      resources: names.map((name) => resource(TOPIC, name)),
+      includeSynonyms: true,
+      includeDocumentation: true,
+    })
+    if (typeof response === 'symbol') throw new Error('there is no answer')
+    const described = response.results.filter(({ configs }) => configs.length > 0)
+    expect(described.map(({ resourceName }) => resourceName)).toEqual(names)
+  })
+
   it('limits the answer to a request that repeats the same resource', async () => {
     const node = await withTopic()
     const response = await describeConfigs(callOn(node, 4), {
