@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { pushAll } from '../base/push-all.ts'
 import { type ActiveProducer, describeProducers } from './active-producers.ts'
 import { errorOfLeader } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
@@ -35,8 +36,9 @@ export async function findHangingTransactions(
     const some = partitions.slice(at, at + PARTITIONS_PER_REQUEST)
     const producers = await describeProducers(client, some, search.brokerId)
     const untilMs = client.world.clock.now() - search.idleMs
-    open.push(
-      ...producers.filter(
+    pushAll(
+      open,
+      producers.filter(
         ({ transactionStartOffset, lastTimestampMs }) =>
           transactionStartOffset !== undefined && lastTimestampMs < untilMs,
       ),

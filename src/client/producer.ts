@@ -1,5 +1,6 @@
 import { ErrorCode, type ProduceResponse } from '#protocol'
 import { getOrMake } from '../base/get-or-make.ts'
+import { pushAll } from '../base/push-all.ts'
 import { NetworkError } from '../env/env.ts'
 import { endOfTurn, pause } from '../env/pause.ts'
 import { buildBatch, type RecordToBuild, recordBytes } from '../records/build.ts'
@@ -377,7 +378,9 @@ export class Producer {
         this.#giveUp(queue, error)
       } else if (isTooLarge && batch.records.length > 1) {
         queue.maxRecords = Math.ceil(batch.records.length / 2)
-        queue.records.unshift(...batch.records)
+        const later = queue.records.splice(0)
+        pushAll(queue.records, batch.records)
+        pushAll(queue.records, later)
         queue.batch = undefined
       } else if (isRetriable(error) && ageMs < this.#client.settings.timeoutMs) {
         retried.push(queue)

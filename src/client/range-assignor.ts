@@ -1,3 +1,4 @@
+import { pushAll } from '../base/push-all.ts'
 import type { TopicPartition } from './topic-partition.ts'
 
 /**
@@ -16,7 +17,7 @@ export function assignRanges(
       const from = Math.ceil((index * partitions.length) / readers.length)
       const to = Math.ceil(((index + 1) * partitions.length) / readers.length)
       const own = partitions.slice(from, to).map((partition) => ({ topic, partition }))
-      assignment.get(memberId)?.push(...own)
+      pushAll(assignment.get(memberId) ?? [], own)
     }
   }
   return assignment

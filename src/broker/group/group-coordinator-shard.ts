@@ -1,4 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import { pushAll } from '../../base/push-all.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock, Random } from '../../env/env.ts'
 import type { CoordinatorShard, Decision, ShardHost } from '../coordinator/coordinator-shard.ts'
@@ -532,7 +533,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     const { records, areAll } = this.offsets.expired(group, expiry)
     const isAwaited = group.type === 'classic' && group.pendingCount > 0
     const isUnused = group.state === 'Empty' && !isAwaited
-    if (areAll && isUnused) records.push(...this.#tombstones(group))
+    if (areAll && isUnused) pushAll(records, this.#tombstones(group))
     return records
   }
 

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import type { MetadataRecord } from '#protocol'
+import { pushAll } from '../../base/push-all.ts'
 import type { Clock, Disk, Logger } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import { buildBatch, type RecordToBuild } from '../../records/build.ts'
@@ -170,7 +171,7 @@ function contentOf(bytes: Buffer, id: SnapshotId): SnapshotContent {
     nextOffset = batch.endOffset
     // If Kafka formatted the directory, the snapshot of the empty log has records in its own
     // format.
-    if (id.endOffset > 0) all.push(...batch.records())
+    if (id.endOffset > 0) pushAll(all, batch.records())
   }
   if (!isWhole) throw new MetadataLogError(`${name} is damaged: its end is missing`)
   return { records: all, voters }

@@ -78,7 +78,7 @@ export class IsrChanges {
       const altered = await this.#send(changes)
       if (this.#stopped) return
       if (altered === undefined) {
-        this.#waiting.unshift(...changes)
+        this.#waiting = [...changes, ...this.#waiting]
         await pause(this.#options.clock, retryMs)
         retryMs = Math.min(2 * retryMs, MAX_RETRY_MS)
         continue

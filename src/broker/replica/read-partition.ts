@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { pushAll } from '../../base/push-all.ts'
 import type { LogSlice } from '../log/log.ts'
 import { readMessages } from './down-conversion.ts'
 import type { FetchOptions } from './fetch-options.ts'
@@ -217,7 +218,7 @@ async function readOn(
   try {
     let slice = await first
     for (;;) {
-      chunks.push(...slice.chunks)
+      pushAll(chunks, slice.chunks)
       sizeBytes += slice.sizeBytes
       fetch.countRead(slice.sizeBytes)
       nextOffset = slice.nextOffset

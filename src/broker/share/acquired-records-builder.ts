@@ -1,4 +1,5 @@
 import { bigBuffers } from '../../base/big-buffers.ts'
+import { pushAll } from '../../base/push-all.ts'
 import type { AcquiredRange } from './delivery.ts'
 import type { Acquisition } from './in-flight.ts'
 
@@ -37,7 +38,7 @@ export class AcquiredRecordsBuilder implements Taken {
   /** Adds the batch at [start, end), unless the member has acquired nothing of it. */
   add(acquired: readonly AcquiredRange[], start: number, end: number): void {
     if (acquired.length === 0) return
-    this.acquired.push(...acquired)
+    pushAll(this.acquired, acquired)
     this.sizeBytes += end - start
     if (start !== this.#to) {
       this.#cut()

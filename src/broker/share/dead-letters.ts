@@ -1,5 +1,6 @@
 import { ErrorCode, isRetriable, KafkaError } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
+import { pushAll } from '../../base/push-all.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { GroupConfig } from '../../config/group-config.ts'
 import { type Clock, type Logger, NetworkError } from '../../env/env.ts'
@@ -236,7 +237,7 @@ async function lettersOf(
     const slice = await source.log.read(firstOffset, READ_BYTES, upTo, true)
     for (const chunk of slice.chunks) {
       const ranges = from(left, baseOffsetOf(chunk, 0))
-      letters.push(...lettersIn(chunk, { ...dead, ranges }, isCopied))
+      pushAll(letters, lettersIn(chunk, { ...dead, ranges }, isCopied))
     }
     bigBuffers.releaseAll(slice.chunks)
     left = from(left, slice.sizeBytes === 0 ? upTo : slice.nextOffset)

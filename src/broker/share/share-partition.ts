@@ -1,5 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
+import { pushAll } from '../../base/push-all.ts'
 import type { GroupConfig } from '../../config/group-config.ts'
 import { parseOffsetReset } from '../../config/offset-reset.ts'
 import type { Clock, Logger, Timer } from '../../env/env.ts'
@@ -373,7 +374,7 @@ export class SharePartition {
    * log, and a write.
    */
   #bury(records: InFlight): void {
-    this.#dead.push(...records.takeDead())
+    pushAll(this.#dead, records.takeDead())
     if (this.#burial !== undefined || this.#dead.length === 0) return
     const ranges = this.#dead.splice(0, RANGES_PER_BURIAL)
     ranges.sort((left, right) => left.firstOffset - right.firstOffset)

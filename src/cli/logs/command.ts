@@ -1,5 +1,6 @@
 import { dirname, resolve } from 'node:path'
 import { escapeControlsInLines } from '../../base/escape-controls.ts'
+import { pushAll } from '../../base/push-all.ts'
 import { partitionFoldersAt } from '../../broker/log/inspection/partition-folders.ts'
 import {
   type PartitionReport,
@@ -131,7 +132,7 @@ async function repair(
       for (const { file, text, isDone } of done) {
         await out.line(`  ${isDone ? 'done' : 'LEFT'}  ${file}: ${text}`)
       }
-      for (const each of done) repairs.push(each)
+      pushAll(repairs, done)
     }
   } finally {
     for (const lock of locks) lock.release()

@@ -1,4 +1,5 @@
 import type { ApiName, RequestDrafts } from '#protocol'
+import { pushAll } from '../../base/push-all.ts'
 import { NetworkError } from '../../env/env.ts'
 import { BrokerConnection } from '../broker-connection.ts'
 import { BrokerError } from '../broker-error.ts'
@@ -52,7 +53,10 @@ export async function replayed(
         (await BrokerConnection.open(client.world, endpoint, settings))
       connections.set(connectionId, connection)
       const responded = repeated(connection, recorded, ids).then((fields) => {
-        found.push(...fields.map((field) => ({ number: index + 1, clientId, api, ...field })))
+        pushAll(
+          found,
+          fields.map((field) => ({ number: index + 1, clientId, api, ...field })),
+        )
       })
       if (durationMs !== undefined) underWay.push({ endMs: startMs + durationMs, responded })
     }

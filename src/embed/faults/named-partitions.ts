@@ -1,4 +1,5 @@
 import { ZERO_UUID } from '#protocol'
+import { pushAll } from '../../base/push-all.ts'
 import type { ClusterImage } from '../../broker/metadata/image.ts'
 
 export interface NamedPartition {
@@ -23,7 +24,11 @@ function collect(message: unknown, image: ClusterImage, found: NamedPartition[])
     for (const element of arrayIn(message, list)) {
       const topic = topicOf(element, image)
       if (topic === undefined) collect(element, image, found)
-      else found.push(...partitionsOf(element).map((partition) => ({ topic, partition })))
+      else
+        pushAll(
+          found,
+          partitionsOf(element).map((partition) => ({ topic, partition })),
+        )
     }
   }
 }

@@ -151,7 +151,7 @@ async function readRanges(
 ): Promise<{ matching: ReceivedRecord[]; scanned: number; bytes: number }> {
   const ends = new Map(ranges.map(({ partition, end }) => [partition, end]))
   const endOf = (partition: number) => ends.get(partition) ?? 0
-  const longest = Math.max(...ranges.map(({ start, end }) => end - start))
+  const longest = ranges.reduce((most, { start, end }) => Math.max(most, end - start), -Infinity)
   const partitionMaxBytes = Math.min(longest * FETCHED_BYTES_PER_RECORD, MAX_FETCHED_BYTES)
   const reader = new Reader(client, {
     reset: 'earliest',

@@ -21,7 +21,7 @@ export class CleanedSegment {
   ) {
     const [first] = old
     if (first === undefined) throw new RangeError('there is something to clean')
-    const createdMs = Math.max(...old.map((segment) => segment.createdMs))
+    const createdMs = old.reduce((latest, { createdMs }) => Math.max(latest, createdMs), -Infinity)
     const segment = new Segment(first.directory, first.baseOffset, createdMs)
     segment.stage = CLEANED_SUFFIX
     segment.sealed = true

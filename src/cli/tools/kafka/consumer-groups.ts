@@ -1,4 +1,5 @@
 import { ErrorCode, errorName } from '#protocol'
+import { pushAll } from '../../../base/push-all.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import { commitOffsets, committedOffsets } from '../../../client/committed-offsets.ts'
 import {
@@ -310,7 +311,7 @@ async function forgetOffsets(
   const partitions: TopicPartition[] = []
   for (const word of words) {
     try {
-      partitions.push(...(await partitionsOf(client, [word])))
+      pushAll(partitions, await partitionsOf(client, [word]))
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
       statuses.push({ topic: word, partition: MISSING, refusal: error })
@@ -326,7 +327,7 @@ async function forgetOffsets(
       ? `Request succeeded for deleting offsets from group ${groupId}.`
       : `\nError: ${reasonOf(failure)}`,
   )
-  statuses.push(...results)
+  pushAll(statuses, results)
   const columns: Column<(typeof statuses)[number]>[] = [
     { title: 'TOPIC', width: 15, cell: ({ topic }) => topic },
     { title: 'PARTITION', width: 10, cell: ({ partition }) => partition },

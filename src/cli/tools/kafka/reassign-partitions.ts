@@ -129,7 +129,7 @@ async function generate(
   const current = described.flatMap(({ name: topic, partitions }) =>
     partitions.map(({ partition, replicas }) => ({ topic, partition, replicas })),
   )
-  const largest = Math.max(0, ...current.map(({ replicas }) => replicas.length))
+  const largest = current.reduce((most, { replicas }) => Math.max(most, replicas.length), 0)
   if (largest > brokers.length) {
     throw new ToolFailure(
       `Replication factor: ${largest} larger than available brokers: ${brokers.length}.`,
