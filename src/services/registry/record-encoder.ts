@@ -6,6 +6,7 @@ import { parseSchema } from './parse-schema.ts'
 import { SchemaLog } from './schema-log.ts'
 import { SCHEMAS_TOPIC } from './schemas-topic.ts'
 import { StoredSchemas } from './stored-schemas.ts'
+import { qualified } from './subjects.ts'
 
 /** Confluent's wire format: a zero byte, the id of the schema, the data. */
 const DATA_START = 5
@@ -41,12 +42,8 @@ export class RecordEncoder {
   ): Promise<RecordEncoder> {
     const stored = new StoredSchemas()
     await new SchemaLog({ client, topic: SCHEMAS_TOPIC, state: stored }).catchUp()
-    const latestOf = (name: string) =>
-      stored
-        .versionsOf(name)
-        .filter(({ deleted }) => !deleted)
-        .at(-1)
-    const latest = latestOf(subject)
+    const latestOf = (name: string) => stored.versionsOf(name, false).at(-1)
+    const latest = latestOf(stored.aliased(qualified(subject)))
     if (latest === undefined) {
       const subjects = stored.subjects.filter((name) => latestOf(name) !== undefined)
       const hint = subjects.includes(`${subject}-value`)

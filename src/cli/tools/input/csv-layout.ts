@@ -139,8 +139,8 @@ function readingOf(
 }
 
 /**
- * A header below other text is wider than all of it. That text has one field a line, or ends with a
- * blank line: anything else may be a header that lacks a name.
+ * A header below other text is wider than all of it. That text has one field a line or ends with a
+ * blank line, or the header has numbers below it: anything else may be a header that lacks a name.
  */
 function headerIndex(rows: readonly CsvRow[], followsBlank: (row: CsvRow) => boolean): number {
   let found = 0
@@ -148,7 +148,12 @@ function headerIndex(rows: readonly CsvRow[], followsBlank: (row: CsvRow) => boo
   for (const [at, row] of rows.entries()) {
     const isWider = at > 0 && widthOf(row) > widest
     // The search goes on: details such as `Author,Ann` may stand between title and header.
-    if (isWider && (followsBlank(row) || widest === 1) && isNames(row)) found = at
+    if (
+      isWider &&
+      isNames(row) &&
+      (followsBlank(row) || widest === 1 || headsNumbers(rows.slice(at), 0))
+    )
+      found = at
     widest = Math.max(widest, widthOf(row))
   }
   return found
@@ -170,10 +175,25 @@ function doubtAbout(
     )
   }
   const isSetOff = followsBlank(header) || (rows[at - 1]?.cells.length ?? 0) > 1
-  const isList = at > 0 && !isSetOff && widthOf(header) < 3 && !headsNumbers(rows, at)
-  const other = isList
-    ? rows[0]
+  // One column of texts like `Doe, Jane`.
+  const isList =
+    at > 0 &&
+    !isSetOff &&
+    header.cells.length === 2 &&
+    header.cells[1]?.startsWith(' ') === true &&
+    !headsNumbers(rows, at)
+  const [first, second] = below
+  const isUnderTitle =
+    header.cells.length === 1 &&
+    first !== undefined &&
+    followsBlank(first) &&
+    isNames(first) &&
+    second !== undefined &&
+    !followsBlank(second)
+  const later = isUnderTitle
+    ? first
     : below.find((row, index) => followsBlank(row) && headsNumbers(rows, at + 1 + index))
+  const other = isList ? rows[0] : later
   if (other === undefined) return undefined
   const [upper, lower] = isList ? [other, header] : [header, other]
   return (

@@ -90,6 +90,9 @@ class Table {
 
   end(): void {
     const { note } = this.#options
+    if (this.#columns !== undefined && this.#last === undefined) {
+      note(`line ${this.#headerLine} is the header, and no row is below it`)
+    }
     if (this.#repeatedHeaders > 0) {
       note(`skipped ${counted(this.#repeatedHeaders, 'line')} with the header again`)
     }

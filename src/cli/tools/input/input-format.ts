@@ -53,6 +53,12 @@ export function refuseArrayAsLines(head: string): void {
   )
 }
 
+/** Throws `ToolFailure` for JSON with the name of a table: its first line would be the header. */
+export function refuseJsonAsTable(head: string): void {
+  if (!/^\s*(\[\s*)?\{\s*"/.test(head)) return
+  throw new ToolFailure('the input looks like JSON; name it with --format json or --format csv')
+}
+
 function firstLineOf(text: string): string {
   return text.split(/[\r\n]/, 1)[0] ?? ''
 }

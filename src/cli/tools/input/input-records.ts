@@ -9,6 +9,7 @@ import {
   type InputFormat,
   isArrayOfRecords,
   refuseArrayAsLines,
+  refuseJsonAsTable,
   tellsFormat,
 } from './input-format.ts'
 import { bytesOfJson, membersOf } from './json-members.ts'
@@ -64,6 +65,7 @@ export async function* inputRecords(
     const isArray = options.hasRecords || format === 'json'
     values = jsonValues(chunks, isSure ? isArray : isArrayOfRecords(head, format))
   } else {
+    if (!isSure) refuseJsonAsTable(head)
     const { csvObjects } = await import('./csv-objects.ts')
     const likelyDelimiter = format === 'tsv' ? '\t' : undefined
     values = csvObjects(chunks, { ...options.csv, likelyDelimiter, note: options.note })

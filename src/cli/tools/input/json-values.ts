@@ -65,7 +65,7 @@ class Splitter {
   /** The value in progress, as far as earlier chunks had it. */
   #text: string | undefined
   #firstLine = 1
-  /** A number, string or word outside an array is all of its line: `12 apples` is not two values. */
+  /** A number, string or word outside an array fills its line: `12 apples` is not two values. */
   #isWholeLine = false
   #depth = 0
   #isInString = false
@@ -117,7 +117,7 @@ class Splitter {
       )
     }
     if (expected === 'first' && character === '[') this.#expected = 'first element'
-    // Also after a comma: editors leave one behind the last element, and it can mean nothing else.
+    // Also after a comma, which editors leave behind the last element.
     else if (character === ']' && expected !== 'first' && expected !== 'value') {
       this.#expected = 'nothing'
     } else if (expected === 'comma' && character === ',') this.#expected = 'element'

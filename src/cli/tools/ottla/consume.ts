@@ -124,7 +124,7 @@ export const command: Noun = {
 
 async function decoded(record: ReceivedRecord, decoder: RecordDecoder): Promise<ReceivedRecord> {
   const asJson = async (bytes: Buffer | null) => {
-    const json = bytes === null ? undefined : await decoder.toJson(bytes)
+    const json = bytes === null ? undefined : await decoder.toJson(bytes, { topic: record.topic })
     return json === undefined ? bytes : Buffer.from(json)
   }
   return { ...record, key: await asJson(record.key), value: await asJson(record.value) }

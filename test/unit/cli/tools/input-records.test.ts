@@ -142,6 +142,13 @@ describe('tables', () => {
     })
   })
 
+  it.each([
+    ['Customers\nname,city\nAnn,Rome\n', '{"name":"Ann","city":"Rome"}'],
+    ['Report;;\nMade;2026-01-31;\nid;a;b\n1;x;y\n', '{"id":"1","a":"x","b":"y"}'],
+  ])('have their header right below other text: %j', async (text, value) => {
+    expect((await read('t.csv', text)).values).toEqual([value])
+  })
+
   it('keep text as it is', async () => {
     const { values } = await read('t.csv', '__proto__,2nd,c\n5" disk, x ,"Big" Joe\n')
     expect(values).toEqual(['{"__proto__":"5\\" disk","2nd":" x ","c":"\\"Big\\" Joe"}'])
@@ -163,6 +170,8 @@ describe('tables', () => {
       '--skip-lines 1',
       '{"x":"1","y":"2","z":"3"}',
     ],
+    ['People\n\nname\nAnn\n', 'may be line 1 or line 3', '--skip-lines 2', '{"name":"Ann"}'],
+    ['{"a":1}\n', 'looks like JSON', '--format json', '{"a":1}'],
     ['a,b,c\n1,2\n', 'line 2 has 2 fields', '--pad-rows', '{"a":"1","b":"2","c":""}'],
     [
       'a,b\n"x,1\n',

@@ -125,7 +125,9 @@ describe('ottla produce --schema', () => {
     await register('avro-value', 3, { schema: '"int"', deleted: true })
     await register('avro-key', 1, { schema: '"string"' })
     await told('produce avro --schema avro-value --key-field name --key-schema avro-key', table)
-    await told('produce avro --schema avro-value -J', '{"value":null}')
+    const alias = { key: { keytype: 'CONFIG', subject: 'other' }, value: { alias: 'avro-value' } }
+    await told('produce _schemas -J', JSON.stringify(alias))
+    await told('produce avro --schema other -J', '{"value":null}')
     expect(await all('avro', '-f %k{hex}|%v{hex},')).toBe(
       '0000000004085a6fc3ab|00000000028280808080808020085a6fc3ab,|,',
     )
