@@ -18,8 +18,11 @@ import { isClosed, isFalse, isWithin, ValueSets, type Values } from './json-sche
 
 /** A comparison that takes more steps is given up. */
 const MAX_STEPS = 3_000_000
+/** Of checks inside each other. Each takes a dozen calls on the stack. */
+const MAX_DEPTH = 250
 /** Of each part. Those of a part count again wherever it is referred to. */
 const MAX_PROBLEMS = 20
+const MAX_PROBLEM_LENGTH = 1_000
 const STEPS_PER_CHECK = 5
 const SINGLE_TYPES = [TYPE.null, TYPE.boolean, TYPE.string, NUMBERS, TYPE.array, TYPE.object]
 
@@ -29,9 +32,9 @@ const SINGLE_TYPES = [TYPE.null, TYPE.boolean, TYPE.string, NUMBERS, TYPE.array,
  * a required property with a default may be missing, since its deserializer fills that in.
  */
 export function problemsReading(reader: Schema, writer: Schema): Problems {
-  const sets = new ValueSets(new Steps(MAX_STEPS))
+  const sets = new ValueSets(new Steps(MAX_STEPS, MAX_DEPTH))
   try {
-    return new Comparison(sets).problems(reader, sets.of([writer]))
+    return new Comparison(sets).problems(reader, sets.of([writer])).map(shortened)
   } catch (error) {
     if (error instanceof TooComplex) return [`TOO_COMPLEX: the comparison ${error.message}`]
     throw error
@@ -86,15 +89,21 @@ class Comparison {
 
   #byCases(reader: Constraint, writer: Values): Problems {
     this.#sets.steps.take(STEPS_PER_CHECK)
-    const problems = this.#direct(reader, writer)
-    if (problems.length === 0) return problems
-    let hasCases = false
-    for (const each of writer.cases()) {
-      hasCases = true
+    const choice = writer.nextChoice()
+    if (choice === undefined) {
+      const problems = this.#direct(reader, writer)
+      return problems.length > 0 && reader !== this.#nothing && this.#isEmpty(writer)
+        ? []
+        : problems
+    }
+    // Without its cases, each alternative of the reader would be tried against all of the writer.
+    const needsCases = isChoice(reader) && isChoice(choice)
+    if (!needsCases && this.#direct(reader, writer).length === 0) return []
+    for (const each of writer.cases(choice)) {
       const found = this.#check(reader, each)
       if (found.length > 0) return found
     }
-    return hasCases || (reader !== this.#nothing && this.#isEmpty(writer)) ? [] : problems
+    return []
   }
 
   #direct(reader: Constraint, writer: Values): Problems {
@@ -180,9 +189,7 @@ class Comparison {
   }
 
   #alternatives(reader: Of<'anyOf' | 'oneOf'>, writer: Values): Problems {
-    const near = [...reader.schemas.entries()].filter(
-      ([, each]) => !writer.isPlainlyApartFrom(this.#sets.of([each])),
-    )
+    const near = writer.near(reader.schemas)
     const taking = near.find(([, each]) => this.#accepts(each, writer))
     if (taking !== undefined) {
       const rival =
@@ -279,12 +286,9 @@ class Comparison {
     const rest = values.without('not')
     const isMet = (each: Constraint) => values.has(each) || this.#check(each, rest).length === 0
     return denials.some(({ schemas, except }) =>
-      schemas.some((schema, index) => {
-        const denied = sets.of([schema])
-        return (
-          index !== except && !values.isPlainlyApartFrom(denied) && denied.constraints.every(isMet)
-        )
-      }),
+      values
+        .near(schemas)
+        .some(([index, schema]) => index !== except && sets.of([schema]).constraints.every(isMet)),
     )
   }
 }
@@ -343,6 +347,17 @@ function valueProblems(
 function problem({ keyword, at }: Constraint, change: string, detail?: string): string {
   const name = keyword.replace(/[A-Z]/g, '_$&').toUpperCase()
   return `${name}_${change} at ${at}/${keyword}${detail === undefined ? '' : `: ${detail}`}`
+}
+
+function isChoice({ kind }: Constraint): boolean {
+  return kind === 'anyOf' || kind === 'oneOf'
+}
+
+function shortened(problem: string): string {
+  const half = MAX_PROBLEM_LENGTH / 2
+  return problem.length > MAX_PROBLEM_LENGTH
+    ? `${problem.slice(0, half)}…${problem.slice(-half)}`
+    : problem
 }
 
 /** The first problems of all items, each once. */

@@ -1,3 +1,4 @@
+import { MAX_NESTED } from '../json.ts'
 import { parseDecimal } from './decimal.ts'
 import {
   type ExactJson,
@@ -7,11 +8,14 @@ import {
   MAX_NUMBER_LENGTH,
   parseExactJson,
 } from './exact-json.ts'
+import { Alternatives } from './json-schema-alternatives.ts'
 import { type Schema, schemasIn } from './json-schema-constraints.ts'
 import { Patterns } from './json-schema-patterns.ts'
 import { Steps, TooComplex } from './json-schema-steps.ts'
 import { Undecidable, Validator, type Violation, violationText } from './json-schema-validation.ts'
 
+/** For the deepest value, with a reference at each level. */
+const MAX_DEPTH = 2 * MAX_NESTED
 const FREE_STEPS = 3_000_000
 const STEPS_PER_CHARACTER = 20
 
@@ -19,6 +23,7 @@ const STEPS_PER_CHARACTER = 20
 export class JsonEncoder {
   readonly #schema: Schema
   readonly #patterns = new Patterns()
+  readonly #alternatives = new Alternatives()
   #shapes: readonly Schema[] | undefined
 
   constructor(schema: Schema) {
@@ -31,9 +36,9 @@ export class JsonEncoder {
    */
   encode(text: string): Buffer {
     const value = parseExactJson(text)
-    const steps = new Steps(FREE_STEPS + STEPS_PER_CHARACTER * text.length)
+    const steps = new Steps(FREE_STEPS + STEPS_PER_CHARACTER * text.length, MAX_DEPTH)
     try {
-      const validator = new Validator(this.#patterns, steps)
+      const validator = new Validator(this.#patterns, this.#alternatives, steps)
       if (!validator.violation(this.#schema, value)) return Buffer.from(text.replace(/^\ufeff/, ''))
       const converted = this.#converted(value, validator, steps)
       const left = validator.violation(this.#schema, converted)

@@ -71,6 +71,7 @@ class Parser {
     if (json === false) return { constraints: [{ kind: 'type', types: 0, ...source }] }
     const known = this.#found.get(json)?.[1]
     if (known !== undefined) return known
+    if (isExactObject(json) && Object.keys(json).length === 0) return ANYTHING
     const schema: Schema = { constraints: [] }
     this.#found.set(json, [place, schema])
     if (!isExactObject(json)) {

@@ -5,7 +5,7 @@ import type { Steps } from './json-schema-steps.ts'
 const STEPS_PER_INSTRUCTION = 20
 const STEPS_PER_CHARACTER = 20
 /** A Unicode class, or a range beyond ASCII, whose case may have to be folded. */
-const STEPS_PER_WIDE_CLASS = 5_000
+const STEPS_PER_WIDE_CLASS = 15_000
 const WIDE_CLASSES = /\\p|-(?:\\[xu]|[^\0-\x7f])/gi
 /** Matching takes at most the length of the text times the instructions, this many in a step. */
 const MATCHING_PER_STEP = 10

@@ -1,15 +1,15 @@
-/** References let schemas nest more deeply than their text. This is well within the stack. */
-const MAX_DEPTH = 600
-
 export class TooComplex extends Error {}
 
 /** Limits the work of one comparison or validation. Alternatives and references multiply it. */
 export class Steps {
   readonly #most: number
+  readonly #deepest: number
   #taken = 0
   #depth = 0
 
-  constructor(most: number) {
+  /** References let schemas nest more deeply than their text, so `deepest` protects the stack. */
+  constructor(most: number, deepest: number) {
+    this.#deepest = deepest
     this.#most = most
   }
 
@@ -19,7 +19,8 @@ export class Steps {
   }
 
   deeper<Result>(run: () => Result): Result {
-    if (this.#depth >= MAX_DEPTH) throw new TooComplex(`goes more than ${MAX_DEPTH} schemas deep`)
+    if (this.#depth >= this.#deepest)
+      throw new TooComplex(`goes more than ${this.#deepest} schemas deep`)
     this.#depth++
     try {
       return run()

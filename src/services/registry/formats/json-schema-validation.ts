@@ -6,7 +6,9 @@ import {
   isExactObject,
   isList,
   JsonNumber,
+  member,
 } from './exact-json.ts'
+import type { Alternatives, Discriminator } from './json-schema-alternatives.ts'
 import {
   type Constraint,
   type Of,
@@ -42,9 +44,11 @@ const CHARACTERS_PER_STEP = 20
  */
 export class Validator {
   readonly #patterns: Patterns
+  readonly #alternatives: Alternatives
   readonly #steps: Steps
 
-  constructor(patterns: Patterns, steps: Steps) {
+  constructor(patterns: Patterns, alternatives: Alternatives, steps: Steps) {
+    this.#alternatives = alternatives
     this.#patterns = patterns
     this.#steps = steps
   }
@@ -106,15 +110,17 @@ export class Validator {
           if (found !== undefined) return found
         }
         return true
-      case 'anyOf':
-        return evaluated
-          ? constraint.schemas.filter(fits).length > 0
-          : constraint.schemas.some(fits)
+      case 'anyOf': {
+        const schemas = this.#candidates(constraint.schemas, value).map(([, each]) => each)
+        return evaluated ? schemas.filter(fits).length > 0 : schemas.some(fits)
+      }
       case 'oneOf':
-        return constraint.schemas.filter(fits).length === 1
+        return (
+          this.#candidates(constraint.schemas, value).filter(([, each]) => fits(each)).length === 1
+        )
       case 'not':
-        return constraint.schemas.every(
-          (schema, index) => index === constraint.except || this.violation(schema, value),
+        return this.#candidates(constraint.schemas, value).every(
+          ([index, schema]) => index === constraint.except || this.violation(schema, value),
         )
       case 'if':
         return (
@@ -130,6 +136,14 @@ export class Validator {
         if (isList(value)) return this.#array(constraint, value, evaluated)
         return isExactObject(value) ? this.#object(constraint, value, evaluated) : true
     }
+  }
+
+  #candidates(schemas: readonly Schema[], value: ExactJson) {
+    const keysOf = (name: Discriminator) => {
+      const given = name === null ? value : isExactObject(value) ? member(value, name) : undefined
+      return given === undefined ? undefined : [this.#keyOf(given)]
+    }
+    return this.#alternatives.candidates(schemas, keysOf, this.#steps)
   }
 
   #array(

@@ -1,6 +1,7 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { compareDecimals, decimalOf, isInteger, magnitude, scaled, ZERO } from './decimal.ts'
 import type { ExactJson } from './exact-json.ts'
+import { Alternatives, type Discriminator, listedValues } from './json-schema-alternatives.ts'
 import {
   ALL_TYPES,
   type Bound,
@@ -29,6 +30,7 @@ const SIZED = [NUMBERS, TYPE.string, TYPE.array, TYPE.object]
 export class ValueSets {
   readonly steps: Steps
   readonly patterns = new Patterns()
+  readonly alternatives = new Alternatives()
   readonly validator: Validator
   readonly equality: Equality
   readonly #ids = new Map<Constraint, number>()
@@ -38,7 +40,7 @@ export class ValueSets {
 
   constructor(steps: Steps) {
     this.steps = steps
-    this.validator = new Validator(this.patterns, steps)
+    this.validator = new Validator(this.patterns, this.alternatives, steps)
     this.equality = new Equality(steps)
   }
 
@@ -102,7 +104,7 @@ export class Values {
   readonly #settled: readonly Constraint[]
   readonly #byKind = new Map<string, Constraint[]>()
   #bySignature: Map<number, Constraint[]> | undefined
-  #tags: ReadonlyMap<string, ReadonlyMap<string, ExactJson>> | undefined
+  #byDiscriminator: ReturnType<typeof listedValues> | undefined
 
   constructor(sets: ValueSets, constraints: readonly Constraint[], settled: readonly Constraint[]) {
     this.#sets = sets
@@ -156,20 +158,22 @@ export class Values {
     )
   }
 
-  /** Sets that together are this one, one for each of its next alternatives. */
-  *cases(): Generator<Values> {
-    const sets = this.#sets
+  /** Alternatives among its constraints of which none has been chosen. */
+  nextChoice(): Of<'anyOf' | 'oneOf' | 'if'> | undefined {
     const settled = new Set(this.#settled)
-    const next = [...this.all('anyOf'), ...this.all('oneOf'), ...this.all('if')].find(
+    return [...this.all('anyOf'), ...this.all('oneOf'), ...this.all('if')].find(
       (each) => !settled.has(each),
     )
-    if (next === undefined) return
+  }
+
+  /** Sets that together are this one, one for each of the alternatives. */
+  *cases(next: Of<'anyOf' | 'oneOf' | 'if'>): Generator<Values> {
+    const sets = this.#sets
     if (next.kind === 'if') {
       yield this.and([...next.condition.constraints, ...next.met.constraints], next)
       yield this.and([sets.noneOf(next, [next.condition]), ...next.unmet.constraints], next)
       return
     }
-    if (next.schemas.length === 0) yield this.and([sets.typed(0)], next)
     for (const [index, { constraints }] of next.schemas.entries()) {
       const others = next.kind === 'oneOf' ? [sets.noneOf(next, next.schemas, index)] : []
       yield this.and([...constraints, ...others], next)
@@ -209,32 +213,36 @@ export class Values {
     return tightest
   }
 
-  /** A quick test for the usual alternatives: of other types, or objects with another tag. */
-  isPlainlyApartFrom(other: Values): boolean {
+  /** A quick test for the usual alternatives: of other types, or objects with another discriminator. */
+  #isPlainlyApartFrom(other: Values): boolean {
     const { steps } = this.#sets
     steps.take(1)
     const types = this.types & other.types
     if (types !== TYPE.object) return types === 0
-    for (const [name, own] of this.#tagsOf()) {
-      const theirs = other.#tagsOf().get(name)
+    for (const [name, own] of this.#listedValues()) {
+      const theirs = other.#listedValues().get(name)
       steps.take(theirs ? own.size : 1)
-      const isThere = this.required.has(name) || other.required.has(name)
+      const isThere = name === null || this.required.has(name) || other.required.has(name)
       if (theirs && isThere && ![...own.keys()].some((key) => theirs.has(key))) return true
     }
     return false
   }
 
-  #tagsOf(): ReadonlyMap<string, ReadonlyMap<string, ExactJson>> {
-    this.#tags ??= new Map(
-      this.all('properties').flatMap(({ named }) =>
-        [...named].flatMap(([name, { constraints }]) =>
-          flattened(constraints, this.#sets.steps).flatMap((each) =>
-            each.kind === 'enum' ? [[name, each.values] as const] : [],
-          ),
-        ),
-      ),
-    )
-    return this.#tags
+  /** The alternatives that some of its values may fit, with their indexes. */
+  near(schemas: readonly Schema[]): readonly (readonly [index: number, schema: Schema])[] {
+    const { alternatives, steps } = this.#sets
+    const keysOf = (name: Discriminator) => {
+      const isThere = name === null || (this.types === TYPE.object && this.required.has(name))
+      return isThere ? this.#listedValues().get(name)?.keys() : undefined
+    }
+    return alternatives
+      .candidates(schemas, keysOf, steps)
+      .filter(([, each]) => !this.#isPlainlyApartFrom(this.#sets.of([each])))
+  }
+
+  #listedValues(): ReturnType<typeof listedValues> {
+    this.#byDiscriminator ??= listedValues(this.constraints, this.#sets.steps)
+    return this.#byDiscriminator
   }
 
   #impliedSizes(about: number, isUpper: boolean): readonly number[] {

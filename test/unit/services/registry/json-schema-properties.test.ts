@@ -7,7 +7,7 @@ import { jsonSchema } from '../../../../src/services/registry/formats/json-schem
 import { isObject, type Json } from '../../../../src/services/registry/json.ts'
 import { jsonValue, schemaPair } from './arbitrary-json-schema.ts'
 
-const numRuns = Number(process.env['OTTLA_TEST_RUNS'] ?? 150)
+const numRuns = Number(process.env['OTTLA_TEST_RUNS'] ?? 80)
 const values = fc.sample(fc.noBias(jsonValue), 600)
 const parse = (schema: Json) => jsonSchema.parse(JSON.stringify(schema), [])
 

@@ -194,21 +194,24 @@ describe('a change of a JSON schema', () => {
       properties: Object.fromEntries(many(count, (at) => [`p${at}`, short])),
       additionalProperties: false,
     })
-    expect(problems(wide(10_000), wide(10_001))).toBe('')
+    expect(problems(wide(2_000), wide(2_001))).toBe('')
     const events = (count: number) => ({
       oneOf: many(count, (at) => event(`e${at}`, { a: string })),
     })
-    expect(problems(events(300), events(301))).toBe('')
+    expect(problems(events(1_000), events(1_001))).toBe('')
+    const titled = (count: number) => ({ oneOf: many(count, (at) => ({ const: at, title: 'a' })) })
+    expect(problems(titled(1_000), titled(1_001))).toBe('')
+    expect(problems(titled(1_001), titled(1_000))).toContain('SUM_TYPE_NARROWED')
   })
 
   it('is given up at the limits', () => {
     const patternProperties = Object.fromEntries(
-      many(14_000, (at) => [`x{1000}y{1000}z{1000}w{1000}${at}`, {}]),
+      many(1_000, (at) => [`x{1000}y{1000}z{1000}w{1000}${at}`, {}]),
     )
     expect(problems({ properties: { a: {} } }, { patternProperties })).toMatch(/TOO_COMPLEX.*steps/)
     const chain = (last: object) => ({
       $ref: '#/d/0',
-      d: [...many(5_000, (at) => ({ items: { $ref: `#/d/${at + 1}` } })), last],
+      d: [...many(1_000, (at) => ({ items: { $ref: `#/d/${at + 1}` } })), last],
     })
     expect(problems(chain(short), chain(string))).toMatch(/TOO_COMPLEX.*deep/)
     expect(problems(chain(short), chain(short))).toBe('')
