@@ -3,6 +3,7 @@ import { image, olderImage } from '../containers/images.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { target } from '../servers/server.ts'
 import {
+  avroJars,
   chromium,
   clientJars,
   compatFolder,
@@ -434,6 +435,19 @@ export const suites: readonly Suite[] = [
     prepare() {
       if (target() !== 'ottla') throw new ToolchainMissing('Apache Kafka has no Schema Registry')
       return pythonProgram('schema-registry')
+    },
+  },
+  {
+    name: 'avro',
+    what: "the Schema Registry's verdicts beside those of Avro for Java",
+    limitMs: minutes(10),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      if (target() !== 'ottla') throw new ToolchainMissing('Apache Kafka has no Schema Registry')
+      requireProgram('java')
+      avroJars()
+      return typescript('avro/avro.ts')
     },
   },
   {

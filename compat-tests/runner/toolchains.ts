@@ -80,6 +80,15 @@ export function streamsJars(): string {
   )
 }
 
+export const avroVersion = '1.12.1'
+
+/** Jars of Avro for Java. */
+export function avroJars(): string {
+  return installOnce(`avro-${avroVersion}`, (folder) =>
+    copyJars('avro-pom.xml', folder, [`-Davro.version=${avroVersion}`]),
+  )
+}
+
 /** The compiler of Protocol Buffers. */
 export function protoc(): string {
   const version = '4.33.5'
