@@ -68,6 +68,8 @@ describe('control characters of clients', () => {
     'kafka-transactions --bootstrap-server SERVER list',
   ]
   const withRecords = [
+    'consume t --from start -n 1',
+    'consume t --from start -n 1 -f %k,%h',
     'kafka-console-consumer --bootstrap-server SERVER --topic t --from-beginning --max-messages 1',
   ]
 
@@ -78,10 +80,19 @@ describe('control characters of clients', () => {
     expect((await run(line, false)).stdout).toContain(RAW)
   })
 
-  it('keep their meaning in JSON on a terminal', async () => {
-    const { stdout } = await run('group list -o json', true)
+  it('do not include the colours of a format', async () => {
+    const { stdout } = await run('consume t --from start -n 1 -f \u001b[1m%v\\x1b[m', true)
+    expect(stdout).toBe(`\u001b[1m${ESCAPED}\u001b[m`)
+  })
+
+  it.each([
+    'group list -o json',
+    'consume t --from start -n 1 -o json',
+    'consume t --from start -n 1 -f rpk',
+  ])('keep their meaning in JSON on a terminal: %s', async (line) => {
+    const { stdout } = await run(line, true)
     expect(stdout).not.toMatch(OBEYED)
-    expect(JSON.parse(stdout)).toEqual(JSON.parse((await run('group list -o json', false)).stdout))
+    expect(JSON.parse(stdout)).toEqual(JSON.parse((await run(line, false)).stdout))
   })
 
   it('are escaped in errors, also when the output is a pipe', async () => {

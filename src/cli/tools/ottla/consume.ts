@@ -1,4 +1,5 @@
 import { errorText } from '../../../base/error-text.ts'
+import { escapeControlsInLines } from '../../../base/escape-controls.ts'
 import { Consumer, type ConsumerOptions } from '../../../client/consumer.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { Leaders } from '../../../client/leaders.ts'
@@ -11,7 +12,6 @@ import { RecordDecoder } from '../../../services/registry/record-decoder.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { momentOf } from '../moments.ts'
-import { printable } from '../printable.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { Noun } from './command.ts'
 import { recordToJson } from './json-record.ts'
@@ -62,7 +62,7 @@ export const command: Noun = {
         },
       },
       async run(client, options, { terminal, complain }) {
-        const print = printerOf(options)
+        const print = printerOf(options, terminal.isInteractive)
         // Programs get the exact bytes, unless they ask.
         const isDecoded = terminal.isInteractive || options.has('decode')
         const decoder = isDecoded ? new RecordDecoder(client) : undefined
@@ -110,7 +110,7 @@ export const command: Noun = {
               ? records
               : await Promise.all(records.map((record) => decoded(record, decoder)))
           const text = readable.map(print)
-          if (text.length > 0) terminal.write(printable(terminal, Buffer.concat(text)))
+          if (text.length > 0) terminal.write(Buffer.concat(text))
           for (const record of records) consumer.passed(record)
           if (ends !== undefined && consumer.hasPassed(ends)) break
         }
@@ -154,9 +154,12 @@ async function endsOf(
   }))
 }
 
-function printerOf(options: ParsedOptions): Printer {
-  if (options.one('output') === 'json') return (record) => Buffer.from(`${recordToJson(record)}\n`)
-  return recordPrinter(options.one('format') ?? '%v\\n')
+function printerOf(options: ParsedOptions, isTerminal: boolean): Printer {
+  const guarded = (print: Printer): Printer =>
+    isTerminal ? (record) => Buffer.from(escapeControlsInLines(print(record).toString())) : print
+  return options.one('output') === 'json'
+    ? guarded((record) => Buffer.from(`${recordToJson(record)}\n`))
+    : recordPrinter(options.one('format') ?? '%v\\n', guarded)
 }
 
 function partitionsOf(text: string | undefined): number[] | undefined {

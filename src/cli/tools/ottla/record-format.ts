@@ -5,13 +5,19 @@ export type Printer = (record: ReceivedRecord) => Buffer
 
 const PART = /(%[tkv]\{(?:hex|base64)\}|%d\{ms\}|%[tpokvhdsTKVH%]|\\[ntr\\]|\\x[\da-fA-F]{2})/
 
-/** Returns the printer for a format like those of kcat and rpk, or for the name of rpk's JSON. */
-export function recordPrinter(format: string): Printer {
-  if (format === 'rpk') return text((record) => `${JSON.stringify(asInRpk(record), null, 2)}\n`)
-  if (format === 'rpk-compact') return text((record) => `${JSON.stringify(asInRpk(record))}\n`)
-  const fields = format
-    .split(PART)
-    .map((part, at) => (at % 2 === 0 ? constant(Buffer.from(part)) : fieldOf(part)))
+/**
+ * Returns the printer for a format like those of kcat and rpk, or for the name of rpk's JSON. What
+ * comes from records passes through `guarded`, but not the format itself, which may have colours.
+ */
+export function recordPrinter(format: string, guarded: (printer: Printer) => Printer): Printer {
+  if (format === 'rpk' || format === 'rpk-compact') {
+    const indent = format === 'rpk' ? 2 : 0
+    return guarded(text((record) => `${JSON.stringify(asInRpk(record), null, indent)}\n`))
+  }
+  const fields = format.split(PART).map((part, at) => {
+    if (at % 2 === 0) return constant(Buffer.from(part))
+    return part.startsWith('%') ? guarded(fieldOf(part)) : fieldOf(part)
+  })
   return (record) => Buffer.concat(fields.map((field) => field(record)))
 }
 
