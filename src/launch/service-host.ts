@@ -11,7 +11,7 @@ import { type Standalone, standaloneContext } from './standalone.ts'
 import { SERVICES, type Service, type ServiceUrls } from './table.ts'
 
 // For the image's stand-alone registry, which has no other bundle.
-export { clientSettings } from '../client/client-settings.ts'
+export { registryOfVariables } from './registry-variables.ts'
 
 export interface RunningServices {
   readonly urls: ServiceUrls

@@ -5,11 +5,13 @@ import type { Setting } from '../config/config-error.ts'
 import type { Logger } from '../env/env.ts'
 import { MemoryDisk } from '../env/memory/memory-disk.ts'
 import { NodeClock } from '../env/node/clock.ts'
+import { readConfigFile } from '../env/node/config-file.ts'
 import { nodeHttp } from '../env/node/http.ts'
 import { NodeNetwork } from '../env/node/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
 import { quietLogger } from '../env/quiet-logger.ts'
 import { withoutSecurity } from '../http/listener-security.ts'
+import { ListenerTls } from '../security/listener-tls.ts'
 import type { ServiceContext } from '../services/service.ts'
 import type { Service } from './table.ts'
 
@@ -19,6 +21,8 @@ export interface Standalone {
   readonly host: string
   /** 0 for any free port. */
   readonly port: number
+  /** Whether the port has TLS, with the `ssl.…` keys of `settings`. */
+  readonly hasTls?: boolean
   /** Whoever reaches the port has the rights of this login. */
   readonly client: ClientSettings
   /** Further keys, such as `ottla.http.allowed.origins`. */
@@ -30,7 +34,7 @@ export interface Standalone {
 /** Throws `ConfigError`. */
 export function standaloneContext(
   { portKey }: Service,
-  { host, port, client, settings, failed }: Standalone,
+  { host, port, hasTls = false, client, settings, failed }: Standalone,
 ): Omit<ServiceContext, 'client' | 'startWorker'> & { readonly clients: KafkaClientOptions } {
   const logger: Logger = { ...quietLogger, error: (fields) => failed(Reflect.get(fields, 'err')) }
   const env = {
@@ -41,10 +45,15 @@ export function standaloneContext(
     http: nodeHttp,
     logger,
   }
+  const config = new BrokerConfig(settings, [{ key: portKey, value: String(port), source: 'port' }])
+  const tls = hasTls ? new ListenerTls(config, readConfigFile, 'https') : undefined
   return {
     env,
-    config: new BrokerConfig(settings, [{ key: portKey, value: String(port), source: 'port' }]),
-    security: () => withoutSecurity(host),
+    config,
+    security: () => ({
+      ...withoutSecurity(host),
+      open: async (listen) => listen(await tls?.settings()),
+    }),
     clients: { world: env, settings: client },
   }
 }

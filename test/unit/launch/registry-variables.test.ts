@@ -1,0 +1,85 @@
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { get } from 'node:https'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { startBroker } from '../../../src/embed/index.ts'
+import { registryOfVariables, startStandalone } from '../../../src/launch/service-host.ts'
+import { selfSigned } from '../../../src/security/self-signed.ts'
+
+function ofVariables(variables: Record<string, string>) {
+  const all = { KAFKASTORE_BOOTSTRAP_SERVERS: 'PLAINTEXT://127.0.0.1:1', ...variables }
+  const named = Object.entries(all).map(([name, value]) => [`SCHEMA_REGISTRY_${name}`, value])
+  return registryOfVariables(Object.fromEntries(named), '127.0.0.1')
+}
+
+async function started(variables: Record<string, string>) {
+  const broker = await startBroker()
+  onTestFinished(() => broker.close())
+  const { options } = await ofVariables({
+    KAFKASTORE_BOOTSTRAP_SERVERS: broker.bootstrapServers,
+    LISTENERS: 'http://0.0.0.0:0',
+    ...variables,
+  })
+  const running = await startStandalone('registry', { ...options, failed: expect.unreachable })
+  onTestFinished(() => running.close())
+  return { broker, url: running.urls.registry ?? '' }
+}
+
+describe("the variables of Confluent's registry", () => {
+  it('set the level, the topic and whether the mode may change', async () => {
+    const { broker, url } = await started({
+      SCHEMA_COMPATIBILITY_LEVEL: 'full_transitive',
+      KAFKASTORE_TOPIC: 'own-schemas',
+      KAFKASTORE_TOPIC_REPLICATION_FACTOR: '3',
+      MODE_MUTABILITY: 'false',
+    })
+    const call = async (method: string, path: string, body?: object) => {
+      const headers = { 'content-type': 'application/json' }
+      return (await fetch(url + path, { method, headers, body: JSON.stringify(body) })).json()
+    }
+    expect(await call('GET', '/config')).toMatchObject({ compatibilityLevel: 'FULL_TRANSITIVE' })
+    expect(await call('PUT', '/mode', { mode: 'IMPORT' })).toMatchObject({ error_code: 42205 })
+    const register = (schema: string) => call('POST', '/subjects/a/versions', { schema })
+    expect(await register('"int"')).toMatchObject({ id: 1 })
+    expect(await register('"long"')).toMatchObject({ error_code: 409 })
+    expect(await broker.records('own-schemas')).not.toEqual([])
+  })
+
+  it('give an https listener its key store', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'ottla-registry-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const { privateKey, certificate } = selfSigned(['127.0.0.1'], Date.now())
+    const store = join(folder, 'store.pem')
+    writeFileSync(store, `${privateKey}\n${certificate}`)
+    const { url } = await started({ LISTENERS: 'https://:0', SSL_KEYSTORE_LOCATION: store })
+    const [response] = await once(get(`${url}/subjects`, { ca: certificate }), 'response')
+    expect(response.resume().statusCode).toBe(200)
+  })
+
+  it('are named if they are not used', async () => {
+    const { unused } = await ofVariables({
+      HOST_NAME: 'registry',
+      HEAP_OPTS: '-Xmx1G',
+      PORT: 'tcp://10.0.0.1:8081',
+      LISTENERS: 'http://:1,http://:2',
+      LEADER_ELIGIBILITY: 'false',
+      KAFKASTORE_SSL_CIPHER_SUITES: 'x',
+    })
+    expect(unused).toEqual({
+      withoutEffect: [
+        'SCHEMA_REGISTRY_KAFKASTORE_SSL_CIPHER_SUITES',
+        'SCHEMA_REGISTRY_LEADER_ELIGIBILITY',
+        'http://:2 in SCHEMA_REGISTRY_LISTENERS',
+      ],
+      moot: ['SCHEMA_REGISTRY_HEAP_OPTS', 'SCHEMA_REGISTRY_HOST_NAME'],
+    })
+  })
+
+  it('do not start an open registry in place of one with passwords', async () => {
+    await expect(ofVariables({ AUTHENTICATION_METHOD: 'BASIC' })).rejects.toThrow(
+      /^environment variable SCHEMA_REGISTRY_AUTHENTICATION_METHOD: .* is not supported/,
+    )
+  })
+})
