@@ -47,6 +47,7 @@ RUN ln -s /opt/ottla/dist/main.js /usr/bin/ottla \
  && ln -s /usr/bin/entrypoint.sh /opt/bitnami/scripts/kafka/ \
  && ln -s /usr/bin/entrypoint.sh /opt/bitnami/scripts/kafka/run.sh \
  && ln -s /var/lib/kafka /var/lib/redpanda \
+ && ln -s /var/lib/kafka /kafka \
  && ln -s /var/lib/kafka/data /tmp/kraft-combined-logs \
  && writable="/opt/kafka /var/lib/kafka /var/lib/zookeeper /etc/kafka /etc/confluent /etc/redpanda /mnt/shared" \
  && chown -R node:root $writable \

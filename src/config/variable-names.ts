@@ -36,7 +36,7 @@ export function weightOf(name: string): keyof UnusedVariables | undefined {
   return OF_OTHERS.test(rest) ? undefined : 'withoutEffect'
 }
 
-/** Only the image runs these commands, and it removes the variables then. */
+/** The image removes those of these variables that it has run. */
 const COMMANDS = /^((HOSTNAME|PORT|RACK|BROKER_ID)_COMMAND|CUSTOM_INIT_SCRIPT)$/
 const OF_SCRIPTS = /^(ALLOW_PLAINTEXT_LISTENER|BITNAMI_DEBUG|JMX_PORT|LOG4J_.+)$/
 /**
@@ -47,7 +47,13 @@ const OF_OTHERS =
   /^(HOME|BROKERS?|BOOTSTRAP_SERVERS?|URL|(.+_)?(SERVICE_(HOST|PORT).*|PORT(_\d+_.+)?))$/
 const MOOT = new RegExp(
   `^(${[
-    ...['VERSION', '(BASE|VOLUME|CONF|CERTS)_DIR', 'CONF_FILE', 'DAEMON_(USER|GROUP)', 'DEBUG'],
+    ...[
+      'VERSION',
+      '(BASE|VOLUME|CONF|MOUNTED_CONF|CERTS)_DIR',
+      'CONF_FILE',
+      'DAEMON_(USER|GROUP)',
+      'DEBUG',
+    ],
     ...['((HEAP|JVM_PERFORMANCE|GC_LOG)_)?OPTS', '(JMX|LOG4J|TOOLS_LOG4J|REST)_.+'],
     ...['ENABLE_KRAFT', 'KRAFT_VERSION', 'SKIP_KRAFT_STORAGE_INIT', 'ZOOKEEPER_(?!CONNECT$).+'],
   ].join('|')})$`,

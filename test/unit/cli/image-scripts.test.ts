@@ -1,0 +1,88 @@
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+
+/**
+ * Runs a script of the image with its absolute paths in a new folder. The programs that it starts
+ * print their arguments and the variables of the broker.
+ */
+function run(script: string, args: readonly string[], variables: Record<string, string> = {}) {
+  const root = mkdtempSync(join(tmpdir(), 'ottla-image-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  for (const folder of ['var/lib/kafka', 'etc/kafka/docker']) {
+    mkdirSync(join(root, folder), { recursive: true })
+  }
+  const write = (name: string, text: string) =>
+    writeFileSync(join(root, name), text, { mode: 0o755 })
+  for (const name of ['ottla', 'kafka-storage', 'etc/kafka/docker/launch']) {
+    write(name, '#!/bin/bash\necho "$(basename "$0") $*"\nenv | grep -E "^KAFKA_|_COMMAND="\n')
+  }
+  write('redpanda-ports', '#!/bin/bash\n')
+  write('etc/kafka/kafka.properties', '# defaults')
+  const text = readFileSync(new URL(`../../../deploy/docker/${script}`, import.meta.url), 'utf8')
+  write(
+    'script',
+    text.replace(/(?<=[ =<-])\/(?=(etc|var|mnt|opt|bitnami|docker-\S+)\/)/g, `${root}/`),
+  )
+  const env = { PATH: `${root}:${process.env['PATH']}`, ...variables }
+  const { status, stdout, stderr } = spawnSync('bash', [join(root, 'script'), ...args], {
+    env,
+    encoding: 'utf8',
+  })
+  return { status, lines: stdout.split('\n'), stdout, stderr }
+}
+
+describe('launch', () => {
+  it('runs the commands in variables', () => {
+    const { lines, stdout } = run('kafka/launch', [], {
+      HOSTNAME_COMMAND: 'echo a',
+      PORT_COMMAND: 'echo $((9000 + 94))',
+      KAFKA_NODE_ID_COMMAND: 'echo 4',
+      KAFKA_LISTENERS: 'PLAINTEXT://_{HOSTNAME_COMMAND}:_{PORT_COMMAND}',
+    })
+    expect(lines).toContain('KAFKA_LISTENERS=PLAINTEXT://a:9094')
+    expect(lines).toContain('KAFKA_CFG_NODE_ID=4')
+    expect(stdout).not.toContain('_COMMAND')
+  })
+
+  it('names a command that fails', () => {
+    expect(run('kafka/launch', [], { RACK_COMMAND: 'false' })).toMatchObject({
+      status: 1,
+      stderr: 'ottla: the command in RACK_COMMAND failed\n',
+    })
+  })
+
+  it('formats the storage for the initial controllers', () => {
+    const { stdout } = run('kafka/launch', [], {
+      KAFKA_CFG_PROCESS_ROLES: 'controller',
+      KAFKA_CLUSTER_ID: 'c',
+      KAFKA_INITIAL_CONTROLLERS: 'i',
+    })
+    expect(stdout).toMatch(/^kafka-storage format .* --cluster-id=c --initial-controllers=i\n/)
+  })
+})
+
+describe('rpk redpanda start', () => {
+  const start = (flags: string, variables = {}) =>
+    run('bin/rpk', ['redpanda', 'start', ...flags.split(' ')], variables)
+
+  it('obeys addresses and properties, and names the rest', () => {
+    const { lines, stdout, stderr } = start(
+      '--smp 1 --overprovisioned --kafka-addr in://:1 --kafka-addr=out://:2 --seeds a:1 --pandaproxy-addr :3 --set redpanda.default_topic_partitions=3 --set=redpanda.other=x',
+      { REDPANDA_ADVERTISE_KAFKA_ADDRESS: 'in://a:1', RP_BOOTSTRAP_USER: 'a:b' },
+    )
+    expect(lines).toContain('KAFKA_LISTENERS=in://:1,out://:2')
+    expect(lines).toContain('KAFKA_ADVERTISED_LISTENERS=in://a:1')
+    expect(lines).toContain('rpk: these are not needed: --smp --overprovisioned')
+    expect(stdout).toContain('--set num.partitions=3\n')
+    expect(stderr).toContain('--seeds has no effect')
+    expect(stderr).toContain('no effect: RP_BOOTSTRAP_USER --pandaproxy-addr redpanda.other\n')
+  })
+
+  it('does not start an open broker in place of one with passwords', () => {
+    const { status, stderr } = start('--set redpanda.enable_sasl=true')
+    expect([status, stderr]).toEqual([1, expect.stringContaining('redpanda.enable_sasl')])
+  })
+})
