@@ -14,7 +14,8 @@ export const startWorker: StartWorker = (script, { heapMegabytes, heard, failed 
   // Loaded on first use: most brokers never start a worker.
   const { spawn } = process.getBuiltinModule('node:child_process')
   // The loaders, debuggers and limits of a process that embeds the broker are not for this script.
-  const { NODE_OPTIONS: _, ...env } = process.env
+  // Nor are its certificates, which Node 20 would read at the start.
+  const { NODE_OPTIONS: _options, NODE_EXTRA_CA_CERTS: _certificates, ...env } = process.env
   const args = [`--max-old-space-size=${heapMegabytes}`, bundledScript(script)]
   const child = spawn(process.execPath, args, {
     env: { ...env, ELECTRON_RUN_AS_NODE: '1' },

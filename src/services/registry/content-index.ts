@@ -1,7 +1,6 @@
 import { unnumberedText } from './contract.ts'
 import type { SchemaType } from './formats/format.ts'
-import { hashOf, type Schema, type StoredSchema } from './schema.ts'
-import type { Fingerprints } from './schema-jobs.ts'
+import { type Fingerprints, hashOf, type Schema, type StoredSchema } from './schema.ts'
 import { SetIndex } from './set-index.ts'
 import { contextOf } from './subjects.ts'
 

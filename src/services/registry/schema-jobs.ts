@@ -1,12 +1,7 @@
 // What a worker for schemas is asked, and what it answers. All of it is plain data.
 import type { CompatibilityLevel } from './levels.ts'
+import type { Fingerprints } from './schema.ts'
 import type { SchemaSource } from './schema-source.ts'
-
-/** Hashes that are equal for schemas with the same canonical text, and the same normalized one. */
-export interface Fingerprints {
-  readonly text: string
-  readonly normalized: string
-}
 
 export interface Description {
   /** The canonical text, or the normalized one if that was asked for. */

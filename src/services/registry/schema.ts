@@ -22,6 +22,12 @@ export interface StoredSchema extends Schema {
   readonly deleted: boolean
 }
 
+/** Hashes that are equal for schemas with the same canonical text, and the same normalized one. */
+export interface Fingerprints {
+  readonly text: string
+  readonly normalized: string
+}
+
 /** A version number, or the latest that is not deleted. */
 export type VersionName = number | 'latest'
 
