@@ -1,5 +1,5 @@
 import { generateKeyPairSync, sign } from 'node:crypto'
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -114,6 +114,14 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       const run = ['run', '--data-dir', 'run', '--', process.execPath, project.main, 'produce', 't']
       expect((await project.start(...run, '-v', 'hello').end()).code).toBe(0)
       expect(await project.ottla('logs dump --records run/t-0')).toContain('hello')
+    },
+
+    async 'csv-parse.js'() {
+      const { address } = await serve()
+      writeFileSync(project.path('orders.csv'), 'id,item\n1,tea\n')
+      expect(await project.ottla(`produce orders orders.csv -b ${address}`)).toBe(
+        'sent 1 record to orders\n',
+      )
     },
 
     async 'tools.js'() {

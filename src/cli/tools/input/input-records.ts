@@ -71,6 +71,7 @@ export async function* inputRecords(
     values = csvObjects(chunks, { ...options.csv, likelyDelimiter, note: options.note })
   }
   let isChecked = isSure || format.endsWith('sv')
+  let hasNotedKey = false
   for await (const some of values) {
     yield mapped(some, (value) => {
       if (!isChecked && isConsumedRecord(value.text)) {
@@ -80,7 +81,14 @@ export async function* inputRecords(
         )
       }
       isChecked = true
-      return jsonRecord(value, options)
+      const record = jsonRecord(value, options)
+      if (record.key === null && options.keyField !== undefined && !hasNotedKey) {
+        hasNotedKey = true
+        options.note(
+          `line ${value.line} is the first without a key: its ${shown(options.keyField)} is empty`,
+        )
+      }
+      return record
     })
   }
 }

@@ -276,6 +276,7 @@ describe('JSON', () => {
     ])
     const nested = await read('- --key-field c.id', '{"c":{"id":9007199254740993}}\n{"c.id":null}')
     expect(nested.records.map(({ key }) => key)).toEqual(['9007199254740993', undefined])
+    expect(nested.notes).toEqual(['line 2 is the first without a key: its "c.id" is empty'])
   })
 
   it.each([
