@@ -56,7 +56,8 @@ function dates(text: string): string[] {
   const month =
     'January|February|March|April|May|June|July|August|September|October|November|December'
   const date = new RegExp(`\\b20\\d\\d-[01]\\d\\b(?!-\\d\\dT)|\\b(?:${month})\\s+20\\d\\d\\b`, 'g')
-  return prose.match(date) ?? []
+  // These are the names of two drafts of JSON Schema.
+  return (prose.match(date) ?? []).filter((each) => !['2019-09', '2020-12'].includes(each))
 }
 
 function inAllPages(find: (text: string, page: string) => string[]): string[] {

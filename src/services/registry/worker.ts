@@ -58,7 +58,8 @@ function described({ source, isNormalizing }: JobInput<'describe'>): Description
   const { parsed, flaw } = checked(source)
   const { text, normalized = text } = parsed
   // Comments do not distinguish Protobuf schemas.
-  const hash = (each: string) => hashOf(source.schemaType === 'PROTOBUF' ? protoTokens(each) : each)
+  const hash = (each: string) =>
+    hashOf(source.schemaType === 'PROTOBUF' ? protoTokens(each, source.references) : each)
   return {
     text: bounded(isNormalizing ? normalized : text),
     fingerprints: { text: hash(isNormalizing ? normalized : text), normalized: hash(normalized) },

@@ -63,6 +63,20 @@ describe('versions that another registry has stored', () => {
     expect(await lookUp('/subjects/b', descriptor)).toMatchObject({ id: 2 })
     expect(await lookUp('/subjects/b', `// Again.\n${text}`)).toMatchObject({ id: 1 })
   })
+
+  it('are found by their descriptor, with options that a reference declares', async () => {
+    const schemaType = 'PROTOBUF'
+    const options = `syntax = "proto3"; import "google/protobuf/descriptor.proto";
+      extend google.protobuf.FieldOptions { bool personal = 50101; }`
+    const text =
+      'syntax = "proto3"; import "o.proto"; message M { string a = 1 [(personal) = true]; }'
+    const references = [{ name: 'o.proto', subject: 'o', version: 1 }]
+    await send('POST', '/subjects/o/versions', { schemaType, schema: options })
+    await send('POST', '/subjects/a/versions', { schemaType, schema: text, references })
+    const { serialized } = formatOf(schemaType).parse(text, [{ name: 'o.proto', schema: options }])
+    const found = await send('POST', '/subjects/a', { schemaType, schema: serialized, references })
+    expect(found).toMatchObject({ id: 2 })
+  })
 })
 
 describe('limits', () => {
