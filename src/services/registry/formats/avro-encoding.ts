@@ -94,7 +94,7 @@ class Encoding {
       const given = member(json, field.name)
       const mismatch =
         given === undefined
-          ? this.#default(field.type, field.defaultValue)
+          ? this.#default(field.type, reading === 'complete' ? undefined : field.defaultValue)
           : this.value(field.type, given, reading)
       if (mismatch !== undefined) return inside(field.name, mismatch)
     }
@@ -114,7 +114,9 @@ class Encoding {
     this.#step(branches.length)
     const hasChoice = branches.filter(({ kind }) => kind !== 'null').length > 1
     const readings: Reading[] =
-      reading === 'converting' && (hasChoice || isBlank(json)) ? ['exact', reading] : [reading]
+      reading === 'converting' && (hasChoice || isBlank(json))
+        ? ['complete', 'exact', reading]
+        : [reading]
     let mismatches: Mismatch[] = []
     for (const each of readings) {
       mismatches = []

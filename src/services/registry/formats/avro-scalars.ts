@@ -4,10 +4,11 @@ import { type Decimal, isInteger, magnitude, parseDecimal, scaled } from './deci
 import { type ExactJson, JsonNumber } from './exact-json.ts'
 
 /**
- * How a value is read. `exact`: only as `avroToJson` writes it. `converting`: also from a string,
- * and rounded to a float. `default`: as in a schema, where logical types have no form of their own.
+ * How a value is read. `complete`: only as `avroToJson` writes it. `exact`: fields with a default
+ * may be missing. `converting`: also from a string, and rounded to a float. `default`: as in a
+ * schema, where logical types have no form of their own.
  */
-export type Reading = 'exact' | 'converting' | 'default'
+export type Reading = 'complete' | 'exact' | 'converting' | 'default'
 
 /** The bytes of a value, or else what the value should have been. */
 type Encoded = Buffer | string
@@ -87,7 +88,7 @@ function floating(kind: 'float' | 'double', text: string | undefined, reading: R
     // Another branch of a union may keep all digits.
     const isRounded =
       value !== Number(text) || (wholeOf(decimal) !== undefined && !Number.isSafeInteger(value))
-    if (reading === 'exact' && isRounded) return `a ${kind}`
+    if (isRounded && (reading === 'complete' || reading === 'exact')) return `a ${kind}`
   }
   const bytes = Buffer.alloc(kind === 'float' ? 4 : 8)
   if (kind === 'float') bytes.writeFloatLE(value)

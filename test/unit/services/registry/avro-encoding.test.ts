@@ -45,6 +45,7 @@ describe('JSON as Avro data', () => {
     [['null', 'string'], '""', '""'],
     [['null', 'string'], '" "', '" "'],
     [['float', 'double'], '0.1', '0.1'],
+    [[record('A', { name: 'x', type: 'int', default: 0 }), record('B')], '{}', '{}'],
     [['double', 'long'], '9007199254740993', '9007199254740993'],
     [money, '"12.5"', '12.50'],
     [logical('int', 'date'), '"1969-12-31"', '-1'],

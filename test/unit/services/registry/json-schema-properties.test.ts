@@ -26,10 +26,17 @@ describe.each([7, 2020] as const)(
   (draft) => {
     const options = { strict: false, allErrors: true, code: { optimize: false } }
     const ajv = draft === 7 ? new Ajv(options) : new Ajv2020(options)
-    // Ajv's tracking of what is evaluated throws and errs in alternatives and beside `contains`. For
-    // schemas with `unevaluated`, our validator stands in; json-schema.test.ts has examples for it.
+    // Ajv errs in what it counts as evaluated, skips `contains` for an array that is shorter than a
+    // tuple beside it, and throws at an empty enum. There our validator stands in, for which
+    // json-schema.test.ts has examples.
     ajv.opts.unevaluated = false
-    const isBeyondAjv = (schema: Json) => JSON.stringify(schema).includes('unevaluated')
+    const isBeyondAjv = (schema: Json) => {
+      const text = JSON.stringify(schema)
+      return (
+        /unevaluated|"enum":\[\]/.test(text) ||
+        (text.includes('"contains"') && /[iI]tems":\[/.test(text))
+      )
+    }
 
     /** Which of the values are valid. */
     function verdicts(schema: Json): readonly boolean[] {

@@ -303,6 +303,11 @@ describe('JSON for a JSON schema', () => {
     expect(() => encoded('[1,"a",2]', list)).toThrow('field [2]: it is not allowed')
   })
 
+  it('wants what an array must contain also if it is empty', () => {
+    expect(encoded('[]', { not: { items: [string], contains: string } })).toBe('[]')
+    expect(() => encoded('[]', { items: [string], contains: string })).toThrow('#/contains')
+  })
+
   it('says when it cannot check', () => {
     expect(() => encoded('"a"', { pattern: '(?!b)' })).toThrow(/cannot be checked.*lookaround/)
     expect(() => encoded('1', { not: { $ref: '#' } })).toThrow(/more than 600 schemas deep/)
