@@ -21,7 +21,10 @@ function run(script: string, args: readonly string[], variables: Record<string, 
   }
   write('redpanda-ports', '#!/bin/bash\n')
   write('etc/kafka/kafka.properties', '# defaults')
-  const text = readFileSync(new URL(`../../../deploy/docker/${script}`, import.meta.url), 'utf8')
+  const textOf = (path: string) =>
+    readFileSync(new URL(`../../../deploy/docker/${path}`, import.meta.url), 'utf8')
+  for (const name of ['rpk-admin', 'rpk-connection']) write(name, textOf(`bin/${name}`))
+  const text = textOf(script)
   write(
     'script',
     text.replace(/(?<=[ =<-])\/(?=(etc|var|mnt|opt|bitnami|docker-\S+)\/)/g, `${root}/`),
@@ -62,6 +65,23 @@ describe('launch', () => {
     })
     expect(stdout).toMatch(/^kafka-storage format .* --cluster-id=c --initial-controllers=i\n/)
   })
+})
+
+it.each([
+  [
+    'topic create a -p 3 --topic-config k=v -X brokers=b:1',
+    {},
+    'topic create a -p 3 --config k=v --brokers b:1',
+  ],
+  ['topic alter-config a --set k=v -d j', {}, 'topic alter a --config k=v --delete-config j'],
+  ['cluster status', { RPK_BROKERS: 'b:1' }, 'cluster info --brokers b:1'],
+  [
+    'group ls --user=u --password p',
+    {},
+    'group list -X security.protocol=SASL_PLAINTEXT -X sasl.username=u -X sasl.password=p -X sasl.mechanism=SCRAM-SHA-256',
+  ],
+])('rpk %s', (line, variables, translated) => {
+  expect(run('bin/rpk', line.split(' '), variables).lines[0]).toBe(`ottla ${translated}`)
 })
 
 describe('rpk redpanda start', () => {
