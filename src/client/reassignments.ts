@@ -30,8 +30,10 @@ const TIMEOUT_MS = 30_000
 export async function reassignPartitions(
   client: KafkaClient,
   moves: readonly Move[],
+  allowReplicationFactorChange = true,
 ): Promise<Moved[]> {
   const request = {
+    allowReplicationFactorChange,
     timeoutMs: TIMEOUT_MS,
     topics: byTopic(moves).map(([name, own]) => ({
       name,

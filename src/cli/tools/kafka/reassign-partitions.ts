@@ -55,6 +55,9 @@ export const command: KafkaTool = {
       argument: 'BYTES',
       doc: 'with --execute: the same between the log directories of a broker',
     },
+    'disallow-replication-factor-change': {
+      doc: 'with --execute: refuse to change the number of replicas of a partition',
+    },
     'preserve-throttles': { doc: 'with --verify or --cancel: keep the throttles' },
     'disable-rack-aware': { doc: 'accepted, but racks are never considered' },
     timeout: { argument: 'MS', doc: 'accepted, without effect' },
@@ -181,7 +184,7 @@ async function execute(
     await throttleMoves(client, new Set(placements.map(({ brokerId }) => brokerId)), moveRate)
     print(`The replica-alter-dir throttle limit was set to ${moveRate} B/s`)
   }
-  await carryOut(client, wanted)
+  await carryOut(client, wanted, !options.has('disallow-replication-factor-change'))
   const noun = wanted.length === 1 ? 'reassignment' : 'reassignments'
   print(`Successfully started partition ${noun} for ${named(wanted)}`)
   await startMoves(client, placements, context)
@@ -346,8 +349,12 @@ async function assignmentOf(
     .filter((each) => meant.has(partitionKey(each)))
 }
 
-async function carryOut(client: KafkaClient, moves: readonly Move[]): Promise<void> {
-  const results = await reassignPartitions(client, moves)
+async function carryOut(
+  client: KafkaClient,
+  moves: readonly Move[],
+  mayChangeFactor = true,
+): Promise<void> {
+  const results = await reassignPartitions(client, moves, mayChangeFactor)
   const failures = results.flatMap(({ refusal, ...partition }) =>
     refusal === undefined || refusal.code === ErrorCode.NO_REASSIGNMENT_IN_PROGRESS
       ? []

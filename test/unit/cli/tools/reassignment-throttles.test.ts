@@ -111,3 +111,12 @@ it('a replica that is named twice is refused before throttles are set', async ()
   for (const entity of ['--topic t', '--broker 1']) expect(await configured(entity)).toEqual([])
   expect([code, stdout]).toEqual([1, expect.stringContaining('t-0 has a broker twice')])
 }, 30_000)
+
+it('kafka-reassign-partitions can refuse to change the replication factor', async () => {
+  const { call, run, moveTo } = await twoBrokers()
+  await run('kafka-topics --create --topic t --replica-assignment 1')
+  const { code, stdout } = await call(
+    `${moveTo([1, 2])} -execute -disallow-replication-factor-change`,
+  )
+  expect([code, stdout]).toEqual([1, expect.stringMatching(/t-0: .*replicas from 1 to 2/)])
+})
