@@ -4,7 +4,7 @@ import { ConfigError, type Setting } from './config-error.ts'
 import type { BrokerKey } from './keys.ts'
 import { listenersOf, type NodeListener, nodeListeners, usesSasl, usesTls } from './listeners.ts'
 import { unquote } from './settings.ts'
-import { type UserPassword, userSettings } from './users.ts'
+import { MECHANISMS, type UserPassword, userSettings } from './users.ts'
 import { sourceOf, type VariableReader } from './variable-reader.ts'
 
 const CONFIG_FOLDER = '/opt/bitnami/kafka/config'
@@ -44,13 +44,14 @@ export function bitnamiListenerSettings(
   const settings = withTls.length === 0 ? [] : tlsSettings(variables, config, withTls)
   if (!listeners.some(({ securityProtocol }) => usesSasl(securityProtocol))) return settings
   const jaasFile = config.get('ottla.sasl.jaas.file') ?? mounted(variables, 'kafka_jaas.conf')
+  const hasJaas =
+    jaasFile !== undefined ||
+    config.isSet('sasl.jaas.config') ||
+    [...config.listenerValues.keys()].some((key) => key.endsWith('.sasl.jaas.config'))
+  if (hasJaas)
+    settings.push({ key: 'sasl.enabled.mechanisms', value: MECHANISMS, source: 'default' })
   if (jaasFile !== undefined) {
-    const value = 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512'
-    settings.push(
-      { key: 'ottla.sasl.jaas.file', value: jaasFile, source: jaasFile },
-      { key: 'sasl.enabled.mechanisms', value, source: jaasFile },
-    )
-    return settings
+    return [...settings, { key: 'ottla.sasl.jaas.file', value: jaasFile, source: jaasFile }]
   }
   // The image falls back on a password that everybody knows. A user that exists anyway is safer.
   const brokers = nodeUser(variables, 'KAFKA_INTER_BROKER', 'user') ?? clientUsers(variables)[0]

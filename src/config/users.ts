@@ -5,7 +5,8 @@ export interface UserPassword {
   readonly password: string
 }
 
-const MECHANISMS = 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512'
+/** Those with passwords. */
+export const MECHANISMS = 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512'
 
 /**
  * Returns the settings for these users, with all mechanisms that accept them. Throws `ConfigError`
