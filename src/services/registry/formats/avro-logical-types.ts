@@ -14,7 +14,6 @@ export interface TimeType {
   parse(text: string): bigint | undefined
 }
 
-const DAY_MS = 86_400_000
 const DATE = /^(\d{4})-(\d\d)-(\d\d)$/
 const TIME = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d)(?:[.,](\d{1,9}))?)?$/
 const TIMESTAMP = /^(.{10})(?:[T ]([\d:.,]{4,18}) ?(Z|UTC|[-+](?:[01]\d|2[0-3])(?::?[0-5]\d)?)?)?$/i
@@ -92,11 +91,18 @@ function offsetSeconds(zone: string): number {
   return (sign === '-' ? -60 : 60) * (Number(hours) * 60 + Number(minutes))
 }
 
+/** Since 1970, in the Gregorian calendar. */
 function daysOf(text: string): bigint | undefined {
-  const ms = DATE.test(text) ? Date.parse(text) : Number.NaN
-  // Date.parse takes the 30th of February for a day in March.
-  if (Number.isNaN(ms) || !new Date(ms).toISOString().startsWith(text)) return undefined
-  return BigInt(ms / DAY_MS)
+  const [, year = 0, month = 0, day = 0] = (DATE.exec(text) ?? []).map(Number)
+  const february = daysBefore(year + 1) - daysBefore(year) === 366 ? 29 : 28
+  const lengths = [31, february, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
+  if (day < 1 || day > (lengths[month - 1] ?? 0)) return undefined
+  const inYear = lengths.slice(0, month - 1).reduce((sum, each) => sum + each, day - 1)
+  return BigInt(daysBefore(year) - daysBefore(1970) + inYear)
+}
+
+function daysBefore(year: number): number {
+  return year * 365 + Math.ceil(year / 4) - Math.ceil(year / 100) + Math.ceil(year / 400)
 }
 
 /** Since midnight, in seconds with this many digits after the point. */

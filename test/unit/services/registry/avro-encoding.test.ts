@@ -71,6 +71,16 @@ describe('JSON as Avro data', () => {
     expect(again(schema, json)).toBe(read)
   })
 
+  it('counts days as the calendar does', () => {
+    const dayMs = 86_400_000
+    for (const year of ['0000', '1900', '1969', '2000', '2024', '2100', '9999']) {
+      for (const day of ['01-01', '02-28', '03-01', '12-31']) {
+        const days = Date.parse(`${year}-${day}`) / dayMs
+        expect(again(logical('int', 'date'), `"${year}-${day}"`)).toBe(String(days))
+      }
+    }
+  })
+
   const lines = { type: 'array', items: record('Line', { name: 'count', type: ['null', 'int'] }) }
   const order = record('Order', { name: 'lines', type: ['null', lines] })
   it.each([
