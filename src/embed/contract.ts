@@ -114,7 +114,7 @@ export interface StartBrokerOptions extends ServiceOptions {
    */
   readonly users?: readonly { readonly username: string; readonly password: string }[]
   /** Topics to create before `startBroker` resolves. */
-  readonly topics?: readonly NewTopic[]
+  readonly topics?: readonly (string | TopicSpec)[]
   /**
    * Groups with committed offsets, created before `startBroker` resolves. Their topics must be
    * among `topics`.
@@ -385,7 +385,7 @@ export interface StartClusterOptions extends ServiceOptions {
    * and is kept.
    */
   readonly storage?: 'memory' | { readonly dir: string }
-  readonly topics?: readonly NewTopic[]
+  readonly topics?: readonly (string | TopicSpec)[]
   /** Broker configuration for all nodes. */
   readonly properties?: Readonly<Record<string, string | number | boolean>>
   readonly logger?: LogLevel | BrokerLogger

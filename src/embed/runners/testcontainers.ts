@@ -9,14 +9,14 @@ import {
   Wait,
 } from 'testcontainers'
 import { warn } from '../../env/node/warning.ts'
-import type { NewTopic } from '../contract.ts'
+import type { NewTopic, TopicSpec } from '../contract.ts'
 import { warnOfOtherFields } from '../other-fields.ts'
 import { TEST_DEFAULTS } from '../test-defaults.ts'
 import { countIn, specOf } from '../topic-fields.ts'
 
 export interface OttlaContainerOptions {
   /** Topics to create before `start()` resolves. Only names and partition counts apply. */
-  readonly topics?: readonly NewTopic[]
+  readonly topics?: readonly (string | Pick<TopicSpec, 'name' | 'partitions' | 'numPartitions'>)[]
   /**
    * If given, clients must authenticate as one of these users, with SASL PLAIN, SCRAM-SHA-256 or
    * SCRAM-SHA-512.
