@@ -33,7 +33,9 @@ const TLS_KEYS: readonly BrokerKey[] = [
 /** What `clientSettings` reads. */
 const CLIENT_KEYS =
   /^(bootstrap\.servers|security\.protocol|sasl\.(mechanism|jaas\.config|username|password|oauthbearer\.token)|request\.timeout\.ms|default\.api\.timeout\.ms|ssl\.(endpoint\.identification\.algorithm|key\.password|keystore\.(location|password|key|certificate\.chain)|truststore\.(location|password|certificates)|(ca|key|certificate)\.(location|pem)))$/
-/** For Java, for its caches, and for the election of a leader, which these registries do without. */
+/**
+ * For Java, for its caches, and for the election of a leader, which these registries do without.
+ */
 const MOOT =
   /^((.+\.)?opts|(jmx|log4j|tools\.log4j|cub|kafkagroup|inter\.instance|schema\.registry\.inter\.instance|schema\.cache)\..+|debug|host\.(name|port)|(schema\.registry\.|kafkastore\.)?group\.id|kafkastore\.(connection\.url|init\.timeout\.ms)|(kafkastore\.)?ssl\.(key|trust)store\.type|access\.control\.allow\.(methods|headers))$/
 /** Kubernetes sets these for a service that is called schema-registry. */
@@ -54,11 +56,7 @@ export async function registryOfVariables(
 ): Promise<RegistryOfVariables> {
   const given = new GivenKeys(variables)
   const method = given.take('authentication.method')
-  if (method !== undefined && method.value.toUpperCase() !== 'NONE') {
-    const reason =
-      'is not supported, and the registry would be open to everybody; beside a broker it has passwords (ottla.schema.registry.listener)'
-    throw new ConfigError(method.key, method.value, reason, method.source)
-  }
+  const isOpenInstead = method !== undefined && method.value.toUpperCase() !== 'NONE'
   if (!given.has(`${STORE}bootstrap.servers`)) {
     const source = sourceOf(`${PREFIX}KAFKASTORE_BOOTSTRAP_SERVERS`)
     throw new ConfigError(
@@ -86,9 +84,12 @@ export async function registryOfVariables(
     jaasFile: jaasFileOf({ KAFKA_OPTS: variables[`${PREFIX}OPTS`] }) ?? jaasFileOf(variables),
   })
   const { withoutEffect, moot } = given.unused()
+  const open = isOpenInstead
+    ? [`${PREFIX}AUTHENTICATION_METHOD (the registry is open to everybody)`]
+    : []
   return {
     options: { host: isLoopback ? '127.0.0.1' : anyHost, port, hasTls, client, settings },
-    unused: { withoutEffect: [...withoutEffect, ...others], moot },
+    unused: { withoutEffect: [...open, ...withoutEffect, ...others], moot },
   }
 }
 

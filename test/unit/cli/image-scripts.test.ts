@@ -101,8 +101,11 @@ describe('rpk redpanda start', () => {
     expect(stderr).toContain('no effect: RP_BOOTSTRAP_USER --pandaproxy-addr redpanda.other\n')
   })
 
-  it('does not start an open broker in place of one with passwords', () => {
+  it('warns that the passwords of Redpanda protect nothing', () => {
     const { status, stderr } = start('--set redpanda.enable_sasl=true')
-    expect([status, stderr]).toEqual([1, expect.stringContaining('redpanda.enable_sasl')])
+    expect([status, stderr]).toEqual([
+      0,
+      expect.stringContaining('redpanda.enable_sasl protects nothing'),
+    ])
   })
 })

@@ -22,7 +22,10 @@ async function started(variables: Record<string, string>) {
     LISTENERS: 'http://0.0.0.0:0',
     ...variables,
   })
-  const running = await startStandalone('registry', { ...options, failed: expect.unreachable })
+  const running = await startStandalone('registry', {
+    ...options,
+    failed: (error) => expect.unreachable(String(error)),
+  })
   onTestFinished(() => running.close())
   return { broker, url: running.urls.registry ?? '' }
 }
@@ -77,9 +80,10 @@ describe("the variables of Confluent's registry", () => {
     })
   })
 
-  it('do not start an open registry in place of one with passwords', async () => {
-    await expect(ofVariables({ AUTHENTICATION_METHOD: 'BASIC' })).rejects.toThrow(
-      /^environment variable SCHEMA_REGISTRY_AUTHENTICATION_METHOD: .* is not supported/,
-    )
+  it('warn that a registry with passwords is open here', async () => {
+    const { unused } = await ofVariables({ AUTHENTICATION_METHOD: 'BASIC' })
+    expect(unused.withoutEffect).toEqual([
+      'SCHEMA_REGISTRY_AUTHENTICATION_METHOD (the registry is open to everybody)',
+    ])
   })
 })
