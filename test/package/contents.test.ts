@@ -188,9 +188,8 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       expect(decodeURIComponent(purl)).toBe(`pkg:npm/${name}@${version}`)
       expect(licenses).toContain(`${name} ${version}\n`)
     }
-    // Of the main bundle, of one apart, of a package in those, of the page, and the file that is
-    // copied.
-    const expected = ['pino', 'node-forge', 'fast-uri', 'preact', '@bokuweb/zstd-wasm']
+    // Of the main bundle, of one apart, of the worker, of the page, and the file that is copied.
+    const expected = ['pino', 'node-forge', '@bufbuild/protobuf', 'preact', '@bokuweb/zstd-wasm']
     expect(names).toEqual(expect.arrayContaining(expected))
   })
 })

@@ -92,17 +92,19 @@ function offsetSeconds(zone: string): number {
 }
 
 /** Since 1970, in the Gregorian calendar. */
+/** Since 1970, in the Gregorian calendar. Undefined for a day that does not exist. */
 function daysOf(text: string): bigint | undefined {
-  const [, year = 0, month = 0, day = 0] = (DATE.exec(text) ?? []).map(Number)
-  const february = daysBefore(year + 1) - daysBefore(year) === 366 ? 29 : 28
-  const lengths = [31, february, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
-  if (day < 1 || day > (lengths[month - 1] ?? 0)) return undefined
-  const inYear = lengths.slice(0, month - 1).reduce((sum, each) => sum + each, day - 1)
-  return BigInt(daysBefore(year) - daysBefore(1970) + inYear)
+  const [year, month = 0, day = 0] = DATE.exec(text)?.slice(1).map(Number) ?? []
+  if (year === undefined || month < 1 || month > 12 || day < 1) return undefined
+  const days = firstOfMonth(year, month) + day - 1
+  return days < firstOfMonth(year, month + 1) ? BigInt(days - firstOfMonth(1970, 1)) : undefined
 }
 
-function daysBefore(year: number): number {
-  return year * 365 + Math.ceil(year / 4) - Math.ceil(year / 100) + Math.ceil(year / 400)
+/** Counts days in years that begin in March, so that a leap day is the last of its year. */
+function firstOfMonth(year: number, month: number): number {
+  const years = month <= 2 ? year - 1 : year
+  const leapDays = Math.floor(years / 4) - Math.floor(years / 100) + Math.floor(years / 400)
+  return years * 365 + leapDays + Math.floor((153 * ((month + 9) % 12) + 2) / 5)
 }
 
 /** Since midnight, in seconds with this many digits after the point. */
