@@ -69,7 +69,9 @@ describe('a quorum of simulated nodes', { timeout: 0 }, () => {
           findings.push(String(error))
         }
       }
-      expect(findings[0]).toMatch(/INV-|committed|assert|one epoch/)
+      expect(findings[0]).toMatch(
+        /one-(leader|vote)-per-epoch|leader-completeness|log-matching|committed|assert|one epoch/,
+      )
     } finally {
       restore()
     }

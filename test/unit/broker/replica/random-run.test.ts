@@ -29,17 +29,17 @@ describe('random runs of replicas', () => {
 
   it('detects a high watermark that does not wait for the in-sync replicas', async () => {
     vi.spyOn(RemoteReplicas.prototype, 'committedUpTo').mockImplementation((own) => own)
-    expect(await findingOf()).toMatch(/INV-/)
+    expect(await findingOf()).toMatch(/in-sync-is-durable|acked-is-durable/)
   })
 
   it('detects followers that acknowledge records before they are durable', async () => {
     vi.spyOn(Partition.prototype, 'isDurable', 'get').mockReturnValue(true)
-    expect(await findingOf()).toMatch(/INV-/)
+    expect(await findingOf()).toMatch(/in-sync-is-durable|acked-is-durable/)
   })
 
   it('detects truncation to the high watermark instead of the leader epoch', async () => {
     vi.spyOn(Partition.prototype, 'follow').mockImplementation(followAndTruncate)
-    expect(await findingOf()).toMatch(/INV-/)
+    expect(await findingOf()).toMatch(/in-sync-is-durable|acked-is-durable/)
   })
 
   it('detects followers that keep records the leader does not have', async () => {
