@@ -1,13 +1,29 @@
 import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
-import { defineConfig } from 'vitest/config'
+import { defaultExclude, defineConfig } from 'vitest/config'
 
-export default defineConfig({
+/**
+ * Long simulations, models and walks through the manual. `npm run test:slow` runs them and `npm
+ * test` all others, so that it stays under five minutes. Without a mode, any file can be run by its
+ * name.
+ */
+const SLOW = [
+  'test/sim/{breakages,cluster,enumeration,quorum,simulate}.test.ts',
+  'test/cluster/*.test.ts',
+  'test/docs/{examples,getting-started}.test.ts',
+  'test/hostile/fuzz.test.ts',
+  'test/unit/broker/group/{properties,consumer-properties}.test.ts',
+  'test/unit/broker/quorum/raft-simulation.test.ts',
+  'test/unit/broker/replica/random-run.test.ts',
+]
+
+export default defineConfig(({ mode }) => ({
   root: fileURLToPath(new URL('..', import.meta.url)),
   // The page of the console, which only the bundle contains.
   assetsInclude: ['**/*.html'],
   test: {
-    include: ['test/**/*.test.ts'],
+    include: mode === 'slow' ? SLOW : ['test/**/*.test.ts'],
+    exclude: [...defaultExclude, ...(mode === 'quick' ? SLOW : [])],
     globalSetup: ['test/global-setup.ts'],
     setupFiles: ['test/setup.ts'],
     testTimeout: 60_000,
@@ -22,4 +38,4 @@ export default defineConfig({
     // Test files share compiled modules.
     experimental: { fsModuleCache: true },
   },
-})
+}))
