@@ -1,11 +1,8 @@
-import { execFileSync } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
 import { startCluster } from '../compat-tests/servers/cluster.ts'
 import type { Settings } from '../compat-tests/servers/server.ts'
 import { warmPageCache } from './measuring.ts'
 import { generate } from './processes.ts'
-
-const main = fileURLToPath(new URL('../dist/main.js', import.meta.url))
+import { createTopic, deleteTopic } from './topics.ts'
 
 /** One of the two compared brokers or clusters. */
 export interface Rival {
@@ -55,10 +52,6 @@ export async function startRivals(nodes = 1, extra: Settings = {}): Promise<[Riv
   }
 }
 
-export function createTopic({ address }: Rival, topic: string, partitions: number): void {
-  topicCommand(['create', topic, '-p', `${partitions}`, '-b', address])
-}
-
 /**
  * Writes identical batches to both brokers, with equal numbers per partition: the batches that a
  * client's producer builds depend on how fast its broker answers. Writes a fifth more than is read,
@@ -87,10 +80,6 @@ export async function intoFreshTopic(
   createTopic(broker, topic, partitions)
   warmPageCache(1.2 * megabytes)
   const rate = await produce(topic)
-  topicCommand(['delete', topic, '-b', broker.address])
+  deleteTopic(broker, topic)
   return rate
-}
-
-function topicCommand(args: readonly string[]): void {
-  execFileSync(process.execPath, [main, 'topic', ...args], { stdio: ['ignore', 'ignore', 'pipe'] })
 }

@@ -1,0 +1,115 @@
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { kafkaVersion, node24, nodeOf } from '../compat-tests/runner/toolchains.ts'
+import { BrokerProcess } from '../compat-tests/servers/broker-process.ts'
+import { kafkaProcess, propertiesText } from '../compat-tests/servers/kafka-process.ts'
+import { ottlaMain } from '../compat-tests/servers/ottla.ts'
+import { freePort } from '../compat-tests/servers/readiness.ts'
+import type { Settings } from '../compat-tests/servers/server.ts'
+import { temporaryFolder } from './measuring.ts'
+
+const CLUSTER_ID = 'T3R0bGFCZW5jaG1hcmtzMA'
+const HOST = '127.0.0.1'
+/** That of Kafka's start script. */
+const KAFKA_HEAP = '1G'
+
+/** A broker with its settings. */
+export interface Contender {
+  readonly name: string
+  readonly settings: Settings
+  /** Node, its flags and Ottla's program; undefined for Apache Kafka. */
+  readonly command?: readonly [string, ...string[]]
+}
+
+/**
+ * Parses `kafka`, `node20` or `node24`, followed by any of `KEY=VALUE` for the broker, `--FLAG` for
+ * Node, and `checkout=DIR` for another build of Ottla.
+ */
+export function parseContender(text: string): Contender {
+  const [kind = '', ...words] = text.trim().split(/\s+/)
+  const flags = words.filter((word) => word.startsWith('--'))
+  const pairs = words.filter((word) => !flags.includes(word)).map(keyAndValue)
+  const { checkout, ...settings } = Object.fromEntries(pairs)
+  if (kind === 'kafka') {
+    if (checkout !== undefined || flags.length > 0) throw new Error('kafka takes only settings')
+    return { name: [`Kafka ${kafkaVersion}`, ...words].join(' '), settings }
+  }
+  const node = nodeNamed(kind)
+  const main = checkout === undefined ? ottlaMain : resolve(checkout, 'dist/main.js')
+  if (!existsSync(main)) throw new Error(`${main} is missing: npm run build`)
+  // The broker's own working directory is removed at the end. A later flag overrides this one.
+  const profiles = flags.includes('--cpu-prof') ? [`--cpu-prof-dir=${process.cwd()}`] : []
+  return {
+    name: [`Ottla, Node ${kind.slice('node'.length)}`, ...words].join(' '),
+    settings,
+    command: [node, ...profiles, ...flags, main],
+  }
+}
+
+function keyAndValue(word: string): [string, string] {
+  const at = word.indexOf('=')
+  if (at < 1) throw new Error(`expected KEY=VALUE or --FLAG, not ${word}`)
+  return [word.slice(0, at), word.slice(at + 1)]
+}
+
+function nodeNamed(kind: string): string {
+  if (kind === `node${process.versions.node.split('.')[0]}`) return process.execPath
+  if (kind === 'node20') return nodeOf('20.20.2')
+  if (kind === 'node24') return node24().node
+  throw new Error(`a contender begins with kafka, node20 or node24, not with "${kind}"`)
+}
+
+/** The running nodes of a contender. */
+export interface Cluster {
+  readonly contender: Contender
+  readonly address: string
+  readonly nodes: readonly BrokerProcess[]
+  stop(): Promise<void>
+}
+
+/**
+ * Starts combined nodes with the same `server.properties` for Kafka and Ottla. The clusters of
+ * compat-tests do not serve here, because they have short timeouts and small heaps.
+ */
+export async function startContender(contender: Contender, count: number): Promise<Cluster> {
+  const home = temporaryFolder('contender')
+  process.once('exit', () => rmSync(home, { recursive: true, force: true }))
+  const places: { id: number; port: number; controller: string }[] = []
+  for (let id = 1; id <= count; id++) {
+    places.push({ id, port: await freePort(), controller: `${HOST}:${await freePort()}` })
+  }
+  const nodes = places.map(({ id, port, controller }) => {
+    const folder = join(home, `node-${id}`)
+    mkdirSync(folder)
+    const properties = {
+      'process.roles': 'broker,controller',
+      'node.id': `${id}`,
+      'controller.quorum.voters': places.map((one) => `${one.id}@${one.controller}`).join(','),
+      'controller.listener.names': 'CONTROLLER',
+      listeners: `PLAINTEXT://${HOST}:${port},CONTROLLER://${controller}`,
+      'log.dirs': join(folder, 'data'),
+      'default.replication.factor': `${count}`,
+      'offsets.topic.replication.factor': `${count}`,
+      // Only so that the topics of a row are gone before the next row begins.
+      'log.segment.delete.delay.ms': '100',
+      ...contender.settings,
+    }
+    if (contender.command === undefined) {
+      return kafkaProcess({ properties, port, folder, clusterId: CLUSTER_ID, heap: KAFKA_HEAP })
+    }
+    const config = join(folder, 'server.properties')
+    writeFileSync(config, propertiesText({ ...properties, 'ottla.cluster.id': CLUSTER_ID }))
+    const [command, ...options] = contender.command
+    return new BrokerProcess({
+      ...{ kind: 'ottla', command, arguments: [...options, 'serve', '--config', config] },
+      ...{ port, folder, dataDirectory: properties['log.dirs'] },
+    })
+  })
+  await Promise.all(nodes.map((node) => node.start()))
+  const stop = async () => {
+    // Node writes a profile only if it is not killed.
+    if (contender.command !== undefined) await Promise.all(nodes.map((node) => node.stop()))
+    await Promise.all(nodes.map((node) => node.dispose()))
+  }
+  return { contender, nodes, address: nodes.map(({ address }) => address).join(','), stop }
+}

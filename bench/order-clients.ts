@@ -1,0 +1,117 @@
+import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from 'node:child_process'
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { fileURLToPath } from 'node:url'
+import { run } from '../compat-tests/runner/command.ts'
+import { clientJars, kafkaVersion, requireProgram } from '../compat-tests/runner/toolchains.ts'
+import type { Settings } from '../compat-tests/servers/server.ts'
+import { temporaryFolder } from './measuring.ts'
+import { writeOrders } from './orders.ts'
+
+const source = (name: string) => fileURLToPath(new URL(`./clients/${name}`, import.meta.url))
+
+/** The programs in `clients/` say what each load does, and what its latency is. */
+export type Client =
+  | { readonly load: 'librdkafka'; readonly properties: Settings }
+  | { readonly load: 'produce' | 'group' | 'round-trips' }
+
+/** A client sends until it reaches either limit, and then waits for all acknowledgements. */
+export interface Target {
+  readonly address: string
+  readonly topic: string
+  readonly seconds: number
+  readonly maxRecords: number
+}
+
+export interface Sent {
+  readonly records: number
+  /** Sent before the clock starts. */
+  readonly unmeasuredRecords: number
+  /** Size of the keys and values, uncompressed. */
+  readonly bytes: number
+  readonly seconds: number
+  readonly p50Ms: number
+  readonly p99Ms: number
+  /** Number and total size of the Produce requests; only from librdkafka. */
+  readonly requests?: number
+  readonly requestBytes?: number
+}
+
+/** The clients that send orders. Each is compiled or started when it is first needed. */
+export class OrderClients {
+  readonly #folder = temporaryFolder('orders')
+  readonly #orders = join(this.#folder, 'orders')
+  #producer: string | undefined
+  #java: JavaProcess | undefined
+
+  constructor() {
+    process.once('exit', () => {
+      this.#java?.kill()
+      rmSync(this.#folder, { recursive: true, force: true })
+    })
+    writeOrders(this.#orders)
+  }
+
+  async send(client: Client, { address, topic, seconds, maxRecords }: Target): Promise<Sent> {
+    const limits = [`${seconds}`, `${maxRecords}`]
+    if (client.load !== 'librdkafka') {
+      if (!this.#java?.isRunning) this.#java = new JavaProcess(this.#orders)
+      return JSON.parse(await this.#java.ask([client.load, address, topic, ...limits])) as Sent
+    }
+    this.#producer ??= compileProducer(this.#folder)
+    const properties = Object.entries({
+      'bootstrap.servers': address,
+      acks: 'all',
+      'enable.idempotence': 'true',
+      ...client.properties,
+    }).map(([key, value]) => `${key}=${value}`)
+    const { stdout } = await run(this.#producer, [this.#orders, topic, ...limits, ...properties])
+    return JSON.parse(stdout.toString()) as Sent
+  }
+
+  async leaveGroups(): Promise<void> {
+    if (this.#java?.isRunning) await this.#java.ask(['leave-groups'])
+  }
+}
+
+function compileProducer(folder: string): string {
+  const program = join(folder, 'order-producer')
+  const options = ['-O2', '-o', program, source('order-producer.c'), '-lrdkafka']
+  try {
+    execFileSync('gcc', options, { stdio: ['ignore', 'ignore', 'inherit'] })
+  } catch (cause) {
+    throw new Error('the C client needs gcc and librdkafka-dev', { cause })
+  }
+  return program
+}
+
+class JavaProcess {
+  readonly #child: ChildProcessWithoutNullStreams
+  readonly #lines: AsyncIterator<string>
+  #errors = ''
+  isRunning = true
+
+  constructor(orders: string) {
+    const options = ['-Xms1g', '-Xmx1g', '-cp', join(clientJars(kafkaVersion), '*')]
+    this.#child = spawn(requireProgram('java'), [...options, source('OrderClients.java'), orders])
+    this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]()
+    this.#child.stderr.on('data', (bytes: Buffer) => {
+      this.#errors = `${this.#errors}${bytes}`.slice(-2_000)
+    })
+    // `ask` reports the end of the process.
+    this.#child.stdin.on('error', () => this.#child.stdin.destroy())
+  }
+
+  async ask(words: readonly string[]): Promise<string> {
+    this.#child.stdin.write(`${words.join(' ')}\n`)
+    const line = await this.#lines.next()
+    if (!line.done) return line.value
+    this.isRunning = false
+    throw new Error(`the Java client ended: ${this.#errors}`)
+  }
+
+  kill(): void {
+    this.#child.kill('SIGKILL')
+  }
+}

@@ -1,0 +1,38 @@
+import { writeFileSync } from 'node:fs'
+
+/** 30 MB: loads start over at the end, but no batch is large enough to hold an order twice. */
+const ORDERS = 100_000
+
+const statuses = ['created', 'paid', 'packed', 'shipped', 'delivered', 'returned']
+const cities = ['Berlin', 'Lisbon', 'Prague', 'Rotterdam', 'Lyon', 'Milan', 'Vienna', 'Tallinn']
+const payments = ['card', 'invoice', 'transfer', 'voucher']
+
+/** Writes lines `key<TAB>JSON` of about 300 bytes, which are the same in every run. */
+export function writeOrders(path: string): void {
+  let state = 1
+  // The Park-Miller generator.
+  const below = (limit: number): number => {
+    state = (state * 48_271) % 2_147_483_647
+    return state % limit
+  }
+  const oneOf = (words: readonly string[]) => words[below(words.length)]
+  const lines = Array.from({ length: ORDERS }, (_, index) => {
+    const id = `order-${1_000_000 + index}`
+    const items = Array.from({ length: 1 + below(3) }, () => ({
+      sku: `SKU-${10_000 + below(5_000)}`,
+      quantity: 1 + below(5),
+      price: (100 + below(20_000)) / 100,
+    }))
+    const order = {
+      id,
+      customer: `customer-${below(50_000)}`,
+      createdAt: new Date(1_700_000_000_000 + 40 * index + below(40)).toISOString(),
+      status: oneOf(statuses),
+      payment: oneOf(payments),
+      items,
+      address: { city: oneOf(cities), postalCode: `${10_000 + below(90_000)}` },
+    }
+    return `${id}\t${JSON.stringify(order)}\n`
+  })
+  writeFileSync(path, lines.join(''))
+}
