@@ -11,14 +11,22 @@ import type { Segment } from './segment.ts'
  */
 export const ADOPTED_FROM_BYTES = MAX_BLOCK_BYTES
 
+export interface WrittenBatches {
+  readonly segment: Segment
+  /** Valid only during the call. */
+  readonly chunks: readonly Buffer[]
+  readonly sizeBytes: number
+  readonly endOffset: number
+}
+
 /** What the appender needs from its log. */
 export interface AppenderHost {
   /** Resolves once the folder may get a segment; undefined if it already may. */
   prepareFolder(): Promise<void> | undefined
   /** Returns the file of a segment, open for writing. Creates it if necessary. */
   fileOf(segment: Segment): DiskFile
-  /** Called when all batches below `endOffset` have been given to the operating system. */
-  written(segment: Segment, endOffset: number): void
+  /** Called when these batches have been given to the operating system. */
+  written(batches: WrittenBatches): void
   /** Called at the end of a round of writes. */
   writesDone(): void
   /** Called when a write failed. Its batches stay pending until `retry` or `stop`. */
@@ -216,10 +224,9 @@ export class Appender {
   }
 
   #finished(group: WriteGroup): void {
+    group.segment.writtenBytes = group.position + group.sizeBytes
+    this.#host.written(group)
     this.#release(group)
-    const { segment } = group
-    segment.writtenBytes = group.position + group.sizeBytes
-    this.#host.written(segment, group.endOffset)
   }
 
   #release(group: WriteGroup): void {

@@ -1,6 +1,9 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { DiskError } from '../../env/env.ts'
 
+/** Time between attempts when there is no space or no file descriptor. */
+export const RETRY_MS = 1_000
+
 const NO_DESCRIPTOR = ['EMFILE', 'ENFILE']
 const PASSING = ['ENOSPC', 'EDQUOT', ...NO_DESCRIPTOR]
 

@@ -6,7 +6,7 @@ import { formatCheckpoint, type OffsetsByFolder, parseOffsets } from './checkpoi
 import { isPassing, storageError } from './disk-errors.ts'
 import { deletedFolderName, folderName, isDeletedFolder, strayFolderName } from './file-names.ts'
 import type { FlushPolicy, Log } from './log.ts'
-import type { LogEnv } from './log-context.ts'
+import type { LogContext, LogEnv } from './log-context.ts'
 import type { CheckpointedLog, LogHome } from './log-home.ts'
 import { claimDirectory } from './meta-properties.ts'
 import { OWN_CHECKPOINT, OwnCheckpoints } from './own-checkpoints.ts'
@@ -18,6 +18,9 @@ import {
   markSyncFailure,
   placeMarker,
 } from './sync-failure-marker.ts'
+import { walKey } from './wal/format.ts'
+import { recoverWal } from './wal/replay.ts'
+import { WriteAheadLog } from './wal/write-ahead-log.ts'
 
 export const RECOVERY_POINTS = 'recovery-point-offset-checkpoint'
 export const LOG_STARTS = 'log-start-offset-checkpoint'
@@ -27,8 +30,8 @@ export const CLEANED = 'cleaner-offset-checkpoint'
 export const CHECKPOINTS = [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS, CLEANED] as const
 export const CLEAN_SHUTDOWN = '.kafka_cleanshutdown'
 /**
- * Present since a start with flush policy `os`, until a start with `sync` that follows a clean
- * shutdown.
+ * Present since a start with flush policy `os` or with a damaged write-ahead log, until a start
+ * with `sync` that follows a clean shutdown.
  */
 const UNSYNCED = '.ottla-unsynced'
 
@@ -39,6 +42,9 @@ const TURNS_PER_REMOVAL = 4
  * them.
  */
 const MAX_REMOVERS = 2
+
+/** The write-ahead log takes at most this share of a volume. */
+const WAL_MAX_SHARE = 1 / 16
 
 export interface SpaceReserve {
   readonly bytes: number
@@ -57,6 +63,8 @@ export class LogDirectory implements LogHome {
   /** Empty if the directory could not be read at the start. */
   directoryId = ''
   readonly logs = new Map<string, Log>()
+  /** Undefined until `startWal`. */
+  wal: WriteAheadLog | undefined
   offline: DiskError | undefined = undefined
   refusesProducers = false
   /** Number of logs being created here. */
@@ -67,6 +75,7 @@ export class LogDirectory implements LogHome {
    */
   #allowanceBytes = Number.POSITIVE_INFINITY
   #reserve: SpaceReserve | undefined
+  #volumeBytes = Number.POSITIVE_INFINITY
   readonly #env: LogEnv
   #lock: DirectoryLock | undefined
   readonly #onFailure: (directory: LogDirectory) => void
@@ -187,6 +196,33 @@ export class LogDirectory implements LogHome {
     if (flushPolicy === 'sync' && wasUnsynced && this.wasClean) await this.#disk.remove(marker)
   }
 
+  /** Must be called before any log is opened. */
+  startWal(context: LogContext, maxBytes: number): void {
+    this.wal = new WriteAheadLog(context, {
+      path: this.path,
+      maxBytes: () => Math.min(maxBytes, this.#volumeBytes * WAL_MAX_SHARE),
+      mayGrow: () => !this.refusesProducers,
+      failed: (error) => this.fail(error),
+    })
+  }
+
+  /**
+   * Gives the recovered logs what only the write-ahead log has. A clean shutdown leaves none, so
+   * one that is found then is outdated: a release that ignores it has used the directory.
+   */
+  async replayWal(context: LogContext): Promise<void> {
+    const { wal, path } = this
+    if (wal === undefined) return
+    const logs = this.wasClean ? [] : [...this.logs.values()]
+    const { isDamaged } = await recoverWal(context, path, wal, logs)
+    if (isDamaged && !this.wasClean) {
+      this.mayHaveLost = true
+      placeMarker(this.#disk, `${path}/${UNSYNCED}`)
+      await this.#disk.syncDirectory(path)
+    }
+    await wal.tryCheckpoint()
+  }
+
   hintsFor(folder: string): LogHints {
     const recoveryPoint = this.#recoveryPoints.get(folder)
     const logStartOffset = this.#logStarts.get(folder) ?? 0
@@ -214,11 +250,17 @@ export class LogDirectory implements LogHome {
   }
 
   /**
-   * Resolves once the checkpoints on disk have no offsets of an earlier log in this folder, which
-   * would hide records of a new one after a crash. Rejects if the disk is full.
+   * Resolves once nothing on disk refers to an earlier log of this partition. After a crash, its
+   * checkpointed offsets would hide records of a new log, and its entries in the write-ahead log
+   * would be appended. Rejects if the disk is full.
    */
-  async forgetOffsets(folder: string): Promise<void> {
-    if (this.#gone.has(folder)) await this.#writeCheckpoints()
+  async forgetEarlier(
+    topic: string,
+    partition: number,
+    topicId: string | undefined,
+  ): Promise<void> {
+    if (this.#gone.has(folderName(topic, partition))) await this.#writeCheckpoints()
+    if (topicId !== undefined) await this.wal?.forget(walKey(topicId, partition))
   }
 
   // LogHome.
@@ -269,6 +311,7 @@ export class LogDirectory implements LogHome {
   fail(error: DiskError): void {
     if (this.offline !== undefined) return
     this.offline = error
+    this.wal?.stop()
     markSyncFailure(this.#disk, this.path)
     const fields = { directory: this.path, logs: this.logs.size, reason: error.message }
     this.#env.logger.error(fields, 'log directory failed and is offline until the next start')
@@ -298,6 +341,7 @@ export class LogDirectory implements LogHome {
    */
   async checkpoint(): Promise<void> {
     if (this.offline !== undefined) return
+    await this.wal?.tryCheckpoint()
     const budget = new TimeBudget(this.#env.clock)
     for (const [folder, log] of [...this.logs]) {
       if (budget.isOver()) await budget.pause()
@@ -421,6 +465,7 @@ export class LogDirectory implements LogHome {
     if (this.offline !== undefined) return
     try {
       const { freeBytes, totalBytes } = this.#disk.space(this.path)
+      this.#volumeBytes = totalBytes
       const wantedBytes = Math.max(reserve.bytes, (totalBytes * reserve.percent) / 100)
       const reserveBytes = Math.min(wantedBytes, totalBytes * reserve.maxShare)
       const isShort = freeBytes < reserveBytes
@@ -555,7 +600,9 @@ export class LogDirectory implements LogHome {
   async close(brokerEpoch: number, marksClean: boolean): Promise<void> {
     this.#isClosed = true
     const logs = [...this.logs]
+    this.wal?.stop()
     await Promise.all(logs.map(([, log]) => log.close()))
+    await this.wal?.close()
     if (this.offline === undefined) await this.#noteStop(logs, marksClean ? brokerEpoch : undefined)
     this.unlock()
   }
@@ -572,7 +619,9 @@ export class LogDirectory implements LogHome {
     }
     try {
       await this.#writeCheckpoints()
-      if (brokerEpoch === undefined || !logs.every(([, log]) => log.isClean)) return
+      if (!logs.every(([, log]) => log.isClean)) return
+      await this.wal?.remove()
+      if (brokerEpoch === undefined) return
       const marker = Buffer.from(JSON.stringify({ version: 0, brokerEpoch }))
       await this.#disk.replaceWhole(`${this.path}/${CLEAN_SHUTDOWN}`, marker)
     } catch (error) {

@@ -103,6 +103,11 @@ export class LogFiles {
     this.#unstoredTopicId = undefined
   }
 
+  /** True once a power failure leaves the folder with its topic id, as replay needs it. */
+  get isFolderDurable(): boolean {
+    return this.#isFolderDurable
+  }
+
   async syncDirectories(): Promise<void> {
     const { disk } = this.#context.env
     const syncs = [disk.syncDirectory(this.#directory)]

@@ -1,4 +1,5 @@
 import type { DiskError } from '../../env/env.ts'
+import type { WriteAheadLog } from './wal/write-ahead-log.ts'
 
 /** A log as its home sees it. */
 export interface CheckpointedLog {
@@ -12,6 +13,8 @@ export interface CheckpointedLog {
 
 /** What a log needs from the directory that contains it. */
 export interface LogHome {
+  /** Missing for a standalone log, which has nobody to share a sync with. */
+  readonly wal?: WriteAheadLog | undefined
   /**
    * Returns false if this many bytes from a producer would use space that is reserved for the
    * broker itself.

@@ -175,7 +175,9 @@ export class LogManager {
   async #openAll(): Promise<void> {
     const found: { directory: LogDirectory; folder: string }[] = []
     await forEachUsable(this.directories, async (directory) => {
-      const flushPolicy = this.#options.config.get('ottla.flush.policy')
+      const { config } = this.#options
+      const flushPolicy = config.get('ottla.flush.policy')
+      directory.startWal(this.#context, config.get('ottla.log.wal.max.bytes'))
       for (const folder of await directory.readState(flushPolicy)) {
         if (this.#options.foreignFolders?.includes(folder)) continue
         if (partitionOfFolder(folder) !== undefined) found.push({ directory, folder })
@@ -200,6 +202,7 @@ export class LogManager {
       }
     }
     await Promise.all(Array.from({ length: OPEN_AT_ONCE }, work))
+    await forEachUsable(this.directories, (directory) => directory.replayWal(this.#context))
     await this.#settleDoubles()
     await this.#missing.lookForDirectories()
     for (const directory of this.directories) {
@@ -347,7 +350,7 @@ export class LogManager {
     assert(partitionOfFolder(folder) !== undefined, 'only safe names become folders')
     directory.expectedLogs++
     try {
-      await directory.forgetOffsets(folder)
+      await directory.forgetEarlier(topic, partition, topicId)
       const { env } = this.#options
       const path = `${directory.path}/${folder}`
       const isNew = env.disk.makeDirectory(path)

@@ -234,7 +234,7 @@ export class LogMove {
     const { source, from, to, futureFolder, deleteDelayMs, onOpened } = this.#options
     const { topic, partition, owner } = source
     const folder = folderName(topic, partition)
-    await to.forgetOffsets(folder)
+    await to.forgetEarlier(topic, partition, source.topicId)
     this.#mustGoOn()
     await to.renameFolder(futureFolder, folder)
     let log: Log

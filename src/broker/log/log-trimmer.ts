@@ -3,13 +3,13 @@ import type { TopicConfig } from '../../config/topic-config.ts'
 import { DiskError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import type { DamagedOffsets } from './damaged-offsets.ts'
-import { isPassing } from './disk-errors.ts'
+import { isPassing, RETRY_MS } from './disk-errors.ts'
 import type { LeaderEpochs } from './leader-epochs.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogFiles } from './log-files.ts'
 import type { CheckpointedLog, LogHome } from './log-home.ts'
 import type { LogReader } from './log-reader.ts'
-import { type LogWriter, RETRY_MS } from './log-writer.ts'
+import type { LogWriter } from './log-writer.ts'
 import { canReplayFrom, type ProducersAt, replayProducers } from './producer-replay.ts'
 import { encodeProducers } from './producer-snapshot.ts'
 import { ProducerState } from './producer-state.ts'
@@ -100,6 +100,7 @@ export class LogTrimmer {
     const { writer, reader } = this.#parts
     if (offset <= this.startOffset) return
     if (offset > writer.endOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
+    // The write-ahead log is not enough: replay would not find a batch that the start is inside of.
     if (offset > writer.recoveryPoint) await writer.flush()
     try {
       await this.#moveStart(offset)
@@ -190,6 +191,11 @@ export class LogTrimmer {
       if (count === 0) return 0
       const sizeBytes = surplus.reduce((sum, next) => sum + next.sizeBytes, 0)
       const start = segments.at(count)?.baseOffset ?? writer.endOffset
+      // Replay begins at the log start, so the state of producers below it needs the segments. A
+      // full disk fails this after the sync, and must not keep retention from freeing space.
+      if (writer.recoveryPoint < Math.min(start, writer.durableOffset)) {
+        await Promise.allSettled([writer.syncWritten()])
+      }
       try {
         await this.#moveStart(start)
       } catch (error) {
@@ -293,12 +299,13 @@ export class LogTrimmer {
   }
 
   /**
-   * Records the new recovery point before anything is removed. If a full disk prevents that, the
-   * log stays as it is.
+   * Leaves the write-ahead log and records the new recovery point before anything is removed. If a
+   * full disk prevents that, the log stays as it is.
    */
   async #prepareCut(recoveryPoint: number): Promise<void> {
     const { files, home, writer } = this.#parts
     try {
+      await writer.leaveWal()
       if (recoveryPoint > this.startOffset) await files.storeRest()
       await home.persistRecoveryPoint(this.#log, recoveryPoint)
     } catch (error) {

@@ -3,19 +3,24 @@ import { assert } from '../../base/assert.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import { DiskError, type DiskFile, type Timer } from '../../env/env.ts'
 import { lastOffsetOf } from '../../records/batch.ts'
-import { Appender } from './appender.ts'
-import { isPassing, storageError } from './disk-errors.ts'
+import { Appender, type WrittenBatches } from './appender.ts'
+import { isPassing, RETRY_MS, storageError } from './disk-errors.ts'
 import { Flusher } from './flusher.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogFiles } from './log-files.ts'
 import { isDueToRoll } from './retention.ts'
 import { MAX_OFFSETS, Segment } from './segment.ts'
 import type { SegmentList } from './segment-list.ts'
+import { LogWalClient } from './wal/client.ts'
+import type { WriteAheadLog } from './wal/write-ahead-log.ts'
 
 /** What the writer needs from its log. */
 export interface WriterHost {
   readonly config: () => TopicConfig
   readonly flushPolicy: () => 'sync' | 'os'
+  /** False while the log is paused or closed: its last writes avoid the write-ahead log. */
+  readonly isOpen: () => boolean
+  readonly isAbandoned: () => boolean
   /** Encodes the producer state as of the last accepted batch. */
   readonly snapshot: () => Buffer
   /** Called when the recovery point has advanced. */
@@ -25,8 +30,6 @@ export interface WriterHost {
   readonly failed: (error: DiskError) => void
 }
 
-/** Time between attempts when there is no space or no file descriptor. */
-export const RETRY_MS = 1_000
 /**
  * Index entries are written in bulk: they can be rebuilt, and a system call for each would cost
  * more than it saves.
@@ -35,6 +38,8 @@ const INDEX_FLUSH_ENTRIES = 512
 
 interface FlushWaiter {
   readonly offset: number
+  /** True if everything below `offset` was written when the sync was requested. */
+  readonly isRequested: boolean
   readonly resolve: () => void
   readonly reject: (error: KafkaError) => void
 }
@@ -56,6 +61,9 @@ export class LogWriter {
   readonly #host: WriterHost
   readonly #appender: Appender
   readonly #flusher: Flusher
+  #wal: LogWalClient | undefined
+  /** True if a write since the last `#writesDone` is not in the write-ahead log. */
+  #needsSync = false
   #failure: DiskError | undefined
   #isStopped = false
   #flushWaiters: FlushWaiter[] = []
@@ -81,7 +89,7 @@ export class LogWriter {
     this.#appender = new Appender(context, {
       prepareFolder: () => files.prepareFolder(),
       fileOf: (segment) => this.#fileOf(segment),
-      written: (segment, offset) => this.#written(segment, offset),
+      written: (batches) => this.#written(batches),
       writesDone: () => this.#writesDone(),
       writeFailed: (error) => this.#writeFailed(error),
     })
@@ -92,6 +100,26 @@ export class LogWriter {
       syncFailed: (error) => this.fail(error),
       syncPostponed: () => this.#retryLater(),
     })
+  }
+
+  /** Lets the write-ahead log make small writes durable. */
+  joinWal(wal: WriteAheadLog, topicId: string, partition: number): void {
+    this.#wal = new LogWalClient(wal, topicId, partition, {
+      recoveryPoint: () => this.recoveryPoint,
+      requestSync: () => this.#flusher.request('all'),
+      sync: () => this.syncWritten(),
+      progress: () => this.#host.progress(),
+    })
+  }
+
+  /** Resolves once nothing that was written can be replayed. The log must be paused. */
+  async leaveWal(): Promise<void> {
+    await this.#wal?.forget()
+  }
+
+  /** Everything below it survives a power failure, in the segments or in the write-ahead log. */
+  get durableOffset(): number {
+    return this.#wal === undefined ? this.recoveryPoint : this.#wal.durableOffset
   }
 
   get #sealedUpTo(): number {
@@ -162,21 +190,31 @@ export class LogWriter {
     return this.#context.openFiles.use(segment)
   }
 
-  #written(segment: Segment, endOffset: number): void {
+  #written({ segment, chunks, sizeBytes, endOffset }: WrittenBatches): void {
+    const fromOffset = this.writtenOffset
     this.writtenOffset = endOffset
     this.isStalled = false
     this.#flusher.wrote(segment)
+    if (this.#host.flushPolicy() !== 'sync') return
+    const mayLog = this.#files.isFolderDurable && this.#host.isOpen()
+    if (!mayLog || !this.#wal?.add(fromOffset, endOffset, chunks, sizeBytes)) this.#needsSync = true
   }
 
   #writesDone(): void {
-    if (this.#flushWaiters.length > 0 || this.#host.flushPolicy() === 'sync') {
-      this.#flusher.request('all')
-    } else this.#syncWhenDue()
+    if (this.#needsSync || this.#isAwaitingWrite) this.#flusher.request('all')
+    else if (this.#host.flushPolicy() === 'os') this.#syncWhenDue()
+    else if (this.#flusher.hasSealed) this.#flusher.request('sealed')
+    this.#needsSync = false
     const { active } = this.#segments
     if (active?.hasUnflushedIndexes(INDEX_FLUSH_ENTRIES)) {
       void this.attempt(() => this.#files.flushIndexes(active, false))
     }
     this.#host.progress()
+  }
+
+  /** True if a flush waits for batches that no sync has been requested for. */
+  get #isAwaitingWrite(): boolean {
+    return this.#flushWaiters.some(({ isRequested }) => !isRequested)
   }
 
   /**
@@ -283,7 +321,7 @@ export class LogWriter {
   }
 
   /**
-   * Resolves when everything accepted so far survives a power failure. Rejects while the disk is
+   * Resolves when the segments have everything accepted so far durably. Rejects while the disk is
    * full.
    */
   flush(): Promise<void> {
@@ -292,10 +330,30 @@ export class LogWriter {
     if (this.#isStopped) return Promise.reject(closedError())
     if (this.isStalled) return Promise.reject(noRoomError())
     return new Promise((resolve, reject) => {
-      this.#flushWaiters.push({ offset: this.endOffset, resolve, reject })
+      this.#flushWaiters.push({ offset: this.endOffset, isRequested: false, resolve, reject })
       this.#appender.drain()
       if (this.#appender.isIdle) this.#flusher.request('all')
     })
+  }
+
+  /** Like `flush`, for what is written. That needs no space. */
+  async syncWritten(): Promise<void> {
+    const offset = this.writtenOffset
+    if (this.recoveryPoint >= offset) return
+    try {
+      if (this.#isStopped) throw closedError()
+      await new Promise<void>((resolve, reject) => {
+        this.#flushWaiters.push({ offset, isRequested: true, resolve, reject })
+        this.#flusher.request('all')
+      })
+    } catch (error) {
+      if (!this.#host.isAbandoned()) throw error
+    }
+  }
+
+  /** Resolves when everything accepted is written, or cannot be at present. */
+  written(): Promise<void> {
+    return this.#appender.settled()
   }
 
   /**

@@ -19,14 +19,14 @@ import { type AppendRules, admit } from './append-check.ts'
 import { type AppendResult, accepted, duplicate, refused, refusedFor } from './append-result.ts'
 import type { LogSlice, ReadRequest, SendableSlice } from './batch-reader.ts'
 import type { DamagedOffsets } from './damaged-offsets.ts'
-import { storageError } from './disk-errors.ts'
+import { RETRY_MS, storageError } from './disk-errors.ts'
 import type { EpochEnd, LeaderEpochs } from './leader-epochs.ts'
 import type { LogContext } from './log-context.ts'
 import { LogFiles } from './log-files.ts'
 import type { LogHome } from './log-home.ts'
 import { LogReader, type OffsetRange } from './log-reader.ts'
 import { LogTrimmer, type Replacement } from './log-trimmer.ts'
-import { LogWriter, RETRY_MS } from './log-writer.ts'
+import { LogWriter } from './log-writer.ts'
 import { encodeProducers } from './producer-snapshot.ts'
 import type { LastBatch, ProducerSnapshot, ProducerState } from './producer-state.ts'
 import type { RecoveredLog } from './recovered-log.ts'
@@ -51,13 +51,13 @@ export interface LogOwner {
   readonly config: () => TopicConfig
   readonly flushPolicy: () => FlushPolicy
   /**
-   * Called after `writtenOffset` or `recoveryPoint` has advanced, and when the log has failed;
+   * Called after `writtenOffset` or `durableOffset` has advanced, and when the log has failed;
    * never from inside `append`. All batches of one turn of the event loop share one call.
    */
   readonly onProgress: () => void
   /**
    * Retention deletes nothing above it. Default: that of the last checkpoint; for a new log, the
-   * written offset with flush policy `os`, else the recovery point.
+   * written offset with flush policy `os`, else the durable offset.
    */
   readonly highWatermark?: () => number
   /**
@@ -104,10 +104,11 @@ const isReserved = refused(
 /**
  * The log of one partition.
  *
- *     logStartOffset <= recoveryPoint <= writtenOffset <= logEndOffset
+ *     logStartOffset <= recoveryPoint <= durableOffset <= writtenOffset <= logEndOffset
  *
  * Records below `logEndOffset` have been accepted, those below `writtenOffset` are in the page
- * cache or on disk, and those below `recoveryPoint` survive a power failure.
+ * cache or on disk, and those below `durableOffset` survive a power failure. Below `recoveryPoint`
+ * the segments have them; the others may be durable in the write-ahead log only.
  */
 export class Log {
   readonly directory: string
@@ -171,6 +172,8 @@ export class Log {
     const writer = new LogWriter(context, directory, segments, files, found.logEndOffset, {
       config: () => this.#owner.config(),
       flushPolicy: () => this.#owner.flushPolicy(),
+      isOpen: () => this.isOpen,
+      isAbandoned: () => this.isAbandoned,
       snapshot: () => encodeProducers(producers),
       synced: () => this.#home.synced?.(this),
       progress: () => this.#owner.onProgress(),
@@ -187,6 +190,13 @@ export class Log {
     this.#files = files
     this.#writer = writer
     this.#reader = reader
+    this.#joinWal()
+  }
+
+  #joinWal(): void {
+    const { wal } = this.#home
+    if (wal === undefined || this.topicId === undefined) return
+    this.#writer.joinWal(wal, this.topicId, this.partition)
   }
 
   /**
@@ -233,6 +243,7 @@ export class Log {
     assert(this.topicId === undefined, 'a topic id never changes')
     await this.#files.assignTopicId(topicId)
     this.topicId = topicId
+    this.#joinWal()
   }
 
   /** Sets the owner of the partition. Until then, retention and compaction leave the log alone. */
@@ -248,6 +259,10 @@ export class Log {
     return this.#writer.recoveryPoint
   }
 
+  get durableOffset(): number {
+    return this.#writer.durableOffset
+  }
+
   get writtenOffset(): number {
     return this.#writer.writtenOffset
   }
@@ -258,12 +273,12 @@ export class Log {
 
   /** The high watermark known to the owner; otherwise that of the last checkpoint. */
   get highWatermark(): number {
-    const known = this.#owner.highWatermark?.() ?? this.#hintedHighWatermark ?? this.#durableOffset
+    const known = this.#owner.highWatermark?.() ?? this.#hintedHighWatermark ?? this.#storedOffset
     return Math.max(this.#trimmer.startOffset, Math.min(known, this.#writer.endOffset))
   }
 
-  get #durableOffset(): number {
-    return this.#owner.flushPolicy() === 'os' ? this.writtenOffset : this.recoveryPoint
+  get #storedOffset(): number {
+    return this.#owner.flushPolicy() === 'os' ? this.writtenOffset : this.durableOffset
   }
 
   get sizeBytes(): number {
@@ -387,6 +402,14 @@ export class Log {
     }
     if (baseOffsetOf(batch, 0) > this.#writer.endOffset) this.#openGap(baseOffsetOf(batch, 0))
     return this.#accept(batch, this.#context.env.clock.now(), -1)
+  }
+
+  /**
+   * Appends a batch from the write-ahead log. It has been acknowledged, so on a full disk it waits
+   * in memory. Returns false if it does not continue the log.
+   */
+  replay(batch: Buffer): boolean {
+    return this.isOpen && this.#appendReplicated(batch).errorCode === ErrorCode.NONE
   }
 
   #openGap(offset: number): void {
@@ -697,8 +720,13 @@ export class Log {
 
   // Flushing and closing.
 
+  /** Resolves when everything accepted is written, or cannot be at present. */
+  written(): Promise<void> {
+    return this.#writer.written()
+  }
+
   /**
-   * Resolves when everything accepted so far survives a power failure. Rejects while the disk is
+   * Resolves when the segments have everything accepted so far durably. Rejects while the disk is
    * full.
    */
   flush(): Promise<void> {

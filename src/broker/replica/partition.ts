@@ -675,7 +675,7 @@ export class Partition {
   #durableOffset(): number {
     const { log } = this
     const writtenCounts = !this.internal && this.#flushPolicy() === 'os'
-    return Math.min(writtenCounts ? log.writtenOffset : log.recoveryPoint, log.firstOpenGap)
+    return Math.min(writtenCounts ? log.writtenOffset : log.durableOffset, log.firstOpenGap)
   }
 
   /** A topic cannot require more in-sync replicas than it has, as in Kafka 4. */

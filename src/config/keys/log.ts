@@ -47,6 +47,15 @@ export const logKeys = {
     odd: ['os'],
     doc: 'When a record is acknowledged. sync: once it is on disk (fdatasync, one call for many records), so that a power failure loses no acknowledged record. os: once it has been passed to the operating system, as in Kafka.',
   },
+  'ottla.log.wal.max.bytes': {
+    type: 'long',
+    default: 512 * MIB,
+    // Syncs in memory cost nothing.
+    ephemeralDefault: 0,
+    min: 0,
+    odd: [0, 32 * KIB, 256 * KIB],
+    doc: 'Maximum size of the write-ahead log of a log directory, in which small appends to all partitions share one sync; at most a sixteenth of the volume. It grows as needed. With 0, each partition syncs its own segment, which is as safe and slower.',
+  },
   'ottla.log.unwritten.max.bytes': {
     type: 'long',
     default: 256 * MIB,

@@ -97,7 +97,7 @@ export async function compactionPoints(): Promise<CompactionPoint[]> {
   let doing = ''
   let life: Life | undefined
   disk.onOperation = (operation) => {
-    const durableOffset = life?.log.recoveryPoint ?? 0
+    const durableOffset = life?.log.durableOffset ?? 0
     const copy = disk.copy(operation)
     points.push({ operation, doing, disk: copy, durableOffset, appended: new Map(appended) })
   }

@@ -85,7 +85,7 @@ export class LogWorkload {
     const log = this.#log
     return {
       doing: this.#doing,
-      durableOffset: Math.min(log?.recoveryPoint ?? 0, this.#cutTo),
+      durableOffset: Math.min(log?.durableOffset ?? 0, this.#cutTo),
       startOffset: log?.logStartOffset ?? 0,
       wantedStartOffset: this.#wantedStart,
       accepted: new Map([...this.#accepted].map(([offset, batches]) => [offset, [...batches]])),

@@ -833,6 +833,7 @@ describe('free space', () => {
     while (log.append(batchOf(['x'.repeat(10_000)]), 'client', 0).errorCode === ErrorCode.NONE) {
       await turn()
     }
+    await until(() => log.durableOffset === log.logEndOffset)
     // Long before the next regular retention.
     env.clock.advance(2_000)
     await until(() => log.sizeBytes === 0)

@@ -199,7 +199,7 @@ export class RandomRun {
     for (const id of inSyncReplicas) {
       const log = nodes[id - 1]!.find(TOPIC)?.log
       if (log === undefined) continue
-      const durable = this.#flushPolicy === 'os' ? log.writtenOffset : log.recoveryPoint
+      const durable = this.#flushPolicy === 'os' ? log.writtenOffset : log.durableOffset
       if (durable < this.#highest) {
         throw new Error(
           `in-sync-is-durable: ${id} is in sync with ${durable} of ${this.#highest} offsets`,

@@ -372,7 +372,11 @@ describe('Partition', () => {
       if (!disk.holdSyncs) disk.release()
       await append(world, partition, `${round}`)
       check()
-      if (round % 7 === 0) await partition.deleteRecordsBefore(-1)
+      if (round % 7 === 0) {
+        const deleted = Promise.allSettled([partition.deleteRecordsBefore(-1)])
+        // It waits for a sync of the segment.
+        await (disk.holdSyncs ? turns() : deleted)
+      }
       check()
       if (round % 5 === 0) {
         world.moveLeader('a', 0, 2)
@@ -385,6 +389,7 @@ describe('Partition', () => {
     await turns()
     check()
     expect(partition.highWatermark).toBe(30)
+    expect(partition.log.logStartOffset).toBeGreaterThan(20)
   })
 })
 

@@ -261,7 +261,7 @@ describe('replication', () => {
       }
       cluster.isolate(1)
       void leader.produce('t', ['b'])
-      await cluster.until(() => leader.find('t')!.log.recoveryPoint === noted + 1, 'stored')
+      await cluster.until(() => leader.find('t')!.log.durableOffset === noted + 1, 'stored')
       leader.crash('process')
       await cluster.finish(leader.start(), 'start')
       const { log, highWatermark } = leader.find('t')!

@@ -1,0 +1,76 @@
+import { entryPrefix, walKey } from './format.ts'
+import type { WalClient } from './frame.ts'
+import type { WriteAheadLog } from './write-ahead-log.ts'
+
+/** What the client needs from its log. */
+export interface WalClientHost {
+  readonly recoveryPoint: () => number
+  /** Requests a sync of everything written. */
+  readonly requestSync: () => void
+  /** Resolves when everything written is synced, or the log is abandoned. */
+  readonly sync: () => Promise<void>
+  /** Called when `durableOffset` has advanced. */
+  readonly progress: () => void
+}
+
+/**
+ * One log's share of a write-ahead log. Its writes go there or are synced in their segments, in any
+ * mix, so an entry counts only once everything before it is durable too.
+ */
+export class LogWalClient implements WalClient {
+  readonly key: string
+  readonly prefix: Buffer
+  readonly #wal: WriteAheadLog
+  readonly #host: WalClientHost
+  /** The latest run of consecutive offsets that the write-ahead log has. */
+  #runFrom = 0
+  #runEnd = 0
+  /** The end of an earlier run that counted. */
+  #floor = 0
+
+  constructor(wal: WriteAheadLog, topicId: string, partition: number, host: WalClientHost) {
+    this.#wal = wal
+    this.#host = host
+    this.key = walKey(topicId, partition)
+    this.prefix = entryPrefix(topicId, partition)
+  }
+
+  get durableOffset(): number {
+    const known = Math.max(this.#host.recoveryPoint(), this.#floor)
+    return known >= this.#runFrom ? Math.max(known, this.#runEnd) : known
+  }
+
+  /** Returns false if the batches have to be synced in their segment. */
+  add(from: number, end: number, chunks: readonly Buffer[], sizeBytes: number): boolean {
+    return this.#wal.add(this, from, end, chunks, sizeBytes)
+  }
+
+  logged(fromOffset: number, endOffset: number): void {
+    if (fromOffset !== this.#runEnd) {
+      this.#floor = this.durableOffset
+      this.#runFrom = fromOffset
+      // What lies before may have been written under flush policy `os`, and never be synced.
+      if (fromOffset > this.#floor) this.#host.requestSync()
+    }
+    this.#runEnd = endOffset
+    this.#host.progress()
+  }
+
+  bypassed(): void {
+    this.#host.requestSync()
+  }
+
+  sync(): Promise<void> {
+    return this.#host.sync()
+  }
+
+  /**
+   * Resolves once no entry is left, so that the log may be truncated. It must add none meanwhile.
+   */
+  async forget(): Promise<void> {
+    await this.#wal.forget(this.key)
+    this.#runFrom = 0
+    this.#runEnd = 0
+    this.#floor = 0
+  }
+}

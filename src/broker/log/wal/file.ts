@@ -1,0 +1,124 @@
+import { dirname } from 'node:path'
+import type { DiskFile } from '../../../env/env.ts'
+import { isPassing } from '../disk-errors.ts'
+import type { LogContext } from '../log-context.ts'
+import { encodeHeader, PAGE_BYTES, SALT_BYTES, wholePages } from './format.ts'
+import type { Frame, SyncedLog } from './frame.ts'
+
+/** A file doubles as it grows, by steps between these two. */
+const MIN_STEP_BYTES = 32 * 1024
+const MAX_STEP_BYTES = 4 * 1024 * 1024
+/** Larger frames are written by another thread. */
+const MAX_SYNC_WRITE_BYTES = 256 * 1024
+const ZEROS_BYTES = 256 * 1024
+
+let zeros: Buffer | undefined
+
+/**
+ * One of the two files of a write-ahead log. It is filled with zeros ahead of its frames and then
+ * reused, since a sync is much cheaper when no block is allocated and no size changes.
+ */
+export class WalFile {
+  readonly path: string
+  /** The logs that may have entries here, by key. */
+  readonly logs = new Map<string, SyncedLog>()
+  /** `open` takes frames, `sealed` waits for its checkpoint. */
+  state: 'free' | 'open' | 'sealed' = 'free'
+  /** Position of the next frame. */
+  position = PAGE_BYTES
+  sizeBytes = 0
+  exists = false
+  readonly #context: LogContext
+  #file: DiskFile | undefined
+  #isNameDurable = false
+  #salt: Buffer = Buffer.alloc(0)
+  /** Goes to the disk with the first frame. */
+  #header: Buffer | undefined
+
+  constructor(context: LogContext, path: string) {
+    this.#context = context
+    this.path = path
+  }
+
+  /** Takes over the file of an earlier process. */
+  found(sizeBytes: number): void {
+    this.exists = true
+    this.sizeBytes = sizeBytes - (sizeBytes % PAGE_BYTES)
+    this.state = 'sealed'
+  }
+
+  open(sequence: number): void {
+    this.state = 'open'
+    this.position = PAGE_BYTES
+    this.#salt = this.#context.env.random.bytes(SALT_BYTES)
+    this.#header = encodeHeader({ sequence, salt: this.#salt })
+  }
+
+  #opened(): DiskFile {
+    this.#file ??= this.#context.env.disk.open(this.path, 'create')
+    this.exists = true
+    return this.#file
+  }
+
+  /** Writes a frame, which may be repeated after a failure. `sync` must follow. */
+  async write(frame: Frame, maxBytes: number): Promise<void> {
+    const { env, pace } = this.#context
+    // Even a write that fails may leave a valid frame.
+    for (const { client } of frame.entries) this.logs.set(client.key, client)
+    const file = this.#opened()
+    if (!this.#isNameDurable) await env.disk.syncDirectory(dirname(this.path))
+    this.#isNameDurable = true
+    const pages = frame.seal(this.#salt)
+    const end = this.position + pages.length
+    const isPlain = this.#header === undefined && end <= this.sizeBytes
+    if (isPlain && pages.length <= MAX_SYNC_WRITE_BYTES && pace.writes.allowsSync) {
+      const startMs = env.clock.monotonicMs()
+      file.writeSync(pages, this.position)
+      pace.writes.observe(startMs)
+    } else {
+      const sizeBytes = this.#grownTo(end, maxBytes)
+      const chunks = [pages, ...zerosOf(sizeBytes > this.sizeBytes ? sizeBytes - end : 0)]
+      if (this.#header === undefined) await file.write(chunks, this.position)
+      else await file.write([this.#header, ...chunks], 0)
+      this.#header = undefined
+      this.sizeBytes = sizeBytes
+    }
+    this.position = end
+  }
+
+  /** Returns the size of the file once it has a frame that ends at `end`. */
+  #grownTo(end: number, maxBytes: number): number {
+    if (end <= this.sizeBytes) return this.sizeBytes
+    const stepBytes = Math.min(Math.max(this.sizeBytes, MIN_STEP_BYTES), MAX_STEP_BYTES)
+    return Math.max(end, Math.min(wholePages(end + stepBytes), maxBytes))
+  }
+
+  sync(): Promise<void> {
+    return this.#opened().sync()
+  }
+
+  /** Zeroes the header, which voids all frames. `sync` must follow. */
+  async erase(): Promise<void> {
+    const file = this.#opened()
+    try {
+      await file.write(zerosOf(PAGE_BYTES), 0)
+    } catch (error) {
+      // A file system that copies on write needs space even to overwrite.
+      if (!isPassing(error)) throw error
+      file.truncate(0)
+      this.sizeBytes = 0
+    }
+  }
+
+  close(): void {
+    this.#file?.close()
+    this.#file = undefined
+  }
+}
+
+function zerosOf(sizeBytes: number): Buffer[] {
+  zeros ??= Buffer.alloc(ZEROS_BYTES)
+  const chunks: Buffer[] = []
+  for (let left = sizeBytes; left > 0; left -= ZEROS_BYTES) chunks.push(zeros.subarray(0, left))
+  return chunks
+}

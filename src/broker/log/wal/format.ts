@@ -1,0 +1,146 @@
+import { HEADER_BYTES as BATCH_HEADER_BYTES, sizeOf } from '../../../records/batch.ts'
+import { crc32c } from '../../../records/crc32c.ts'
+
+/** The layout of these files is described in docs/reference/write-ahead-log-format.md. */
+export const WAL_FILES = ['ottla-0.wal', 'ottla-1.wal'] as const
+
+/**
+ * The header and every frame begin at a multiple of this, so that no write touches a page with
+ * acknowledged data, and a reader finds the frames that follow a damaged one.
+ */
+export const PAGE_BYTES = 4096
+export const SALT_BYTES = 8
+/** Checksum, salt and length. */
+export const FRAME_HEADER_BYTES = 16
+const TOPIC_ID_BYTES = 22
+/** Topic id, partition and length. */
+export const ENTRY_HEADER_BYTES = 30
+export const MAX_FRAME_BYTES = 16 * 1024 * 1024
+
+const MAGIC = Buffer.from('OTTLAWAL')
+/** The number of the format of stored data that introduced this layout. */
+const VERSION = 2
+const VERSION_AT = 8
+const SEQUENCE_AT = 12
+const SALT_AT = 20
+const CHECKSUM_AT = 28
+const HEADER_BYTES = 32
+const FRAME_SALT_AT = 4
+const FRAME_LENGTH_AT = 12
+
+/** One use of a file, from its first frame to its checkpoint. */
+export interface WalHeader {
+  /** The file with the lower one has the older entries. */
+  readonly sequence: number
+  /**
+   * Random, and repeated in every frame. It tells them from those of a former use, and from record
+   * values that were made to look like frames.
+   */
+  readonly salt: Buffer
+}
+
+/** Consecutive batches of one partition. */
+export interface WalEntry {
+  readonly topicId: string
+  readonly partition: number
+  readonly batches: Buffer
+}
+
+/** Identifies a partition in maps. Topics of the same name differ in their ids. */
+export function walKey(topicId: string, partition: number): string {
+  return `${topicId}:${partition}`
+}
+
+export function wholePages(sizeBytes: number): number {
+  return Math.ceil(sizeBytes / PAGE_BYTES) * PAGE_BYTES
+}
+
+export function encodeHeader({ sequence, salt }: WalHeader): Buffer {
+  const page = Buffer.alloc(PAGE_BYTES)
+  MAGIC.copy(page)
+  page.writeUInt32BE(VERSION, VERSION_AT)
+  page.writeBigUInt64BE(BigInt(sequence), SEQUENCE_AT)
+  salt.copy(page, SALT_AT)
+  page.writeUInt32BE(crc32c(page, 0, CHECKSUM_AT), CHECKSUM_AT)
+  return page
+}
+
+/** `page` is filled up with zeros. `newer` is a header that only a later release can read. */
+export function decodeHeader(page: Buffer): WalHeader | 'empty' | 'damaged' | 'newer' {
+  if (page.subarray(0, HEADER_BYTES).every((byte) => byte === 0)) return 'empty'
+  if (page.readUInt32BE(CHECKSUM_AT) !== crc32c(page, 0, CHECKSUM_AT)) return 'damaged'
+  if (!page.subarray(0, VERSION_AT).equals(MAGIC)) return 'damaged'
+  if (page.readUInt32BE(VERSION_AT) !== VERSION) return 'newer'
+  const salt = Buffer.from(page.subarray(SALT_AT, SALT_AT + SALT_BYTES))
+  return { sequence: Number(page.readBigUInt64BE(SEQUENCE_AT)), salt }
+}
+
+/** Returns the start of the header of every entry of this partition. */
+export function entryPrefix(topicId: string, partition: number): Buffer {
+  const prefix = Buffer.alloc(TOPIC_ID_BYTES + 4)
+  prefix.write(topicId, 0, TOPIC_ID_BYTES, 'latin1')
+  prefix.writeUInt32BE(partition, TOPIC_ID_BYTES)
+  return prefix
+}
+
+/** Returns the position after the entry. */
+export function writeEntry(
+  frame: Buffer,
+  at: number,
+  prefix: Buffer,
+  chunks: readonly Buffer[],
+): number {
+  frame.set(prefix, at)
+  let end = at + ENTRY_HEADER_BYTES
+  for (const chunk of chunks) {
+    frame.set(chunk, end)
+    end += chunk.length
+  }
+  frame.writeUInt32BE(end - at - ENTRY_HEADER_BYTES, at + prefix.length)
+  return end
+}
+
+/** Completes a frame whose entries end at `end`, and returns its pages. */
+export function sealFrame(frame: Buffer, end: number, salt: Buffer): Buffer {
+  frame.set(salt, FRAME_SALT_AT)
+  frame.writeUInt32BE(end, FRAME_LENGTH_AT)
+  frame.writeUInt32BE(crc32c(frame, FRAME_SALT_AT, end), 0)
+  const sizeBytes = wholePages(end)
+  return frame.fill(0, end, sizeBytes).subarray(0, sizeBytes)
+}
+
+/** Returns the length that a frame with this salt claims, or undefined if none begins at `at`. */
+export function frameLengthAt(bytes: Buffer, at: number, salt: Buffer): number | undefined {
+  if (at + FRAME_HEADER_BYTES > bytes.length) return undefined
+  if (salt.compare(bytes, at + FRAME_SALT_AT, at + FRAME_LENGTH_AT) !== 0) return undefined
+  const length = bytes.readUInt32BE(at + FRAME_LENGTH_AT)
+  return length >= FRAME_HEADER_BYTES && length <= MAX_FRAME_BYTES ? length : undefined
+}
+
+/** Returns undefined if the frame is torn or damaged. The entries share its memory. */
+export function decodeFrame(frame: Buffer): WalEntry[] | undefined {
+  if (frame.readUInt32BE(0) !== crc32c(frame, FRAME_SALT_AT, frame.length)) return undefined
+  const entries: WalEntry[] = []
+  for (let at = FRAME_HEADER_BYTES; at < frame.length; ) {
+    const start = at + ENTRY_HEADER_BYTES
+    if (start > frame.length) return undefined
+    const end = start + frame.readUInt32BE(start - 4)
+    if (end > frame.length) return undefined
+    entries.push({
+      topicId: frame.toString('latin1', at, at + TOPIC_ID_BYTES),
+      partition: frame.readUInt32BE(at + TOPIC_ID_BYTES),
+      batches: frame.subarray(start, end),
+    })
+    at = end
+  }
+  return entries
+}
+
+/** Yields the batches of an entry. */
+export function* batchesOf(batches: Buffer): Generator<Buffer> {
+  for (let at = 0; at + BATCH_HEADER_BYTES <= batches.length; ) {
+    const batch = batches.subarray(at, at + Math.max(BATCH_HEADER_BYTES, sizeOf(batches, at)))
+    yield batch
+    at += batch.length
+  }
+}

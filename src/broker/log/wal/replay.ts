@@ -1,0 +1,96 @@
+import { KafkaError } from '#protocol'
+import { baseOffsetOf } from '../../../records/batch.ts'
+import type { Log } from '../log.ts'
+import type { LogContext } from '../log-context.ts'
+import { batchesOf, walKey } from './format.ts'
+import type { SyncedLog } from './frame.ts'
+import { type FoundWalFile, findWalFiles, walFrames } from './reader.ts'
+import type { WriteAheadLog } from './write-ahead-log.ts'
+
+/** After this many bytes, replay waits for the segments to take them. */
+const STEP_BYTES = 16 * 1024 * 1024
+
+interface Replayed {
+  /** The logs that have entries in the file. */
+  readonly logs: SyncedLog[]
+  /** Bytes that the segments lacked. */
+  readonly replayedBytes: number
+  /** Bytes of the file that cannot be read. */
+  readonly damagedBytes: number
+}
+
+/**
+ * Replays the files that an earlier process has left in `directory`, and hands them to `wal`, whose
+ * next checkpoint erases them.
+ */
+export async function recoverWal(
+  context: LogContext,
+  directory: string,
+  wal: WriteAheadLog,
+  recovered: readonly Log[],
+): Promise<{ readonly isDamaged: boolean }> {
+  const { disk, logger } = context.env
+  let isDamaged = false
+  for (const file of findWalFiles(disk, directory)) {
+    const { path } = file
+    const { logs, replayedBytes, damagedBytes } = await replay(context, file, recovered)
+    wal.adopt(file, logs)
+    if (replayedBytes > 0) logger.info({ path, replayedBytes }, 'write-ahead log replayed')
+    if (damagedBytes === 0) continue
+    isDamaged = true
+    const message = 'the write-ahead log is damaged: after a power failure, records may be lost'
+    logger.error({ path, damagedBytes }, message)
+  }
+  return { isDamaged }
+}
+
+/**
+ * Appends to recovered logs the batches that continue them. Those below the end of a log are there
+ * already, or were deleted or compacted. Those beyond follow a write that was lost before anything
+ * after it was acknowledged. Nothing is ever overwritten, and no folder is created.
+ */
+async function replay(
+  context: LogContext,
+  file: FoundWalFile,
+  recovered: readonly Log[],
+): Promise<Replayed> {
+  const byKey = new Map<string, Log>()
+  for (const log of recovered) {
+    if (log.topicId !== undefined) byKey.set(walKey(log.topicId, log.partition), log)
+  }
+  const keys = new Set<string>()
+  const appended = new Set<Log>()
+  let replayedBytes = 0
+  let damagedBytes = 0
+  let readBytes = 0
+  for await (const { entries, sizeBytes } of walFrames(context.env.disk, file)) {
+    if (entries === undefined) damagedBytes += sizeBytes
+    for (const { topicId, partition, batches } of entries ?? []) {
+      const key = walKey(topicId, partition)
+      keys.add(key)
+      const log = byKey.get(key)
+      if (log === undefined) continue
+      for (const batch of batchesOf(batches)) {
+        if (baseOffsetOf(batch, 0) !== log.logEndOffset || !log.replay(batch)) continue
+        appended.add(log)
+        replayedBytes += batch.length
+      }
+    }
+    readBytes += sizeBytes
+    if (readBytes < STEP_BYTES) continue
+    context.onChecked(readBytes)
+    readBytes = 0
+    for (const log of appended) await log.written()
+    appended.clear()
+  }
+  const logs = [...keys].map((key) => ({ key, sync: () => flushed(byKey.get(key)) }))
+  return { logs, replayedBytes, damagedBytes }
+}
+
+async function flushed(log: Log | undefined): Promise<void> {
+  try {
+    await log?.flush()
+  } catch (error) {
+    if (!(error instanceof KafkaError && log?.isAbandoned)) throw error
+  }
+}

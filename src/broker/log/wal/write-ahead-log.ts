@@ -1,0 +1,265 @@
+import { KafkaError } from '#protocol'
+import { DiskError, type Timer } from '../../../env/env.ts'
+import { endOfTurn } from '../../../env/pause.ts'
+import { isPassing, RETRY_MS, storageError } from '../disk-errors.ts'
+import type { LogContext } from '../log-context.ts'
+import { SerialQueue } from '../serial-queue.ts'
+import { WalFile } from './file.ts'
+import { MAX_FRAME_BYTES, PAGE_BYTES, WAL_FILES } from './format.ts'
+import { Frame, type SyncedLog, type WalClient } from './frame.ts'
+import type { FoundWalFile } from './reader.ts'
+
+/** From this size on, writing the bytes twice costs more than a sync of their segment. */
+const MAX_ENTRY_BYTES = 256 * 1024
+/**
+ * A checkpoint syncs every log that has an entry, so the more logs, the longer a file is used. Few
+ * logs keep the files small, and soon overwrite them instead of growing them.
+ */
+const CHECKPOINT_BYTES = 32 * 1024 * 1024
+const CHECKPOINT_BYTES_PER_LOG = 256 * 1024
+/** Node has four threads for files, and the frames need one. */
+const SYNCS_AT_ONCE = 3
+
+/** What a write-ahead log needs from its directory. */
+export interface WalHost {
+  readonly path: string
+  /** Limit on both files together; 0 if none may be written. */
+  readonly maxBytes: () => number
+  /** False while the volume is short of space. */
+  readonly mayGrow: () => boolean
+  readonly failed: (error: DiskError) => void
+}
+
+/**
+ * Makes small writes to all logs of a directory durable with one sync. Logs write to their segments
+ * first, and add the same batches here. One file takes frames while a checkpoint syncs the segments
+ * of the other, which is then erased and reused. Nobody ever waits for room: what does not fit is
+ * synced in its segment.
+ *
+ * Replay appends whatever continues a log, so a log must be forgotten here before it is truncated,
+ * and before another log takes its place.
+ */
+export class WriteAheadLog {
+  readonly #context: LogContext
+  readonly #host: WalHost
+  readonly #files: readonly WalFile[]
+  #open: WalFile | undefined
+  #sequence = 0
+  #collecting = new Frame()
+  #writing = new Frame()
+  /** True while frames are being written, one after another. */
+  #isBusy = false
+  /** Called when the collecting frame is synced or bypassed. */
+  #frameWaiters: (() => void)[] = []
+  readonly #checkpoints = new SerialQueue()
+  /** Set after a lack of space or descriptors. No entries are taken until it fires. */
+  #retryTimer: Timer | undefined
+  #isStopped = false
+
+  constructor(context: LogContext, host: WalHost) {
+    this.#context = context
+    this.#host = host
+    this.#files = WAL_FILES.map((name) => new WalFile(context, `${host.path}/${name}`))
+  }
+
+  /** Takes over a file of an earlier process. The next checkpoint syncs `logs` and erases it. */
+  adopt({ path, sizeBytes, header }: FoundWalFile, logs: Iterable<SyncedLog>): void {
+    const file = this.#files.find((each) => each.path === path)
+    file?.found(sizeBytes)
+    for (const log of logs) file?.logs.set(log.key, log)
+    if (typeof header !== 'string') this.#sequence = Math.max(this.#sequence, header.sequence)
+  }
+
+  get #maxFileBytes(): number {
+    return Math.floor(this.#host.maxBytes() / 2 / PAGE_BYTES) * PAGE_BYTES
+  }
+
+  // Frames.
+
+  /**
+   * Copies batches that the client has written to its segment. Returns false if it has to sync them
+   * itself.
+   */
+  add(
+    client: WalClient,
+    fromOffset: number,
+    endOffset: number,
+    chunks: readonly Buffer[],
+    sizeBytes: number,
+  ): boolean {
+    if (sizeBytes > MAX_ENTRY_BYTES || this.#isStopped || this.#retryTimer !== undefined)
+      return false
+    const roomBytes = Math.min(MAX_FRAME_BYTES, this.#maxFileBytes - PAGE_BYTES)
+    if (this.#collecting.sizeWith(sizeBytes) > roomBytes) return false
+    this.#collecting.add({ client, fromOffset, endOffset }, chunks, sizeBytes)
+    if (!this.#isBusy) {
+      this.#isBusy = true
+      this.#context.env.clock.endOfTick(this.#next)
+    }
+    return true
+  }
+
+  readonly #next = (): void => {
+    void this.#writeFrame()
+  }
+
+  async #writeFrame(): Promise<void> {
+    const frame = this.#collecting
+    this.#collecting = this.#writing
+    this.#writing = frame
+    const waiters = this.#frameWaiters.splice(0)
+    const isLogged = frame.entries.length > 0 && (await this.#store(frame))
+    for (const { client, fromOffset, endOffset } of frame.clear()) {
+      if (isLogged) client.logged(fromOffset, endOffset)
+      else client.bypassed()
+    }
+    for (const resolve of waiters) resolve()
+    this.#isBusy = this.#collecting.entries.length > 0 || this.#frameWaiters.length > 0
+    if (!this.#isBusy) return
+    // Requests that have arrived in this turn are written at its end, and join the next frame.
+    await endOfTurn(this.#context.env.clock)
+    this.#context.env.clock.endOfTick(this.#next)
+  }
+
+  /** Returns false if the frame is not durable. */
+  async #store(frame: Frame): Promise<boolean> {
+    const file = this.#isStopped ? undefined : this.#fileFor(frame.sizeBytes)
+    if (file === undefined) return false
+    try {
+      await file.write(frame, this.#maxFileBytes)
+      await this.#sync(file)
+      return true
+    } catch (error) {
+      this.#tolerate(error)
+      return false
+    }
+  }
+
+  /** A failed sync is never repeated, whatever its cause; see `Flusher`. */
+  async #sync(file: WalFile): Promise<void> {
+    try {
+      await file.sync()
+    } catch (error) {
+      if (error instanceof DiskError) this.#fail(error)
+      throw error
+    }
+  }
+
+  /** Returns the file for the next frame, and changes to the other one when that is due. */
+  #fileFor(frameBytes: number): WalFile | undefined {
+    const open = this.#open
+    const fits = open !== undefined && this.#fits(open, open.position + frameBytes)
+    const dueBytes = Math.max(CHECKPOINT_BYTES, (open?.logs.size ?? 0) * CHECKPOINT_BYTES_PER_LOG)
+    if (fits && open.position < dueBytes) return open
+    const free = this.#files.find(
+      (file) => file.state === 'free' && this.#fits(file, PAGE_BYTES + frameBytes),
+    )
+    if (fits && free === undefined) return open
+    if (open !== undefined) void this.tryCheckpoint()
+    free?.open(++this.#sequence)
+    this.#open = free
+    return free
+  }
+
+  #fits(file: WalFile, end: number): boolean {
+    return end <= this.#maxFileBytes && (end <= file.sizeBytes || this.#host.mayGrow())
+  }
+
+  /** Resolves when all entries added so far are synced or bypassed. */
+  #framesDone(): Promise<void> {
+    if (!this.#isBusy) return Promise.resolve()
+    return new Promise((resolve) => this.#frameWaiters.push(resolve))
+  }
+
+  // Checkpoints.
+
+  /**
+   * Resolves once no entry with this key can be replayed. Its log must add none in the meantime.
+   * Rejects while the disk is full.
+   */
+  async forget(key: string): Promise<void> {
+    const isPending = ({ entries }: Frame) => entries.some(({ client }) => client.key === key)
+    if (isPending(this.#collecting) || isPending(this.#writing)) await this.#framesDone()
+    if (this.#files.some(({ logs }) => logs.has(key))) await this.#checkpoint(key)
+  }
+
+  /** Syncs the segments of all entries so far, and erases these. It is repeated if it fails. */
+  async tryCheckpoint(): Promise<void> {
+    try {
+      await this.#checkpoint()
+    } catch (error) {
+      this.#tolerate(error)
+    }
+  }
+
+  /** With `key`, the open file is sealed only if it has such entries. */
+  #checkpoint(key?: string): Promise<void> {
+    const open = this.#open
+    if (open !== undefined && (key === undefined || open.logs.has(key))) {
+      open.state = 'sealed'
+      this.#open = undefined
+    }
+    const sealed = this.#files.filter(({ state }) => state === 'sealed')
+    if (sealed.length === 0) return Promise.resolve()
+    return this.#checkpoints.run(async () => {
+      // An earlier checkpoint may have done the work.
+      for (const file of sealed) if (file.state === 'sealed') await this.#free(file)
+    })
+  }
+
+  async #free(file: WalFile): Promise<void> {
+    // A frame may still be on its way into this file.
+    await this.#framesDone()
+    const logs = file.logs.values()
+    const work = async () => {
+      for (const log of logs) if (!this.#isStopped) await log.sync()
+    }
+    const results = await Promise.allSettled(Array.from({ length: SYNCS_AT_ONCE }, work))
+    for (const result of results) if (result.status === 'rejected') throw result.reason
+    if (this.#isStopped) throw storageError()
+    if (file.exists) {
+      await file.erase()
+      await this.#sync(file)
+    }
+    file.logs.clear()
+    file.state = 'free'
+  }
+
+  #tolerate(error: unknown): void {
+    if (!(error instanceof DiskError || error instanceof KafkaError)) throw error
+    if (error instanceof DiskError && !isPassing(error)) this.#fail(error)
+    if (this.#isStopped || this.#retryTimer !== undefined) return
+    this.#retryTimer = this.#context.env.clock.after(RETRY_MS, () => {
+      this.#retryTimer = undefined
+      if (this.#files.some(({ state }) => state === 'sealed')) void this.tryCheckpoint()
+    })
+  }
+
+  #fail(error: DiskError): void {
+    this.stop()
+    this.#host.failed(error)
+  }
+
+  // Closing.
+
+  /** Takes no more entries, and leaves the files as they are. */
+  stop(): void {
+    this.#isStopped = true
+    this.#retryTimer?.cancel()
+  }
+
+  /** Resolves when nothing is in flight after `stop`, and closes the files. */
+  async close(): Promise<void> {
+    await this.#framesDone()
+    await this.#checkpoints.idle()
+    for (const file of this.#files) file.close()
+  }
+
+  /** Removes the closed files, once the segments have everything. */
+  async remove(): Promise<void> {
+    const { disk } = this.#context.env
+    const existing = this.#files.filter(({ exists }) => exists)
+    for (const { path } of existing) await disk.remove(path)
+    if (existing.length > 0) await disk.syncDirectory(this.#host.path)
+  }
+}
