@@ -1,0 +1,337 @@
+import { describe, expect, it } from 'vitest'
+import { ErrorCode } from '#protocol'
+import type { Log } from '../../../../src/broker/log/log.ts'
+import { LogManager } from '../../../../src/broker/log/log-manager.ts'
+import { BrokerConfig } from '../../../../src/config/broker-config.ts'
+import { crc32c } from '../../../../src/records/crc32c.ts'
+import { SimulatedDisk } from '../../../sim/disk.ts'
+import { append, batchOf, readAll, TOPIC_ID, testEnv, topicConfig, turn, until } from './harness.ts'
+
+const OTHER_ID = 'BBBBBBBBQACBBBBBBBBBBB'
+const WAL = /\.wal$/
+const SEGMENTS = /\.log$/
+const LIMIT = 'ottla.log.wal.max.bytes'
+
+/** A log directory on a disk that can lose power. */
+class Machine {
+  /** Paths of completed syncs. */
+  readonly syncs: string[] = []
+  readonly disk = new SimulatedDisk({
+    seed: 1,
+    later: (run, operation, path) => {
+      const isSync = operation === 'sync' || operation === 'syncDirectory'
+      const complete = () => {
+        if (isSync) this.syncs.push(path)
+        run()
+      }
+      if (isSync && this.#held?.files.test(path)) this.#held.runs.push(complete)
+      else setImmediate(complete)
+    },
+  })
+  env = testEnv(this.disk)
+  logs!: LogManager
+  #held: { files: RegExp; runs: (() => void)[] } | undefined
+
+  static async start(keys: Record<string, string> = {}): Promise<Machine> {
+    const machine = new Machine()
+    await machine.start(keys)
+    return machine
+  }
+
+  async start(keys: Record<string, string> = {}): Promise<void> {
+    this.env = testEnv(this.disk)
+    const config = BrokerConfig.of({ 'ottla.log.reserve.bytes': '0', ...keys })
+    this.logs = await LogManager.open({ env: this.env, config, directories: ['/data'], nodeId: 1 })
+  }
+
+  async cutPower(): Promise<void> {
+    this.disk.cutPower('lost')
+    await this.start()
+  }
+
+  open(partition = 0, topicId = TOPIC_ID, overrides = {}): Promise<Log> {
+    const config = topicConfig(overrides)
+    const owner = { config: () => config, flushPolicy: () => 'sync' as const, onProgress() {} }
+    return this.logs.create('t', partition, topicId, owner)
+  }
+
+  /** Returns a log whose first record, which makes its folder durable, is in its segment. */
+  async used(partition = 0, topicId = TOPIC_ID, overrides = {}): Promise<Log> {
+    const log = await this.open(partition, topicId, overrides)
+    await store(log, 'first')
+    return log
+  }
+
+  holdSyncs(files: RegExp): () => void {
+    const held = { files, runs: [] as (() => void)[] }
+    this.#held = held
+    return () => {
+      this.#held = undefined
+      for (const run of held.runs) run()
+    }
+  }
+
+  get walFiles(): string[] {
+    return this.disk.files().filter((file) => WAL.test(file))
+  }
+
+  get walBytes(): number {
+    return this.walFiles.reduce((sum, file) => sum + this.disk.sizeOf(file), 0)
+  }
+}
+
+const isDurable = (log: Log) => log.durableOffset === log.logEndOffset
+
+async function store(log: Log, ...values: string[]): Promise<void> {
+  for (const value of values) {
+    append(log, value)
+    await until(() => isDurable(log))
+  }
+}
+
+async function expectValues(log: Log, values: string[]): Promise<void> {
+  const withoutOffsets = (batch: Buffer) => batch.subarray(16).toString('base64')
+  const stored = (await readAll(log)).map(({ bytes }) => withoutOffsets(bytes))
+  expect(stored).toEqual(values.map((value) => withoutOffsets(batchOf([value]))))
+}
+
+describe('syncs', () => {
+  async function syncsPerRound(partitions: number, keys = {}): Promise<number> {
+    const machine = await Machine.start(keys)
+    const logs = await Promise.all(Array.from({ length: partitions }, (_, at) => machine.used(at)))
+    const round = async () => {
+      for (const log of logs) append(log, 'x'.repeat(1_000))
+      await until(() => logs.every(isDurable))
+    }
+    // The first creates the file.
+    await round()
+    machine.syncs.length = 0
+    for (let count = 0; count < 5; count++) await round()
+    return machine.syncs.length / 5
+  }
+
+  it.each([1, 12, 200])('are one per round for %d partitions', async (partitions) => {
+    expect(await syncsPerRound(partitions)).toBe(1)
+  })
+
+  it('are one per partition without a write-ahead log', async () => {
+    expect(await syncsPerRound(12, { [LIMIT]: '0' })).toBe(12)
+  })
+
+  it('go to the segment for a large append, which is written only once', async () => {
+    const machine = await Machine.start()
+    const log = await machine.used()
+    machine.syncs.length = 0
+    await store(log, 'x'.repeat(900_000))
+    expect(machine.syncs).toEqual(['/data/t-0/00000000000000000000.log'])
+    expect(machine.walFiles).toEqual([])
+  })
+
+  it('of a small append do not count before that of a large one before it', async () => {
+    const machine = await Machine.start()
+    const log = await machine.used()
+    const release = machine.holdSyncs(SEGMENTS)
+    append(log, 'x'.repeat(900_000))
+    await until(() => log.writtenOffset === 2)
+    append(log, 'small')
+    await until(() => machine.syncs.some((path) => WAL.test(path)))
+    await turn()
+    expect(log.durableOffset).toBe(1)
+    release()
+    await until(() => log.durableOffset === 3)
+  })
+})
+
+describe('a start after a power cut', () => {
+  it('appends what the segments lack, with the state of producers and epochs', async () => {
+    const machine = await Machine.start()
+    const before = await machine.used(0, TOPIC_ID, { 'segment.bytes': '200' })
+    const idempotent = () => batchOf(['b'], { producerId: 7, producerEpoch: 0, baseSequence: 0 })
+    machine.holdSyncs(SEGMENTS)
+    await store(before, 'a', 'a', 'a')
+    before.append(idempotent(), 'client', 5)
+    await until(() => isDurable(before))
+    expect(before.recoveryPoint).toBe(1)
+    machine.holdSyncs(/^$/)
+    await machine.cutPower()
+    const log = await machine.open()
+    expect([log.logEndOffset, log.recoveryPoint, log.epochAt(4)]).toEqual([5, 5, 5])
+    expect(log.append(idempotent(), 'client', 5)).toMatchObject({ duplicate: true, baseOffset: 4 })
+  })
+
+  it('does not bring back truncated records', async () => {
+    const machine = await Machine.start()
+    const log = await machine.used()
+    await store(log, 'a', 'b', 'c')
+    await log.truncateTo(2)
+    await store(log, 'd')
+    await machine.cutPower()
+    await expectValues(await machine.open(), ['first', 'a', 'd'])
+  })
+
+  it.each([
+    ['topic of the same name', OTHER_ID],
+    ['replica of the same topic', TOPIC_ID],
+  ])('gives a later %s nothing of the deleted one', async (_, topicId) => {
+    const machine = await Machine.start()
+    const old = await machine.used()
+    await store(old, 'a', 'b')
+    await machine.logs.delete(old)
+    await store(await machine.used(0, topicId), 'c')
+    await machine.cutPower()
+    await expectValues(await machine.open(0, topicId), ['first', 'c'])
+  })
+
+  it('keeps the records in memory and in the write-ahead log while the disk is full', async () => {
+    const machine = await Machine.start()
+    await store(await machine.used(), 'a', 'b')
+    machine.disk.cutPower('lost')
+    const mend = machine.disk.inject({ operation: 'write', path: SEGMENTS, code: 'ENOSPC' })
+    await machine.start()
+    const stalled = await machine.open()
+    expect([stalled.durableOffset, stalled.logEndOffset]).toEqual([1, 3])
+    expect(stalled.append(batchOf(['c']), 'client', 0).errorCode).toBe(
+      ErrorCode.KAFKA_STORAGE_ERROR,
+    )
+    await expect(stalled.truncateTo(2)).rejects.toThrow('no space')
+    await machine.logs.close()
+    await machine.start()
+    const log = await machine.open()
+    mend()
+    machine.env.clock.advance(1_000)
+    await until(() => log.durableOffset === 3)
+    await expectValues(log, ['first', 'a', 'b'])
+  })
+
+  it('reports a damaged frame, and replays the other partitions', async () => {
+    const machine = await Machine.start()
+    const [one, other] = [await machine.used(0), await machine.used(1)]
+    await store(one, 'a', 'b')
+    await store(other, 'c')
+    machine.disk.flipBit('/data/ottla-0.wal', 4096 + 100, 1)
+    await machine.cutPower()
+    expect(JSON.stringify(machine.env.lines)).toContain('the write-ahead log is damaged')
+    expect(machine.logs.mayHaveLost).toBe(true)
+    await expectValues(await machine.open(0), ['first'])
+    await expectValues(await machine.open(1), ['first', 'c'])
+  })
+
+  it('takes a torn last frame for no damage', async () => {
+    const machine = await Machine.start()
+    await store(await machine.used(), 'a', 'b')
+    machine.disk.flipBit('/data/ottla-0.wal', 2 * 4096 + 100, 1)
+    await machine.cutPower()
+    expect(machine.env.lines).toEqual([])
+    expect(machine.logs.mayHaveLost).toBe(false)
+    await expectValues(await machine.open(), ['first', 'a'])
+  })
+
+  it('refuses the write-ahead log of a later format, and leaves it as it is', async () => {
+    const machine = await Machine.start()
+    await store(await machine.used(), 'a')
+    machine.disk.cutPower('lost')
+    const content = machine.disk.readWhole('/data/ottla-0.wal')!
+    content.writeUInt32BE(3, 8)
+    content.writeUInt32BE(crc32c(content, 0, 28), 28)
+    await machine.disk.replaceWhole('/data/ottla-0.wal', content)
+    await expect(machine.start()).rejects.toThrow('later format')
+    expect(machine.disk.readWhole('/data/ottla-0.wal')!.equals(content)).toBe(true)
+  })
+})
+
+describe('the files', () => {
+  it('stay within the limit, and are reused', async () => {
+    const machine = await Machine.start({ [LIMIT]: '65536' })
+    const log = await machine.used()
+    const values = Array.from({ length: 100 }, (_, count) => `${count}`)
+    machine.syncs.length = 0
+    await store(log, ...values)
+    expect(machine.walBytes).toBe(65_536)
+    expect(machine.syncs.filter((path) => SEGMENTS.test(path)).length).toBeLessThan(20)
+    await machine.cutPower()
+    await expectValues(await machine.open(), ['first', ...values])
+  })
+
+  it('do not hold up other logs while a checkpoint waits for one', async () => {
+    const machine = await Machine.start({ [LIMIT]: '32768' })
+    const [slow, other] = [await machine.used(0), await machine.used(1)]
+    await store(slow, 'a')
+    machine.holdSyncs(/t-0.*\.log$/)
+    await store(other, ...Array.from({ length: 20 }, () => 'b'))
+    expect(machine.walBytes).toBe(32_768)
+    expect(other.recoveryPoint).toBe(21)
+  })
+
+  it('take at most a sixteenth of the volume', async () => {
+    const machine = new Machine()
+    machine.disk.capacityBytes = 1024 * 1024
+    await machine.start()
+    await store(await machine.used(), ...Array.from({ length: 50 }, () => 'a'))
+    expect(machine.walBytes).toBe(65_536)
+  })
+
+  it('are bypassed while they cannot be written for lack of space', async () => {
+    const machine = await Machine.start()
+    const log = await machine.used()
+    const mend = machine.disk.inject({ operation: 'write', path: WAL, code: 'ENOSPC' })
+    await store(log, 'a', 'b')
+    expect(log.recoveryPoint).toBe(3)
+    mend()
+    machine.env.clock.advance(1_000)
+    await store(log, 'c')
+    expect(log.recoveryPoint).toBe(3)
+    await machine.cutPower()
+    await expectValues(await machine.open(), ['first', 'a', 'b', 'c'])
+  })
+
+  it.each(['EIO', 'ENOSPC'])('take the directory offline if a sync fails with %s', async (code) => {
+    const machine = await Machine.start()
+    const log = await machine.used()
+    await store(log, 'a')
+    machine.disk.inject({ operation: 'sync', path: WAL, code, times: 1 })
+    append(log, 'b')
+    await until(() => log.failed !== undefined)
+    expect(log.durableOffset).toBe(2)
+    await machine.logs.close()
+    await machine.cutPower()
+    await expectValues(await machine.open(), ['first', 'a'])
+  })
+
+  it('are erased by the periodic checkpoint, which advances the recovery points', async () => {
+    const machine = await Machine.start()
+    const log = await machine.used()
+    await store(log, 'a')
+    await machine.logs.checkpoint()
+    expect(machine.disk.readWhole('/data/recovery-point-offset-checkpoint')!.toString()).toContain(
+      't 0 2',
+    )
+    expect(machine.disk.readWhole('/data/ottla-0.wal')!.subarray(0, 32)).toEqual(Buffer.alloc(32))
+  })
+
+  it('are removed by a clean stop, also with appends in flight', async () => {
+    const machine = await Machine.start()
+    const log = await machine.used()
+    await store(log, 'a')
+    append(log, 'b')
+    await turn()
+    append(log, 'c')
+    await machine.logs.close()
+    await machine.cutPower()
+    expect(machine.walFiles).toEqual([])
+    expect(machine.logs.wasClean).toBe(true)
+    await expectValues(await machine.open(), ['first', 'a', 'b', 'c'])
+  })
+
+  it('are not replayed if a release that ignores them has stopped cleanly since', async () => {
+    const machine = await Machine.start()
+    const log = await machine.used()
+    await store(log, 'a')
+    const outdated = machine.disk.readWhole('/data/ottla-0.wal')!
+    await log.truncateTo(1)
+    await machine.logs.close()
+    await machine.disk.replaceWhole('/data/ottla-0.wal', outdated)
+    await machine.start()
+    await machine.cutPower()
+    await expectValues(await machine.open(), ['first'])
+  })
+})
