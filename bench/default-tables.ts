@@ -57,9 +57,11 @@ export function fullTable(names: readonly string[], results: readonly RowResult[
       ...figures.map((figure) => digits(middle(own, figure))),
       ...compared.map((figure) => (index === 0 ? '' : withRange(ratios(own, turns[0]!, figure)))),
       digits(middle(own, 'cpuMsBeforeTurn')),
+      middle(own, 'jitShare') > 0 ? `${Math.round(100 * middle(own, 'jitShare'))} %` : '',
     ]),
   )
-  return table([...head, 'rate ratio', 'CPU ratio', 'CPU ms between turns'], rows, 2)
+  const tail = ['rate ratio', 'CPU ratio', 'CPU ms between turns', "JVM compilers' share of CPU"]
+  return table([...head, ...tail], rows, 2)
 }
 
 /** Each contender's rate in a row, relative to its own in the row that this one refers to. */

@@ -5,7 +5,7 @@
  * which it does not. Requires Java with Maven, a C compiler and librdkafka's headers.
  *
  * --rows       names from default-rows.ts; all by default
- * --rounds     measured rounds, after one that warms up
+ * --rounds     measured rounds, after the warm-up
  * --size       factor for the length of a turn, which is 1.5 s
  * --contender  once for each; by default `kafka`, `node20` and `node24`. Ratios are to the first.
  *              Broker settings, flags for Node and another built checkout may follow, as in

@@ -1,4 +1,12 @@
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs'
+import {
+  closeSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Measured } from './load.ts'
@@ -46,8 +54,26 @@ export class Stretch {
 
 /** Returns the processor time that a process has used, in steps of 10 ms. */
 export function processorMs(pid: number): number {
-  if (pid === 0) return 0
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ')
+  return pid === 0 ? 0 : processorMsIn(readFileSync(`/proc/${pid}/stat`, 'utf8'))
+}
+
+/** Returns the part of that time that the compiler threads of a JVM have used. */
+export function jitCompilerMs(pid: number): number {
+  let ms = 0
+  for (const thread of readdirSync(`/proc/${pid}/task`)) {
+    try {
+      const stat = readFileSync(`/proc/${pid}/task/${thread}/stat`, 'utf8')
+      if (/\(C[12] Compiler/.test(stat)) ms += processorMsIn(stat)
+    } catch (error) {
+      const hasEnded = ['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')
+      if (!hasEnded) throw error
+    }
+  }
+  return ms
+}
+
+function processorMsIn(stat: string): number {
+  const fields = stat.split(') ')[1]!.split(' ')
   return (Number(fields[11]) + Number(fields[12])) * 10
 }
 

@@ -3,15 +3,18 @@ import { readdirSync } from 'node:fs'
 import { until } from '../compat-tests/servers/until.ts'
 import type { Cluster } from './contenders.ts'
 import type { Row } from './default-rows.ts'
-import { pause, printLine, processorMs, warmPageCache } from './measuring.ts'
+import { jitCompilerMs, pause, printLine, processorMs, warmPageCache } from './measuring.ts'
 import type { OrderClients } from './order-clients.ts'
 import { countRecords, createTopic, deleteTopic } from './topics.ts'
 
 /** A turn at size 1 ends at the first of these limits. The second bounds the data of a row. */
 const TURN_SECONDS = 1.5
 const TURN_RECORDS = 1_500_000
-/** The first warm-up with each client is this many turns long, for the compilers of the JVMs. */
-const FIRST_WARM_UP_TURNS = 3
+/** A JVM is warm when its compilers use no more than this share of its processor time in a turn. */
+const WARM_JIT_SHARE = 0.1
+/** Length of a turn and time after which no further one starts: with a new client, and later. */
+const FIRST_WARM_UP = { length: 2, seconds: 18 }
+const LATER_WARM_UP = { length: 1, seconds: 3 }
 /** A cluster is idle when no node uses more than one tick of processor time in this period. */
 const IDLE_MS = 200
 const TICK_MS = 10
@@ -24,6 +27,8 @@ export interface Turn {
   readonly p99Ms: number
   /** Of all nodes, from the start of the load until they are idle again. */
   readonly cpuSecondsPerGB: number
+  /** The share of that time that a JVM spent on compiling; 0 for Node. */
+  readonly jitShare: number
   /** What the nodes used since their previous turn, which no other figure contains. */
   readonly cpuMsBeforeTurn: number
 }
@@ -97,10 +102,16 @@ export class Turns {
     await until(`the files of ${name} are deleted`, isGone, 120_000)
   }
 
+  /** Every contender gets one turn, and Kafka further ones while its JVM is still compiling. */
   async #warmUp(row: Row): Promise<void> {
-    const length = this.#warmLoads.has(row.client.load) ? 1 : FIRST_WARM_UP_TURNS
+    const { length, seconds } = this.#warmLoads.has(row.client.load) ? LATER_WARM_UP : FIRST_WARM_UP
     this.#warmLoads.add(row.client.load)
-    for (const cluster of this.#clusters) await this.#turn(row, cluster, 0, length)
+    for (const cluster of this.#clusters) {
+      const deadline = performance.now() + this.#plan.size * seconds * 1000
+      let turn: Turn
+      do turn = await this.#turn(row, cluster, 0, length)
+      while (turn.jitShare > WARM_JIT_SHARE && performance.now() < deadline)
+    }
   }
 
   /** Round 0 is the warm-up. */
@@ -108,7 +119,7 @@ export class Turns {
     const size = length * this.#plan.size
     const megabytes = this.#megabytes.get(row) ?? 0
     if (round > 0) warmPageCache(1.2 * megabytes)
-    const startCpuMs = cpuMs(cluster)
+    const [startCpuMs, startJitMs] = [cpuMs(cluster), jitMs(cluster)]
     const sent = await this.#clients.send(row.client, {
       address: cluster.address,
       topic: row.name,
@@ -123,6 +134,7 @@ export class Turns {
       p50Ms: sent.p50Ms,
       p99Ms: sent.p99Ms,
       cpuSecondsPerGB: ((endCpuMs - startCpuMs) * 1e6) / sent.bytes,
+      jitShare: (jitMs(cluster) - startJitMs) / Math.max(endCpuMs - startCpuMs, TICK_MS),
       cpuMsBeforeTurn: startCpuMs - (this.#lastCpuMs.get(cluster) ?? startCpuMs),
     }
     await this.#verify(cluster, row.name, sent.records + sent.unmeasuredRecords)
@@ -149,6 +161,7 @@ export class Turns {
 }
 
 const cpuMs = ({ nodes }: Cluster) => nodes.reduce((sum, { pid }) => sum + processorMs(pid), 0)
+const jitMs = ({ nodes }: Cluster) => nodes.reduce((sum, { pid }) => sum + jitCompilerMs(pid), 0)
 
 /**
  * Waits for the work that a load leaves behind, so that none falls into the next turn: first the
