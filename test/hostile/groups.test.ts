@@ -1,5 +1,7 @@
+import { setImmediate as endOfTurn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { collectGarbage, heldBytes, hostileSuite } from './hostile-suite.ts'
+import { hostileSuite } from './hostile-suite.ts'
+import { collectGarbage, heldBytes } from './process-usage.ts'
 
 const MIB = 1024 * 1024
 
@@ -21,6 +23,8 @@ test('JoinGroup requests of 10 MiB that wait for other members keep no memory of
       reason: 'x'.repeat(10 * MIB),
     })
     client.raw.send(frame)
+    // Encoding all frames in one turn would count as a stall of the broker.
+    await endOfTurn()
   }
   const members = async () => {
     const { groups } = await suite.send('DescribeGroups', 5, { groups: ['crowd'] })

@@ -1,5 +1,6 @@
 import type { ApiName, RequestDrafts, Responses, Writer } from '#protocol'
 import { RawClient, requestFrame, responseIn } from '../raw-client.ts'
+import { cpuMs } from './process-usage.ts'
 
 /** Idle time within which the broker must answer, or close the connection. */
 const TIMEOUT_MS = 1000
@@ -111,10 +112,4 @@ export async function withinTimeout<T>(promise: Promise<T>, what: string): Promi
     )
   }
   return Promise.race([finished, given()])
-}
-
-/** Returns the processor time that this process has used. */
-export function cpuMs(): number {
-  const { user, system } = process.cpuUsage()
-  return (user + system) / 1000
 }

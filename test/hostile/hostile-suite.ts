@@ -1,24 +1,13 @@
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { afterAll, afterEach, beforeAll, beforeEach, expect } from 'vitest'
 import { type ApiName, ErrorCode, type RequestDrafts, type Responses } from '#protocol'
 import { startTestBroker } from '../start-broker.ts'
 import { batchOf, oneRecord } from './batches.ts'
-import { cpuMs, HostileClient } from './hostile-client.ts'
+import { HostileClient } from './hostile-client.ts'
+import { collectGarbage, cpuMs, heldBytes } from './process-usage.ts'
 
 const MAX_RISE_BYTES = 50 * 1024 * 1024
 /** Measured in CPU time, because elapsed time is meaningless on a busy machine. */
 const MAX_STALL_CPU_MS = 1000
-
-setFlagsFromString('--expose-gc')
-const gc: () => void = runInNewContext('gc')
-
-/** Collects twice, with a turn in between, because another thread frees memory outside the heap. */
-export async function collectGarbage(): Promise<void> {
-  gc()
-  await new Promise((resolve) => setImmediate(resolve))
-  gc()
-}
 
 export interface HostileSuite {
   readonly port: number
@@ -167,12 +156,7 @@ async function coordinatorReady(client: HostileClient): Promise<void> {
   }
 }
 
-export function heldBytes(): number {
-  const { heapUsed, external } = process.memoryUsage()
-  return heapUsed + external
-}
-
-/** Measures the longest turn of the event loop, in CPU time of this process. */
+/** Measures the longest turn of the event loop, in CPU time. */
 class LoopWatch {
   #longestCpuMs = 0
   #cpuMs = cpuMs()
