@@ -16,7 +16,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, inject, onTestFinished } from 'vitest'
 import { root } from '../repository/sources.ts'
-import { OttlaProcess } from '../unit/cli/process.ts'
+import { endInput, OttlaProcess } from '../unit/cli/process.ts'
 
 const run = promisify(execFile)
 /** Generous, since npm, a compiler or a test runner has to start while other tests are running. */
@@ -83,7 +83,7 @@ export class Project {
   /** Runs a command to its end, and returns its output. Throws if it fails. */
   async ottla(line: string, input = ''): Promise<string> {
     const command = this.start(...line.split(' '))
-    command.process.stdin?.end(input)
+    endInput(command.process, input)
     const { code, stdout, stderr } = await command.end()
     if (code !== 0 || stderr !== '') throw new Error(`ottla ${line} ended with ${code}: ${stderr}`)
     return stdout

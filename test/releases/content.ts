@@ -2,6 +2,7 @@ import { Kafka, logLevel } from 'kafkajs'
 import { until } from '../../compat-tests/servers/until.ts'
 import { BrokerClient } from '../broker-client.ts'
 import { batchOf } from '../hostile/batches.ts'
+import { endInput } from '../unit/cli/process.ts'
 import type { Deployment } from './deployments.ts'
 
 export const LOGIN = { mechanism: 'scram-sha-512', username: 'shop', password: 'secret' } as const
@@ -26,7 +27,7 @@ export function kafkaOf(brokers: string[], sasl?: typeof LOGIN): Kafka {
 
 async function told(deployment: Deployment, line: string, input = ''): Promise<string> {
   const command = deployment.ottla(...line.split(' '))
-  command.process.stdin?.end(input)
+  endInput(command.process, input)
   const { code, stdout, stderr } = await command.end()
   if (code !== 0) throw new Error(`ottla ${line} ended with ${code}: ${stdout}${stderr}`)
   return stdout

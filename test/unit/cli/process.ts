@@ -10,6 +10,12 @@ export interface Ended {
   readonly stderr: string
 }
 
+/** Writes nothing for '': even an empty write fails with EPIPE if the child has ended already. */
+export function endInput({ stdin }: ChildProcess, input: string): void {
+  if (input === '') stdin?.destroy()
+  else stdin?.end(input)
+}
+
 /** Runs the built command in a separate process, without environment variables for a broker. */
 export class OttlaProcess {
   readonly process: ChildProcess

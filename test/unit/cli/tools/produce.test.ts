@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { Progress } from '../../../../src/cli/tools/input/progress.ts'
 import { startTestBroker, type TestBroker } from '../../../start-broker.ts'
+import { endInput } from '../process.ts'
 import { type ToolInput, tool } from './tool-run.ts'
 
 const pathOf = (path: string) => fileURLToPath(new URL(`../../../../${path}`, import.meta.url))
@@ -189,9 +190,10 @@ describe.skipIf(process.platform === 'win32')("the image's rpk", () => {
     const env = { PATH: `${bin}${delimiter}${process.env['PATH']}` }
     const args = ['topic', ...words, '-X', `brokers=${variables['KAFKA_BROKERS']}`]
     return new Promise<{ stdout: string; stderr: string }>((resolve) => {
-      execFile(pathOf('deploy/docker/bin/rpk'), args, { env }, (_, stdout, stderr) =>
+      const child = execFile(pathOf('deploy/docker/bin/rpk'), args, { env }, (_, stdout, stderr) =>
         resolve({ stdout, stderr }),
-      ).stdin?.end(input)
+      )
+      endInput(child, input)
     })
   }
 
