@@ -15,6 +15,7 @@ import { startBroker, startCluster } from '../../../src/embed/index.ts'
 import { ControllableClock } from '../../../src/env/controllable/clock.ts'
 import { NodeClock } from '../../../src/env/node/clock.ts'
 import { buildBatch } from '../../../src/records/build.ts'
+import { HOST } from '../../host.ts'
 import { clientOf, numbers, produce, take, valuesOf } from './with-client.ts'
 
 const properties = {
@@ -237,7 +238,11 @@ it('acknowledges offsets without a record as gaps, and rejects unreadable record
 })
 
 it('repeats only unacknowledged records after a leader has moved and was killed', async () => {
-  const cluster = await startCluster({ topics: [{ name: 'jobs', partitions: 3 }], properties })
+  const cluster = await startCluster({
+    host: HOST,
+    topics: [{ name: 'jobs', partitions: 3 }],
+    properties,
+  })
   const client = await clientOf(cluster)
   await startAtEarliest(client)
   const consumer = consumerOf(client)

@@ -16,6 +16,7 @@ import {
 } from '../../../src/client/transactional-producer.ts'
 import { startBroker, startCluster } from '../../../src/embed/index.ts'
 import { connected } from '../../connected.ts'
+import { HOST } from '../../host.ts'
 import { clientOf, numbers, record, take, valuesOf } from './with-client.ts'
 
 async function setUp(options: Partial<TransactionalProducerOptions> = {}) {
@@ -226,6 +227,7 @@ it('a commit with an unknown outcome can be repeated, but not aborted', async ()
 
 it('loses and repeats nothing when the coordinator, a leader too, is killed', async () => {
   const cluster = await startCluster({
+    host: HOST,
     topics: ['out', 'idle'].map((name) => ({ name, partitions: 3 })),
   })
   const client = await clientOf(cluster)

@@ -1,6 +1,7 @@
 import { ConfigResourceTypes, Kafka, logLevel } from 'kafkajs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { startBroker, startCluster } from '../../../src/embed/index.ts'
+import { HOST } from '../../host.ts'
 
 function warnings(): string[] {
   const all: string[] = []
@@ -34,7 +35,7 @@ describe("topics in kafkajs's form", () => {
   it('are created as they say', async () => {
     const warned = warnings()
     const topics = [{ topic: 'a', numPartitions: 3, replicationFactor: 2, configEntries }]
-    expect(await described(startCluster({ topics }))).toEqual({
+    expect(await described(startCluster({ host: HOST, topics }))).toEqual({
       replicas: [2, 2, 2],
       policy: 'compact',
     })
