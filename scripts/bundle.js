@@ -237,13 +237,15 @@ const bundles = await Promise.all([
     entryPoints: ['src/launch/service-host.ts'],
     outfile: 'dist/services.js',
   }),
-  build({
-    ...options,
-    // No object leaves a thread, and an upgrade may replace other files before it starts.
-    plugins: options.plugins.filter((plugin) => plugin !== errorsApart),
-    entryPoints: ['src/broker/log/cleaner/thread.ts'],
-    outfile: 'dist/cleaner-thread.js',
-  }),
+  ...['cleaner', 'checker'].map((name) =>
+    build({
+      ...options,
+      // No object leaves a thread, and an upgrade may replace other files before it starts.
+      plugins: options.plugins.filter((plugin) => plugin !== errorsApart),
+      entryPoints: [`src/broker/log/${name}/thread.ts`],
+      outfile: `dist/${name}-thread.js`,
+    }),
+  ),
   build({
     ...options,
     entryPoints: ['src/services/registry/worker.ts'],

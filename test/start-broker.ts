@@ -1,5 +1,6 @@
 import { pino } from 'pino'
 import { Broker } from '../src/broker/broker.ts'
+import type { BrokerOptions } from '../src/broker/options.ts'
 import { BrokerConfig } from '../src/config/broker-config.ts'
 import type { Clock, Disk, Logger } from '../src/env/env.ts'
 import { MemoryDisk } from '../src/env/memory/memory-disk.ts'
@@ -28,6 +29,7 @@ export async function startTestBroker(
   logger: Logger = pino({ level: process.env['OTTLA_TEST_LOG'] ?? 'silent' }),
   clock: Clock = new NodeClock(),
   disk: Disk = new MemoryDisk(),
+  machine: Pick<BrokerOptions, 'startChecker' | 'cores'> = {},
 ): Promise<TestBroker> {
   const settings = { listeners: 'PLAINTEXT://127.0.0.1:0', 'ottla.storage': 'memory', ...overrides }
   const config = new BrokerConfig(
@@ -46,6 +48,7 @@ export async function startTestBroker(
     dataDirs: overrides['log.dirs']?.split(',') ?? ['/data'],
     readFile: readConfigFile,
     httpGet,
+    ...machine,
   })
   const [listener] = broker.listeners
   if (listener === undefined) throw new Error('the broker has no listener')

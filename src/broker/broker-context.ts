@@ -5,6 +5,7 @@ import type { BrokerContext } from './api/request-context.ts'
 import { ControllerService } from './controller/controller-service.ts'
 import { makeCoordinators } from './coordinators.ts'
 import { tlsProblem } from './listener-security.ts'
+import { CheckPool } from './log/checker/check-pool.ts'
 import { cordonedProblem } from './log/cordoned-directories.ts'
 import type { makeNode } from './node.ts'
 import type { BrokerOptions } from './options.ts'
@@ -21,7 +22,7 @@ import { TransactionService } from './txn/transaction-service.ts'
 
 /** Creates everything that requests of clients use. Nothing runs yet. */
 export function makeBrokerContext(options: BrokerOptions, node: ReturnType<typeof makeNode>) {
-  const { env, config, connectionClock = env.clock } = options
+  const { env, config, connectionClock = env.clock, startChecker: startThread, cores = 1 } = options
   const { clock, random, logger } = env
   const { brokerId, metadata, metadataLog, channel, replicas, controller } = node
   const coordinators = makeCoordinators(options, node)
@@ -38,6 +39,14 @@ export function makeBrokerContext(options: BrokerOptions, node: ReturnType<typeo
     config,
     metadata,
     replicas,
+    checkPool:
+      startThread &&
+      new CheckPool({
+        startThread,
+        cores,
+        clock: connectionClock,
+        logger: logger.child({ room: 'log' }),
+      }),
     controller,
     quorum,
     ...coordinators,

@@ -303,6 +303,7 @@ async function stopParts(
     replicas.leaveFollowers()
   })
   replicas.stop()
+  context.checkPool?.stop()
   const isMetadataClean = await controller.stop()
   peers.close()
   await controllerServer?.stop(STOP_DEADLINE_MS)

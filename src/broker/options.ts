@@ -41,6 +41,10 @@ export interface BrokerOptions {
   readonly httpGet?: HttpGet
   /** Starts threads that compact logs. Without it, compaction runs between requests. */
   readonly startCleaner?: StartThread | undefined
+  /** Starts threads that check large compressed batches. Without it, the event loop does. */
+  readonly startChecker?: StartThread | undefined
+  /** Number of processor cores that this process may use. Default: 1. */
+  readonly cores?: number
 }
 
 /** Used without `readFile`. */

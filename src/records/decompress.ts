@@ -53,13 +53,17 @@ export function decompressWithin(
   return decompress(packed, codecId, decompressedLimit(packed.length, limits), isStrict)
 }
 
-let decompressedBytes = 0
+/** Compressing a byte takes about this many times as long as decompressing one. */
+const COMPRESSION_WORK = 4
+
+let work = 0
 
 /**
- * Returns how many bytes this thread has decompressed so far: a measure of the time that it took.
+ * Returns a measure of the time that codecs have taken on this thread, which is the same in every
+ * run: the bytes decompressed, and a multiple of those compressed.
  */
-export function bytesDecompressed(): number {
-  return decompressedBytes
+export function codecWork(): number {
+  return work
 }
 
 /** Throws `CodecError` if the data is invalid or would exceed `maxBytes`. */
@@ -72,9 +76,9 @@ export function decompress(
   const codec = codecById(codecId)
   if (codec === undefined) throw new CodecError(`no codec has the number ${codecId}`)
   // What exceeds the limit takes as long as what reaches it.
-  decompressedBytes += maxBytes
+  work += maxBytes
   const decompressed = codec.decompress(packed, maxBytes, isStrict)
-  decompressedBytes += decompressed.length - maxBytes
+  work += decompressed.length - maxBytes
   return decompressed
 }
 
@@ -100,6 +104,7 @@ export function recompressed(
  */
 export function compressedAs(codecId: number, plain: Buffer, batch: Buffer, level: number): Buffer {
   const codec = codecById(codecId)
+  if (codec !== undefined) work += COMPRESSION_WORK * plain.length
   const records = codec === undefined ? plain : codec.compress(plain, level)
   const result = Buffer.allocUnsafe(HEADER_BYTES + records.length)
   batch.copy(result, 0, 0, HEADER_BYTES)

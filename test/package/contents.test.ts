@@ -144,7 +144,7 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     const used = [
       ...Object.keys(onDemand),
       ...['main.js', 'load.js', 'first-port.js', 'library.js', 'runner-jest.js'],
-      ...['cleaner-thread.js', 'snappyjs.js', 'fzstd.js', 'zstd.wasm'],
+      ...['cleaner-thread.js', 'checker-thread.js', 'snappyjs.js', 'fzstd.js', 'zstd.wasm'],
       ...Object.values<{ default?: string }>(exports).map((each) =>
         each.default?.split('/').at(-1),
       ),

@@ -17,6 +17,7 @@ import type { GroupCoordinator } from '../group/group-coordinator.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import type { QuorumAdministration } from '../quorum/quorum-administration.ts'
 import type { Usage } from '../quota/usage.ts'
+import type { CheckPool } from '../replica/batch-checks.ts'
 import type { FetchSessions } from '../replica/fetch-sessions.ts'
 import type { OtherBroker, PartitionLeaders } from '../replica/partition-leaders.ts'
 import type { ReplicaManager } from '../replica/replica-manager.ts'
@@ -37,6 +38,8 @@ export interface BrokerContext {
   readonly config: BrokerConfig
   readonly metadata: MetadataView
   readonly replicas: ReplicaManager
+  /** Undefined if all batches are checked on the event loop. */
+  readonly checkPool?: CheckPool | undefined
   readonly controller: Controller
   /** Administration of the metadata quorum. */
   readonly quorum: QuorumAdministration
@@ -114,6 +117,8 @@ export interface Caller {
    * be refused.
    */
   isEnding?: boolean
+  /** Set while batches of its Produce requests are still to be checked or appended. */
+  hasPostponedBatches?: boolean
   /** Closes the connection after the response to this request. `why` is logged. */
   closeBehindResponse(why: string): void
   /** Name of the listener that accepted the connection. */

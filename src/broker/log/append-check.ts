@@ -6,6 +6,7 @@ import {
   baseTimestampOf,
   codecOf,
   HEADER_BYTES,
+  isLogAppendTime,
   maxTimestampOf,
   NO_TIMESTAMP,
   recordCountOf,
@@ -19,6 +20,8 @@ import {
   type DecompressionLimits,
 } from '../../records/codecs/codec.ts'
 import { codecByName } from '../../records/codecs/codecs.ts'
+import { lz4 } from '../../records/codecs/lz4.ts'
+import { snappy } from '../../records/codecs/snappy.ts'
 import { compressedAs, decompressWithin, recordsOf } from '../../records/decompress.ts'
 import { RecordCursor } from '../../records/record-cursor.ts'
 import { walkUsualRecords } from '../../records/usual-records.ts'
@@ -41,6 +44,13 @@ const largerThanSegment: BatchDefect = {
 }
 const LIMIT_HINT = ' (ottla.decompression.max.bytes, ottla.decompression.max.ratio)'
 
+/** Batches of these sizes take some tenths of a millisecond. The second is for LZ4 and snappy. */
+const LARGE_FROM_BYTES = 32 * 1024
+const FAST_LARGE_FROM_BYTES = 256 * 1024
+/** Decompressed sizes that take a millisecond or two. */
+const QUICKLY_CHECKED_BYTES = 2 * 1024 * 1024
+const QUICKLY_CONVERTED_BYTES = 256 * 1024
+
 /** What a batch is checked against: the topic's config, and the time of arrival. */
 export interface AppendRules {
   config: TopicConfig
@@ -50,19 +60,83 @@ export interface AppendRules {
 }
 
 /**
- * Validates a batch from a client. Returns the defect, or the batch as it is to be stored: the same
- * memory, unless the topic requires another compression type.
+ * The defect of a batch, or the batch as it is to be stored: the same memory, unless the topic
+ * requires another compression type.
  */
-export function admit(batch: Buffer, rules: AppendRules): Buffer | BatchDefect {
-  const defect = oversizeOf(batch, rules.config) ?? damageOf(batch) ?? clientDefectOf(batch)
-  if (defect !== undefined) return defect
+export type Admission = Buffer | BatchDefect
+
+/** Validates a batch from a client. */
+export function admit(batch: Buffer, rules: AppendRules): Admission {
   try {
-    return admitRecords(batch, rules)
+    return headerDefectOf(batch, rules.config) ?? admitRecords(batch, rules)
   } catch (error) {
-    if (!(error instanceof CodecError)) throw error
-    const hint = error instanceof DecompressionLimitError ? LIMIT_HINT : ''
-    return { errorCode: ErrorCode.INVALID_RECORD, message: error.message + hint }
+    return defectOf(error)
   }
+}
+
+/** Returns an earlier result of `admit` for an append at `nowMs`. */
+export function admitAgain(admitted: Admission, nowMs: number): Admission {
+  if (!Buffer.isBuffer(admitted) || !isLogAppendTime(admitted, 0)) return admitted
+  // Otherwise, the times of a log could go backwards.
+  stampLogAppendTime(admitted, nowMs)
+  stampCrc(admitted)
+  return admitted
+}
+
+/** Reports whether a codec may be needed to admit the batch. */
+export function mayNeedCodec(batch: Buffer, config: TopicConfig): boolean {
+  if (batch.length < HEADER_BYTES) return false
+  return codecOf(batch, 0) !== 0 || codecWantedFor(batch, config) !== 0
+}
+
+/**
+ * Reports whether the size of the batch shows that its check takes much longer than passing it to
+ * another thread. `mayNeedCodec` must be true.
+ */
+export function isLarge(batch: Buffer, rules: AppendRules): boolean {
+  const { config } = rules
+  if (batch.length < LARGE_FROM_BYTES || oversizeOf(batch, config) !== undefined) return false
+  if (isConverted(batch, config)) return true
+  if (!rules.validatesCompressed && !needsRecords(config)) return false
+  const codec = codecOf(batch, 0)
+  return (codec !== lz4.id && codec !== snappy.id) || batch.length >= FAST_LARGE_FROM_BYTES
+}
+
+/**
+ * As `admit`, but returns undefined, and leaves the batch as it is, if it is large or turns out to
+ * decompress to much. `mayNeedCodec` must be true.
+ */
+export function admitIfQuick(batch: Buffer, rules: AppendRules): Admission | undefined {
+  if (isLarge(batch, rules)) return undefined
+  const { config, limits } = rules
+  const maxBytes = isConverted(batch, config) ? QUICKLY_CONVERTED_BYTES : QUICKLY_CHECKED_BYTES
+  if (limits.maxBytes <= maxBytes) return admit(batch, rules)
+  try {
+    const quick = { ...rules, limits: { ...limits, maxBytes } }
+    return headerDefectOf(batch, config) ?? admitRecords(batch, quick)
+  } catch (error) {
+    return error instanceof DecompressionLimitError ? undefined : defectOf(error)
+  }
+}
+
+function headerDefectOf(batch: Buffer, config: TopicConfig): BatchDefect | undefined {
+  return oversizeOf(batch, config) ?? damageOf(batch) ?? clientDefectOf(batch)
+}
+
+/** Throws any error that is not the fault of the batch. */
+function defectOf(error: unknown): BatchDefect {
+  if (!(error instanceof CodecError)) throw error
+  const hint = error instanceof DecompressionLimitError ? LIMIT_HINT : ''
+  return { errorCode: ErrorCode.INVALID_RECORD, message: error.message + hint }
+}
+
+function codecWantedFor(batch: Buffer, config: TopicConfig): number {
+  const wanted = config['compression.type']
+  return wanted === 'producer' ? codecOf(batch, 0) : (codecByName(wanted)?.id ?? 0)
+}
+
+function isConverted(batch: Buffer, config: TopicConfig): boolean {
+  return codecWantedFor(batch, config) !== codecOf(batch, 0)
 }
 
 function oversizeOf(batch: Buffer, config: TopicConfig): BatchDefect | undefined {
@@ -77,8 +151,7 @@ function oversizeOf(batch: Buffer, config: TopicConfig): BatchDefect | undefined
 function admitRecords(batch: Buffer, rules: AppendRules): Buffer | BatchDefect {
   const { config, limits, validatesCompressed } = rules
   const codec = codecOf(batch, 0)
-  const wanted = config['compression.type']
-  const codecWanted = wanted === 'producer' ? codec : (codecByName(wanted)?.id ?? 0)
+  const codecWanted = codecWantedFor(batch, config)
   if (codec === 0) return admitPlain(batch, undefined, codecWanted, rules)
   if (!validatesCompressed && codec === codecWanted && !needsRecords(config)) {
     return admitTimestamps(batch, baseTimestampOf(batch, 0), maxTimestampOf(batch, 0), rules)

@@ -6,6 +6,7 @@ import { endOfTurn, pause } from '../../env/pause.ts'
 import {
   baseOffsetOf,
   isControl,
+  isLogAppendTime,
   lastOffsetDeltaOf,
   lastOffsetOf,
   leaderEpochOf,
@@ -15,7 +16,7 @@ import {
 } from '../../records/batch.ts'
 import { readMarker } from '../../records/transaction-marker.ts'
 import { damageOf } from '../../records/validate.ts'
-import { type AppendRules, admit } from './append-check.ts'
+import { type Admission, type AppendRules, admit, admitAgain } from './append-check.ts'
 import { type AppendResult, accepted, duplicate, refused, refusedFor } from './append-result.ts'
 import type { LogSlice, ReadRequest, SendableSlice } from './batch-reader.ts'
 import type { DamagedOffsets } from './damaged-offsets.ts'
@@ -340,25 +341,38 @@ export class Log {
   /**
    * Appends a batch, synchronously, after writing offset and leader epoch into it. Invalid batches
    * are refused, never thrown. Batches of `ADOPTED_FROM_BYTES` or more are not copied: their memory
-   * belongs to the log until `writtenOffset` has passed them.
+   * belongs to the log until `writtenOffset` has passed them. `checked` is the result of `admit`
+   * for a client's batch, if the caller has it.
    */
-  append(batch: Buffer, origin: AppendOrigin, leaderEpoch: number): AppendResult {
+  append(
+    batch: Buffer,
+    origin: AppendOrigin,
+    leaderEpoch: number,
+    checked?: Admission,
+  ): AppendResult {
     if (this.#refusal !== undefined) return this.#refusal
     if (this.#writer.isStalled) return noSpace
     if (origin === 'replication') return this.#appendReplicated(batch)
     if (origin === 'coordinator') return this.#appendOwn(batch, leaderEpoch)
-    return this.#home.admits(batch.length) ? this.#appendClient(batch, leaderEpoch) : isReserved
+    return this.#home.admits(batch.length)
+      ? this.#appendClient(batch, leaderEpoch, checked)
+      : isReserved
   }
 
-  #appendClient(batch: Buffer, leaderEpoch: number): AppendResult {
+  /** Returns the rules for a client's batch that arrives now. */
+  currentRules(): AppendRules {
+    return { ...this.#rules, config: this.#owner.config(), nowMs: this.#context.env.clock.now() }
+  }
+
+  #appendClient(batch: Buffer, leaderEpoch: number, checked: Admission | undefined): AppendResult {
     const rules = this.#rules
     const config = this.#owner.config()
     const nowMs = this.#context.env.clock.now()
     rules.config = config
     rules.nowMs = nowMs
-    const admitted = admit(batch, rules)
+    const admitted = checked === undefined ? admit(batch, rules) : admitAgain(checked, nowMs)
     if (!Buffer.isBuffer(admitted)) return refusedFor(admitted)
-    const appendTimeMs = config['message.timestamp.type'] === 'LogAppendTime' ? nowMs : -1
+    const appendTimeMs = isLogAppendTime(admitted, 0) ? nowMs : -1
     if (producerIdOf(admitted, 0) !== NO_PRODUCER_ID) {
       const known = this.#producers.duplicateOf(admitted)
       if (known !== undefined) {

@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol'
 import type { Clock, Timer } from '../../env/env.ts'
 import { MAX_RECORD_ERRORS } from '../../records/validate.ts'
+import type { Admission } from '../log/append-check.ts'
 import { ACKS_ALL, type Partition } from './partition.ts'
 import { PendingAppend } from './pending-appends.ts'
 
@@ -78,9 +79,10 @@ export class AppendRequest {
     return this.#failed
   }
 
-  append(partition: Partition, batch: Buffer): PartitionAppend {
+  /** `checked` is the result of `admit` for the batch, if the caller has it. */
+  append(partition: Partition, batch: Buffer, checked?: Admission): PartitionAppend {
     const append = new PartitionAppend(this, partition.index)
-    this.#run(append, partition, batch)
+    this.#run(append, partition, batch, checked)
     if (append.isWaiting) this.#waiting += 1
     return append
   }
@@ -94,8 +96,8 @@ export class AppendRequest {
     return new PartitionAppend(this, index)
   }
 
-  resume(append: PartitionAppend, partition: Partition, batch: Buffer): void {
-    this.#run(append, partition, batch)
+  resume(append: PartitionAppend, partition: Partition, batch: Buffer, checked?: Admission): void {
+    this.#run(append, partition, batch, checked)
     if (!append.isWaiting) this.settled(append.errorCode)
     // The timer of the request may have fired before this batch was appended.
     else if (this.#acks === ACKS_ALL) this.#startTimer()
@@ -106,9 +108,9 @@ export class AppendRequest {
     this.settled(errorCode)
   }
 
-  #run(append: PartitionAppend, partition: Partition, batch: Buffer): void {
+  #run(append: PartitionAppend, partition: Partition, batch: Buffer, checked?: Admission): void {
     partition.produceRequests++
-    const result = partition.append(batch, this.#acks, append)
+    const result = partition.append(batch, this.#acks, append, checked)
     if (result.errorCode !== ErrorCode.NONE) {
       partition.failedProduceRequests++
       this.#failed = true

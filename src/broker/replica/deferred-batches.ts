@@ -5,6 +5,7 @@ import {
   producerEpochOf,
   producerIdOf,
 } from '../../records/batch.ts'
+import type { Admission } from '../log/append-check.ts'
 import type { AppendRequest, PartitionAppend } from './append-request.ts'
 import type { Partition } from './partition.ts'
 import type { RetryOrder } from './retry-order.ts'
@@ -25,6 +26,7 @@ export interface DeferredBatch {
   readonly topic: string
   readonly partition: Partition
   readonly batch: Buffer
+  readonly checked: Admission | undefined
 }
 
 export interface DeferredBatchesHost extends VerificationHost {
@@ -64,13 +66,13 @@ export function appendDeferred(
   const partitions = [...new Set(deferred.map(({ partition }) => partition))]
   void whenInTransaction(host, writer, joining, partitions, (codes) => {
     const codeOf = new Map(partitions.map((partition, index) => [partition, codes[index]!]))
-    for (const { append, topic, partition, batch } of deferred) {
+    for (const { append, topic, partition, batch, checked } of deferred) {
       const code = codeOf.get(partition)!
       if (code !== ErrorCode.NONE) {
         appends.refuseDeferred(append, refusalOfWrite(code, joining, knowsAbortable))
       } else if (retryOrder.overtakes(topic, partition, batch)) {
         appends.refuseDeferred(append, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
-      } else appends.resume(append, partition, batch)
+      } else appends.resume(append, partition, batch, checked)
       if (append.errorCode !== ErrorCode.NONE) retryOrder.rejected(topic, partition, append, batch)
     }
   })

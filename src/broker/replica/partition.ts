@@ -12,6 +12,7 @@ import {
 } from '../../records/batch.ts'
 import { buildMarker } from '../../records/transaction-marker.ts'
 import type { MarkerToAppend } from '../coordinator/partition-store.ts'
+import type { Admission } from '../log/append-check.ts'
 import { type AppendResult, refused } from '../log/append-result.ts'
 import type { EpochEnd, FlushPolicy, Log, ProducerSnapshot } from '../log/log.ts'
 import type { PartitionImage } from '../metadata/image.ts'
@@ -312,7 +313,7 @@ export class Partition {
    * Appends one batch from a client. If the caller has to wait for the acknowledgement, this sets
    * `pending.endOffset` and settles `pending` later; otherwise `endOffset` stays -1.
    */
-  append(batch: Buffer, acks: number, pending: PendingAppend): AppendResult {
+  append(batch: Buffer, acks: number, pending: PendingAppend, checked?: Admission): AppendResult {
     const refusal = this.refusal(-1)
     if (refusal !== ErrorCode.NONE) return refused(refusal)
     if (acks === ACKS_ALL && !this.hasEnoughInSync) {
@@ -320,7 +321,7 @@ export class Partition {
     }
     const unverified = this.#refusalOfUnverified(batch)
     if (unverified !== ErrorCode.NONE) return refused(unverified, UNVERIFIED)
-    const result = this.log.append(batch, 'client', this.leaderEpoch)
+    const result = this.log.append(batch, 'client', this.leaderEpoch, checked)
     if (result.errorCode !== ErrorCode.NONE) return result
     if (!result.duplicate) this.#produced(batch, result)
     const endOffset = result.lastOffset + 1

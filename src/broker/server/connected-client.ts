@@ -30,6 +30,7 @@ export class ConnectedClient implements Caller {
   metadataVersion?: number
   endsBetweenRequests?: boolean
   isEnding?: boolean
+  hasPostponedBatches?: boolean
   /** Set when the connection must close after the next response: the reason. */
   lastResponseBecause: string | undefined
   readonly #findPrincipal: (() => Principal | undefined) | undefined

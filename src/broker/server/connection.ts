@@ -597,7 +597,11 @@ export class Connection implements SocketReceiver {
 
   #readOrNot(): void {
     if (this.#state !== 'ready') return
-    const full = this.#frameWaiting && this.#decoder.waitingBytes >= MAX_WAITING_BYTES
+    // The end of the stream would drop the waiting requests, and a producer with acks=0 closes as
+    // soon as it has sent them.
+    const readsAhead = this.client.hasPostponedBatches !== true
+    const full =
+      this.#frameWaiting && (!readsAhead || this.#decoder.waitingBytes >= MAX_WAITING_BYTES)
     const lacksMemory = this.#memoryPaused && !this.#decoder.hasRoom && !this.#mayBeginRequest
     if (full || lacksMemory || this.#responsesPileUp()) this.#stopReading()
     else this.#readAgain()

@@ -1,4 +1,5 @@
 import { existsSync, realpathSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { isatty } from 'node:tty'
 import { reachableHostPort } from '../../base/host-port.ts'
@@ -183,12 +184,15 @@ async function membershipFor(
 
 /** Returns what a broker learns and uses of this machine, besides `Env`. */
 function machineFor(config: BrokerConfig) {
+  const hasThreads = config.get('ottla.storage') !== 'memory'
   return {
     openFiles: openFileLimit(),
     hostname: hostname(),
     whereaboutsOf,
     readFile: readConfigFile,
-    startCleaner: config.get('ottla.storage') === 'memory' ? undefined : cleanerThreads(),
+    startCleaner: hasThreads ? bundledThreads('cleaner-thread.js') : undefined,
+    startChecker: hasThreads ? bundledThreads('checker-thread.js') : undefined,
+    cores: availableParallelism(),
     httpGet: nodeHttp.get,
   } satisfies Partial<BrokerOptions>
 }
@@ -196,8 +200,8 @@ function machineFor(config: BrokerConfig) {
 /**
  * Returns undefined when running from source, since the script of the thread is part of the bundle.
  */
-function cleanerThreads(): StartThread | undefined {
-  const script = join(dirname(realpathSync(process.argv[1] ?? '.')), 'cleaner-thread.js')
+function bundledThreads(file: string): StartThread | undefined {
+  const script = join(dirname(realpathSync(process.argv[1] ?? '.')), file)
   return existsSync(script) ? threadsOf(script) : undefined
 }
 

@@ -1,14 +1,21 @@
-import { ErrorCode, type ProduceRequest, type ProduceRequestTopicProduceData } from '#protocol'
+import {
+  ErrorCode,
+  type ProduceRequest,
+  type ProduceRequestPartitionProduceData,
+  type ProduceRequestTopicProduceData,
+} from '#protocol'
 import { othersTurn } from '../../../env/pause.ts'
 import { codecOf, HEADER_BYTES } from '../../../records/batch.ts'
-import { bytesDecompressed } from '../../../records/decompress.ts'
+import { codecWork } from '../../../records/decompress.ts'
 import { batchOfMessages } from '../../../records/message-set.ts'
 import { AppendRequest, type PartitionAppend } from '../../replica/append-request.ts'
+import { Check, checkAhead, checkNow, keepBatch } from '../../replica/batch-checks.ts'
 import { appendDeferred, type DeferredBatch, mustDefer } from '../../replica/deferred-batches.ts'
 import { ACKS_ALL, ACKS_LEADER, ACKS_NONE, type Partition } from '../../replica/partition.ts'
 import { decompressionLimits } from '../decompression-limits.ts'
 import { LeaderHints } from '../leader-hints.ts'
 import {
+  type Caller,
   CLOSE_CONNECTION,
   type Handler,
   type HandlerResult,
@@ -27,28 +34,36 @@ interface Work {
   readonly appends: AppendRequest
   readonly deferred: DeferredBatch[]
   readonly postponed: Postponed[]
+  /** Resolves when the earlier requests of the connection are appended; undefined if they are. */
+  readonly earlier: Promise<Turn> | undefined
   /** What may still be done before the rest waits for a later turn of the event loop. */
   turn: Turn
 }
 
 interface Turn {
   batchesLeft: number
-  /** `bytesDecompressed()` at which the turn is over. */
-  readonly decompressedEnd: number
+  /** `codecWork()` at which the turn is over. */
+  readonly codecWorkEnd: number
 }
 
 /** A batch that is appended in a later turn, and the list to which its result belongs. */
 interface Postponed {
   readonly topic: ProduceRequestTopicProduceData
+  readonly data: ProduceRequestPartitionProduceData
   readonly partitionResponses: PartitionAppend[]
+  /** Set until its result is taken. */
+  check: Check | undefined
 }
+
+/** The last request of each connection that still has batches to append. */
+const lastAppending = new WeakMap<Caller, Promise<Turn>>()
 
 /**
  * Bytes that a request may decompress in one turn of the event loop: a batch of 1 MiB can become
  * 128 MiB, which takes up to a second, and a request can have hundreds of them. Requests of the
  * usual clients stay below it.
  */
-const DECOMPRESSED_BYTES_PER_TURN = 16 * 1024 * 1024
+const CODEC_WORK_PER_TURN = 16 * 1024 * 1024
 /**
  * Batches that a request may append in one turn: a few milliseconds. A request can have tens of
  * thousands. Requests that one connection sends together share writes and syncs if they fit into
@@ -74,7 +89,9 @@ const FIRST_ADDING_VERSION = 12
 // that was rejected with a retriable error is rejected with the same error. Kafka accepts it if the
 // producer is new to the partition, and else calls it out of order. A request with hundreds of
 // batches, or with much that the broker has to decompress, continues in later turns of the event
-// loop.
+// loop. A batch that takes long to decompress or convert is checked on another thread. The later
+// batches of its connection wait behind it, and each is then appended as if it had only just
+// arrived, so whatever has changed in the meantime applies to it.
 //
 // v0, v1: messages of magic 0. v2: magic 1, log append time. v3: magic 2 only, transactional id.
 // v7: zstd. v8: record errors and error message. v9: flexible (KIP-482). v10: leader hints
@@ -82,20 +99,43 @@ const FIRST_ADDING_VERSION = 12
 // v13: topic ids instead of names (KIP-516).
 export const produce: Handler<'Produce'> = (context, request) => {
   const appends = new AppendRequest(request.acks, request.timeoutMs, context.broker.clock)
-  const work: Work = { appends, deferred: [], postponed: [], turn: newTurn() }
+  const earlier = lastAppending.get(context.caller)
+  const work: Work = { appends, deferred: [], postponed: [], earlier, turn: newTurn() }
   const responses: TopicAppends[] = []
   for (const topic of request.topicData) responses.push(appendTopic(context, request, topic, work))
-  if (work.postponed.length === 0) {
-    const appended = whenAppended(context, request, work, responses)
-    return bytesDecompressed() > work.turn.decompressedEnd
-      ? afterOthersTurn(context, appended)
-      : appended
-  }
-  const appending = appendPostponed(context, request, work)
-  const responding = appending.then(() => whenAppended(context, request, work, responses))
-  // Later batches of the same producer must not overtake those that are still to be appended.
-  // `whenAppended` queues those that wait for their transaction, and is called first.
-  context.nextWaits = appending
+  if (work.postponed.length > 0) return appendLater(context, request, work, responses)
+  const appended = whenAppended(context, request, work, responses)
+  return codecWork() > work.turn.codecWorkEnd ? afterOthersTurn(context, appended) : appended
+}
+
+/** Later batches of the same producer must not overtake those that are still to be appended. */
+function appendLater(
+  context: RequestContext,
+  request: ProduceRequest,
+  work: Work,
+  responses: readonly TopicAppends[],
+): Promise<HandlerResult<'Produce'>> {
+  const { caller, broker } = context
+  const pool = broker.checkPool
+  const bytes = work.postponed.reduce((sum, { data }) => sum + (data.records?.length ?? 0), 0)
+  // The next request can be checked meanwhile. Its batches wait in `lastAppending`.
+  const overlaps = work.earlier !== undefined || work.postponed[0]!.check !== undefined
+  pool?.hold(caller, bytes)
+  const appending = appendPostponed(context, request, work).finally(() => {
+    for (const { check } of work.postponed) if (check !== undefined) pool?.cancel(caller, check)
+    pool?.hold(caller, -bytes)
+    // The response may take long, and need not keep the copies alive.
+    work.postponed.length = 0
+  })
+  lastAppending.set(caller, appending)
+  caller.hasPostponedBatches = true
+  // `whenAppended` queues the batches that wait for their transaction, so it is called first.
+  const responding = appending.then(() => {
+    if (lastAppending.get(caller) === appending) lastAppending.delete(caller)
+    caller.hasPostponedBatches = lastAppending.has(caller)
+    return whenAppended(context, request, work, responses)
+  })
+  if (!overlaps || pool?.isFullFor(caller)) context.nextWaits = appending.then(() => undefined)
   return responding
 }
 
@@ -115,28 +155,43 @@ async function afterOthersTurn(
 function newTurn(): Turn {
   return {
     batchesLeft: BATCHES_PER_TURN,
-    decompressedEnd: bytesDecompressed() + DECOMPRESSED_BYTES_PER_TURN,
+    codecWorkEnd: codecWork() + CODEC_WORK_PER_TURN,
   }
 }
 
-function isOver({ batchesLeft, decompressedEnd }: Turn): boolean {
-  return batchesLeft === 0 || bytesDecompressed() > decompressedEnd
+function isOver({ batchesLeft, codecWorkEnd }: Turn): boolean {
+  return batchesLeft === 0 || codecWork() > codecWorkEnd
 }
 
+/** Resolves to what is left of the turn, for the next request of the connection. */
 async function appendPostponed(
   context: RequestContext,
   request: ProduceRequest,
   work: Work,
-): Promise<void> {
-  for (const { topic, partitionResponses } of work.postponed) {
-    if (isOver(work.turn)) {
-      await othersTurn(context.broker.clock)
-      // Not before the end of the turn: other requests that continue then decompress their batches,
-      // too.
-      work.turn = newTurn()
+): Promise<Turn> {
+  const { caller, broker } = context
+  if (work.earlier !== undefined) work.turn = await work.earlier
+  for (const postponed of work.postponed) {
+    const { topic, data, partitionResponses } = postponed
+    for (;;) {
+      const { check } = postponed
+      postponed.check = undefined
+      if (check !== undefined) await broker.checkPool?.finished(caller, check)
+      if (isOver(work.turn)) {
+        await othersTurn(broker.clock)
+        // Not before the end of the turn: other requests that continue then decompress their
+        // batches, too.
+        work.turn = newTurn()
+      }
+      const outcome = appendBatch(context, request, topic, data, work, check)
+      if (!(outcome instanceof Check)) {
+        partitionResponses.push(outcome)
+        break
+      }
+      postponed.check = outcome
     }
-    partitionResponses.push(...appendTopic(context, request, topic, work).partitionResponses)
   }
+  return work.turn
 }
 
 /** Responds once all batches have been stored. */
@@ -163,52 +218,85 @@ function appendTopic(
   topic: ProduceRequestTopicProduceData,
   work: Work,
 ): TopicAppends {
-  const { appends, deferred } = work
-  const { replicas } = context.broker
+  const { postponed } = work
+  const partitionResponses: PartitionAppend[] = []
+  for (const data of topic.partitionData) {
+    const { index } = data
+    if (postponed.length > 0 || work.earlier !== undefined || isOver(work.turn)) {
+      const kept = { index, records: data.records === null ? null : keepBatch(data.records) }
+      const check = startCheck(context, topic, kept)
+      postponed.push({ topic, data: kept, partitionResponses, check })
+      continue
+    }
+    const outcome = appendBatch(context, request, topic, data, work, undefined)
+    if (outcome instanceof Check) {
+      const kept = { index, records: outcome.batch }
+      postponed.push({ topic, data: kept, partitionResponses, check: outcome })
+    } else partitionResponses.push(outcome)
+  }
+  return { name: topic.name, topicId: topic.topicId, partitionResponses }
+}
+
+/** Returns the check that has been started for a postponed batch, if any. */
+function startCheck(
+  { apiVersion, broker, caller }: RequestContext,
+  topic: ProduceRequestTopicProduceData,
+  { index, records }: ProduceRequestPartitionProduceData,
+): Check | undefined {
+  const { checkPool, replicas } = broker
+  if (checkPool === undefined || records === null) return undefined
+  if (apiVersion < FIRST_VERSION_WITH_BATCHES) return undefined
+  const byId = apiVersion >= 13
+  const partition = replicas.find(byId ? topic.topicId : topic.name, byId, index)
+  return partition && checkAhead(checkPool, caller, partition, records)
+}
+
+/** Appends, defers or refuses a batch, or returns the check after which to try again. */
+function appendBatch(
+  context: RequestContext,
+  request: ProduceRequest,
+  topic: ProduceRequestTopicProduceData,
+  { index, records }: ProduceRequestPartitionProduceData,
+  work: Work,
+  finished: Check | undefined,
+): PartitionAppend | Check {
+  const { appends } = work
+  const { replicas, checkPool } = context.broker
   const byId = context.apiVersion >= 13
   const hasBatches = context.apiVersion >= FIRST_VERSION_WITH_BATCHES
   const nameOrId = byId ? topic.topicId : topic.name
-  const partitionResponses: PartitionAppend[] = []
-  for (const { index, records } of topic.partitionData) {
-    if (isOver(work.turn)) {
-      // The frame may be overwritten once this handler has returned.
-      const copy = { index, records: records === null ? null : Buffer.from(records) }
-      work.postponed.push({ topic: { ...topic, partitionData: [copy] }, partitionResponses })
-      continue
-    }
-    work.turn.batchesLeft--
-    const partition = replicas.find(nameOrId, byId, index)
-    if (!isValidAcks(request.acks)) {
-      partitionResponses.push(appends.refuse(index, ErrorCode.INVALID_REQUIRED_ACKS))
-    } else if (partition === undefined) {
-      const absence = replicas.absence(nameOrId, byId, index)
-      partitionResponses.push(appends.refuse(index, absence))
-    } else if (partition.internal && context.clientId !== ADMIN_CLIENT_ID) {
-      partitionResponses.push(appends.refuse(index, ErrorCode.INVALID_TOPIC_EXCEPTION))
-    } else if (records === null) {
-      const message = 'there is no batch'
-      partitionResponses.push(appends.refuse(index, ErrorCode.INVALID_RECORD, message))
-    } else if (!hasBatches) {
-      partitionResponses.push(appendMessages(context, partition, records, appends))
+  work.turn.batchesLeft--
+  const partition = replicas.find(nameOrId, byId, index)
+  let append: PartitionAppend
+  if (!isValidAcks(request.acks)) {
+    append = appends.refuse(index, ErrorCode.INVALID_REQUIRED_ACKS)
+  } else if (partition === undefined) {
+    append = appends.refuse(index, replicas.absence(nameOrId, byId, index))
+  } else if (partition.internal && context.clientId !== ADMIN_CLIENT_ID) {
+    append = appends.refuse(index, ErrorCode.INVALID_TOPIC_EXCEPTION)
+  } else if (records === null) {
+    append = appends.refuse(index, ErrorCode.INVALID_RECORD, 'there is no batch')
+  } else if (!hasBatches) {
+    append = appendMessages(context, partition, records, appends)
+  } else if (isUnsupported(context.apiVersion, records)) {
+    append = appends.refuse(index, ErrorCode.UNSUPPORTED_COMPRESSION_TYPE)
+  } else {
+    const defers = mustDefer(partition, records)
+    // The frame may be overwritten once this handler has returned.
+    const batch = defers ? Buffer.from(records) : records
+    if (!defers && replicas.retryOrder.overtakes(nameOrId, partition, batch)) {
+      append = appends.refuse(index, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
     } else {
-      const refusal = unsupported(context.apiVersion, records)
-      if (refusal !== ErrorCode.NONE) partitionResponses.push(appends.refuse(index, refusal))
-      else if (mustDefer(partition, records)) {
-        const append = appends.defer(index)
-        // The frame may be overwritten once this handler has returned.
-        deferred.push({ append, topic: nameOrId, partition, batch: Buffer.from(records) })
-        partitionResponses.push(append)
-      } else if (replicas.retryOrder.overtakes(nameOrId, partition, records)) {
-        const errorCode = ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
-        partitionResponses.push(appends.refuse(index, errorCode))
-      } else partitionResponses.push(appends.append(partition, records))
-    }
-    const append = partitionResponses.at(-1)!
-    if (append.errorCode !== ErrorCode.NONE && hasBatches && records !== null) {
-      replicas.retryOrder.rejected(nameOrId, partition, append, records)
+      const checked = checkNow(checkPool, context.caller, partition, batch, finished)
+      if (checked instanceof Check) return checked
+      append = defers ? appends.defer(index) : appends.append(partition, batch, checked)
+      if (defers) work.deferred.push({ append, topic: nameOrId, partition, batch, checked })
     }
   }
-  return { name: topic.name, topicId: topic.topicId, partitionResponses }
+  if (append.errorCode !== ErrorCode.NONE && hasBatches && records !== null) {
+    replicas.retryOrder.rejected(nameOrId, partition, append, records)
+  }
+  return append
 }
 
 /** Converts messages of old producers to a batch, and appends it. */
@@ -233,10 +321,8 @@ function isValidAcks(acks: number): boolean {
 }
 
 /** Checks what only the version of the request forbids. All other checks belong to the log. */
-function unsupported(apiVersion: number, batch: Buffer): ErrorCode {
-  if (batch.length < HEADER_BYTES) return ErrorCode.NONE
-  if (apiVersion < 7 && codecOf(batch, 0) === ZSTD) return ErrorCode.UNSUPPORTED_COMPRESSION_TYPE
-  return ErrorCode.NONE
+function isUnsupported(apiVersion: number, batch: Buffer): boolean {
+  return apiVersion < 7 && batch.length >= HEADER_BYTES && codecOf(batch, 0) === ZSTD
 }
 
 function respond(

@@ -8,6 +8,7 @@ import { NetworkError } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import { HEADER_BYTES } from '../../../records/batch.ts'
 import { Operation } from '../../../security/acls/acl.ts'
+import { keepBatch } from '../../replica/batch-checks.ts'
 import { ACKS_NONE } from '../../replica/partition.ts'
 import { type BatchToDeliver, isSentByNode } from '../../replica/partition-leaders.ts'
 import { accessOf } from '../authorization/authorization.ts'
@@ -20,8 +21,6 @@ import { isKafkajsInCluster } from './is-kafkajs.ts'
  * on.
  */
 const PRODUCE_OF_KAFKAJS = 7
-/** Batches up to this size may be in memory that is overwritten once the handler has returned. */
-const BORROWED_BYTES = 64 * 1024
 /** A new leader needs moments to learn that it is one. */
 const RETRY_MS = 20
 const RETRY_FOR_MS = 5_000
@@ -87,7 +86,7 @@ interface Kept {
 }
 
 function keep(batch: Buffer): Kept {
-  const own = batch.length <= BORROWED_BYTES ? Buffer.from(batch) : batch
+  const own = keepBatch(batch)
   return {
     header: Buffer.from(batch.subarray(0, HEADER_BYTES)),
     records: own.subarray(HEADER_BYTES),

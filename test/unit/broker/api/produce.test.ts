@@ -666,7 +666,7 @@ describe('Produce', () => {
     const large = batchOf(['x'.repeat(20_000_000)])
     const limits = { maxBytes: large.length, maxRatio: 10_000 }
     const context = world.call(9)
-    const parts = [0, 1, 2].map((index) => ({ index, records: recompressed(large, 1, 1, limits) }))
+    const parts = [0, 1, 2].map((index) => ({ index, records: recompressed(large, 1, 6, limits) }))
     const sent = received('Produce', 9, request(parts))
     const response = produce(context, sent)
     const ends = () => [0, 1, 2].map((index) => world.partition('a', index).log.logEndOffset)
