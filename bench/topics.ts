@@ -1,8 +1,11 @@
 import { execFileSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import kafkajs from 'kafkajs'
+import kafkajs, { type KafkaJSError } from 'kafkajs'
 import type { Settings } from '../compat-tests/servers/server.ts'
+import { until } from '../compat-tests/servers/until.ts'
+import { pause } from './measuring.ts'
 
+const RETRY_MS = 200
 const main = fileURLToPath(new URL('../dist/main.js', import.meta.url))
 
 interface Broker {
@@ -25,19 +28,24 @@ export function deleteTopic({ address }: Broker, topic: string): void {
 }
 
 /** Returns the number of records by the partitions' offsets. Waits until all have a leader. */
-export async function countRecords({ address }: Broker, topic: string): Promise<number> {
-  const admin = new kafkajs.Kafka({
-    brokers: address.split(','),
-    logLevel: kafkajs.logLevel.NOTHING,
-    retry: { initialRetryTime: 200, maxRetryTime: 1_000, retries: 60 },
-  }).admin()
-  await admin.connect()
-  try {
-    const partitions = await admin.fetchTopicOffsets(topic)
-    return partitions.reduce((sum, { low, high }) => sum + Number(high) - Number(low), 0)
-  } finally {
-    await admin.disconnect()
-  }
+export function countRecords({ address }: Broker, topic: string): Promise<number> {
+  return until(`the offsets of ${topic} on ${address}`, async () => {
+    // A new client for each attempt, since kafkajs would keep asking the leaders that it remembers.
+    const brokers = address.split(',')
+    const admin = new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING }).admin()
+    try {
+      await admin.connect()
+      const partitions = await admin.fetchTopicOffsets(topic)
+      return partitions.reduce((sum, { low, high }) => sum + Number(high) - Number(low), 0)
+    } catch (error) {
+      const { retriable, name } = error as KafkaJSError
+      if (!retriable && name !== 'KafkaJSNumberOfRetriesExceeded') throw error
+      await pause(RETRY_MS)
+      return undefined
+    } finally {
+      await admin.disconnect()
+    }
+  })
 }
 
 function topicCommand(args: readonly string[]): void {
