@@ -4,8 +4,10 @@ import {
   decisionsLost,
   droppedNames,
   lyingSync,
+  lyingWalSync,
   markersLost,
   noDeduplication,
+  noReplay,
   noTimeouts,
   nothingHeldBack,
   positionsLost,
@@ -26,14 +28,12 @@ const FEW_SEEDS = 8
 
 const CUTS: FaultName[] = ['power cut']
 
+const LOSS = /^(nothing-lost|acked-is-durable|end-offset-never-back|one-value-per-offset) /
+
 const worlds: readonly [string, Cast, Breakage, FaultName[], RegExp][] = [
-  [
-    'an fdatasync that stores nothing',
-    everyday,
-    lyingSync,
-    CUTS,
-    /^(nothing-lost|acked-is-durable|end-offset-never-back|one-value-per-offset) /,
-  ],
+  ['an fdatasync that stores nothing', everyday, lyingSync, CUTS, LOSS],
+  ['a write-ahead log that is not synced', everyday, lyingWalSync, CUTS, LOSS],
+  ['a write-ahead log that is not replayed', everyday, noReplay, CUTS, LOSS],
   [
     'directory changes lost in a power cut',
     everyday,

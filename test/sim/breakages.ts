@@ -1,9 +1,10 @@
-import type { Disk, DiskFile } from '../../src/env/env.ts'
+import { type Disk, DiskError, type DiskFile } from '../../src/env/env.ts'
 import type { SimulatedDisk } from './disk.ts'
 import type { Breakage } from './simulate.ts'
 
 /** Logs of the workload's topics, without metadata and offsets. */
 const BATCHES = /\/(steady|trimmed|enumerated)-\d+\/\d+\.log$/
+const WAL = /\.wal$/
 
 /**
  * Breakages inject faults from outside the broker that break a promise. A simulation must detect
@@ -11,22 +12,49 @@ const BATCHES = /\/(steady|trimmed|enumerated)-\d+\/\d+\.log$/
  */
 
 /** fdatasync returns without storing anything, so that acknowledgements precede durability. */
-export const lyingSync = lyingSyncOf(BATCHES)
+export const lyingSync = lyingSyncOf(BATCHES, WAL)
+
+/** The write-ahead log alone acknowledges what is not durable. */
+export const lyingWalSync = lyingSyncOf(WAL)
+
+/** A start does not find the write-ahead log, so nothing is replayed. */
+export const noReplay = {
+  diskSeenBy: (disk: SimulatedDisk): Disk => ({
+    ...forwarding(disk),
+    open: (path, mode) => {
+      if (mode === 'read' && WAL.test(path)) throw new DiskError('ENOENT', path, 'open')
+      return disk.open(path, mode)
+    },
+  }),
+} satisfies Breakage
+
+/** A checkpoint leaves the header of its file, so that truncated and deleted records return. */
+export const noErase = {
+  diskSeenBy: (disk: SimulatedDisk) =>
+    forwarding(disk, (file) => {
+      if (!WAL.test(file.path)) return file
+      const write: DiskFile['write'] = async (chunks, position) => {
+        const isErase = position === 0 && Buffer.concat(chunks).every((byte) => byte === 0)
+        if (!isErase) await file.write(chunks, position)
+      }
+      return forwardingFile(file, { write })
+    }),
+} satisfies Breakage
 
 /** Transaction markers are acknowledged before they are durable. */
-export const markersLost = lyingSyncOf(/\/(source|target)-\d+\/\d+\.log$/)
+export const markersLost = lyingSegments(/\/(source|target)-\d+\/\d+\.log$/)
 
 /**
  * Producers receive the outcome, and partitions the markers, before the coordinator's decision is
  * durable.
  */
-export const decisionsLost = lyingSyncOf(/\/__transaction_state-\d+\/\d+\.log$/)
+export const decisionsLost = lyingSegments(/\/__transaction_state-\d+\/\d+\.log$/)
 
 /** Offsets committed in a transaction, and its marker, are lost. */
-export const positionsLost = lyingSyncOf(/\/__consumer_offsets-\d+\/\d+\.log$/)
+export const positionsLost = lyingSegments(/\/__consumer_offsets-\d+\/\d+\.log$/)
 
 /** Acknowledgements of share groups are answered before they are durable. */
-export const acknowledgementsLost = lyingSyncOf(/\/__share_group_state-\d+\/\d+\.log$/)
+export const acknowledgementsLost = lyingSegments(/\/__share_group_state-\d+\/\d+\.log$/)
 
 /** Abandoned transactions are never aborted. */
 export const noTimeouts: Breakage = {
@@ -47,11 +75,18 @@ export const noDeduplication: Breakage = { producersForgetThemselves: true }
 /** The coordinator sometimes returns an outdated committed offset. */
 export const staleReads: Breakage = { readersAreStale: true }
 
-function lyingSyncOf(files: RegExp) {
+/** The write-ahead log is off, as it would restore these records together with all others. */
+function lyingSegments(files: RegExp): Breakage {
+  return { ...lyingSyncOf(files), settings: { 'ottla.log.wal.max.bytes': '0' } }
+}
+
+function lyingSyncOf(...files: readonly RegExp[]) {
   return {
     diskSeenBy: (disk: SimulatedDisk) =>
       forwarding(disk, (file) =>
-        files.test(file.path) ? forwardingFile(file, { sync: async () => undefined }) : file,
+        files.some((each) => each.test(file.path))
+          ? forwardingFile(file, { sync: async () => undefined })
+          : file,
       ),
   } satisfies Breakage
 }

@@ -15,8 +15,19 @@ export class Inode {
   #unsynced: Change[] = []
   /** Number of changes removed from `#unsynced`; it keeps overlapping syncs correct. */
   #settled = 0
+  /** True while an image may be in use elsewhere: enumeration copies the disk at each operation. */
+  #isShared = false
+
+  /** Must be called before an image changes. */
+  #unshare(): void {
+    if (!this.#isShared) return
+    this.cached = copyOf(this.cached)
+    this.#durable = copyOf(this.#durable)
+    this.#isShared = false
+  }
 
   change(change: Change): void {
+    this.#unshare()
     apply(this.cached, change)
     this.#unsynced.push(change)
   }
@@ -26,6 +37,7 @@ export class Inode {
     const until = this.#settled + this.#unsynced.length
     return () => {
       const count = Math.max(0, until - this.#settled)
+      if (count > 0) this.#unshare()
       for (const change of this.#unsynced.splice(0, count)) apply(this.#durable, change)
       this.#settled += count
     }
@@ -41,22 +53,27 @@ export class Inode {
   }
 
   crash(fates: CrashFates): void {
+    if (this.#unsynced.length > 0) this.#unshare()
     for (const change of this.#unsynced) maybeApply(this.#durable, change, fates)
     this.#settled += this.#unsynced.length
     this.#unsynced = []
-    this.cached = copyOf(this.#durable)
+    this.cached = this.#durable
+    this.#isShared = true
   }
 
   /** Returns a copy for another disk. */
   copy(): Inode {
     const copy = new Inode()
-    copy.cached = copyOf(this.cached)
-    copy.#durable = copyOf(this.#durable)
+    copy.cached = this.cached
+    copy.#durable = this.#durable
+    copy.#isShared = true
+    this.#isShared = true
     copy.#unsynced = [...this.#unsynced]
     return copy
   }
 
   flipBit(at: number, bit: number): void {
+    this.#unshare()
     for (const image of [this.cached, this.#durable]) {
       if (at >= image.length) continue
       const byte = Buffer.alloc(1)
