@@ -1,3 +1,4 @@
+import { bigBuffers } from '../base/big-buffers.ts'
 import { codecOf, HEADER_BYTES, recordCountOf, sizeOf, stampCrc, stampPacking } from './batch.ts'
 import { CodecError, type DecompressionLimits, decompressedLimit } from './codecs/codec.ts'
 import { codecById } from './codecs/codecs.ts'
@@ -109,6 +110,7 @@ export function compressedAs(codecId: number, plain: Buffer, batch: Buffer, leve
   const result = Buffer.allocUnsafe(HEADER_BYTES + records.length)
   batch.copy(result, 0, 0, HEADER_BYTES)
   records.copy(result, HEADER_BYTES)
+  if (codec !== undefined) bigBuffers.release(records)
   stampPacking(result, result.length, codecId)
   stampCrc(result)
   return result

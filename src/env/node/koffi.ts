@@ -2,7 +2,8 @@ import { requireOptionalPackage } from '../../base/packages.ts'
 
 /** The part of koffi, an optional package that calls C functions, used here. */
 export interface Koffi {
-  load(library: null): {
+  /** `null` is the process itself. Throws if there is no such library. */
+  load(library: string | null): {
     func(name: string, result: string, parameters: readonly unknown[]): NativeFunction
   }
   struct(fields: Readonly<Record<string, string | object>>): object

@@ -25,7 +25,10 @@ export interface Codec {
   readonly name: 'gzip' | 'snappy' | 'lz4' | 'zstd'
   /** Number of the codec in the attributes of a batch. */
   readonly id: number
-  /** `level` is the codec's own compression level. Codecs without levels ignore it. */
+  /**
+   * `level` is the codec's own compression level. Codecs without levels ignore it. The result may
+   * be released to `bigBuffers`.
+   */
   compress(bytes: Buffer, level: number): Buffer
   /**
    * Throws `CodecError` if the data is invalid or would exceed `maxBytes`. Never allocates much
@@ -43,7 +46,7 @@ export interface DecompressionLimits {
 
 const MIB = 1024 * 1024
 
-/** Shorter blocks are not worth a call into a native package, nor the memory that it takes. */
+/** Shorter blocks are not worth loading a native package or a WebAssembly module. */
 export const NATIVE_FROM_BYTES = 2048
 
 /** Protects memory and processor time against decompression bombs. */

@@ -1,5 +1,6 @@
 import { once } from '../../base/once.ts'
 import { requireOptionalPackage } from '../../base/packages.ts'
+import { MAX_WASM_BLOCK_BYTES, WasmBlocks } from './blocks-wasm.ts'
 import {
   asCodecError,
   type Codec,
@@ -19,12 +20,11 @@ import {
 import { Output } from './output.ts'
 
 /**
- * The part of lz4-napi used here. Its blocks start with their decompressed size, or more, as a
- * little-endian uint32.
+ * The part of lz4-napi used here. Its blocks start with their decompressed size as a little-endian
+ * uint32.
  */
 export interface NativeLz4 {
   compressSync(bytes: Buffer): Buffer
-  uncompressSync(block: Buffer): Buffer
 }
 
 /** Version 1, independent blocks of 64 KiB. The last byte is the checksum of the two before it. */
@@ -33,11 +33,11 @@ const BLOCK_BYTES = 64 * 1024
 /** Highest compression ratio that LZ4 can reach. */
 const BEST_RATIO = 255
 
-/**
- * The native package gets blocks, not frames: it reads frames at a third of the speed, and without
- * a size limit.
- */
-export function lz4With(loadNative: () => NativeLz4 | undefined): Codec {
+/** The native package compresses, and WebAssembly decompresses. Both get blocks, not frames. */
+export function lz4With(
+  loadNative: () => NativeLz4 | undefined,
+  loadWasm: () => WasmBlocks | undefined,
+): Codec {
   const nativeFor = (sizeBytes: number) =>
     sizeBytes < NATIVE_FROM_BYTES ? undefined : loadNative()
   return {
@@ -47,7 +47,7 @@ export function lz4With(loadNative: () => NativeLz4 | undefined): Codec {
     decompress(bytes, maxBytes, isStrict = false) {
       try {
         const frame = readFrameHeader(bytes)
-        const content = decompressFrame(bytes, frame, maxBytes, nativeFor)
+        const content = decompressFrame(bytes, frame, maxBytes, loadWasm)
         if (isStrict) verifyFrame(bytes, frame, content)
         return content
       } catch (error) {
@@ -58,7 +58,10 @@ export function lz4With(loadNative: () => NativeLz4 | undefined): Codec {
 }
 
 // The package has types, but `require` does not provide them.
-export const lz4 = lz4With(once(() => requireOptionalPackage('lz4-napi') as NativeLz4 | undefined))
+export const lz4 = lz4With(
+  once(() => requireOptionalPackage('lz4-napi') as NativeLz4 | undefined),
+  WasmBlocks.load,
+)
 
 function compressFrame(bytes: Buffer, native: NativeLz4 | undefined): Buffer {
   const blocks = Math.ceil(bytes.length / BLOCK_BYTES)
@@ -82,7 +85,7 @@ function decompressFrame(
   bytes: Buffer,
   frame: Lz4Frame,
   maxBytes: number,
-  nativeFor: (sizeBytes: number) => NativeLz4 | undefined,
+  loadWasm: () => WasmBlocks | undefined,
 ): Buffer {
   const boundOf = (sizeBytes: number, isStored: boolean) =>
     isStored ? sizeBytes : Math.min(frame.maxBlockBytes, sizeBytes * BEST_RATIO)
@@ -94,33 +97,21 @@ function decompressFrame(
   // With room for the block that crosses the limit, to tell it from a broken one.
   const output = new Output(bytes, Math.min(bound, maxBytes + frame.maxBlockBytes))
   const isIndependent = hasIndependentBlocks(frame)
+  const wasm = isIndependent && bytes.length >= NATIVE_FROM_BYTES ? loadWasm() : undefined
   let filled = 0
   forEachBlock(bytes, frame, (start, end, isStored) => {
     const room = boundOf(end - start, isStored)
     if (isStored) {
       bytes.copy(output.bytes, filled, start, end)
       filled += room
+    } else if (wasm !== undefined && end - start <= MAX_WASM_BLOCK_BYTES) {
+      filled = wasm.decompress('lz4', output, start, end, filled, filled + room)
     } else {
-      const native = isIndependent ? nativeFor(end - start) : undefined
-      const block = native && decompressNatively(native, bytes.subarray(start - 4, end), room)
-      filled =
-        block === undefined
-          ? decompressBlock(output, start, end, isIndependent ? filled : 0, filled, filled + room)
-          : filled + block.copy(output.bytes, filled)
+      const earliest = isIndependent ? filled : 0
+      filled = decompressBlock(output, start, end, earliest, filled, filled + room)
     }
     if (filled < 0) throw new CodecError('lz4: broken block')
     if (filled > maxBytes) throw new DecompressionLimitError('lz4', maxBytes)
   })
   return output.bytes.subarray(0, filled)
-}
-
-/** `block` starts with its length in the frame. */
-function decompressNatively(native: NativeLz4, block: Buffer, maxBytes: number): Buffer {
-  const sized = Buffer.from(block)
-  sized.writeUInt32LE(maxBytes)
-  try {
-    return native.uncompressSync(sized)
-  } catch (cause) {
-    throw new CodecError('lz4: broken block', { cause })
-  }
 }

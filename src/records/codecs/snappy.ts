@@ -1,5 +1,6 @@
 import { once } from '../../base/once.ts'
 import { requireBundledPackage, requireOptionalPackage } from '../../base/packages.ts'
+import { MAX_WASM_BLOCK_BYTES, WasmBlocks } from './blocks-wasm.ts'
 import { type Codec, CodecError, DecompressionLimitError, NATIVE_FROM_BYTES } from './codec.ts'
 import { Output } from './output.ts'
 import { decompressElements } from './snappy-block.ts'
@@ -7,7 +8,6 @@ import { decompressElements } from './snappy-block.ts'
 /** The part of the package snappy used here. */
 export interface NativeSnappy {
   compressSync(bytes: Buffer, options: typeof COPIED): Buffer
-  uncompressSync(block: Buffer, options: typeof COPIED): Buffer
 }
 
 /**
@@ -36,7 +36,11 @@ const snappyjs = once(
   () => requireBundledPackage('snappyjs') as { compress(bytes: Buffer): Buffer },
 )
 
-export function snappyWith(loadNative: () => NativeSnappy | undefined): Codec {
+/** The native package compresses, and WebAssembly decompresses. */
+export function snappyWith(
+  loadNative: () => NativeSnappy | undefined,
+  loadWasm: () => WasmBlocks | undefined,
+): Codec {
   const nativeFor = (sizeBytes: number) =>
     sizeBytes < NATIVE_FROM_BYTES ? undefined : loadNative()
   return {
@@ -45,20 +49,21 @@ export function snappyWith(loadNative: () => NativeSnappy | undefined): Codec {
     compress: (bytes) => compressFramed(bytes, nativeFor(bytes.length)),
     decompress(bytes, maxBytes) {
       let total = 0
-      forEachBlock(bytes, (_start, _elementsStart, _end, sizeBytes) => {
+      forEachBlock(bytes, (_start, _end, sizeBytes) => {
         total += sizeBytes
       })
       if (total > maxBytes) throw new DecompressionLimitError('snappy', maxBytes)
       const output = new Output(bytes, total)
       let filled = 0
-      forEachBlock(bytes, (start, elementsStart, end, sizeBytes) => {
-        const native = nativeFor(sizeBytes)
-        if (native !== undefined) {
-          decompressNatively(native, bytes.subarray(start, end)).copy(output.bytes, filled)
-        } else if (!decompressElements(output, elementsStart, end, filled, filled + sizeBytes)) {
-          throw new CodecError('snappy: broken block')
-        }
-        filled += sizeBytes
+      const wasm = total >= NATIVE_FROM_BYTES ? loadWasm() : undefined
+      forEachBlock(bytes, (start, end, sizeBytes) => {
+        const limit = filled + sizeBytes
+        const isSound =
+          wasm !== undefined && Math.max(end - start, sizeBytes) <= MAX_WASM_BLOCK_BYTES
+            ? wasm.decompress('snappy', output, start, end, filled, limit) === limit
+            : decompressElements(output, start, end, filled, limit)
+        if (!isSound) throw new CodecError('snappy: broken block')
+        filled = limit
       })
       return output.bytes.subarray(0, total)
     },
@@ -68,6 +73,7 @@ export function snappyWith(loadNative: () => NativeSnappy | undefined): Codec {
 // The package has types, but `require` does not provide them.
 export const snappy = snappyWith(
   once(() => requireOptionalPackage('snappy') as NativeSnappy | undefined),
+  WasmBlocks.load,
 )
 
 function compressFramed(bytes: Buffer, native: NativeSnappy | undefined): Buffer {
@@ -92,8 +98,8 @@ function isFramed(bytes: Buffer): boolean {
   )
 }
 
-/** `sizeBytes` is the decompressed size that the block declares. */
-type VisitBlock = (start: number, elementsStart: number, end: number, sizeBytes: number) => void
+/** Gets the range of the elements, and the decompressed size that the block declares. */
+type VisitBlock = (start: number, end: number, sizeBytes: number) => void
 
 function forEachBlock(bytes: Buffer, visit: VisitBlock): void {
   if (!isFramed(bytes)) {
@@ -115,16 +121,8 @@ function visitBlock(bytes: Buffer, start: number, end: number, visit: VisitBlock
     sizeBytes += (byte & 127) * 2 ** (7 * index)
     if (byte >= 128) continue
     if (sizeBytes > BEST_RATIO * (end - start)) break
-    visit(start, start + index + 1, end, sizeBytes)
+    visit(start + index + 1, end, sizeBytes)
     return
   }
   throw new CodecError('snappy: broken length')
-}
-
-function decompressNatively(native: NativeSnappy, block: Buffer): Buffer {
-  try {
-    return native.uncompressSync(block, COPIED)
-  } catch (cause) {
-    throw new CodecError('snappy: broken block', { cause })
-  }
 }

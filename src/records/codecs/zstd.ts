@@ -3,6 +3,7 @@ import { once } from '../../base/once.ts'
 import { requireBundledPackage } from '../../base/packages.ts'
 import { type Codec, CodecError, DecompressionLimitError } from './codec.ts'
 import { storedZstdFrame, windowBytesOf, withWindow, zstdFrames } from './zstd-frame.ts'
+import { loadSystemZstd, type ZstdCompress } from './zstd-system.ts'
 import { WasmZstd } from './zstd-wasm.ts'
 
 /** Available from Node 22.15 and 23.8 on. */
@@ -31,14 +32,19 @@ const fzstd = once(() => requireBundledPackage('fzstd') as FzstdPackage)
  * versions disagree on what may follow a frame. Without WebAssembly, fzstd decompresses, which
  * verifies no checksums, and Node 20 writes uncompressed blocks.
  */
-export function zstdWith(loadWasm: () => WasmZstd | undefined): Codec {
+export function zstdWith(
+  loadWasm: () => WasmZstd | undefined,
+  loadSystem: () => ZstdCompress | undefined,
+): Codec {
   return {
     name: 'zstd',
     id: 4,
 
     compress(bytes, level) {
-      if (nodeZstd === undefined)
-        return loadWasm()?.compress(bytes, level) ?? storedZstdFrame(bytes)
+      if (nodeZstd === undefined) {
+        const packed = loadSystem()?.(bytes, level) ?? loadWasm()?.compress(bytes, level)
+        return packed ?? storedZstdFrame(bytes)
+      }
       const params = { [nodeZstd.constants.ZSTD_c_compressionLevel]: level }
       return nodeZstd.zstdCompressSync(bytes, { params })
     },
@@ -68,7 +74,7 @@ export function zstdWith(loadWasm: () => WasmZstd | undefined): Codec {
   }
 }
 
-export const zstd = zstdWith(once(WasmZstd.load))
+export const zstd = zstdWith(once(WasmZstd.load), once(loadSystemZstd))
 
 /** Returns undefined if the frames have more than `capacity` bytes. */
 function decompressInScript(bytes: Buffer, capacity: number): Buffer | undefined {

@@ -3,6 +3,10 @@ import fc from 'fast-check'
 import lz4Napi from 'lz4-napi'
 import nativeSnappy from 'snappy'
 import { describe, expect, it } from 'vitest'
+import { assembleBlocks } from '../../../scripts/assemble.ts'
+import { once } from '../../../src/base/once.ts'
+import { BLOCKS_MODULE } from '../../../src/records/codecs/blocks-module.ts'
+import { WasmBlocks } from '../../../src/records/codecs/blocks-wasm.ts'
 import {
   type Codec,
   CodecError,
@@ -13,22 +17,27 @@ import {
 import { codecById, codecByName } from '../../../src/records/codecs/codecs.ts'
 import { gzip } from '../../../src/records/codecs/gzip.ts'
 import { lz4, lz4With } from '../../../src/records/codecs/lz4.ts'
+import { decompressBlock } from '../../../src/records/codecs/lz4-block.ts'
+import { Output } from '../../../src/records/codecs/output.ts'
 import { type NativeSnappy, snappy, snappyWith } from '../../../src/records/codecs/snappy.ts'
+import { decompressElements } from '../../../src/records/codecs/snappy-block.ts'
 import { xxhash32 } from '../../../src/records/codecs/xxhash32.ts'
 import { zstd, zstdWith } from '../../../src/records/codecs/zstd.ts'
 import { storedZstdFrame } from '../../../src/records/codecs/zstd-frame.ts'
+import { WasmZstd } from '../../../src/records/codecs/zstd-wasm.ts'
 
 const absent = () => undefined
-const lz4InScript = lz4With(absent)
-const snappyInScript = snappyWith(absent)
-const zstdInScript = zstdWith(absent)
+const lz4InScript = lz4With(absent, absent)
+const snappyInScript = snappyWith(absent, absent)
+const zstdInScript = zstdWith(absent, absent)
 const CODECS: Record<string, Codec> = {
   gzip,
   snappy,
   lz4,
   zstd,
-  'snappy without its package': snappyInScript,
-  'lz4 without its package': lz4InScript,
+  'snappy in JavaScript': snappyInScript,
+  'lz4 in JavaScript': lz4InScript,
+  'zstd without libzstd': zstdWith(once(WasmZstd.load), absent),
   'zstd without WebAssembly': { ...zstdInScript, compress: zstd.compress },
 }
 const NO_LIMIT = 1 << 30
@@ -114,9 +123,9 @@ function expectBytesOrCodecError(decompress: () => Buffer): void {
 }
 
 describe.each([
-  ['lz4', lz4With(() => lz4Napi), lz4InScript],
-  ['snappy', snappyWith(() => nativeSnappy as NativeSnappy), snappyInScript],
-])('%s with and without its package', (_name, native, inScript) => {
+  ['lz4', lz4With(() => lz4Napi, WasmBlocks.load), lz4InScript],
+  ['snappy', snappyWith(() => nativeSnappy as NativeSnappy, WasmBlocks.load), snappyInScript],
+])('%s with and without its package and WebAssembly', (_name, native, inScript) => {
   const outcomeOf = (codec: Codec, packed: Buffer) => {
     try {
       return codec.decompress(packed, 1 << 20, true).toString('latin1')
@@ -147,6 +156,56 @@ describe.each([
       }),
       { numRuns: 3_000 },
     )
+  })
+})
+
+describe('the decoders in WebAssembly', () => {
+  it('are those of blocks.wat', async () => {
+    expect(BLOCKS_MODULE).toBe(await assembleBlocks())
+  })
+
+  const inScript = {
+    lz4: (output: Output, limit: number) =>
+      decompressBlock(output, 0, output.source.length, 0, 0, limit),
+    snappy: (output: Output, limit: number) =>
+      decompressElements(output, 0, output.source.length, 0, limit) ? limit : -1,
+  }
+
+  it.each(['lz4', 'snappy'] as const)('agree with JavaScript on short blocks of %s', (name) => {
+    const wasm = WasmBlocks.load()!
+    // Tokens, lengths and distances at the edges of both formats.
+    const bytes = [0, 0, 0, 0, 1, 1, 1, 2, 3, 4, 5, 15, 16, 17, 31, 32, 240, 244, 252, 254, 255]
+    const blocks = fc.sample(fc.array(fc.constantFrom(...bytes), { maxLength: 9 }), {
+      numRuns: 20_000,
+      seed: 1,
+    })
+    let valid = 0
+    for (const tail of blocks) {
+      // Begins with two literals, so that a match may follow.
+      const block = Buffer.from([
+        name === 'lz4' ? 0x20 + ((tail.pop() ?? 0) % 16) : 4,
+        7,
+        8,
+        ...tail,
+      ])
+      const [ours, theirs] = [new Output(block, 300), new Output(block, 300)]
+      const size = wasm.decompress(name, ours, 0, block.length, 0, 300)
+      const limit = size < 0 ? 300 : size
+      const agrees =
+        inScript[name](theirs, limit) === size &&
+        (size < 0 ||
+          (ours.bytes.compare(theirs.bytes, 0, size, 0, size) === 0 &&
+            wasm.decompress(name, ours, 0, block.length, 0, size) === size &&
+            wasm.decompress(name, ours, 0, block.length, 0, size - 1) === -1))
+      if (!agrees) expect.fail(block.toString('hex'))
+      if (size >= 0) valid++
+    }
+    expect(valid).toBeGreaterThan(1_000)
+  })
+
+  it('leave a snappy block that exceeds their memory to JavaScript', () => {
+    const large = Buffer.concat(Array.from({ length: 50 }, () => texty))
+    expect(snappy.decompress(nativeSnappy.compressSync(large), NO_LIMIT).equals(large)).toBe(true)
   })
 })
 
