@@ -46,7 +46,7 @@ function groupedBy<Key>(all: readonly Row[], keyOf: (row: Row) => Key): Row[][] 
   return [...new Set(all.map(keyOf))].map((key) => all.filter((row) => keyOf(row) === key))
 }
 
-/** The rows have the same number of nodes. One that fails does not cost the others their figures. */
+/** The rows have the same number of nodes. The others go on if one fails. */
 async function measureOnNewClusters(alike: readonly Row[]): Promise<void> {
   const clusters: Cluster[] = []
   const { nodes } = alike[0]!

@@ -87,7 +87,8 @@ static rd_kafka_resp_err_t on_response(rd_kafka_t *producer, int socket, const c
 
 static rd_kafka_resp_err_t on_new(rd_kafka_t *producer, const rd_kafka_conf_t *conf, void *opaque,
                                   char *error, size_t error_size) {
-  check("interceptor", rd_kafka_interceptor_add_on_request_sent(producer, "size", on_request, NULL));
+  check("interceptor",
+        rd_kafka_interceptor_add_on_request_sent(producer, "size", on_request, NULL));
   return rd_kafka_interceptor_add_on_response_received(producer, "latency", on_response, NULL);
 }
 
