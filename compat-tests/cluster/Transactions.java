@@ -24,8 +24,10 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * Writes transactions to three partitions until a line arrives on standard input, while brokers fail, and then checks the
- * committed records. Prints "committed N" for each transaction, and results in the format of all suites.
+ * Transactions BOOTSTRAP TOPIC: writes transactions to three partitions until a line arrives on
+ * standard input, while brokers fail, and then checks the committed records. Prints "committed
+ * VALUE" or "aborted VALUE" for each transaction with a known outcome, "read VALUE PARTITION" for
+ * each record of the final read, and results in the format of all suites.
  */
 public final class Transactions {
   private static final int PARTITIONS = 3;
@@ -38,7 +40,7 @@ public final class Transactions {
     bootstrap = arguments[0];
     admin = Admin.create(Map.of("bootstrap.servers", bootstrap));
     check("Java: the admin client lists and aborts transactions of all brokers", Transactions::administer);
-    check("Java: while brokers die, no transaction is lost, duplicated or left open", Transactions::write);
+    check("Java: while brokers die, no transaction is lost, duplicated or left open", () -> write(arguments[1]));
     System.exit(0);
   }
 
@@ -78,6 +80,8 @@ public final class Transactions {
             "bootstrap.servers", bootstrap,
             "transactional.id", transactionalId,
             "transaction.timeout.ms", "60000",
+            // Spent once or twice on the suspended node: as a leader, and as the coordinator.
+            "request.timeout.ms", "15000",
             "max.block.ms", "120000"),
         new StringSerializer(),
         new StringSerializer());
@@ -124,8 +128,7 @@ public final class Transactions {
         .partitionResult(partition).get().offset();
   }
 
-  private static void write() throws Exception {
-    String topic = "written-by-java";
+  private static void write(String topic) throws Exception {
     createTopic(topic);
     TreeSet<String> committed = new TreeSet<>();
     TreeSet<String> aborted = new TreeSet<>();
@@ -144,7 +147,7 @@ public final class Transactions {
       }
       if (isCommitted == null) continue;
       (isCommitted ? committed : aborted).add(value);
-      if (isCommitted) System.out.println("committed " + committed.size());
+      System.out.println((isCommitted ? "committed " : "aborted ") + value);
     }
     while (!Boolean.TRUE.equals(transact(producer, topic, "end", true))) {}
     producer.close();
@@ -209,7 +212,10 @@ public final class Transactions {
       consumer.seekToBeginning(List.of(partition));
       while (!values.containsKey("end")) {
         if (System.nanoTime() > deadline) throw new AssertionError(partition + " is held back by an open transaction");
-        consumer.poll(Duration.ofMillis(200)).forEach(record -> values.merge(record.value(), 1, Integer::sum));
+        for (var record : consumer.poll(Duration.ofMillis(200))) {
+          values.merge(record.value(), 1, Integer::sum);
+          System.out.println("read " + record.value() + " " + partition.partition());
+        }
       }
     }
     return values;

@@ -1,22 +1,20 @@
 import { Kafka, logLevel, type Producer } from 'kafkajs'
 import { timeoutMs, until } from '../servers/until.ts'
-
-const PARTITIONS = [0, 1, 2]
-const END = 'end'
+import { END, PARTITIONS, type Writer } from './writer.ts'
 
 /**
  * Writes transactions to three partitions until it is stopped, then checks the committed records.
  */
-export class KafkajsWriter {
-  committed = 0
+export class KafkajsWriter implements Writer {
+  readonly topic: string
+  readonly committed: string[] = []
+  readonly aborted = new Set<string>()
+  finalRead: string[][] = []
   readonly #kafka: Kafka
-  readonly #topic: string
-  /** By value; undefined if the outcome is unknown. */
-  readonly #outcomes = new Map<string, 'committed' | 'aborted' | undefined>()
   #isEnding = false
 
   constructor(bootstrap: string, topic: string) {
-    this.#topic = topic
+    this.topic = topic
     this.#kafka = new Kafka({
       brokers: bootstrap.split(','),
       logLevel: logLevel.NOTHING,
@@ -37,15 +35,15 @@ export class KafkajsWriter {
     await admin.createTopics({
       waitForLeaders: true,
       timeout: timeoutMs,
-      topics: [{ topic: this.#topic, numPartitions, replicationFactor: 3 }],
+      topics: [{ topic: this.topic, numPartitions, replicationFactor: 3 }],
     })
     await admin.disconnect()
     let producer = await this.#newProducer()
     for (let number = 0; !this.#isEnding; number++) {
       const value = `v${number}`
       const outcome = await this.#transact(producer, value, number % 5 !== 4)
-      this.#outcomes.set(value, outcome)
-      if (outcome === 'committed') this.committed++
+      if (outcome === 'committed') this.committed.push(value)
+      if (outcome === 'aborted') this.aborted.add(value)
       if (outcome !== undefined) continue
       await producer.disconnect()
       producer = await this.#newProducer()
@@ -78,13 +76,14 @@ export class KafkajsWriter {
     })
   }
 
+  /** Returns undefined if the outcome is unknown. */
   async #transact(producer: Producer, value: string, wanted: boolean) {
     try {
       const transaction = await producer.transaction()
       // One partition per request: when a leader moves, kafkajs resends the whole request,
       // including the partitions that have succeeded.
       for (const partition of PARTITIONS) {
-        await transaction.send({ topic: this.#topic, messages: [{ partition, value }] })
+        await transaction.send({ topic: this.topic, messages: [{ partition, value }] })
       }
       await (wanted ? transaction.commit() : transaction.abort())
       return wanted ? 'committed' : 'aborted'
@@ -100,9 +99,9 @@ export class KafkajsWriter {
    */
   async verify(): Promise<void> {
     const read = PARTITIONS.map((): string[] => [])
-    const consumer = this.#kafka.consumer({ groupId: `${this.#topic}-readers` })
+    const consumer = this.#kafka.consumer({ groupId: `${this.topic}-readers` })
     await consumer.connect()
-    await consumer.subscribe({ topic: this.#topic, fromBeginning: true })
+    await consumer.subscribe({ topic: this.topic, fromBeginning: true })
     await consumer.run({
       eachMessage: async ({ partition, message }) => {
         // A consumer may get a record again after a rebalance; only a different offset means a
@@ -114,6 +113,7 @@ export class KafkajsWriter {
       read.every((values) => values.includes(END)),
     )
     await consumer.disconnect()
+    this.finalRead = read.map((byOffset) => Object.values(byOffset))
     const [first = []] = read
     for (const values of read) {
       const inPart = values.filter((value) => !first.includes(value))
@@ -124,9 +124,9 @@ export class KafkajsWriter {
       if (twice.length > 0) throw new Error(`transactions are there twice: ${twice}`)
     }
     const seen = new Set(first)
-    for (const [value, outcome] of this.#outcomes) {
-      if (outcome === undefined || seen.has(value) === (outcome === 'committed')) continue
-      throw new Error(`${value} was ${outcome} and is ${seen.has(value) ? 'there' : 'lost'}`)
-    }
+    const lost = this.committed.filter((value) => !seen.has(value))
+    if (lost.length > 0) throw new Error(`committed transactions are lost: ${lost}`)
+    const visible = [...this.aborted].filter((value) => seen.has(value))
+    if (visible.length > 0) throw new Error(`aborted transactions are there: ${visible}`)
   }
 }

@@ -261,7 +261,7 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'transactions',
-    what: 'transactions on three nodes that are killed',
+    what: 'transactions and a live consumer on three nodes that are killed',
     limitMs: minutes(12),
     ownBroker: true,
     prepare() {
