@@ -1,19 +1,24 @@
-import { dirname, resolve } from 'node:path'
 import { escapeControlsInLines } from '../../base/escape-controls.ts'
+import { getOrMake } from '../../base/get-or-make.ts'
 import { pushAll } from '../../base/push-all.ts'
-import { partitionFoldersAt } from '../../broker/log/inspection/partition-folders.ts'
+import type { Finding } from '../../broker/log/inspection/finding.ts'
 import {
   type PartitionReport,
   reportPartition,
 } from '../../broker/log/inspection/partition-report.ts'
 import { type Repair, repairPartition } from '../../broker/log/inspection/repair.ts'
+import { hasWalName, WalReport } from '../../broker/log/inspection/wal-report.ts'
+import { restoreFromWal } from '../../broker/log/inspection/wal-restore.ts'
 import type { Disk } from '../../env/env.ts'
 import type { Style } from '../style.ts'
 import { UsageError } from '../usage-error.ts'
+import type { Detail } from './batch-lines.ts'
 import { KafkaDump } from './kafka-dump.ts'
 import type { LogsCommand } from './options.ts'
 import { Output, type Write } from './output.ts'
 import { PartitionPage } from './partition-page.ts'
+import { type Target, targetsOf } from './targets.ts'
+import { WalPage } from './wal-page.ts'
 import { counted, sizeText } from './words.ts'
 
 export interface LogsWorld {
@@ -37,9 +42,7 @@ export async function logsCommand(command: LogsCommand, world: LogsWorld): Promi
         await new KafkaDump(world.disk, command.options, out).run()
         return 0
       case 'logs dump':
-        for (const folder of foldersOf(world.disk, command.paths)) {
-          await new PartitionPage(world, out).show(folder, command)
-        }
+        await dump(command.paths, command, world, out)
         return 0
       case 'logs verify':
         return await verify(command.paths, command.deep, world, out)
@@ -51,12 +54,43 @@ export async function logsCommand(command: LogsCommand, world: LogsWorld): Promi
   }
 }
 
-function foldersOf(disk: Disk, paths: readonly string[]): string[] {
-  return paths.flatMap((path) => {
-    const folders = partitionFoldersAt(disk, resolve(path))
-    if (folders.length === 0) throw new UsageError(`there are no partitions in ${path}`)
-    return folders
-  })
+async function dump(
+  paths: readonly string[],
+  detail: Detail,
+  world: LogsWorld,
+  out: Output,
+): Promise<void> {
+  const wals = new Map<string, WalReport>()
+  for (const { directory, folders, walFile } of targetsOf(world.disk, paths)) {
+    if (walFile !== undefined) {
+      await new WalPage(world, out).show(walFile, detail)
+      continue
+    }
+    const wal = wals.get(directory) ?? (await WalReport.of(world.disk, directory))
+    wals.set(directory, wal)
+    for (const folder of folders) {
+      await new PartitionPage(world, out).show(folder, wal.offsetsOf(folder), detail)
+    }
+  }
+}
+
+/** Returns the targets by log directory, so that each write-ahead log is read once. */
+function byDirectory(targets: readonly Target[]): Map<string, Target[]> {
+  const groups = new Map<string, Target[]>()
+  for (const target of targets) getOrMake(groups, target.directory, () => []).push(target)
+  return groups
+}
+
+/** A file of the write-ahead log stands for the partitions that have entries in that log. */
+function foldersOf(targets: readonly Target[], wal: WalReport): string[] {
+  const all = targets.flatMap(({ folders, walFile }) =>
+    walFile === undefined ? folders : wal.folders,
+  )
+  return [...new Set(all)]
+}
+
+function isCopy({ walFile }: Target): boolean {
+  return walFile !== undefined && !hasWalName(walFile.path)
 }
 
 /** Totals of the partition reports. */
@@ -65,6 +99,12 @@ class Sum {
   bytes = 0
   lostOffsets = 0
   rebuildable = 0
+  isWalDamaged = false
+
+  addWal({ readBytes, isDamaged }: WalReport): void {
+    this.bytes += readBytes
+    this.isWalDamaged ||= isDamaged
+  }
 
   add({ segments, lostOffsets, findings }: PartitionReport): void {
     this.partitions++
@@ -74,13 +114,16 @@ class Sum {
   }
 
   get isGood(): boolean {
-    return this.lostOffsets === 0 && this.rebuildable === 0
+    return this.lostOffsets === 0 && this.rebuildable === 0 && !this.isWalDamaged
   }
 
   toString(): string {
     const { partitions, bytes, lostOffsets, rebuildable } = this
     const read = `${counted(partitions, 'partition')} checked, ${sizeText(bytes)} read`
-    const lost = `${lostOffsets === 0 ? 'no' : lostOffsets} records lost`
+    const count = `${lostOffsets === 0 ? 'no' : lostOffsets} records`
+    const lost = this.isWalDamaged
+      ? `the write-ahead log is damaged, ${count} known to be lost`
+      : `${count} lost`
     const files = rebuildable === 0 ? '' : `, ${counted(rebuildable, 'file')} to rebuild`
     return `${read}: ${lost}${files}`
   }
@@ -93,12 +136,27 @@ async function verify(
   out: Output,
 ): Promise<number> {
   const sum = new Sum()
-  for (const folder of foldersOf(disk, paths)) {
-    const report = await reportPartition(disk, folder, deep)
-    sum.add(report)
-    if (report.findings.length > 0) await out.line(style.bold(folder))
-    for (const { kind, file, text } of report.findings) {
+  const show = async (path: string, findings: readonly Finding[]) => {
+    if (findings.length > 0) await out.line(style.bold(path))
+    for (const { kind, file, text } of findings) {
       await out.line(`  ${KIND_TEXTS[kind]}  ${file}: ${text}`)
+    }
+  }
+  const targets = targetsOf(disk, paths)
+  for (const { directory, walFile } of targets.filter(isCopy)) {
+    if (walFile === undefined) continue
+    const wal = await WalReport.ofCopy(disk, walFile)
+    sum.addWal(wal)
+    await show(directory, wal.findings)
+  }
+  for (const [directory, inside] of byDirectory(targets.filter((target) => !isCopy(target)))) {
+    const wal = await WalReport.of(disk, directory)
+    sum.addWal(wal)
+    await show(directory, wal.findings)
+    for (const folder of foldersOf(inside, wal)) {
+      const report = await reportPartition(disk, folder, deep, wal.offsetsOf(folder))
+      sum.add(report)
+      await show(folder, report.findings)
     }
   }
   await out.line(sum.toString())
@@ -115,30 +173,38 @@ async function repair(
   { disk, style }: LogsWorld,
   out: Output,
 ): Promise<number> {
-  const folders = foldersOf(disk, paths)
-  const directories = new Set(folders.map((folder) => dirname(folder)))
+  const targets = targetsOf(disk, paths)
+  const copy = targets.find(isCopy)?.walFile
+  if (copy !== undefined)
+    throw new UsageError(`${copy.path} is not replayed by a start, so there is nothing to repair`)
+  const directories = byDirectory(targets)
+  const options = { disk, giveUpDamaged, indexIntervalBytes: INDEX_INTERVAL_BYTES }
   const locks = []
   const repairs: Repair[] = []
+  let partitions = 0
   try {
-    for (const directory of directories) locks.push(await disk.lockDirectory(directory))
-    for (const folder of folders) {
-      const report = await reportPartition(disk, folder, false)
-      const done = await repairPartition(report, {
-        disk,
-        giveUpDamaged,
-        indexIntervalBytes: INDEX_INTERVAL_BYTES,
-      })
-      if (done.length > 0) await out.line(style.bold(folder))
-      for (const { file, text, isDone } of done) {
-        await out.line(`  ${isDone ? 'done' : 'LEFT'}  ${file}: ${text}`)
+    for (const directory of directories.keys()) locks.push(await disk.lockDirectory(directory))
+    for (const [directory, inside] of directories) {
+      const wal = await WalReport.of(disk, directory)
+      const folders = foldersOf(inside, wal)
+      partitions += folders.length
+      const restored = await restoreFromWal(wal, folders, options)
+      for (const folder of folders) {
+        const { repairs: done = [], gapsUpTo } = restored.get(folder) ?? {}
+        const report = await reportPartition(disk, folder, false)
+        pushAll(done, await repairPartition(report, options, gapsUpTo))
+        if (done.length > 0) await out.line(style.bold(folder))
+        for (const { file, text, isDone } of done) {
+          await out.line(`  ${isDone ? 'done' : 'LEFT'}  ${file}: ${text}`)
+        }
+        pushAll(repairs, done)
       }
-      pushAll(repairs, done)
     }
   } finally {
     for (const lock of locks) lock.release()
   }
   const left = repairs.filter(({ isDone }) => !isDone).length
   const summary = `${counted(repairs.length - left, 'repair')} done, ${left} left`
-  await out.line(`${counted(folders.length, 'partition')} checked: ${summary}`)
+  await out.line(`${counted(partitions, 'partition')} checked: ${summary}`)
   return left === 0 ? 0 : 1
 }

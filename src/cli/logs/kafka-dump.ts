@@ -72,6 +72,10 @@ export class KafkaDump {
   #dump(path: string): Promise<void> {
     const name = basename(path)
     if (name.endsWith('.checkpoint')) return this.#dumpLog(path)
+    if (name.endsWith('.wal')) {
+      const hint = `ottla logs dump --records ${path}`
+      throw new UsageError(`${name} is a write-ahead log, not a file of Kafka's; try ${hint}`)
+    }
     const kind = (['.log', '.index', '.timeindex', '.txnindex', '.snapshot'] as const).find(
       (suffix) => offsetOfName(name, suffix) !== undefined,
     )

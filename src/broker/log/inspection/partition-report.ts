@@ -8,17 +8,13 @@ import { CLEANED, LOG_STARTS, RECOVERY_POINTS } from '../log-directory.ts'
 import { OWN_CHECKPOINT } from '../own-checkpoints.ts'
 import { decodeProducers } from '../producer-snapshot.ts'
 import { TransactionIndex } from '../transaction-index.ts'
+import { type Finding, offsetsText, rangesText } from './finding.ts'
+import { forecastReplay, type Hole, holesOf, type ReplayForecast } from './holes.ts'
 import { reportSegment, type SegmentReport } from './segment-report.ts'
+import { type LoggedOffsets, NOTHING_LOGGED } from './wal-report.ts'
 
-/**
- * `lost`: stored records that cannot be read any more. `rebuildable`: a damaged file whose content
- * can be restored from the batches. `note`: not a problem, but unusual enough to mention.
- */
-export interface Finding {
-  readonly kind: 'lost' | 'rebuildable' | 'note'
-  readonly file: string
-  readonly text: string
-}
+/** Stands for the file in findings about both files of the write-ahead log. */
+export const WAL_NAME = 'write-ahead log'
 
 /** The content of a partition's folder, and the problems found in it. */
 export interface PartitionReport {
@@ -28,6 +24,8 @@ export interface PartitionReport {
   /** Recovery point of the last checkpoint. */
   readonly recoveryPoint: number
   readonly segments: readonly SegmentReport[]
+  readonly holes: readonly Hole[]
+  readonly replay: ReplayForecast
   readonly findings: readonly Finding[]
   /** Number of offsets that cannot be read. The number of lost records may be lower. */
   readonly lostOffsets: number
@@ -38,6 +36,7 @@ export async function reportPartition(
   disk: Disk,
   path: string,
   deep: boolean,
+  logged: LoggedOffsets = NOTHING_LOGGED,
 ): Promise<PartitionReport> {
   const known = knownBefore(disk, path)
   const entries = disk.list(path)
@@ -51,7 +50,7 @@ export async function reportPartition(
     const question = { disk, directory: path, baseOffset, sizeBytes, limitOffset, deep }
     segments.push(await reportSegment(question))
   }
-  const check = new PartitionCheck(segments, known)
+  const check = new PartitionCheck(segments, known, logged)
   const findings = [...check.findings(), ...checkSmallFiles(disk, path)]
   return {
     path,
@@ -59,6 +58,8 @@ export async function reportPartition(
     logEndOffset: check.logEndOffset,
     recoveryPoint: known.recoveryPoint,
     segments,
+    holes: check.holes,
+    replay: check.replay,
     findings,
     lostOffsets: check.lostOffsets,
   }
@@ -88,17 +89,24 @@ function knownBefore(disk: Disk, path: string): Known {
 class PartitionCheck {
   readonly logStartOffset: number
   readonly logEndOffset: number
+  readonly holes: readonly Hole[]
+  readonly replay: ReplayForecast
   lostOffsets = 0
+  readonly #logged: LoggedOffsets
   readonly #segments: readonly SegmentReport[]
   readonly #known: Known
   readonly #findings: Finding[] = []
 
-  constructor(segments: readonly SegmentReport[], known: Known) {
+  constructor(segments: readonly SegmentReport[], known: Known, logged: LoggedOffsets) {
+    this.#logged = logged
     this.#segments = segments
     this.#known = known
     this.logStartOffset = Math.max(known.logStartOffset, segments[0]?.baseOffset ?? 0)
     const endOffset = segments.at(-1)?.endOffset ?? 0
     this.logEndOffset = Math.max(endOffset, this.logStartOffset)
+    const floor = Math.max(known.recoveryPoint, known.cleanedOffset, this.logStartOffset)
+    this.holes = holesOf(segments, this.logStartOffset, floor)
+    this.replay = forecastReplay(this.holes, logged.runs)
   }
 
   findings(): Finding[] {
@@ -109,16 +117,31 @@ class PartitionCheck {
       else this.#checkBorder(segment, next)
     }
     if (this.#segments.length === 0) this.#checkMissing()
+    this.#checkReplay()
     return this.#findings
   }
 
   #lost(file: string, fromOffset: number, toOffset: number, why: string): void {
+    const { cutOffset, endOffset } = this.replay
+    if (fromOffset >= endOffset || toOffset <= cutOffset || cutOffset === endOffset) {
+      this.#unreadable(file, fromOffset, toOffset, why)
+      return
+    }
+    if (fromOffset < cutOffset) this.#unreadable(file, fromOffset, cutOffset, why)
+    if (toOffset > endOffset) this.#unreadable(file, endOffset, toOffset, why)
+  }
+
+  #unreadable(file: string, fromOffset: number, toOffset: number, why: string): void {
     const from = Math.max(fromOffset, this.logStartOffset)
     if (from >= toOffset) {
       this.#findings.push({ kind: 'note', file, text: `${why}; no records are lost` })
       return
     }
     this.lostOffsets += toOffset - from
+    // A repair can still get these.
+    for (const kept of this.replay.stranded) {
+      this.lostOffsets -= Math.max(0, Math.min(kept.to, toOffset) - Math.max(kept.from, from))
+    }
     const text = `${offsetsText(from, toOffset)} cannot be read: ${why}`
     this.#findings.push({ kind: 'lost', file, text })
   }
@@ -135,9 +158,40 @@ class PartitionCheck {
       const text = `the batch at offset ${offset} has a valid checksum, but its records cannot be read: ${why}`
       this.#findings.push({ kind: 'note', file, text })
     }
+    // The start indexes what it replays anew.
+    if (this.#isReplayedInto(segment)) return
     for (const { suffix, why } of segment.wrongIndexes) {
       const index = fileName(segment.baseOffset, suffix)
       this.#findings.push({ kind: 'rebuildable', file: index, text: `the index is wrong: ${why}` })
+    }
+  }
+
+  #isReplayedInto({ baseOffset }: SegmentReport): boolean {
+    return this.replay.restored.length > 0 && baseOffset >= (this.holes[0]?.baseOffset ?? 0)
+  }
+
+  #checkReplay(): void {
+    const { restored, stranded, endOffset } = this.replay
+    const note = (text: string) => this.#findings.push({ kind: 'note', file: WAL_NAME, text })
+    if (restored.length > 0) {
+      note(`has the only copy of ${rangesText(restored)}, which the next start restores`)
+      const isCutAnyway = this.holes.some(({ from, to }) => from <= endOffset && endOffset < to)
+      if (!isCutAnyway) {
+        note(
+          `ends before offset ${endOffset}, where the next start truncates the log; a repair keeps the rest`,
+        )
+      }
+    }
+    if (stranded.length === 0) return
+    const why = `cannot be replayed, since it lacks offset ${endOffset}`
+    const remedy = 'repair --give-up-damaged keeps that copy'
+    note(`has the only copy of ${rangesText(stranded)}, which ${why}; ${remedy}`)
+    // Without damage, a write was lost before anything after it was acknowledged.
+    if (!this.#logged.isDamaged) return
+    let from = Math.max(this.logEndOffset, endOffset, this.#known.recoveryPoint)
+    for (const kept of stranded) {
+      if (kept.from > from) this.#unreadable(WAL_NAME, from, kept.from, 'its frames are damaged')
+      from = Math.max(from, kept.to)
     }
   }
 
@@ -168,7 +222,7 @@ class PartitionCheck {
       const damage = `the ${tailBytes} bytes from position ${position} on are damaged`
       const why = tailBytes > 0 ? damage : 'the file ends before them'
       this.#lost(file, endOffset, recoveryPoint, `${why}, although they had been synced to disk`)
-    } else if (tailBytes > 0) {
+    } else if (tailBytes > 0 && this.replay.endOffset <= endOffset) {
       const text =
         `the last ${tailBytes} bytes are an incomplete batch: a write that was interrupted, ` +
         'or one in progress; the next start of the broker removes them'
@@ -181,11 +235,6 @@ class PartitionCheck {
     if (recoveryPoint <= this.logStartOffset) return
     this.#lost(fileName(this.logStartOffset, '.log'), 0, recoveryPoint, 'the file is missing')
   }
-}
-
-/** `to` is exclusive. */
-export function offsetsText(from: number, to: number): string {
-  return to - from === 1 ? `offset ${from}` : `offsets ${from} to ${to - 1}`
 }
 
 /** Checks the files whose content can be restored from the batches. */

@@ -2,18 +2,17 @@ import { basename, dirname } from 'node:path'
 import type { Disk } from '../../../env/env.ts'
 import { formatCheckpoint, parseCheckpoint, parseOffsets, parsePairs } from '../checkpoint-files.ts'
 import { DAMAGED_OFFSETS } from '../damaged-offsets.ts'
-import {
-  CLEANED_SUFFIX,
-  fileName,
-  LEADER_EPOCH_CHECKPOINT,
-  type SegmentSuffix,
-} from '../file-names.ts'
+import { fileName, LEADER_EPOCH_CHECKPOINT, offsetOfName } from '../file-names.ts'
 import { LeaderEpochs } from '../leader-epochs.ts'
 import { CLEAN_SHUTDOWN, RECOVERY_POINTS } from '../log-directory.ts'
 import { OWN_CHECKPOINT } from '../own-checkpoints.ts'
-import { Segment } from '../segment.ts'
-import { type Finding, offsetsText, type PartitionReport } from './partition-report.ts'
+import { WAL_FILES } from '../wal/format.ts'
+import { copyParts, type FilePart } from './copy-parts.ts'
+import { type Finding, offsetsText } from './finding.ts'
+import type { PartitionReport } from './partition-report.ts'
 import type { DamagedBytes, SegmentReport } from './segment-report.ts'
+import { makeIndexes, rewriteSegment, type SegmentPlace, syncFile } from './segment-rewrite.ts'
+import { isWalOutdated } from './wal-report.ts'
 
 export interface RepairOptions {
   readonly disk: Disk
@@ -29,18 +28,17 @@ export interface Repair {
   readonly isDone: boolean
 }
 
-const COPY_BYTES = 1024 * 1024
-
 /**
  * Rebuilds what can be derived from the batches. Valid batches are never changed. Damaged bytes are
  * removed only with `giveUpDamaged`, and saved in separate files. The log directory must be locked,
- * so that no broker has the partition open.
+ * so that no broker has the partition open. `restoreFromWal` comes first, and tells `gapsUpTo`.
  */
 export async function repairPartition(
   report: PartitionReport,
   options: RepairOptions,
+  gapsUpTo = 0,
 ): Promise<Repair[]> {
-  return new PartitionRepair(report, options).run()
+  return new PartitionRepair(report, options).run(gapsUpTo)
 }
 
 class PartitionRepair {
@@ -53,23 +51,49 @@ class PartitionRepair {
     this.#options = options
   }
 
-  async run(): Promise<Repair[]> {
-    const { path, findings } = this.#report
-    const { disk } = this.#options
-    if (findings.every(({ kind }) => kind === 'note') && !this.#hasDamage()) return []
-    // Makes the next start check the logs, as after an unclean shutdown.
-    await disk.remove(`${dirname(path)}/${CLEAN_SHUTDOWN}`)
-    await disk.syncDirectory(dirname(path))
-    for (const [index, segment] of this.#report.segments.entries()) {
-      const isLast = index === this.#report.segments.length - 1
-      await this.#repairBatches(segment, isLast)
-    }
+  async run(gapsUpTo: number): Promise<Repair[]> {
+    const { path, findings, segments } = this.#report
+    const { disk, giveUpDamaged } = this.#options
+    const isSound = findings.every(({ kind }) => kind === 'note') && !this.#hasDamage()
+    if (isSound && gapsUpTo === 0) return []
+    await this.#markUnclean()
+    for (const segment of segments) await this.#repairBatches(segment)
+    const lastChanged = segments.findLast((segment) => this.#damagedIn(segment).length > 0)
+    if (giveUpDamaged)
+      await this.#raiseRecoveryPoint(Math.max(gapsUpTo, lastChanged?.endOffset ?? 0))
     await this.#repairEnd()
     for (const finding of findings) {
       if (finding.kind === 'rebuildable') await this.#rebuild(finding)
     }
     await disk.syncDirectory(path)
     return this.#repairs
+  }
+
+  /**
+   * Makes the next start check the logs, as after an unclean shutdown. That start would also replay
+   * a write-ahead log which the marker shows to be outdated.
+   */
+  async #markUnclean(): Promise<void> {
+    const { disk } = this.#options
+    const directory = dirname(this.#report.path)
+    if (isWalOutdated(disk, directory)) {
+      const names = new Set(disk.list(directory).map(({ name }) => name))
+      for (const name of WAL_FILES.filter((each) => names.has(each))) {
+        let number = 1
+        while (names.has(`${name}.outdated-${number}`)) number++
+        const target = `${name}.outdated-${number}`
+        disk.rename(`${directory}/${name}`, `${directory}/${target}`)
+        await disk.syncDirectory(directory)
+        this.#done(`../${name}`, `older than the last clean stop; renamed to ${target}`)
+      }
+    }
+    await disk.remove(`${directory}/${CLEAN_SHUTDOWN}`)
+    await disk.syncDirectory(directory)
+  }
+
+  #placeOf(baseOffset: number): SegmentPlace {
+    const { disk, indexIntervalBytes } = this.#options
+    return { disk, directory: this.#report.path, baseOffset, indexIntervalBytes }
   }
 
   #hasDamage(): boolean {
@@ -102,7 +126,7 @@ class PartitionRepair {
     return [...damaged, { position, sizeBytes: tailBytes, fromOffset: endOffset, toOffset }]
   }
 
-  async #repairBatches(segment: SegmentReport, isLast: boolean): Promise<void> {
+  async #repairBatches(segment: SegmentReport): Promise<void> {
     const damaged = this.#damagedIn(segment)
     const file = fileName(segment.baseOffset, '.log')
     if (damaged.length === 0) return
@@ -115,7 +139,6 @@ class PartitionRepair {
     }
     for (const part of damaged) await this.#setAside(file, part)
     await this.#leaveOut(segment, damaged)
-    if (isLast) await this.#raiseRecoveryPoint(segment.endOffset)
   }
 
   /**
@@ -124,62 +147,24 @@ class PartitionRepair {
    */
   async #setAside(file: string, { position, sizeBytes, ...offsets }: DamagedBytes): Promise<void> {
     const name = `${file}.damaged-${position}`
-    await this.#copy(file, name, [{ position, sizeBytes }])
+    const part = { path: this.#path(file), position, sizeBytes }
+    await copyParts(this.#options.disk, [part], this.#path(name))
     const { fromOffset, toOffset } = offsets
     const what = fromOffset === toOffset ? 'without records' : offsetsText(fromOffset, toOffset)
     this.#done(file, `${sizeBytes} damaged bytes moved to ${name} (${what})`)
   }
 
-  /**
-   * Rewrites the segment without the damaged bytes and renames it into place. The old indexes do
-   * not fit and are removed first.
-   */
   async #leaveOut(segment: SegmentReport, damaged: readonly DamagedBytes[]): Promise<void> {
-    const { disk, indexIntervalBytes } = this.#options
     const { baseOffset, sizeBytes } = segment
-    const file = fileName(baseOffset, '.log')
-    const intact: { position: number; sizeBytes: number }[] = []
+    const path = this.#path(fileName(baseOffset, '.log'))
+    const intact: FilePart[] = []
     let from = 0
     for (const { position, sizeBytes: length } of damaged) {
-      intact.push({ position: from, sizeBytes: position - from })
+      intact.push({ path, position: from, sizeBytes: position - from })
       from = position + length
     }
-    intact.push({ position: from, sizeBytes: sizeBytes - from })
-    await this.#copy(file, file + CLEANED_SUFFIX, intact)
-    for (const suffix of ['.index', '.timeindex'] satisfies SegmentSuffix[]) {
-      await disk.remove(this.#path(fileName(baseOffset, suffix)))
-    }
-    await disk.syncDirectory(this.#report.path)
-    disk.rename(this.#path(file) + CLEANED_SUFFIX, this.#path(file))
-    await disk.syncDirectory(this.#report.path)
-    await makeIndexes(disk, this.#report.path, baseOffset, indexIntervalBytes)
-  }
-
-  async #copy(
-    from: string,
-    to: string,
-    parts: readonly { readonly position: number; readonly sizeBytes: number }[],
-  ): Promise<void> {
-    const { disk } = this.#options
-    const source = disk.open(this.#path(from), 'read')
-    const target = disk.open(this.#path(to), 'create')
-    try {
-      target.truncate(0)
-      let written = 0
-      for (const { position, sizeBytes } of parts) {
-        for (let done = 0; done < sizeBytes; ) {
-          const chunk = Buffer.allocUnsafe(Math.min(COPY_BYTES, sizeBytes - done))
-          await source.read(chunk, position + done)
-          await target.write([chunk], written)
-          done += chunk.length
-          written += chunk.length
-        }
-      }
-      await target.sync()
-    } finally {
-      source.close()
-      target.close()
-    }
+    intact.push({ path, position: from, sizeBytes: sizeBytes - from })
+    await rewriteSegment(this.#placeOf(baseOffset), intact)
   }
 
   /**
@@ -204,6 +189,7 @@ class PartitionRepair {
     const { disk } = this.#options
     const { path, recoveryPoint } = this.#report
     if (offset <= recoveryPoint) return
+    await this.#completeBelow(offset)
     const own = this.#path(OWN_CHECKPOINT)
     const pairs = parsePairs(disk.readWhole(own))
     if (pairs !== undefined) {
@@ -222,9 +208,32 @@ class PartitionRepair {
     await disk.replaceWhole(checkpoint, formatCheckpoint(lines))
   }
 
+  /** A start relies on the batches, indexes and epochs below the recovery point without a check. */
+  async #completeBelow(offset: number): Promise<void> {
+    const { disk } = this.#options
+    const { path, recoveryPoint, segments } = this.#report
+    const stored = LeaderEpochs.parse(disk.readWhole(this.#path(LEADER_EPOCH_CHECKPOINT)))
+    const epochs = stored ?? epochsOf(this.#report)
+    epochs.truncateFromEnd(recoveryPoint)
+    for (const { baseOffset, endOffset, epochs: ofSegment } of segments) {
+      if (endOffset <= recoveryPoint || baseOffset >= offset) continue
+      await syncFile(disk, this.#path(fileName(baseOffset, '.log')))
+      await makeIndexes(this.#placeOf(baseOffset))
+      for (const { epoch, startOffset } of ofSegment) {
+        if (startOffset >= recoveryPoint) epochs.assign(epoch, startOffset)
+      }
+    }
+    // Without them, the start rebuilds the transaction indexes, which a crash may have cut short.
+    for (const { name } of disk.list(path)) {
+      if ((offsetOfName(name, '.snapshot') ?? 0) > recoveryPoint)
+        await disk.remove(this.#path(name))
+    }
+    await disk.replaceWhole(this.#path(LEADER_EPOCH_CHECKPOINT), epochs.format())
+  }
+
   async #rebuild({ file }: Finding): Promise<void> {
-    const { disk, indexIntervalBytes } = this.#options
-    const { path, segments } = this.#report
+    const { disk } = this.#options
+    const { segments } = this.#report
     if (file === LEADER_EPOCH_CHECKPOINT) {
       await disk.replaceWhole(this.#path(file), epochsOf(this.#report).format())
       this.#done(file, 'rebuilt from the batches')
@@ -233,28 +242,12 @@ class PartitionRepair {
     if (/\.(time)?index$/.test(file)) {
       const segment = segments.find(({ baseOffset }) => Number.parseInt(file, 10) === baseOffset)
       if (segment === undefined) return
-      await makeIndexes(disk, path, segment.baseOffset, indexIntervalBytes)
+      await makeIndexes(this.#placeOf(segment.baseOffset))
       this.#done(file, 'rebuilt from the batches')
       return
     }
     await disk.remove(this.#path(file))
     this.#done(file, 'removed; the next start rebuilds it from the batches')
-  }
-}
-
-async function makeIndexes(
-  disk: Disk,
-  directory: string,
-  baseOffset: number,
-  indexIntervalBytes: number,
-): Promise<void> {
-  const file = disk.open(`${directory}/${fileName(baseOffset, '.log')}`, 'read')
-  try {
-    const segment = new Segment(directory, baseOffset, 0, file.sizeBytes())
-    await segment.rebuildIndexes(file, indexIntervalBytes)
-    await segment.flushIndexes(disk, true)
-  } finally {
-    file.close()
   }
 }
 

@@ -6,13 +6,18 @@ export const command: BrokerCommand = {
   options: logsOptions,
   help: [
     { heading: 'Usage', usage: ['ottla logs dump|verify|repair [OPTIONS] [PATH…]'] },
-    { text: 'PATH is a data directory, a partition directory or a .log file (default: ./data).' },
+    {
+      text: 'PATH is a data directory, a partition directory, a .log or a .wal file (default: ./data).',
+    },
     {
       heading: 'Commands',
       rows: [
-        ['dump', 'show offsets, segments and times'],
+        ['dump', 'show offsets, segments and times, or the frames of a .wal file'],
         ['verify', 'read everything, and report damage and lost records with exit code 1'],
-        ['repair', 'rebuild indexes, epochs and snapshots; the broker must be stopped'],
+        [
+          'repair',
+          'restore batches from the write-ahead log, and rebuild indexes, epochs and snapshots; the broker must be stopped',
+        ],
       ],
     },
     ...Object.entries(logsOptions).map(([verb, options]) => ({

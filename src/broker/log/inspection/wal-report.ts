@@ -1,0 +1,142 @@
+import { basename, dirname } from 'node:path'
+import { getOrMake } from '../../../base/get-or-make.ts'
+import type { Disk } from '../../../env/env.ts'
+import { baseOffsetOf, lastOffsetOf } from '../../../records/batch.ts'
+import { parseOffsets } from '../checkpoint-files.ts'
+import { partitionOfFolder } from '../file-names.ts'
+import { CLEAN_SHUTDOWN, RECOVERY_POINTS } from '../log-directory.ts'
+import { PARTITION_METADATA, parsePartitionMetadata } from '../partition-metadata.ts'
+import { hasSyncFailure } from '../sync-failure-marker.ts'
+import { batchesOf, WAL_FILES, walKey } from '../wal/format.ts'
+import { type FoundWalFile, findWalFiles } from '../wal/reader.ts'
+import type { Finding, OffsetRange } from './finding.ts'
+import { walkWal } from './wal-walk.ts'
+
+/** What the write-ahead log has of one partition. */
+export interface LoggedOffsets {
+  /** Runs of consecutive offsets, in ascending order. */
+  readonly runs: readonly OffsetRange[]
+  /** True if other entries may have been in damaged frames. */
+  readonly isDamaged: boolean
+}
+
+export const NOTHING_LOGGED: LoggedOffsets = { runs: [], isDamaged: false }
+
+/**
+ * The content of the write-ahead log of one log directory. It keeps offsets and no batches. Read it
+ * before the segments: a running broker writes to them first, so they then lack nothing of it.
+ */
+export class WalReport {
+  /** The files that a start replays, oldest first. */
+  readonly files: FoundWalFile[] = []
+  readonly findings: Finding[] = []
+  readBytes = 0
+  readonly #runs = new Map<string, OffsetRange[]>()
+  /** By the path of the folder. */
+  readonly #keys = new Map<string, string>()
+
+  static async of(disk: Disk, directory: string): Promise<WalReport> {
+    const report = new WalReport()
+    const files = findWalFiles(disk, directory)
+    if (files.length > 0 && isWalOutdated(disk, directory)) {
+      for (const { path } of files) report.#found('note', path, OUTDATED)
+      return report
+    }
+    for (const file of files) await report.#read(disk, file)
+    report.files.push(...files)
+    if (report.#runs.size === 0) return report
+    for (const [key, folder] of foldersByKey(disk, directory)) {
+      if (report.#runs.has(key)) report.#keys.set(`${directory}/${folder}`, key)
+    }
+    return report
+  }
+
+  /** Checks the frames of a file that no start reads, such as a copy. */
+  static async ofCopy(disk: Disk, file: FoundWalFile): Promise<WalReport> {
+    const report = new WalReport()
+    await report.#read(disk, file)
+    return report
+  }
+
+  async #read(disk: Disk, file: FoundWalFile): Promise<void> {
+    for await (const { position, sizeBytes, entries } of walkWal(disk, file)) {
+      this.readBytes += sizeBytes
+      if (entries === undefined) {
+        const what =
+          position === 0 ? 'the header is' : `${sizeBytes} bytes at position ${position} are`
+        const text = `${what} damaged; after a power failure, acknowledged records may be lost`
+        this.#found('lost', file.path, text)
+      }
+      for (const { topicId, partition, batches } of entries ?? []) {
+        const runs = getOrMake(this.#runs, walKey(topicId, partition), () => [])
+        for (const batch of batchesOf(batches)) extend(runs, batch)
+      }
+    }
+  }
+
+  #found(kind: Finding['kind'], path: string, text: string): void {
+    this.findings.push({ kind, file: basename(path), text })
+  }
+
+  get isDamaged(): boolean {
+    return this.findings.some(({ kind }) => kind === 'lost')
+  }
+
+  /** Paths of the partitions that have entries. */
+  get folders(): string[] {
+    return [...this.#keys.keys()]
+  }
+
+  keyOf(folder: string): string | undefined {
+    return this.#keys.get(folder)
+  }
+
+  offsetsOf(folder: string): LoggedOffsets {
+    const runs = this.#runs.get(this.keyOf(folder) ?? '')
+    return runs === undefined ? NOTHING_LOGGED : { runs, isDamaged: this.isDamaged }
+  }
+}
+
+export const OUTDATED = 'older than the last clean stop, and therefore not replayed'
+
+/** A frame whose write failed may be repeated, and so may its batches. */
+function extend(runs: OffsetRange[], batch: Buffer): void {
+  const from = baseOffsetOf(batch, 0)
+  const to = lastOffsetOf(batch, 0) + 1
+  const last = runs.at(-1)
+  if (last === undefined || from > last.to) runs.push({ from, to })
+  else if (to > last.to) runs[runs.length - 1] = { from: last.from, to }
+}
+
+/** Whether a start would take the last stop for clean, as `LogDirectory.readState` decides. */
+export function isWalOutdated(disk: Disk, directory: string): boolean {
+  return (
+    disk.readWhole(`${directory}/${CLEAN_SHUTDOWN}`) !== undefined &&
+    parseOffsets(disk.readWhole(`${directory}/${RECOVERY_POINTS}`)) !== undefined &&
+    !hasSyncFailure(disk, directory)
+  )
+}
+
+/** Returns the names of the partitions' folders by their `walKey`. */
+export function foldersByKey(disk: Disk, directory: string): Map<string, string> {
+  const folders = new Map<string, string>()
+  for (const { name, isDirectory } of disk.list(directory)) {
+    const partition = isDirectory ? partitionOfFolder(name)?.partition : undefined
+    if (partition === undefined) continue
+    const metadata = disk.readWhole(`${directory}/${name}/${PARTITION_METADATA}`)
+    const topicId = parsePartitionMetadata(metadata)
+    if (topicId !== undefined) folders.set(walKey(topicId, partition), name)
+  }
+  return folders
+}
+
+/** Also true for copies, and for files that a repair has set aside. */
+export function isWalPath(disk: Disk, path: string): boolean {
+  const name = basename(path)
+  if (!/\.wal(\.outdated-\d+)?$/.test(name)) return false
+  return disk.list(dirname(path)).some((entry) => entry.name === name && !entry.isDirectory)
+}
+
+export function hasWalName(path: string): boolean {
+  return WAL_FILES.some((name) => name === basename(path))
+}
