@@ -25,7 +25,7 @@ export function kafkaOf(brokers: string[], sasl?: typeof LOGIN): Kafka {
   return new Kafka(sasl === undefined ? options : { ...options, sasl })
 }
 
-async function told(deployment: Deployment, line: string, input = ''): Promise<string> {
+export async function told(deployment: Deployment, line: string, input = ''): Promise<string> {
   const command = deployment.ottla(...line.split(' '))
   endInput(command.process, input)
   const { code, stdout, stderr } = await command.end()
@@ -33,7 +33,7 @@ async function told(deployment: Deployment, line: string, input = ''): Promise<s
   return stdout
 }
 
-const linesOf = (count: number, line: (index: number) => string) =>
+export const linesOf = (count: number, line: (index: number) => string) =>
   Array.from({ length: count }, (_, index) => `${line(index)}\n`).join('')
 
 /** Stores a little of everything. */
@@ -95,7 +95,7 @@ async function fillUnchecked(deployment: Deployment): Promise<void> {
 }
 
 /** One that is committed, with offsets; one that is aborted; and one that stays open. */
-async function fillTransactions({ brokers }: Deployment): Promise<void> {
+export async function fillTransactions({ brokers }: Deployment): Promise<void> {
   const options = { transactionalId: TRANSACTIONAL_ID, transactionTimeout: 900_000 }
   const producer = kafkaOf(brokers).producer(options)
   await producer.connect()

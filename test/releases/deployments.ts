@@ -54,7 +54,7 @@ function clientsOf(main: string, folder: string, plain: number[], sasl: number[]
   }
 }
 
-function nodes(count: number, signal: NodeJS.Signals): Deploy {
+export function nodes(count: number, signal: NodeJS.Signals): Deploy {
   return async (main, folder) => {
     const [registryPort, ...ports] = await portsFor(1 + 3 * count)
     const [plain, sasl, quorum] = [ports.splice(0, count), ports.splice(0, count), ports]

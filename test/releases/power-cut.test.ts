@@ -1,0 +1,54 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { until } from '../../compat-tests/servers/until.ts'
+import { connected } from '../connected.ts'
+import { built } from '../unit/cli/process.ts'
+import { extract } from './archives.ts'
+import { kafkaOf, linesOf, resume, told } from './content.ts'
+import { nodes } from './deployments.ts'
+
+/** Returns the names of all files below a folder, with one sign for any number. */
+function kindsOfFiles(folder: string): string[] {
+  const entries = readdirSync(folder, { recursive: true, withFileTypes: true })
+  const files = entries.filter((entry) => !entry.isDirectory())
+  return [...new Set(files.map(({ name }) => name.replace(/\d+/g, '#')))]
+}
+
+it('format 2 opens whole after a power cut, and a clean stop leaves format 1', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-release-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const [ours, former] = [join(folder, 'ours'), join(folder, 'former')]
+  for (const each of [ours, former]) mkdirSync(each)
+  extract('format-2', 'power-cut', ours)
+  extract('557815b5', 'three-nodes', former)
+  const ofFormat1 = kindsOfFiles(former)
+  const newKinds = () => kindsOfFiles(ours).filter((kind) => !ofFormat1.includes(kind))
+
+  const deployment = await nodes(1, 'SIGTERM')(built, ours)
+  onTestFinished(() => deployment.end())
+  await resume(deployment)
+  const consume = (words: string) => told(deployment, `consume ${words} --from start -e`)
+  let committed = ''
+  await until('the commit', async () => {
+    committed = await consume('payments --committed')
+    return committed.includes('resumed')
+  })
+  expect(committed).toBe('committed\nresumed\n')
+  const orders = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
+    .map((codec) => linesOf(4, (index) => `Bestellung ${index} für ${codec}`))
+    .join('')
+  const sorted = (lines: string) => lines.trimEnd().split('\n').sort()
+  expect(sorted(await consume('orders payments'))).toEqual(
+    sorted(`${orders}committed\naborted\nopen\nresumed\n`),
+  )
+  const admin = await connected(kafkaOf(deployment.brokers).admin())
+  const [ledger] = await admin.fetchOffsets({ groupId: 'ledger', topics: ['orders'] })
+  expect(ledger?.partitions.find(({ partition }) => partition === 1)?.offset).toBe('2')
+  await admin.disconnect()
+
+  expect(newKinds()).toContain('ottla-#.wal')
+  await deployment.end()
+  expect(newKinds()).toEqual([])
+}, 180_000)
