@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
+import type { Http } from '../../../src/env/env.ts'
 import { nodeHttp } from '../../../src/env/node/http.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { type HttpApi, openHttpPort } from '../../../src/http/http-port.ts'
@@ -6,6 +7,15 @@ import type { Allowed } from '../../../src/http/origin-guard.ts'
 import { readText } from '../../../src/http/request-body.ts'
 import { jsonResponse, textResponse } from '../../../src/http/responses.ts'
 import { httpRequest } from '../../raw-http.ts'
+
+/** Listens on loopback in any case, and reports the address that was asked for. */
+const http: Http = {
+  get: (url, limits) => nodeHttp.get(url, limits),
+  listen: async (options) => {
+    const listener = await nodeHttp.listen({ ...options, host: '127.0.0.1' })
+    return { ...listener, address: options.host || '::' }
+  },
+}
 
 async function open(allowed: Partial<Allowed> = {}, host = '127.0.0.1') {
   const stored: string[] = []
@@ -26,7 +36,7 @@ async function open(allowed: Partial<Allowed> = {}, host = '127.0.0.1') {
   }
   const logger = { ...quietLogger, error: (_: object, message: string) => logged.push(message) }
   const options = { host, port: 0, allowed: { origins: [], hosts: [], ...allowed } }
-  const { port, close } = await openHttpPort({ http: nodeHttp, logger }, api, options)
+  const { port, close } = await openHttpPort({ http, logger }, api, options)
   onTestFinished(close)
   const url = `http://127.0.0.1:${port}`
   const post = (headers: Record<string, string>, body: string | Buffer = 'note') =>
