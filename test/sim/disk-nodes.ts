@@ -131,7 +131,13 @@ function maybeApply(image: ChunkedBytes, change: Change, fates: CrashFates): voi
   const { bytes, position } = change
   const fate = fates.ofWrite()
   if (fate === 'kept') image.write(bytes, position)
-  if (fate === 'zeroed') image.write(Buffer.alloc(bytes.length), position)
+  if (fate === 'zeroed') {
+    // Bytes that are written again as they are stored stay, as recovery does that after a failure.
+    const stored = Buffer.alloc(bytes.length)
+    image.read(stored, position)
+    for (let at = 0; at < bytes.length; at++) if (stored[at] !== bytes[at]) stored[at] = 0
+    image.write(stored, position)
+  }
   if (fate !== 'torn') return
   let start = 0
   while (start < bytes.length) {

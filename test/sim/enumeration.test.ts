@@ -1,10 +1,14 @@
-import { expect, test, vi } from 'vitest'
-import { lyingSync } from './breakages.ts'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { LogWalClient } from '../../src/broker/log/wal/client.ts'
+import { lyingSync, lyingWalSync, noErase, noReplay } from './breakages.ts'
 import type { LostWrite } from './disk-nodes.ts'
 import { logPoints } from './enumeration/all-points.ts'
 import { brokenCompactionBy, compactionPoints } from './enumeration/compaction.ts'
 import { brokenMetadataLogBy, metadataLogPoints } from './enumeration/metadata-log.ts'
 import { brokenBy, pointsOfRecovery, VARIANTS } from './enumeration/recovered-log.ts'
+import type { WalPoint } from './enumeration/wal/machine.ts'
+import { brokenWalBy, STARTS, walPoints, walPointsOfStart } from './enumeration/wal/points.ts'
+import { SCRIPTS } from './enumeration/wal/scripts.ts'
 
 // A test that takes a second on an idle machine may take a minute on a busy one.
 vi.setConfig({ testTimeout: 180_000 })
@@ -83,3 +87,52 @@ test.each(VARIANTS)(
     expect(broken).toEqual([])
   },
 )
+
+async function brokenWal(all: readonly WalPoint[], variant: LostWrite): Promise<string[]> {
+  const broken: string[] = []
+  for (const point of all) broken.push(...(await brokenWalBy(point, variant)))
+  return broken
+}
+
+/** Returns the last point of each step, where its promises are in force. */
+function ends(all: readonly WalPoint[]): WalPoint[] {
+  return all.filter(({ doing }, index) => doing !== all[index + 1]?.doing)
+}
+
+test.each(Object.keys(SCRIPTS))(
+  'logs that share a write-ahead log survive a crash at any disk operation: %s',
+  async (script) => {
+    const all = await walPoints({ scripts: [script] })
+    expect(all.length).toBeGreaterThan(40)
+    const broken = await brokenWal(ends(all), 'lost')
+    for (const variant of VARIANTS)
+      broken.push(...(await brokenWal(some(all, variant, 40), variant)))
+    expect(broken).toEqual([])
+  },
+)
+
+test.each(STARTS)('replay survives a crash during the start %s', async (start) => {
+  // The log that was restarted has no segment yet, the other one lacks the end of its own.
+  const point = (await walPoints({ scripts: ['restarts'] })).at(-1)!
+  const again = await walPointsOfStart(point, start)
+  expect(again.length).toBeGreaterThan(10)
+  expect(await brokenWal(again, 'zeroed')).toEqual([])
+})
+
+test.each([
+  ['a write-ahead log that is not synced', lyingWalSync, 'truncation', /was durable/],
+  ['a write-ahead log that is not replayed', noReplay, 'truncation', /was durable/],
+  ['entries that outlast a truncation', noErase, 'truncation', /truncate\).*is truncated/],
+  ['entries that outlast a replica', noErase, 'deletions', /new replica\).*is truncated, deleted/],
+  ['entries that outlast a move', noErase, 'moves', /move back\).*is truncated/],
+])('the enumeration detects %s', async (_name, { diskSeenBy }, script, message) => {
+  const all = await walPoints({ scripts: [script], seenBy: diskSeenBy })
+  expect((await brokenWal(ends(all), 'lost')).join('\n')).toMatch(message)
+})
+
+test('the enumeration detects a checkpoint that does not sync the segments', async () => {
+  const sync = vi.spyOn(LogWalClient.prototype, 'sync').mockResolvedValue()
+  onTestFinished(() => sync.mockRestore())
+  const all = await walPoints({ scripts: ['truncation'] })
+  expect((await brokenWal(ends(all), 'lost')).join('\n')).toMatch(/b: ends at .* was durable/)
+})

@@ -77,7 +77,10 @@ export class LogFiles {
       parsePartitionMetadata(this.#context.env.disk.readWhole(path)) === topicId
     if (mayBeStored && isStored()) return
     this.#unstoredTopicId = topicId
-    if (this.#hadSegments) await this.prepareFolder()
+    if (!this.#hadSegments) return
+    await this.prepareFolder()
+    // Replay finds the folder by this file.
+    await this.syncDirectories()
   }
 
   /** Resolves once the folder may get a segment; undefined if it already may. */

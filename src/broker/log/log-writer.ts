@@ -64,6 +64,7 @@ export class LogWriter {
   #wal: LogWalClient | undefined
   /** True if a write since the last `#writesDone` is not in the write-ahead log. */
   #needsSync = false
+  #hasStaleEntries = false
   #failure: DiskError | undefined
   #isStopped = false
   #flushWaiters: FlushWaiter[] = []
@@ -115,6 +116,20 @@ export class LogWriter {
   /** Resolves once nothing that was written can be replayed. The log must be paused. */
   async leaveWal(): Promise<void> {
     await this.#wal?.forget()
+  }
+
+  /** Called when replay finds a batch beyond the end of the log. */
+  leftOutByReplay(): void {
+    this.#hasStaleEntries = true
+  }
+
+  /**
+   * True until such batches are erased, which a full disk may delay. Other records must not fill
+   * the gap before them, or the next replay would append them.
+   */
+  get awaitsErase(): boolean {
+    this.#hasStaleEntries &&= this.#wal?.hasEntries === true
+    return this.#hasStaleEntries
   }
 
   /** Everything below it survives a power failure, in the segments or in the write-ahead log. */

@@ -351,7 +351,7 @@ export class Log {
     checked?: Admission,
   ): AppendResult {
     if (this.#refusal !== undefined) return this.#refusal
-    if (this.#writer.isStalled) return noSpace
+    if (this.#writer.isStalled || this.#writer.awaitsErase) return noSpace
     if (origin === 'replication') return this.#appendReplicated(batch)
     if (origin === 'coordinator') return this.#appendOwn(batch, leaderEpoch)
     return this.#home.admits(batch.length)
@@ -423,6 +423,8 @@ export class Log {
    * in memory. Returns false if it does not continue the log.
    */
   replay(batch: Buffer): boolean {
+    if (baseOffsetOf(batch, 0) > this.logEndOffset) this.#writer.leftOutByReplay()
+    if (baseOffsetOf(batch, 0) !== this.logEndOffset) return false
     return this.isOpen && this.#appendReplicated(batch).errorCode === ErrorCode.NONE
   }
 

@@ -7,7 +7,13 @@ import { LogLife } from './log-model.ts'
 import { type CrashPoint, LogWorkload } from './log-workload.ts'
 import { brokenMetadataLogBy, metadataLogPoints } from './metadata-log.ts'
 import { brokenBy, pointsOfRecovery, VARIANTS } from './recovered-log.ts'
+import type { WalPoint } from './wal/machine.ts'
+import { brokenWalBy, STARTS, walPoints, walPointsOfStart } from './wal/points.ts'
+import { SCRIPTS } from './wal/scripts.ts'
 import { worldlyDisk } from './worldly-disk.ts'
+
+/** Each seed orders the disk operations of different logs differently. */
+const WAL_SEEDS = [1, 2]
 
 /** Runs the workload on a log, and returns the state of the disk at each operation. */
 export async function logPoints(seenBy?: (disk: SimulatedDisk) => Disk): Promise<CrashPoint[]> {
@@ -23,7 +29,7 @@ export async function logPoints(seenBy?: (disk: SimulatedDisk) => Disk): Promise
 }
 
 /**
- * Tests every crash point in every variant, and every seventh again with a crash during recovery.
+ * Tests every crash point in every variant, and a sample again with a crash during recovery.
  * Returns true if no promise was broken.
  */
 export async function tryAllPoints(report: (line: string) => void): Promise<boolean> {
@@ -50,6 +56,17 @@ export async function tryAllPoints(report: (line: string) => void): Promise<bool
     if (!point.promises.isDeleted) again.push(...(await pointsOfRecovery(point, 'torn')))
   }
   await tryOut('log, during the recovery', again, brokenBy)
+  for (const seed of WAL_SEEDS) {
+    await tryOut(`write-ahead log, seed ${seed}`, await walPoints({ seed }), brokenWalBy)
+  }
+  for (const script of Object.keys(SCRIPTS)) {
+    const starts: WalPoint[] = []
+    const crashes = (await walPoints({ scripts: [script] })).filter((_, index) => index % 29 === 28)
+    for (const [index, point] of crashes.entries()) {
+      starts.push(...(await walPointsOfStart(point, STARTS[index % STARTS.length]!)))
+    }
+    await tryOut(`write-ahead log, during the recovery, ${script}`, starts, brokenWalBy)
+  }
   await tryOut('compaction', await compactionPoints(), brokenCompactionBy)
   await tryOut('metadata log', await metadataLogPoints(), brokenMetadataLogBy)
   return isWhole

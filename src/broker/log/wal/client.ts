@@ -40,6 +40,10 @@ export class LogWalClient implements WalClient {
     return known >= this.#runFrom ? Math.max(known, this.#runEnd) : known
   }
 
+  get hasEntries(): boolean {
+    return this.#wal.has(this.key)
+  }
+
   /** Returns false if the batches have to be synced in their segment. */
   add(from: number, end: number, chunks: readonly Buffer[], sizeBytes: number): boolean {
     return this.#wal.add(this, from, end, chunks, sizeBytes)

@@ -1,5 +1,4 @@
 import { KafkaError } from '#protocol'
-import { baseOffsetOf } from '../../../records/batch.ts'
 import type { Log } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
 import { batchesOf, walKey } from './format.ts'
@@ -71,7 +70,7 @@ async function replay(
       const log = byKey.get(key)
       if (log === undefined) continue
       for (const batch of batchesOf(batches)) {
-        if (baseOffsetOf(batch, 0) !== log.logEndOffset || !log.replay(batch)) continue
+        if (!log.replay(batch)) continue
         appended.add(log)
         replayedBytes += batch.length
       }

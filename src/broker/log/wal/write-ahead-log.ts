@@ -180,7 +180,12 @@ export class WriteAheadLog {
   async forget(key: string): Promise<void> {
     const isPending = ({ entries }: Frame) => entries.some(({ client }) => client.key === key)
     if (isPending(this.#collecting) || isPending(this.#writing)) await this.#framesDone()
-    if (this.#files.some(({ logs }) => logs.has(key))) await this.#checkpoint(key)
+    if (this.has(key)) await this.#checkpoint(key)
+  }
+
+  /** Reports whether a file may have entries with this key. */
+  has(key: string): boolean {
+    return this.#files.some(({ logs }) => logs.has(key))
   }
 
   /** Syncs the segments of all entries so far, and erases these. It is repeated if it fails. */
