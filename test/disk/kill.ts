@@ -1,6 +1,7 @@
 import { cpSync } from 'node:fs'
 import type { Client } from '../sim/client.ts'
 import { Machine, pause } from './machine.ts'
+import { loseLoggedBatches } from './power-cut.ts'
 import { Witness } from './witness.ts'
 
 const PARTITIONS = 6
@@ -17,8 +18,9 @@ const SHAPES = [
 
 /**
  * Repeatedly kills the broker at random times while it writes, rolls, deletes and compacts
- * segments, and checks that no acknowledged record is lost. The remaining data is copied to
- * `copyTo`, for other tools.
+ * segments, and checks that no acknowledged record is lost. The kernel keeps what a killed process
+ * has written, so every other time the segments lose what the write-ahead log has. The remaining
+ * data is copied to `copyTo`, for other tools.
  */
 export async function killAgainAndAgain(seconds: number, copyTo?: string): Promise<string> {
   const machine = new Machine({
@@ -38,6 +40,7 @@ export async function killAgainAndAgain(seconds: number, copyTo?: string): Promi
   let lives = 0
   let acknowledged = 0
   let writingMs = 0
+  let cutBytes = 0
   let slowestStartMs = 0
   try {
     await machine.start()
@@ -45,6 +48,7 @@ export async function killAgainAndAgain(seconds: number, copyTo?: string): Promi
     while (performance.now() < untilMs) {
       writingMs += await writeUntilKilled(machine, witnesses)
       lives++
+      if (lives % 2 === 1) cutBytes += await loseLoggedBatches(machine.dataDirectory)
       slowestStartMs = Math.max(slowestStartMs, await machine.start())
       for (const { partition, witness } of partitions) {
         const reader = machine.client('reader')
@@ -64,7 +68,8 @@ export async function killAgainAndAgain(seconds: number, copyTo?: string): Promi
   }
   const rate = Math.round(acknowledged / (writingMs / 1_000))
   const start = `slowest start ${Math.round(slowestStartMs)} ms`
-  return `${lives} times kill -9, ${acknowledged} records acknowledged (${rate}/s), 0 lost; ${start}`
+  const cut = `${Math.round(cutBytes / 1024)} KiB cut from segments`
+  return `${lives} times kill -9, ${acknowledged} records acknowledged (${rate}/s), 0 lost; ${cut}; ${start}`
 }
 
 /**

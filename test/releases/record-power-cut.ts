@@ -1,21 +1,14 @@
 // npm run build && npx tsx test/releases/record-power-cut.ts FOLDER
 //
 // Records one node of this build as a power cut may leave it, in a new folder here.
-import { mkdirSync, mkdtempSync, rmSync, truncateSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { fileName } from '../../src/broker/log/file-names.ts'
-import { reportPartition } from '../../src/broker/log/inspection/partition-report.ts'
-import { SegmentWalk } from '../../src/broker/log/inspection/segment-walk.ts'
-import { WalReport } from '../../src/broker/log/inspection/wal-report.ts'
-import { NodeDisk } from '../../src/env/node/disk.ts'
-import { baseOffsetOf } from '../../src/records/batch.ts'
+import { loseLoggedBatches } from '../disk/power-cut.ts'
 import { archive, fileOf } from './archives.ts'
 import { fillTransactions, linesOf, told } from './content.ts'
 import { nodes } from './deployments.ts'
-
-const TORN_BYTES = 30
 
 const name = process.argv[2] ?? ''
 mkdirSync(fileOf(name, ''))
@@ -36,20 +29,6 @@ try {
   await deployment.end()
 }
 
-// Each log loses the batches at its end that the write-ahead log has, but for a torn piece.
-const disk = new NodeDisk()
-const wal = await WalReport.of(disk, join(folder, 'node-0'))
-for (const partition of wal.folders) {
-  const { segments, logEndOffset, recoveryPoint } = await reportPartition(disk, partition, false)
-  const [run, segment] = [wal.offsetsOf(partition).runs.at(-1), segments.at(-1)]
-  if (run?.to !== logEndOffset || segment === undefined) continue
-  const path = join(partition, fileName(segment.baseOffset, '.log'))
-  const file = disk.open(path, 'read')
-  const walk = new SegmentWalk(file, segment.sizeBytes)
-  const cutOffset = Math.max(run.from, recoveryPoint)
-  while ((await walk.next()) && baseOffsetOf(walk.bytes, walk.at) < cutOffset);
-  file.close()
-  truncateSync(path, Math.min(segment.sizeBytes, walk.position + TORN_BYTES))
-}
+await loseLoggedBatches(join(folder, 'node-0'))
 archive(name, 'power-cut', folder)
 rmSync(folder, { recursive: true })
