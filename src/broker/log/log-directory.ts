@@ -19,7 +19,7 @@ import {
   placeMarker,
 } from './sync-failure-marker.ts'
 import { walKey } from './wal/format.ts'
-import { recoverWal } from './wal/replay.ts'
+import { recoverWal, removeOutdatedWal } from './wal/replay.ts'
 import { WriteAheadLog } from './wal/write-ahead-log.ts'
 
 export const RECOVERY_POINTS = 'recovery-point-offset-checkpoint'
@@ -166,6 +166,7 @@ export class LogDirectory implements LogHome {
       this.wasClean = false
       this.#stored.clear()
     }
+    if (this.wasClean) await removeOutdatedWal(this.#env, this.path)
     await this.#disk.remove(marker)
     await this.#noteFlushPolicy(flushPolicy)
     await this.#disk.syncDirectory(this.path)
@@ -206,16 +207,12 @@ export class LogDirectory implements LogHome {
     })
   }
 
-  /**
-   * Gives the recovered logs what only the write-ahead log has. A clean shutdown leaves none, so
-   * one that is found then is outdated: a release that ignores it has used the directory.
-   */
+  /** Gives the recovered logs what only the write-ahead log has. */
   async replayWal(context: LogContext): Promise<void> {
     const { wal, path } = this
-    if (wal === undefined) return
-    const logs = this.wasClean ? [] : [...this.logs.values()]
-    const { isDamaged } = await recoverWal(context, path, wal, logs)
-    if (isDamaged && !this.wasClean) {
+    if (wal === undefined || this.wasClean) return
+    const { isDamaged } = await recoverWal(context, path, wal, [...this.logs.values()])
+    if (isDamaged) {
       this.mayHaveLost = true
       placeMarker(this.#disk, `${path}/${UNSYNCED}`)
       await this.#disk.syncDirectory(path)

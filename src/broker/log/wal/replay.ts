@@ -1,6 +1,6 @@
 import { KafkaError } from '#protocol'
 import type { Log } from '../log.ts'
-import type { LogContext } from '../log-context.ts'
+import type { LogContext, LogEnv } from '../log-context.ts'
 import { batchesOf, walKey } from './format.ts'
 import type { SyncedLog } from './frame.ts'
 import { type FoundWalFile, findWalFiles, walFrames } from './reader.ts'
@@ -16,6 +16,21 @@ interface Replayed {
   readonly replayedBytes: number
   /** Bytes of the file that cannot be read. */
   readonly damagedBytes: number
+}
+
+/**
+ * A clean shutdown leaves no files, so those that are found after one are outdated: a release that
+ * ignores them has used the directory. They must be gone before the marker of that shutdown is.
+ */
+export async function removeOutdatedWal(
+  { disk, logger }: LogEnv,
+  directory: string,
+): Promise<void> {
+  for (const { path } of findWalFiles(disk, directory)) {
+    logger.warn({ path }, 'a write-ahead log from before the last clean shutdown is removed')
+    await disk.remove(path)
+    await disk.syncDirectory(directory)
+  }
 }
 
 /**

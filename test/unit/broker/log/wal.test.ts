@@ -330,8 +330,16 @@ describe('the files', () => {
     await log.truncateTo(1)
     await machine.logs.close()
     await machine.disk.replaceWhole('/data/ottla-0.wal', outdated)
+    const crashes: SimulatedDisk[] = []
+    machine.disk.onOperation = (operation) => crashes.push(machine.disk.copy(operation))
     await machine.start()
-    await machine.cutPower()
-    await expectValues(await machine.open(), ['first'])
+    machine.disk.onOperation = undefined
+    for (const crashed of [machine.disk.copy(0), ...crashes]) {
+      machine.disk.killProcess()
+      machine.disk.takeOver(crashed)
+      await machine.start()
+      await expectValues(await machine.open(), ['first'])
+    }
+    expect(crashes.length).toBeGreaterThan(2)
   })
 })
