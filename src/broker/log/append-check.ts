@@ -44,12 +44,13 @@ const largerThanSegment: BatchDefect = {
 }
 const LIMIT_HINT = ' (ottla.decompression.max.bytes, ottla.decompression.max.ratio)'
 
-/** Batches of these sizes take some tenths of a millisecond. The second is for LZ4 and snappy. */
+// The sizes of batches, and then of their records, up to which a check takes a millisecond or two.
+// `FAST` is for LZ4 and snappy.
 const LARGE_FROM_BYTES = 32 * 1024
-const FAST_LARGE_FROM_BYTES = 256 * 1024
-/** Decompressed sizes that take a millisecond or two. */
-const QUICKLY_CHECKED_BYTES = 2 * 1024 * 1024
+const FAST_LARGE_FROM_BYTES = 512 * 1024
 const QUICKLY_CONVERTED_BYTES = 256 * 1024
+const QUICKLY_CHECKED_BYTES = 1024 * 1024
+const FAST_QUICKLY_CHECKED_BYTES = 4 * 1024 * 1024
 
 /** What a batch is checked against: the topic's config, and the time of arrival. */
 export interface AppendRules {
@@ -98,8 +99,12 @@ export function isLarge(batch: Buffer, rules: AppendRules): boolean {
   if (batch.length < LARGE_FROM_BYTES || oversizeOf(batch, config) !== undefined) return false
   if (isConverted(batch, config)) return true
   if (!rules.validatesCompressed && !needsRecords(config)) return false
+  return !hasFastCodec(batch) || batch.length >= FAST_LARGE_FROM_BYTES
+}
+
+function hasFastCodec(batch: Buffer): boolean {
   const codec = codecOf(batch, 0)
-  return (codec !== lz4.id && codec !== snappy.id) || batch.length >= FAST_LARGE_FROM_BYTES
+  return codec === lz4.id || codec === snappy.id
 }
 
 /**
@@ -109,7 +114,8 @@ export function isLarge(batch: Buffer, rules: AppendRules): boolean {
 export function admitIfQuick(batch: Buffer, rules: AppendRules): Admission | undefined {
   if (isLarge(batch, rules)) return undefined
   const { config, limits } = rules
-  const maxBytes = isConverted(batch, config) ? QUICKLY_CONVERTED_BYTES : QUICKLY_CHECKED_BYTES
+  const checkedBytes = hasFastCodec(batch) ? FAST_QUICKLY_CHECKED_BYTES : QUICKLY_CHECKED_BYTES
+  const maxBytes = isConverted(batch, config) ? QUICKLY_CONVERTED_BYTES : checkedBytes
   if (limits.maxBytes <= maxBytes) return admit(batch, rules)
   try {
     const quick = { ...rules, limits: { ...limits, maxBytes } }

@@ -1,6 +1,6 @@
 import type { Clock, StartThread, Thread, Timer } from '../../../env/env.ts'
 import type { AppendRules } from '../append-check.ts'
-import type { FromThread, ToThread } from './messages.ts'
+import { copyShared, type FromThread, type ToThread } from './messages.ts'
 
 /** An idle thread ends after this time, which frees its memory. */
 export const IDLE_MS = 60_000
@@ -12,7 +12,7 @@ export class CheckThread {
   readonly #start: StartThread
   readonly #clock: Clock
   #thread: Thread | undefined
-  #memory: SharedArrayBuffer | undefined
+  #shared: Buffer | undefined
   #idleTimer: Timer | undefined
   #done: ((outcome: FromThread | Error) => void) | undefined
 
@@ -35,11 +35,12 @@ export class CheckThread {
         (message) => this.#replied(message as FromThread),
         (error) => this.end(error),
       )
-      if (this.#memory === undefined || this.#memory.byteLength < batch.length) {
-        this.#memory = new SharedArrayBuffer(Math.max(MIN_MEMORY_BYTES, 2 * batch.length))
+      let memory: SharedArrayBuffer | undefined
+      if (this.#shared === undefined || this.#shared.length < batch.length) {
+        memory = new SharedArrayBuffer(Math.max(MIN_MEMORY_BYTES, 2 * batch.length))
+        this.#shared = Buffer.from(memory)
       }
-      const memory = this.#memory
-      new Uint8Array(memory).set(batch)
+      copyShared(batch, this.#shared)
       this.#thread.tell({ memory, sizeBytes: batch.length, rules } satisfies ToThread)
     } catch (cause) {
       this.#clock.endOfTick(() => this.end(new Error('the thread cannot start', { cause })))
@@ -51,7 +52,7 @@ export class CheckThread {
     this.#idleTimer?.cancel()
     this.#thread?.end()
     this.#thread = undefined
-    this.#memory = undefined
+    this.#shared = undefined
     this.#finish(error)
   }
 

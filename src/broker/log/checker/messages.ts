@@ -1,12 +1,20 @@
 import type { BatchDefect } from '../../../records/validate.ts'
 import type { AppendRules } from '../append-check.ts'
 
-/** A batch to check. The thread may write into `memory` until it has replied. */
+/** A batch to check. It stays at the start of the shared memory until the thread has replied. */
 export interface ToThread {
-  /** Starts with the batch. Shared, because a message would need fresh memory for each copy. */
-  readonly memory: SharedArrayBuffer
+  /** Undefined if it is that of the last batch. A copy in each message would need fresh memory. */
+  readonly memory: SharedArrayBuffer | undefined
   readonly sizeBytes: number
   readonly rules: AppendRules
+}
+
+/**
+ * Copies into or out of shared memory. `copy` and `set` do that byte by byte unless both sides are
+ * aligned, which takes fifteen times as long.
+ */
+export function copyShared(source: Buffer, target: Buffer): void {
+  target.fill(source, 0, source.length)
 }
 
 export type Verdict =

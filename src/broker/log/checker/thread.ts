@@ -1,16 +1,24 @@
+import { bigBuffers } from '../../../base/big-buffers.ts'
 import { mainThread } from '../../../env/node/thread.ts'
 import { HEADER_BYTES } from '../../../records/batch.ts'
 import { codecWork } from '../../../records/decompress.ts'
 import { type AppendRules, admit } from '../append-check.ts'
-import type { FromThread, ToThread, Verdict } from './messages.ts'
+import { copyShared, type FromThread, type ToThread, type Verdict } from './messages.ts'
 
 // The main script of a thread that checks batches.
+
+let shared: Buffer = Buffer.alloc(0)
 
 const main = mainThread((message) => {
   // All messages come from `check-thread.ts`.
   const { memory, sizeBytes, rules } = message as ToThread
+  if (memory !== undefined) shared = Buffer.from(memory)
   const before = codecWork()
-  const verdict = verdictOn(Buffer.from(memory, 0, sizeBytes), rules)
+  // The codecs would copy from shared memory the slow way.
+  const batch = bigBuffers.take(sizeBytes)
+  copyShared(shared.subarray(0, sizeBytes), batch)
+  const verdict = verdictOn(batch, rules)
+  bigBuffers.release(batch)
   main.tell({ verdict, work: codecWork() - before } satisfies FromThread)
 })
 

@@ -162,7 +162,7 @@ it('a small batch that decompresses to much is not decompressed on the event loo
     const before = codecWork()
     const expected = bomb === late ? ErrorCode.INVALID_TIMESTAMP : ErrorCode.NONE
     expect((await produce(producer, bomb)).errorCode).toBe(expected)
-    expect(codecWork() - before).toBeLessThan(zeros.length / 2)
+    expect(codecWork() - before).toBeLessThan(zeros.length)
   }
   expect(threads.replies).toBe(4)
 })
