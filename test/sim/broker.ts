@@ -9,6 +9,7 @@ import type { SimulatedDisk } from './disk.ts'
 import { SimLogger } from './logger.ts'
 import type { SimInternet } from './network.ts'
 import { NORMAL_PACE, pacedDisk } from './paced-disk.ts'
+import { Replays } from './replays.ts'
 import type { SeededRandom } from './seeded-random.ts'
 import type { World } from './world.ts'
 
@@ -39,6 +40,7 @@ export class SimBroker {
   readonly address: Address
   readonly disk: SimulatedDisk
   readonly logger: SimLogger
+  readonly replays: Replays
   pace = NORMAL_PACE
   /** Number of times the process exited by itself. */
   exits = 0
@@ -58,6 +60,7 @@ export class SimBroker {
     this.#random = world.random.fork()
     this.#clock = new SimClock(world, name)
     this.logger = new SimLogger(() => world.nowMs)
+    this.replays = new Replays(this.logger)
     this.disk = options.disk ?? pacedDisk(world, name, () => this.pace)
   }
 
@@ -141,6 +144,7 @@ export class SimBroker {
     this.#endProcess(lateMs)
     if (kind === 'power') this.disk.cutPower()
     else this.disk.killProcess()
+    this.replays.crashed(kind === 'power')
     this.onEnd(kind)
   }
 

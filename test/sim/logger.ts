@@ -6,6 +6,8 @@ const MAX_LINES = 10_000
 export class SimLogger implements Logger {
   readonly level = 'info'
   readonly lines: string[]
+  /** Also called for the lines of children, and for those beyond the limit. */
+  onLine: (fields: object, message: string) => void = () => undefined
   readonly #fields: Record<string, unknown>
   readonly #nowMs: () => number
 
@@ -40,10 +42,13 @@ export class SimLogger implements Logger {
   }
 
   child(fields: Record<string, unknown>): Logger {
-    return new SimLogger(this.#nowMs, this.lines, { ...this.#fields, ...fields })
+    const child = new SimLogger(this.#nowMs, this.lines, { ...this.#fields, ...fields })
+    child.onLine = (...line) => this.onLine(...line)
+    return child
   }
 
   #keep(level: string, fields: object, message: string): void {
+    this.onLine(fields, message)
     if (this.lines.length >= MAX_LINES) return
     const facts = JSON.stringify({ ...this.#fields, ...fields }, (_key, value) =>
       value instanceof Error ? value.stack : value,

@@ -28,6 +28,8 @@ const { values } = parseArgs({
      * directories.
      */
     upkeep: { type: 'boolean', default: false },
+    /** With `--cluster`, the only faults are crashes in quick succession, mostly power cuts. */
+    crashes: { type: 'boolean', default: false },
     /** Duration of work and faults per seed, in virtual milliseconds. */
     duration: { type: 'string' },
     /** Stops at the first failing seed. */
@@ -53,20 +55,28 @@ const cast = values.groups
     : values.transactions || values.cluster
       ? transactions
       : everyday
+const { upkeep, crashes } = values
 const first = Number(values.seed ?? values.from)
 const count = values.seed === undefined ? Number(values.seeds) : 1
 const startedMs = performance.now()
 let failures = 0
 let events = 0
 let virtualMs = 0
+const reached = { crashes: 0, powerCuts: 0, replay: 0, afterTruncation: 0 }
 
 for (let seed = first; seed < first + count; seed++) {
   const durationMs = values.duration === undefined ? {} : { durationMs: Number(values.duration) }
   const result = values.cluster
-    ? await simulateCluster({ seed, cast, upkeep: values.upkeep, ...durationMs })
+    ? await simulateCluster({ seed, cast, upkeep, crashes, ...durationMs })
     : await simulate({ seed, cast, ...durationMs })
   events += result.events
   virtualMs += result.virtualMs
+  for (const machine of result.replays) {
+    reached.crashes += machine.crashes
+    reached.powerCuts += machine.powerCuts
+  }
+  if (result.replays.some(({ bytes }) => bytes > 0)) reached.replay++
+  if (result.replays.some((each) => each.bytesAfterTruncation > 0)) reached.afterTruncation++
   if (result.broken.length === 0 && count > 1) continue
   report(result)
   if (result.broken.length === 0) continue
@@ -77,7 +87,9 @@ for (let seed = first; seed < first + count; seed++) {
 const seconds = (performance.now() - startedMs) / 1000
 console.log(
   `${count} seeds, ${failures} failed; ${events} events (${Math.round(events / seconds)}/s), ` +
-    `${Math.round(virtualMs / 1000)} virtual s in ${seconds.toFixed(1)} s`,
+    `${Math.round(virtualMs / 1000)} virtual s in ${seconds.toFixed(1)} s; ` +
+    `${reached.crashes} crashes, ${reached.powerCuts} of them power cuts; replay restored records ` +
+    `in ${reached.replay} seeds, after a truncation in ${reached.afterTruncation}`,
 )
 process.exit(failures === 0 ? 0 : 1)
 

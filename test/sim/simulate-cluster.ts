@@ -45,6 +45,14 @@ const BLOWS = [
   'suspended',
   'suspended',
 ] as const
+/** These are over soon, so that a short run has several. */
+const CRASHES = ['power', 'power', 'power', 'power', 'process', 'damage', 'sync fails'] as const
+/** The default, which no run fills, and two limits at which the files take turns all the time. */
+const WAL_LIMITS: readonly Settings[] = [
+  {},
+  { 'ottla.log.wal.max.bytes': '1048576' },
+  { 'ottla.log.wal.max.bytes': '131072' },
+]
 const HOUR_MS = 3_600_000
 
 /**
@@ -96,9 +104,11 @@ export async function simulateCluster(options: {
    * brokers.
    */
   readonly upkeep?: boolean
+  /** Only crashes, most of them power cuts, in quick succession. */
+  readonly crashes?: boolean
 }): Promise<SimulationResult> {
-  const { seed, cast = transactions, upkeep = false } = options
-  const simulation = new ClusterSimulation(seed, cast, upkeep)
+  const { seed, cast = transactions, upkeep = false, crashes = false } = options
+  const simulation = new ClusterSimulation(seed, cast, upkeep, crashes)
   const { durationMs = DURATION_MS } = options
   return simulation.world.failingOnRejections(() => simulation.run(durationMs))
 }
@@ -113,12 +123,15 @@ class ClusterSimulation {
   readonly #faults: string[] = []
   readonly #settings: Settings
   readonly #hasUpkeep: boolean
+  readonly #onlyCrashes: boolean
   #isHealing = false
 
-  constructor(seed: number, cast: Cast, hasUpkeep: boolean) {
+  constructor(seed: number, cast: Cast, hasUpkeep: boolean, onlyCrashes: boolean) {
     this.#cast = cast
     this.#hasUpkeep = hasUpkeep
-    this.#settings = hasUpkeep ? { ...cast.settings, ...UPKEEP } : cast.settings
+    this.#onlyCrashes = onlyCrashes
+    const walLimit = WAL_LIMITS[seed % WAL_LIMITS.length]
+    this.#settings = { ...cast.settings, ...walLimit, ...(hasUpkeep ? UPKEEP : {}) }
     const world = new World(seed)
     this.world = world
     this.#internet = new SimInternet(world)
@@ -158,6 +171,7 @@ class ClusterSimulation {
       operations: this.#history.operations.length,
       settings: this.#settings,
       faults: this.#faults,
+      replays: this.#cluster.brokers.map(({ replays }) => replays),
       broken,
       history: this.#history,
       log: this.#cluster.brokers.flatMap(({ logger }, id) =>
@@ -241,10 +255,10 @@ class ClusterSimulation {
     const { world } = this
     const random = world.random.fork()
     while (!this.#isHealing) {
-      await world.sleep(random.between(300, 5_000))
+      await world.sleep(random.between(300, this.#onlyCrashes ? 1_200 : 5_000))
       if (this.#isHealing) return
       const whom = random.pick(VICTIMS)
-      const blow = random.pick(BLOWS)
+      const blow = random.pick(this.#onlyCrashes ? CRASHES : BLOWS)
       this.#faults.push(`${world.nowMs.toFixed(1)} ms: ${whom}, ${blow}`)
       world.note(whom)
       const victims = this.#victims(whom)
@@ -253,7 +267,7 @@ class ClusterSimulation {
         await world.sleep(random.between(100, 3_000))
         this.#internet.traits = { maxDelayMs: 2, resetOneIn: 0 }
       } else if (blow === 'process' || blow === 'power') {
-        await this.#crash(victims, blow, random.between(10, 7_000))
+        await this.#crash(victims, blow, random.between(10, this.#onlyCrashes ? 500 : 7_000))
       } else if (blow === 'damage') {
         await this.#crash(victims, random.pick(['process', 'power'] as const), 500, ({ disk }) =>
           damageDerivedFiles(disk, random),
@@ -294,7 +308,7 @@ class ClusterSimulation {
     const path = random.pick(FAILING)
     const code = random.pick(['EIO', 'ENOSPC'])
     const healed = victims.map(({ disk }) => disk.inject({ operation, path, code, times: 1 }))
-    await this.world.sleep(random.between(10, 10_000))
+    await this.world.sleep(random.between(10, this.#onlyCrashes ? 500 : 10_000))
     for (const heal of healed) heal()
     await this.#crash(victims, random.pick(['process', 'power'] as const), 500)
   }

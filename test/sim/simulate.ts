@@ -8,6 +8,7 @@ import { History } from './history.ts'
 import { SimInternet } from './network.ts'
 import { drawSettings } from './odd-settings.ts'
 import { Recorder } from './recorder.ts'
+import type { Replays } from './replays.ts'
 import type { Cast } from './workload/cast.ts'
 import { everyday } from './workload/everyday.ts'
 import { Scene } from './workload/scene.ts'
@@ -41,6 +42,8 @@ export interface SimulationResult {
   readonly operations: number
   readonly settings: Settings
   readonly faults: readonly string[]
+  /** Of each machine. */
+  readonly replays: readonly Replays[]
   /** Violated promises; empty if the run succeeded. */
   readonly broken: readonly string[]
   readonly history: History
@@ -125,6 +128,7 @@ class Simulation {
       operations: this.#history.operations.length,
       settings: this.#settings,
       faults: this.#faults.injected,
+      replays: [this.#broker.replays],
       broken,
       history: this.#history,
       log: this.#broker.logger.lines,
