@@ -45,8 +45,20 @@ const BLOWS = [
   'suspended',
   'suspended',
 ] as const
-/** These are over soon, so that a short run has several. */
-const CRASHES = ['power', 'power', 'power', 'power', 'process', 'damage', 'sync fails'] as const
+/**
+ * These are over soon, so that a short run has several. `full start` is a power cut after which
+ * replay finds no space.
+ */
+const CRASHES = [
+  'power',
+  'power',
+  'power',
+  'power',
+  'process',
+  'damage',
+  'sync fails',
+  'full start',
+] as const
 /** The default, which no run fills, and two limits at which the files take turns all the time. */
 const WAL_LIMITS: readonly Settings[] = [
   {},
@@ -283,6 +295,12 @@ class ClusterSimulation {
       } else if (blow === 'full') {
         for (const { disk } of victims) disk.capacityBytes = disk.usedBytes() + random.below(20_000)
         await world.sleep(random.between(10, 20_000))
+        for (const { disk } of victims) disk.capacityBytes = Number.MAX_SAFE_INTEGER
+      } else if (blow === 'full start') {
+        await this.#crash(victims, 'power', 100, ({ disk }) => {
+          disk.capacityBytes = disk.usedBytes() + random.below(2_000)
+        })
+        await world.sleep(random.between(10, 2_000))
         for (const { disk } of victims) disk.capacityBytes = Number.MAX_SAFE_INTEGER
       } else if (blow === 'slow') {
         for (const broker of victims) {
