@@ -149,9 +149,9 @@ export class Replica {
     await this.log.advanceLogStart(offset)
   }
 
-  async applyRetention(): Promise<void> {
+  async applyRetention(nowMs: number): Promise<void> {
     this.#wantedStartOffset = this.log.highWatermark
-    const freedBytes = await this.log.applyRetention(EPOCH_MS)
+    const freedBytes = await this.log.applyRetention(nowMs)
     if (freedBytes === 0) throw new Error(`retention leaves ${this.topic} as it is`)
     this.#wantedStartOffset = this.log.logStartOffset
   }

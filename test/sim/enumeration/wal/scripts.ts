@@ -1,4 +1,5 @@
 import { RETRY_MS } from '../../../../src/broker/log/disk-errors.ts'
+import { EPOCH_MS } from '../../clock.ts'
 import type { Fault } from '../../disk.ts'
 import { COMPACTED, LARGE_BYTES } from './logs.ts'
 import type { Machine } from './machine.ts'
@@ -44,6 +45,13 @@ const truncation: Script = async (machine) => {
   })
   await machine.step('fewer records in the same epoch', () => machine.rounds(2))
   await machine.step('truncate both', () => Promise.all([a.truncate(1), b.truncate(2)]))
+  await machine.step('truncate an entry that waits for its frame', async () => {
+    b.append()
+    await machine.world.sleep(0.01)
+    a.append()
+    await a.truncate(1)
+    await machine.settled()
+  })
   await machine.step('append', () => machine.rounds(1))
 }
 
@@ -79,7 +87,9 @@ const trimming: Script = async (machine) => {
     for (let count = 0; count < 16; count++) b.append()
     await machine.settled()
   })
-  await machine.step('retention', () => b.applyRetention())
+  await machine.step('retention', () => b.applyRetention(EPOCH_MS))
+  await machine.step('append', () => machine.rounds(2))
+  await machine.step('retention of all records', () => a.applyRetention(2 * EPOCH_MS))
   await machine.step('append', () => machine.rounds(2))
 }
 
