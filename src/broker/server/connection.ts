@@ -597,14 +597,21 @@ export class Connection implements SocketReceiver {
 
   #readOrNot(): void {
     if (this.#state !== 'ready') return
-    // The end of the stream would drop the waiting requests, and a producer with acks=0 closes as
-    // soon as it has sent them.
-    const readsAhead = this.client.hasPostponedBatches !== true
     const full =
-      this.#frameWaiting && (!readsAhead || this.#decoder.waitingBytes >= MAX_WAITING_BYTES)
+      this.#frameWaiting && (this.#waitsBriefly || this.#decoder.waitingBytes >= MAX_WAITING_BYTES)
     const lacksMemory = this.#memoryPaused && !this.#decoder.hasRoom && !this.#mayBeginRequest
     if (full || lacksMemory || this.#responsesPileUp()) this.#stopReading()
     else this.#readAgain()
+  }
+
+  /**
+   * True if the next request only waits for its turn, or for checks of earlier batches. Nothing is
+   * read ahead then: the end of the stream would drop the waiting requests, and a producer with
+   * acks=0 closes as soon as it has sent them.
+   */
+  get #waitsBriefly(): boolean {
+    if (this.client.hasPostponedBatches) return true
+    return this.#pending.length === 0 && !this.#held && !this.#dispatcher.isThrottled
   }
 
   /**

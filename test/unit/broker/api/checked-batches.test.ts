@@ -251,7 +251,7 @@ it('a connection whose batches wait is no longer read', async () => {
 
 it('a producer with acks=0 that closes at once loses nothing', async () => {
   const client = await RawClient.connect(broker.port)
-  const batches = [large(), ...Array.from({ length: 100 }, () => small())]
+  const batches = [large(), ...Array<Buffer>(400).fill(small())]
   client.socket.end(
     Buffer.concat(
       batches.map((batch, id) => requestFrame('Produce', 9, id, requestWith(batch, 0))),
