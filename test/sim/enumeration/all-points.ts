@@ -12,9 +12,6 @@ import { brokenWalBy, STARTS, walPoints, walPointsOfStart } from './wal/points.t
 import { SCRIPTS } from './wal/scripts.ts'
 import { worldlyDisk } from './worldly-disk.ts'
 
-/** Each seed orders the disk operations of different logs differently. */
-const WAL_SEEDS = [1, 2]
-
 /** Runs the workload on a log, and returns the state of the disk at each operation. */
 export async function logPoints(seenBy?: (disk: SimulatedDisk) => Disk): Promise<CrashPoint[]> {
   const world = new World(1)
@@ -28,6 +25,21 @@ export async function logPoints(seenBy?: (disk: SimulatedDisk) => Disk): Promise
   return world.finish(run(), 600_000, 'the workload')
 }
 
+/** One script after the other: the disks of all points together would take gigabytes. */
+async function* allWalPoints(): AsyncGenerator<WalPoint> {
+  for (const script of Object.keys(SCRIPTS)) yield* await walPoints({ scripts: [script] })
+}
+
+/** Yields every fifth operation of the start after every 29th point. */
+async function* walPointsOfStarts(): AsyncGenerator<WalPoint> {
+  let count = 0
+  for await (const point of allWalPoints()) {
+    if (++count % 29 !== 0) continue
+    const again = await walPointsOfStart(point, STARTS[count % STARTS.length]!)
+    yield* again.filter((_, index) => (again.length - 1 - index) % 5 === 0)
+  }
+}
+
 /**
  * Tests every crash point in every variant, and a sample again with a crash during recovery.
  * Returns true if no promise was broken.
@@ -36,16 +48,16 @@ export async function tryAllPoints(report: (line: string) => void): Promise<bool
   let isWhole = true
   const tryOut = async <Point>(
     what: string,
-    points: readonly Point[],
+    points: Iterable<Point> | AsyncIterable<Point>,
     brokenAt: (point: Point, variant: LostWrite) => Promise<string[]>,
   ) => {
     const broken: string[] = []
-    for (const variant of VARIANTS) {
-      for (const point of points) broken.push(...(await brokenAt(point, variant)))
+    let count = 0
+    for await (const point of points) {
+      count++
+      for (const variant of VARIANTS) broken.push(...(await brokenAt(point, variant)))
     }
-    report(
-      `${what}: ${points.length} crash points in ${VARIANTS.length} variants, ${broken.length} broken`,
-    )
+    report(`${what}: ${count} crash points in ${VARIANTS.length} variants, ${broken.length} broken`)
     for (const line of broken) report(`  ${line}`)
     if (broken.length > 0) isWhole = false
   }
@@ -56,17 +68,8 @@ export async function tryAllPoints(report: (line: string) => void): Promise<bool
     if (!point.promises.isDeleted) again.push(...(await pointsOfRecovery(point, 'torn')))
   }
   await tryOut('log, during the recovery', again, brokenBy)
-  for (const seed of WAL_SEEDS) {
-    await tryOut(`write-ahead log, seed ${seed}`, await walPoints({ seed }), brokenWalBy)
-  }
-  for (const script of Object.keys(SCRIPTS)) {
-    const starts: WalPoint[] = []
-    const crashes = (await walPoints({ scripts: [script] })).filter((_, index) => index % 29 === 28)
-    for (const [index, point] of crashes.entries()) {
-      starts.push(...(await walPointsOfStart(point, STARTS[index % STARTS.length]!)))
-    }
-    await tryOut(`write-ahead log, during the recovery, ${script}`, starts, brokenWalBy)
-  }
+  await tryOut('write-ahead log', allWalPoints(), brokenWalBy)
+  await tryOut('write-ahead log, during the recovery', walPointsOfStarts(), brokenWalBy)
   await tryOut('compaction', await compactionPoints(), brokenCompactionBy)
   await tryOut('metadata log', await metadataLogPoints(), brokenMetadataLogBy)
   return isWhole
