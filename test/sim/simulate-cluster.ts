@@ -47,17 +47,19 @@ const BLOWS = [
 ] as const
 /**
  * These are over soon, so that a short run has several. `full start` is a power cut after which
- * replay finds no space.
+ * replay finds no space. With `power twice`, a broker comes back with records that no other has,
+ * truncates them, and loses power again.
  */
 const CRASHES = [
-  'power',
-  'power',
   'power',
   'power',
   'process',
   'damage',
   'sync fails',
   'full start',
+  'power twice',
+  'power twice',
+  'power twice',
 ] as const
 /** The default, which no run fills, and two limits at which the files take turns all the time. */
 const WAL_LIMITS: readonly Settings[] = [
@@ -296,6 +298,12 @@ class ClusterSimulation {
         for (const { disk } of victims) disk.capacityBytes = disk.usedBytes() + random.below(20_000)
         await world.sleep(random.between(10, 20_000))
         for (const { disk } of victims) disk.capacityBytes = Number.MAX_SAFE_INTEGER
+      } else if (blow === 'power twice') {
+        const one = [random.pick(victims)]
+        await this.#separate(one, 'cut off', random.between(100, 400))
+        await this.#crash(one, 'power', 50)
+        await world.sleep(random.between(300, 1_500))
+        await this.#crash(one, 'power', 50)
       } else if (blow === 'full start') {
         await this.#crash(victims, 'power', 100, ({ disk }) => {
           disk.capacityBytes = disk.usedBytes() + random.below(2_000)
