@@ -106,6 +106,8 @@ export interface DiskFile {
   write(chunks: readonly Buffer[], position: number): Promise<void>
   /** Calls fdatasync: resolves when everything written before the call survives a power failure. */
   sync(): Promise<void>
+  /** The same on the calling thread. Missing where `sync` needs no other thread either. */
+  syncSync?(): void
   truncate(sizeBytes: number): void
   /** Idempotent. */
   close(): void

@@ -177,7 +177,8 @@ export class LogManager {
     await forEachUsable(this.directories, async (directory) => {
       const { config } = this.#options
       const flushPolicy = config.get('ottla.flush.policy')
-      directory.startWal(this.#context, config.get('ottla.log.wal.max.bytes'))
+      const walBytes = config.get('ottla.log.wal.max.bytes')
+      directory.startWal(this.#context, walBytes, this.directories.length === 1)
       for (const folder of await directory.readState(flushPolicy)) {
         if (this.#options.foreignFolders?.includes(folder)) continue
         if (partitionOfFolder(folder) !== undefined) found.push({ directory, folder })

@@ -142,6 +142,14 @@ export class NodeDiskFile implements DiskFile {
     })
   }
 
+  syncSync(): void {
+    try {
+      fs.fdatasyncSync(this.#descriptor)
+    } catch (error) {
+      throw diskError(error, this.path, 'fdatasync')
+    }
+  }
+
   truncate(sizeBytes: number): void {
     for (const part of this.#sentParts) {
       if (part.position + part.length > sizeBytes) part.isLost = true

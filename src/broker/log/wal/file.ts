@@ -7,7 +7,7 @@ import type { Frame, SyncedLog } from './frame.ts'
 
 /** A file doubles as it grows, by steps between these two. */
 const MIN_STEP_BYTES = 32 * 1024
-const MAX_STEP_BYTES = 4 * 1024 * 1024
+const MAX_STEP_BYTES = 1024 * 1024
 /** Larger frames are written by another thread. */
 const MAX_SYNC_WRITE_BYTES = 256 * 1024
 const ZEROS_BYTES = 256 * 1024
@@ -21,7 +21,9 @@ let zeros: Buffer | undefined
 export class WalFile {
   readonly path: string
   /** The logs that may have entries here, by key. */
-  readonly logs = new Map<string, SyncedLog>()
+  readonly logs = new Map<string, { readonly log: SyncedLog; sizeBytes: number }>()
+  /** The largest of their sizes. */
+  mostBytesOfLog = 0
   /** `open` takes frames, `sealed` waits for its checkpoint. */
   state: 'free' | 'open' | 'sealed' = 'free'
   /** Position of the next frame. */
@@ -50,6 +52,7 @@ export class WalFile {
   open(sequence: number): void {
     this.state = 'open'
     this.position = PAGE_BYTES
+    this.mostBytesOfLog = 0
     this.#salt = this.#context.env.random.bytes(SALT_BYTES)
     this.#header = encodeHeader({ sequence, salt: this.#salt })
   }
@@ -60,18 +63,22 @@ export class WalFile {
     return this.#file
   }
 
-  /** Writes a frame, which may be repeated after a failure. `sync` must follow. */
-  async write(frame: Frame, maxBytes: number): Promise<void> {
+  /**
+   * Writes a frame, which may be repeated after a failure. `sync` must follow. Returns whether it
+   * has only overwritten a few pages.
+   */
+  async write(frame: Frame, maxBytes: number): Promise<boolean> {
     const { env, pace } = this.#context
     // Even a write that fails may leave a valid frame.
-    for (const { client } of frame.entries) this.logs.set(client.key, client)
+    for (const { client, sizeBytes } of frame.entries) this.#count(client, sizeBytes)
     const file = this.#opened()
     if (!this.#isNameDurable) await env.disk.syncDirectory(dirname(this.path))
     this.#isNameDurable = true
     const pages = frame.seal(this.#salt)
     const end = this.position + pages.length
-    const isPlain = this.#header === undefined && end <= this.sizeBytes
-    if (isPlain && pages.length <= MAX_SYNC_WRITE_BYTES && pace.writes.allowsSync) {
+    const isSmall =
+      this.#header === undefined && end <= this.sizeBytes && pages.length <= MAX_SYNC_WRITE_BYTES
+    if (isSmall && pace.writes.allowsSync) {
       const startMs = env.clock.monotonicMs()
       file.writeSync(pages, this.position)
       pace.writes.observe(startMs)
@@ -84,6 +91,17 @@ export class WalFile {
       this.sizeBytes = sizeBytes
     }
     this.position = end
+    return isSmall
+  }
+
+  #count(log: SyncedLog, sizeBytes: number): void {
+    let share = this.logs.get(log.key)
+    if (share === undefined) {
+      share = { log, sizeBytes: 0 }
+      this.logs.set(log.key, share)
+    }
+    share.sizeBytes += sizeBytes
+    this.mostBytesOfLog = Math.max(this.mostBytesOfLog, share.sizeBytes)
   }
 
   /** Returns the size of the file once it has a frame that ends at `end`. */
@@ -93,8 +111,10 @@ export class WalFile {
     return Math.max(end, Math.min(wholePages(end + stepBytes), maxBytes))
   }
 
-  sync(): Promise<void> {
-    return this.#opened().sync()
+  async sync(mayBlock = false): Promise<void> {
+    const file = this.#opened()
+    if (mayBlock && file.syncSync !== undefined) file.syncSync()
+    else await file.sync()
   }
 
   /** Zeroes the header, which voids all frames. `sync` must follow. */

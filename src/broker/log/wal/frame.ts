@@ -26,6 +26,8 @@ interface Entry {
   readonly client: WalClient
   readonly fromOffset: number
   readonly endOffset: number
+  /** Of the batches. */
+  readonly sizeBytes: number
 }
 
 const FIRST_BYTES = 16 * 1024
@@ -46,8 +48,8 @@ export class Frame {
     return wholePages(this.#end + ENTRY_HEADER_BYTES + batchBytes)
   }
 
-  add(entry: Entry, chunks: readonly Buffer[], batchBytes: number): void {
-    const needed = this.sizeWith(batchBytes)
+  add(entry: Entry, chunks: readonly Buffer[]): void {
+    const needed = this.sizeWith(entry.sizeBytes)
     if (needed > this.#bytes.length) {
       const larger = Buffer.allocUnsafeSlow(
         Math.max(FIRST_BYTES, 2 ** Math.ceil(Math.log2(needed))),

@@ -8,21 +8,30 @@ import { WalFile } from './file.ts'
 import { MAX_FRAME_BYTES, PAGE_BYTES, WAL_FILES } from './format.ts'
 import { Frame, type SyncedLog, type WalClient } from './frame.ts'
 import type { FoundWalFile } from './reader.ts'
+import { SyncPace } from './sync-pace.ts'
 
 /** From this size on, writing the bytes twice costs more than a sync of their segment. */
 const MAX_ENTRY_BYTES = 256 * 1024
 /**
- * A checkpoint syncs every log that has an entry, so the more logs, the longer a file is used. Few
- * logs keep the files small, and soon overwrite them instead of growing them.
+ * A checkpoint is due when one log has this much in the file, since frames wait while the device
+ * stores a segment. Otherwise a file is used until it is full: each log costs a sync.
  */
-const CHECKPOINT_BYTES = 32 * 1024 * 1024
-const CHECKPOINT_BYTES_PER_LOG = 256 * 1024
+const CHECKPOINT_BYTES_OF_LOG = 16 * 1024 * 1024
+/** A pause this long is used for a checkpoint, so that the next burst finds an empty file. */
+const IDLE_MS = 100
+/** With less than this in the file, or than that for each log, it is not worth its syncs. */
+const IDLE_BYTES = 8 * 1024 * 1024
+const IDLE_BYTES_PER_LOG = 32 * 1024
 /** Node has four threads for files, and the frames need one. */
 const SYNCS_AT_ONCE = 3
+/** Logs with more than this are synced one at a time, which lets frames in between. */
+const SMALL_SYNC_BYTES = 1024 * 1024
 
 /** What a write-ahead log needs from its directory. */
 export interface WalHost {
   readonly path: string
+  /** Otherwise the event loop never syncs: a disk that hangs must not stop the other disks. */
+  readonly isOnlyDirectory: boolean
   /** Limit on both files together; 0 if none may be written. */
   readonly maxBytes: () => number
   /** False while the volume is short of space. */
@@ -51,9 +60,11 @@ export class WriteAheadLog {
   #isBusy = false
   /** Called when the collecting frame is synced or bypassed. */
   #frameWaiters: (() => void)[] = []
+  readonly #pace = new SyncPace()
   readonly #checkpoints = new SerialQueue()
   /** Set after a lack of space or descriptors. No entries are taken until it fires. */
   #retryTimer: Timer | undefined
+  #idleTimer: Timer | undefined
   #isStopped = false
 
   constructor(context: LogContext, host: WalHost) {
@@ -66,7 +77,7 @@ export class WriteAheadLog {
   adopt({ path, sizeBytes, header }: FoundWalFile, logs: Iterable<SyncedLog>): void {
     const file = this.#files.find((each) => each.path === path)
     file?.found(sizeBytes)
-    for (const log of logs) file?.logs.set(log.key, log)
+    for (const log of logs) file?.logs.set(log.key, { log, sizeBytes: 0 })
     if (typeof header !== 'string') this.#sequence = Math.max(this.#sequence, header.sequence)
   }
 
@@ -91,7 +102,7 @@ export class WriteAheadLog {
       return false
     const roomBytes = Math.min(MAX_FRAME_BYTES, this.#maxFileBytes - PAGE_BYTES)
     if (this.#collecting.sizeWith(sizeBytes) > roomBytes) return false
-    this.#collecting.add({ client, fromOffset, endOffset }, chunks, sizeBytes)
+    this.#collecting.add({ client, fromOffset, endOffset, sizeBytes }, chunks)
     if (!this.#isBusy) {
       this.#isBusy = true
       this.#context.env.clock.endOfTick(this.#next)
@@ -126,8 +137,12 @@ export class WriteAheadLog {
     const file = this.#isStopped ? undefined : this.#fileFor(frame.sizeBytes)
     if (file === undefined) return false
     try {
-      await file.write(frame, this.#maxFileBytes)
-      await this.#sync(file)
+      const isSmall = await file.write(frame, this.#maxFileBytes)
+      const { clock } = this.#context.env
+      const startMs = clock.monotonicMs()
+      await this.#sync(file, isSmall && this.#mayBlockFor(frame))
+      if (isSmall) this.#pace.observe(clock.monotonicMs() - startMs)
+      if (this.#idleTimer === undefined) this.#checkpointWhenIdle()
       return true
     } catch (error) {
       this.#tolerate(error)
@@ -135,10 +150,16 @@ export class WriteAheadLog {
     }
   }
 
+  /** During a checkpoint, a sync may have to wait for megabytes of segments. */
+  #mayBlockFor({ entries }: Frame): boolean {
+    if (!this.#host.isOnlyDirectory || !this.#pace.allowsSync(entries.length)) return false
+    return !this.#files.some(({ state }) => state === 'sealed')
+  }
+
   /** A failed sync is never repeated, whatever its cause; see `Flusher`. */
-  async #sync(file: WalFile): Promise<void> {
+  async #sync(file: WalFile, mayBlock = false): Promise<void> {
     try {
-      await file.sync()
+      await file.sync(mayBlock)
     } catch (error) {
       if (error instanceof DiskError) this.#fail(error)
       throw error
@@ -149,8 +170,7 @@ export class WriteAheadLog {
   #fileFor(frameBytes: number): WalFile | undefined {
     const open = this.#open
     const fits = open !== undefined && this.#fits(open, open.position + frameBytes)
-    const dueBytes = Math.max(CHECKPOINT_BYTES, (open?.logs.size ?? 0) * CHECKPOINT_BYTES_PER_LOG)
-    if (fits && open.position < dueBytes) return open
+    if (fits && open.mostBytesOfLog < CHECKPOINT_BYTES_OF_LOG) return open
     const free = this.#files.find(
       (file) => file.state === 'free' && this.#fits(file, PAGE_BYTES + frameBytes),
     )
@@ -197,6 +217,19 @@ export class WriteAheadLog {
     }
   }
 
+  #checkpointWhenIdle(): void {
+    const open = this.#open
+    if (open === undefined || this.#isStopped) return
+    const { position } = open
+    if (position < Math.max(IDLE_BYTES, open.logs.size * IDLE_BYTES_PER_LOG)) return
+    this.#idleTimer = this.#context.env.clock.after(IDLE_MS, () => {
+      this.#idleTimer = undefined
+      const isIdle = !this.#isBusy && this.#open === open && open.position === position
+      if (isIdle) void this.tryCheckpoint()
+      else this.#checkpointWhenIdle()
+    })
+  }
+
   /** With `key`, the open file is sealed only if it has such entries. */
   #checkpoint(key?: string): Promise<void> {
     const open = this.#open
@@ -217,9 +250,10 @@ export class WriteAheadLog {
     await this.#framesDone()
     const logs = file.logs.values()
     const work = async () => {
-      for (const log of logs) if (!this.#isStopped) await log.sync()
+      for (const { log } of logs) if (!this.#isStopped) await log.sync()
     }
-    const results = await Promise.allSettled(Array.from({ length: SYNCS_AT_ONCE }, work))
+    const length = file.mostBytesOfLog > SMALL_SYNC_BYTES ? 1 : SYNCS_AT_ONCE
+    const results = await Promise.allSettled(Array.from({ length }, work))
     for (const result of results) if (result.status === 'rejected') throw result.reason
     if (this.#isStopped) throw storageError()
     if (file.exists) {
@@ -251,6 +285,7 @@ export class WriteAheadLog {
   stop(): void {
     this.#isStopped = true
     this.#retryTimer?.cancel()
+    this.#idleTimer?.cancel()
   }
 
   /** Resolves when nothing is in flight after `stop`, and closes the files. */

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
-import type { Log } from '../../../../src/broker/log/log.ts'
+import type { Log, LogOwner } from '../../../../src/broker/log/log.ts'
 import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
+import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { crc32c } from '../../../../src/records/crc32c.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { append, batchOf, readAll, TOPIC_ID, testEnv, topicConfig, turn, until } from './harness.ts'
@@ -11,6 +12,11 @@ const OTHER_ID = 'BBBBBBBBQACBBBBBBBBBBB'
 const WAL = /\.wal$/
 const SEGMENTS = /\.log$/
 const LIMIT = 'ottla.log.wal.max.bytes'
+
+function owner(overrides = {}): LogOwner {
+  const config = topicConfig(overrides)
+  return { config: () => config, flushPolicy: () => 'sync', onProgress: () => undefined }
+}
 
 /** A log directory on a disk that can lose power. */
 class Machine {
@@ -50,9 +56,7 @@ class Machine {
   }
 
   open(partition = 0, topicId = TOPIC_ID, overrides = {}): Promise<Log> {
-    const config = topicConfig(overrides)
-    const owner = { config: () => config, flushPolicy: () => 'sync' as const, onProgress() {} }
-    return this.logs.create('t', partition, topicId, owner)
+    return this.logs.create('t', partition, topicId, owner(overrides))
   }
 
   /** Returns a log whose first record, which makes its folder durable, is in its segment. */
@@ -71,6 +75,10 @@ class Machine {
     }
   }
 
+  get heldSyncs(): number {
+    return this.#held?.runs.length ?? 0
+  }
+
   get walFiles(): string[] {
     return this.disk.files().filter((file) => WAL.test(file))
   }
@@ -81,6 +89,11 @@ class Machine {
 }
 
 const isDurable = (log: Log) => log.durableOffset === log.logEndOffset
+
+/** Lets everything run that does not wait for a held sync. */
+async function turns(): Promise<void> {
+  for (let count = 0; count < 50; count++) await turn()
+}
 
 async function store(log: Log, ...values: string[]): Promise<void> {
   for (const value of values) {
@@ -142,6 +155,45 @@ describe('syncs', () => {
   })
 })
 
+describe('the event loop', () => {
+  /** Returns a function that stores records, and counts the syncs on the event loop. */
+  async function blockingSyncs(directories: string[]) {
+    const disk = new MemoryDisk()
+    const env = testEnv(disk)
+    const open = disk.open.bind(disk)
+    let syncMs = 0
+    let count = 0
+    disk.open = (path, mode) => {
+      const file = open(path, mode)
+      const syncSync = () => {
+        count++
+        env.clock.advance(syncMs)
+      }
+      return Object.assign(file, { syncSync, sync: async () => env.clock.advance(syncMs) })
+    }
+    const logs = await LogManager.open({ env, config: new BrokerConfig(), directories, nodeId: 1 })
+    const log = await logs.create('t', 0, TOPIC_ID, owner())
+    return async (records: number, durationMs: number) => {
+      syncMs = durationMs
+      count = 0
+      await store(log, ...Array.from({ length: records }, () => 'a'))
+      return count
+    }
+  }
+
+  it('syncs while the device is quick, and stops after one slow sync', async () => {
+    const during = await blockingSyncs(['/data'])
+    expect(await during(20, 5)).toBe(0)
+    expect(await during(20, 1)).toBeGreaterThan(8)
+    expect(await during(20, 5)).toBe(1)
+  })
+
+  it('never syncs if there are several directories', async () => {
+    const during = await blockingSyncs(['/data', '/more'])
+    expect(await during(40, 0)).toBe(0)
+  })
+})
+
 describe('a start after a power cut', () => {
   it('appends what the segments lack, with the state of producers and epochs', async () => {
     const machine = await Machine.start()
@@ -167,6 +219,40 @@ describe('a start after a power cut', () => {
     await store(log, 'd')
     await machine.cutPower()
     await expectValues(await machine.open(), ['first', 'a', 'd'])
+  })
+
+  it('does not bring back records that were truncated while they waited for a frame', async () => {
+    const machine = await Machine.start()
+    const [log, other] = [await machine.used(0), await machine.used(1)]
+    await store(other, 'x')
+    const release = machine.holdSyncs(WAL)
+    append(other, 'y')
+    await until(() => machine.heldSyncs === 1)
+    append(log, 'a')
+    await until(() => log.writtenOffset === 2)
+    const truncated = log.truncateTo(1)
+    await turns()
+    release()
+    await truncated
+    await store(other, 'z')
+    await machine.cutPower()
+    await expectValues(await machine.open(), ['first'])
+  })
+
+  it('does not bring back truncated records whose frame has crossed a checkpoint', async () => {
+    const machine = await Machine.start()
+    const log = await machine.used()
+    // The first frame waits for the name of its file.
+    const release = machine.holdSyncs(/^\/data$/)
+    append(log, 'a')
+    await until(() => machine.heldSyncs === 1)
+    const checkpointed = machine.logs.checkpoint()
+    await turns()
+    release()
+    await checkpointed
+    await log.truncateTo(1)
+    await machine.cutPower()
+    await expectValues(await machine.open(), ['first'])
   })
 
   it.each([
@@ -306,6 +392,31 @@ describe('the files', () => {
       't 0 2',
     )
     expect(machine.disk.readWhole('/data/ottla-0.wal')!.subarray(0, 32)).toEqual(Buffer.alloc(32))
+  })
+
+  it('are erased when one log has much in them', async () => {
+    const machine = await Machine.start()
+    const log = await machine.used()
+    const value = 'x'.repeat(200_000)
+    await store(log, ...Array.from({ length: 80 }, () => value))
+    expect(log.recoveryPoint).toBe(1)
+    await store(log, ...Array.from({ length: 10 }, () => value))
+    await until(() => log.recoveryPoint > 80)
+  })
+
+  it('are erased in a pause, if that is worth the syncs', async () => {
+    const machine = await Machine.start()
+    const log = await machine.used()
+    const pause = async () => {
+      for (let count = 0; count < 2; count++) machine.env.clock.advance(100)
+      await turns()
+    }
+    await store(log, 'a')
+    await pause()
+    expect(log.recoveryPoint).toBe(1)
+    await store(log, ...Array.from({ length: 50 }, () => 'x'.repeat(200_000)))
+    await pause()
+    expect(log.recoveryPoint).toBe(52)
   })
 
   it('are removed by a clean stop, also with appends in flight', async () => {
