@@ -49,10 +49,16 @@ export const defaultRows: readonly Row[] = [
   ),
   row('java-producer', 'Java producer', { load: 'produce' }),
   row('java-group', 'Java producer and consumer group', { load: 'group' }),
-  row('three-nodes', 'three nodes, batches of 16 KB', smallBatches, {
-    nodes: 3,
-    topicConfig: { 'min.insync.replicas': '2' },
-  }),
+  // Not with librdkafka, whose threads spin while they wait for three brokers, and take a core.
+  row(
+    'three-nodes',
+    'three nodes, Java producer',
+    { load: 'produce' },
+    {
+      nodes: 3,
+      topicConfig: { 'min.insync.replicas': '2' },
+    },
+  ),
 ]
 
 /** Returns the rows with these names, in the order of the table. */

@@ -12,9 +12,12 @@ const TURN_SECONDS = 1.5
 const TURN_RECORDS = 1_500_000
 /** A JVM is warm when its compilers use no more than this share of its processor time in a turn. */
 const WARM_JIT_SHARE = 0.1
-/** Length of a turn and time after which no further one starts: with a new client, and later. */
-const FIRST_WARM_UP = { length: 2, seconds: 18 }
-const LATER_WARM_UP = { length: 1, seconds: 3 }
+/**
+ * Length of a turn, turns that everybody gets, and time after which no further one starts: with a
+ * new client, and later.
+ */
+const FIRST_WARM_UP = { length: 2, turns: 3, seconds: 18 }
+const LATER_WARM_UP = { length: 1, turns: 1, seconds: 3 }
 /** A cluster is idle when no node uses more than one tick of processor time in this period. */
 const IDLE_MS = 200
 const TICK_MS = 10
@@ -102,12 +105,14 @@ export class Turns {
     await until(`the files of ${name} are deleted`, isGone, 120_000)
   }
 
-  /** Every contender gets one turn, and Kafka further ones while its JVM is still compiling. */
+  /** All get the same turns, and Kafka further ones while its JVM is still compiling. */
   async #warmUp(row: Row): Promise<void> {
-    const { length, seconds } = this.#warmLoads.has(row.client.load) ? LATER_WARM_UP : FIRST_WARM_UP
+    const isFirst = !this.#warmLoads.has(row.client.load)
+    const { length, turns, seconds } = isFirst ? FIRST_WARM_UP : LATER_WARM_UP
     this.#warmLoads.add(row.client.load)
     for (const cluster of this.#clusters) {
       const deadline = performance.now() + this.#plan.size * seconds * 1000
+      for (let done = 1; done < turns; done++) await this.#turn(row, cluster, 0, length)
       let turn: Turn
       do turn = await this.#turn(row, cluster, 0, length)
       while (turn.jitShare > WARM_JIT_SHARE && performance.now() < deadline)
