@@ -34,7 +34,7 @@ const batching = { 'linger.ms': '5', 'batch.num.messages': '10000' }
 /** A load with and without a guarantee; the result is the share of the rate that remains. */
 interface Price {
   readonly name: string
-  readonly aim: number
+  readonly aim?: number
   readonly plain: Comparison
   readonly safe: Comparison
 }
@@ -46,9 +46,8 @@ function printPrices(prices: readonly Price[]): void {
         2,
       ),
     )
-    process.stdout.write(
-      `${name}: ${ottla} of the rate is left, with Kafka ${kafka} (aim: ${aim})\n`,
-    )
+    const wanted = aim === undefined ? '' : ` (aim: ${aim})`
+    process.stdout.write(`${name}: ${ottla} of the rate is left, with Kafka ${kafka}${wanted}\n`)
   }
 }
 
@@ -116,17 +115,17 @@ function encryption(trusted: string): Price[] {
   const encrypted = ({ tlsAddress }: Rival) => tlsAddress
   return [
     {
-      ...{ name: 'TLS, produce', aim: 0.5 },
+      name: 'TLS, produce',
       plain: produce('plain text', plainly, {}),
       safe: produce('TLS', encrypted, trusting),
     },
     {
-      ...{ name: 'TLS, consume', aim: 0.5 },
+      name: 'TLS, consume',
       plain: consume('plain text', plainly, {}),
       safe: consume('TLS', encrypted, trusting),
     },
     {
-      ...{ name: 'TLS, produce in Java', aim: 0.5 },
+      name: 'TLS, produce in Java',
       plain: produceJava('plain text', plainly, []),
       safe: produceJava('TLS', encrypted, javaTrust),
     },

@@ -30,7 +30,7 @@ interface Outcome {
   readonly ratio: number
   readonly value: number
   readonly baseline: number
-  readonly target: number
+  readonly target: number | undefined
   readonly alarm: number | undefined
   readonly atMost: boolean
   /** Processor time per request, of the broker / the baseline; empty if not measured. */
@@ -151,7 +151,8 @@ async function startUp(): Promise<Outcome[]> {
     printLine({ name: 'startup', round, ...starts.at(-1)! })
     printLine({ name: 'idle-rss', round, ...memory.at(-1)! })
   }
-  const limits = { target: 1.3, alarm: 1.6, atMost: true }
+  // No target: Node itself takes most of both. versus-release.ts watches them.
+  const limits = { alarm: 1.6, atMost: true }
   return [
     summary({ name: 'startup', params: 'fork to the first line on stdout, ms', ...limits }, starts),
     summary({ name: 'idle-rss', params: 'after the start and 1 s idle, MB', ...limits }, memory),
@@ -169,7 +170,7 @@ function codec(): Outcome {
 }
 
 function summary(
-  scenario: Pick<Scenario, 'name' | 'params' | 'target' | 'alarm' | 'atMost'>,
+  scenario: Pick<Scenario, 'name' | 'params' | 'alarm' | 'atMost'> & { readonly target?: number },
   results: readonly Round[],
 ): Outcome {
   return {
@@ -202,8 +203,12 @@ function printTable(outcomes: readonly Outcome[]): void {
     outcome.value.toPrecision(4),
     outcome.baseline.toPrecision(4),
     outcome.ratio.toFixed(2),
-    `${outcome.atMost ? '<=' : '>='} ${outcome.target}`,
-    holds(outcome, outcome.target) ? 'yes' : 'no',
+    ...(outcome.target === undefined
+      ? ['', '']
+      : [
+          `${outcome.atMost ? '<=' : '>='} ${outcome.target}`,
+          holds(outcome, outcome.target) ? 'yes' : 'no',
+        ]),
     outcome.costs,
   ])
   process.stdout.write(

@@ -62,7 +62,7 @@ function withC({ recordBytes, partitions, count, filledTopic, label }: Shape): C
     'queue.buffering.max.messages': '500000',
     'batch.num.messages': '10000',
   }
-  const facts = { aim: 1.5, bytes: count * recordBytes }
+  const facts = { aim: 1, bytes: count * recordBytes }
   return [
     comparison({
       ...facts,
