@@ -1,4 +1,7 @@
 import type { Chunk } from '#protocol'
+import type { HttpLimits, HttpRequest, HttpResponse } from './http.ts'
+
+export type * from './http.ts'
 
 /**
  * The outside world, passed in as an argument. No code outside `env/` and `cli/commands/` accesses
@@ -272,50 +275,11 @@ export interface HttpListenOptions {
   readonly failed: (error: unknown) => void
 }
 
-/** A connection beyond one of them is closed, if possible after a 408 or a 431. */
-export interface HttpLimits {
-  readonly maxConnections: number
-  readonly maxConnectionsPerAddress: number
-  /** Of the request line and all headers. */
-  readonly maxHeaderBytes: number
-  /** For a whole request, with its body. */
-  readonly receiveTimeoutMs: number
-  /** How long a client may leave a response unread. */
-  readonly sendTimeoutMs: number
-}
-
 export interface HttpListener extends Listener {
   /** The IP address that is listened on. */
   readonly address: string
   /** Also closes the connections, with their requests in progress. */
   close(): Promise<void>
-}
-
-export interface HttpRequest {
-  readonly method: string
-  /** Without the query, and still percent-encoded. */
-  readonly path: string
-  readonly query: URLSearchParams
-  /** `name` is in lower case. */
-  header(name: string): string | undefined
-  /** The client's certificate in DER, if it has one that was verified. */
-  readonly certificate: Buffer | undefined
-  readonly remoteAddress: string
-  /**
-   * Can be read once, as it arrives. Throws `NetworkError` if the client does not complete it. What
-   * is left when the response is sent is discarded.
-   */
-  readonly body: AsyncIterable<Buffer>
-  /** Calls `run` once the response is complete or the client has left; at once if that is so. */
-  onClose(run: () => void): void
-}
-
-export interface HttpResponse {
-  readonly status: number
-  /** With names in lower case. */
-  readonly headers: Readonly<Record<string, string>>
-  /** A stream is read no faster than the client takes it, and is ended when the client leaves. */
-  readonly body: string | Buffer | AsyncIterable<string | Buffer>
 }
 
 /** Another thread, which runs its own script and shares no memory with this one. */

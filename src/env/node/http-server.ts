@@ -14,7 +14,8 @@ import {
   TlsError,
   type TlsServerSettings,
 } from '../env.ts'
-import { closeWithConnection, NodeHttpRequest, sendResponse } from './http-messages.ts'
+import { NodeHttpRequest } from './http-request.ts'
+import { closeWithConnection, sendResponse } from './http-response.ts'
 
 /** How often in `receiveTimeoutMs` Node looks for requests that take too long. */
 const CHECKS_PER_TIMEOUT = 8

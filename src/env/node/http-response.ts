@@ -1,0 +1,74 @@
+import type { ServerResponse } from 'node:http'
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { HttpResponse } from '../env.ts'
+
+/** Responses that wait behind another one, by connection. */
+const queued = new WeakMap<object, Set<ServerResponse>>()
+
+/** Node tells only the response that it is sending of the end of a pipelining connection. */
+export function closeWithConnection(outgoing: ServerResponse): void {
+  if (outgoing.socket !== null) return
+  const { socket } = outgoing.req
+  const waiting = getOrMake(queued, socket, () => {
+    const responses = new Set<ServerResponse>()
+    socket.once('close', () => {
+      for (const response of responses) response.destroy().emit('close')
+    })
+    return responses
+  })
+  waiting.add(outgoing)
+  outgoing.once('socket', () => waiting.delete(outgoing))
+}
+
+/**
+ * Closes the connection if the client takes nothing for `timeoutMs`. Rejects if a streamed body
+ * does.
+ */
+export async function sendResponse(
+  outgoing: ServerResponse,
+  { status, headers, body }: HttpResponse,
+  timeoutMs: number,
+): Promise<void> {
+  outgoing.writeHead(status, headers)
+  if (typeof body === 'string' || Buffer.isBuffer(body)) outgoing.end(body)
+  else {
+    // The first chunk may be long in coming.
+    outgoing.flushHeaders()
+    if (outgoing.req.method !== 'HEAD') await sendChunks(outgoing, body, timeoutMs)
+    outgoing.end()
+  }
+  // A client that sends its whole body before it reads would wait in vain.
+  outgoing.req.resume()
+  if (!outgoing.writableFinished) closeIfUnread(outgoing, timeoutMs)
+}
+
+async function sendChunks(
+  outgoing: ServerResponse,
+  chunks: AsyncIterable<string | Buffer>,
+  timeoutMs: number,
+): Promise<void> {
+  for await (const chunk of chunks) {
+    if (!outgoing.destroyed && !outgoing.write(chunk)) {
+      closeIfUnread(outgoing, timeoutMs)
+      await drainedOrClosed(outgoing)
+      // A stream may be silent for any time.
+      outgoing.setTimeout(0)
+    }
+    if (outgoing.destroyed) return
+  }
+}
+
+/** Node destroys a socket whose timeout nobody handles, and counts a partial write as activity. */
+function closeIfUnread(outgoing: ServerResponse, timeoutMs: number): void {
+  outgoing.setTimeout(timeoutMs)
+}
+
+function drainedOrClosed(outgoing: ServerResponse): Promise<void> {
+  return new Promise((resolve) => {
+    const done = () => {
+      outgoing.off('drain', done).off('close', done)
+      resolve()
+    }
+    outgoing.on('drain', done).on('close', done)
+  })
+}
