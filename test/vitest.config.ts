@@ -10,6 +10,7 @@ import { defaultExclude, defineConfig } from 'vitest/config'
 const SLOW = [
   'test/sim/{breakages,cluster,enumeration,quorum,simulate}.test.ts',
   'test/cluster/*.test.ts',
+  'test/slow/**/*.test.ts',
   'test/docs/{examples,getting-started}.test.ts',
   'test/hostile/fuzz.test.ts',
   'test/unit/broker/group/{properties,consumer-properties}.test.ts',

@@ -60,6 +60,7 @@ export const COMMANDS: readonly CommandRow[] = [
   { name: 'acl', program: 'client', summary: 'manage access control lists (ACLs)' },
   { name: 'user', program: 'client', summary: 'manage users for SCRAM authentication' },
   { name: 'quota', program: 'client', summary: 'manage limits for clients' },
+  { name: 'subscription', program: 'client', summary: 'manage webhooks' },
   { name: 'cluster info', program: 'client', summary: 'show brokers, controller and features' },
   {
     name: 'replay',

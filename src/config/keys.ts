@@ -1,11 +1,14 @@
 import { brokerOnlyKeys } from './keys/broker.ts'
 import { clientMetricsKeys } from './keys/client-metrics.ts'
 import { groupKeys, groupOnlyKeys } from './keys/group.ts'
+import { httpKeys } from './keys/http.ts'
 import { logKeys, topicOnlyKeys } from './keys/log.ts'
 import { networkKeys } from './keys/network.ts'
 import { replicationKeys } from './keys/replication.ts'
+import { restProxyKeys } from './keys/rest-proxy.ts'
 import type { KeyRow, Value, ValueOf } from './keys/row.ts'
 import { securityKeys } from './keys/security.ts'
+import { webhookKeys } from './keys/webhooks.ts'
 
 /** All keys of the broker, grouped by the part of the broker that they configure. */
 const brokerParts = [
@@ -15,6 +18,9 @@ const brokerParts = [
   replicationKeys,
   groupKeys,
   securityKeys,
+  httpKeys,
+  restProxyKeys,
+  webhookKeys,
 ] as const
 
 /**
@@ -26,7 +32,10 @@ type BrokerRows = typeof brokerOnlyKeys &
   typeof logKeys &
   typeof replicationKeys &
   typeof groupKeys &
-  typeof securityKeys
+  typeof securityKeys &
+  typeof httpKeys &
+  typeof restProxyKeys &
+  typeof webhookKeys
 type TopicOnlyRows = typeof topicOnlyKeys
 type GroupOnlyRows = typeof groupOnlyKeys
 

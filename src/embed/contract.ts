@@ -11,12 +11,15 @@ export interface ServiceOptions {
   readonly schemaRegistry?: boolean
   /** The web console. It has the TLS and the users of the broker. */
   readonly console?: boolean
+  /** The HTTP gateway: REST Proxy, event streams, WebSocket and webhooks. */
+  readonly http?: boolean
 }
 
 /** The URLs of the services that run. Those of a cluster lead to its first node. */
 export interface ServiceAddresses {
   readonly schemaRegistryUrl?: string
   readonly consoleUrl?: string
+  readonly httpUrl?: string
 }
 
 /** A broker in this process. Any Kafka client can connect to it. */

@@ -45,6 +45,15 @@ export const SERVICES = [
     urlVariable: 'OTTLA_CONSOLE_URL',
     load: () => import('../services/console/service.ts'),
   },
+  {
+    name: 'http',
+    portKey: 'ottla.http.port',
+    usualPort: 8082,
+    listenerKey: 'ottla.http.listener',
+    option: 'http',
+    urlVariable: 'OTTLA_HTTP_URL',
+    load: () => import('../gateways/http/service.ts'),
+  },
 ] as const satisfies readonly ServiceRow[]
 
 export type Service = (typeof SERVICES)[number]

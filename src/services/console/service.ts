@@ -1,17 +1,15 @@
-import type { ListenerConfig } from '../../config/listeners.ts'
-import { servedListeners } from '../../config/node-roles.ts'
 import { openHttpPort } from '../../http/http-port.ts'
 import { allowedBy } from '../../http/origin-guard.ts'
 import { RecordDecoder } from '../registry/record-decoder.ts'
 import type { StartService } from '../service.ts'
+import { listenerForUsers } from '../user-listener.ts'
 import { consoleApi } from './http-api.ts'
 import page from './page/index.html'
 
 /** A web page with the topics, records and groups of the cluster. */
 export const start: StartService = async (context) => {
   const { env, config } = context
-  const listener =
-    config.get('ottla.console.listener') ?? forUsers(servedListeners(config).ofClients)
+  const listener = config.get('ottla.console.listener') ?? listenerForUsers(config)
   const security = context.security(listener)
   const client = context.client('ottla-console')
   const decoder = new RecordDecoder(
@@ -29,9 +27,4 @@ export const start: StartService = async (context) => {
     }),
   )
   return { url, close: () => close().finally(() => decoder.close()) }
-}
-
-/** The console shows records, so it is never more open than a listener. */
-function forUsers(listeners: readonly ListenerConfig[]): string | null {
-  return (listeners.find(({ internal }) => !internal) ?? listeners[0])?.name ?? null
 }

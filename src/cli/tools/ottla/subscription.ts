@@ -1,0 +1,3 @@
+import type { Noun } from './command.ts'
+
+export const command: Noun = { examples: [], commands: {} }

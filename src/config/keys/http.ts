@@ -1,0 +1,24 @@
+import type { KeyRows } from './row.ts'
+
+/** Keys of the HTTP gateway. */
+export const httpKeys = {
+  'ottla.http.port': {
+    type: 'int',
+    default: null,
+    min: 0,
+    max: 65_535,
+    doc: 'Port of the HTTP gateway (REST Proxy, event streams, WebSocket, webhooks), on the address of ottla.http.listener; 0 for any free port. Unset: none.',
+  },
+  'ottla.http.listener': {
+    type: 'string',
+    default: null,
+    doc: 'Name of the listener whose address, TLS settings, users, ACLs and quotas the HTTP gateway shares. Unset: the first listener that is not reserved for other brokers.',
+  },
+  'ottla.http.max.subscribers': {
+    type: 'int',
+    default: 20_000,
+    min: 0,
+    max: 1_000_000,
+    doc: 'Event streams and WebSockets that the HTTP gateway of one node keeps open. Further ones get 503.',
+  },
+} as const satisfies KeyRows

@@ -1,0 +1,41 @@
+import { ErrorCode } from '#protocol'
+import { BrokerError } from '../../client/broker-error.ts'
+import { isRetriable } from '../../client/kafka-client.ts'
+import { type HttpResponse, NetworkError } from '../../env/env.ts'
+import { HttpError } from '../../http/http-error.ts'
+import { jsonResponse } from '../../http/responses.ts'
+
+/** An error with one of the REST Proxy's codes, whose first three digits are the status. */
+export class CodedError extends HttpError {
+  readonly code: number
+
+  constructor(code: number, message: string, headers?: HttpError['headers']) {
+    super(Number(String(code).slice(0, 3)), message, headers)
+    this.code = code
+  }
+}
+
+/** All routes have the format of the REST Proxy. */
+export function errorResponse(error: HttpError): HttpResponse {
+  const code = error instanceof CodedError ? error.code : error.status
+  return jsonResponse(error.status, { error_code: code, message: error.message })
+}
+
+const STATUSES: ReadonlyMap<number, number> = new Map([
+  [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 404],
+  [ErrorCode.INVALID_TOPIC_EXCEPTION, 400],
+  [ErrorCode.MESSAGE_TOO_LARGE, 413],
+  [ErrorCode.RECORD_LIST_TOO_LARGE, 413],
+  [ErrorCode.INVALID_RECORD, 422],
+  [ErrorCode.INVALID_TIMESTAMP, 422],
+  [ErrorCode.TOPIC_ALREADY_EXISTS, 409],
+])
+
+/** Converts an error of the cluster. Returns other errors as they are. */
+export function asHttpError(error: unknown): unknown {
+  if (!(error instanceof BrokerError || error instanceof NetworkError)) return error
+  const known = error instanceof BrokerError ? STATUSES.get(error.code) : undefined
+  if (known !== undefined) return new HttpError(known, error.message)
+  if (error instanceof BrokerError && !isRetriable(error)) return new HttpError(400, error.message)
+  return new HttpError(503, error.message, { 'retry-after': '1' })
+}

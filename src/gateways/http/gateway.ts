@@ -1,0 +1,27 @@
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { Publisher } from '../../client/publisher.ts'
+import type { Handler } from '../../http/http-port.ts'
+import type { ListenerSecurity } from '../../http/listener-security.ts'
+import type { Route } from '../../http/router.ts'
+import type { ServiceContext } from '../../services/service.ts'
+
+/** What the parts of the gateway share. */
+export interface Gateway {
+  readonly context: ServiceContext
+  /** For short requests. Long polls take a fork. */
+  readonly client: KafkaClient
+  readonly publisher: Publisher
+  readonly security: ListenerSecurity
+}
+
+/** A group of routes, with what runs behind them. */
+export interface GatewayPart {
+  readonly routes: readonly Route<Handler>[]
+  /** See `RunningService.restored`. */
+  restored?(): void
+  /** Called after the port has closed. */
+  close?(): Promise<void>
+}
+
+/** Of the login. */
+export const REALM = 'ottla'

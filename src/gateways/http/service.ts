@@ -1,0 +1,61 @@
+import { Publisher } from '../../client/publisher.ts'
+import { type Handler, openHttpPort } from '../../http/http-port.ts'
+import { allowedBy } from '../../http/origin-guard.ts'
+import type { Route } from '../../http/router.ts'
+import type { StartService } from '../../services/service.ts'
+import { listenerForUsers } from '../../services/user-listener.ts'
+import { asHttpError, errorResponse } from './errors.ts'
+import { eventRoutes } from './events/routes.ts'
+import type { Gateway } from './gateway.ts'
+import { nativeRoutes } from './native/routes.ts'
+import { restProxy } from './rest-proxy/routes.ts'
+import { subscriptionRoutes } from './subscriptions/routes.ts'
+
+/** Connections besides those of subscribers, who must not lock out publishers. */
+const MAX_OTHER_CONNECTIONS = 4_096
+
+/** The log over HTTP: the REST Proxy, native routes, event streams, WebSocket and webhooks. */
+export const start: StartService = async (context) => {
+  const { env, config } = context
+  const security = context.security(config.get('ottla.http.listener') ?? listenerForUsers(config))
+  const client = context.client('ottla-http')
+  const gateway: Gateway = { context, client, security, publisher: new Publisher(client) }
+  const parts = [nativeRoutes, eventRoutes, subscriptionRoutes, restProxy].map((of) => of(gateway))
+  const closeParts = async () => {
+    await Promise.all(parts.map((part) => part.close?.()))
+    gateway.publisher.close()
+  }
+  const routes = parts.flatMap((part) => part.routes).map(withClusterErrors)
+  const subscribers = config.get('ottla.http.max.subscribers')
+  const limits = {
+    maxConnections: subscribers + MAX_OTHER_CONNECTIONS,
+    maxConnectionsPerAddress: subscribers + MAX_OTHER_CONNECTIONS / 2,
+  }
+  const place = { host: security.host, port: config.get('ottla.http.port') ?? 0 }
+  const api = { name: 'the HTTP gateway', routes, errorResponse }
+  const { url, close } = await security
+    .open((tls) => openHttpPort(env, api, { allowed: allowedBy(config), tls, limits, ...place }))
+    .catch(async (error: unknown) => {
+      await closeParts()
+      throw error
+    })
+  return {
+    url,
+    restored: () => {
+      gateway.publisher.forget()
+      for (const part of parts) part.restored?.()
+    },
+    close: () => close().finally(closeParts),
+  }
+}
+
+function withClusterErrors([method, path, handler]: Route<Handler>): Route<Handler> {
+  const converting: Handler = async (request, parameters) => {
+    try {
+      return await handler(request, parameters)
+    } catch (error) {
+      throw asHttpError(error)
+    }
+  }
+  return [method, path, converting]
+}
