@@ -6,6 +6,8 @@ export interface HttpLimits {
   readonly maxHeaderBytes: number
   /** For a whole request, with its body. */
   readonly receiveTimeoutMs: number
+  /** In its place with `receivesStream`: how long a client may send nothing of its body. */
+  readonly receiveIdleMs: number
   /** How long a client may leave a response unread. */
   readonly sendTimeoutMs: number
 }
@@ -37,4 +39,9 @@ export interface HttpResponse {
   readonly headers: Readonly<Record<string, string>>
   /** A stream is read no faster than the client takes it, and is ended when the client leaves. */
   readonly body: string | Buffer | AsyncIterable<string | Buffer>
+  /**
+   * For a streamed body that reads the request's as it goes: until the response ends, the request
+   * may take any time, within `receiveIdleMs`. Such a response must begin without reading it.
+   */
+  readonly receivesStream?: boolean | undefined
 }

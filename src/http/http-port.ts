@@ -49,6 +49,7 @@ const LIMITS: HttpLimits = {
   // thousands.
   maxHeaderBytes: 256 * 1024,
   receiveTimeoutMs: 8_000,
+  receiveIdleMs: 300_000,
   sendTimeoutMs: 30_000,
 }
 

@@ -17,9 +17,6 @@ export function jsonResponse(status: number, value: unknown): HttpResponse {
 }
 
 /** Adds headers. Those that the response has already are kept. */
-export function withHeaders(
-  { status, headers, body }: HttpResponse,
-  more: HttpResponse['headers'],
-): HttpResponse {
-  return { status, body, headers: { ...more, ...headers } }
+export function withHeaders(response: HttpResponse, more: HttpResponse['headers']): HttpResponse {
+  return { ...response, headers: { ...more, ...response.headers } }
 }

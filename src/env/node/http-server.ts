@@ -16,6 +16,7 @@ import {
 } from '../env.ts'
 import { NodeHttpRequest } from './http-request.ts'
 import { closeWithConnection, sendResponse } from './http-response.ts'
+import { exemptStreams, receiveStream } from './http-streamed-request.ts'
 
 /** How often in `receiveTimeoutMs` Node looks for requests that take too long. */
 const CHECKS_PER_TIMEOUT = 8
@@ -39,7 +40,8 @@ export async function listen(options: HttpListenOptions): Promise<HttpListener> 
     closeWithConnection(outgoing)
     const request = NodeHttpRequest.of(incoming, outgoing, certificate)
     const response = request === undefined ? BAD_TARGET : await respond(request)
-    await sendResponse(outgoing, response, limits.sendTimeoutMs)
+    const sent = sendResponse(outgoing, response, limits.sendTimeoutMs)
+    await (response.receivesStream === true ? receiveStream(incoming, limits, sent) : sent)
   }
   const { server, renewTls } = await serverFor(options, (incoming, outgoing, certificate) => {
     serve(incoming, outgoing, certificate).catch((error: unknown) => {
@@ -49,6 +51,7 @@ export async function listen(options: HttpListenOptions): Promise<HttpListener> 
       else void sendResponse(outgoing, FAILURE, limits.sendTimeoutMs)
     })
   })
+  exemptStreams(server)
   server.maxConnections = limits.maxConnections
   limitAddresses(server, limits.maxConnectionsPerAddress)
   return new Promise((resolve, reject) => {

@@ -10,6 +10,7 @@ const LIMITS: HttpLimits = {
   maxConnectionsPerAddress: 192,
   maxHeaderBytes: 1024,
   receiveTimeoutMs: 60_000,
+  receiveIdleMs: 60_000,
   sendTimeoutMs: 60_000,
 }
 
@@ -32,7 +33,8 @@ async function echo(
     respond: async (request) => {
       if (request.path === '/bug') throw new Error('a bug')
       if (request.path === '/late') await new Promise<void>((respond) => late.push(respond))
-      return { status: 200, headers: {}, body: bodyOf(request) }
+      const receivesStream = request.path === '/stream'
+      return { status: 200, headers: {}, body: bodyOf(request), receivesStream }
     },
     failed: (error) => failures.push(error),
   })
@@ -57,6 +59,9 @@ async function echo(
   }
   return { url: `http://127.0.0.1:${server.port}`, failures, late, connect, get }
 }
+
+const chunkedPost = (path: string) =>
+  `POST ${path} HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n`
 
 describe('the HTTP server', () => {
   it('accepts any path', async () => {
@@ -124,6 +129,35 @@ describe('the HTTP server', () => {
     const bytes = Buffer.from(Array.from({ length: 300_000 }, (_, index) => index % 251))
     const response = await fetch(url, { method: 'POST', body: bytes })
     expect(Buffer.from(await response.arrayBuffer()).equals(bytes)).toBe(true)
+  })
+
+  it('lets a streamed request take any time, but not the next one on its connection', async () => {
+    const { connect } = await echo('127.0.0.1', { receiveTimeoutMs: 100 }, ({ body }) => body)
+    const streaming = await connect()
+    let received = ''
+    streaming.on('data', (chunk) => {
+      received += chunk
+    })
+    streaming.write(`${chunkedPost('/stream')}3\r\none\r\n`)
+    await expect.poll(() => received).toContain('one')
+    // This request began later, so the limit has passed for both when it is closed.
+    const later = await connect()
+    later.resume().write(chunkedPost('/'))
+    await once(later, 'close')
+    streaming.write('3\r\ntwo\r\n0\r\n\r\n')
+    await expect.poll(() => received).toMatch(/two\r\n0\r\n\r\n$/)
+    streaming.write(chunkedPost('/late'))
+    await once(streaming, 'close')
+    expect(received).toMatch(/HTTP\/1\.1 408 /)
+  })
+
+  it.each([
+    ['is silent', { receiveIdleMs: 100 }, ({ body }: HttpRequest) => body],
+    ['outlasts its response', { receiveTimeoutMs: 100 }, () => 'enough'],
+  ])('closes a streamed request that %s', async (_, limits, bodyOf) => {
+    const socket = await (await echo('127.0.0.1', limits, bodyOf)).connect()
+    socket.write(chunkedPost('/stream'))
+    expect(Buffer.concat(await socket.toArray()).toString()).toMatch(/^HTTP\/1\.1 200 /)
   })
 
   it('ends a stream when its client leaves, and does not begin one for HEAD', async () => {
