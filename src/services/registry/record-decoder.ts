@@ -1,45 +1,29 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import { BrokerError } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { type Clock, NetworkError, type StartWorker } from '../../env/env.ts'
 import { startWorker } from '../../env/node/worker-process.ts'
-import { endOfTurn } from '../../env/pause.ts'
 import { InvalidSchema } from './formats/format.ts'
+import { RecordBatches } from './record-batches.ts'
 import { RegistryError } from './registry-error.ts'
 import type { StoredSchema } from './schema.ts'
+import { STALE_MS } from './schema-cache.ts'
 import { SchemaLog } from './schema-log.ts'
 import { sourceOf } from './schema-source.ts'
 import { LimitExceeded, SchemaWorkers } from './schema-workers.ts'
 import { SCHEMAS_TOPIC } from './schemas-topic.ts'
 import { StoredSchemas } from './stored-schemas.ts'
+import { DATA_START, schemaIdOf } from './wire-format.ts'
 
-/** Confluent's wire format: a zero byte, the id of the schema, the data. */
-const MAGIC = 0
-const DATA_START = 5
-/**
- * After this time, an id may stand for another schema: a cluster in memory begins again with the
- * first one.
- */
-const STALE_MS = 1_000
 /** How long records stay undecoded after the schemas could not be read. */
 const RETRY_MS = 10_000
 /** How long the records of a schema stay undecoded after it has exceeded a limit. */
 const SKIPPED_MS = 60_000
-/** Of one job for a worker. */
-const MAX_RECORDS = 200
-const MAX_BYTES = 256 * 1024
 
 export interface Decoding {
   /** Where the record is from. Its subjects tell the context of the id. */
   readonly topic?: string
   /** Those with the same name share a place in the queue for the workers. */
   readonly client?: string
-}
-
-interface Waiting {
-  readonly data: Buffer
-  readonly resolve: (json: string | undefined) => void
-  readonly reject: (error: unknown) => void
 }
 
 /**
@@ -52,8 +36,7 @@ export class RecordDecoder {
   readonly #stored = new StoredSchemas()
   readonly #log: SchemaLog
   readonly #workers: SchemaWorkers
-  /** By client and schema. */
-  readonly #waiting = new Map<string, Map<StoredSchema, Waiting[]>>()
+  readonly #batches: RecordBatches<Buffer, string | undefined>
   readonly #skippedUntilMs = new WeakMap<StoredSchema, number>()
   /** When to read the schemas again for an id that is known, and for one that is not. */
   #staleAtMs = 0
@@ -64,6 +47,7 @@ export class RecordDecoder {
     this.#clock = client.world.clock
     this.#log = new SchemaLog({ client, topic, state: this.#stored })
     this.#workers = new SchemaWorkers(this.#clock, start)
+    this.#batches = new RecordBatches(this.#clock, (...job) => this.#decode(...job))
   }
 
   /**
@@ -71,37 +55,15 @@ export class RecordDecoder {
    * past a limit. Records that are asked for in the same turn are decoded together, which is faster.
    */
   async toJson(bytes: Buffer, { topic, client = '' }: Decoding = {}): Promise<string | undefined> {
-    if (bytes.length < DATA_START || bytes[0] !== MAGIC) return undefined
-    const stored = await this.#schemaOf(bytes.readUInt32BE(1), topic)
+    const id = schemaIdOf(bytes)
+    const stored = id === undefined ? undefined : await this.#schemaOf(id, topic)
     if (stored === undefined) return undefined
-    return new Promise((resolve, reject) => {
-      const isFirst = !this.#waiting.has(client)
-      const bySchema = getOrMake(this.#waiting, client, () => new Map())
-      const data = bytes.subarray(DATA_START)
-      getOrMake(bySchema, stored, (): Waiting[] => []).push({ data, resolve, reject })
-      if (isFirst) void this.#decodeAll(client, bySchema)
-    })
+    return this.#batches.add(client, stored, bytes.subarray(DATA_START), bytes.length)
   }
 
   /** Ends the workers. They keep no process alive, so a command need not call it. */
   close(): void {
     this.#workers.close()
-  }
-
-  async #decodeAll(client: string, bySchema: Map<StoredSchema, Waiting[]>): Promise<void> {
-    await endOfTurn(this.#clock)
-    for (const [stored, records] of bySchema) {
-      bySchema.delete(stored)
-      try {
-        for (let at = 0; at < records.length; ) {
-          const texts = await this.#decode(stored, batchAt(records, at), client)
-          for (const text of texts) records[at++]?.resolve(text)
-        }
-      } catch (error) {
-        for (const { reject } of records) reject(error)
-      }
-    }
-    this.#waiting.delete(client)
   }
 
   /** Resolves to the texts of one or more of the first records. */
@@ -149,15 +111,4 @@ export class RecordDecoder {
       this.#staleAtMs = this.#retryAtMs
     }
   }
-}
-
-function batchAt(records: readonly Waiting[], start: number): readonly Buffer[] {
-  const batch: Buffer[] = []
-  let bytes = 0
-  for (const { data } of records.slice(start, start + MAX_RECORDS)) {
-    if (bytes > MAX_BYTES) break
-    batch.push(data)
-    bytes += data.length
-  }
-  return batch
 }

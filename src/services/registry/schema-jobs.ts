@@ -11,6 +11,12 @@ export interface Description {
   readonly flaw: string | undefined
 }
 
+export interface ValueToEncode {
+  readonly json: string
+  /** Of a Protobuf file. */
+  readonly messageName: string | undefined
+}
+
 interface Jobs {
   describe: {
     given: { readonly source: SchemaSource; readonly isNormalizing: boolean }
@@ -41,6 +47,11 @@ interface Jobs {
       readonly lengths: readonly number[]
     }
     result: readonly (string | undefined)[]
+  }
+  /** The data of each value, or why it does not fit. If they are large, only of the first ones. */
+  encode: {
+    given: { readonly source: SchemaSource; readonly values: readonly ValueToEncode[] }
+    result: readonly (Uint8Array | string)[]
   }
 }
 

@@ -93,7 +93,8 @@ function placeOf({ subject, version }: StoredSchema): string {
   return `version ${version} of subject '${subject}'`
 }
 
-function refusal(error: unknown, work: string): unknown {
+/** Converts the error of a job to a `RegistryError`, if a schema or a limit is to blame. */
+export function refusal(error: unknown, work: string): unknown {
   if (error instanceof LimitExceeded) {
     const reason = `${work} takes more than ${error.message}`
     return new RegistryError(RegistryErrorCode.SCHEMA_TOO_LARGE, reason)

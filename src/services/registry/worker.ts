@@ -1,11 +1,20 @@
-// The main script of a worker that parses, compares and decodes.
+// The main script of a worker that parses, compares, decodes and encodes.
+import { errorText } from '../../base/error-text.ts'
 import { answerParent } from '../../env/node/worker-process.ts'
 import { InvalidSchema, type ParsedSchema } from './formats/format.ts'
 import { protoTokens } from './formats/proto-text.ts'
 import { incompatibilities } from './levels.ts'
 import { SchemaParser } from './parse-schema.ts'
 import { hashOf } from './schema.ts'
-import type { Description, FromWorker, Job, JobInput, JobKind, JobResult } from './schema-jobs.ts'
+import type {
+  Description,
+  FromWorker,
+  Job,
+  JobInput,
+  JobKind,
+  JobResult,
+  ValueToEncode,
+} from './schema-jobs.ts'
 import type { SchemaSource } from './schema-source.ts'
 
 // Results are copied to the parent, whose memory has no such limit as that of this one.
@@ -15,7 +24,10 @@ const MAX_TEXT_CHARACTERS = 16 * 1024 * 1024
 /** The JSON of a record may be this long, and longer for each of its bytes. */
 const JSON_CHARACTERS = 256 * 1024
 const JSON_CHARACTERS_PER_BYTE = 200
-/** With this much JSON, the rest of the records is left for another job. */
+/** The data of a value may be this large, and larger for each character of its JSON. */
+const DATA_BYTES = 256 * 1024
+const DATA_BYTES_PER_CHARACTER = 16
+/** With this much JSON or data, the rest of the records is left for another job. */
 const ENOUGH_CHARACTERS = 4 * 1024 * 1024
 
 const parser = new SchemaParser()
@@ -51,6 +63,8 @@ function resultOf(job: Job): JobResult<JobKind> {
     }
     case 'decode':
       return decoded(job)
+    case 'encode':
+      return encoded(job)
   }
 }
 
@@ -100,6 +114,30 @@ function jsonOf(schema: ParsedSchema, bytes: Buffer): string | undefined {
   } catch {
     // Any bytes may begin like the wire format.
     return undefined
+  }
+}
+
+function encoded({ source, values }: JobInput<'encode'>): JobResult<'encode'> {
+  const schema = parser.parse(source, true)
+  const results: (Uint8Array | string)[] = []
+  let size = 0
+  for (const value of values) {
+    const result = dataOf(schema, value)
+    results.push(result)
+    size += result.length
+    if (size > ENOUGH_CHARACTERS) break
+  }
+  return results
+}
+
+function dataOf(schema: ParsedSchema, { json, messageName }: ValueToEncode): Buffer | string {
+  try {
+    const data = schema.fromJson?.(json, messageName)
+    if (data === undefined) return 'schemas of this type cannot encode'
+    const allowed = DATA_BYTES + DATA_BYTES_PER_CHARACTER * json.length
+    return data.length > allowed ? `encoded, the value has more than ${allowed} bytes` : data
+  } catch (error) {
+    return cut(errorText(error))
   }
 }
 

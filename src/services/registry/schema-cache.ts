@@ -1,0 +1,90 @@
+import { didYouMean } from '../../base/nearest.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { Clock } from '../../env/env.ts'
+import { RegistryError, RegistryErrorCode } from './registry-error.ts'
+import type { StoredSchema, VersionName } from './schema.ts'
+import { SchemaLog } from './schema-log.ts'
+import { StoredSchemas } from './stored-schemas.ts'
+import { contextOf, qualified } from './subjects.ts'
+
+/**
+ * After this time, an id may stand for another schema: a cluster in memory begins again with the
+ * first one.
+ */
+export const STALE_MS = 1_000
+
+/** A version of a subject, by default the latest; or an id, whose context a subject can tell. */
+export type SchemaName =
+  | { readonly subject: string; readonly version?: VersionName | undefined }
+  | { readonly id: number; readonly subject?: string | undefined }
+
+/** There is no such subject, version or id. The status is 404. */
+export class UnknownSchema extends RegistryError {}
+
+/** The schemas in the topic of a registry, which need not run. They are read when asked for. */
+export class SchemaCache {
+  readonly topic: string
+  readonly stored = new StoredSchemas()
+  readonly log: SchemaLog
+  readonly #clock: Clock
+  #staleAtMs = 0
+
+  /** `replicationFactor` is for the topic, if a change has to create it. */
+  constructor(client: KafkaClient, topic: string, replicationFactor?: number) {
+    this.topic = topic
+    this.log = new SchemaLog({ client, topic, replicationFactor, state: this.stored })
+    this.#clock = client.world.clock
+  }
+
+  /**
+   * Sees all that was registered before the call. Rejects with `UnknownSchema`, or the errors of the
+   * client.
+   */
+  async find(name: SchemaName): Promise<StoredSchema> {
+    const isFixed = 'id' in name || typeof name.version === 'number'
+    const isFresh = this.#clock.monotonicMs() < this.#staleAtMs
+    const known = isFixed && isFresh ? this.#known(name) : undefined
+    if (known !== undefined) return known
+    await this.log.catchUp()
+    this.#staleAtMs = this.#clock.monotonicMs() + STALE_MS
+    const found = this.#known(name)
+    if (found === undefined) throw this.#unknown(name)
+    return found
+  }
+
+  /** Forgets what was read, since the data of the cluster was replaced. */
+  forget(): void {
+    this.log.forget()
+  }
+
+  #known(name: SchemaName): StoredSchema | undefined {
+    const { stored } = this
+    const subject = stored.aliased(qualified(name.subject ?? ''))
+    if ('id' in name) {
+      const context = stored.contextWithId(name.id, subject) ?? contextOf(subject)
+      return stored.firstWithId(name.id, context)
+    }
+    if (typeof name.version !== 'number') return stored.versionsOf(subject, false).at(-1)
+    const found = stored.version(subject, name.version)
+    return found?.deleted ? undefined : found
+  }
+
+  #unknown(name: SchemaName): UnknownSchema {
+    const { SCHEMA_NOT_FOUND, SUBJECT_NOT_FOUND, VERSION_NOT_FOUND } = RegistryErrorCode
+    if ('id' in name) return new UnknownSchema(SCHEMA_NOT_FOUND, `no schema has the id ${name.id}`)
+    const { subject, version } = name
+    if (this.#known({ subject }) !== undefined) {
+      return new UnknownSchema(
+        VERSION_NOT_FOUND,
+        `the subject "${subject}" has no version ${version}`,
+      )
+    }
+    const { stored } = this
+    const subjects = stored.subjects.filter((each) => stored.versionsOf(each, false).length > 0)
+    const hint = subjects.includes(`${subject}-value`)
+      ? `; did you mean ${subject}-value?`
+      : didYouMean(subject, subjects, '')
+    const reason = `the topic ${this.topic} has no subject "${subject}"${hint}`
+    return new UnknownSchema(SUBJECT_NOT_FOUND, reason)
+  }
+}

@@ -1,0 +1,116 @@
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { StartWorker } from '../../env/env.ts'
+import { startWorker } from '../../env/node/worker-process.ts'
+import { MAX_RECORDS, RecordBatches } from './record-batches.ts'
+import { RegistryError, RegistryErrorCode } from './registry-error.ts'
+import type { StoredSchema } from './schema.ts'
+import { SchemaCache, type SchemaName } from './schema-cache.ts'
+import type { ValueToEncode } from './schema-jobs.ts'
+import { sourceOf } from './schema-source.ts'
+import { refusal } from './schema-work.ts'
+import { SchemaWorkers } from './schema-workers.ts'
+import { SCHEMAS_TOPIC } from './schemas-topic.ts'
+import { withSchemaId } from './wire-format.ts'
+
+/** Of one call. The defaults of a schema can make much of little. */
+const MAX_ENCODED_BYTES = 128 * 1024 * 1024
+
+export interface Encoding {
+  /** Those with the same name share a place in the queue for the workers. */
+  readonly client?: string
+  /** Chooses among the messages of a Protobuf file. Default: the first. */
+  readonly messageName?: string | undefined
+}
+
+/** A value does not fit its schema. The message names the field and the cause; the status is 422. */
+export class UnfitValue extends RegistryError {
+  /** Of the value among those of the call. */
+  readonly index: number
+
+  constructor(index: number, message: string) {
+    super(RegistryErrorCode.INVALID_REQUEST, message)
+    this.index = index
+  }
+}
+
+/**
+ * Converts JSON to keys and values in Confluent's wire format, in another process. It is for
+ * services: it follows the changes of subjects, and costs nothing until it is used.
+ */
+export class SchemaEncoder {
+  readonly schemas: SchemaCache
+  readonly workers: SchemaWorkers
+  /** A text is why the value does not fit. */
+  readonly #batches: RecordBatches<ValueToEncode, Uint8Array | string>
+
+  constructor(
+    client: KafkaClient,
+    topic: string | SchemaCache = SCHEMAS_TOPIC,
+    start: StartWorker = startWorker,
+  ) {
+    const { clock } = client.world
+    this.schemas = typeof topic === 'string' ? new SchemaCache(client, topic) : topic
+    this.workers = new SchemaWorkers(clock, start)
+    this.#batches = new RecordBatches(clock, async (schema, values, name) => {
+      try {
+        const source = sourceOf(this.schemas.stored, schema.subject, schema)
+        return await this.workers.run('encode', { source, values }, name)
+      } catch (error) {
+        throw refusal(error, `Encoding with the schema ${schema.id}`)
+      }
+    })
+  }
+
+  /** Who may read this topic may read schemas. */
+  get schemasTopic(): string {
+    return this.schemas.topic
+  }
+
+  /** Rejects with `UnknownSchema`, or the errors of the client. */
+  schemaOf(name: SchemaName): Promise<StoredSchema> {
+    return this.schemas.find(name)
+  }
+
+  /**
+   * Resolves to the bytes of all texts. Rejects with `UnfitValue` for the first that does not fit,
+   * or with another `RegistryError` for a limit or a schema that cannot be used.
+   */
+  async encode(
+    schema: StoredSchema,
+    texts: readonly string[],
+    { client = '', messageName }: Encoding = {},
+  ): Promise<Buffer[]> {
+    if (messageName !== undefined && schema.schemaType !== 'PROTOBUF') {
+      const reason = `${schema.subject} is not Protobuf, so it has no message ${messageName}`
+      throw new RegistryError(RegistryErrorCode.INVALID_REQUEST, reason)
+    }
+    const add = (json: string) =>
+      this.#batches.add(client, schema, { json, messageName }, json.length)
+    const encoded: Buffer[] = []
+    let bytes = 0
+    for (let at = 0; at < texts.length; at += MAX_RECORDS) {
+      for (const result of await Promise.all(texts.slice(at, at + MAX_RECORDS).map(add))) {
+        if (typeof result === 'string') throw new UnfitValue(encoded.length, result)
+        encoded.push(withSchemaId(schema.id, result))
+        bytes += result.length
+      }
+      if (bytes > MAX_ENCODED_BYTES) {
+        throw new RegistryError(
+          413,
+          `encoded, the values have more than ${MAX_ENCODED_BYTES} bytes`,
+        )
+      }
+    }
+    return encoded
+  }
+
+  /** Forgets the schemas, since the data of the cluster was replaced. */
+  forget(): void {
+    this.schemas.forget()
+  }
+
+  /** Ends the workers. */
+  close(): void {
+    this.workers.close()
+  }
+}
