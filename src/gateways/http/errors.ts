@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../client/broker-error.ts'
 import { isRetriable } from '../../client/kafka-client.ts'
+import { UnknownOutcome } from '../../client/publisher.ts'
 import { type HttpResponse, NetworkError } from '../../env/env.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { jsonResponse } from '../../http/responses.ts'
@@ -17,8 +18,12 @@ export class CodedError extends HttpError {
 
 /** All routes have the format of the REST Proxy. */
 export function errorResponse(error: HttpError): HttpResponse {
+  return jsonResponse(error.status, errorBody(error))
+}
+
+export function errorBody(error: HttpError): { error_code: number; message: string } {
   const code = error instanceof CodedError ? error.code : error.status
-  return jsonResponse(error.status, { error_code: code, message: error.message })
+  return { error_code: code, message: error.message }
 }
 
 const STATUSES: ReadonlyMap<number, number> = new Map([
@@ -33,6 +38,7 @@ const STATUSES: ReadonlyMap<number, number> = new Map([
 
 /** Converts an error of the cluster. Returns other errors as they are. */
 export function asHttpError(error: unknown): unknown {
+  if (error instanceof UnknownOutcome) return new HttpError(504, error.message)
   if (!(error instanceof BrokerError || error instanceof NetworkError)) return error
   const known = error instanceof BrokerError ? STATUSES.get(error.code) : undefined
   if (known !== undefined) return new HttpError(known, error.message)

@@ -1,9 +1,10 @@
+import { fieldNamed } from '../../../services/input/key-field.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type CsvHints, csvLayout, SAMPLE_LINES, widthOf } from './csv-layout.ts'
 import { type CsvRow, csvRows } from './csv-rows.ts'
 import type { JsonValue } from './json-values.ts'
 import { peek } from './peek.ts'
-import { counted, fieldNamed, lineBreaksIn, shown } from './text.ts'
+import { counted, inLine, lineBreaksIn, shown } from './text.ts'
 
 export interface CsvOptions extends CsvHints {
   /** Columns whose fields become JSON numbers. All others are strings. */
@@ -116,7 +117,9 @@ class Table {
       }
       seen.add(name)
     }
-    const numbers = this.#options.numbers.map((wanted) => fieldNamed(wanted, names, header.line))
+    const numbers = this.#options.numbers.map((wanted) =>
+      inLine(header.line, () => fieldNamed(wanted, names)),
+    )
     // pandas and R leave the column of row labels without a name.
     const hasLabels = names.lastIndexOf('') === 0
     return names.map((name) => ({

@@ -1,5 +1,10 @@
+import { keyInField } from '../../../services/input/key-field.ts'
+import {
+  isConsumedRecord,
+  type RecordInPartition,
+  recordOfJson,
+} from '../../../services/input/record-json.ts'
 import { linesOf } from '../lines.ts'
-import { isConsumedRecord, type RecordInPartition, recordFromJson } from '../ottla/json-record.ts'
 import { DEFAULT_LINE_FORMAT, recordParser } from '../record-line.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { CsvOptions } from './csv-objects.ts'
@@ -12,10 +17,9 @@ import {
   refuseJsonAsTable,
   tellsFormat,
 } from './input-format.ts'
-import { bytesOfJson, membersOf } from './json-members.ts'
 import { checkJson, type JsonValue, jsonValues } from './json-values.ts'
 import { peek } from './peek.ts'
-import { fieldNamed, shown } from './text.ts'
+import { inLine, shown } from './text.ts'
 
 export interface InputOptions {
   /** Undefined for JSON or CSV, whichever the text is. */
@@ -42,6 +46,7 @@ export interface InputRecord extends RecordInPartition {
 type Records = Iterable<InputRecord>
 
 const HEAD_LENGTH = 1024 * 1024
+const AS_VALUE = 'without --json, the line becomes the value'
 
 /** Reads records as the input arrives. Throws `ToolFailure`, after the records before the fault. */
 export async function* inputRecords(
@@ -141,26 +146,11 @@ function lineParser({ keySeparator }: InputOptions): ReturnType<typeof recordPar
 }
 
 function jsonRecord({ text, line }: JsonValue, options: InputOptions): InputRecord {
-  if (options.hasRecords) return { ...recordFromJson(text, line), line }
+  const { hasRecords, keyField } = options
+  if (hasRecords) return { line, ...inLine(line, () => recordOfJson(text, AS_VALUE)) }
   const value = Buffer.from(text)
-  if (options.keyField === undefined) return { key: null, value, line }
-  const keyJson = fieldOf(text, options.keyField, line)
-  // A table has no other way to say that a row has no key.
-  return { key: keyJson === '""' ? null : bytesOfJson(keyJson, line), keyJson, value, line }
-}
-
-/** `customer.id` is the field of this name, or else `id` in the object `customer`. */
-function fieldOf(json: string, path: string, line: number): string {
-  const members = membersOf(json)
-  if (members === undefined) {
-    throw new ToolFailure(`line ${line} has ${shown(json)}, not an object with ${shown(path)}`)
-  }
-  const exact = members.get(path)
-  if (exact !== undefined) return exact
-  const dot = path.indexOf('.')
-  const outer = dot < 0 ? undefined : members.get(path.slice(0, dot))
-  if (outer !== undefined) return fieldOf(outer, path.slice(dot + 1), line)
-  return members.get(fieldNamed(path, [...members.keys()], line)) ?? 'null'
+  if (keyField === undefined) return { key: null, value, line }
+  return { value, line, ...inLine(line, () => keyInField(text, keyField)) }
 }
 
 function* mapped<From, To>(items: Iterable<From>, convert: (item: From) => To): Generator<To> {

@@ -1,5 +1,5 @@
-import { withoutLayout } from '../../../services/registry/json.ts'
-import { ToolFailure } from '../tool-failure.ts'
+import { withoutLayout } from '../registry/json.ts'
+import { InputError } from './input-error.ts'
 
 /**
  * Cuts a valid JSON object into its members, each as the text that it has there: `JSON.parse` would
@@ -39,13 +39,13 @@ function partsOf(json: string, opening: string): string[] | undefined {
   return parts[0] === '' ? [] : parts
 }
 
-/** Returns a string as its UTF-8, and any other value as its JSON. Throws `ToolFailure`. */
-export function bytesOfJson(json: string | undefined, line: number): Buffer | null {
+/** Returns a string as its UTF-8, and any other value as its JSON. Throws `InputError`. */
+export function bytesOfJson(json: string | undefined): Buffer | null {
   if (json === undefined || json === 'null') return null
   if (!json.startsWith('"')) return Buffer.from(withoutLayout(json))
   const text: string = JSON.parse(json)
   if (/\p{Surrogate}/u.test(text)) {
-    throw new ToolFailure(`line ${line} has half of a surrogate pair, which UTF-8 cannot encode`)
+    throw new InputError('has half of a surrogate pair, which UTF-8 cannot encode')
   }
   return Buffer.from(text)
 }

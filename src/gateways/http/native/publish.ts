@@ -1,0 +1,78 @@
+import { ErrorCode } from '#protocol'
+import { BrokerError } from '../../../client/broker-error.ts'
+import type { Published, RecordToPublish } from '../../../client/publisher.ts'
+import { CLUSTER_METADATA_TOPIC, isInternalTopic } from '../../../config/internal-topics.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import type { EndUser, Quota } from '../../../http/listener-security.ts'
+import { recordBytes } from '../../../records/build.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../../../security/acls/acl.ts'
+import { asHttpError, CodedError } from '../errors.ts'
+import type { Gateway } from '../gateway.ts'
+
+/**
+ * Stores records for a user, with that user's ACLs and quota, and resolves to an outcome for each.
+ * Calls are stored in their order, also if one is made before another has resolved. Rejects with
+ * `HttpError` if no record was sent.
+ */
+export async function publish(
+  gateway: Gateway,
+  user: EndUser,
+  topic: string,
+  records: readonly RecordToPublish[],
+): Promise<readonly Published[]> {
+  checkMayPublish(user, topic)
+  const quota = user.quota(gateway.client.settings.clientId)
+  if (quota !== undefined) charge(quota, records)
+  const mayCreate = () => isCreatedFor(gateway, user, topic, quota)
+  try {
+    return await gateway.publisher.publish(topic, records, { mayCreate })
+  } catch (error) {
+    const isUnknown =
+      error instanceof BrokerError && error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    throw isUnknown ? new CodedError(40401, error.message) : asHttpError(error)
+  }
+}
+
+/** Throws `HttpError`, the same whether the topic exists or not. */
+export function checkMayPublish(user: EndUser, topic: string): void {
+  if (!user.may(Operation.WRITE, ResourceType.TOPIC, topic)) {
+    throw new CodedError(40301, `you may not write to the topic ${topic}`)
+  }
+  if (isInternalTopic(topic) || topic === CLUSTER_METADATA_TOPIC) {
+    throw new CodedError(40301, `${topic} is an internal topic, to which only brokers write`)
+  }
+}
+
+/** Converts the outcome of a record that failed. Only with 504 may the record be stored. */
+export function refusalOf(failure: Error): HttpError {
+  if (failure instanceof BrokerError && failure.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+    return new CodedError(40402, failure.message)
+  }
+  const error = asHttpError(failure)
+  return error instanceof HttpError ? error : new HttpError(500, failure.message)
+}
+
+/** As with Kafka clients, the request that exceeds the quota passes, and later ones wait. */
+function charge(quota: Quota, records: readonly RecordToPublish[]): void {
+  quota.produced(0)
+  if (quota.throttleMs > 0) {
+    const seconds = String(Math.ceil(quota.throttleMs / 1_000))
+    const reason = `your quota for writing is used up; try again in ${seconds} s`
+    throw new HttpError(429, reason, { 'retry-after': seconds })
+  }
+  quota.produced(records.reduce((sum, record) => sum + recordBytes(record, 0, 0), 0))
+}
+
+function isCreatedFor(
+  { context: { config } }: Gateway,
+  user: EndUser,
+  topic: string,
+  quota: Quota | undefined,
+): boolean {
+  return (
+    config.get('auto.create.topics.enable') &&
+    (user.may(Operation.CREATE, ResourceType.TOPIC, topic) ||
+      user.may(Operation.CREATE, ResourceType.CLUSTER, CLUSTER_NAME)) &&
+    quota?.mayCreate(config.get('num.partitions')) !== false
+  )
+}
