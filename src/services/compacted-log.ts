@@ -1,0 +1,301 @@
+import { ErrorCode } from '#protocol'
+import { accepted, BrokerError, errorOfLeader } from '../client/broker-error.ts'
+import { alterConfigs, describeConfigs, ResourceType } from '../client/configs.ts'
+import type { KafkaClient } from '../client/kafka-client.ts'
+import { recordsFrom } from '../client/received-records.ts'
+import type { Position } from '../client/topic-partition.ts'
+import { createTopic } from '../client/topics.ts'
+import {
+  TransactionAbortableError,
+  TransactionalProducer,
+} from '../client/transactional-producer.ts'
+import { pause } from '../env/pause.ts'
+import { TimeBudget } from '../env/time-budget.ts'
+
+export interface CompactedLogOptions {
+  readonly client: KafkaClient
+  readonly topic: string
+  /** The same for all who write to the topic. */
+  readonly transactionalId: string
+  /** Of a new topic, as far as there are brokers. Default: that of the cluster. */
+  readonly replicationFactor?: number | undefined
+  /** Of a new topic, besides its cleanup policy. */
+  readonly configs?: ReadonlyMap<string, string>
+  readonly state: LogState
+}
+
+/** What the records of the topic amount to. */
+export interface LogState {
+  /** Called for each stored record, in order. */
+  apply(record: KeyAndValue): void
+  /** Called when the topic was deleted. */
+  clear(): void
+}
+
+export interface KeyAndValue {
+  readonly key: string
+  /** Null deletes the key. */
+  readonly value: string | null
+}
+
+/** What a change stores, and its result. */
+export interface Decision<Result> {
+  readonly records: readonly KeyAndValue[]
+  readonly result: Result
+}
+
+/** All other changes wait meanwhile, so it must be quick. */
+type Decide<Result> = () => Decision<Result> | Promise<Decision<Result>>
+
+const TRANSACTION_TIMEOUT_MS = 10_000
+/**
+ * How often and at which intervals to look whether another node is in the middle of a change.
+ */
+const MAX_LOOKS = 20
+const LOOK_PAUSE_MS = 25
+/** The records of one response are applied in one turn of the event loop. */
+const PARTITION_MAX_BYTES = 256 * 1024
+
+/**
+ * A compacted topic with the state of a service. Any number of nodes may use it at the same
+ * time: each change is a transaction with the same transactional id, so whoever writes next shuts
+ * out the others (KIP-98). They then read what was written, and decide again.
+ */
+export class CompactedLog {
+  readonly #options: CompactedLogOptions
+  #nextOffset = 0
+  #topicId: string | undefined
+  #writer: TransactionalProducer | undefined
+  #catchingUp: Promise<void> | undefined
+  /** The next reader's turn: it must see all records that were stored before it asked. */
+  #next: Promise<void> | undefined
+  #changing: Promise<unknown> = Promise.resolve()
+
+  constructor(options: CompactedLogOptions) {
+    this.#options = options
+  }
+
+  /** Applies all records that are committed by now. */
+  catchUp(): Promise<void> {
+    if (this.#catchingUp === undefined) {
+      this.#catchingUp = this.#read().finally(() => {
+        this.#catchingUp = undefined
+      })
+      return this.#catchingUp
+    }
+    const again = () => {
+      this.#next = undefined
+      return this.catchUp()
+    }
+    this.#next ??= this.#catchingUp.then(again, again)
+    return this.#next
+  }
+
+  /**
+   * Stores the records that `decide` returns, all or none, applies them, and resolves to its
+   * result. `decide` sees everything stored so far, and is called again if another node was
+   * faster. What it throws is passed on.
+   */
+  change<Result>(decide: Decide<Result>): Promise<Result> {
+    const run = () => this.#options.client.withRetries(() => this.#tryToChange(decide))
+    const changing = this.#changing.then(run, run)
+    this.#changing = changing
+    return changing
+  }
+
+  /** Reads everything again the next time. */
+  forget(): void {
+    this.#topicId = undefined
+    this.#startAgain()
+  }
+
+  async #tryToChange<Result>(decide: Decide<Result>): Promise<Result> {
+    await this.catchUp()
+    // Without a change there is no need to create the topic, or to shut out another node.
+    let decision = await decide()
+    if (decision.records.length === 0) return decision.result
+    if (this.#writer === undefined) {
+      await this.#createTopic()
+      await this.catchUp()
+      this.#writer = await this.#takeOver()
+      await this.catchUp()
+      decision = await decide()
+    }
+    const writer = this.#writer
+    // The topic was deleted meanwhile.
+    if (writer === undefined) throw new BrokerError(ErrorCode.CONCURRENT_TRANSACTIONS)
+    const { records, result } = decision
+    if (records.length === 0) return result
+    try {
+      await this.#readUntil(await this.#commit(writer, records))
+      return result
+    } catch (error) {
+      // The next attempt ends this transaction first, and finds out whether it was committed.
+      this.#writer = undefined
+      const cause = error instanceof TransactionAbortableError ? error.cause : error
+      const isStale = cause instanceof BrokerError && WRITER_IS_STALE.has(cause.code)
+      throw isStale ? new BrokerError(ErrorCode.CONCURRENT_TRANSACTIONS, cause.message) : cause
+    }
+  }
+
+  /**
+   * EndTxn is answered before readers can see the records, and the next decision depends on them.
+   */
+  #readUntil(offset: number): Promise<void> {
+    return this.#options.client.withRetries(async () => {
+      await this.catchUp()
+      if (this.#nextOffset <= offset) throw new BrokerError(ErrorCode.CONCURRENT_TRANSACTIONS)
+    })
+  }
+
+  async #createTopic(): Promise<void> {
+    const { client, topic, replicationFactor: wanted } = this.#options
+    const configs = new Map([['cleanup.policy', 'compact'], ...(this.#options.configs ?? [])])
+    const replicationFactor = wanted && Math.min(wanted, (await client.metadata([])).brokers.length)
+    try {
+      await createTopic(client, { name: topic, partitionCount: 1, replicationFactor, configs })
+    } catch (error) {
+      const isThere = error instanceof BrokerError && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
+      if (!isThere) throw error
+      await this.#keepForever()
+    }
+  }
+
+  /**
+   * Whoever reads the topic before there are records may create it, and they would then be
+   * deleted after a week.
+   */
+  async #keepForever(): Promise<void> {
+    const { client, topic } = this.#options
+    const resource = { type: ResourceType.topic, name: topic }
+    const [entries = []] = await describeConfigs(client, [resource])
+    const policy = entries.find(({ name }) => name === 'cleanup.policy')?.value ?? ''
+    if (!policy.includes('delete')) return
+    await alterConfigs(client, resource, [
+      { name: 'cleanup.policy', operation: 'set', value: 'compact' },
+    ])
+  }
+
+  /** Ends any transaction in progress, and shuts out its writer. */
+  async #takeOver(): Promise<TransactionalProducer> {
+    const { client, transactionalId } = this.#options
+    const coordinator = await client.transactionCoordinator(transactionalId)
+    // An interrupted node would only begin again. One that has crashed leaves its transaction
+    // behind.
+    for (let looks = 0; looks < MAX_LOOKS; looks++) {
+      const { transactionStates } = await coordinator.request('DescribeTransactions', {
+        transactionalIds: [transactionalId],
+      })
+      if (transactionStates[0]?.transactionState !== 'Ongoing') break
+      await pause(client.world.clock, LOOK_PAUSE_MS)
+    }
+    const writer = new TransactionalProducer(client, {
+      transactionalId,
+      transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
+      // The topic would not be compacted.
+      createsTopics: false,
+    })
+    await writer.init()
+    return writer
+  }
+
+  /** Returns the offset of the last record. */
+  async #commit(writer: TransactionalProducer, records: readonly KeyAndValue[]): Promise<number> {
+    const { client, topic } = this.#options
+    const budget = new TimeBudget(client.world.clock)
+    await writer.begin()
+    const deliveries: Promise<Position>[] = []
+    for (const { key, value } of records) {
+      const bytes = { key: Buffer.from(key), value: value === null ? null : Buffer.from(value) }
+      deliveries.push((await writer.send({ topic, partition: 0, ...bytes })).delivery)
+      if (budget.isOver()) await budget.pause()
+    }
+    const positions = await Promise.all(deliveries)
+    await this.#leader()
+    if (this.#writer !== writer) {
+      // The topic was created again, and the decision rests on the records of the old one.
+      await writer.abort()
+      throw new BrokerError(ErrorCode.CONCURRENT_TRANSACTIONS)
+    }
+    await writer.commit()
+    return positions.at(-1)?.offset ?? -1
+  }
+
+  /**
+   * Reads up to the last stable offset, behind which there may be a transaction that is not yet
+   * committed.
+   */
+  async #read(): Promise<void> {
+    let endOffset: number
+    do {
+      endOffset = await this.#options.client.withRetries(() => this.#fetch())
+    } while (this.#nextOffset < endOffset)
+  }
+
+  /** Applies the next records, and returns the last stable offset. */
+  async #fetch(): Promise<number> {
+    const { client, topic, state } = this.#options
+    const leader = await this.#leader()
+    if (leader === undefined) return 0
+    const partition = {
+      partition: 0,
+      fetchOffset: this.#nextOffset,
+      partitionMaxBytes: PARTITION_MAX_BYTES,
+    }
+    const { errorCode, responses } = await client.sendToBroker(leader, 'Fetch', {
+      maxWaitMs: 0,
+      minBytes: 0,
+      maxBytes: PARTITION_MAX_BYTES,
+      isolationLevel: 1,
+      topics: [{ topic, partitions: [partition] }],
+      forgottenTopicsData: [],
+    })
+    if (errorCode !== ErrorCode.NONE) throw errorOfLeader(errorCode)
+    const fetched = responses[0]?.partitions[0]
+    if (fetched === undefined) throw new BrokerError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    if (fetched.errorCode !== ErrorCode.NONE) throw errorOfLeader(fetched.errorCode)
+    const { records, nextOffset } = recordsFrom(topic, fetched, this.#nextOffset)
+    for (const { key, value } of records) {
+      state.apply({ key: key?.toString() ?? '', value: value?.toString() ?? null })
+    }
+    this.#nextOffset = nextOffset
+    return fetched.lastStableOffset
+  }
+
+  /** Undefined if there is no topic yet. Forgets what a deleted topic contained. */
+  async #leader(): Promise<number | undefined> {
+    const { client, topic } = this.#options
+    const { topics } = await client.metadata([topic])
+    const [found] = topics
+    const exists = found !== undefined && found.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    if (exists) accepted(found)
+    const topicId = exists ? found.topicId : undefined
+    if (topicId !== this.#topicId) {
+      this.#topicId = topicId
+      this.#startAgain()
+    }
+    if (!exists) return undefined
+    const leader = found.partitions[0]?.leaderId ?? -1
+    if (leader < 0) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, `${topic} has no leader`)
+    return leader
+  }
+
+  #startAgain(): void {
+    this.#nextOffset = 0
+    this.#writer = undefined
+    this.#options.state.clear()
+  }
+}
+
+/**
+ * Errors of a writer after which a new one may succeed: another node has shut it out, or the
+ * topic was deleted, or is not known to all brokers yet.
+ */
+const WRITER_IS_STALE: ReadonlySet<number> = new Set([
+  ErrorCode.PRODUCER_FENCED,
+  ErrorCode.INVALID_TXN_STATE,
+  ErrorCode.TRANSACTION_ABORTABLE,
+  ErrorCode.UNKNOWN_PRODUCER_ID,
+  ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+])
