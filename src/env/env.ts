@@ -260,6 +260,48 @@ export interface Http {
    * status but 200, and beyond the limits.
    */
   get(url: URL, limits: { readonly timeoutMs: number; readonly maxBytes: number }): Promise<Buffer>
+  /** Resolves to a client with connections of its own. */
+  client(options: OutgoingHttpOptions): Promise<OutgoingHttp>
+}
+
+export interface OutgoingHttpOptions {
+  /** CA certificates in PEM, besides the well-known ones. */
+  readonly trusted?: string | undefined
+  readonly identity?: TlsIdentity | undefined
+  /** Default: true. */
+  readonly verifiesHostName?: boolean | undefined
+  /** Asked at each connection for each IP address. Returns why it must not be dialled. */
+  readonly refuseAddress?: ((address: string) => string | undefined) | undefined
+}
+
+/** Keeps its connections open between requests. Follows no redirect, and uses no proxy. */
+export interface OutgoingHttp {
+  /**
+   * Resolves for any status. Rejects with `NetworkError` if none arrives, with the code ETIMEDOUT
+   * after the timeout. A request is sent again if the server had closed its idle connection.
+   */
+  request(request: OutgoingRequest): Promise<IncomingResponse>
+  /** Closes all connections. Requests in progress and later ones fail with ECANCELED. */
+  close(): void
+}
+
+export interface OutgoingRequest {
+  readonly method: string
+  readonly url: URL
+  readonly headers: Readonly<Record<string, string>>
+  readonly body: Buffer
+  /** For all of it, from the name lookup to the end of the response, by the machine's clock. */
+  readonly timeoutMs: number
+  /** Of the response's body. Beyond it, the connection is closed. */
+  readonly maxBytes: number
+}
+
+export interface IncomingResponse {
+  readonly status: number
+  /** `name` is in lower case. */
+  header(name: string): string | undefined
+  /** Undefined if it was too large, late or incomplete. */
+  readonly body: Buffer | undefined
 }
 
 export interface HttpListenOptions {
