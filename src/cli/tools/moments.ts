@@ -1,3 +1,4 @@
+import { durationMs } from '../../embed/duration.ts'
 import { parseDate } from '../../env/node/date-at.ts'
 import { UsageError } from '../usage-error.ts'
 
@@ -33,4 +34,40 @@ export function durationOf(text: string): number {
   const units = [UNIT_MS.D, UNIT_MS.H, UNIT_MS.M, UNIT_MS.S]
   const ms = units.reduce((sum, unit, index) => sum + unit * Number(amounts[index] ?? 0), 0)
   return sign === '-' ? -ms : ms
+}
+
+/** `10m`, `1h30m`, `1.5d`. A number alone is an offset. */
+const AGE = /^(\d+(\.\d+)?(ms|[smhdw]))+$/
+
+/** What `timeOf` reads, for the help. */
+export const TIME_FORMS = 'an age such as 10m, 2h or 7d, 2026-12-24T18:00Z, or @MILLISECONDS'
+
+/**
+ * Parses a time of Ottla's own commands to ms since 1970. Returns undefined if the word is not
+ * meant as one. Throws `UsageError`.
+ */
+export function timeOf(word: string, nowMs: number): number | undefined {
+  const ms = signedTimeOf(word, nowMs)
+  // To a broker, negative times stand for the start or the end of a log.
+  return ms === undefined ? undefined : Math.max(0, Math.round(ms))
+}
+
+function signedTimeOf(word: string, nowMs: number): number | undefined {
+  // rpk writes an age as @-10m.
+  const age = word.replace(/^@?-/, '')
+  if (AGE.test(age)) return nowMs - durationMs(age)
+  if (word === 'now') return nowMs
+  if (/^@\d{1,15}$/.test(word)) return Number(word.slice(1))
+  if (/^[+-]?P[+\-\dT]/i.test(word)) return nowMs - durationOf(word)
+  return /^\d{4}-/.test(word) ? momentOf(word) : undefined
+}
+
+/** Converts values such as that of `retention.ms=7d`, since brokers take only milliseconds. */
+export function withMilliseconds(configs: ReadonlyMap<string, string>): Map<string, string> {
+  return new Map(
+    [...configs].map(([key, value]) => {
+      const isDuration = key.endsWith('.ms') && AGE.test(value)
+      return [key, isDuration ? String(Math.round(durationMs(value))) : value]
+    }),
+  )
 }

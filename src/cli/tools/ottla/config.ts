@@ -7,6 +7,7 @@ import {
 } from '../../../client/configs.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
+import { withMilliseconds } from '../moments.ts'
 import { type Noun, pairsOf } from './command.ts'
 import { done, table } from './output.ts'
 
@@ -20,7 +21,7 @@ export const command: Noun = {
   examples: [
     ['ottla config get -t orders', 'the settings of the topic itself'],
     ['ottla config get -t orders --all', 'its complete configuration'],
-    ['ottla config set log.retention.ms=3600000', 'for all brokers'],
+    ['ottla config set log.retention.ms=12h', 'for all brokers; keys in ms take 30s, 10m, 7d'],
     ['ottla config keys retention', 'explain configuration keys'],
   ],
   commands: {
@@ -58,7 +59,7 @@ export const command: Noun = {
       summary: 'change configuration, without a restart',
       options: resourceOptions,
       async run(client, options) {
-        const pairs = [...pairsOf(options.words)]
+        const pairs = [...withMilliseconds(pairsOf(options.words))]
         const changes = pairs.map(([name, value]) => ({ name, operation: 'set' as const, value }))
         await alterConfigs(client, resourceOf(options), changes)
         return done(`set ${pairs.map(([name]) => name).join(', ')}`)

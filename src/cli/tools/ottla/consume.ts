@@ -11,7 +11,7 @@ import { listTopics } from '../../../client/topics.ts'
 import { RecordDecoder } from '../../../services/registry/record-decoder.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
-import { momentOf } from '../moments.ts'
+import { TIME_FORMS, timeOf } from '../moments.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { Noun } from './command.ts'
 import { recordToJson } from './json-record.ts'
@@ -25,6 +25,7 @@ export const command: Noun = {
     ['ottla consume orders', 'new records, until Ctrl-C'],
     ['ottla consume orders --from start --exit', 'all records so far'],
     ['ottla consume orders --tail 5 -e -o json', 'the last five records of each partition'],
+    ['ottla consume orders --from 1h --until 10m', 'from an hour ago to ten minutes ago'],
     ["ottla consume orders -f '%t %p %o %k %v\\n'", 'in a custom format'],
   ],
   commands: {
@@ -36,7 +37,7 @@ export const command: Noun = {
         from: {
           argument: 'WHERE',
           aliases: ['offset'],
-          doc: 'start, end, an offset, +N after the start, or a time: 2026-12-24T18:00Z, @MILLISECONDS (default: end)',
+          doc: `start, end, an offset, +N after the start, or a time: ${TIME_FORMS} (default: end)`,
         },
         'from-beginning': { doc: 'short for --from start' },
         tail: { argument: 'N', doc: 'start with the last N records of each partition' },
@@ -58,10 +59,11 @@ export const command: Noun = {
         format: {
           short: 'f',
           argument: 'FORMAT',
-          doc: '%t topic, %p partition, %o offset, %k key, %v value, %h headers, %d time, \\n \\t; %v{hex}, %v{base64}, %d{ms}; or rpk, rpk-compact for its JSON (default: %v\\n)',
+          doc: '%t topic, %p partition, %o offset, %k key, %v value, %h headers, %d time, \\n \\t; {hex} or {base64} after %k, %v or %h; %d{ms}; or rpk, rpk-compact for its JSON (default: %v\\n)',
         },
       },
-      async run(client, options, { terminal, complain }) {
+      async run(client, options, { terminal, complain, world }) {
+        const nowMs = world.clock.now()
         const print = printerOf(options, terminal.isInteractive)
         // Programs get the exact bytes, unless they ask.
         const isDecoded = terminal.isInteractive || options.has('decode')
@@ -71,14 +73,19 @@ export const command: Noun = {
         const isolation = options.has('committed') ? 'read_committed' : 'read_uncommitted'
         const topics = options.has('regex') ? matcherOf(options.words) : options.words
         const untilWord = options.one('until')
-        const until = untilWord === undefined ? undefined : placeOf(untilWord, 'until')
+        const until = untilWord === undefined ? undefined : placeOf(untilWord, 'until', nowMs)
         const hasEnd = options.has('exit') || until !== undefined
         const ends = hasEnd ? await endsOf(client, topics, isolation, until) : undefined
         const limits = new Map(ends?.map((end) => [partitionKey(end), end.offset]))
         const isWanted = (record: ReceivedRecord) =>
           until === undefined || record.offset < (limits.get(partitionKey(record)) ?? 0)
-        const start = startOf(options)
+        const start = startOf(options, nowMs)
         const groupId = options.one('group')
+        if (until !== undefined && start === 'latest' && groupId === undefined) {
+          complain(
+            'ottla: reading begins at the end; --from start shows the records before --until',
+          )
+        }
         let hasSkipped = false
         const consumer = new Consumer(client, {
           topics,
@@ -109,7 +116,9 @@ export const command: Noun = {
             decoder === undefined
               ? records
               : await Promise.all(records.map((record) => decoded(record, decoder)))
-          const text = readable.map(print)
+          // A terminal gets JSON unasked, but whoever asks for hex wants to see the bytes.
+          const exact = options.has('decode') ? readable : records
+          const text = readable.map((record, at) => print(record, exact[at] ?? record))
           if (text.length > 0) terminal.write(Buffer.concat(text))
           for (const record of records) consumer.passed(record)
           if (ends !== undefined && consumer.hasPassed(ends)) break
@@ -156,7 +165,9 @@ async function endsOf(
 
 function printerOf(options: ParsedOptions, isTerminal: boolean): Printer {
   const guarded = (print: Printer): Printer =>
-    isTerminal ? (record) => Buffer.from(escapeControlsInLines(print(record).toString())) : print
+    isTerminal
+      ? (record, exact) => Buffer.from(escapeControlsInLines(print(record, exact).toString()))
+      : print
   return options.one('output') === 'json'
     ? guarded((record) => Buffer.from(`${recordToJson(record)}\n`))
     : recordPrinter(options.one('format') ?? '%v\\n', guarded)
@@ -167,21 +178,23 @@ function partitionsOf(text: string | undefined): number[] | undefined {
   throw new UsageError(`--partition must be numbers such as 0,1, not "${text}"`)
 }
 
-function startOf(options: ParsedOptions): Start {
+function startOf(options: ParsedOptions, nowMs: number): Start {
   const last = options.number('tail', 1)
   if (last !== undefined) return { last }
   const word = options.has('from-beginning') ? 'start' : (options.one('from') ?? 'end')
-  return placeOf(word, 'from')
+  return placeOf(word, 'from', nowMs)
 }
 
-function placeOf(word: string, option: string): Start {
+function placeOf(word: string, option: string, nowMs: number): Start {
   if (word === 'start' || word === 'earliest' || word === 'beginning') return 'earliest'
   if (word === 'end' || word === 'latest') return 'latest'
   if (/^\d+$/.test(word)) return { offset: Number(word) }
   if (/^\+\d+$/.test(word)) return { skipped: Number(word) }
-  if (/^@\d{1,15}$/.test(word)) return { timeMs: Number(word.slice(1)) }
-  if (/^\d{4}-/.test(word)) return { timeMs: momentOf(word) }
-  throw new UsageError(`--${option} must be start, end, an offset or a time, not "${word}"`)
+  const timeMs = timeOf(word, nowMs)
+  if (timeMs !== undefined) return { timeMs }
+  throw new UsageError(
+    `--${option} must be start, end, an offset or a time such as 10m, not "${word}"`,
+  )
 }
 
 function matcherOf(patterns: readonly string[]): (name: string) => boolean {

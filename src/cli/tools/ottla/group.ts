@@ -1,5 +1,6 @@
 import { commitOffsets, committedOffsets } from '../../../client/committed-offsets.ts'
 import { describeAnyGroups } from '../../../client/group-descriptions.ts'
+import { groupLags } from '../../../client/group-lags.ts'
 import {
   type Destination,
   type GroupProgress,
@@ -13,7 +14,7 @@ import { describeTopics } from '../../../client/topics.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import { durationOf, momentOf } from '../moments.ts'
+import { TIME_FORMS, timeOf } from '../moments.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type Noun, oneOf } from './command.ts'
 import { all, done, facts, type Output, sections, table } from './output.ts'
@@ -22,19 +23,24 @@ export const command: Noun = {
   examples: [
     ['ottla group describe billing', 'members, assigned partitions and lag'],
     ['ottla group seek billing --to start', 'read everything again'],
+    ['ottla group seek billing --to 2h', 'read the last two hours again'],
     ['ottla group seek billing --to 2026-12-24T18:00Z --topic orders', ''],
   ],
   commands: {
     list: {
       words: '',
       wordCount: [0, 0],
-      summary: 'list groups',
+      summary: 'list groups, and how many records each has yet to read',
       options: {},
       async run(client) {
         const groups = await listGroups(client)
+        const lags = await groupLags(client, groups)
         return table(
-          ['group', 'type', 'state'],
-          groups.map(({ groupId, type, state }) => [groupId, type.toLowerCase(), state]),
+          ['group', 'type', 'state', 'lag'],
+          groups.map(({ groupId, type, state }) => [
+            ...[groupId, type.toLowerCase(), state],
+            lags.get(groupId),
+          ]),
           'no groups',
         )
       },
@@ -57,7 +63,7 @@ export const command: Noun = {
       options: {
         to: {
           argument: 'WHERE',
-          doc: 'start, end, an offset, a time such as 2026-12-24T18:00Z, or an age such as PT2H',
+          doc: `start, end, an offset, or a time: ${TIME_FORMS}`,
         },
         by: { argument: 'N', doc: 'move forward by N records, or back by -N' },
         topic: {
@@ -160,7 +166,7 @@ function destinationOf(options: ParsedOptions, { world: { clock } }: ToolContext
   if (word === 'start' || word === 'earliest') return 'earliest'
   if (word === 'end' || word === 'latest') return 'latest'
   if (/^\d+$/.test(word)) return { offset: Number(word) }
-  if (/^[+-]?P/i.test(word)) return { timeMs: clock.now() - durationOf(word) }
-  if (/^\d{4}-/.test(word)) return { timeMs: momentOf(word) }
-  throw new UsageError(`--to must be start, end, an offset or a time, not "${word}"`)
+  const timeMs = timeOf(word, clock.now())
+  if (timeMs !== undefined) return { timeMs }
+  throw new UsageError(`--to must be start, end, an offset or a time such as 10m, not "${word}"`)
 }

@@ -1,9 +1,10 @@
 import type { ReceivedRecord } from '../../../client/received-records.ts'
 import { dateAt } from '../../../env/node/date-at.ts'
 
-export type Printer = (record: ReceivedRecord) => Buffer
+/** `exact` is the record for hex and Base64: as it is stored, where `record` may be decoded. */
+export type Printer = (record: ReceivedRecord, exact: ReceivedRecord) => Buffer
 
-const PART = /(%[tkv]\{(?:hex|base64)\}|%d\{ms\}|%[tpokvhdsTKVH%]|\\[ntr\\]|\\x[\da-fA-F]{2})/
+const PART = /(%[tkvsh]\{(?:hex|base64)\}|%d\{ms\}|%[tpokvhdsTKVH%]|\\[ntr\\]|\\x[\da-fA-F]{2})/
 
 /**
  * Returns the printer for a format like those of kcat and rpk, or for the name of rpk's JSON. What
@@ -18,15 +19,20 @@ export function recordPrinter(format: string, guarded: (printer: Printer) => Pri
     if (at % 2 === 0) return constant(Buffer.from(part))
     return part.startsWith('%') ? guarded(fieldOf(part)) : fieldOf(part)
   })
-  return (record) => Buffer.concat(fields.map((field) => field(record)))
+  return (record, exact) => Buffer.concat(fields.map((field) => field(record, exact)))
 }
 
 function fieldOf(part: string): Printer {
   const [plain, encoding] = part.split(/[{}]/)
   const field = FIELDS.get(part) ?? FIELDS.get(plain ?? '')
   if (field === undefined) return constant(Buffer.from(part.slice('\\x'.length), 'hex'))
-  const isEncoded = encoding === 'hex' || encoding === 'base64'
-  return isEncoded ? text((record) => field(record).toString(encoding)) : field
+  if (encoding !== 'hex' && encoding !== 'base64') return field
+  if (plain === '%h') return text((record) => headersOf(record, encoding))
+  return (_, exact) => Buffer.from(field(exact, exact).toString(encoding))
+}
+
+function headersOf({ headers }: ReceivedRecord, encoding: BufferEncoding): string {
+  return headers.map(({ key, value }) => `${key}=${value?.toString(encoding) ?? ''}`).join(',')
 }
 
 /** rpk leaves out what is empty. */
@@ -60,7 +66,7 @@ const FIELDS: ReadonlyMap<string, Printer> = new Map<string, Printer>([
   ['%k', ({ key }) => key ?? NOTHING],
   ['%v', ({ value }) => value ?? NOTHING],
   ['%s', ({ value }) => value ?? NOTHING],
-  ['%h', text(({ headers }) => headers.map(({ key, value }) => `${key}=${value ?? ''}`).join(','))],
+  ['%h', text((record) => headersOf(record, 'utf8'))],
   ['%d', text(({ timestampMs }) => dateAt(timestampMs).toISOString())],
   ['%d{ms}', text(({ timestampMs }) => timestampMs)],
   ['%T', text(({ topic }) => topic.length)],

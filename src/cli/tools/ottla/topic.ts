@@ -11,6 +11,7 @@ import {
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import { deleteRecords } from '../../../client/records-deletion.ts'
+import { startingPoints } from '../../../client/starting-points.ts'
 import {
   createPartitions,
   createTopic,
@@ -21,14 +22,16 @@ import {
 } from '../../../client/topics.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
+import { TIME_FORMS, timeOf, withMilliseconds } from '../moments.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type Noun, pairsOf } from './command.ts'
 import { all, done, facts, type Output, sections, table } from './output.ts'
 
 export const command: Noun = {
   examples: [
-    ['ottla topic create orders -p 6 -c retention.ms=86400000', ''],
+    ['ottla topic create orders -p 6 -c retention.ms=1d', ''],
     ['ottla topic describe orders', 'partitions, leaders, offsets, configuration'],
+    ['ottla topic trim orders --before 7d', 'delete what is older than a week'],
     ['ottla topic list -o json', ''],
   ],
   commands: {
@@ -70,7 +73,7 @@ export const command: Noun = {
         'if-not-exists': { doc: 'do not fail if the topic exists' },
       },
       async run(client, options) {
-        const configs = pairsOf(options.all('config'))
+        const configs = withMilliseconds(pairsOf(options.all('config')))
         const partitionCount = options.number('partitions', 1)
         const replicationFactor = options.number('replication-factor', 1)
         const created: string[] = []
@@ -154,20 +157,27 @@ export const command: Noun = {
     trim: {
       words: 'TOPIC',
       wordCount: [1, 1],
-      summary: 'delete all records, or those before an offset',
+      summary: 'delete all records, or those before an offset or a time',
       options: {
         partition: { argument: 'N', doc: 'only in this partition' },
-        before: { argument: 'OFFSET', doc: 'delete the records before this offset (default: all)' },
+        before: {
+          argument: 'WHERE',
+          doc: `an offset, or a time: ${TIME_FORMS} (default: the end)`,
+        },
       },
-      async run(client, options) {
+      async run(client, options, { world }) {
         const [name = ''] = options.words
-        const offset = options.number('before') ?? -1
+        const before = limitOf(options.one('before') ?? 'end', world.clock.now())
         const only = options.number('partition')
         const [described] = await describeTopics(client, [name])
-        const positions = (described?.partitions ?? [])
+        const partitions = (described?.partitions ?? [])
           .filter(({ partition }) => only === undefined || partition === only)
-          .map(({ partition }) => ({ topic: name, partition, offset }))
-        if (positions.length === 0) throw new ToolFailure(`${name} has no partition ${only}`)
+          .map(({ partition }) => ({ topic: name, partition }))
+        if (partitions.length === 0) throw new ToolFailure(`${name} has no partition ${only}`)
+        const positions =
+          'offset' in before
+            ? partitions.map((each) => ({ ...each, ...before }))
+            : await startingPoints(client, partitions, before)
         const results = await deleteRecords(client, positions)
         const failure = results.find(({ refusal }) => refusal !== undefined)
         if (failure?.refusal !== undefined) {
@@ -183,6 +193,15 @@ export const command: Noun = {
   },
 }
 
+function limitOf(word: string, nowMs: number): { offset: number } | { timeMs: number } {
+  if (word === 'end') return { offset: OffsetTime.latest }
+  if (word === 'start') return { offset: 0 }
+  if (/^\d{1,15}$/.test(word)) return { offset: Number(word) }
+  const timeMs = timeOf(word, nowMs)
+  if (timeMs !== undefined) return { timeMs }
+  throw new UsageError(`--before must be an offset or a time such as 7d, not "${word}"`)
+}
+
 /** Adds the subject to the message of a failure, unless it is there. */
 function about(what: string, error: unknown): unknown {
   const lacksSubject = error instanceof BrokerError && !error.message.includes(`'${what}'`)
@@ -191,7 +210,7 @@ function about(what: string, error: unknown): unknown {
 
 function changesOf(options: ParsedOptions): ConfigChange[] {
   return [
-    ...[...pairsOf(options.all('config'))].map(([name, value]) => ({
+    ...[...withMilliseconds(pairsOf(options.all('config')))].map(([name, value]) => ({
       name,
       operation: 'set' as const,
       value,

@@ -208,6 +208,9 @@ describe('ottla produce and consume', () => {
     const consume = 'consume names --from start --exit'
     expect(await told(consume)).toBe(`${anna}\n${unknown}\n`)
     expect(await told(`${consume} --decode`)).toBe(`"Anna"\n${unknown}\n`)
+    expect(await told(`${consume} -n 1 -f %v=%v{hex}`, { isTerminal: true })).toBe(
+      '"Anna"=000000000708416e6e61',
+    )
     expect(await told(consume, { isTerminal: true })).toBe(`"Anna"\n${'\\u0000'.repeat(7)}*\n`)
   })
 
@@ -215,7 +218,7 @@ describe('ottla produce and consume', () => {
     await told('topic create work -p 1')
     await told('produce work', { input: '0\n1\n2\n3' })
     expect(await told('consume work --from start -g team -n 3')).toBe('0\n1\n2\n')
-    expect(await told('group list')).toMatch(/^team +classic +Empty$/m)
+    expect(await told('group list')).toMatch(/^team +classic +Empty +1$/m)
     expect(await told('group describe team')).toMatch(/^work +0 +3 +4 +1 /m)
     expect(await told('group seek team --to start')).toMatch(/^work +0 +0$/m)
     expect(await told('group seek team --by 2')).toMatch(/^work +0 +2$/m)
@@ -232,6 +235,7 @@ describe('ottla produce and consume', () => {
     await worker?.produce('1', '2', '3')
     await worker?.fetch()
     await worker?.acknowledge([all('accept', 0)])
+    expect(await told('group list')).toMatch(/^workers +share +Stable +2$/m)
     expect(await told('group describe workers')).toMatch(/^jobs +0 +1 +3 +2 +\S+, \S+ /m)
   })
 
@@ -297,6 +301,48 @@ describe('ottla config, acl, user, quota, cluster', () => {
 
     expect(await told('cluster info')).toMatch(/^ 1 +127\.0\.0\.1 +\d+ +- {5}in service$/m)
   })
+})
+
+describe('times', () => {
+  const HOUR_MS = 3_600_000
+  const fill = async (topic: string) => {
+    await told(`topic create ${topic} -p 2 -c retention.ms=2w`)
+    const lines = [72, 5, 3, 0].map((hours, at) =>
+      JSON.stringify({
+        value: `${hours}h`,
+        partition: at % 2,
+        timestamp: Date.now() - hours * HOUR_MS,
+      }),
+    )
+    await told(`produce ${topic} -J`, { input: lines.join('\n') })
+  }
+  const values = async (line: string) => (await told(line)).split('\n').filter(Boolean).sort()
+
+  it('consume takes ages for both ends', async () => {
+    await fill('aged')
+    expect(await values('consume aged --from 1d --until 10m')).toEqual(['3h', '5h'])
+    expect(await values('consume aged --from 3h30m -e')).toEqual(['0h', '3h'])
+    expect(await values('consume aged --from 9999w --until 2d')).toEqual(['72h'])
+    expect((await ottla('consume aged --until 2d')).stderr).toContain('--from start shows')
+  })
+
+  it('so do group seek, topic trim and keys in milliseconds', async () => {
+    await fill('older')
+    expect(await told('config get -t older')).toMatch(/^retention.ms +1209600000 /m)
+    await told('group seek late --to 4h -t older')
+    expect(await told('group list')).toMatch(/^late +classic +Empty +2$/m)
+    await told('topic trim older --before 1d')
+    expect(await values('consume older --from start -e')).toEqual(['0h', '3h', '5h'])
+    expect((await ottla('topic trim older --before -1')).code).toBe(2)
+  })
+})
+
+it('a format prints keys, values and headers in hex and Base64', async () => {
+  await told('produce bytes -k k -v é -H a=b -H c=')
+  const format = '%k{hex},%s{hex},%v{base64};%h{hex};%h{base64}'
+  expect(await told(`consume bytes --from start -e -f ${format}`)).toBe(
+    '6b,c3a9,w6k=;a=62,c=;a=Yg==,c=',
+  )
 })
 
 describe('errors', () => {
