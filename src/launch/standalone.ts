@@ -29,12 +29,14 @@ export interface Standalone {
   readonly settings: readonly Setting[]
   /** Called for a failure that only a bug can cause. */
   readonly failed: (error: unknown) => void
+  /** Called for what the service logs at the level `info`, such as who changed what. */
+  readonly inform?: Logger['info']
 }
 
 /** Throws `ConfigError`. */
 export function standaloneContext(
   { portKey }: Service,
-  { host, port, hasTls = false, client, settings, failed }: Standalone,
+  { host, port, hasTls = false, client, settings, failed, inform = quietLogger.info }: Standalone,
 ): Omit<ServiceContext, 'client' | 'startWorker'> & { readonly clients: KafkaClientOptions } {
   const logger: Logger = { ...quietLogger, error: (fields) => failed(Reflect.get(fields, 'err')) }
   const env = {
@@ -43,13 +45,14 @@ export function standaloneContext(
     disk: new MemoryDisk(),
     network: new NodeNetwork({ logger }),
     http: nodeHttp,
-    logger,
+    logger: { ...logger, info: inform },
   }
   const config = new BrokerConfig(settings, [{ key: portKey, value: String(port), source: 'port' }])
   const tls = hasTls ? new ListenerTls(config, readConfigFile, 'https') : undefined
   return {
     env,
     config,
+    isStandalone: true,
     security: () => ({
       ...withoutSecurity(host),
       open: async (listen) => listen(await tls?.settings()),

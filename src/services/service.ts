@@ -10,6 +10,8 @@ export interface ServiceContext {
   /** Tests may stop and move its clock. That of a client always follows the machine. */
   readonly env: Env
   readonly config: BrokerConfig
+  /** Without a broker in the process: `client` has the login of the command, and no more rights. */
+  readonly isStandalone?: boolean
   /** For work whose cost a client decides. The service ends those that it has started. */
   readonly startWorker: StartWorker
   /** Returns a new client with the rights of the node. It is closed after the service. */

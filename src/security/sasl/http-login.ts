@@ -77,7 +77,8 @@ export class HttpLogin {
   }
 }
 
-function credentialsIn(authorization: string): readonly SaslCredentials[] {
+/** Returns what the header `Authorization` may stand for, with each mechanism. */
+export function credentialsIn(authorization: string): readonly SaslCredentials[] {
   const [, scheme = '', value = ''] = /^(\S+) +(\S+) *$/.exec(authorization) ?? []
   if (scheme.toLowerCase() === 'bearer') return [{ mechanism: 'OAUTHBEARER', token: value }]
   const text = Buffer.from(value, 'base64').toString('utf8')
