@@ -1,11 +1,17 @@
-import type { ReceivedRecord } from '../../../client/received-records.ts'
+import type { ReceivedRecord } from './received-records.ts'
+
+/** Texts to show in place of bytes, such as the JSON of Avro. The bytes are added in Base64. */
+export interface Decoded {
+  readonly key?: string | undefined
+  readonly value?: string | undefined
+}
 
 /**
  * Formats a record as JSON. Bytes that are not valid UTF-8 are added in Base64. `headers` is an
  * object, convenient for people and jq. If it cannot represent all headers in their order,
  * `headerList` is added.
  */
-export function recordToJson(record: ReceivedRecord): string {
+export function recordToJson(record: ReceivedRecord, decoded: Decoded = {}): string {
   const { topic, partition, offset, timestampMs, key, value, headers } = record
   const texts = headers.map((header) => inJson('value', header.value))
   const named = Object.fromEntries(headers.map((header, at) => [header.key, texts[at]?.['value']]))
@@ -18,8 +24,8 @@ export function recordToJson(record: ReceivedRecord): string {
     partition,
     offset,
     timestamp: timestampMs,
-    ...inJson('key', key),
-    ...inJson('value', value),
+    ...inJson('key', key, decoded.key),
+    ...inJson('value', value, decoded.value),
     headers: named,
     ...(isWhole ? {} : { headerList: headers.map(({ key }, at) => ({ key, ...texts[at] })) }),
   })
@@ -28,8 +34,12 @@ export function recordToJson(record: ReceivedRecord): string {
 /** Replaces invalid bytes when UTF-8 is decoded. */
 const REPLACEMENT = '\ufffd'
 
-function inJson(name: string, bytes: Buffer | null): Record<string, string | null> {
-  const text = bytes?.toString('utf8') ?? null
-  if (text?.includes(REPLACEMENT) !== true) return { [name]: text }
+function inJson(
+  name: string,
+  bytes: Buffer | null,
+  decoded?: string,
+): Record<string, string | null> {
+  const text = decoded ?? bytes?.toString('utf8') ?? null
+  if (decoded === undefined && text?.includes(REPLACEMENT) !== true) return { [name]: text }
   return { [name]: text, [`${name}Base64`]: bytes?.toString('base64') ?? null }
 }
