@@ -1,61 +1,110 @@
-import type { RecordToBuild } from '../records/build.ts'
+import { ErrorCode } from '#protocol'
+import { NetworkError } from '../env/env.ts'
+import { BrokerError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
-import { Leaders } from './leaders.ts'
-import { Producer } from './producer.ts'
-import type { Position } from './topic-partition.ts'
+import { ProduceRequests } from './publishing/produce-requests.ts'
+import { ProducerEpochs } from './publishing/producer-epochs.ts'
+import {
+  Publication,
+  type Published,
+  type PublishOptions,
+  type RecordToPublish,
+} from './publishing/publication.ts'
+import { refusalOfName, TopicLookup } from './publishing/topic-lookup.ts'
+import { type Means, TopicWriter } from './publishing/topic-writer.ts'
 
-export interface RecordToPublish extends RecordToBuild {
-  /** Undefined to choose it by the key. */
-  readonly partition?: number | undefined
-}
+export { UnknownOutcome } from './publishing/publication.ts'
+export type { Published, PublishOptions, RecordToPublish }
 
-/** Where a record is stored on all in-sync replicas, or why that is not certain. */
-export type Published = Position | Error
+const MAX_HELD_BYTES = 128 * 1024 * 1024
+/** With more topics, those that are idle are forgotten. */
+const KEPT_TOPICS = 1_000
 
-/** The record was sent and not acknowledged. It may be stored, now or later, but at most once. */
-export class UnknownOutcome extends Error {
-  override readonly name = 'UnknownOutcome'
-}
-
-export interface PublishOptions {
-  /** Asked if the topic does not exist: whether the cluster may create it. Default: yes. */
-  readonly mayCreate?: () => boolean
-}
-
-/** A producer that lives as long as a service, and is shared by its users. */
+/**
+ * A producer that lives as long as a service, and is shared by its users. Their records share
+ * batches and syncs, but not their failures. In each partition, records are stored in the order of
+ * the calls, and at most once. They fail when the timeout of the client has passed.
+ */
 export class Publisher {
   readonly #client: KafkaClient
-  #producer: Producer
+  readonly #maxHeldBytes: number
+  readonly #means: Means
+  readonly #topics = new Map<string, TopicWriter>()
+  #maxTopics = KEPT_TOPICS
+  #heldBytes = 0
+  #closed: NetworkError | undefined
 
-  constructor(client: KafkaClient) {
-    this.#client = client.fork()
-    this.#producer = new Producer(this.#client)
+  /** Records that are not acknowledged yet may take `maxHeldBytes`, plus those of one call. */
+  constructor(client: KafkaClient, maxHeldBytes = MAX_HELD_BYTES) {
+    const own = client.fork()
+    const ofController = own.fork()
+    const epochs = new ProducerEpochs(ofController)
+    this.#client = own
+    this.#maxHeldBytes = maxHeldBytes
+    this.#means = {
+      client: own,
+      lookup: new TopicLookup(own, ofController),
+      epochs,
+      requests: new ProduceRequests(own),
+      retries: new ProduceRequests(own),
+      isShortOfMemory: () => this.#heldBytes > maxHeldBytes / 2,
+    }
   }
 
   /**
-   * Resolves to an outcome for each record. Rejects with `BrokerError` or `NetworkError` if none was
-   * sent, as for an unknown topic.
+   * Resolves to an outcome for each record. One that has failed is not stored, unless the error is
+   * `UnknownOutcome`. Rejects with `BrokerError` or `NetworkError` if none was sent, as for an
+   * unknown topic, or while too many records are waiting.
    */
-  async publish(
+  publish(
     topic: string,
     records: readonly RecordToPublish[],
-    { mayCreate }: PublishOptions = {},
+    { mayCreate, timestampMs }: PublishOptions = {},
   ): Promise<readonly Published[]> {
-    if (mayCreate?.() === false) await Leaders.of(this.#client, [topic])
-    const outcomes: Promise<Published>[] = []
-    for (const record of records) {
-      const { delivery } = await this.#producer.send({ topic, ...record })
-      outcomes.push(delivery.catch((error: Error) => error))
-    }
-    return Promise.all(outcomes)
+    return new Promise((resolve, reject) => {
+      const refusal = this.#closed ?? refusalOfName(topic) ?? this.#refusalForMemory()
+      if (refusal !== undefined) throw refusal
+      const { world, settings } = this.#client
+      const nowMs = world.clock.monotonicMs()
+      const deadlineMs = nowMs + settings.timeoutMs
+      const terms = { mayCreate, timestampMs: timestampMs ?? world.clock.now(), deadlineMs }
+      const publication: Publication = new Publication(records, terms, (result) => {
+        this.#heldBytes -= publication.heldBytes
+        if (result instanceof Error) reject(result)
+        else resolve(result)
+      })
+      this.#heldBytes += publication.heldBytes
+      this.#writerOf(topic).add(publication, nowMs)
+    })
   }
 
   /** Forgets all that it knows of the cluster, whose data was replaced. */
   forget(): void {
-    this.#producer = new Producer(this.#client)
+    this.#means.epochs.forget()
+    this.#topics.clear()
   }
 
+  /** Fails the records that are not acknowledged yet, and all later ones. */
   close(): void {
+    this.#closed ??= new NetworkError('ECANCELED', 'the client is closed')
     this.#client.close()
+  }
+
+  #refusalForMemory(): BrokerError | undefined {
+    if (this.#heldBytes < this.#maxHeldBytes) return undefined
+    const reason = 'too many records are waiting to be stored; try again later'
+    return new BrokerError(ErrorCode.REQUEST_TIMED_OUT, reason)
+  }
+
+  #writerOf(topic: string): TopicWriter {
+    const known = this.#topics.get(topic)
+    if (known !== undefined) return known
+    if (this.#topics.size >= this.#maxTopics) {
+      for (const [name, { isIdle }] of this.#topics) if (isIdle) this.#topics.delete(name)
+      this.#maxTopics = Math.max(KEPT_TOPICS, 2 * this.#topics.size)
+    }
+    const writer = new TopicWriter(topic, this.#means)
+    this.#topics.set(topic, writer)
+    return writer
   }
 }

@@ -24,8 +24,9 @@ export async function publish(
   const quota = user.quota(gateway.client.settings.clientId)
   if (quota !== undefined) charge(quota, records)
   const mayCreate = () => isCreatedFor(gateway, user, topic, quota)
+  const timestampMs = gateway.context.env.clock.now()
   try {
-    return await gateway.publisher.publish(topic, records, { mayCreate })
+    return await gateway.publisher.publish(topic, records, { mayCreate, timestampMs })
   } catch (error) {
     const isUnknown =
       error instanceof BrokerError && error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION

@@ -1,0 +1,215 @@
+import { ErrorCode, type ProduceResponse } from '#protocol'
+import { NetworkError } from '../../env/env.ts'
+import { buildBatch } from '../../records/build.ts'
+import { BrokerError, errorOfLeader } from '../broker-error.ts'
+import { isRetriable } from '../kafka-client.ts'
+import type { ProducerIdentity } from '../producer.ts'
+import type { TopicPartition } from '../topic-partition.ts'
+import { type Entry, failAll } from './publication.ts'
+
+type PartitionResponse = ProduceResponse['responses'][number]['partitionResponses'][number]
+
+const BATCH_BYTES = 512 * 1024
+/** As many as a broker names in the errors of one request. */
+const BATCH_RECORDS = 10_000
+/** Sequence numbers are int32 and wrap to 0. */
+const SEQUENCES = 2 ** 31
+
+const TOO_LARGE: ReadonlySet<number> = new Set([
+  ErrorCode.MESSAGE_TOO_LARGE,
+  ErrorCode.RECORD_LIST_TOO_LARGE,
+])
+const INVALID: ReadonlySet<number> = new Set([
+  ErrorCode.INVALID_RECORD,
+  ErrorCode.INVALID_TIMESTAMP,
+])
+/** The broker has forgotten the producer, or remembers something else of it. */
+const OUT_OF_STEP: ReadonlySet<number> = new Set([
+  ErrorCode.UNKNOWN_PRODUCER_ID,
+  ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+  ErrorCode.INVALID_PRODUCER_EPOCH,
+])
+/** The retriable errors that come before the append. All others may also come after it. */
+const BEFORE_APPEND: ReadonlySet<number> = new Set([
+  ErrorCode.NOT_ENOUGH_REPLICAS,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+])
+
+/** The records for one partition, of which one batch at a time is on its way. */
+export class PartitionQueue implements TopicPartition {
+  readonly topic: string
+  readonly partition: number
+  /** True from its first record until it has none. */
+  isActive = false
+  /** Why the last attempt failed. Undefined after a success. */
+  trouble: Error | undefined
+  identity: ProducerIdentity | undefined
+  #sequence = 0
+  #entries: Entry[] = []
+  /** The parts of a refused batch, which come before `#entries`. The next is the last. */
+  #parts: (readonly Entry[])[] = []
+  /** Retries send the same bytes. */
+  #batch: { readonly entries: readonly Entry[]; readonly bytes: Buffer } | undefined
+  /** The smallest record that was too large. It spares larger ones the way to the broker. */
+  #oversize: { readonly sizeBytes: number; readonly error: Error } | undefined
+
+  constructor(topic: string, partition: number) {
+    this.topic = topic
+    this.partition = partition
+  }
+
+  get isEmpty(): boolean {
+    return this.#batch === undefined && this.#parts.length === 0 && this.#entries.length === 0
+  }
+
+  add(entry: Entry): void {
+    this.#entries.push(entry)
+  }
+
+  /** The settings of the topic may have changed. */
+  forgetLimits(): void {
+    this.#oversize = undefined
+  }
+
+  /** Returns the batch to send, or undefined if no record is left. Needs an `identity`. */
+  nextBatch(): Buffer | undefined {
+    while (this.#batch === undefined && !this.isEmpty) {
+      const entries = this.#withoutOversize(this.#parts.pop() ?? this.#takeEntries())
+      if (entries.length === 0) continue
+      const baseSequence = this.#sequence
+      const bytes = buildBatch({ records: entries, timestampMs: 0, baseSequence, ...this.identity })
+      this.#batch = { entries, bytes }
+    }
+    return this.#batch?.bytes
+  }
+
+  /** Takes the broker's response to the batch. */
+  answered(response: PartitionResponse): void {
+    const { errorCode, errorMessage, baseOffset } = response
+    this.trouble = undefined
+    if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.DUPLICATE_SEQUENCE_NUMBER) {
+      this.#stored(baseOffset)
+      return
+    }
+    const error = errorOfLeader(errorCode, errorMessage)
+    if (TOO_LARGE.has(errorCode) || INVALID.has(errorCode)) this.#sortOut(error, response)
+    else if (OUT_OF_STEP.has(errorCode)) this.#beginAgain(error)
+    else {
+      const isUnclear = error.isRetriable || errorCode === ErrorCode.UNKNOWN_SERVER_ERROR
+      this.failed(error, isUnclear && !BEFORE_APPEND.has(errorCode))
+    }
+  }
+
+  /** An attempt has failed. `mayBeStored` is false if the batch certainly is not in the log. */
+  failed(error: Error, mayBeStored: boolean): void {
+    if (mayBeStored) for (const entry of this.#batch?.entries ?? []) entry.mayBeStored = true
+    // Even the name of a broker may be unknown only while it starts again.
+    const passes = error instanceof NetworkError ? error.code !== 'ECANCELED' : isRetriable(error)
+    if (passes) this.trouble = error
+    else this.giveUp(error)
+  }
+
+  /** Fails the records whose time is up. Not while the batch is on its way. */
+  expire(nowMs: number): void {
+    const isLate = (entry: Entry | undefined) => (entry?.publication.deadlineMs ?? nowMs) < nowMs
+    if (!isLate(this.#batch?.entries[0] ?? this.#parts.at(-1)?.[0] ?? this.#entries[0])) return
+    const reason = this.trouble?.message ?? 'too many records were ahead'
+    const message = `${this.topic}-${this.partition} did not answer in time: ${reason}`
+    const error = new BrokerError(ErrorCode.REQUEST_TIMED_OUT, message)
+    const begun = this.#takeBegun()
+    // Under a new epoch, a record that may be stored could be stored twice.
+    const isLost = (entry: Entry) => entry.mayBeStored || isLate(entry)
+    const all = [...begun, ...this.#entries]
+    this.#entries = all.filter((entry) => !isLost(entry))
+    failAll(all.filter(isLost), error)
+  }
+
+  /** Fails all records. Not while the batch is on its way. */
+  giveUp(error: Error): void {
+    failAll([...this.#takeBegun(), ...this.#entries.splice(0)], error)
+  }
+
+  /** The next batch gets a new epoch. */
+  #dropIdentity(): void {
+    this.identity = undefined
+    this.#sequence = 0
+  }
+
+  #takeBatch(): readonly Entry[] {
+    const entries = this.#batch?.entries ?? []
+    this.#batch = undefined
+    return entries
+  }
+
+  /** Removes the records that have been in a batch. A new batch must not be mistaken for that. */
+  #takeBegun(): readonly Entry[] {
+    const begun = [this.#takeBatch(), ...this.#parts.splice(0).reverse()].flat()
+    if (begun.length > 0) this.#dropIdentity()
+    return begun
+  }
+
+  #takeEntries(): readonly Entry[] {
+    let count = 0
+    let sizeBytes = 0
+    for (const entry of this.#entries) {
+      sizeBytes += entry.sizeBytes
+      if (count > 0 && (sizeBytes > BATCH_BYTES || count >= BATCH_RECORDS)) break
+      count++
+    }
+    return this.#entries.splice(0, count)
+  }
+
+  #withoutOversize(entries: readonly Entry[]): readonly Entry[] {
+    const oversize = this.#oversize
+    if (oversize === undefined) return entries
+    return this.#without(entries, oversize.error, (entry) => entry.sizeBytes >= oversize.sizeBytes)
+  }
+
+  /** Fails invalid records, which no earlier attempt has stored either. Returns the others. */
+  #without(
+    entries: readonly Entry[],
+    error: Error,
+    isInvalid: (entry: Entry, position: number) => boolean,
+  ): readonly Entry[] {
+    for (const { publication, index } of entries.filter(isInvalid)) publication.settle(index, error)
+    return entries.filter((entry, position) => !isInvalid(entry, position))
+  }
+
+  #stored(baseOffset: number): void {
+    const { topic, partition } = this
+    const entries = this.#takeBatch()
+    this.#sequence = (this.#sequence + entries.length) % SEQUENCES
+    let offset = baseOffset
+    for (const { publication, index } of entries) {
+      publication.settle(index, { topic, partition, offset: baseOffset < 0 ? -1 : offset++ })
+    }
+  }
+
+  /** Fails the records that the broker names. If it names none, they are found by halving. */
+  #sortOut(refusal: BrokerError, { recordErrors }: PartitionResponse): void {
+    const entries = this.#takeBatch()
+    const named = new Set(recordErrors.map(({ batchIndex }) => batchIndex))
+    if (entries.length > 1 && !entries.some((_, position) => named.has(position))) {
+      const half = Math.ceil(entries.length / 2)
+      this.#parts.push(entries.slice(half), entries.slice(0, half))
+      return
+    }
+    const error = TOO_LARGE.has(refusal.code) ? this.#tooLarge(refusal, entries) : refusal
+    const rest = this.#without(entries, error, (_, at) => entries.length === 1 || named.has(at))
+    if (rest.length > 0) this.#parts.push(rest)
+  }
+
+  #tooLarge({ code, message }: BrokerError, [entry]: readonly Entry[]): Error {
+    const error = new BrokerError(code, message.replace('the batch', 'the record'))
+    this.#oversize = entry && { sizeBytes: entry.sizeBytes, error }
+    return error
+  }
+
+  #beginAgain(error: BrokerError): void {
+    const begun = this.#takeBegun()
+    const isInDoubt = (entry: Entry) => entry.mayBeStored
+    failAll(begun.filter(isInDoubt), error)
+    this.#entries = [...begun.filter((entry) => !isInDoubt(entry)), ...this.#entries]
+    this.trouble = error
+  }
+}

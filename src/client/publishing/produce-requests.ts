@@ -1,0 +1,123 @@
+import { ErrorCode, type ProduceResponse } from '#protocol'
+import { getOrMake } from '../../base/get-or-make.ts'
+import { NetworkError } from '../../env/env.ts'
+import { within } from '../../env/pause.ts'
+import type { BrokerConnection } from '../broker-connection.ts'
+import { BrokerError } from '../broker-error.ts'
+import type { KafkaClient } from '../kafka-client.ts'
+import { connectToLeader } from '../leaders.ts'
+import { byTopic, partitionKey, type TopicPartition } from '../topic-partition.ts'
+import type { PartitionQueue } from './partition-queue.ts'
+
+/**
+ * How long the leader waits for its followers. Its response is for all partitions of a request, so
+ * this is how long one of them can hold up the others. That one is then sent again.
+ */
+const REPLICATION_MS = 500
+/** After this time, another broker may be the leader. */
+const SILENCE_MS = 3_000
+/** No further batch is added to a request of this size, which is built in one piece. */
+const REQUEST_BYTES = 2 * 1024 * 1024
+
+/** The queues that wait for one leader, each with what to call after its attempt. */
+type Waiting = Map<PartitionQueue, () => void>
+
+interface Sent extends TopicPartition {
+  readonly queue: PartitionQueue
+  readonly records: Buffer
+}
+
+/** Sends batches, with one request in flight for each leader. It has connections of its own. */
+export class ProduceRequests {
+  readonly #client: KafkaClient
+  /** Only leaders with a request that is in flight or about to be. */
+  readonly #waiting = new Map<number, Waiting>()
+
+  constructor(client: KafkaClient) {
+    this.#client = client.fork()
+  }
+
+  /** Makes one attempt with the next batch of the queue, and then calls `done`. */
+  attempt(leader: number, queue: PartitionQueue, done: () => void): void {
+    const waiting = getOrMake(this.#waiting, leader, () => {
+      const first: Waiting = new Map()
+      this.#sendSoon(leader, first)
+      return first
+    })
+    waiting.set(queue, done)
+  }
+
+  /** Batches all records of one turn of the event loop. */
+  #sendSoon(leader: number, waiting: Waiting): void {
+    this.#client.world.clock.endOfTick(async () => {
+      for (const queue of await this.#send(leader, waiting)) {
+        const done = waiting.get(queue)
+        waiting.delete(queue)
+        done?.()
+      }
+      if (waiting.size > 0) this.#sendSoon(leader, waiting)
+      else this.#waiting.delete(leader)
+    })
+  }
+
+  /** Resolves to the queues that have had their attempt. */
+  async #send(leader: number, waiting: Waiting): Promise<readonly PartitionQueue[]> {
+    const tried: PartitionQueue[] = []
+    let sent: readonly Sent[] | undefined
+    try {
+      const connection = await inTime(this.#client, connectToLeader(this.#client, leader))
+      sent = this.#batchesOf(waiting.keys(), tried)
+      if (sent.length > 0) this.#received(sent, await this.#request(connection, sent))
+      return tried
+    } catch (error) {
+      if (!(error instanceof Error)) throw error
+      const failed = sent?.map(({ queue }) => queue) ?? [...waiting.keys()]
+      for (const queue of failed) queue.failed(error, sent !== undefined)
+      return sent === undefined ? failed : tried
+    }
+  }
+
+  #batchesOf(queues: Iterable<PartitionQueue>, tried: PartitionQueue[]): readonly Sent[] {
+    const sent: Sent[] = []
+    let sizeBytes = 0
+    for (const queue of queues) {
+      tried.push(queue)
+      const records = queue.nextBatch()
+      if (records === undefined) continue
+      sent.push({ topic: queue.topic, partition: queue.partition, queue, records })
+      sizeBytes += records.length
+      if (sizeBytes >= REQUEST_BYTES) break
+    }
+    return sent
+  }
+
+  #request(connection: BrokerConnection, sent: readonly Sent[]): Promise<ProduceResponse> {
+    const topicData = byTopic(sent).map(([name, own]) => ({
+      name,
+      partitionData: own.map(({ partition, records }) => ({ index: partition, records })),
+    }))
+    const request = { transactionalId: null, acks: -1, timeoutMs: REPLICATION_MS, topicData }
+    return connection.request('Produce', request, REPLICATION_MS + SILENCE_MS)
+  }
+
+  #received(sent: readonly Sent[], { responses }: ProduceResponse): void {
+    const unanswered = new Map(sent.map(({ queue }) => [partitionKey(queue), queue]))
+    for (const { name: topic, partitionResponses } of responses) {
+      for (const response of partitionResponses) {
+        const key = partitionKey({ topic, partition: response.index })
+        unanswered.get(key)?.answered(response)
+        unanswered.delete(key)
+      }
+    }
+    for (const queue of unanswered.values()) {
+      queue.failed(new BrokerError(ErrorCode.UNKNOWN_SERVER_ERROR), true)
+    }
+  }
+}
+
+/** Rejects with `NetworkError` if the work takes so long that it is better to look elsewhere. */
+export function inTime<Value>({ world }: KafkaClient, work: Promise<Value>): Promise<Value> {
+  return within(world.clock, SILENCE_MS, work, () =>
+    Promise.reject(new NetworkError('ETIMEDOUT', `no answer within ${SILENCE_MS} ms`)),
+  )
+}

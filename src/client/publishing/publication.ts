@@ -1,0 +1,107 @@
+import { type RecordToBuild, recordBytes } from '../../records/build.ts'
+import type { Position } from '../topic-partition.ts'
+
+export interface RecordToPublish extends RecordToBuild {
+  /** Undefined to choose it by the key. */
+  readonly partition?: number | undefined
+  /** Whether it was read from a topic. If its partition does not exist, another is chosen. */
+  readonly isCopy?: boolean
+}
+
+/** Where a record is stored on all in-sync replicas, or why that is not certain. */
+export type Published = Position | Error
+
+/** The record was sent and not acknowledged. It may be stored, now or later, but at most once. */
+export class UnknownOutcome extends Error {
+  override readonly name = 'UnknownOutcome'
+
+  constructor(cause: Error) {
+    super(`it is unknown whether the record was stored: ${cause.message}`, { cause })
+  }
+}
+
+export interface PublishOptions {
+  /** Asked if the topic does not exist: whether the cluster may create it. Default: yes. */
+  readonly mayCreate?: () => boolean
+  /** For records that have none. Default: now, by the clock of the client. */
+  readonly timestampMs?: number
+}
+
+/** A record on its way. */
+export interface Entry extends RecordToBuild {
+  readonly timestampMs: number
+  readonly partition: number | undefined
+  readonly isCopy: boolean
+  readonly sizeBytes: number
+  readonly publication: Publication
+  readonly index: number
+  /** True after an attempt whose outcome is unknown. */
+  mayBeStored: boolean
+}
+
+/** What the objects for a call and for each record take, roughly. */
+const CALL_BYTES = 1_024
+const ENTRY_BYTES = 256
+const NO_HEADERS: NonNullable<RecordToBuild['headers']> = []
+
+/** The records of one call, with one promise for all. */
+export class Publication {
+  readonly entries: readonly Entry[]
+  /** The size of the records in a batch. */
+  readonly sizeBytes: number
+  readonly deadlineMs: number
+  readonly mayCreate: PublishOptions['mayCreate']
+  readonly #outcomes: Published[]
+  readonly #ended: (result: readonly Published[] | Error) => void
+  #left: number
+
+  constructor(
+    records: readonly RecordToPublish[],
+    terms: { mayCreate: PublishOptions['mayCreate']; timestampMs: number; deadlineMs: number },
+    ended: (result: readonly Published[] | Error) => void,
+  ) {
+    this.entries = records.map((record, index) => ({
+      key: record.key,
+      value: record.value,
+      headers: record.headers ?? NO_HEADERS,
+      timestampMs: record.timestampMs ?? terms.timestampMs,
+      partition: record.partition,
+      isCopy: record.isCopy === true,
+      sizeBytes: recordBytes(record, 0, 0),
+      publication: this,
+      index,
+      mayBeStored: false,
+    }))
+    this.sizeBytes = this.entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+    this.deadlineMs = terms.deadlineMs
+    this.mayCreate = terms.mayCreate
+    this.#outcomes = new Array<Published>(records.length)
+    this.#ended = ended
+    this.#left = records.length
+  }
+
+  /** The memory that it holds until its last record has an outcome. */
+  get heldBytes(): number {
+    return CALL_BYTES + this.sizeBytes + this.entries.length * ENTRY_BYTES
+  }
+
+  /** Called once for each record. */
+  settle(index: number, outcome: Published): void {
+    this.#outcomes[index] = outcome
+    if (--this.#left === 0) this.#ended(this.#outcomes)
+  }
+
+  /** Ends it without sending a record: with an error, or because it has none. */
+  end(error?: Error): void {
+    this.#ended(error ?? this.#outcomes)
+  }
+}
+
+/** Fails records with `error`, and those that may be stored with `UnknownOutcome`. */
+export function failAll(entries: readonly Entry[], error: Error): void {
+  let unknown: UnknownOutcome | undefined
+  for (const { publication, index, mayBeStored } of entries) {
+    if (mayBeStored) unknown ??= new UnknownOutcome(error)
+    publication.settle(index, (mayBeStored && unknown) || error)
+  }
+}

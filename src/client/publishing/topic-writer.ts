@@ -1,0 +1,233 @@
+import { ErrorCode } from '#protocol'
+import { getOrMake } from '../../base/get-or-make.ts'
+import { pause } from '../../env/pause.ts'
+import { BrokerError } from '../broker-error.ts'
+import type { KafkaClient } from '../kafka-client.ts'
+import { Partitioner } from '../partitioner.ts'
+import { PartitionQueue } from './partition-queue.ts'
+import { inTime, type ProduceRequests } from './produce-requests.ts'
+import type { ProducerEpochs } from './producer-epochs.ts'
+import type { Entry, Publication } from './publication.ts'
+import { isUnknownTopic, type TopicLookup } from './topic-lookup.ts'
+
+/** What the topics of a publisher share. */
+export interface Means {
+  readonly client: KafkaClient
+  readonly lookup: TopicLookup
+  readonly epochs: ProducerEpochs
+  readonly requests: ProduceRequests
+  /** For partitions whose last attempt failed, so that the others do not wait with them. */
+  readonly retries: ProduceRequests
+  /** True if the rest of the memory is kept for partitions that work. */
+  isShortOfMemory(): boolean
+}
+
+const PAUSE_MS = 100
+/** How long a topic that is never idle is written to without a look at its partitions. */
+const MAX_AGE_MS = 1_000
+/** With more, an idle topic is treated in the same way: its description is long. */
+const FEW_PARTITIONS = 100
+/** Differences of larger timestamps are not exact, and a batch has those of several users. */
+const MAX_TIMESTAMP_MS = 2 ** 51
+
+/** Takes the records for one topic to their partitions, in the order of the calls. */
+export class TopicWriter {
+  readonly #topic: string
+  readonly #means: Means
+  readonly #partitioner: Partitioner
+  readonly #queues = new Map<number, PartitionQueue>()
+  /** By partition; -1 for none. */
+  #leaders: readonly number[] = []
+  #lookedUpMs = Number.NEGATIVE_INFINITY
+  #lookingUp: Promise<void> | undefined
+  /** The calls that wait for a lookup. Undefined if there are none. */
+  #waiting: Publication[] | undefined
+  #activeQueues = 0
+
+  constructor(topic: string, means: Means) {
+    this.#topic = topic
+    this.#means = means
+    this.#partitioner = new Partitioner(means.client.world.random)
+  }
+
+  get isIdle(): boolean {
+    return this.#waiting === undefined && this.#activeQueues === 0
+  }
+
+  add(publication: Publication, nowMs: number): void {
+    if (this.#waiting !== undefined) this.#waiting.push(publication)
+    else if (this.#knowsEnough(publication, nowMs)) this.#distribute(publication)
+    else {
+      this.#waiting = [publication]
+      void this.#serveWaiting(this.#waiting)
+    }
+  }
+
+  /**
+   * An idle topic is looked up each time, which is cheap on the same node. So whoever has changed
+   * it finds that change in force.
+   */
+  #knowsEnough({ entries }: Publication, nowMs: number): boolean {
+    const count = this.#leaders.length
+    if (count === 0 || nowMs - this.#lookedUpMs > MAX_AGE_MS) return false
+    if (this.#activeQueues === 0 && count <= FEW_PARTITIONS) return false
+    return entries.every(({ partition = 0 }) => partition < count)
+  }
+
+  async #serveWaiting(waiting: Publication[]): Promise<void> {
+    while (waiting.length > 0) {
+      // Those that come later may know of a topic that this lookup does not find.
+      const asking = [...waiting]
+      try {
+        await this.#find(asking)
+      } catch (error) {
+        if (!(error instanceof Error)) throw error
+        for (const publication of waiting.splice(0, asking.length)) publication.end(error)
+        continue
+      }
+      for (const publication of waiting.splice(0)) this.#distribute(publication)
+    }
+    this.#waiting = undefined
+  }
+
+  async #find(asking: readonly Publication[]): Promise<void> {
+    try {
+      await this.#lookUp()
+    } catch (error) {
+      const isWanted = ({ mayCreate }: Publication) => mayCreate?.() ?? true
+      if (!isUnknownTopic(error) || !asking.some(isWanted)) throw error
+      this.#found(await this.#means.lookup.create(this.#topic))
+    }
+  }
+
+  #lookUp(): Promise<void> {
+    this.#lookingUp ??= this.#means.lookup.leadersOf(this.#topic).then(
+      (leaders) => {
+        this.#lookingUp = undefined
+        this.#found(leaders)
+      },
+      (error: unknown) => {
+        this.#lookingUp = undefined
+        this.#lookedUpMs = Number.NEGATIVE_INFINITY
+        throw error
+      },
+    )
+    return this.#lookingUp
+  }
+
+  #found(leaders: readonly number[]): void {
+    this.#leaders = leaders
+    this.#lookedUpMs = this.#means.client.world.clock.monotonicMs()
+    for (const queue of this.#queues.values()) queue.forgetLimits()
+  }
+
+  #distribute(publication: Publication): void {
+    if (publication.entries.length === 0) publication.end()
+    const count = this.#leaders.length
+    const isShort = this.#means.isShortOfMemory()
+    // The same for the whole call, so that its records keep their order.
+    let ofKeyless: number | undefined
+    const refusals = new Map<number, Error>()
+    for (const entry of publication.entries) {
+      const { key, isCopy, index } = entry
+      let { partition } = entry
+      if (partition === undefined || (isCopy && partition >= count)) {
+        if (key === null) ofKeyless ??= this.#anyPartition(publication.sizeBytes)
+        partition = key === null ? (ofKeyless ?? 0) : this.#partitioner.partitionFor(key, 0, count)
+      }
+      const refusal = this.#refusalOf(entry, partition, isShort, refusals)
+      if (refusal === undefined) this.#enqueue(entry, partition)
+      else publication.settle(index, refusal)
+    }
+  }
+
+  /** Prefers partitions that work. */
+  #anyPartition(sizeBytes: number): number {
+    const count = this.#leaders.length
+    const chosen = this.#partitioner.partitionFor(null, sizeBytes, count)
+    for (let step = 0; step < count; step++) {
+      const partition = (chosen + step) % count
+      if (this.#works(partition)) return partition
+    }
+    return chosen
+  }
+
+  #works(partition: number): boolean {
+    const queue = this.#queues.get(partition)
+    return this.#leaders[partition] !== -1 && !(queue?.isActive && queue.trouble !== undefined)
+  }
+
+  /** `made` has an error of each kind, since making one takes longer than storing a record. */
+  #refusalOf(
+    { timestampMs }: Entry,
+    partition: number,
+    isShortOfMemory: boolean,
+    made: Map<number, Error>,
+  ): Error | undefined {
+    if (this.#leaders[partition] === undefined) {
+      return getOrMake(made, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, () => this.#noPartition())
+    }
+    if (!Number.isInteger(timestampMs) || timestampMs < -1 || timestampMs > MAX_TIMESTAMP_MS) {
+      const code = ErrorCode.INVALID_TIMESTAMP
+      const reason = 'the timestamp is not a time in milliseconds since 1970'
+      return getOrMake(made, code, () => new BrokerError(code, reason))
+    }
+    if (!isShortOfMemory || this.#works(partition)) return undefined
+    const code = ErrorCode.LEADER_NOT_AVAILABLE
+    const reason = 'the partition is not available, and too many records are waiting already'
+    return getOrMake(made, code, () => new BrokerError(code, reason))
+  }
+
+  #noPartition(): Error {
+    const reason = `${this.#topic} has no such partition, only 0 to ${this.#leaders.length - 1}`
+    return new BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, reason)
+  }
+
+  #enqueue(entry: Entry, partition: number): void {
+    let queue = this.#queues.get(partition)
+    if (queue === undefined) {
+      queue = new PartitionQueue(this.#topic, partition)
+      this.#queues.set(partition, queue)
+    }
+    queue.add(entry)
+    if (!queue.isActive) void this.#drain(queue)
+  }
+
+  async #drain(queue: PartitionQueue): Promise<void> {
+    const { clock } = this.#means.client.world
+    queue.isActive = true
+    this.#activeQueues++
+    while (!queue.isEmpty) {
+      try {
+        await this.#attempt(queue)
+        if (queue.trouble !== undefined && !queue.isEmpty) {
+          await pause(clock, PAUSE_MS)
+          await this.#lookUp()
+        }
+      } catch (error) {
+        if (!(error instanceof Error)) throw error
+        queue.failed(error, false)
+        if (!queue.isEmpty) await pause(clock, PAUSE_MS)
+      }
+      queue.expire(clock.monotonicMs())
+    }
+    queue.isActive = false
+    this.#activeQueues--
+  }
+
+  async #attempt(queue: PartitionQueue): Promise<void> {
+    const { client, epochs, requests, retries } = this.#means
+    for (queue.identity ??= epochs.take(); queue.identity === undefined; ) {
+      await inTime(client, epochs.renew())
+      queue.identity = epochs.take()
+    }
+    const leader = this.#leaders[queue.partition]
+    if (leader === undefined) queue.giveUp(this.#noPartition())
+    else if (leader === -1) {
+      queue.failed(new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, 'it has no leader'), false)
+    } else {
+      const way = queue.trouble === undefined ? requests : retries
+      await new Promise<void>((done) => way.attempt(leader, queue, done))
+    }
+  }
+}
