@@ -88,15 +88,14 @@ export class BrokerConnection {
         waiting(new NetworkError('ETIMEDOUT', `${host}:${port} has not answered yet`))
       })
     const notice = silent()
-    const { socket, authenticate } = await dialWithin(
-      world,
-      openingMs(settings),
-      dial,
-      node,
-    ).finally(() => notice.cancel())
+    const {
+      socket,
+      authenticate,
+      softwareName = SOFTWARE_NAME,
+    } = await dialWithin(world, openingMs(settings), dial, node).finally(() => notice.cancel())
     const connection = new BrokerConnection(world, { host, port }, settings, silent, socket)
     try {
-      await connection.#introduce(authenticate)
+      await connection.#introduce(softwareName, authenticate)
       return connection
     } catch (error) {
       connection.close()
@@ -178,8 +177,11 @@ export class BrokerConnection {
     this.#drop(this.#error('ECANCELED', 'the connection was closed'))
   }
 
-  async #introduce(authenticate: Dialled['authenticate']): Promise<void> {
-    this.#apiVersions = await this.#requestVersions(clientCodecs.ApiVersions.newestVersion)
+  async #introduce(softwareName: string, authenticate: Dialled['authenticate']): Promise<void> {
+    this.#apiVersions = await this.#requestVersions(
+      softwareName,
+      clientCodecs.ApiVersions.newestVersion,
+    )
     if (authenticate === undefined) return
     const timeoutMs = openingMs(this.#settings)
     const send = {
@@ -198,9 +200,9 @@ export class BrokerConnection {
    * A broker that does not support the version responds in version 0 and lists the versions that it
    * does support (KIP-511).
    */
-  async #requestVersions(version: number): Promise<ApiVersionsResponse> {
+  async #requestVersions(softwareName: string, version: number): Promise<ApiVersionsResponse> {
     const request = {
-      clientSoftwareName: SOFTWARE_NAME,
+      clientSoftwareName: softwareName,
       clientSoftwareVersion: this.#settings.softwareVersion,
     }
     const response = await this.#send('ApiVersions', version, request, openingMs(this.#settings))
@@ -210,7 +212,7 @@ export class BrokerConnection {
     if (response.errorCode !== ErrorCode.UNSUPPORTED_VERSION || offered >= version) {
       throw new BrokerError(response.errorCode)
     }
-    return this.#requestVersions(offered)
+    return this.#requestVersions(softwareName, offered)
   }
 
   async #send<Name extends ApiName>(

@@ -15,6 +15,8 @@ export interface Dialled {
   readonly socket: Socket
   /** Undefined without SASL. Rejects with `KafkaError` if the broker refuses. */
   readonly authenticate: ((send: SaslRequests) => Promise<unknown>) | undefined
+  /** For ApiVersions (KIP-511). Default: ottla. */
+  readonly softwareName?: string
 }
 
 /** Connects to a node. Rejects with `NetworkError`. */

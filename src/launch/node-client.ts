@@ -17,6 +17,7 @@ import type { Clock, Env, Socket } from '../env/env.ts'
 import { readConfigFile } from '../env/node/config-file.ts'
 import { environmentVariables } from '../env/node/variables.ts'
 import { NodeLogin } from '../security/node-login.ts'
+import { SOFTWARE_OF_SERVICES } from '../security/principal.ts'
 import type { Service } from './table.ts'
 
 export interface LocalNode {
@@ -67,7 +68,7 @@ function dialAsNode({ clock, network, random }: ClientWorld, config: BrokerConfi
   return async ({ host, port }) => {
     const login = loginOf()
     const socket = await network.connect(host, port, await login?.tlsFor(host))
-    return { socket, authenticate: login?.authenticate }
+    return { socket, authenticate: login?.authenticate, softwareName: SOFTWARE_OF_SERVICES }
   }
 }
 

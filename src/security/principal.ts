@@ -18,6 +18,12 @@ export const ANONYMOUS: Principal = { type: 'User', name: 'ANONYMOUS' }
  */
 export const NODE: Principal = { type: 'Node', name: 'ottla' }
 
+/**
+ * How a service names its software to other nodes, where it has the login of its own node. Like
+ * `NODE` it has no quotas, since it charges those of its users.
+ */
+export const SOFTWARE_OF_SERVICES = 'ottla-service'
+
 export function user(name: string): Principal {
   return { type: 'User', name }
 }

@@ -9,7 +9,7 @@ import {
   Writer,
 } from '#protocol'
 import { assert, BrokenInvariant } from '../../base/assert.ts'
-import type { Principal } from '../../security/principal.ts'
+import { NODE, type Principal } from '../../security/principal.ts'
 import type { ApiTable } from '../api/api-row.ts'
 import type { BrokerContext, Caller, ControlReceiver } from '../api/request-context.ts'
 import { type ForwardedRequest, forwardFromWire } from '../controller/forwarded-request.ts'
@@ -50,7 +50,8 @@ export class ForwardedRequests implements ControlReceiver {
     const entry = this.#entryOf(forwarded)
     const request = read(entry, forwarded)
     const caller = new ForwardedCaller(forwarded)
-    const usage = this.#quotas.usageOf(forwarded.principal.name, clientId)
+    const { type, name } = forwarded.principal
+    const usage = type === NODE.type ? undefined : this.#quotas.usageOf(name, clientId)
     const context = {
       apiVersion,
       clientId,

@@ -2,6 +2,7 @@ import { ApiKey, type ApiName, type Requests } from '#protocol'
 import type { Clock, Timer } from '../../env/env.ts'
 import type { FrameMemory } from '../../wire/frame-memory.ts'
 import type { HeaderReader } from '../../wire/header-reader.ts'
+import { isOfService } from '../api/authorization/authorization.ts'
 import type { BrokerContext, HandlerResult, RequestContext } from '../api/request-context.ts'
 import type { ClientQuotas } from '../quota/client-quotas.ts'
 import type { Usage } from '../quota/usage.ts'
@@ -84,7 +85,8 @@ export class RequestDispatcher {
     }
     const caller = this.#client
     const usage = entry.nodesOnly ? undefined : quotas?.usageOf(caller.principal.name, clientId)
-    return { apiVersion, clientId, caller, broker: this.#host.context, usage }
+    const context = { apiVersion, clientId, caller, broker: this.#host.context, usage }
+    return usage !== undefined && isOfService(context) ? { ...context, usage: undefined } : context
   }
 
   /**

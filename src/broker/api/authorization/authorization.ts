@@ -1,6 +1,7 @@
 import { type ApiName, ErrorCode, type Requests, type ResponseDrafts, ZERO_UUID } from '#protocol'
 import { Operation, ResourceType } from '../../../security/acls/acl.ts'
 import type { Access } from '../../../security/acls/authorizer.ts'
+import { NODE } from '../../../security/principal.ts'
 import { type ApiRow, type ApiTable, withRows } from '../api-row.ts'
 import type { Handler, HandlerResult, RequestContext, ResponseOrNone } from '../request-context.ts'
 import { onResponse } from '../responses.ts'
@@ -34,6 +35,14 @@ export type Authorizations = { readonly [Name in ApiName]: Authorization<Name> |
 /** Returns the current permissions of the caller; undefined if everything is allowed. */
 export function accessOf({ broker, caller }: RequestContext): Access | undefined {
   return broker.authorizer?.accessOf(caller, broker.metadata.current.acls)
+}
+
+/** Reports whether a request comes from a service of this node or of another. */
+export function isOfService(context: RequestContext): boolean {
+  const { principal, claimsToBeService, mayBeNode } = context.caller
+  if (principal.type === NODE.type) return true
+  if (claimsToBeService !== true || mayBeNode !== true) return false
+  return accessOf(context)?.mayOnCluster(Operation.CLUSTER_ACTION) !== false
 }
 
 /**

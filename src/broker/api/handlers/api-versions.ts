@@ -6,6 +6,7 @@ import {
 } from '#protocol'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
+import { SOFTWARE_OF_SERVICES } from '../../../security/principal.ts'
 import { supportedFeatures } from '../../controller/features.ts'
 import { type ApiTable, enabledApis, servedFrom } from '../api-row.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
@@ -37,6 +38,7 @@ export function apiVersionsHandler(table: () => ApiTable): Handler<'ApiVersions'
       if (errorCode !== ErrorCode.NONE) return { errorCode, apiKeys: [] }
     }
     context.caller.apiVersionsVersion = context.apiVersion
+    if (request.clientSoftwareName === SOFTWARE_OF_SERVICES) context.caller.claimsToBeService = true
     const { config } = context.broker
     if (config.get('ottla.client.telemetry.enable')) {
       const { clientSoftwareName: name, clientSoftwareVersion: version } = request
