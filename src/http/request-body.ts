@@ -3,16 +3,27 @@ import { HttpError } from './http-error.ts'
 
 const MAX_BODY_BYTES = 1024 * 1024
 
-/** Resolves to the whole body. Rejects with `HttpError` if it is too large or incomplete. */
-export async function readBody(request: HttpRequest, maxBytes = MAX_BODY_BYTES): Promise<Buffer> {
+/**
+ * Resolves to the whole body. Rejects with `HttpError` if it is too large or incomplete. `arrived`
+ * is told the size so far, and may throw.
+ */
+export async function readBody(
+  request: HttpRequest,
+  maxBytes = MAX_BODY_BYTES,
+  arrived?: (bytes: number) => void,
+): Promise<Buffer> {
   const tooLarge = () => new HttpError(413, `a body has at most ${maxBytes} bytes`)
-  if (Number(request.header('content-length')) > maxBytes) throw tooLarge()
+  const announced = Number(request.header('content-length'))
+  if (announced > maxBytes) throw tooLarge()
   const chunks: Buffer[] = []
   let bytes = 0
   try {
     for await (const chunk of request.body) {
       bytes += chunk.length
       if (bytes > maxBytes) throw tooLarge()
+      arrived?.(bytes)
+      // Saves most requests a copy, and the wait for the end of the stream.
+      if (chunk.length === announced) return chunk
       chunks.push(chunk)
     }
   } catch (error) {

@@ -1,3 +1,4 @@
+import { groupBy } from '../base/group-by.ts'
 import { HttpError } from './http-error.ts'
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
@@ -21,24 +22,27 @@ interface Entry<Handler> {
 
 /** Finds the first route for a request. HEAD takes those of GET; a slash at the end is ignored. */
 export class Router<Handler> {
-  readonly #entries: readonly Entry<Handler>[]
+  /** By the number of segments. */
+  readonly #entries: ReadonlyMap<number, readonly Entry<Handler>[]>
 
   constructor(routes: readonly Route<Handler>[]) {
-    this.#entries = routes.map(([method, path, handler]) => ({
+    const entries = routes.map(([method, path, handler]) => ({
       method,
       segments: segmentsOf(path),
       handler,
     }))
+    this.#entries = groupBy(entries, ({ segments }) => segments.length)
   }
 
   /** Throws `HttpError` with 404, with 405, or with 400 if a parameter cannot be decoded. */
   match(method: string, path: string): Match<Handler> {
     const segments = segmentsOf(path)
-    const here = this.#entries.filter((entry) => fits(entry.segments, segments))
-    if (here.length === 0) throw new HttpError(404, `there is nothing at ${path}`)
+    const entries = this.#entries.get(segments.length) ?? []
     const wanted = method === 'HEAD' ? 'GET' : method
-    const entry = here.find((each) => each.method === wanted)
+    const entry = entries.find((each) => each.method === wanted && fits(each.segments, segments))
     if (entry === undefined) {
+      const here = entries.filter((each) => fits(each.segments, segments))
+      if (here.length === 0) throw new HttpError(404, `there is nothing at ${path}`)
       const allow = [...new Set(here.map((each) => each.method))].join(', ')
       throw new HttpError(405, `${method} is not allowed here`, { allow })
     }
@@ -55,15 +59,13 @@ function segmentsOf(path: string): readonly string[] {
 }
 
 function fits(patterns: readonly string[], segments: readonly string[]): boolean {
-  return (
-    patterns.length === segments.length &&
-    patterns.every((pattern, index) =>
-      pattern.startsWith(':') ? segments[index] !== '' : segments[index] === pattern,
-    )
+  return patterns.every((pattern, index) =>
+    pattern.startsWith(':') ? segments[index] !== '' : segments[index] === pattern,
   )
 }
 
 function decoded(segment: string): string {
+  if (!segment.includes('%')) return segment
   try {
     return decodeURIComponent(segment)
   } catch {

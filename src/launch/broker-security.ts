@@ -13,17 +13,20 @@ import {
 import { CertificatePrincipals } from '../security/certificate-principals.ts'
 import { ANONYMOUS, type Principal, user } from '../security/principal.ts'
 import { HttpLogin } from '../security/sasl/http-login.ts'
+import { RecentLogins } from '../security/sasl/recent-logins.ts'
 import type { Service } from './table.ts'
 
 /** Lends the security of a broker's listeners to its services. */
 export class BrokerSecurity {
   readonly #broker: () => Broker
   readonly #config: BrokerConfig
+  readonly #clock: Clock
   readonly #login: HttpLogin
 
   constructor(broker: () => Broker, config: BrokerConfig, clock: Clock, random: Random) {
     this.#broker = broker
     this.#config = config
+    this.#clock = clock
     this.#login = new HttpLogin(clock, random)
   }
 
@@ -66,9 +69,16 @@ export class BrokerSecurity {
       const principals = new CertificatePrincipals(this.#config, name)
       return async ({ certificate }) => principals.principalOf(certificate)
     }
+    const logins = new RecentLogins(this.#clock)
     return async (credentials) => {
-      const mechanisms = this.#broker().saslOf(name)
-      const userName = mechanisms && (await this.#login.userOf(credentials, mechanisms))
+      const broker = this.#broker()
+      const mechanisms = broker.saslOf(name)
+      if (mechanisms === undefined) return undefined
+      // Passwords and delegation tokens are in the metadata.
+      const sources = [mechanisms, broker.context.metadata.current]
+      const userName = await logins.userOf(credentials.authorization, sources, () =>
+        this.#login.userOf(credentials, mechanisms),
+      )
       return userName === undefined ? undefined : user(userName)
     }
   }

@@ -5,9 +5,10 @@ import { printedAddress } from './network.ts'
 export class NodeHttpRequest implements HttpRequest {
   readonly method: string
   readonly path: string
-  readonly query: URLSearchParams
   readonly certificate: Buffer | undefined
   readonly remoteAddress: string
+  readonly #search: string
+  #query: URLSearchParams | undefined
   readonly #incoming: IncomingMessage
   readonly #outgoing: ServerResponse
 
@@ -17,9 +18,7 @@ export class NodeHttpRequest implements HttpRequest {
     outgoing: ServerResponse,
     certificate: Buffer | undefined,
   ): NodeHttpRequest | undefined {
-    const { url = '/' } = incoming
-    // `//` is a path here, and to URL the beginning of a host.
-    const target = URL.parse(url.startsWith('/') ? `${BASE}${url}` : url, BASE)
+    const target = targetOf(incoming.url ?? '/')
     return target === null
       ? undefined
       : new NodeHttpRequest(incoming, outgoing, target, certificate)
@@ -28,16 +27,21 @@ export class NodeHttpRequest implements HttpRequest {
   private constructor(
     incoming: IncomingMessage,
     outgoing: ServerResponse,
-    target: URL,
+    target: Target,
     certificate: Buffer | undefined,
   ) {
     this.method = incoming.method ?? 'GET'
     this.path = target.pathname
-    this.query = target.searchParams
+    this.#search = target.search
     this.certificate = certificate
     this.remoteAddress = printedAddress(incoming.socket.remoteAddress)
     this.#incoming = incoming
     this.#outgoing = outgoing
+  }
+
+  get query(): URLSearchParams {
+    this.#query ??= new URLSearchParams(this.#search)
+    return this.#query
   }
 
   header(name: string): string | undefined {
@@ -51,7 +55,7 @@ export class NodeHttpRequest implements HttpRequest {
   }
 
   get body(): AsyncIterable<Buffer> {
-    return chunksOf(this.#incoming)
+    return new BodyChunks(this.#incoming)
   }
 
   onClose(run: () => void): void {
@@ -62,11 +66,48 @@ export class NodeHttpRequest implements HttpRequest {
 
 const BASE = 'http://localhost'
 
-async function* chunksOf(incoming: IncomingMessage): AsyncGenerator<Buffer> {
-  try {
-    // A reader that gives up still has a response to send.
-    yield* incoming.iterator({ destroyOnReturn: false })
-  } catch (error) {
-    throw new NetworkError('ECONNRESET', 'the request is incomplete', { cause: error })
+type Target = Pick<URL, 'pathname' | 'search'>
+
+/** What URL would leave as it is, and take many times as long for. */
+const PLAIN_TARGET = /^((?:\/[\w-][\w.-]*)+)(\?[!$-~]*)?$/
+
+function targetOf(url: string): Target | null {
+  const plain = PLAIN_TARGET.exec(url)
+  if (plain !== null) return { pathname: plain[1] ?? '', search: plain[2] ?? '' }
+  // `//` is a path here, and to URL the beginning of a host.
+  return URL.parse(url.startsWith('/') ? `${BASE}${url}` : url, BASE)
+}
+
+/**
+ * Node's own iterator costs as much as the rest of a small request. A reader that gives up leaves
+ * the stream open, since it still has a response to send.
+ */
+class BodyChunks implements AsyncIterableIterator<Buffer> {
+  readonly #incoming: IncomingMessage
+
+  constructor(incoming: IncomingMessage) {
+    this.#incoming = incoming
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  async next(): Promise<IteratorResult<Buffer, undefined>> {
+    const incoming = this.#incoming
+    for (;;) {
+      const value: Buffer | null = incoming.read()
+      if (value !== null) return { done: false, value }
+      if (incoming.complete && incoming.readableLength === 0)
+        return { done: true, value: undefined }
+      if (incoming.destroyed) throw new NetworkError('ECONNRESET', 'the request is incomplete')
+      await new Promise<void>((resolve) => {
+        const changed = () => {
+          incoming.off('readable', changed).off('close', changed)
+          resolve()
+        }
+        incoming.on('readable', changed).on('close', changed)
+      })
+    }
   }
 }

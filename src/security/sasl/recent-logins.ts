@@ -1,0 +1,45 @@
+import { createHash } from 'node:crypto'
+import type { Clock } from '../../env/env.ts'
+
+/** A token that expires is accepted for this much longer, at most. */
+const REMEMBERED_MS = 1_000
+const MAX_LOGINS = 10_000
+
+/**
+ * Remembers successful logins for a moment. HTTP has one in each request, and an exchange of SCRAM
+ * or the check of a signature costs more than all the rest.
+ */
+export class RecentLogins {
+  readonly #clock: Clock
+  /** By the hash of the credentials, which are not kept. */
+  #users = new Map<string, string>()
+  #sources: readonly object[] = []
+  #untilMs = 0
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /**
+   * Resolves to the result of `logIn`, or to an earlier one. That is void as soon as any of the
+   * `sources`, which decide who may log in, is another object.
+   */
+  async userOf(
+    credentials: string | undefined,
+    sources: readonly object[],
+    logIn: () => Promise<string | undefined>,
+  ): Promise<string | undefined> {
+    if (credentials === undefined) return logIn()
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs >= this.#untilMs || sources.some((each, at) => each !== this.#sources[at])) {
+      this.#users = new Map()
+      this.#sources = sources
+      this.#untilMs = nowMs + REMEMBERED_MS
+    }
+    const users = this.#users
+    const hash = createHash('sha256').update(credentials).digest('base64')
+    const user = users.get(hash) ?? (await logIn())
+    if (user !== undefined && users.size < MAX_LOGINS) users.set(hash, user)
+    return user
+  }
+}
