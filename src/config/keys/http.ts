@@ -14,6 +14,13 @@ export const httpKeys = {
     default: null,
     doc: 'Name of the listener whose address, TLS settings, users, ACLs and quotas the HTTP gateway shares. Unset: the first listener that is not reserved for other brokers.',
   },
+  'ottla.http.max.body.bytes': {
+    type: 'int',
+    default: 16 * 1024 * 1024,
+    min: 1,
+    max: 256 * 1024 * 1024,
+    doc: 'Largest body that POST /v1/topics/TOPIC/records accepts, before and after gzip is unpacked. Larger ones get 413. Each record must also fit max.message.bytes.',
+  },
   'ottla.http.max.subscribers': {
     type: 'int',
     default: 20_000,

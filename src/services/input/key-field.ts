@@ -1,3 +1,4 @@
+import { parsedJson } from '../registry/json.ts'
 import { InputError, shown } from './input-error.ts'
 import { bytesOfJson, membersOf } from './json-members.ts'
 
@@ -12,6 +13,11 @@ export function keyInField(json: string, path: string): KeyInField {
   const keyJson = fieldOf(json, path)
   // A table has no other way to say that a row has no key.
   return { key: keyJson === '""' ? null : bytesOfJson(keyJson), keyJson }
+}
+
+/** Returns a key as JSON, for a schema. Nobody writes one such as `alice` in quotes. */
+export function keyAsJson(text: string): string {
+  return /^\s*[[{"]/.test(text) && parsedJson(text) !== undefined ? text : JSON.stringify(text)
 }
 
 /** `customer.id` is the field of this name, or else `id` in the object `customer`. */

@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer'
 import { errorText } from '../../../base/error-text.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { keyAsJson } from '../../../services/input/key-field.ts'
 import { EncodingError, RecordEncoder } from '../../../services/registry/record-encoder.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import { isJson } from './input-format.ts'
 import type { InputRecord } from './input-records.ts'
 
 export interface SchemaChoice {
@@ -27,15 +27,10 @@ export async function schemaEncoding(
     const { key, keyJson, value, line } = record
     return {
       ...record,
-      key: key && keys ? keys(key, line, (text) => keyJson ?? asJson(text)) : key,
+      key: key && keys ? keys(key, line, (text) => keyJson ?? keyAsJson(text)) : key,
       value: value && values ? values(value, line, (text) => text) : value,
     }
   }
-}
-
-/** Nobody writes a key such as `alice` in quotes. */
-function asJson(text: string): string {
-  return /^\s*[[{"]/.test(text) && isJson(text) ? text : JSON.stringify(text)
 }
 
 type Encode = (bytes: Buffer, line: number, toJson: (text: string) => string) => Buffer

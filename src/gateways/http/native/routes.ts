@@ -1,6 +1,64 @@
-import type { Gateway, GatewayPart } from '../gateway.ts'
+import { once } from '../../../base/once.ts'
+import { version } from '../../../base/version.ts'
+import type { Handler } from '../../../http/http-port.ts'
+import { logIn } from '../../../http/listener-security.ts'
+import { response } from '../../../http/responses.ts'
+import { SchemaEncoder } from '../../../services/registry/schema-encoder.ts'
+import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
+import { completed, recordsOfBody } from './body-records.ts'
+import { openApiDocument } from './document.ts'
+import { checkMayPublish, publish } from './publish.ts'
+import { receipt } from './receipt.ts'
+import { NO_OPTIONS, recordOptionsOf } from './record-options.ts'
+import { RequestBodies } from './request-bodies.ts'
+import { encodedRecords } from './schema-records.ts'
+
+/** For a person who opens the address. It needs no login, and tells nothing of the cluster. */
+const FRONT_PAGE = {
+  name: 'Ottla HTTP gateway',
+  version,
+  openapi: 'GET /openapi.json',
+  topics: 'GET /topics',
+  publish: 'POST /v1/topics/TOPIC/records',
+  subscribe: 'GET /v1/topics/TOPIC/events?from=start',
+  webhooks: 'GET /v1/subscriptions',
+}
 
 /** Publishing, and the description of the gateway. */
-export function nativeRoutes(_gateway: Gateway): GatewayPart {
-  return { routes: [] }
+export function nativeRoutes(gateway: Gateway): GatewayPart {
+  const { config, startWorker } = gateway.context
+  const schemasTopic = config.get('ottla.schema.registry.topic')
+  const encoder = new SchemaEncoder(gateway.client, schemasTopic, startWorker)
+  const readable = (value: unknown) =>
+    response(200, 'application/json', `${JSON.stringify(value, null, 2)}\n`)
+  return {
+    routes: [
+      ['POST', '/v1/topics/:topic/records', postRecords(gateway, encoder)],
+      ['GET', '/', once(() => readable(FRONT_PAGE))],
+      ['GET', '/openapi.json', once(() => readable(openApiDocument()))],
+    ],
+    restored: () => encoder.forget(),
+    close: async () => encoder.close(),
+  }
+}
+
+function postRecords(gateway: Gateway, encoder: SchemaEncoder): Handler {
+  const maxBytes = gateway.context.config.get('ottla.http.max.body.bytes')
+  const bodies = new RequestBodies(maxBytes)
+  const { clock } = gateway.client.world
+  return async (request, { topic = '' }) => {
+    const user = await logIn(gateway.security, request, REALM)
+    checkMayPublish(user, topic)
+    const options = recordOptionsOf(request.query)
+    // In an object, so that it is not awaited: from here on, the publisher counts the memory.
+    const { publishing, placeOf } = await bodies.with(request, user, async (body) => {
+      let { records, placeOf } = await recordsOfBody(request, body, options, clock)
+      if (options !== NO_OPTIONS) records = completed(records, options, 4 * maxBytes)
+      if (options.keySchema !== undefined || options.valueSchema !== undefined) {
+        records = await encodedRecords(encoder, { request, user }, { records, placeOf }, options)
+      }
+      return { publishing: publish(gateway, user, topic, records), placeOf }
+    })
+    return receipt(topic, await publishing, placeOf)
+  }
 }

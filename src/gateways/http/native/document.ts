@@ -1,0 +1,62 @@
+import { version } from '../../../base/version.ts'
+import * as native from './openapi.ts'
+
+/** What the `openapi.ts` of each part of the gateway exports. */
+interface Description {
+  /** By path, then by method. */
+  readonly paths: Readonly<Record<string, Readonly<Record<string, unknown>>>>
+  readonly schemas: Readonly<Record<string, unknown>>
+}
+
+export const DESCRIPTIONS: readonly Description[] = [native]
+
+const ERROR = {
+  type: 'object',
+  required: ['error_code', 'message'],
+  properties: {
+    error_code: { type: 'integer', description: 'Its first three digits are the status.' },
+    message: { type: 'string' },
+  },
+}
+
+/** The guards and limits of the port, and the cluster, can refuse any request. */
+const OTHER_RESPONSES = {
+  description: 'An error.',
+  content: { 'application/json': { schema: { $ref: '#/components/schemas/Error' } } },
+}
+
+/** Describes all routes of the gateway, in OpenAPI 3.1. */
+export function openApiDocument(): object {
+  const paths: Record<string, Record<string, unknown>> = {}
+  for (const [path, item] of DESCRIPTIONS.flatMap((part) => Object.entries(part.paths))) {
+    const entries = Object.entries(item).map(([name, value]) => [name, withOtherResponses(value)])
+    paths[path] = { ...paths[path], ...Object.fromEntries(entries) }
+  }
+  const schemas = DESCRIPTIONS.flatMap((part) => Object.entries(part.schemas))
+  return {
+    openapi: '3.1.0',
+    info: {
+      title: 'Ottla HTTP gateway',
+      version,
+      description:
+        'Kafka topics over HTTP. The gateway has the TLS, users, ACLs and quotas of a listener.',
+    },
+    servers: [{ url: '/' }],
+    // The empty one is for listeners without SASL.
+    security: [{ basic: [] }, { bearer: [] }, {}],
+    paths,
+    components: {
+      securitySchemes: {
+        basic: { type: 'http', scheme: 'basic', description: 'A user of SASL PLAIN or SCRAM.' },
+        bearer: { type: 'http', scheme: 'bearer', description: 'A token of SASL OAUTHBEARER.' },
+      },
+      schemas: { Error: ERROR, ...Object.fromEntries(schemas) },
+    },
+  }
+}
+
+/** Returns what is not an operation as it is. */
+function withOtherResponses(member: unknown): unknown {
+  if (typeof member !== 'object' || member === null || !('responses' in member)) return member
+  return { ...member, responses: Object.assign({ default: OTHER_RESPONSES }, member.responses) }
+}

@@ -1,0 +1,56 @@
+import { HttpError } from '../../../http/http-error.ts'
+
+export interface MediaType {
+  /** In lower case and without parameters. Empty if the request has none. */
+  readonly name: string
+  readonly charset: string | undefined
+}
+
+export function mediaTypeOf(contentType = ''): MediaType {
+  const end = contentType.indexOf(';')
+  if (end < 0) return { name: contentType.trim().toLowerCase(), charset: undefined }
+  const charset = /;\s*charset\s*=\s*"?([^\s";]+)/i.exec(contentType)?.[1]?.toLowerCase()
+  return { name: contentType.slice(0, end).trim().toLowerCase(), charset }
+}
+
+/**
+ * Converts text to UTF-8 without a byte order mark. The mark, which files from Windows have, counts
+ * for more than the charset. Throws `HttpError`.
+ */
+export function inUtf8(bytes: Buffer, charset = 'utf-8'): Buffer {
+  if (bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf) return bytes.subarray(3)
+  const encoding = wideEncodingOf(bytes) ?? charset
+  if (encoding === 'utf-8') return bytes
+  const decoder = decoderOf(encoding)
+  try {
+    return Buffer.from(decoder.decode(bytes))
+  } catch {
+    throw new HttpError(400, `the body is not valid ${encoding.toUpperCase()}`)
+  }
+}
+
+/** JSON begins with a character of ASCII, which has a zero byte in UTF-16. */
+function wideEncodingOf(bytes: Buffer): string | undefined {
+  const [first, second] = [bytes[0], bytes[1]]
+  const isLittle = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0)
+  if (isLittle) return bytes[2] === 0 && bytes[3] === 0 ? 'utf-32' : 'utf-16le'
+  if (first === 0 && second === 0) return 'utf-32'
+  return (first === 0xfe && second === 0xff) || first === 0 ? 'utf-16be' : undefined
+}
+
+function decoderOf(encoding: string) {
+  try {
+    return new TextDecoder(encoding, { fatal: true })
+  } catch {
+    throw new HttpError(415, `the body is in the encoding ${encoding.toUpperCase()}; send UTF-8`)
+  }
+}
+
+/** Returns the first characters of what may be text, in UTF-8. */
+export function headOf(bytes: Buffer): Buffer {
+  const head = bytes.subarray(0, 1_024)
+  if (head[0] !== 0xef && wideEncodingOf(head) === undefined) return head
+  return Buffer.from(
+    head.toString('latin1').replace(/^\xef\xbb\xbf|^\0*\xfe\xff|^\xff\xfe|\0/g, ''),
+  )
+}

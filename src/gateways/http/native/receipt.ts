@@ -1,0 +1,49 @@
+import { getOrMake } from '../../../base/get-or-make.ts'
+import type { Published } from '../../../client/publisher.ts'
+import type { HttpResponse } from '../../../env/env.ts'
+import type { HttpError } from '../../../http/http-error.ts'
+import { errorBody } from '../errors.ts'
+import type { BodyRecords } from './json-body.ts'
+import { refusalOf } from './publish.ts'
+
+const HEADERS = { 'content-type': 'application/json' }
+
+/**
+ * Says of each record where it is stored, or why not. If any has failed, the response is also an
+ * error, with the highest status among them: 504, the only one that leaves a doubt, comes first.
+ */
+export function receipt(
+  topic: string,
+  outcomes: readonly Published[],
+  placeOf: BodyRecords['placeOf'],
+): HttpResponse {
+  const failures = new Map<Error, { refusal: HttpError; index: number; json: string }>()
+  let stored = 0
+  let list = ''
+  for (let index = 0; index < outcomes.length; index++) {
+    const outcome = outcomes[index]!
+    if (index > 0) list += ','
+    if (outcome instanceof Error) {
+      list += getOrMake(failures, outcome, () => {
+        const refusal = refusalOf(outcome)
+        return { refusal, index, json: JSON.stringify(errorBody(refusal)) }
+      }).json
+    } else {
+      stored++
+      list += `{"partition":${outcome.partition},"offset":${outcome.offset}}`
+    }
+  }
+  const members = `"topic":${JSON.stringify(topic)},"stored":${stored},"records":[${list}]`
+  if (failures.size === 0) return { status: 200, headers: HEADERS, body: `{${members}}` }
+  const { refusal, index } = [...failures.values()].reduce((worst, each) =>
+    each.refusal.status > worst.refusal.status ? each : worst,
+  )
+  const { error_code, message } = errorBody(refusal)
+  const count = `${outcomes.length - stored} of ${outcomes.length} records failed`
+  const summary = outcomes.length === 1 ? message : `${count}; ${placeOf(index)}: ${message}`
+  return {
+    status: refusal.status,
+    headers: { ...refusal.headers, ...HEADERS },
+    body: `{"error_code":${error_code},"message":${JSON.stringify(summary)},${members}}`,
+  }
+}

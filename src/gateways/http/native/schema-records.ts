@@ -1,0 +1,64 @@
+import { isUtf8 } from 'node:buffer'
+import type { HttpRequest } from '../../../env/env.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import { clientName, type EndUser } from '../../../http/listener-security.ts'
+import { Operation, ResourceType } from '../../../security/acls/acl.ts'
+import { keyAsJson } from '../../../services/input/key-field.ts'
+import { RegistryError } from '../../../services/registry/registry-error.ts'
+import { UnknownSchema } from '../../../services/registry/schema-cache.ts'
+import { type SchemaEncoder, UnfitValue } from '../../../services/registry/schema-encoder.ts'
+import { CodedError } from '../errors.ts'
+import type { BodyRecord, BodyRecords } from './json-body.ts'
+import type { RecordOptions, SchemaChoice } from './record-options.ts'
+
+/** Encodes keys and values by the schemas of the options. Null stays null. Rejects with `HttpError`. */
+export async function encodedRecords(
+  encoder: SchemaEncoder,
+  { request, user }: { readonly request: HttpRequest; readonly user: EndUser },
+  body: BodyRecords,
+  { keySchema, valueSchema }: RecordOptions,
+): Promise<readonly BodyRecord[]> {
+  if (!user.may(Operation.READ, ResourceType.TOPIC, encoder.schemasTopic)) {
+    const reason = `you may not use schemas; that takes READ on the topic ${encoder.schemasTopic}`
+    throw new CodedError(40301, reason)
+  }
+  const client = clientName(user, request)
+  const keys = keySchema && (await encodedParts(encoder, client, body, 'key', keySchema))
+  const values = valueSchema && (await encodedParts(encoder, client, body, 'value', valueSchema))
+  return body.records.map((record, index) => ({
+    ...record,
+    key: keys?.get(index) ?? record.key,
+    value: values?.get(index) ?? record.value,
+  }))
+}
+
+/** Resolves to the bytes by the index of their record. */
+async function encodedParts(
+  encoder: SchemaEncoder,
+  client: string,
+  { records, placeOf }: BodyRecords,
+  part: 'key' | 'value',
+  { subject, messageName }: SchemaChoice,
+): Promise<ReadonlyMap<number, Buffer | undefined>> {
+  const unfit = (index: number, cause: string) =>
+    new HttpError(422, `the ${part} in ${placeOf(index)} does not fit ${subject}: ${cause}`)
+  const indexes: number[] = []
+  const texts: string[] = []
+  for (const [index, { [part]: bytes, keyJson }] of records.entries()) {
+    if (bytes === null) continue
+    if (!isUtf8(bytes)) throw unfit(index, 'it is not text in the encoding UTF-8')
+    indexes.push(index)
+    texts.push(part === 'key' ? (keyJson ?? keyAsJson(bytes.toString())) : bytes.toString())
+  }
+  try {
+    const schema = await encoder.schemaOf({ subject })
+    const encoded = await encoder.encode(schema, texts, { client, messageName })
+    return new Map(indexes.map((index, at) => [index, encoded[at]]))
+  } catch (error) {
+    if (error instanceof UnfitValue) throw unfit(indexes[error.index] ?? 0, error.message)
+    if (error instanceof UnknownSchema) {
+      throw new CodedError(40408, `there is no schema under the subject ${subject}`)
+    }
+    throw error instanceof RegistryError ? new HttpError(error.status, error.message) : error
+  }
+}
