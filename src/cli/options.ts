@@ -58,6 +58,9 @@ export const serveOptions = {
     argument: 'NAME,…',
     doc: `also run these services, on their usual ports: ${SERVICES.map(({ name }) => name).join(', ')}`,
   },
+  write: {
+    doc: 'with --with console: let the console change the cluster',
+  },
   'log-level': {
     argument: 'LEVEL',
     doc: 'trace, debug, info, warn, error or silent (default: info)',

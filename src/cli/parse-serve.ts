@@ -44,7 +44,7 @@ export function parseServe(args: readonly string[], command = 'ottla serve'): Se
     join: parsed.all('join').map(nodeAddress),
     voter: parsed.has('voter'),
     configFiles: parsed.all('config'),
-    set: parsed.all('set'),
+    set: [...(parsed.has('write') ? ['ottla.console.write=true'] : []), ...parsed.all('set')],
     overrides: [],
     topics: parsed.all('topic').map(topicOf),
     services: serviceNames(parsed.all('with')),

@@ -132,6 +132,11 @@ export const brokerOnlyKeys = {
     default: null,
     doc: 'Name of the listener whose address, TLS settings, users, ACLs and quotas the web console shares. Unset: the first listener that is not reserved for other brokers.',
   },
+  'ottla.console.write': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether the web console may produce, reset offsets, and change and delete topics, with the ACLs of its user. Visitors from other machines must have logged in.',
+  },
   'ottla.http.allowed.origins': {
     type: 'list',
     default: [],

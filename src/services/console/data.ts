@@ -1,6 +1,14 @@
 // What the page receives from the server, as JSON. Both sides share this file, so it imports
 // nothing.
 
+export interface SessionData {
+  readonly pages: readonly { readonly name: string; readonly title: string }[]
+  /** Undefined without a login. */
+  readonly user?: string
+  /** Undefined if the visitor can make changes, as far as the ACLs allow. */
+  readonly whyReadOnly?: string
+}
+
 export interface ClusterData {
   readonly clusterId: string
   /** Number of partitions without a leader, and of partitions whose followers are behind. */
@@ -32,9 +40,27 @@ export interface TopicData {
   readonly records?: number
 }
 
+export interface TopicSize {
+  readonly name: string
+  readonly records: number | undefined
+  /** Of the leaders' logs. Undefined if the user may not describe the cluster. */
+  readonly bytes: number | undefined
+}
+
+export interface Point {
+  readonly timeMs: number
+  readonly value: number
+}
+
+export interface RateData {
+  /** Records per second, from each time to the next. */
+  readonly points: readonly Point[]
+}
+
 export interface TopicDetails {
   readonly name: string
   readonly topicId: string
+  readonly isInternal: boolean
   readonly partitions: readonly PartitionData[]
   readonly settings: readonly SettingData[]
 }
@@ -78,6 +104,12 @@ export interface RecordsData {
   readonly end: Cursor
 }
 
+export interface PositionData {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+}
+
 export interface RecordData {
   readonly partition: number
   readonly offset: number
@@ -88,6 +120,8 @@ export interface RecordData {
    * counts as open, because they wait for that one.
    */
   readonly transaction?: 'aborted' | 'open'
+  /** Of a dead letter: where its record was. */
+  readonly origin?: PositionData
   readonly key: FieldData | null
   readonly value: FieldData | null
   readonly headers: readonly { readonly name: string; readonly value: FieldData | null }[]
@@ -103,8 +137,43 @@ export interface FieldData {
   /** Size of the whole field. */
   readonly bytes: number
   readonly isBinary: boolean
+  /** Whether `text` is only the beginning. */
+  readonly isCut?: boolean
   /** Id in a schema registry, which precedes `text` in Confluent's wire format. */
   readonly schemaId?: number
+}
+
+export interface ExportSize {
+  /** How many it reads. A filter, compaction or transactions make the records fewer. */
+  readonly offsets: number
+}
+
+export interface RedriveStep {
+  /** The next step is that of `from=after:POSITION` and `until=END`. */
+  readonly position: Cursor
+  readonly end: Cursor
+  /** Number of offsets between them. */
+  readonly left: number
+}
+
+export interface RedrivePlan extends RedriveStep {
+  readonly topics: readonly { readonly name: string; readonly letters: number }[]
+}
+
+export interface RedriveResult extends RedriveStep {
+  readonly sent: number
+  readonly failed: readonly {
+    readonly partition: number
+    readonly offset: number
+    readonly reason: string
+  }[]
+}
+
+/** Where a reset would move a group, or a trim the start of a partition. */
+export interface OffsetChange extends PositionData {
+  /** Undefined if the group has not read the partition. */
+  readonly current: number | undefined
+  readonly endOffset: number
 }
 
 export interface GroupData {
@@ -114,6 +183,8 @@ export interface GroupData {
   /** Undefined if the user may not describe the group, and when there are very many groups. */
   readonly members?: number
   readonly lag?: number
+  /** Only among the groups of a topic. */
+  readonly lagSeconds?: number | undefined
 }
 
 export interface GroupDetails {
@@ -121,6 +192,10 @@ export interface GroupDetails {
   readonly state: string
   readonly assignor: string
   readonly coordinator: number
+  /** When it was looked at. */
+  readonly timeMs: number
+  /** The largest of its partitions. */
+  readonly lagSeconds: number | undefined
   readonly members: readonly MemberData[]
   readonly partitions: readonly ProgressData[]
 }
@@ -139,8 +214,53 @@ export interface ProgressData {
   /** Undefined without a leader. */
   readonly endOffset?: number
   readonly lag?: number
+  /** The age of the first record that is not committed. Undefined if it was not read. */
+  readonly lagSeconds: number | undefined
   /** The client ids of the members that read it. */
   readonly readBy: readonly string[]
+}
+
+export interface VersionData {
+  readonly version: number
+  readonly id: number
+  readonly schemaType: string
+}
+
+/** With its latest version. */
+export interface SubjectData extends VersionData {
+  readonly subject: string
+  readonly versions: number
+}
+
+export interface SubjectDetails {
+  readonly subject: string
+  /** In ascending order. */
+  readonly versions: readonly VersionData[]
+}
+
+export interface SchemaData extends VersionData {
+  readonly schema: string
+  readonly references: readonly {
+    readonly name: string
+    readonly subject: string
+    readonly version: number
+  }[]
+}
+
+export interface AclsData {
+  /** Whether the cluster has an authorizer. */
+  readonly isEnabled: boolean
+  readonly acls: readonly AclData[]
+}
+
+export interface AclData {
+  readonly principal: string
+  readonly host: string
+  readonly isAllowed: boolean
+  readonly operation: string
+  readonly resourceType: string
+  readonly resourceName: string
+  readonly isPrefix: boolean
 }
 
 /** The body of every response that is not a success. */

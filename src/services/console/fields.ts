@@ -1,8 +1,11 @@
 import type { ReceivedRecord } from '../../client/received-records.ts'
+import type { Decoded } from '../../client/record-json.ts'
 import type { FieldData, RecordData } from './data.ts'
+import { originOf } from './dead-letters.ts'
 
 /** Longer fields are cut, so that a page of large records stays small. */
 const MAX_TEXT_BYTES = 64 * 1024
+const DECODED_AT_ONCE = 1_000
 /** Confluent's wire format: a zero byte, the id of the schema, the data. */
 const MAGIC = 0
 const SCHEMA_ID_END = 5
@@ -14,10 +17,12 @@ export type ToJson = (bytes: Buffer) => Promise<string | undefined>
 
 export async function recordData(record: ReceivedRecord, toJson: ToJson): Promise<RecordData> {
   const { partition, offset, timestampMs, key, value, headers } = record
+  const origin = originOf(record)
   return {
     partition,
     offset,
     timestampMs,
+    ...(origin === undefined ? {} : { origin }),
     key: await fieldData(key, toJson),
     value: await fieldData(value, toJson),
     headers: await Promise.all(
@@ -29,17 +34,40 @@ export async function recordData(record: ReceivedRecord, toJson: ToJson): Promis
   }
 }
 
+/** Returns the JSON of the keys and values that have a schema. */
+export async function decodedAll(
+  records: readonly ReceivedRecord[],
+  toJson: ToJson,
+): Promise<ReadonlyMap<ReceivedRecord, Decoded>> {
+  const decoded = new Map<ReceivedRecord, Decoded>()
+  const jsonOf = (bytes: Buffer | null) => (mayHaveSchema(bytes) ? toJson(bytes) : undefined)
+  const typed = records.filter(({ key, value }) => mayHaveSchema(key) || mayHaveSchema(value))
+  for (let at = 0; at < typed.length; at += DECODED_AT_ONCE) {
+    const decoding = typed.slice(at, at + DECODED_AT_ONCE).map(async (record) => {
+      const [key, value] = await Promise.all([jsonOf(record.key), jsonOf(record.value)])
+      decoded.set(record, { key, value })
+    })
+    await Promise.all(decoding)
+  }
+  return decoded
+}
+
+function mayHaveSchema(bytes: Buffer | null): bytes is Buffer {
+  return bytes !== null && bytes.length > SCHEMA_ID_END && bytes[0] === MAGIC
+}
+
 async function fieldData(bytes: Buffer | null, toJson: ToJson): Promise<FieldData | null> {
   if (bytes === null) return null
-  const mayHaveSchema = bytes.length > SCHEMA_ID_END && bytes[0] === MAGIC
-  const json = mayHaveSchema ? await toJson(bytes) : undefined
+  const isTyped: boolean = mayHaveSchema(bytes)
+  const json = isTyped ? await toJson(bytes) : undefined
   const number = json === undefined ? numberIn(bytes) : undefined
-  const hasSchema = mayHaveSchema && number === undefined
+  const hasSchema = isTyped && number === undefined
   const content =
     json === undefined ? bytes.subarray(hasSchema ? SCHEMA_ID_END : 0) : Buffer.from(json)
   return {
     ...(textOf(content) ?? { text: number ?? dotted(content), isBinary: true }),
     ...(hasSchema ? { schemaId: bytes.readUInt32BE(1) } : {}),
+    ...(content.length > MAX_TEXT_BYTES ? { isCut: true } : {}),
     bytes: bytes.length,
   }
 }
@@ -60,7 +88,7 @@ function textOf(content: Buffer): { readonly text: string; readonly isBinary: fa
 }
 
 /** Control characters that texts do not have. */
-const CONTROL = /(?![\t\n\r])\p{Cc}/u
+export const CONTROL = /(?![\t\n\r])\p{Cc}/u
 
 function dotted(content: Buffer): string {
   return content

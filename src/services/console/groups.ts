@@ -1,40 +1,84 @@
-import { BrokerError } from '../../client/broker-error.ts'
+import { committedOffsets } from '../../client/committed-offsets.ts'
 import { describeAnyGroups } from '../../client/group-descriptions.ts'
-import { type GroupProgress, groupProgress } from '../../client/group-offsets.ts'
-import { listGroups } from '../../client/groups.ts'
-import type { KafkaClient } from '../../client/kafka-client.ts'
-import type { EndUser } from '../../http/listener-security.ts'
+import {
+  type GroupPartition,
+  type GroupProgress,
+  groupProgress,
+} from '../../client/group-offsets.ts'
+import { type GroupListing, listGroups } from '../../client/groups.ts'
+import { shareProgress } from '../../client/share-offsets.ts'
+import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
+import { eachInChunks } from '../../env/time-budget.ts'
+import { HttpError } from '../../http/http-error.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import type { GroupData, GroupDetails } from './data.ts'
+import { recordsAt } from './record-scan.ts'
+import { ifAllowed } from './refusals.ts'
+import { authorize, type ConsoleRequest } from './request.ts'
+import { chosenPartitions } from './topics.ts'
 
 /** Above this number, asking for the progress of every group would be a burden on the cluster. */
 const MAX_MEASURED_GROUPS = 200
+/** Of a cluster. Each is asked whether it reads a topic. */
+const MAX_ASKED_GROUPS = 5_000
+/** Of one view. The lag in seconds takes a fetch for each. */
+const MAX_TIMED_PARTITIONS = 200
 
-export async function groupsData(client: KafkaClient, user: EndUser): Promise<GroupData[]> {
-  const groups = (await listGroups(client)).filter(({ groupId }) =>
-    user.may(Operation.DESCRIBE, ResourceType.GROUP, groupId),
-  )
+export async function groupsData(request: ConsoleRequest): Promise<GroupData[]> {
+  const groups = await visibleGroups(request)
   const isMeasured = groups.length <= MAX_MEASURED_GROUPS
   return Promise.all(
     groups.map(async ({ groupId, type, state }) => {
-      const progress = isMeasured ? await progressIfAny(client, groupId, user) : undefined
+      const progress = isMeasured ? await ifAllowed(progressOf(request, groupId)) : undefined
       return { groupId, type, state, ...(progress === undefined ? {} : summaryOf(progress)) }
     }),
   )
 }
 
-export async function groupDetails(
-  client: KafkaClient,
-  groupId: string,
-  user: EndUser,
-): Promise<GroupDetails> {
-  const { group, partitions = [] } = (await progressOf(client, groupId, user)) ?? {}
+/** Returns the groups that read the topic, with their lag in it. */
+export async function groupsOfTopic(request: ConsoleRequest): Promise<GroupData[]> {
+  const { client, user, name } = request
+  authorize(user, 'DESCRIBE', 'TOPIC', name)
+  const [{ led }, all] = await Promise.all([chosenPartitions(client, name), visibleGroups(request)])
+  if (all.length > MAX_ASKED_GROUPS) {
+    throw new HttpError(400, `the groups of a topic are found among at most ${MAX_ASKED_GROUPS}`)
+  }
+  const reads = await eachInChunks(client.world.clock, all, (group) =>
+    ifAllowed(isReader(request, group, led)),
+  )
+  const groups = all.filter((_, index) => reads[index] === true)
+  const isMeasured = groups.length <= MAX_MEASURED_GROUPS
+  return Promise.all(
+    groups.map(async ({ groupId, type, state }) => {
+      const progress = isMeasured ? await ifAllowed(progressOf(request, groupId)) : undefined
+      if (progress === undefined) return { groupId, type, state }
+      const partitions = progress.partitions.filter(({ topic }) => topic === name)
+      const ages = await lagsInSeconds(request, partitions, MAX_TIMED_PARTITIONS / groups.length)
+      return {
+        groupId,
+        type,
+        state,
+        lagSeconds: largestOf(ages),
+        ...summaryOf({ ...progress, partitions }),
+      }
+    }),
+  )
+}
+
+export async function groupDetails(request: ConsoleRequest): Promise<GroupDetails> {
+  const { client, user, name: groupId } = request
+  authorize(user, 'DESCRIBE', 'GROUP', groupId)
+  const { group, partitions } = await progressOf(request, groupId)
+  const timeMs = client.world.clock.now()
+  const ages = await lagsInSeconds(request, partitions, MAX_TIMED_PARTITIONS)
   return {
     groupId,
-    state: group?.state ?? '',
-    assignor: group?.assignor ?? '',
-    coordinator: group?.coordinator.id ?? -1,
-    members: (group?.members ?? []).map(({ memberId, clientId, host, assignment }) => ({
+    state: group.state,
+    assignor: group.assignor,
+    coordinator: group.coordinator.id,
+    timeMs,
+    lagSeconds: largestOf(ages),
+    members: group.members.map(({ memberId, clientId, host, assignment }) => ({
       memberId,
       clientId,
       host: host.replace(/^\//, ''),
@@ -46,35 +90,82 @@ export async function groupDetails(
       ...(endOffset === undefined ? {} : { endOffset }),
       ...(committed === undefined ? {} : { committedOffset: committed.offset }),
       ...(lag === undefined ? {} : { lag }),
+      lagSeconds: ages.get(partitionKey({ topic, partition })),
       readBy: members.map(({ clientId }) => clientId),
     })),
   }
 }
 
-async function progressOf(
-  client: KafkaClient,
+/** Leaves out the topics that the user may not describe. */
+export async function progressOf(
+  { client, user }: ConsoleRequest,
   groupId: string,
-  user: EndUser,
-): Promise<GroupProgress | undefined> {
+): Promise<GroupProgress> {
   const [progress] = await groupProgress(client, await describeAnyGroups(client, [groupId]))
-  const partitions = progress?.partitions.filter(({ topic }) =>
+  if (progress === undefined) throw new HttpError(404, `there is no group ${groupId}`)
+  const partitions = progress.partitions.filter(({ topic }) =>
     user.may(Operation.DESCRIBE, ResourceType.TOPIC, topic),
   )
-  return progress && partitions && { ...progress, partitions }
+  return { ...progress, partitions }
 }
 
-/** Undefined for a group that is gone by now, or that the user may not describe. */
-async function progressIfAny(
-  client: KafkaClient,
-  groupId: string,
-  user: EndUser,
-): Promise<GroupProgress | undefined> {
-  try {
-    return await progressOf(client, groupId, user)
-  } catch (error) {
-    if (error instanceof BrokerError) return undefined
-    throw error
+async function visibleGroups({ client, user }: ConsoleRequest): Promise<GroupListing[]> {
+  return (await listGroups(client)).filter(({ groupId }) =>
+    user.may(Operation.DESCRIBE, ResourceType.GROUP, groupId),
+  )
+}
+
+async function isReader(
+  { client, name }: ConsoleRequest,
+  { groupId, protocolType, state }: GroupListing,
+  partitions: readonly TopicPartition[],
+): Promise<boolean> {
+  const hasTopic = (some: readonly TopicPartition[]) => some.some(({ topic }) => topic === name)
+  if (protocolType === 'share') return hasTopic(await shareProgress(client, groupId))
+  if (hasTopic(await committedOffsets(client, groupId, partitions))) return true
+  // Its members may not have committed yet. The workers of Kafka Connect have no partitions.
+  if (state === 'Empty' || !['consumer', 'streams'].includes(protocolType)) return false
+  const groups = await describeAnyGroups(client, [groupId])
+  return groups.some(({ members }) => members.some(({ assignment }) => hasTopic(assignment)))
+}
+
+/**
+ * Returns the age of the first record that a group has not committed, by partition. Of those with a
+ * lag it looks at the `maxCount` with the largest, if the user may read them.
+ */
+async function lagsInSeconds(
+  { client, user }: ConsoleRequest,
+  partitions: readonly GroupPartition[],
+  maxCount: number,
+): Promise<ReadonlyMap<string, number | undefined>> {
+  const ages = new Map<string, number | undefined>()
+  for (const each of partitions) {
+    if (each.lag !== undefined) ages.set(partitionKey(each), each.lag > 0 ? undefined : 0)
   }
+  const behind = partitions
+    .filter(({ topic, lag = 0 }) => lag > 0 && user.may(Operation.READ, ResourceType.TOPIC, topic))
+    .sort((one, other) => (other.lag ?? 0) - (one.lag ?? 0))
+    .slice(0, Math.ceil(maxCount))
+    .map(({ topic, partition, committed }) => ({
+      topic,
+      partition,
+      offset: committed?.offset ?? 0,
+    }))
+  const records = await ifAllowed(recordsAt(client, behind))
+  const nowMs = client.world.clock.now()
+  for (const [index, position] of records === undefined ? [] : behind.entries()) {
+    // Without a record, only the marker of a transaction is left.
+    const timestampMs = records?.[index]?.timestampMs ?? nowMs
+    if (timestampMs >= 0) ages.set(partitionKey(position), Math.max(0, nowMs - timestampMs) / 1_000)
+  }
+  return ages
+}
+
+/** Undefined if it would be 0 only because nothing is known of the partitions with a lag. */
+function largestOf(ages: ReadonlyMap<string, number | undefined>): number | undefined {
+  const all = [...ages.values()]
+  const largest = all.reduce<number>((most, age = 0) => Math.max(most, age), 0)
+  return largest === 0 && (all.length === 0 || all.includes(undefined)) ? undefined : largest
 }
 
 function summaryOf({ group, partitions }: GroupProgress) {

@@ -1,133 +1,125 @@
-import { ErrorCode } from '#protocol'
-import { BrokerError } from '../../client/broker-error.ts'
-import type { KafkaClient } from '../../client/kafka-client.ts'
-import { type HttpRequest, type HttpResponse, NetworkError } from '../../env/env.ts'
+import type { HttpRequest, HttpResponse, Logger } from '../../env/env.ts'
 import { HttpError } from '../../http/http-error.ts'
-import type { HttpApi } from '../../http/http-port.ts'
-import {
-  clientName,
-  type EndUser,
-  type ListenerSecurity,
-  logIn,
-} from '../../http/listener-security.ts'
-import { jsonResponse, response } from '../../http/responses.ts'
-import type { Route } from '../../http/router.ts'
-import { Operation, ResourceType } from '../../security/acls/acl.ts'
+import type { Handler, HttpApi } from '../../http/http-port.ts'
+import { clientName } from '../../http/listener-security.ts'
+import { readText } from '../../http/request-body.ts'
+import { jsonResponse, response, withHeaders } from '../../http/responses.ts'
+import type { PathParameters, Route } from '../../http/router.ts'
+import { ANONYMOUS, printPrincipal } from '../../security/principal.ts'
 import type { RecordDecoder } from '../registry/record-decoder.ts'
-import type { ProblemData } from './data.ts'
-import { groupDetails, groupsData } from './groups.ts'
-import { recordsData } from './records.ts'
-import { clusterData, topicDetails, topicsData } from './topics.ts'
+import type { SchemaEncoder } from '../registry/schema-encoder.ts'
+import { Body } from './body.ts'
+import type { ProblemData, SessionData } from './data.ts'
+import { PAGES } from './pages.ts'
+import { refusalFor } from './refusals.ts'
+import { type Action, type ConsoleRequest, Download, type View } from './request.ts'
+import type { Visitors } from './visitors.ts'
+import { isForeign } from './write-access.ts'
 
-interface ConsoleRequest {
-  readonly client: KafkaClient
+export interface ConsoleOptions {
+  /** A single HTML file. */
+  readonly page: string
+  readonly writes: boolean
+  readonly visitors: Visitors
   readonly decoder: RecordDecoder
-  /** Sees what a client with this login would. */
-  readonly user: EndUser
-  /** Tells the clients of the console apart. */
-  readonly asker: string
-  /** The name in the path; empty if there is none. */
-  readonly name: string
-  readonly query: URLSearchParams
+  readonly encoder: SchemaEncoder
+  readonly logger: Pick<Logger, 'info'>
 }
 
-type DataHandler = (request: ConsoleRequest) => Promise<unknown>
+/** A record of 1 MiB may take more as JSON. */
+const MAX_BODY_BYTES = 4 * 1024 * 1024
+const ONLY_READS = 'the console only reads'
+/** A page around the console could make its visitor click on anything. */
+const NO_FRAMES = { 'content-security-policy': "frame-ancestors 'none'", 'x-frame-options': 'DENY' }
 
-const REALM = 'ottla-console'
-/** Of the fields of a page. A record may have thousands of headers, and each a long text as JSON. */
-const MAX_DECODED = 500
-const { READ, DESCRIBE } = Operation
-const { TOPIC, GROUP } = ResourceType
+/** The routes that every console serves. */
+export const routes: readonly Route<View[1]>[] = PAGES.flatMap(({ views }) =>
+  views.map(([path, show]) => ['GET', `/api/${path}`, show] as const),
+)
 
-export const routes: readonly Route<DataHandler>[] = [
-  ['GET', '/api/cluster', ({ client, user }) => clusterData(client, user)],
-  ['GET', '/api/topics', ({ client, user }) => topicsData(client, user)],
-  [
-    'GET',
-    '/api/topics/:name',
-    ({ client, user, name }) => {
-      if (!user.may(DESCRIBE, TOPIC, name)) throw forbidden(`describe the topic ${name}`)
-      return topicDetails(client, name, user)
-    },
-  ],
-  ['GET', '/api/topics/:name/records', records],
-  ['GET', '/api/groups', ({ client, user }) => groupsData(client, user)],
-  [
-    'GET',
-    '/api/groups/:name',
-    ({ client, user, name }) => {
-      if (!user.may(DESCRIBE, GROUP, name)) throw forbidden(`describe the group ${name}`)
-      return groupDetails(client, name, user)
-    },
-  ],
-]
-
-/** Serves `page`, a single HTML file, and its data as JSON. Changes nothing in the cluster. */
-export function consoleApi(
-  client: KafkaClient,
-  security: ListenerSecurity,
-  page: string,
-  decoder: RecordDecoder,
-): HttpApi {
-  const respond = async (handle: DataHandler, request: HttpRequest, name: string) => {
-    const user = await logIn(security, request, REALM)
-    try {
-      const [{ query }, asker] = [request, clientName(user, request)]
-      return jsonResponse(200, await handle({ client, decoder, user, asker, name, query }))
-    } catch (error) {
-      if (error instanceof BrokerError) return problem(statusOf(error), error.message)
-      if (error instanceof NetworkError) return problem(503, error.message)
-      throw error
+/** Serves the page, and the routes of its table. */
+export function consoleApi(options: ConsoleOptions): HttpApi {
+  const { page, writes, visitors, decoder, encoder } = options
+  const requestOf = async (request: HttpRequest, parameters: PathParameters) => {
+    const visitor = await visitors.of(request)
+    const own = {
+      asker: clientName(visitor.user, request),
+      name: parameters['name'] ?? '',
+      query: request.query,
+      onClose: (run: () => void) => request.onClose(run),
     }
+    return { decoder, encoder, parameters, ...own, ...visitor } satisfies ConsoleRequest
   }
-  const showPage = async (request: HttpRequest) => {
-    await logIn(security, request, REALM)
-    return response(200, 'text/html; charset=utf-8', page)
-  }
+  const showing = (show: View[1]) =>
+    handlerOf(async (request, parameters) => show(await requestOf(request, parameters)))
+  const acting = (action: Action) =>
+    handlerOf(async (request, parameters) => {
+      if (!writes) throw new HttpError(405, ONLY_READS, { allow: 'GET' })
+      // Before the login, for which the browser would ask on behalf of that page.
+      if (isForeign(request))
+        throw new HttpError(403, 'only pages of the console may change things')
+      return run(action, request, await requestOf(request, parameters), options.logger)
+    })
+  const html = withHeaders(response(200, 'text/html; charset=utf-8', page), writes ? NO_FRAMES : {})
   return {
     name: 'the console',
     routes: [
-      ['GET', '/', showPage],
-      ...routes.map(([method, path, handle]): HttpApi['routes'][number] => [
-        method,
-        path,
-        (request, { name = '' }) => respond(handle, request, name),
-      ]),
+      ['GET', '/', showing(async () => new Download(html))],
+      ['GET', '/api/session', showing(async (request) => sessionData(request, writes))],
+      ...routes.map(([method, path, show]) => [method, path, showing(show)] as const),
+      ...PAGES.flatMap(({ actions = [] }) =>
+        actions.map((action) => [action[0], `/api/${action[1]}`, acting(action)] as const),
+      ),
     ],
-    errorResponse: ({ status, message }) =>
-      problem(status, status === 405 ? 'the console only reads' : message),
+    errorResponse: ({ status, message }) => {
+      const problem = status === 405 && !writes ? ONLY_READS : message
+      return jsonResponse(status, { problem } satisfies ProblemData)
+    },
   }
 }
 
-async function records(request: ConsoleRequest): Promise<unknown> {
-  const { client, decoder, user, asker, name, query } = request
-  if (!user.may(READ, TOPIC, name)) throw forbidden(`read the topic ${name}`)
-  let left = user.may(READ, TOPIC, decoder.schemasTopic) ? MAX_DECODED : 0
-  const data = await recordsData(client, name, query, async (bytes) =>
-    left-- > 0 ? decoder.toJson(bytes, { topic: name, client: asker }) : undefined,
-  )
-  const bytes = data.records.reduce((sum, { value }) => sum + (value?.bytes ?? 0), 0)
-  const quota = user.quota(client.settings.clientId)
-  if (quota === undefined || quota.fetched(bytes)) return data
-  const seconds = String(Math.ceil(quota.throttleMs / 1_000))
-  const reason = `your quota for reading is used up; try again in ${seconds} s`
-  throw new HttpError(429, reason, { 'retry-after': seconds })
+function handlerOf(handle: (...given: Parameters<Handler>) => Promise<unknown>): Handler {
+  return async (...given): Promise<HttpResponse> => {
+    try {
+      const result = await handle(...given)
+      return result instanceof Download ? result.response : jsonResponse(200, result ?? {})
+    } catch (error) {
+      throw refusalFor(error) ?? error
+    }
+  }
 }
 
-function forbidden(action: string): HttpError {
-  return new HttpError(403, `you may not ${action}`)
+/** Logs also what has failed, since a part of it may have been done. */
+async function run(
+  [, , what, act]: Action,
+  http: HttpRequest,
+  request: ConsoleRequest,
+  logger: ConsoleOptions['logger'],
+): Promise<unknown> {
+  const fields = { user: printPrincipal(request.user.principal), address: http.remoteAddress }
+  const note = (more: object) => void Object.assign(fields, more)
+  note(request.parameters)
+  try {
+    if (request.whyReadOnly !== undefined) throw new HttpError(403, request.whyReadOnly)
+    const body = Body.of(await readText(http, MAX_BODY_BYTES))
+    const result = await act({ body, note, ...request })
+    logger.info(fields, `console: ${what}`)
+    return result
+  } catch (error) {
+    logger.info(
+      { ...fields, status: refusalFor(error)?.status ?? 500 },
+      `console: failed to ${what}`,
+    )
+    throw error
+  }
 }
 
-const NOT_FOUND: ReadonlySet<number> = new Set([
-  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-  ErrorCode.INVALID_TOPIC_EXCEPTION,
-  ErrorCode.GROUP_ID_NOT_FOUND,
-])
-
-function statusOf({ code }: BrokerError): number {
-  return NOT_FOUND.has(code) ? 404 : 503
-}
-
-function problem(status: number, message: string): HttpResponse {
-  return jsonResponse(status, { problem: message } satisfies ProblemData)
+function sessionData({ user, whyReadOnly }: ConsoleRequest, writes: boolean): SessionData {
+  const { name } = user.principal
+  const reason = writes ? whyReadOnly : 'it was started without --write'
+  return {
+    pages: PAGES.map(({ name, title }) => ({ name, title })),
+    ...(name === ANONYMOUS.name ? {} : { user: name }),
+    ...(reason === undefined ? {} : { whyReadOnly: reason }),
+  }
 }

@@ -1,6 +1,8 @@
+import { pushAll } from '../../base/push-all.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { Reader } from '../../client/reader.ts'
 import type { ReceivedRecord, UnreadableBatch } from '../../client/received-records.ts'
+import type { Selection } from './record-search.ts'
 
 /** The offsets of a partition from `start` up to, but not including, `end`. */
 export interface OffsetRange {
@@ -15,7 +17,7 @@ export interface PageRequest {
   readonly ranges: readonly OffsetRange[]
   readonly direction: 'newest first' | 'oldest first'
   readonly limit: number
-  readonly matches: (record: ReceivedRecord) => boolean
+  readonly select: Selection
 }
 
 export interface RecordPage {
@@ -29,7 +31,8 @@ export interface RecordPage {
 
 /** After this time, a search returns what it has found. */
 const SEARCH_MS = 3_000
-const MAX_WINDOW = 20_000
+/** Of the windows of all partitions together, since the time is looked at between them. */
+const MAX_WINDOWS = 50_000
 /** When a window has more bytes in its values, the next one is not larger. */
 const WINDOW_BYTES = 256 * 1024
 /**
@@ -55,7 +58,7 @@ interface Strip {
  * and larger ones while few match.
  */
 export async function readPage(client: KafkaClient, request: PageRequest): Promise<RecordPage> {
-  const { topic, ranges, direction, limit, matches } = request
+  const { topic, ranges, direction, limit, select } = request
   const { clock } = client.world
   const isBackwards = direction === 'newest first'
   const endMs = clock.monotonicMs() + SEARCH_MS
@@ -74,14 +77,14 @@ export async function readPage(client: KafkaClient, request: PageRequest): Promi
     const unknown = strips.filter(({ range, found }) => found.length === 0 && !isEmpty(range))
     if (unknown.length > 0 && clock.monotonicMs() < endMs) {
       const windows = unknown.map((strip) => takeWindow(strip, size, isBackwards))
-      const read = await readRanges(client, topic, windows, matches, onUnreadable)
+      const read = await readRanges(client, topic, windows, select, onUnreadable)
       scanned += read.scanned
       for (const record of isBackwards ? read.matching.reverse() : read.matching) {
         byPartition.get(record.partition)?.found.push(record)
       }
       const isSparse = read.matching.length < windows.length
       const isSmall = read.bytes < WINDOW_BYTES * windows.length
-      if (isSparse && isSmall) size = Math.min(size * 4, MAX_WINDOW)
+      if (isSparse && isSmall) size = Math.min(size * 4, Math.ceil(MAX_WINDOWS / strips.length))
     } else {
       const next = nextOf(strips, isBackwards)?.found.shift()
       if (next === undefined) break
@@ -146,7 +149,7 @@ async function readRanges(
   client: KafkaClient,
   topic: string,
   ranges: readonly OffsetRange[],
-  matches: PageRequest['matches'],
+  select: Selection,
   onUnreadable: (batch: UnreadableBatch) => void,
 ): Promise<{ matching: ReceivedRecord[]; scanned: number; bytes: number }> {
   const ends = new Map(ranges.map(({ partition, end }) => [partition, end]))
@@ -164,12 +167,11 @@ async function readRanges(
   let scanned = 0
   let bytes = 0
   while (reader.undelivered.some(({ partition, offset }) => offset < endOf(partition))) {
-    for (const record of await reader.next(WAIT_MS)) {
-      if (record.offset >= endOf(record.partition)) continue
-      scanned++
-      bytes += record.value?.length ?? 0
-      if (matches(record)) matching.push(record)
-    }
+    const fetched = await reader.next(WAIT_MS)
+    const records = fetched.filter(({ partition, offset }) => offset < endOf(partition))
+    scanned += records.length
+    for (const { value } of records) bytes += value?.length ?? 0
+    pushAll(matching, await select(records))
   }
   return { matching, scanned, bytes }
 }

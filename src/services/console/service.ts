@@ -1,23 +1,25 @@
 import { openHttpPort } from '../../http/http-port.ts'
 import { allowedBy } from '../../http/origin-guard.ts'
 import { RecordDecoder } from '../registry/record-decoder.ts'
+import { SchemaEncoder } from '../registry/schema-encoder.ts'
 import type { StartService } from '../service.ts'
 import { listenerForUsers } from '../user-listener.ts'
 import { consoleApi } from './http-api.ts'
 import page from './page/index.html'
+import { Visitors } from './visitors.ts'
 
 /** A web page with the topics, records and groups of the cluster. */
 export const start: StartService = async (context) => {
-  const { env, config } = context
+  const { env, config, startWorker, isStandalone = false } = context
   const listener = config.get('ottla.console.listener') ?? listenerForUsers(config)
   const security = context.security(listener)
   const client = context.client('ottla-console')
-  const decoder = new RecordDecoder(
-    client,
-    config.get('ottla.schema.registry.topic'),
-    context.startWorker,
-  )
-  const api = consoleApi(client, security, page, decoder)
+  const schemasTopic = config.get('ottla.schema.registry.topic')
+  const writes = config.get('ottla.console.write')
+  const decoder = new RecordDecoder(client, schemasTopic, startWorker)
+  const encoder = new SchemaEncoder(client, schemasTopic, startWorker)
+  const visitors = new Visitors({ client, security, schemasTopic, writes, isStandalone })
+  const api = consoleApi({ page, writes, visitors, decoder, encoder, logger: env.logger })
   const { url, close } = await security.open((tls) =>
     openHttpPort(env, api, {
       host: security.host,
@@ -26,5 +28,14 @@ export const start: StartService = async (context) => {
       tls,
     }),
   )
-  return { url, close: () => close().finally(() => decoder.close()) }
+  return {
+    url,
+    restored: () => {
+      for (const part of [visitors, encoder]) part.forget()
+    },
+    close: () =>
+      close().finally(() => {
+        for (const part of [visitors, decoder, encoder]) part.close()
+      }),
+  }
 }

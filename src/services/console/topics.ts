@@ -1,16 +1,15 @@
 import type { MetadataResponse } from '#protocol'
-import { hostPort } from '../../base/host-port.ts'
-import { BrokerError } from '../../client/broker-error.ts'
-import { describeCluster } from '../../client/cluster-info.ts'
 import { ConfigSource, describeConfigs, ResourceType } from '../../client/configs.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import { type BrokerDirectories, describeLogDirs } from '../../client/log-dirs.ts'
-import { listOffsets, OffsetTime } from '../../client/offsets.ts'
 import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
 import { describeTopics } from '../../client/topics.ts'
+import { HttpError } from '../../http/http-error.ts'
 import type { EndUser } from '../../http/listener-security.ts'
-import { CLUSTER_NAME, Operation, ResourceType as Resource } from '../../security/acls/acl.ts'
-import type { ClusterData, TopicData, TopicDetails } from './data.ts'
+import { Operation, ResourceType as Resource } from '../../security/acls/acl.ts'
+import type { TopicData, TopicDetails, TopicSize } from './data.ts'
+import { ifAllowed } from './refusals.ts'
+import { authorize, type ConsoleRequest, numberIn } from './request.ts'
+import { bordersOf, bytesOf, type LedPartition } from './sizes.ts'
 
 type TopicMetadata = MetadataResponse['topics'][number]
 type PartitionMetadata = TopicMetadata['partitions'][number]
@@ -19,41 +18,17 @@ type PartitionMetadata = TopicMetadata['partitions'][number]
  * Above this number, asking for the offsets of every partition would be a burden on the cluster.
  */
 const MAX_COUNTED_PARTITIONS = 5_000
+const MAX_MEASURED_TOPICS = 200
 
-export async function clusterData(client: KafkaClient, user: EndUser): Promise<ClusterData> {
-  const [{ clusterId, controllerId, brokers }, { topics }, directories] = await Promise.all([
-    describeCluster(client),
-    client.metadata(undefined),
-    directoriesFor(client, user),
-  ])
-  const partitions = visibleTo(user, topics).flatMap((topic) => topic.partitions)
-  const bytes = new Map(directories.map((broker) => [broker.brokerId, bytesOn(broker)]))
-  return {
-    clusterId,
-    ...troublesOf(partitions),
-    brokers: brokers.map(({ id, host, port, rack }) => {
-      const size = bytes.get(id)
-      return {
-        id,
-        address: hostPort(host, port),
-        rack,
-        isController: id === controllerId,
-        leads: partitions.filter(({ leaderId }) => leaderId === id).length,
-        replicas: partitions.filter(({ replicaNodes }) => replicaNodes.includes(id)).length,
-        ...(size === undefined ? {} : { bytes: size }),
-      }
-    }),
-  }
-}
-
-export async function topicsData(client: KafkaClient, user: EndUser): Promise<TopicData[]> {
+/** `records=false` in the query leaves out their numbers. */
+export async function topicsData({ client, user, query }: ConsoleRequest): Promise<TopicData[]> {
   const metadata = await client.withRetries(() => client.metadata(undefined))
   const topics = visibleTo(user, metadata.topics)
-  const counts = await recordCounts(client, topics)
+  const counts = await recordCounts(client, query.get('records') === 'false' ? [] : ledIn(topics))
   return topics
     .map((topic) => {
       const name = topic.name ?? ''
-      const records = counts?.get(name)
+      const records = counts.get(name)
       return {
         name,
         isInternal: topic.isInternal,
@@ -66,35 +41,49 @@ export async function topicsData(client: KafkaClient, user: EndUser): Promise<To
     .sort((left, right) => (left.name < right.name ? -1 : 1))
 }
 
-export async function topicDetails(
-  client: KafkaClient,
-  name: string,
-  user: EndUser,
-): Promise<TopicDetails> {
+/** Measures those named by `topic` in the query: a long list asks only for the rows that it shows. */
+export async function topicSizes({ client, user, query }: ConsoleRequest): Promise<TopicSize[]> {
+  const names = [...new Set(query.getAll('topic'))]
+  if (names.length > MAX_MEASURED_TOPICS) {
+    throw new HttpError(400, `at most ${MAX_MEASURED_TOPICS} topics are measured at a time`)
+  }
+  const metadata = await client.withRetries(() => client.metadata(names))
+  const led = ledIn(visibleTo(user, metadata.topics))
+  const [counts, ofPartitions] = await Promise.all([
+    recordCounts(client, led),
+    bytesOf(client, user, led),
+  ])
+  const sizes = sumsByTopic(led, (key) => ofPartitions.get(key))
+  return names.map((name) => ({ name, records: counts.get(name), bytes: sizes.get(name) }))
+}
+
+export async function topicDetails({ client, user, name }: ConsoleRequest): Promise<TopicDetails> {
+  authorize(user, 'DESCRIBE', 'TOPIC', name)
   const [topic] = await describeTopics(client, [name])
-  const [[settings = []], directories] = await Promise.all([
+  const partitions = topic?.partitions ?? []
+  const led = partitions.flatMap(({ partition, leader }) =>
+    leader < 0 ? [] : [{ topic: name, partition, leader }],
+  )
+  const [[settings = []] = [], sizes, borders] = await Promise.all([
     user.may(Operation.DESCRIBE_CONFIGS, Resource.TOPIC, name)
       ? ifAllowed(describeConfigs(client, [{ type: ResourceType.topic, name }]))
-      : [],
-    directoriesFor(client, user),
+      : undefined,
+    bytesOf(client, user, led),
+    bordersOf(client, led),
   ])
-  const partitions = topic?.partitions ?? []
-  const led = partitions.filter(({ leader }) => leader >= 0)
-  const borders = await bordersOf(
-    client,
-    led.map(({ partition }) => ({ topic: name, partition })),
-  )
   return {
     name,
     topicId: topic?.topicId ?? '',
+    isInternal: topic?.isInternal ?? false,
     partitions: partitions.map(({ partition, leader, replicas, isr }) => {
-      const bytes = sizeOn(directories, leader, { topic: name, partition })
+      const key = partitionKey({ topic: name, partition })
+      const bytes = sizes.get(key)
       return {
         partition,
         leader,
         replicas,
         inSync: isr,
-        ...borders.get(partitionKey({ topic: name, partition })),
+        ...borders.get(key),
         ...(bytes === undefined ? {} : { bytes }),
       }
     }),
@@ -107,19 +96,39 @@ export async function topicDetails(
   }
 }
 
-function visibleTo(user: EndUser, topics: readonly TopicMetadata[]): readonly TopicMetadata[] {
+/** Returns the partitions that have a leader: all, or `only` that with this number. */
+export async function chosenPartitions(
+  client: KafkaClient,
+  topic: string,
+  only: string | null = null,
+): Promise<{ readonly led: readonly TopicPartition[]; readonly isWhole: boolean }> {
+  const [described] = await describeTopics(client, [topic])
+  const chosen = (described?.partitions ?? []).filter(
+    ({ partition }) => only === null || partition === numberIn(only),
+  )
+  if (chosen.length === 0) throw new HttpError(404, `${topic} has no partition ${only}`)
+  // A partition without a leader must not hide the others.
+  const led = chosen
+    .filter(({ leader }) => leader >= 0)
+    .map(({ partition }) => ({ topic, partition }))
+  if (led.length === 0) throw new HttpError(503, `${topic} has no leader at the moment`)
+  return { led, isWhole: led.length === chosen.length }
+}
+
+/** The same, for work that must not leave out a partition. */
+export async function allChosen(
+  ...choice: Parameters<typeof chosenPartitions>
+): Promise<readonly TopicPartition[]> {
+  const { led, isWhole } = await chosenPartitions(...choice)
+  if (isWhole) return led
+  throw new HttpError(503, `a partition of ${choice[1]} has no leader at the moment`)
+}
+
+export function visibleTo(user: EndUser, topics: readonly TopicMetadata[]): TopicMetadata[] {
   return topics.filter(({ name }) => user.may(Operation.DESCRIBE, Resource.TOPIC, name ?? ''))
 }
 
-async function directoriesFor(
-  client: KafkaClient,
-  user: EndUser,
-): Promise<readonly BrokerDirectories[]> {
-  const mayDescribe = user.may(Operation.DESCRIBE, Resource.CLUSTER, CLUSTER_NAME)
-  return mayDescribe ? ifAllowed(describeLogDirs(client)) : []
-}
-
-function troublesOf(partitions: readonly PartitionMetadata[]) {
+export function troublesOf(partitions: readonly PartitionMetadata[]) {
   return {
     leaderless: partitions.filter(({ leaderId }) => leaderId < 0).length,
     underReplicated: partitions.filter(
@@ -128,70 +137,37 @@ function troublesOf(partitions: readonly PartitionMetadata[]) {
   }
 }
 
-/** By topic. Undefined if there are too many partitions. */
+function ledIn(topics: readonly TopicMetadata[]): readonly LedPartition[] {
+  return topics.flatMap(({ name, partitions }) =>
+    partitions.flatMap(({ partitionIndex: partition, leaderId: leader }) =>
+      leader < 0 ? [] : [{ topic: name ?? '', partition, leader }],
+    ),
+  )
+}
+
+/** By topic. Empty if there are too many partitions. */
 async function recordCounts(
   client: KafkaClient,
-  topics: readonly TopicMetadata[],
-): Promise<ReadonlyMap<string, number> | undefined> {
-  const led = topics.flatMap(({ name, partitions }) =>
-    partitions
-      .filter(({ leaderId }) => leaderId >= 0)
-      .map(({ partitionIndex: partition }) => ({ topic: name ?? '', partition })),
-  )
-  if (led.length > MAX_COUNTED_PARTITIONS) return undefined
-  const borders = await bordersOf(client, led)
-  const counts = new Map<string, number>()
-  for (const each of led) {
-    const { startOffset = 0, endOffset = 0 } = borders.get(partitionKey(each)) ?? {}
-    counts.set(each.topic, (counts.get(each.topic) ?? 0) + endOffset - startOffset)
-  }
-  return counts
-}
-
-/** The first and the next offset of each partition. */
-export async function bordersOf(
-  client: KafkaClient,
   partitions: readonly TopicPartition[],
-): Promise<ReadonlyMap<string, { readonly startOffset: number; readonly endOffset: number }>> {
-  const at = (time: number) =>
-    listOffsets(
-      client,
-      partitions.map((each) => ({ ...each, time })),
-    )
-  const [starts, ends] = await Promise.all([at(OffsetTime.earliest), at(OffsetTime.latest)])
-  return new Map(
-    partitions.map((each, index) => [
-      partitionKey(each),
-      { startOffset: starts[index]?.offset ?? 0, endOffset: ends[index]?.offset ?? 0 },
-    ]),
+): Promise<ReadonlyMap<string, number>> {
+  const borders = await bordersOf(
+    client,
+    partitions.length > MAX_COUNTED_PARTITIONS ? [] : partitions,
   )
+  return sumsByTopic(partitions, (key) => {
+    const known = borders.get(key)
+    return known && known.endOffset - known.startOffset
+  })
 }
 
-/** Resolves to nothing if the cluster refuses, as it does to users without the permission. */
-async function ifAllowed<Each>(requested: Promise<readonly Each[]>): Promise<readonly Each[]> {
-  try {
-    return await requested
-  } catch (error) {
-    if (error instanceof BrokerError) return []
-    throw error
+function sumsByTopic(
+  partitions: readonly TopicPartition[],
+  amountOf: (partitionKey: string) => number | undefined,
+): ReadonlyMap<string, number> {
+  const sums = new Map<string, number>()
+  for (const each of partitions) {
+    const amount = amountOf(partitionKey(each))
+    if (amount !== undefined) sums.set(each.topic, (sums.get(each.topic) ?? 0) + amount)
   }
-}
-
-function bytesOn({ directories }: BrokerDirectories): number {
-  return directories
-    .flatMap(({ topics }) => topics.flatMap(({ partitions }) => partitions))
-    .reduce((sum, { partitionSize }) => sum + partitionSize, 0)
-}
-
-function sizeOn(
-  brokers: readonly BrokerDirectories[],
-  brokerId: number,
-  { topic, partition }: TopicPartition,
-): number | undefined {
-  const { directories = [] } = brokers.find((each) => each.brokerId === brokerId) ?? {}
-  const logs = directories
-    .flatMap(({ topics }) => topics)
-    .filter(({ name }) => name === topic)
-    .flatMap(({ partitions }) => partitions)
-  return logs.find(({ partitionIndex }) => partitionIndex === partition)?.partitionSize
+  return sums
 }

@@ -1,4 +1,6 @@
 import { errorText } from '../../../base/error-text.ts'
+import { escapeControls } from '../../../base/escape-controls.ts'
+import { dateAt } from '../../../env/node/date-at.ts'
 import type { Noun } from './command.ts'
 
 const DEFAULT_HOST = '127.0.0.1'
@@ -8,6 +10,7 @@ export const command: Noun = {
   examples: [
     ['ottla console', 'the cluster at localhost:9092'],
     ['ottla console -b kafka.example.com:9092 --port 8081', 'any other, also of Apache Kafka'],
+    ['ottla console --write', 'also produce, reset offsets and change topics'],
   ],
   commands: {
     '': {
@@ -17,27 +20,36 @@ export const command: Noun = {
       options: {
         port: { argument: 'PORT', doc: `port of the page, 0 for any (default: ${DEFAULT_PORT})` },
         host: { argument: 'HOST', doc: `address to listen on (default: ${DEFAULT_HOST})` },
+        write: { doc: 'allow changes; visitors from other machines log in to the cluster' },
         'allowed-hosts': {
           argument: 'NAME,…',
           doc: 'names of the page besides localhost, as behind a proxy',
         },
         'allowed-origins': { argument: 'URL,…', doc: 'other sites whose pages may read its data' },
       },
-      async run(client, options, { terminal, print }) {
+      async run(client, options, { terminal, print, world }) {
         const { startStandalone } = await import('../../../launch/service-host.ts')
         const server = await startStandalone('console', {
           host: options.one('host') ?? DEFAULT_HOST,
           port: options.number('port') ?? DEFAULT_PORT,
           client: client.settings,
-          settings: (['origins', 'hosts'] as const).map((kind) => ({
-            key: `ottla.http.allowed.${kind}`,
-            value: options.one(`allowed-${kind}`) ?? '',
-            source: `--allowed-${kind}`,
-          })),
+          settings: [
+            ...(['origins', 'hosts'] as const).map((kind) => ({
+              key: `ottla.http.allowed.${kind}`,
+              value: options.one(`allowed-${kind}`) ?? '',
+              source: `--allowed-${kind}`,
+            })),
+            { key: 'ottla.console.write', value: String(options.has('write')), source: '--write' },
+          ],
+          inform: (fields, message) => {
+            const time = dateAt(world.clock.now()).toISOString()
+            print(escapeControls(`${time} ${message} ${JSON.stringify(fields)}`))
+          },
           failed: (error) => terminal.complain(`ottla: unexpected failure: ${errorText(error)}\n`),
         })
         const [first] = client.settings.bootstrap
         print(`Console of ${first?.host}:${first?.port}: ${server.urls.console}`)
+        if (options.has('write')) print('It can change the cluster, and lists each change here.')
         print('Press Ctrl-C to stop.')
         await new Promise<void>((resolve) => terminal.onStop(resolve))
         await server.close()

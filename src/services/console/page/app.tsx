@@ -1,47 +1,90 @@
-import type { ComponentChildren } from 'preact'
-import { useEffect } from 'preact/hooks'
-import type { ClusterData } from '../data.ts'
-import { Brokers } from './brokers.tsx'
-import { Group } from './group.tsx'
-import { Groups } from './groups.tsx'
+import type { FunctionComponent } from 'preact'
+import { useEffect, useRef, useState } from 'preact/hooks'
+import type { ClusterData, SessionData } from '../data.ts'
+import { MayWrite } from './dialog.tsx'
 import { type Loaded, useView } from './loading.ts'
-import { placeOf, usePlace } from './place.ts'
-import { Topic } from './topic.tsx'
-import { Topics } from './topics.tsx'
+import { Notices } from './notices.tsx'
+import { type Place, placeOf, usePlace } from './place.ts'
 import { counted } from './words.ts'
 
-const SECTIONS = ['topics', 'groups', 'brokers'] as const
+type Page = FunctionComponent<Place>
+
+const FIRST_PAGE = 'topics'
+const SESSION_MS = 30_000
 
 export function App() {
-  const [section = 'topics', name, tab] = usePlace()
-  const cluster = useView('cluster')
+  const { parts, query } = usePlace()
+  const [name = FIRST_PAGE, ...rest] = parts
+  const { data: session } = useView<SessionData>('session', SESSION_MS)
+  const Page = usePage(name)
+  const title = rest[0] ?? session?.pages.find((page) => page.name === name)?.title ?? name
   useEffect(() => {
-    document.title = `${name ?? section} · ottla`
-  }, [name, section])
+    document.title = `${title} · ottla`
+  }, [title])
+  const main = useFocusAfter(parts.join('/'))
   return (
-    <>
+    <MayWrite.Provider value={session !== undefined && session.whyReadOnly === undefined}>
       <header>
         <a class="brand" href="#/">
           ottla
         </a>
         <nav aria-label="Cluster">
-          {SECTIONS.map((each) => (
-            <a href={placeOf(each)} aria-current={each === section ? 'page' : undefined}>
-              {each}
+          {session?.pages.map((page) => (
+            <a href={placeOf(page.name)} aria-current={page.name === name ? 'page' : undefined}>
+              {page.title}
             </a>
           ))}
         </nav>
-        <Health cluster={cluster} />
+        <div class="state">
+          {session?.user !== undefined && <span class="user">{session.user}</span>}
+          {session?.whyReadOnly !== undefined && <ReadOnly why={session.whyReadOnly} />}
+          <Health cluster={useView('cluster?sizes=false')} />
+        </div>
       </header>
-      <main>{contentOf(section, name, tab)}</main>
-    </>
+      <main ref={main} tabIndex={-1}>
+        {Page !== undefined && <Page parts={rest} query={query} />}
+      </main>
+      <Notices />
+    </MayWrite.Provider>
   )
 }
 
-function contentOf(section: string, name?: string, tab?: string): ComponentChildren {
-  if (section === 'groups') return name === undefined ? <Groups /> : <Group key={name} id={name} />
-  if (section === 'brokers') return <Brokers />
-  return name === undefined ? <Topics /> : <Topic key={name} name={name} tab={tab ?? 'records'} />
+/** Finds the file of a row in the table of pages. The bundle has all files of that folder. */
+function usePage(name: string): Page | undefined {
+  const [found, setFound] = useState<readonly [string, Page]>()
+  useEffect(() => {
+    const load = async (): Promise<{ readonly Page: Page }> => import(`./pages/${name}.tsx`)
+    load().then(
+      ({ Page }) => setFound([name, Page]),
+      () => setFound([name, () => <p class="empty">There is no page “{name}”.</p>]),
+    )
+  }, [name])
+  return found?.[0] === name ? found[1] : undefined
+}
+
+/** A link that was followed is gone, and the keyboard would begin at the top again. */
+function useFocusAfter(path: string) {
+  const target = useRef<HTMLElement>(null)
+  const previous = useRef(path)
+  useEffect(() => {
+    if (previous.current !== path && document.activeElement === document.body)
+      target.current?.focus()
+    previous.current = path
+  }, [path])
+  return target
+}
+
+function ReadOnly({ why }: { readonly why: string }) {
+  return (
+    <>
+      <button type="button" class="tag" popovertarget="why-read-only">
+        read-only
+      </button>
+      <p id="why-read-only" popover="auto">
+        This console changes nothing: {why}.
+      </p>
+    </>
+  )
 }
 
 function Health({ cluster: { data, problem } }: { readonly cluster: Loaded<ClusterData> }) {

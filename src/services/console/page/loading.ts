@@ -1,22 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import type {
-  ClusterData,
-  GroupData,
-  GroupDetails,
-  ProblemData,
-  RecordsData,
-  TopicData,
-  TopicDetails,
-} from '../data.ts'
-
-/** What the server has, by path. */
-interface Views {
-  cluster: ClusterData
-  topics: readonly TopicData[]
-  [topic: `topics/${string}`]: TopicDetails
-  groups: readonly GroupData[]
-  [group: `groups/${string}`]: GroupDetails
-}
+import type { ProblemData } from '../data.ts'
 
 export interface Loaded<Data> {
   /** The last data, also when a later request has failed. */
@@ -24,49 +7,87 @@ export interface Loaded<Data> {
   readonly problem?: string
 }
 
-const REFRESH_MS = 3_000
+/** The message is for the visitor. */
+export class Problem extends Error {}
 
-/** Loads a view now, and again every few seconds while somebody is looking. */
-export function useView<Path extends keyof Views & string>(path: Path): Loaded<Views[Path]> {
-  const [loaded, setLoaded] = useState<Loaded<Views[Path]>>({})
+const REFRESH_MS = 3_000
+/** A view that takes the cluster long is loaded less often. */
+const REST_FACTOR = 30
+const MAX_REST_MS = 30_000
+const changes = new EventTarget()
+
+/**
+ * Loads a view now, again every few seconds while somebody is looking, and after each change. The
+ * caller names the type that the path has in data.ts.
+ */
+export function useView<Data>(path: string | undefined, refreshMs = REFRESH_MS): Loaded<Data> {
+  const [loaded, setLoaded] = useState<Loaded<Data> & { readonly path?: string }>({})
   useEffect(() => {
-    const left = new AbortController()
+    if (path === undefined) return
+    let left = new AbortController()
     let timer = 0
-    const load = async () => {
-      if (!document.hidden) {
-        const answer = await get<Views[Path]>(path, left.signal)
-        if (left.signal.aborted) return
-        setLoaded(({ data }) => (data === undefined ? answer : { data, ...answer }))
-      }
-      timer = setTimeout(load, REFRESH_MS)
-    }
-    setLoaded({})
-    void load()
-    return () => {
+    const stop = () => {
       left.abort()
       clearTimeout(timer)
     }
-  }, [path])
-  return loaded
+    const load = async () => {
+      stop()
+      left = new AbortController()
+      const [{ signal }, startMs] = [left, performance.now()]
+      const answer = await get<Data>(path, signal)
+      if (signal.aborted) return
+      setLoaded(({ data, path: before }) =>
+        data === undefined || before !== path ? { path, ...answer } : { path, data, ...answer },
+      )
+      const restMs = answer.data === undefined ? 0 : (performance.now() - startMs) * REST_FACTOR
+      timer = setTimeout(loadIfSeen, Math.max(refreshMs, Math.min(restMs, MAX_REST_MS)))
+    }
+    const loadIfSeen = () => void (document.hidden || load())
+    void load()
+    changes.addEventListener('change', load)
+    document.addEventListener('visibilitychange', loadIfSeen)
+    return () => {
+      stop()
+      changes.removeEventListener('change', load)
+      document.removeEventListener('visibilitychange', loadIfSeen)
+    }
+  }, [path, refreshMs])
+  return loaded.path === path ? loaded : {}
 }
 
-export function recordsOf(
-  topic: string,
-  query: Readonly<Record<string, string>>,
-  signal: AbortSignal,
-): Promise<Loaded<RecordsData>> {
-  const path = `topics/${encodeURIComponent(topic)}/records?${new URLSearchParams(query)}`
-  return get(path, signal)
+export function get<Data>(path: string, signal: AbortSignal): Promise<Loaded<Data>> {
+  return request<Data>(path, { signal }).then(
+    (data) => ({ data }),
+    ({ message }: Error) => ({ problem: message }),
+  )
 }
 
-async function get<Data>(path: string, signal: AbortSignal): Promise<Loaded<Data>> {
+/** Makes a change, and has all views loaded again. Rejects with `Problem`. */
+export function change<Result>(path: string, body: object, method = 'POST'): Promise<Result> {
+  return send<Result>(path, body, method).finally(() => changes.dispatchEvent(new Event('change')))
+}
+
+/** Rejects with `Problem`. */
+export function send<Result>(path: string, body: object, method = 'POST'): Promise<Result> {
+  const headers = { 'content-type': 'application/json' }
+  return request(path, { method, headers, body: JSON.stringify(body) })
+}
+
+/** Rejects with `Problem`. */
+export async function request<Data>(path: string, options: RequestInit = {}): Promise<Data> {
+  let answer: [Response, unknown]
   try {
-    const response = await fetch(`api/${path}`, { signal })
-    // The types of the server's answers are those of data.ts, which it shares.
-    if (response.ok) return { data: (await response.json()) as Data }
-    const { problem } = (await response.json()) as ProblemData
-    return { problem }
+    // Without the login that the address of the page may have in it, which fetch refuses.
+    const response = await fetch(
+      new URL(`api/${path}`, location.origin + location.pathname),
+      options,
+    )
+    answer = [response, await response.json()]
   } catch {
-    return { problem: 'The console has ended. Start it again with: ottla console' }
+    const doubt = options.method === undefined ? '' : ' The change may have been made.'
+    throw new Problem(`The console does not answer. Is it still running?${doubt}`)
   }
+  // The types of the server's answers are those of data.ts, which it shares.
+  if (answer[0].ok) return answer[1] as Data
+  throw new Problem((answer[1] as ProblemData).problem)
 }

@@ -7,6 +7,8 @@ interface Column<Row> {
   readonly head: string
   readonly cell: (row: Row) => ComponentChildren
   readonly isNumber?: boolean
+  /** Has its head only for screen readers. */
+  readonly isPlain?: boolean
 }
 
 interface TableProps<Row> {
@@ -18,38 +20,69 @@ interface TableProps<Row> {
 }
 
 /** Thousands of rows would occupy the browser with every refresh. */
-const ROWS = 200
+const ROWS = 100
 
+/** Returns the rows of one page, and the buttons to turn it. Another `list` begins at the first. */
+export function usePaging<Row>(rows: readonly Row[], list = '') {
+  const [wanted, setWanted] = useState({ list, start: 0 })
+  const last = Math.max(0, Math.ceil(rows.length / ROWS) - 1) * ROWS
+  const start = wanted.list === list ? Math.min(wanted.start, last) : 0
+  const shown = rows.slice(start, start + ROWS)
+  const turn = (label: string, to: number) => (
+    <button
+      type="button"
+      aria-disabled={to < 0 || to > last}
+      onClick={() => to >= 0 && to <= last && setWanted({ list, start: to })}
+    >
+      {label}
+    </button>
+  )
+  const pager = last > 0 && (
+    <div class="pager">
+      {turn('Previous', start - ROWS)}
+      <span class="dim" aria-live="polite">
+        {count(start + 1)} to {count(start + shown.length)} of {count(rows.length)}
+      </span>
+      {turn('Next', start + ROWS)}
+    </div>
+  )
+  return { shown, pager }
+}
+
+/** In a narrow window each row is a card, whose title is its first cell. */
 export function Table<Row>({ rows, keyOf, columns, empty }: TableProps<Row>) {
-  const [limit, setLimit] = useState(ROWS)
+  const { shown, pager } = usePaging(rows)
   if (rows.length === 0) return <p class="empty">{empty}</p>
   return (
     <>
-      <div class="table">
+      <div class="table cards">
         <table>
           <thead>
             <tr>
-              {columns.map(({ head, isNumber }) => (
-                <th class={isNumber ? 'number' : undefined}>{head}</th>
+              {columns.map(({ head, isNumber, isPlain }) => (
+                <th class={isNumber ? 'number' : undefined}>
+                  {isPlain ? <span class="unseen">{head}</span> : head}
+                </th>
               ))}
             </tr>
           </thead>
           <tbody>
-            {rows.slice(0, limit).map((row) => (
+            {shown.map((row) => (
               <tr key={keyOf(row)}>
-                {columns.map(({ cell, isNumber }) => (
-                  <td class={isNumber ? 'number' : undefined}>{cell(row)}</td>
+                {columns.map(({ head, cell, isNumber, isPlain }) => (
+                  <td
+                    class={isNumber ? 'number' : undefined}
+                    data-head={isPlain ? undefined : head}
+                  >
+                    {cell(row)}
+                  </td>
                 ))}
               </tr>
             ))}
           </tbody>
         </table>
       </div>
-      {rows.length > limit && (
-        <button type="button" onClick={() => setLimit(limit + ROWS)}>
-          More ({count(rows.length - limit)} are not shown)
-        </button>
-      )}
+      {pager}
     </>
   )
 }
@@ -64,9 +97,35 @@ export function WhenLoaded<Data>({
 }) {
   return (
     <>
-      {problem !== undefined && <p class="problem">{problem}</p>}
+      <Trouble problem={problem} />
       {data !== undefined && children(data)}
+      {data === undefined && problem === undefined && <p class="empty late">Loading …</p>}
     </>
+  )
+}
+
+export function Trouble({ problem }: { readonly problem: string | undefined }) {
+  if (problem === undefined) return null
+  return (
+    <p class="problem" role="alert">
+      {problem}
+    </p>
+  )
+}
+
+/** The title of a page, with its buttons. */
+export function Heading({
+  title,
+  children,
+}: {
+  readonly title: ComponentChildren
+  readonly children?: ComponentChildren
+}) {
+  return (
+    <div class="heading">
+      <h1>{title}</h1>
+      <div class="buttons">{children}</div>
+    </div>
   )
 }
 

@@ -1,20 +1,22 @@
 import { useEffect, useState } from 'preact/hooks'
 
-/**
- * Returns the parts of the address behind the hash: `#/topics/orders` is `['topics', 'orders']`.
- */
-export function usePlace(): readonly string[] {
+/** The address behind the hash: `#/topics/orders?search=a` has the parts `topics` and `orders`. */
+export interface Place {
+  readonly parts: readonly string[]
+  readonly query: URLSearchParams
+}
+
+export function usePlace(): Place {
   const [hash, setHash] = useState(location.hash)
   useEffect(() => {
     const changed = () => setHash(location.hash)
     addEventListener('hashchange', changed)
+    changed()
     return () => removeEventListener('hashchange', changed)
   }, [])
-  return hash
-    .replace(/^#?\//, '')
-    .split('/')
-    .filter((part) => part !== '')
-    .map(decoded)
+  const [, path = '', query = ''] = /^#?([^?]*)\??(.*)$/.exec(hash) ?? []
+  const parts = path.split('/').filter((part) => part !== '')
+  return { parts: parts.map(decoded), query: new URLSearchParams(query) }
 }
 
 /** Returns the part as it is if somebody has typed it wrongly. */
@@ -26,6 +28,30 @@ function decoded(part: string): string {
   }
 }
 
-export function placeOf(...parts: readonly string[]): string {
-  return `#/${parts.map(encodeURIComponent).join('/')}`
+export function pathOf(...parts: readonly (string | number)[]): string {
+  return parts.map(encodeURIComponent).join('/')
+}
+
+export function placeOf(...parts: readonly (string | number)[]): string {
+  return `#/${pathOf(...parts)}`
+}
+
+/** Returns a copy with other values. An empty text removes a parameter. */
+export function changed(
+  query: URLSearchParams,
+  changes: Readonly<Record<string, string>>,
+): URLSearchParams {
+  const copy = new URLSearchParams(query)
+  for (const [name, value] of Object.entries(changes)) {
+    if (value === '') copy.delete(name)
+    else copy.set(name, value)
+  }
+  return copy
+}
+
+/** Puts the query into the address. What is typed letter by letter takes no place in the history. */
+export function ask(query: URLSearchParams, how: 'pushState' | 'replaceState' = 'pushState'): void {
+  const [path] = location.hash.split('?')
+  history[how](null, '', `${path || '#/'}${query.size === 0 ? '' : `?${query}`}`)
+  dispatchEvent(new Event('hashchange'))
 }

@@ -33,3 +33,35 @@ export function time(ms: number): string {
   const local = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000)
   return local.toISOString().replace('T', ' ').replace('Z', '')
 }
+
+/** `2026-12-24T18:00:00`, for a field that takes a time. */
+export function localTime(ms: number): string {
+  return time(ms).slice(0, 19).replace(' ', 'T')
+}
+
+const amounts = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 })
+
+/** `0.25`, `1.23K` */
+export function amount(value: number): string {
+  return amounts.format(value)
+}
+
+/** `4.2 s`, `3 min 20 s`, `2 d 5 h` */
+export function duration(seconds: number | undefined): string {
+  if (seconds === undefined) return '–'
+  if (seconds < 59.5) return `${Number(seconds.toFixed(seconds < 10 ? 1 : 0))} s`
+  const whole = Math.round(seconds)
+  const parts = [
+    [Math.floor(whole / 86_400), 'd'],
+    [Math.floor(whole / 3_600) % 24, 'h'],
+    [Math.floor(whole / 60) % 60, 'min'],
+    [whole % 60, 's'],
+  ] as const
+  const first = parts.findIndex(([value]) => value > 0)
+  const shown = parts.slice(first, first + 2).filter(([value]) => value > 0)
+  return shown.map(([value, unit]) => `${count(value)} ${unit}`).join(' ')
+}
+
+export function sumOf<Each>(all: readonly Each[], of: (each: Each) => number | undefined): number {
+  return all.reduce((sum, each) => sum + (of(each) ?? 0), 0)
+}

@@ -30,7 +30,10 @@ import type {
   TopicDetails,
 } from '../../../../src/services/console/data.ts'
 import { consoleApi } from '../../../../src/services/console/http-api.ts'
+import { PAGES } from '../../../../src/services/console/pages.ts'
+import { Visitors } from '../../../../src/services/console/visitors.ts'
 import { RecordDecoder } from '../../../../src/services/registry/record-decoder.ts'
+import { SchemaEncoder } from '../../../../src/services/registry/schema-encoder.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { connected } from '../../../connected.ts'
 import { startTestBroker } from '../../../start-broker.ts'
@@ -65,7 +68,15 @@ afterAll(async () => {
 function open(of: KafkaClient): Promise<HttpPort> {
   const host = '127.0.0.1'
   const logger = { ...quietLogger, error: (fields: object) => failures.push(fields) }
-  const api = consoleApi(of, withoutSecurity(host), '<p>page</p>', new RecordDecoder(of))
+  const [decoder, encoder] = [new RecordDecoder(of), new SchemaEncoder(of)]
+  const visitors = new Visitors({
+    client: of,
+    security: withoutSecurity(host),
+    schemasTopic: decoder.schemasTopic,
+    writes: false,
+    isStandalone: true,
+  })
+  const api = consoleApi({ page: '<p>page</p>', writes: false, visitors, decoder, encoder, logger })
   return openHttpPort({ http: nodeHttp, logger }, api, {
     host,
     port: 0,
@@ -324,6 +335,14 @@ describe('the console', () => {
     ])
     expect(await send('/api/nothing')).toEqual([404, 'there is nothing at /api/nothing'])
     expect(await send('/api/topics', { method: 'POST' })).toEqual([405, 'the console only reads'])
+  })
+
+  it('refuses every action, and says that it is read-only', async () => {
+    for (const [method, path] of PAGES.flatMap(({ actions = [] }) => actions)) {
+      const response = await fetch(`${server.url}/api/${path.replace(/:\w+/g, 'odd')}`, { method })
+      expect([path, response.status]).toEqual([path, 405])
+    }
+    expect(await view('session')).toMatchObject({ whyReadOnly: 'it was started without --write' })
   })
 
   it('serves its page, but not under the name of a stranger', async () => {

@@ -1,14 +1,7 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
-import type { Cursor, RecordData, RecordsData } from '../data.ts'
-import { recordsOf } from './loading.ts'
-
-/** The parameters of the server's `records`, except `from` for later pages. */
-export interface Question {
-  /** `newest`, `oldest`, `offset:N` or `time:MS`. */
-  readonly from: string
-  readonly partition: string
-  readonly search: string
-}
+import type { Cursor, RecordData, RecordsData } from '../../data.ts'
+import { get } from '../loading.ts'
+import { changed, pathOf } from '../place.ts'
 
 export interface Reading {
   readonly records: readonly RecordData[]
@@ -35,9 +28,10 @@ const MOST_REPEATED = 25
  */
 export function useRecords(
   topic: string,
-  { from, partition, search }: Question,
+  query: URLSearchParams,
   follows: boolean,
 ): Reading & { readonly isReading: boolean; readonly readOn: () => void } {
+  const [question, from] = [String(query), query.get('from') ?? 'newest']
   const [reading, setReading] = useState<Reading>(NOTHING)
   /** Where to read next; undefined while nothing is to be read. */
   const [wanted, setWanted] = useState<string | undefined>(from)
@@ -47,13 +41,10 @@ export function useRecords(
   shown.current = reading.records
   const read = useCallback(
     (at: string, signal: AbortSignal) => {
-      const filter = {
-        ...(partition === '' ? {} : { partition }),
-        ...(search === '' ? {} : { search }),
-      }
-      return recordsOf(topic, { from: at, ...filter }, signal)
+      const asked = changed(new URLSearchParams(question), { from: at })
+      return get<RecordsData>(`${pathOf('topics', topic, 'records')}?${asked}`, signal)
     },
-    [topic, partition, search],
+    [topic, question],
   )
 
   useEffect(() => {

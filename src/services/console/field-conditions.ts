@@ -1,0 +1,141 @@
+import type { ReceivedRecord } from '../../client/received-records.ts'
+import type { Decoded } from '../../client/record-json.ts'
+import { HttpError } from '../../http/http-error.ts'
+import {
+  type ExactJson,
+  exactText,
+  isExactObject,
+  isList,
+  MAX_NUMBER_LENGTH,
+  member,
+  parseExactJson,
+} from '../registry/formats/exact-json.ts'
+
+export type Condition = (fields: RecordFields) => boolean
+
+type Part = 'key' | 'value'
+/** A field may occur several times: in the elements of a list, or as headers of one name. */
+type Test = (found: readonly string[], wanted: string) => boolean
+
+const ordered =
+  (isWanted: (order: number) => boolean): Test =>
+  (found, wanted) =>
+    found.some((text) => isWanted(compare(text, wanted)))
+const equals = ordered((order) => order === 0)
+
+const TESTS: ReadonlyMap<string, Test> = new Map<string, Test>([
+  ['eq', equals],
+  ['ne', (found, wanted) => !equals(found, wanted)],
+  ['gt', ordered((order) => order > 0)],
+  ['ge', ordered((order) => order >= 0)],
+  ['lt', ordered((order) => order < 0)],
+  ['le', ordered((order) => order <= 0)],
+  [
+    'has',
+    (found, wanted) => found.some((text) => text.toLowerCase().includes(wanted.toLowerCase())),
+  ],
+  ['set', (found) => found.length > 0],
+  ['unset', (found) => found.length === 0],
+])
+
+const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$/
+const INTEGER = /^-?\d+$/
+const MAX_FIELD_LENGTH = 1_000
+
+/**
+ * `field` is `key`, `value`, `headers.NAME`, or a path into the JSON of one of the first two, such as
+ * `value.items.0.sku`. `value.` may be left out. Throws `HttpError`.
+ */
+export function conditionOf(field: string, operator: string, wanted: string): Condition {
+  const test = TESTS.get(operator)
+  if (test === undefined) {
+    throw new HttpError(400, `"${operator}" is none of ${[...TESTS.keys()].join(', ')}`)
+  }
+  if (field === '' || field.length > MAX_FIELD_LENGTH) {
+    throw new HttpError(400, `the name of a field has 1 to ${MAX_FIELD_LENGTH} characters`)
+  }
+  const [, header] = /^headers\.(.+)$/s.exec(field) ?? []
+  if (header !== undefined) return (fields) => test(fields.headers(header), wanted)
+  const [, part = 'value', path = ''] = /^(key|value)(?:\.(.+))?$/s.exec(field) ?? [
+    '',
+    'value',
+    field,
+  ]
+  return (fields) => test(fields.at(part === 'key' ? 'key' : 'value', path), wanted)
+}
+
+/** The texts in a record. Its JSON is parsed once, when a condition needs it. */
+export class RecordFields {
+  readonly #record: ReceivedRecord
+  readonly #decoded: Decoded
+  readonly #json: { [Name in Part]?: ExactJson } = {}
+
+  constructor(record: ReceivedRecord, decoded: Decoded = {}) {
+    this.#record = record
+    this.#decoded = decoded
+  }
+
+  /** `wanted` is in lower case. */
+  contains(wanted: string): boolean {
+    const has = (text: string | undefined) => text?.toLowerCase().includes(wanted) === true
+    return (
+      has(this.#text('value')) ||
+      has(this.#text('key')) ||
+      this.#record.headers.some(({ value }) => has(value?.toString()))
+    )
+  }
+
+  headers(name: string): readonly string[] {
+    return this.#record.headers.flatMap(({ key, value }) =>
+      key === name && value !== null ? [value.toString()] : [],
+    )
+  }
+
+  /** Null counts as missing. */
+  at(part: Part, path: string): readonly string[] {
+    if (path === '' && this.#decoded[part] === undefined) {
+      const text = this.#text(part)
+      return text === undefined ? [] : [text]
+    }
+    if (this.#json[part] === undefined) this.#json[part] = jsonIn(this.#text(part))
+    return textsAt(this.#json[part], path)
+  }
+
+  #text(part: Part): string | undefined {
+    return this.#decoded[part] ?? this.#record[part]?.toString()
+  }
+}
+
+function jsonIn(text: string | undefined): ExactJson {
+  // Saves other texts the cost of an exception.
+  if (text === undefined || !/^\s*[[{"\d-]/.test(text)) return null
+  try {
+    return parseExactJson(text)
+  } catch (error) {
+    if (error instanceof SyntaxError) return null
+    throw error
+  }
+}
+
+/** A name may have dots in it. A list without an index stands for each of its elements. */
+function textsAt(json: ExactJson | undefined, path: string): readonly string[] {
+  if (json === undefined || json === null) return []
+  const [, first = '', rest = ''] = /^([^.]*)\.?(.*)$/s.exec(path) ?? []
+  if (isList(json)) {
+    if (/^\d+$/.test(first)) return textsAt(json[Number(first)], rest)
+    return json.flatMap((each) => textsAt(each, path))
+  }
+  if (path === '') return [typeof json === 'string' ? json : exactText(json)]
+  if (!isExactObject(json)) return []
+  const whole = member(json, path)
+  return whole === undefined ? textsAt(member(json, first), rest) : textsAt(whole, '')
+}
+
+/** Compares numbers as numbers, whole ones with all digits; a number and a text give NaN. */
+function compare(text: string, wanted: string): number {
+  const isNumber = (each: string) => each.length <= MAX_NUMBER_LENGTH && NUMBER.test(each)
+  if (!isNumber(wanted)) return text === wanted ? 0 : text < wanted ? -1 : 1
+  if (!isNumber(text)) return Number.NaN
+  const isWhole = INTEGER.test(text) && INTEGER.test(wanted)
+  return isWhole ? Number(BigInt(text) - BigInt(wanted)) : Number(text) - Number(wanted)
+}

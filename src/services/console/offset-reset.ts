@@ -1,0 +1,68 @@
+import { commitOffsets } from '../../client/committed-offsets.ts'
+import { type Destination, plannedOffsets } from '../../client/group-offsets.ts'
+import { moveShareGroup } from '../../client/share-offsets.ts'
+import { partitionKey } from '../../client/topic-partition.ts'
+import { HttpError } from '../../http/http-error.ts'
+import type { OffsetChange } from './data.ts'
+import { progressOf } from './groups.ts'
+import { type ActionRequest, authorize, type ConsoleRequest, numberIn } from './request.ts'
+import { bordersOf } from './sizes.ts'
+import { allChosen } from './topics.ts'
+
+/** Parses `to`: `earliest`, `latest`, `offset:N`, `time:MS`, or `by:N` with any sign. */
+export function destinationIn(query: URLSearchParams): Destination {
+  const to = query.get('to') ?? ''
+  if (to === 'earliest' || to === 'latest') return to
+  const [, kind, amount = ''] = /^(offset|time|by):(.*)$/.exec(to) ?? []
+  if (kind === 'offset') return { offset: numberIn(amount) }
+  if (kind === 'time') return { timeMs: numberIn(amount) }
+  if (kind === undefined) throw new HttpError(400, `cannot move to "${to}"`)
+  return { shiftBy: amount.startsWith('-') ? -numberIn(amount.slice(1)) : numberIn(amount) }
+}
+
+/**
+ * Returns how a reset `to` the place in the query would move a group: in a `topic`, there also in one
+ * `partition`, or in all topics that it has read.
+ */
+export async function planReset(request: ConsoleRequest): Promise<OffsetChange[]> {
+  const { client, user, name, query } = request
+  authorize(user, 'DESCRIBE', 'GROUP', name)
+  const destination = destinationIn(query)
+  const only = query.get('topic')
+  if (only !== null) authorize(user, 'DESCRIBE', 'TOPIC', only)
+  const { partitions: read } = await progressOf(request, name)
+  const current = new Map(read.map((each) => [partitionKey(each), each.committed?.offset]))
+  // Offsets may outlive their topic.
+  const alive = read.filter(({ endOffset }) => endOffset !== undefined)
+  const topics = only === null ? [...new Set(alive.map(({ topic }) => topic))].sort() : [only]
+  const chosen = topics.map((topic) => allChosen(client, topic, only && query.get('partition')))
+  const isShift = typeof destination === 'object' && 'shiftBy' in destination
+  const partitions = (await Promise.all(chosen))
+    .flat()
+    .filter((each) => !isShift || current.get(partitionKey(each)) !== undefined)
+  const planned = await plannedOffsets(client, partitions, destination, async () =>
+    partitions.map((each) => ({ offset: current.get(partitionKey(each)), ...each })),
+  )
+  const borders = await bordersOf(client, partitions)
+  return planned.map((each) => {
+    const key = partitionKey(each)
+    return { current: current.get(key), endOffset: borders.get(key)?.endOffset ?? 0, ...each }
+  })
+}
+
+/** Commits the `offsets` of the plan. */
+export async function resetOffsets(request: ActionRequest): Promise<void> {
+  const { client, user, name, body, note } = request
+  const offsets = body
+    .offsets('offsets')
+    .map(([place, each]) => ({ topic: each.text('topic'), ...place }))
+  note({ offsets })
+  authorize(user, 'READ', 'GROUP', name)
+  for (const { topic } of offsets) authorize(user, 'READ', 'TOPIC', topic)
+  const { group } = await progressOf(request, name)
+  if (group.members.length > 0) {
+    throw new HttpError(409, `the group ${name} has members; stop them first`)
+  }
+  if (group.kind === 'share') await moveShareGroup(client, name, offsets)
+  else await commitOffsets(client, { groupId: name }, offsets)
+}

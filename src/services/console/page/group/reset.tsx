@@ -1,0 +1,112 @@
+import { useState } from 'preact/hooks'
+import type { GroupDetails, OffsetChange } from '../../data.ts'
+import { useDestination } from '../destination.tsx'
+import { type Closing, Dialog } from '../dialog.tsx'
+import { Choice, type Options, partitionOptions } from '../inputs.tsx'
+import { change, request } from '../loading.ts'
+import { notify } from '../notices.tsx'
+import { Table } from '../parts.tsx'
+import { changed, pathOf } from '../place.ts'
+import { count, counted, sumOf } from '../words.ts'
+
+const DESTINATIONS: Options = [
+  ['earliest', 'the oldest record'],
+  ['latest', 'the end'],
+  ['time', 'a time'],
+  ['offset', 'an offset'],
+  ['by', 'some records further or back'],
+]
+
+export function ResetOffsets({ group, close }: Closing & { readonly group: GroupDetails }) {
+  const { groupId, members, partitions } = group
+  const path = pathOf('groups', groupId, 'reset')
+  const { fields, to } = useDestination('Move to', DESTINATIONS)
+  const [topic, setTopic] = useState('')
+  const [partition, setPartition] = useState('')
+  const [plan, setPlan] = useState<readonly OffsetChange[]>()
+  const topics = [...new Set(partitions.map((each) => each.topic))]
+  const numbers = partitions.filter((each) => each.topic === topic).map((each) => each.partition)
+  const chooseTopic = (chosen: string) => {
+    setTopic(chosen)
+    setPartition('')
+  }
+  const submit = async () => {
+    if (plan === undefined) {
+      return setPlan(
+        await request<OffsetChange[]>(
+          `${path}?${changed(new URLSearchParams(), { to, topic, partition })}`,
+        ),
+      )
+    }
+    await change(path, { offsets: plan })
+    notify(`The offsets of ${groupId} are reset.`)
+    close()
+  }
+  return (
+    <Dialog
+      title={`Reset the offsets of ${groupId}`}
+      action={plan === undefined ? 'Preview' : `Reset ${counted(plan.length, 'offset')}`}
+      isDestructive={plan !== undefined}
+      isDisabled={plan !== undefined && (plan.length === 0 || members.length > 0)}
+      back={plan && (() => setPlan(undefined))}
+      {...{ submit, close }}
+    >
+      {members.length > 0 && (
+        <p class="warning">
+          The group has {counted(members.length, 'member')}. Offsets can be reset once all have
+          stopped.
+        </p>
+      )}
+      {plan === undefined ? (
+        <>
+          {fields}
+          <div class="pair">
+            <Choice
+              label="Topic"
+              state={[topic, chooseTopic]}
+              options={[['', 'all topics'], ...topics.map((each) => [each, each] as const)]}
+            />
+            {topic !== '' && (
+              <Choice
+                label="Partition"
+                state={[partition, setPartition]}
+                options={partitionOptions(Math.max(...numbers) + 1, 'all partitions')}
+              />
+            )}
+          </div>
+        </>
+      ) : (
+        <Preview plan={plan} />
+      )}
+    </Dialog>
+  )
+}
+
+function Preview({ plan }: { readonly plan: readonly OffsetChange[] }) {
+  const distance = ({ offset, current = offset }: OffsetChange) => offset - current
+  const again = sumOf(plan, (each) => Math.max(0, -distance(each)))
+  const skipped = sumOf(plan, (each) => Math.max(0, distance(each)))
+  return (
+    <>
+      <p>
+        The group will read <strong>{counted(again, 'record')} again</strong> and{' '}
+        <strong>skip {count(skipped)}</strong>.
+      </p>
+      <Table
+        rows={plan}
+        keyOf={({ topic, partition }) => `${topic} ${partition}`}
+        empty="The group has no offsets to move."
+        columns={[
+          { head: 'Partition', cell: ({ topic, partition }) => `${topic}-${partition}` },
+          { head: 'Now', isNumber: true, cell: ({ current }) => count(current) },
+          { head: 'Then', isNumber: true, cell: ({ offset }) => count(offset) },
+          {
+            head: 'Lag then',
+            isNumber: true,
+            cell: ({ offset, endOffset }) => count(endOffset - offset),
+          },
+        ]}
+      />
+    </>
+  )
+}

@@ -1,0 +1,49 @@
+import type { SubjectData } from '../../data.ts'
+import { Finder, finding } from '../inputs.tsx'
+import { useView } from '../loading.ts'
+import { Heading, Table, WhenLoaded } from '../parts.tsx'
+import { type Place, placeOf } from '../place.ts'
+import { Subject, typeName } from '../schema/subject.tsx'
+import { count } from '../words.ts'
+
+export function Page({ parts: [subject], query }: Place) {
+  if (subject === undefined) return <Subjects query={query} />
+  return <Subject key={subject} subject={subject} query={query} />
+}
+
+function Subjects({ query }: Pick<Place, 'query'>) {
+  const isFound = finding(query)
+  const none = (
+    <>
+      The cluster has no schemas yet. <code>ottla serve --with registry</code> runs a registry for
+      them.
+    </>
+  )
+  return (
+    <>
+      <Heading title="Schemas" />
+      <div class="tools">
+        <Finder label="Find a subject" query={query} />
+      </div>
+      <WhenLoaded loaded={useView<readonly SubjectData[]>('schemas')}>
+        {(subjects) => (
+          <Table
+            rows={subjects.filter(({ subject }) => isFound(subject))}
+            keyOf={({ subject }) => subject}
+            empty={subjects.length === 0 ? none : 'No subject has that in its name.'}
+            columns={[
+              {
+                head: 'Subject',
+                cell: ({ subject }) => <a href={placeOf('schemas', subject)}>{subject}</a>,
+              },
+              { head: 'Type', cell: ({ schemaType }) => typeName(schemaType) },
+              { head: 'Versions', isNumber: true, cell: ({ versions }) => count(versions) },
+              { head: 'Latest', isNumber: true, cell: ({ version }) => version },
+              { head: 'Id', isNumber: true, cell: ({ id }) => id },
+            ]}
+          />
+        )}
+      </WhenLoaded>
+    </>
+  )
+}

@@ -1,0 +1,144 @@
+import { useMemo } from 'preact/hooks'
+import type { SchemaData, SubjectDetails } from '../../data.ts'
+import { Choice } from '../inputs.tsx'
+import { Json } from '../json.tsx'
+import { jsonParts } from '../json-parts.ts'
+import { useView } from '../loading.ts'
+import { Facts, Heading, WhenLoaded } from '../parts.tsx'
+import { ask, changed, pathOf, placeOf } from '../place.ts'
+import { count, counted } from '../words.ts'
+import { lineDiff } from './line-diff.ts'
+
+interface SubjectProps {
+  readonly subject: string
+  /** May name a `version`, and another one that it is compared `with`. */
+  readonly query: URLSearchParams
+}
+
+/** A version does not change, unless it is deleted. */
+const REFRESH_MS = 60_000
+const TYPES: Readonly<Record<string, string>> = {
+  AVRO: 'Avro',
+  PROTOBUF: 'Protobuf',
+  JSON: 'JSON Schema',
+}
+
+export function typeName(schemaType: string): string {
+  return TYPES[schemaType] ?? schemaType
+}
+
+export function Subject({ subject, query }: SubjectProps) {
+  return (
+    <>
+      <Heading title={subject} />
+      <WhenLoaded loaded={useView<SubjectDetails>(pathOf('schemas', subject))}>
+        {({ versions }) => (
+          <Versions
+            subject={subject}
+            query={query}
+            numbers={versions.map(({ version }) => `${version}`)}
+          />
+        )}
+      </WhenLoaded>
+    </>
+  )
+}
+
+function Versions({
+  subject,
+  query,
+  numbers,
+}: SubjectProps & { readonly numbers: readonly string[] }) {
+  const version = query.get('version') ?? numbers.at(-1) ?? ''
+  const other = query.get('with') ?? ''
+  const shown = useView<SchemaData>(pathOf('schemas', subject, version), REFRESH_MS)
+  const compared = useView<SchemaData>(
+    other === '' ? undefined : pathOf('schemas', subject, other),
+    REFRESH_MS,
+  )
+  const options = numbers.toReversed().map((each) => [each, `version ${each}`] as const)
+  const choose = (changes: Readonly<Record<string, string>>) =>
+    ask(changed(query, { version, ...changes }))
+  return (
+    <>
+      <Facts
+        of={{
+          Type: shown.data === undefined ? '–' : typeName(shown.data.schemaType),
+          Id: shown.data?.id ?? '–',
+          Versions: count(numbers.length),
+        }}
+      />
+      <div class="tools">
+        <Choice
+          label="Show"
+          options={options}
+          state={[version, (chosen) => choose({ version: chosen })]}
+        />
+        {numbers.length > 1 && (
+          <Choice
+            label="Compare with"
+            options={[['', 'nothing'], ...options]}
+            state={[other, (chosen) => choose({ with: chosen })]}
+          />
+        )}
+      </div>
+      <WhenLoaded loaded={shown}>
+        {(schema) =>
+          other === '' ? (
+            <Schema schema={schema} />
+          ) : (
+            <WhenLoaded loaded={compared}>
+              {(before) => <Comparison before={before} after={schema} />}
+            </WhenLoaded>
+          )
+        }
+      </WhenLoaded>
+    </>
+  )
+}
+
+function Schema({ schema: { schema, references } }: { readonly schema: SchemaData }) {
+  return (
+    <>
+      <pre class="schema">
+        <Json text={schema} />
+      </pre>
+      {references.map(({ name, subject, version }) => (
+        <p>
+          <code>{name}</code> refers to{' '}
+          <a href={`${placeOf('schemas', subject)}?version=${version}`}>
+            version {version} of {subject}
+          </a>
+          .
+        </p>
+      ))}
+    </>
+  )
+}
+
+function Comparison({ before, after }: Readonly<Record<'before' | 'after', SchemaData>>) {
+  const lines = useMemo(() => lineDiff(textOf(before), textOf(after)), [before, after])
+  const linesThatAre = (change: string) => lines.filter((line) => line.change === change).length
+  return (
+    <>
+      <p role="status">
+        From version {before.version} to {after.version}: {counted(linesThatAre('added'), 'line')}{' '}
+        added, {count(linesThatAre('removed'))} removed.
+      </p>
+      <pre class="schema diff">
+        {lines.map(({ text, change }) => {
+          const Line = change === 'added' ? 'ins' : change === 'removed' ? 'del' : 'span'
+          return <Line>{`${text}\n`}</Line>
+        })}
+      </pre>
+    </>
+  )
+}
+
+function textOf({ schema, references }: SchemaData): string {
+  const text = jsonParts(schema).map((part) => part.text)
+  const named = references.map(
+    (each) => `\n${each.name} refers to version ${each.version} of ${each.subject}`,
+  )
+  return text.join('').trimEnd() + named.join('')
+}

@@ -1,0 +1,148 @@
+import type { FieldData, RecordData } from '../../data.ts'
+import { Opener } from '../dialog.tsx'
+import { Json } from '../json.tsx'
+import { useView } from '../loading.ts'
+import { Facts, Heading, WhenLoaded } from '../parts.tsx'
+import { pathOf, placeOf } from '../place.ts'
+import { count, size, time } from '../words.ts'
+import { Redrive } from './redrive.tsx'
+import { Resend, recordPlace } from './sending.tsx'
+
+interface RecordProps {
+  readonly topic: string
+  readonly record: RecordData
+}
+
+/** Only the outcome of its transaction can change. */
+const REFRESH_MS = 30_000
+
+export function RecordPage(place: Readonly<Record<'topic' | 'partition' | 'offset', string>>) {
+  const { topic, partition, offset } = place
+  const loaded = useView<RecordData>(
+    pathOf('topics', topic, 'records', partition, offset),
+    REFRESH_MS,
+  )
+  const around = new URLSearchParams({ partition, from: `offset:${offset}` })
+  return (
+    <>
+      <Heading
+        title={
+          <>
+            A record of <a href={placeOf('topics', topic)}>{topic}</a>
+          </>
+        }
+      >
+        <a class="button" href={`${placeOf('topics', topic)}?${around}`}>
+          Read on from here
+        </a>
+        {loaded.data !== undefined && <RecordButtons topic={topic} record={loaded.data} />}
+      </Heading>
+      <WhenLoaded loaded={loaded}>
+        {(record) => (
+          <>
+            <Facts
+              of={{
+                Partition: record.partition,
+                Offset: count(record.offset),
+                Time: time(record.timestampMs),
+                ...(record.transaction && {
+                  Transaction: <Transaction state={record.transaction} />,
+                }),
+              }}
+            />
+            <RecordFields record={record} />
+          </>
+        )}
+      </WhenLoaded>
+    </>
+  )
+}
+
+export function RecordButtons({ topic, record }: RecordProps) {
+  const { partition, offset, origin } = record
+  const only = {
+    partition: `${partition}`,
+    from: `offset:${offset}`,
+    until: `${partition}:${offset + 1}`,
+  }
+  return (
+    <>
+      <Opener label="Resend">
+        {(close) => <Resend topic={topic} record={record} close={close} />}
+      </Opener>
+      {origin !== undefined && (
+        <Opener label="Redrive">
+          {(close) => <Redrive topic={topic} query={new URLSearchParams(only)} close={close} />}
+        </Opener>
+      )}
+    </>
+  )
+}
+
+export function RecordFields({
+  record: { key, value, headers, origin },
+}: Pick<RecordProps, 'record'>) {
+  return (
+    <div class="fields">
+      {origin !== undefined && (
+        <p>
+          A dead letter for{' '}
+          <a href={recordPlace(origin)}>
+            offset {origin.offset} of {origin.topic}-{origin.partition}
+          </a>
+          .
+        </p>
+      )}
+      <Field name="key" field={key} />
+      <Field name="value" field={value} />
+      {headers.length > 0 && (
+        <section>
+          <h2>headers</h2>
+          <dl class="headers">
+            {headers.map((header) => (
+              <>
+                <dt>{header.name}</dt>
+                <dd>
+                  {header.value?.text ?? <span class="dim">null</span>}{' '}
+                  {header.value?.isBinary && <span class="tag">binary</span>}
+                </dd>
+              </>
+            ))}
+          </dl>
+        </section>
+      )}
+    </div>
+  )
+}
+
+export function Transaction({ state }: { readonly state: NonNullable<RecordData['transaction']> }) {
+  const [mood, why] =
+    state === 'aborted'
+      ? ['bad', 'Its transaction was aborted']
+      : ['busy', 'Its transaction is open, or an earlier one in this partition']
+  const title = `${why}. Consumers with isolation.level=read_committed do not get it.`
+  return (
+    <>
+      <span class={`tag ${mood}`} title={title}>
+        {state}
+      </span>{' '}
+    </>
+  )
+}
+
+function Field({ name, field }: { readonly name: string; readonly field: FieldData | null }) {
+  const remarks = [
+    field !== null && size(field.bytes),
+    field?.schemaId !== undefined && `schema ${field.schemaId}`,
+    field?.isBinary === true && 'binary',
+    field?.isCut === true && 'only the beginning; an export has all',
+  ]
+  return (
+    <section>
+      <h2>
+        {name} <span class="dim">{remarks.filter(Boolean).join(', ')}</span>
+      </h2>
+      <pre>{field === null ? <span class="dim">null</span> : <Json text={field.text} />}</pre>
+    </section>
+  )
+}

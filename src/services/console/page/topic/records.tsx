@@ -1,0 +1,230 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { FieldData, RecordData } from '../../data.ts'
+import { Opener } from '../dialog.tsx'
+import { Check, Committed, type Options, partitionOptions, Select } from '../inputs.tsx'
+import { Trouble } from '../parts.tsx'
+import { ask, changed } from '../place.ts'
+import { count, counted, localTime, time, zone } from '../words.ts'
+import { Export } from './export.tsx'
+import { AddCondition, Conditions } from './filter.tsx'
+import { keyOf, useRecords } from './reading.ts'
+import { RecordButtons, RecordFields, Transaction } from './record.tsx'
+import { Redrive } from './redrive.tsx'
+import { recordPlace } from './sending.tsx'
+
+interface RecordsProps {
+  readonly topic: string
+  readonly partitionCount: number
+  /** The parameters of the server's `records`. They are in the address, so a search has a link. */
+  readonly query: URLSearchParams
+}
+
+const STARTS: Options = [
+  ['newest', 'newest first'],
+  ['oldest', 'oldest first'],
+  ['offset', 'from offset'],
+  ['time', 'from time'],
+]
+
+export function Records({ topic, partitionCount, query }: RecordsProps) {
+  const [follows, setFollows] = useState(true)
+  const parameter = (name: string) =>
+    [query.get(name) ?? '', (value: string) => ask(changed(query, { [name]: value }))] as const
+  const isNewest = (query.get('from') ?? 'newest') === 'newest'
+  const reading = useRecords(topic, query, follows && isNewest)
+  const { records, unreadable, problem } = reading
+  return (
+    <>
+      <div class="tools">
+        <Start from={query.get('from') ?? 'newest'} onChange={parameter('from')[1]} />
+        <Select
+          aria-label="Partition"
+          state={parameter('partition')}
+          options={partitionOptions(partitionCount, 'all partitions')}
+        />
+        <Committed
+          kind="search"
+          label="Search keys, values and headers"
+          state={parameter('search')}
+        />
+        <Opener label="Filter" name="Filter by a field" onlyReads>
+          {(close) => <AddCondition query={query} records={records} close={close} />}
+        </Opener>
+        {isNewest && <Check label="live" state={[follows, setFollows]} />}
+        <div class="aside buttons">
+          {records.some(({ origin }) => origin !== undefined) && (
+            <Opener label="Redrive all">
+              {(close) => <Redrive topic={topic} query={query} close={close} />}
+            </Opener>
+          )}
+          <Opener label="Export" onlyReads>
+            {(close) => <Export topic={topic} query={query} close={close} />}
+          </Opener>
+        </div>
+      </div>
+      <Conditions query={query} />
+      <Trouble problem={problem} />
+      {unreadable.length > 0 && (
+        <ul class="unreadable" aria-label="Batches that cannot be read">
+          {unreadable.map((text) => (
+            <li key={text}>Skipped: {text}</li>
+          ))}
+        </ul>
+      )}
+      {/* New records would move one away that is open. */}
+      {records.length > 0 && (
+        <RecordTable topic={topic} records={records} opened={() => setFollows(false)} />
+      )}
+      <Rest reading={reading} isSearch={query.has('search') || query.has('field')} />
+    </>
+  )
+}
+
+/** Chooses where to start, and reports it in the form of the parameter `from`. */
+function Start({
+  from,
+  onChange,
+}: {
+  readonly from: string
+  readonly onChange: (from: string) => void
+}) {
+  const [given = 'newest', at = ''] = from.split(':')
+  const [kind, setKind] = useState(given)
+  useEffect(() => setKind(given), [given])
+  const choose = (chosen: string) => {
+    setKind(chosen)
+    if (chosen === 'newest' || chosen === 'oldest') onChange(chosen === 'newest' ? '' : chosen)
+  }
+  const known = kind === given && /^\d+$/.test(at) ? at : ''
+  const startAt = (place: number) => place >= 0 && onChange(`${kind}:${place}`)
+  return (
+    <>
+      <Select aria-label="Where to start" state={[kind, choose]} options={STARTS} />
+      {kind === 'offset' && (
+        <Committed
+          kind="number"
+          label="Offset"
+          state={[known, (text) => startAt(Number.parseInt(text, 10))]}
+        />
+      )}
+      {kind === 'time' && (
+        <Committed
+          kind="datetime-local"
+          label="Time"
+          state={[known && localTime(Number(known)), (text) => startAt(new Date(text).getTime())]}
+        />
+      )}
+    </>
+  )
+}
+
+/** What is below the records: how far a search is, and the button to go on. */
+function Rest({
+  reading,
+  isSearch,
+}: {
+  readonly reading: ReturnType<typeof useRecords>
+  readonly isSearch: boolean
+}) {
+  const { records, last, isReading, readOn } = reading
+  if (last === undefined) return isReading ? <p class="empty late">Reading …</p> : null
+  if (last.isComplete) {
+    if (records.length > 0) return null
+    return <p class="empty">{isSearch ? 'No record fits the search.' : 'No records here.'}</p>
+  }
+  return (
+    <div class="pager">
+      <button type="button" aria-disabled={isReading} onClick={() => isReading || readOn()}>
+        {isReading ? 'Reading …' : isSearch ? 'Search on' : 'More'}
+      </button>
+      {isSearch && (
+        <span class="dim" role="status">
+          {records.length === 0 ? 'Nothing found yet' : `${count(records.length)} found`} in{' '}
+          {counted(last.scanned, 'record')}; {count(last.left)} are left.
+        </span>
+      )}
+    </div>
+  )
+}
+
+interface RowProps {
+  readonly topic: string
+  readonly record: RecordData
+  readonly opened: () => void
+}
+
+function RecordTable({
+  records,
+  ...row
+}: Omit<RowProps, 'record'> & { readonly records: readonly RecordData[] }) {
+  return (
+    <div class="table records">
+      <table>
+        <thead>
+          <tr>
+            <th title={`In ${zone}, the time zone of this browser`}>Time</th>
+            <th class="number">Partition</th>
+            <th class="number">Offset</th>
+            <th>Key</th>
+            <th>Value</th>
+          </tr>
+        </thead>
+        <tbody>
+          {records.map((record) => (
+            <Row key={keyOf(record)} record={record} {...row} />
+          ))}
+        </tbody>
+      </table>
+    </div>
+  )
+}
+
+function Row({ topic, record, opened }: RowProps) {
+  const [isOpen, setIsOpen] = useState(false)
+  const toggle = () => {
+    setIsOpen(!isOpen)
+    if (!isOpen) opened()
+  }
+  const { partition, offset, timestampMs, transaction, key, value, origin } = record
+  return (
+    <>
+      <tr class={isOpen ? 'open' : undefined} onClick={toggle}>
+        <td class="time">
+          <button type="button" aria-expanded={isOpen}>
+            {time(timestampMs)}
+          </button>
+        </td>
+        <td class="number" data-head="partition">
+          {partition}
+        </td>
+        <td class="number" data-head="offset">
+          {count(offset)}
+        </td>
+        <td class="field key">{preview(key)}</td>
+        <td class="field">
+          {transaction !== undefined && <Transaction state={transaction} />}
+          {origin !== undefined && <span class="tag busy">from {origin.topic}</span>}{' '}
+          {preview(value)}
+        </td>
+      </tr>
+      {isOpen && (
+        <tr class="details">
+          <td colSpan={5}>
+            <RecordFields record={record} />
+            <div class="buttons">
+              <a class="button" href={recordPlace({ topic, partition, offset })}>
+                Link to this record
+              </a>
+              <RecordButtons topic={topic} record={record} />
+            </div>
+          </td>
+        </tr>
+      )}
+    </>
+  )
+}
+
+function preview(field: FieldData | null) {
+  if (field === null) return <span class="dim">null</span>
+  return field.text.slice(0, 300) || <span class="dim">empty</span>
+}

@@ -1,0 +1,161 @@
+import { useEffect, useRef, useState } from 'preact/hooks'
+import type { RedrivePlan, RedriveResult, RedriveStep } from '../../data.ts'
+import { type Closing, Dialog } from '../dialog.tsx'
+import { get, send } from '../loading.ts'
+import { notify } from '../notices.tsx'
+import { Table, Trouble } from '../parts.tsx'
+import { changed, pathOf } from '../place.ts'
+import { count, counted, sumOf } from '../words.ts'
+import { recordPlace } from './sending.tsx'
+
+interface RedriveProps extends Closing {
+  readonly topic: string
+  /** Chooses the letters, as it does the records of a page. */
+  readonly query: URLSearchParams
+}
+
+type Done = Pick<RedriveResult, 'sent' | 'failed'> & { readonly step?: RedriveStep }
+
+function goingOn(query: URLSearchParams, step: RedriveStep | undefined): URLSearchParams {
+  return step === undefined
+    ? query
+    : changed(query, { from: `after:${step.position}`, until: step.end })
+}
+
+export function Redrive({ topic, query, close }: RedriveProps) {
+  const path = pathOf('topics', topic, 'redrive')
+  const { plan, problem } = usePlan(path, query)
+  const [done, setDone] = useState<Done>()
+  const hasLeft = useRef(false)
+  useEffect(
+    () => () => {
+      hasLeft.current = true
+    },
+    [],
+  )
+  const total = sumOf(plan?.topics ?? [], ({ letters }) => letters)
+  const submit = async () => {
+    // Letters that come meanwhile are left, or a record that fails again would circle.
+    const chosen = changed(query, { until: plan?.end ?? '' })
+    let sum: Done = done ?? { sent: 0, failed: [] }
+    setDone(sum)
+    while (sum.step?.left !== 0 && !hasLeft.current) {
+      const step = await send<RedriveResult>(`${path}?${goingOn(chosen, sum.step)}`, {
+        topics: plan?.topics,
+      })
+      sum = { step, sent: sum.sent + step.sent, failed: sum.failed.concat(step.failed) }
+      setDone(sum)
+    }
+    if (sum.failed.length > 0 && !hasLeft.current) return
+    notify(`Sent ${count(sum.sent)} of ${counted(total, 'record')} again.`)
+    close()
+  }
+  const isReady = plan?.left === 0 && total > 0 && done?.step?.left !== 0
+  return (
+    <Dialog
+      title="Redrive dead letters"
+      action={
+        isReady ? (done === undefined ? `Redrive ${counted(total, 'record')}` : 'Go on') : undefined
+      }
+      isDestructive
+      {...{ submit, close }}
+    >
+      <Trouble problem={problem} />
+      {plan?.left !== 0 && problem === undefined && (
+        <p role="status">
+          Counting … {plan && `${count(total)} found, ${count(plan.left)} left to read`}
+        </p>
+      )}
+      {plan?.left === 0 && done === undefined && <Confirmation topic={topic} plan={plan} />}
+      {done !== undefined && <Outcome topic={topic} done={done} total={total} />}
+    </Dialog>
+  )
+}
+
+/** Counts step by step. The plan is complete when nothing is `left`. */
+function usePlan(path: string, query: URLSearchParams) {
+  const [state, setState] = useState<{ plan?: RedrivePlan; problem?: string | undefined }>({})
+  const question = String(query)
+  useEffect(() => {
+    const left = new AbortController()
+    const counts = new Map<string, number>()
+    const countFrom = async (step?: RedriveStep): Promise<void> => {
+      const next = goingOn(new URLSearchParams(question), step)
+      const { data, problem } = await get<RedrivePlan>(`${path}?${next}`, left.signal)
+      if (data === undefined) return setState({ problem })
+      for (const { name, letters } of data.topics)
+        counts.set(name, (counts.get(name) ?? 0) + letters)
+      setState({
+        plan: { ...data, topics: [...counts].map(([name, letters]) => ({ name, letters })) },
+      })
+      if (data.left > 0) void countFrom(data)
+    }
+    void countFrom()
+    return () => left.abort()
+  }, [path, question])
+  return state
+}
+
+function Confirmation({ topic, plan }: { readonly topic: string; readonly plan: RedrivePlan }) {
+  if (plan.topics.length === 0) return <p>There are no dead letters among these records.</p>
+  return (
+    <>
+      <p class="warning">
+        Each record goes to its original topic again, for <strong>all readers of that topic</strong>
+        , not only for the group that gave it up.
+      </p>
+      <Table
+        rows={plan.topics}
+        keyOf={({ name }) => name}
+        empty=""
+        columns={[
+          { head: 'Original topic', cell: ({ name }) => name },
+          { head: 'Records', isNumber: true, cell: ({ letters }) => count(letters) },
+        ]}
+      />
+      <p class="dim">
+        The letters stay in {topic}, so a second redrive sends them again. Trim it afterwards.
+      </p>
+    </>
+  )
+}
+
+interface OutcomeProps {
+  readonly topic: string
+  readonly done: Done
+  readonly total: number
+}
+
+function Outcome({ topic, done: { sent, failed }, total }: OutcomeProps) {
+  return (
+    <>
+      <progress aria-label="Records sent" max={total} value={sent + failed.length} />
+      <p role="status">
+        Sent {count(sent)} of {counted(total, 'record')}
+        {failed.length > 0 && `; ${count(failed.length)} failed`}.
+      </p>
+      {failed.length > 0 && (
+        <Table
+          rows={failed}
+          keyOf={({ partition, offset }) => `${partition}:${offset}`}
+          empty=""
+          columns={[
+            {
+              head: 'Letter',
+              cell: ({ partition, offset }) => (
+                <a
+                  href={recordPlace({ topic, partition, offset })}
+                  target="_blank"
+                  rel="noreferrer"
+                >
+                  offset {offset} of partition {partition}
+                </a>
+              ),
+            },
+            { head: 'Why', cell: ({ reason }) => reason },
+          ]}
+        />
+      )}
+    </>
+  )
+}

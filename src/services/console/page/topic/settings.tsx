@@ -1,0 +1,109 @@
+import { useState } from 'preact/hooks'
+import type { SettingData, TopicDetails } from '../../data.ts'
+import { type Closing, Dialog, Opener } from '../dialog.tsx'
+import { Check, Text } from '../inputs.tsx'
+import { change } from '../loading.ts'
+import { notify } from '../notices.tsx'
+import { Table } from '../parts.tsx'
+import { pathOf } from '../place.ts'
+import { duration, size } from '../words.ts'
+
+/** Those that decide which records a topic keeps. */
+const DELETES_RECORDS = /retention|cleanup\.policy|compaction/
+
+export function Settings({ topic }: { readonly topic: TopicDetails }) {
+  const ownFirst = topic.settings.toSorted(
+    (left, right) =>
+      Number(left.isDefault) - Number(right.isDefault) || (left.name < right.name ? -1 : 1),
+  )
+  return (
+    <Table
+      rows={ownFirst}
+      keyOf={({ name }) => name}
+      empty="The cluster does not show the settings."
+      columns={[
+        {
+          head: 'Setting',
+          cell: ({ name, documentation }) => <span title={documentation}>{name}</span>,
+        },
+        {
+          head: 'Value',
+          cell: ({ name, value, isDefault }) => (
+            <>
+              <span class={isDefault ? 'dim' : undefined}>{explained(name, value)}</span>{' '}
+              {!isDefault && <span class="tag">set here</span>}
+            </>
+          ),
+        },
+        {
+          head: 'Change',
+          isPlain: true,
+          isNumber: true,
+          cell: (setting) => (
+            <Opener label="Change" name={`Change ${setting.name}`} look="small">
+              {(close) => <Configure topic={topic.name} setting={setting} close={close} />}
+            </Opener>
+          ),
+        },
+      ]}
+    />
+  )
+}
+
+/** `604800000 (7 d)` */
+function explained(name: string, value: string | null): string {
+  if (value === null || value === '') return value === null ? '(secret)' : '(empty)'
+  if (!/^\d{4,14}$/.test(value)) return value
+  if (name.endsWith('.ms')) return `${value} (${duration(Number(value) / 1_000)})`
+  return name.endsWith('.bytes') ? `${value} (${size(Number(value))})` : value
+}
+
+interface ConfigureProps extends Closing {
+  readonly topic: string
+  readonly setting: SettingData
+}
+
+function Configure({ topic, setting, close }: ConfigureProps) {
+  const { name, documentation } = setting
+  const [value, setValue] = useState(setting.value ?? '')
+  const [isDefault, setIsDefault] = useState(false)
+  const [isReviewed, setIsReviewed] = useState(false)
+  const submit = async () => {
+    if (!isReviewed) return setIsReviewed(true)
+    const settings = [{ name, value: isDefault ? null : value.trim() }]
+    await change(pathOf('topics', topic, 'settings'), { settings })
+    notify(`${name} of ${topic} is changed.`)
+    close()
+  }
+  return (
+    <Dialog
+      title={`Change ${name}`}
+      action={isReviewed ? 'Change' : 'Review'}
+      isDestructive={isReviewed && DELETES_RECORDS.test(name)}
+      back={isReviewed ? () => setIsReviewed(false) : undefined}
+      {...{ submit, close }}
+    >
+      {isReviewed ? (
+        <>
+          <p>
+            In {topic}, it changes from <strong>{explained(name, setting.value)}</strong> to{' '}
+            <strong>
+              {isDefault ? 'the default of the cluster' : explained(name, value.trim())}
+            </strong>
+            .
+          </p>
+          {DELETES_RECORDS.test(name) && (
+            <p class="warning">Records that the topic then need not keep are deleted for good.</p>
+          )}
+        </>
+      ) : (
+        <>
+          {!isDefault && <Text label="Value" hint={documentation} state={[value, setValue]} />}
+          {!setting.isDefault && (
+            <Check label="Use the default of the cluster" state={[isDefault, setIsDefault]} />
+          )}
+        </>
+      )}
+    </Dialog>
+  )
+}

@@ -1,0 +1,114 @@
+import { isInternalTopic } from '../../config/internal-topics.ts'
+import type { HttpResponse } from '../../env/env.ts'
+import { HttpError } from '../../http/http-error.ts'
+import type { EndUser, Quota } from '../../http/listener-security.ts'
+import type { Method, PathParameters } from '../../http/router.ts'
+import { Operation, ResourceType } from '../../security/acls/acl.ts'
+import type { RecordDecoder } from '../registry/record-decoder.ts'
+import type { SchemaEncoder } from '../registry/schema-encoder.ts'
+import type { Body } from './body.ts'
+import type { ToJson } from './fields.ts'
+import type { Visitor } from './visitors.ts'
+
+/** What the routes of all pages get. */
+export interface ConsoleRequest extends Visitor {
+  readonly decoder: RecordDecoder
+  readonly encoder: SchemaEncoder
+  /** Tells the clients of the console apart. */
+  readonly asker: string
+  /** `:name` in the path; empty if there is none. */
+  readonly name: string
+  readonly parameters: PathParameters
+  readonly query: URLSearchParams
+  /** Calls `run` once the response is complete or the visitor has left. */
+  onClose(run: () => void): void
+}
+
+export interface ActionRequest extends ConsoleRequest {
+  readonly body: Body
+  /** Adds to the line in the log. Not for the content of records. */
+  note(fields: object): void
+}
+
+/** A response that is not JSON. */
+export class Download {
+  readonly response: HttpResponse
+
+  constructor(response: HttpResponse) {
+    this.response = response
+  }
+}
+
+/** Changes nothing. Resolves to what is sent as JSON, or to a `Download`. */
+export type View = readonly [path: string, show: (request: ConsoleRequest) => Promise<unknown>]
+
+/** Runs only for visitors who may write, and is logged as `what`. */
+export type Action = readonly [
+  method: Exclude<Method, 'GET'>,
+  path: string,
+  what: string,
+  act: (request: ActionRequest) => Promise<unknown>,
+]
+
+const VERBS = {
+  READ: 'read',
+  WRITE: 'write to',
+  CREATE: 'create',
+  DELETE: 'delete from',
+  ALTER: 'alter',
+  DESCRIBE: 'describe',
+  ALTER_CONFIGS: 'configure',
+} as const
+
+/** Throws `HttpError` unless the ACLs allow it. */
+export function authorize(
+  user: EndUser,
+  operation: keyof typeof VERBS,
+  type: 'TOPIC' | 'GROUP',
+  name: string,
+): void {
+  if (user.may(Operation[operation], ResourceType[type], name)) return
+  throw new HttpError(403, `you may not ${VERBS[operation]} the ${type.toLowerCase()} ${name}`)
+}
+
+export function refuseInternal(topic: string): void {
+  if (isInternalTopic(topic)) throw new HttpError(403, `only brokers change the topic ${topic}`)
+}
+
+export function quotaOf({ user, client }: Visitor): Quota | undefined {
+  return user.quota(client.settings.clientId)
+}
+
+export function overQuota({ throttleMs }: Quota, activity: string): HttpError {
+  const seconds = String(Math.max(1, Math.ceil(throttleMs / 1_000)))
+  const reason = `your quota for ${activity} is used up; try again in ${seconds} s`
+  return new HttpError(429, reason, { 'retry-after': seconds })
+}
+
+/** Throws `HttpError` if the visitor has read too much. */
+export function chargeReading(visitor: Visitor, bytes: number): void {
+  const quota = quotaOf(visitor)
+  if (quota !== undefined && !quota.fetched(bytes)) throw overQuota(quota, 'reading')
+}
+
+/** Decodes the records of a topic, if the visitor may see schemas. */
+export function decodingFor(request: ConsoleRequest, topic: string): ToJson {
+  let maySee: Promise<boolean> | undefined
+  return async (bytes) => {
+    maySee ??= request.maySeeSchemas()
+    const decoding = { topic, client: request.asker }
+    return (await maySee) ? request.decoder.toJson(bytes, decoding) : undefined
+  }
+}
+
+export async function authorizeSchemas(request: ConsoleRequest): Promise<void> {
+  if (await request.maySeeSchemas()) return
+  const topic = request.encoder.schemasTopic
+  throw new HttpError(403, `you may not read the topic ${topic}, which has the schemas`)
+}
+
+/** Parses a part of a path or a query. */
+export function numberIn(text = ''): number {
+  if (/^\d{1,15}$/.test(text)) return Number(text)
+  throw new HttpError(400, `"${text}" is not a number`)
+}

@@ -1,0 +1,34 @@
+import type { StoredSchema } from '../registry/schema.ts'
+import type { SchemaData, SubjectData, SubjectDetails } from './data.ts'
+import { authorizeSchemas, type ConsoleRequest, numberIn } from './request.ts'
+
+export async function subjectsData(request: ConsoleRequest): Promise<SubjectData[]> {
+  await authorizeSchemas(request)
+  const { log, stored } = request.encoder.schemas
+  await log.catchUp()
+  return stored.subjects.flatMap((subject) => {
+    const versions = stored.versionsOf(subject, false)
+    const latest = versions.at(-1)
+    return latest === undefined
+      ? []
+      : [{ subject, versions: versions.length, ...versionData(latest) }]
+  })
+}
+
+export async function subjectDetails(request: ConsoleRequest): Promise<SubjectDetails> {
+  await authorizeSchemas(request)
+  const { schemas } = request.encoder
+  const { subject } = await schemas.find({ subject: request.name })
+  return { subject, versions: schemas.stored.versionsOf(subject, false).map(versionData) }
+}
+
+export async function schemaData(request: ConsoleRequest): Promise<SchemaData> {
+  await authorizeSchemas(request)
+  const version = numberIn(request.parameters['version'])
+  const found = await request.encoder.schemaOf({ subject: request.name, version })
+  return { ...versionData(found), schema: found.schema, references: found.references }
+}
+
+function versionData({ version, id, schemaType }: StoredSchema) {
+  return { version, id, schemaType }
+}

@@ -1,0 +1,107 @@
+import type { Published, RecordToPublish } from '../../client/publisher.ts'
+import type { Position } from '../../client/topic-partition.ts'
+import { HttpError } from '../../http/http-error.ts'
+import type { RecordToBuild } from '../../records/build.ts'
+import { UnfitValue } from '../registry/schema-encoder.ts'
+import { recordIn } from './records.ts'
+import {
+  type ActionRequest,
+  authorize,
+  authorizeSchemas,
+  type ConsoleRequest,
+  overQuota,
+  quotaOf,
+  refuseInternal,
+} from './request.ts'
+
+/**
+ * Stores one record. The body may have `key`, `value`, `headers` with `name` and `value`, and
+ * `partition`; and subjects in `keySchema` and `valueSchema`, with a Protobuf message in `keyMessage`
+ * and `valueMessage`.
+ */
+export async function produce(request: ActionRequest): Promise<Position> {
+  const { name, body } = request
+  authorizeWriting(request, name)
+  const headers = body.list('headers').map((each) => {
+    const value = each.optionalText('value')
+    return { key: each.text('name'), value: value === undefined ? null : Buffer.from(value) }
+  })
+  const [key, value] = [await bytesFor(request, 'key'), await bytesFor(request, 'value')]
+  return sendOne(request, name, {
+    key,
+    value,
+    headers,
+    partition: body.optionalNumber('partition'),
+  })
+}
+
+/** Stores the bytes of a record again: in its partition, or by its key in another `topic`. */
+export async function resend(request: ActionRequest): Promise<Position> {
+  const topic = request.body.optionalText('topic') ?? request.name
+  authorizeWriting(request, topic)
+  const { key, value, headers, partition } = await recordIn(request)
+  const place = topic === request.name ? { partition } : {}
+  return sendOne(request, topic, { key, value, headers, ...place })
+}
+
+export function authorizeWriting({ user }: ConsoleRequest, topic: string): void {
+  authorize(user, 'WRITE', 'TOPIC', topic)
+  refuseInternal(topic)
+}
+
+/** Throws `HttpError` while the visitor is over the quota, as a broker would not read then. */
+export function chargeWriting(request: ConsoleRequest, records: readonly RecordToBuild[]): void {
+  const quota = quotaOf(request)
+  if (quota === undefined) return
+  quota.produced(0)
+  if (quota.throttleMs > 0) throw overQuota(quota, 'writing')
+  quota.produced(sizeOf(records))
+}
+
+/** Creates no topic. */
+export function publish(
+  { publisher }: ConsoleRequest,
+  topic: string,
+  records: readonly RecordToPublish[],
+): Promise<readonly Published[]> {
+  return publisher.publish(topic, records, { mayCreate: () => false })
+}
+
+export function sizeOf(records: readonly RecordToBuild[]): number {
+  let bytes = 0
+  for (const { key, value, headers = [] } of records) {
+    bytes += (key?.length ?? 0) + (value?.length ?? 0)
+    for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0)
+  }
+  return bytes
+}
+
+async function sendOne(
+  request: ActionRequest,
+  topic: string,
+  record: RecordToPublish,
+): Promise<Position> {
+  chargeWriting(request, [record])
+  const [stored] = await publish(request, topic, [record])
+  if (stored === undefined || stored instanceof Error) throw stored
+  request.note({ stored })
+  return stored
+}
+
+async function bytesFor(request: ActionRequest, part: 'key' | 'value'): Promise<Buffer | null> {
+  const { body, encoder, asker } = request
+  const text = body.optionalText(part)
+  const subject = body.optionalText(`${part}Schema`)
+  if (text === undefined) return null
+  if (subject === undefined) return Buffer.from(text)
+  await authorizeSchemas(request)
+  const schema = await encoder.schemaOf({ subject })
+  const encoding = { client: asker, messageName: body.optionalText(`${part}Message`) }
+  try {
+    const [bytes = null] = await encoder.encode(schema, [text], encoding)
+    return bytes
+  } catch (error) {
+    if (!(error instanceof UnfitValue)) throw error
+    throw new HttpError(422, `the ${part} does not fit ${subject}: ${error.message}`)
+  }
+}

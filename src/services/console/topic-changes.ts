@@ -1,0 +1,143 @@
+import { ErrorCode } from '#protocol'
+import { BrokerError } from '../../client/broker-error.ts'
+import { alterConfigs, type ConfigChange, ResourceType } from '../../client/configs.ts'
+import { plannedOffsets } from '../../client/group-offsets.ts'
+import { deleteRecords } from '../../client/records-deletion.ts'
+import { partitionKey } from '../../client/topic-partition.ts'
+import { createPartitions, createTopic, deleteTopics, describeTopics } from '../../client/topics.ts'
+import { HttpError } from '../../http/http-error.ts'
+import { CLUSTER_NAME, Operation, ResourceType as Resource } from '../../security/acls/acl.ts'
+import type { OffsetChange } from './data.ts'
+import { destinationIn } from './offset-reset.ts'
+import {
+  type ActionRequest,
+  authorize,
+  type ConsoleRequest,
+  overQuota,
+  quotaOf,
+  refuseInternal,
+} from './request.ts'
+import { bordersOf } from './sizes.ts'
+import { allChosen } from './topics.ts'
+
+const MAX_INT16 = 2 ** 15 - 1
+
+/** The body has `name`, and may have `partitions`, `replicas` and `settings`. */
+export async function create(request: ActionRequest): Promise<void> {
+  const { client, user, body, note } = request
+  const name = body.text('name')
+  const partitionCount = body.optionalNumber('partitions', 1)
+  const replicationFactor = body.optionalNumber('replicas', 1, MAX_INT16)
+  const settings = body
+    .list('settings')
+    .map((each) => [each.text('name'), each.text('value')] as const)
+  note({ name, partitionCount, replicationFactor, settings: Object.fromEntries(settings) })
+  if (!user.may(Operation.CREATE, Resource.CLUSTER, CLUSTER_NAME)) {
+    authorize(user, 'CREATE', 'TOPIC', name)
+  }
+  refuseInternal(name)
+  chargePartitions(request, partitionCount ?? 1)
+  try {
+    await createTopic(client, {
+      name,
+      partitionCount,
+      replicationFactor,
+      configs: new Map(settings),
+    })
+  } catch (error) {
+    const isBadName =
+      error instanceof BrokerError && error.code === ErrorCode.INVALID_TOPIC_EXCEPTION
+    throw isBadName ? new HttpError(400, error.message) : error
+  }
+}
+
+export async function remove(request: ActionRequest): Promise<void> {
+  const { client, user, name } = request
+  const mayDelete =
+    user.may(Operation.DELETE, Resource.CLUSTER, CLUSTER_NAME) ||
+    user.may(Operation.DELETE, Resource.TOPIC, name)
+  if (!mayDelete) throw new HttpError(403, `you may not delete the topic ${name}`)
+  refuseInternal(name)
+  chargePartitions(request, await partitionCountOf(request))
+  await deleteTopics(client, [name])
+}
+
+/** The body has `settings`, a list of `name` and `value`. Null restores the default. */
+export async function configure({ client, user, name, body, note }: ActionRequest): Promise<void> {
+  const changes = body.list('settings').map((each): ConfigChange => {
+    const [setting, value] = [each.text('name'), each.optionalText('value')]
+    return value === undefined
+      ? { name: setting, operation: 'delete' }
+      : { name: setting, operation: 'set', value }
+  })
+  note({ changes })
+  authorize(user, 'ALTER_CONFIGS', 'TOPIC', name)
+  await alterConfigs(client, { type: ResourceType.topic, name }, changes)
+}
+
+/** The body has `partitions`, the new total. */
+export async function addPartitions(request: ActionRequest): Promise<void> {
+  const { client, user, name, body, note } = request
+  const partitionCount = body.number('partitions', 1)
+  note({ partitionCount })
+  authorize(user, 'ALTER', 'TOPIC', name)
+  refuseInternal(name)
+  chargePartitions(request, Math.max(0, partitionCount - (await partitionCountOf(request))))
+  await createPartitions(client, [{ name, partitionCount }])
+}
+
+/** Returns how a trim `to` the place in the query would move the start of a `partition`, or of all. */
+export async function planTrim(request: ConsoleRequest): Promise<OffsetChange[]> {
+  const { client, user, name, query } = request
+  authorize(user, 'DESCRIBE', 'TOPIC', name)
+  const destination = destinationIn(query)
+  if (typeof destination === 'object' && 'shiftBy' in destination) {
+    throw new HttpError(400, 'a topic is trimmed to an offset, a time or its end')
+  }
+  const partitions = await allChosen(client, name, query.get('partition'))
+  const borders = await bordersOf(client, partitions)
+  const planned = await plannedOffsets(client, partitions, destination, async () => [])
+  return planned.map(({ topic, partition, offset }) => {
+    const { startOffset, endOffset = offset } =
+      borders.get(partitionKey({ topic, partition })) ?? {}
+    return {
+      topic,
+      partition,
+      current: startOffset,
+      offset,
+      endOffset: Math.max(offset, endOffset),
+    }
+  })
+}
+
+/** Deletes the records before the `offsets` of the plan, so that none is hit that came after it. */
+export async function trim({ client, user, name, body, note }: ActionRequest): Promise<void> {
+  const offsets = body.offsets('offsets').map(([place]) => place)
+  note({ offsets })
+  authorize(user, 'DELETE', 'TOPIC', name)
+  refuseInternal(name)
+  const results = await deleteRecords(
+    client,
+    offsets.map((place) => ({ topic: name, ...place })),
+  )
+  const refused = results.flatMap(({ refusal }) => refusal ?? [])
+  const [first] = refused
+  if (first === undefined) return
+  const others = refused.length < results.length ? '; the other partitions are trimmed' : ''
+  const reason =
+    first.code === ErrorCode.POLICY_VIOLATION
+      ? 'a topic can be trimmed only if its cleanup.policy has delete'
+      : first.message
+  throw new BrokerError(first.code, reason + others)
+}
+
+async function partitionCountOf({ client, name }: ConsoleRequest): Promise<number> {
+  const [topic] = await describeTopics(client, [name])
+  return topic?.partitions.length ?? 0
+}
+
+/** Partitions that are created or deleted count against `controller_mutation_rate`. */
+function chargePartitions(request: ConsoleRequest, count: number): void {
+  const quota = quotaOf(request)
+  if (quota?.mayCreate(count) === false) throw overQuota(quota, 'changing topics')
+}

@@ -1,0 +1,86 @@
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { Publisher } from '../../client/publisher.ts'
+import type { HttpRequest } from '../../env/env.ts'
+import { type EndUser, type ListenerSecurity, logIn } from '../../http/listener-security.ts'
+import { Operation, ResourceType } from '../../security/acls/acl.ts'
+import { ANONYMOUS } from '../../security/principal.ts'
+import { ClusterLogins, mayRead } from './cluster-logins.ts'
+import { isLocal } from './write-access.ts'
+
+/** Who sent a request, and the clients that act for them. */
+export interface Visitor {
+  /** Must be asked before `client` is used, which may have more rights. */
+  readonly user: EndUser
+  readonly client: KafkaClient
+  readonly publisher: Publisher
+  /** Why the visitor may change nothing, though the console writes. */
+  readonly whyReadOnly: string | undefined
+  /** Schemas are read once for all, with the console's own client. */
+  maySeeSchemas(): Promise<boolean>
+}
+
+export interface VisitorsOptions {
+  readonly client: KafkaClient
+  readonly security: ListenerSecurity
+  readonly schemasTopic: string
+  readonly writes: boolean
+  readonly isStandalone: boolean
+}
+
+const REALM = 'ottla-console'
+const NEEDS_LOGIN = 'a change from another machine needs a login, and'
+const NO_LISTENER_LOGIN = `${NEEDS_LOGIN} ottla.console.listener has neither SASL nor client certificates`
+const NO_CLUSTER_LOGIN = `${NEEDS_LOGIN} this console connects to its cluster without SASL`
+
+/** Logs in those who must: to the listener in a broker, and else to the cluster. */
+export class Visitors {
+  readonly #options: VisitorsOptions
+  readonly #publisher: Publisher
+  readonly #logins: ClusterLogins | undefined
+
+  constructor(options: VisitorsOptions) {
+    const { client, writes, isStandalone } = options
+    this.#options = options
+    this.#publisher = new Publisher(client)
+    const hasLogins = writes && isStandalone && client.settings.sasl !== undefined
+    this.#logins = hasLogins ? new ClusterLogins(client) : undefined
+  }
+
+  /** Rejects with `HttpError`, or the errors of the client. */
+  async of(request: HttpRequest): Promise<Visitor> {
+    const { client, security, schemasTopic, isStandalone } = this.#options
+    if (this.#logins !== undefined && !isLocal(request))
+      return this.#inCluster(this.#logins, request)
+    const user = await logIn(security, request, REALM)
+    const isKnown = user.principal.name !== ANONYMOUS.name || isLocal(request)
+    return {
+      user,
+      client,
+      publisher: this.#publisher,
+      whyReadOnly: isKnown ? undefined : isStandalone ? NO_CLUSTER_LOGIN : NO_LISTENER_LOGIN,
+      maySeeSchemas: async () => user.may(Operation.READ, ResourceType.TOPIC, schemasTopic),
+    }
+  }
+
+  /** Forgets what is known of the cluster, whose data was replaced. */
+  forget(): void {
+    this.#publisher.forget()
+  }
+
+  close(): void {
+    this.#publisher.close()
+    this.#logins?.close()
+  }
+
+  async #inCluster(logins: ClusterLogins, request: HttpRequest): Promise<Visitor> {
+    const { principal, client, publisher } = await logins.of(request, REALM)
+    return {
+      // The cluster applies the ACLs and quotas.
+      user: { principal, may: () => true, quota: () => undefined },
+      client,
+      publisher,
+      whyReadOnly: undefined,
+      maySeeSchemas: () => mayRead(client, this.#options.schemasTopic),
+    }
+  }
+}
