@@ -2,8 +2,8 @@ import { BrokerError } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { type Clock, NetworkError, type StartWorker } from '../../env/env.ts'
 import { startWorker } from '../../env/node/worker-process.ts'
-import { InvalidSchema } from './formats/format.ts'
-import { RecordBatches } from './record-batches.ts'
+import { InvalidSchema, type JsonForm } from './formats/format.ts'
+import { type ConversionOptions, RecordBatches } from './record-batches.ts'
 import { RegistryError } from './registry-error.ts'
 import type { StoredSchema } from './schema.ts'
 import { STALE_MS } from './schema-cache.ts'
@@ -33,6 +33,7 @@ export interface Decoding {
 export class RecordDecoder {
   readonly schemasTopic: string
   readonly #clock: Clock
+  readonly #form: JsonForm | undefined
   readonly #stored = new StoredSchemas()
   readonly #log: SchemaLog
   readonly #workers: SchemaWorkers
@@ -42,11 +43,17 @@ export class RecordDecoder {
   #staleAtMs = 0
   #retryAtMs = 0
 
-  constructor(client: KafkaClient, topic = SCHEMAS_TOPIC, start: StartWorker = startWorker) {
+  constructor(
+    client: KafkaClient,
+    topic = SCHEMAS_TOPIC,
+    start: StartWorker = startWorker,
+    { form, workers }: ConversionOptions = {},
+  ) {
+    this.#form = form
     this.schemasTopic = topic
     this.#clock = client.world.clock
     this.#log = new SchemaLog({ client, topic, state: this.#stored })
-    this.#workers = new SchemaWorkers(this.#clock, start)
+    this.#workers = workers ?? new SchemaWorkers(this.#clock, start)
     this.#batches = new RecordBatches(this.#clock, (...job) => this.#decode(...job))
   }
 
@@ -73,7 +80,7 @@ export class RecordDecoder {
     try {
       const source = sourceOf(this.#stored, stored.subject, stored)
       const [data, lengths] = [Buffer.concat(records), records.map(({ length }) => length)]
-      return await this.#workers.run('decode', { source, data, lengths }, client)
+      return await this.#workers.run('decode', { source, data, lengths, form: this.#form }, client)
     } catch (error) {
       if (error instanceof RegistryError) return none
       if (!(error instanceof LimitExceeded || error instanceof InvalidSchema)) throw error

@@ -1,7 +1,7 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { StartWorker } from '../../env/env.ts'
 import { startWorker } from '../../env/node/worker-process.ts'
-import { MAX_RECORDS, RecordBatches } from './record-batches.ts'
+import { type ConversionOptions, MAX_RECORDS, RecordBatches } from './record-batches.ts'
 import { RegistryError, RegistryErrorCode } from './registry-error.ts'
 import type { StoredSchema } from './schema.ts'
 import { SchemaCache, type SchemaName } from './schema-cache.ts'
@@ -39,7 +39,7 @@ export class UnfitValue extends RegistryError {
  */
 export class SchemaEncoder {
   readonly schemas: SchemaCache
-  readonly workers: SchemaWorkers
+  readonly #workers: SchemaWorkers
   /** A text is why the value does not fit. */
   readonly #batches: RecordBatches<ValueToEncode, Uint8Array | string>
 
@@ -47,14 +47,15 @@ export class SchemaEncoder {
     client: KafkaClient,
     topic: string | SchemaCache = SCHEMAS_TOPIC,
     start: StartWorker = startWorker,
+    { form, workers }: ConversionOptions = {},
   ) {
     const { clock } = client.world
     this.schemas = typeof topic === 'string' ? new SchemaCache(client, topic) : topic
-    this.workers = new SchemaWorkers(clock, start)
+    this.#workers = workers ?? new SchemaWorkers(clock, start)
     this.#batches = new RecordBatches(clock, async (schema, values, name) => {
       try {
         const source = sourceOf(this.schemas.stored, schema.subject, schema)
-        return await this.workers.run('encode', { source, values }, name)
+        return await this.#workers.run('encode', { source, values, form }, name)
       } catch (error) {
         throw refusal(error, `Encoding with the schema ${schema.id}`)
       }
@@ -111,6 +112,6 @@ export class SchemaEncoder {
 
   /** Ends the workers. */
   close(): void {
-    this.workers.close()
+    this.#workers.close()
   }
 }

@@ -1,4 +1,5 @@
 // What a worker for schemas is asked, and what it answers. All of it is plain data.
+import type { JsonForm } from './formats/format.ts'
 import type { CompatibilityLevel } from './levels.ts'
 import type { Fingerprints } from './schema.ts'
 import type { SchemaSource } from './schema-source.ts'
@@ -45,12 +46,17 @@ interface Jobs {
       readonly source: SchemaSource
       readonly data: Uint8Array
       readonly lengths: readonly number[]
+      readonly form?: JsonForm | undefined
     }
     result: readonly (string | undefined)[]
   }
   /** The data of each value, or why it does not fit. If they are large, only of the first ones. */
   encode: {
-    given: { readonly source: SchemaSource; readonly values: readonly ValueToEncode[] }
+    given: {
+      readonly source: SchemaSource
+      readonly values: readonly ValueToEncode[]
+      readonly form: JsonForm | undefined
+    }
     result: readonly (Uint8Array | string)[]
   }
 }

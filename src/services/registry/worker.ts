@@ -1,7 +1,7 @@
 // The main script of a worker that parses, compares, decodes and encodes.
 import { errorText } from '../../base/error-text.ts'
 import { answerParent } from '../../env/node/worker-process.ts'
-import { InvalidSchema, type ParsedSchema } from './formats/format.ts'
+import { InvalidSchema, type JsonForm, type ParsedSchema } from './formats/format.ts'
 import { protoTokens } from './formats/proto-text.ts'
 import { incompatibilities } from './levels.ts'
 import { SchemaParser } from './parse-schema.ts'
@@ -92,12 +92,12 @@ function checked(source: SchemaSource): { parsed: ParsedSchema; flaw: string | u
   }
 }
 
-function decoded({ source, data, lengths }: JobInput<'decode'>): JobResult<'decode'> {
+function decoded({ source, data, lengths, form }: JobInput<'decode'>): JobResult<'decode'> {
   const schema = parser.parse(source, true)
   const texts: (string | undefined)[] = []
   let [at, characters] = [data.byteOffset, 0]
   for (const length of lengths) {
-    const json = jsonOf(schema, Buffer.from(data.buffer, at, length))
+    const json = jsonOf(schema, Buffer.from(data.buffer, at, length), form)
     texts.push(json)
     at += length
     characters += json?.length ?? 0
@@ -106,9 +106,11 @@ function decoded({ source, data, lengths }: JobInput<'decode'>): JobResult<'deco
   return texts
 }
 
-function jsonOf(schema: ParsedSchema, bytes: Buffer): string | undefined {
+function jsonOf(schema: ParsedSchema, bytes: Buffer, form?: JsonForm): string | undefined {
   try {
-    const json = schema.toJson(bytes)
+    const json = schema.toJson(bytes, form)
+    // It is embedded in a response as it is, and a record of JSON Schema may be any text.
+    if (form === 'standard') JSON.parse(json)
     const allowed = JSON_CHARACTERS + JSON_CHARACTERS_PER_BYTE * bytes.length
     return json.length > Math.min(allowed, MAX_TEXT_CHARACTERS) ? undefined : json
   } catch {
@@ -117,12 +119,12 @@ function jsonOf(schema: ParsedSchema, bytes: Buffer): string | undefined {
   }
 }
 
-function encoded({ source, values }: JobInput<'encode'>): JobResult<'encode'> {
+function encoded({ source, values, form }: JobInput<'encode'>): JobResult<'encode'> {
   const schema = parser.parse(source, true)
   const results: (Uint8Array | string)[] = []
   let size = 0
   for (const value of values) {
-    const result = dataOf(schema, value)
+    const result = dataOf(schema, value, form)
     results.push(result)
     size += result.length
     if (size > ENOUGH_CHARACTERS) break
@@ -130,9 +132,13 @@ function encoded({ source, values }: JobInput<'encode'>): JobResult<'encode'> {
   return results
 }
 
-function dataOf(schema: ParsedSchema, { json, messageName }: ValueToEncode): Buffer | string {
+function dataOf(
+  schema: ParsedSchema,
+  { json, messageName }: ValueToEncode,
+  form?: JsonForm,
+): Buffer | string {
   try {
-    const data = schema.fromJson?.(json, messageName)
+    const data = schema.fromJson?.(json, messageName, form)
     if (data === undefined) return 'schemas of this type cannot encode'
     const allowed = DATA_BYTES + DATA_BYTES_PER_CHARACTER * json.length
     return data.length > allowed ? `encoded, the value has more than ${allowed} bytes` : data

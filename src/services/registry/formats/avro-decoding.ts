@@ -1,6 +1,7 @@
 import { MAX_NESTED } from '../json.ts'
 import { decimalTypeOf } from './avro-logical-types.ts'
-import type { AvroType } from './avro-types.ts'
+import { type AvroType, typeName } from './avro-types.ts'
+import type { JsonForm } from './format.ts'
 
 /**
  * Nulls and records take no bytes, so that a few bytes can stand for any number of values. The
@@ -15,12 +16,12 @@ const MAX_CHARACTERS = 64 * 1024 * 1024
 const MAX_DECIMAL_BYTES = 512
 
 /**
- * Converts data in Avro's binary encoding to JSON. Longs and decimals keep all digits. Unlike in
- * Avro's own JSON encoding, the value of a union does not name its type. Throws `RangeError` if the
- * data does not fit the type.
+ * Converts data in Avro's binary encoding to JSON. Longs and decimals keep all digits. Only in
+ * the standard form does the value of a union name its type, and is a decimal shown as its bytes.
+ * Throws `RangeError` if the data does not fit the type.
  */
-export function avroToJson(type: AvroType, bytes: Buffer): string {
-  const decoding = new Decoding(bytes)
+export function avroToJson(type: AvroType, bytes: Buffer, form: JsonForm = 'plain'): string {
+  const decoding = new Decoding(bytes, form)
   const text = decoding.value(type)
   if (decoding.rest > 0) throw new RangeError(`${decoding.rest} bytes are left over`)
   return text
@@ -28,13 +29,15 @@ export function avroToJson(type: AvroType, bytes: Buffer): string {
 
 class Decoding {
   readonly #bytes: Buffer
+  readonly #form: JsonForm
   #at = 0
   #depth = 0
   #values = 0
   #characters = 0
   readonly #maxValues: number
 
-  constructor(bytes: Buffer) {
+  constructor(bytes: Buffer, form: JsonForm) {
+    this.#form = form
     this.#bytes = bytes
     this.#maxValues = Math.min(MAX_VALUES, FREE_VALUES + VALUES_PER_BYTE * bytes.length)
   }
@@ -59,15 +62,15 @@ class Decoding {
       case 'double':
         return numberText(this.#take(8).readDoubleLE())
       case 'bytes':
-        return this.#counted(binaryText(this.#sized(), type))
+        return this.#counted(binaryText(this.#sized(), type, this.#form))
       case 'fixed':
-        return this.#counted(binaryText(this.#take(type.sizeBytes), type))
+        return this.#counted(binaryText(this.#take(type.sizeBytes), type, this.#form))
       case 'string':
         return JSON.stringify(this.#sized().toString('utf8'))
       case 'enum':
         return this.#counted(JSON.stringify(chosen(type.symbols, this.#long())))
       case 'union':
-        return this.value(chosen(type.branches, this.#long()))
+        return this.#branch(chosen(type.branches, this.#long()))
       case 'array':
         return `[${this.#blocks(() => this.value(type.items))}]`
       case 'map':
@@ -79,6 +82,11 @@ class Decoding {
           ),
         )}}`
     }
+  }
+
+  #branch(type: AvroType): string {
+    if (this.#form === 'plain' || type.kind === 'null') return this.value(type)
+    return `{${this.#counted(JSON.stringify(typeName(type)))}:${this.value(type)}}`
   }
 
   /**
@@ -151,8 +159,9 @@ function numberText(value: number): string {
 /**
  * A decimal number, or else a text with one character for each byte, as in Avro's JSON encoding.
  */
-function binaryText(bytes: Buffer, type: AvroType): string {
-  const scale = bytes.length > MAX_DECIMAL_BYTES ? undefined : decimalTypeOf(type)?.scale
+function binaryText(bytes: Buffer, type: AvroType, form: JsonForm): string {
+  const isBytes = form === 'standard' || bytes.length > MAX_DECIMAL_BYTES
+  const scale = isBytes ? undefined : decimalTypeOf(type)?.scale
   if (scale === undefined) return JSON.stringify(bytes.toString('latin1'))
   const unscaled = BigInt.asIntN(bytes.length * 8, BigInt(`0x0${bytes.toString('hex')}`))
   if (scale === 0) return String(unscaled)

@@ -2,6 +2,7 @@ import { MAX_NESTED } from '../json.ts'
 import { encodeLong, encodeScalar, type Reading } from './avro-scalars.ts'
 import { type AvroRecord, type AvroType, fullName, typeName } from './avro-types.ts'
 import { type ExactJson, excerpt, isExactObject, isList, member } from './exact-json.ts'
+import type { JsonForm } from './format.ts'
 
 /** Defaults can contain defaults, and the branches of nested unions multiply. */
 const MAX_STEPS = 5_000_000
@@ -20,9 +21,9 @@ interface Mismatch {
  * Converts JSON to Avro's binary encoding. The value of a union may name its type, as in Avro's own
  * JSON encoding. Throws an `Error` that names the field and the cause.
  */
-export function jsonToAvro(type: AvroType, json: ExactJson): Buffer {
+export function jsonToAvro(type: AvroType, json: ExactJson, form: JsonForm = 'plain'): Buffer {
   const encoding = new Encoding()
-  const mismatch = encoding.value(type, json, 'converting')
+  const mismatch = encoding.value(type, json, form === 'plain' ? 'converting' : form)
   if (mismatch === undefined) return Buffer.concat(encoding.chunks)
   const steps = mismatch.path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`))
   const path = steps.reverse().join('').replace(/^\./, '')
@@ -112,9 +113,11 @@ class Encoding {
   /** Takes the first branch that fits as it is, else the first to which the value converts. */
   #union(branches: readonly AvroType[], json: ExactJson, reading: Reading): Mismatch | undefined {
     this.#step(branches.length)
+    const first = reading === 'standard' ? namedBranch(branches, json) : undefined
+    if (first !== undefined) return this.#branch(...first, reading)
     const hasChoice = branches.filter(({ kind }) => kind !== 'null').length > 1
     const readings: Reading[] =
-      reading === 'converting' && (hasChoice || isBlank(json))
+      (reading === 'converting' || reading === 'standard') && (hasChoice || isBlank(json))
         ? ['complete', 'exact', reading]
         : [reading]
     let mismatches: Mismatch[] = []
@@ -126,15 +129,8 @@ class Encoding {
         if (branch.kind !== 'null') mismatches.push(mismatch)
       }
     }
-    const [wrapper, ...others] = isExactObject(json) ? Object.entries(json) : []
-    if (wrapper !== undefined && others.length === 0) {
-      const [name, wrapped] = wrapper
-      const branch =
-        branches.find((each) => typeName(each) === name) ??
-        branches.find((each) => 'name' in each && each.name === name)
-      if (branch !== undefined)
-        return this.#branch(branches.indexOf(branch), branch, wrapped, reading)
-    }
+    const named = namedBranch(branches, json)
+    if (named !== undefined) return this.#branch(...named, reading)
     // A branch that took the outside of the value tells more than the list of all.
     const deeper = mismatches.filter(({ path }) => path.length > 0)
     const [only, second] = deeper.length > 0 ? deeper : mismatches
@@ -164,6 +160,17 @@ class Encoding {
     if (this.#steps > MAX_STEPS)
       throw new Error(`the value takes more than ${MAX_STEPS} steps to encode`)
   }
+}
+
+/** The branch that a value such as `{"int": 1}` names, and what it wraps. */
+function namedBranch(branches: readonly AvroType[], json: ExactJson) {
+  const [wrapper, other] = isExactObject(json) ? Object.entries(json) : []
+  if (wrapper === undefined || other !== undefined) return undefined
+  const [name, wrapped] = wrapper
+  const branch =
+    branches.find((each) => typeName(each) === name) ??
+    branches.find((each) => 'name' in each && each.name === name)
+  return branch && ([branches.indexOf(branch), branch, wrapped] as const)
 }
 
 const namesOfFields = new WeakMap<AvroRecord, ReadonlySet<string>>()

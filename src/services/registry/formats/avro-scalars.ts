@@ -6,9 +6,10 @@ import { type ExactJson, JsonNumber } from './exact-json.ts'
 /**
  * How a value is read. `complete`: only as `avroToJson` writes it. `exact`: fields with a default
  * may be missing. `converting`: also from a string, and rounded to a float. `default`: as in a
- * schema, where logical types have no form of their own.
+ * schema, where logical types have no form of their own. `standard`: as in Avro's own JSON encoding,
+ * or else `exact` and rounded to a float.
  */
-export type Reading = 'complete' | 'exact' | 'converting' | 'default'
+export type Reading = 'complete' | 'exact' | 'converting' | 'default' | 'standard'
 
 /** The bytes of a value, or else what the value should have been. */
 type Encoded = Buffer | string
@@ -46,7 +47,8 @@ export function encodeScalar(type: AvroType, value: ExactJson, reading: Reading)
     case 'enum':
       return symbol(type, value)
     default: {
-      const decimal = reading === 'default' ? undefined : decimalTypeOf(type)
+      const isBytes = reading === 'default' || (reading === 'standard' && typeof value === 'string')
+      const decimal = isBytes ? undefined : decimalTypeOf(type)
       const sizeBytes = type.kind === 'fixed' ? type.sizeBytes : undefined
       const bytes = decimal ? unscaled(decimal, number, sizeBytes) : binary(type, value, sizeBytes)
       return typeof bytes === 'string' || type.kind === 'fixed' ? bytes : sized(bytes)

@@ -5,7 +5,7 @@ import { AvroParser } from './avro-parser.ts'
 import { avroText } from './avro-text.ts'
 import { type AvroType, isPrimitive } from './avro-types.ts'
 import { type ExactJson, parseExactJson } from './exact-json.ts'
-import { InvalidSchema, type ParsedSchema, type SchemaFormat } from './format.ts'
+import { InvalidSchema, type JsonForm, type ParsedSchema, type SchemaFormat } from './format.ts'
 
 /** Apache Avro 1.12. */
 export const avro: SchemaFormat = {
@@ -59,11 +59,11 @@ export class AvroSchema implements ParsedSchema {
       : ['TYPE_MISMATCH: the earlier schema is not an Avro schema']
   }
 
-  toJson(data: Buffer): string {
-    return avroToJson(this.type, data)
+  toJson(data: Buffer, form?: JsonForm): string {
+    return avroToJson(this.type, data, form)
   }
 
-  fromJson(json: string): Buffer {
-    return jsonToAvro(this.type, parseExactJson(json))
+  fromJson(json: string, _messageName?: string, form?: JsonForm): Buffer {
+    return jsonToAvro(this.type, parseExactJson(json), form)
   }
 }

@@ -15,6 +15,12 @@ export interface ReferencedSchema {
   readonly schema: string
 }
 
+/**
+ * `plain` is for people, and is also read from the strings of CSV. `standard` is Avro's own JSON
+ * encoding and the JSON mapping of Protobuf, as clients of the REST Proxy expect.
+ */
+export type JsonForm = 'plain' | 'standard'
+
 export interface ParsedSchema {
   /** Equal for schemas that differ only in layout. It is stored, and clients get it. */
   readonly text: string
@@ -32,12 +38,12 @@ export interface ParsedSchema {
    * Converts data in Confluent's wire format, behind the id of the schema, to JSON. Throws an
    * `Error` if it does not fit the schema.
    */
-  toJson(data: Buffer): string
+  toJson(data: Buffer, form?: JsonForm): string
   /**
    * The inverse of `toJson`. `messageName` chooses among the messages of a Protobuf file. Throws an
    * `Error` that names the field and the cause if the value does not fit the schema.
    */
-  fromJson?(json: string, messageName?: string): Buffer
+  fromJson?(json: string, messageName?: string, form?: JsonForm): Buffer
 }
 
 export interface ParseOptions {

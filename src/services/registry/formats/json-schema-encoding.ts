@@ -8,6 +8,7 @@ import {
   MAX_NUMBER_LENGTH,
   parseExactJson,
 } from './exact-json.ts'
+import type { JsonForm } from './format.ts'
 import { Alternatives } from './json-schema-alternatives.ts'
 import { type Schema, schemasIn } from './json-schema-constraints.ts'
 import { Patterns } from './json-schema-patterns.ts'
@@ -34,13 +35,13 @@ export class JsonEncoder {
    * A valid value keeps its text. CSV has only strings, so in an invalid one the properties at the
    * top are converted where the schema wants a number, a boolean or null. Throws an `Error`.
    */
-  encode(text: string): Buffer {
+  encode(text: string, form: JsonForm = 'plain'): Buffer {
     const value = parseExactJson(text)
     const steps = new Steps(FREE_STEPS + STEPS_PER_CHARACTER * text.length, MAX_DEPTH)
     try {
       const validator = new Validator(this.#patterns, this.#alternatives, steps)
       if (!validator.violation(this.#schema, value)) return Buffer.from(text.replace(/^\ufeff/, ''))
-      const converted = this.#converted(value, validator, steps)
+      const converted = form === 'plain' ? this.#converted(value, validator, steps) : value
       const left = validator.violation(this.#schema, converted)
       if (left !== undefined) throw new Error(violationText(left))
       return Buffer.from(exactText(converted))

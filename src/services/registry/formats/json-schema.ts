@@ -1,6 +1,6 @@
 import { withoutLayout } from '../json.ts'
 import { type ExactJson, exactText, isExactObject, parseExactJson, sorted } from './exact-json.ts'
-import { InvalidSchema, type ParsedSchema, type SchemaFormat } from './format.ts'
+import { InvalidSchema, type JsonForm, type ParsedSchema, type SchemaFormat } from './format.ts'
 import { problemsReading } from './json-schema-compatibility.ts'
 import type { Schema } from './json-schema-constraints.ts'
 import { ANY_DRAFT, Documents, declaredDraft } from './json-schema-document.ts'
@@ -76,9 +76,9 @@ class JsonSchema implements ParsedSchema {
     return data.toString('utf8')
   }
 
-  fromJson(json: string): Buffer {
+  fromJson(json: string, _messageName?: string, form?: JsonForm): Buffer {
     this.#encoder ??= new JsonEncoder(this.#parsed.schema)
-    return this.#encoder.encode(json)
+    return this.#encoder.encode(json, form)
   }
 
   get #dependsOnDraft(): boolean {

@@ -1,5 +1,4 @@
-import { type DescMessage, fromJsonString, toBinary } from '@bufbuild/protobuf'
-import * as wkt from '@bufbuild/protobuf/wkt'
+import { fromJsonString, toBinary } from '@bufbuild/protobuf'
 import {
   type ExactJson,
   type ExactObject,
@@ -24,20 +23,8 @@ import {
   type Value,
   type Values,
 } from './proto-wire.ts'
+import { AS_JSON, AS_STRING, WRAPPER } from './protobuf-json-types.ts'
 
-/** Well-known types that JSON has as a string. */
-const AS_STRING: ReadonlyMap<string, readonly [DescMessage, example: string]> = new Map([
-  ['google.protobuf.Timestamp', [wkt.TimestampSchema, 'a time like 2030-01-31T12:00:00Z']],
-  ['google.protobuf.Duration', [wkt.DurationSchema, 'a duration like 1.5s']],
-  ['google.protobuf.FieldMask', [wkt.FieldMaskSchema, 'paths like user.displayName,photo']],
-])
-/** Those that stand for any JSON. */
-const AS_JSON = new Map<string, DescMessage>([
-  ['google.protobuf.Struct', wkt.StructSchema],
-  ['google.protobuf.Value', wkt.ValueSchema],
-  ['google.protobuf.ListValue', wkt.ListValueSchema],
-])
-const WRAPPER = /^google\.protobuf\.(Double|Float|U?Int(32|64)|Bool|String|Bytes)Value$/
 const DECIMAL = /^([-+]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:[eE]([-+]?\d+))?$/
 const BASE64 = /^[\w+/-]*={0,2}$/
 

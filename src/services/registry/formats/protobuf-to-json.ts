@@ -1,6 +1,16 @@
-import { type Field, mapOf } from './proto-file.ts'
+import { fromBinary, toJsonString } from '@bufbuild/protobuf'
+import { byNumber, camelCase, type Field, type Message, mapOf } from './proto-file.ts'
 import { shortestFloat, textOf } from './proto-literals.ts'
-import { enumValueOf, type Scalar, type Value, type Values, written } from './proto-wire.ts'
+import {
+  encoded,
+  enumValueOf,
+  membersOf,
+  type Scalar,
+  type Value,
+  type Values,
+  written,
+} from './proto-wire.ts'
+import { AS_JSON, AS_STRING, WRAPPER } from './protobuf-json-types.ts'
 
 /** In characters. Two bytes of a record can stand for a long name. */
 const MAX_JSON = 64 * 2 ** 20
@@ -15,12 +25,48 @@ export function jsonOf(values: Values): string {
   return writer.text
 }
 
+/**
+ * The JSON mapping of proto3, with the default values of fields without presence. Only `Any` is a
+ * message like any other.
+ */
+export function standardJsonOf(type: Message, values: Values): string {
+  const writer = new JsonWriter(true)
+  writer.standardMessage(type, values)
+  return writer.text
+}
+
 class JsonWriter {
   text = ''
+  readonly #isStandard: boolean
+
+  constructor(isStandard = false) {
+    this.#isStandard = isStandard
+  }
 
   message(values: Values): void {
-    this.#items('{}', written(values), ([field, list]) => {
-      this.#write(`${JSON.stringify(field.fullName ? `[${field.fullName}]` : field.name)}:`)
+    this.#fields(written(values))
+  }
+
+  standardMessage(type: Message, values: Values): void {
+    const { fullName, fields } = type
+    const wellKnown = AS_STRING.get(fullName)?.[0] ?? AS_JSON.get(fullName)
+    const wrapped = WRAPPER.test(fullName) ? fields[0] : undefined
+    if (wellKnown) this.#write(toJsonString(wellKnown, fromBinary(wellKnown, encoded(values))))
+    else if (wrapped) this.#value(wrapped, values.get(wrapped)?.[0])
+    else {
+      const all = new Map(written(values))
+      for (const field of membersOf(type).byNumber.values()) {
+        const isAlways = field.label === 'repeated' || field.hasPresence === false
+        if (isAlways && !all.has(field)) all.set(field, [])
+      }
+      this.#fields([...all].sort(([left], [right]) => byNumber(left, right)))
+    }
+  }
+
+  #fields(fields: readonly (readonly [Field, readonly Value[]])[]): void {
+    this.#items('{}', fields, ([field, list]) => {
+      const name = this.#isStandard ? (field.jsonName ?? camelCase(field.name)) : field.name
+      this.#write(`${JSON.stringify(field.fullName ? `[${field.fullName}]` : name)}:`)
       const map = mapOf(field)
       if (map !== undefined) this.#map(map.key, map.value, list)
       else if (field.label !== 'repeated') this.#value(field, list[0])
@@ -42,8 +88,10 @@ class JsonWriter {
   }
 
   #value(field: Field, value: Value = zeroOf(field)): void {
-    if (value instanceof Map) this.message(value)
-    else this.#write(scalarJson(field, value))
+    const { type } = field
+    if (!(value instanceof Map)) this.#write(scalarJson(field, value))
+    else if (this.#isStandard && type?.kind === 'message') this.standardMessage(type, value)
+    else this.message(value)
   }
 
   #items<Item>(brackets: string, items: readonly Item[], write: (item: Item) => void): void {

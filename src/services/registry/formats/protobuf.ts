@@ -1,4 +1,4 @@
-import type { ParsedSchema, SchemaFormat } from './format.ts'
+import type { JsonForm, ParsedSchema, SchemaFormat } from './format.ts'
 import { type CompiledFile, compile, withoutByteOrderMark } from './proto-compiler.ts'
 import { descriptorOf } from './proto-descriptor-writer.ts'
 import { printProto } from './proto-printer.ts'
@@ -6,7 +6,7 @@ import { decoded, encoded } from './proto-wire.ts'
 import { problemsReading } from './protobuf-compatibility.ts'
 import { valuesOfJson } from './protobuf-from-json.ts'
 import { indexesOf, readIndexes } from './protobuf-indexes.ts'
-import { jsonOf } from './protobuf-to-json.ts'
+import { jsonOf, standardJsonOf } from './protobuf-to-json.ts'
 
 /**
  * Protocol Buffers: the text of a .proto file, or a FileDescriptorProto in base64, as the clients
@@ -51,9 +51,10 @@ class ProtobufSchema implements ParsedSchema {
     return problemsReading(this.#compiled.file, writer.#compiled.file)
   }
 
-  toJson(data: Buffer): string {
+  toJson(data: Buffer, form?: JsonForm): string {
     const [type, bytes] = readIndexes(this.#compiled, data)
-    return jsonOf(decoded(type, bytes, this.#compiled.symbols))
+    const values = decoded(type, bytes, this.#compiled.symbols)
+    return form === 'standard' ? standardJsonOf(type, values) : jsonOf(values)
   }
 
   fromJson(json: string, messageName?: string): Buffer {
