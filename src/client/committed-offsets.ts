@@ -54,11 +54,15 @@ export interface Committer {
   readonly generationId?: number
 }
 
+export interface OffsetToCommit extends Position {
+  readonly metadata?: string | undefined
+}
+
 /** Rejects with the first `BrokerError`. Other partitions may have been committed nevertheless. */
 export async function commitOffsets(
   client: KafkaClient,
   { groupId, memberId = '', generationId = -1 }: Committer,
-  positions: readonly Position[],
+  positions: readonly OffsetToCommit[],
 ): Promise<void> {
   if (positions.length === 0) return
   const request = {
@@ -74,13 +78,13 @@ export async function commitOffsets(
 }
 
 /** Returns the `topics` of an OffsetCommit or TxnOffsetCommit request. */
-export function topicsToCommit(positions: readonly Position[]) {
+export function topicsToCommit(positions: readonly OffsetToCommit[]) {
   return byTopic(positions).map(([name, own]) => ({
     name,
-    partitions: own.map(({ partition, offset }) => ({
+    partitions: own.map(({ partition, offset, metadata = '' }) => ({
       partitionIndex: partition,
       committedOffset: offset,
-      committedMetadata: '',
+      committedMetadata: metadata,
     })),
   }))
 }

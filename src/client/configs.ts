@@ -107,6 +107,7 @@ export async function alterConfigs(
   client: KafkaClient,
   resource: ConfigResource,
   changes: readonly ConfigChange[],
+  { validateOnly = false }: { readonly validateOnly?: boolean } = {},
 ): Promise<void> {
   const owner = ownerOf(resource)
   const request = {
@@ -121,7 +122,7 @@ export async function alterConfigs(
         })),
       },
     ],
-    validateOnly: false,
+    validateOnly,
   }
   await client.withRetries(async () => {
     // Controllers accept the configuration of every broker, but each node has its own loggers.

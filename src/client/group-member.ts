@@ -12,12 +12,18 @@ import type { Committer } from './committed-offsets.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { Leaders } from './leaders.ts'
 import { assignRanges } from './range-assignor.ts'
+import { assignRoundRobin } from './round-robin-assignor.ts'
 import { byTopic, numbersOf, type TopicPartition } from './topic-partition.ts'
 
 const SESSION_TIMEOUT_MS = 45_000
 const REBALANCE_TIMEOUT_MS = 300_000
 const HEARTBEAT_MS = 3_000
-const PROTOCOL = 'range'
+/** By the names of their protocols, the preferred one first. The last is all that kafkajs offers. */
+const ASSIGNORS = new Map([
+  ['range', assignRanges],
+  ['roundrobin', assignRoundRobin],
+  ['RoundRobinAssigner', assignRoundRobin],
+])
 /** Version of the embedded subscription and assignment messages. */
 const MESSAGE_VERSION = 1
 
@@ -27,18 +33,34 @@ const LOST_MEMBERSHIP: ReadonlySet<number> = new Set([
   ErrorCode.ILLEGAL_GENERATION,
 ])
 
+export interface MemberOptions {
+  /**
+   * For a service that reads for others. The member offers the assignors of all common clients, and
+   * as the leader it leaves out missing topics instead of having them created.
+   */
+  readonly isProxy?: boolean
+  /** Called when a heartbeat has shown that the member must join again. */
+  readonly onRebalance?: () => void
+}
+
+type PartitionsOf = ReadonlyMap<string, readonly number[]>
+
 /** A member of a consumer group with the classic protocol, which every broker supports. */
 export class GroupMember {
   readonly #client: KafkaClient
   /** JoinGroup and SyncGroup wait for the other members, for minutes at worst. */
   readonly #fork: KafkaClient
   readonly #groupId: string
+  readonly #options: MemberOptions
+  /** What this member has last assigned, if it is the leader. */
+  #led: { readonly topics: readonly string[]; readonly partitionsOf: PartitionsOf } | undefined
   #memberId = ''
   #generationId = -1
   #mustJoin = true
   #heartbeat: Timer | undefined
 
-  constructor(client: KafkaClient, groupId: string) {
+  constructor(client: KafkaClient, groupId: string, options: MemberOptions = {}) {
+    this.#options = options
     this.#client = client
     this.#fork = client.fork()
     this.#groupId = groupId
@@ -62,7 +84,7 @@ export class GroupMember {
 
   /** Joins the group. Resolves to the assigned partitions once all members have joined. */
   async join(topics: readonly string[]): Promise<TopicPartition[]> {
-    this.#heartbeat?.cancel()
+    this.#stopHeartbeats()
     const assignment = await this.#fork.withRetries(async () => {
       for (;;) {
         const joined = await this.#tryToJoin(topics)
@@ -72,6 +94,19 @@ export class GroupMember {
     this.#mustJoin = false
     this.#beat()
     return assignment
+  }
+
+  /** Sends the next heartbeat now, to learn at once of a rebalance. */
+  hurry(): void {
+    if (!this.#mustJoin) this.#beat(0)
+  }
+
+  /** Reports whether the member is the leader, and topics of the group have other partitions now. */
+  async hasStaleAssignment(): Promise<boolean> {
+    if (this.#led === undefined) return false
+    const { topics, partitionsOf } = this.#led
+    const now = await existingPartitions(this.#client, topics)
+    return topics.some((topic) => now.get(topic)?.length !== partitionsOf.get(topic)?.length)
   }
 
   /** Leaves the group, also while `join` is waiting. */
@@ -100,6 +135,8 @@ export class GroupMember {
     const metadata = message((writer) =>
       writeConsumerProtocolSubscription(writer, { topics }, MESSAGE_VERSION),
     )
+    const names = [...ASSIGNORS.keys()].slice(0, this.#options.isProxy ? undefined : 1)
+    this.#led = undefined
     const joined = await this.#fork.sendToCoordinator(
       this.#groupId,
       'JoinGroup',
@@ -109,7 +146,7 @@ export class GroupMember {
         rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
         memberId: this.#memberId,
         protocolType: 'consumer',
-        protocols: [{ name: PROTOCOL, metadata }],
+        protocols: names.map((name) => ({ name, metadata })),
       },
       REBALANCE_TIMEOUT_MS + HEARTBEAT_MS,
     )
@@ -121,14 +158,15 @@ export class GroupMember {
     accepted(joined)
     this.#memberId = joined.memberId
     this.#generationId = joined.generationId
+    const protocolName = joined.protocolName ?? 'range'
     const isLeader = joined.leader === joined.memberId && !joined.skipAssignment
     const synced = await this.#fork.sendToCoordinator(this.#groupId, 'SyncGroup', {
       groupId: this.#groupId,
       generationId: this.#generationId,
       memberId: this.#memberId,
       protocolType: 'consumer',
-      protocolName: joined.protocolName ?? PROTOCOL,
-      assignments: isLeader ? await this.#assignments(joined.members) : [],
+      protocolName,
+      assignments: isLeader ? await this.#assignments(protocolName, joined.members) : [],
     })
     if (synced.errorCode === ErrorCode.REBALANCE_IN_PROGRESS) return undefined
     if (this.#isLost(synced.errorCode)) return undefined
@@ -137,13 +175,17 @@ export class GroupMember {
   }
 
   /** The group leader assigns the partitions. */
-  async #assignments(members: readonly { memberId: string; metadata: Buffer }[]) {
+  async #assignments(protocol: string, members: readonly { memberId: string; metadata: Buffer }[]) {
     const subscriptions = new Map(
       members.map(({ memberId, metadata }) => [memberId, subscribedTopics(metadata)]),
     )
-    const topics = [...subscriptions.values()].flat()
-    const { partitionsOf } = await Leaders.of(this.#fork, topics, { creating: true })
-    return [...assignRanges(subscriptions, partitionsOf)].map(([memberId, partitions]) => ({
+    const topics = [...new Set([...subscriptions.values()].flat())]
+    const partitionsOf = this.#options.isProxy
+      ? await existingPartitions(this.#fork, topics)
+      : (await Leaders.of(this.#fork, topics, { creating: true })).partitionsOf
+    this.#led = { topics, partitionsOf }
+    const assign = ASSIGNORS.get(protocol) ?? assignRanges
+    return [...assign(subscriptions, partitionsOf)].map(([memberId, partitions]) => ({
       memberId,
       assignment: message((writer) => {
         const assignedPartitions = byTopic(partitions).map(([topic, own]) => ({
@@ -162,9 +204,10 @@ export class GroupMember {
     return true
   }
 
-  #beat(): void {
+  #beat(delayMs = HEARTBEAT_MS): void {
     const { clock } = this.#client.world
-    this.#heartbeat = clock.after(HEARTBEAT_MS, () => {
+    this.#heartbeat?.cancel()
+    this.#heartbeat = clock.after(delayMs, () => {
       const request = {
         groupId: this.#groupId,
         generationId: this.#generationId,
@@ -173,18 +216,29 @@ export class GroupMember {
       this.#fork.sendToCoordinator(this.#groupId, 'Heartbeat', request).then(
         ({ errorCode }) => {
           if (this.#isLost(errorCode) || errorCode === ErrorCode.REBALANCE_IN_PROGRESS) {
-            this.#mustJoin = true
+            this.#rebalances()
           } else if (!this.#mustJoin) {
             this.#beat()
           }
         },
         // The coordinator has gone. Rejoining finds the new one, or reports the error.
-        () => {
-          this.#mustJoin = true
-        },
+        () => this.#rebalances(),
       )
     })
   }
+
+  #rebalances(): void {
+    if (this.#mustJoin) return
+    this.#stopHeartbeats()
+    this.#options.onRebalance?.()
+  }
+}
+
+async function existingPartitions(client: KafkaClient, names: readonly string[]) {
+  const topics = names.length === 0 ? [] : (await client.metadata(names)).topics
+  return new Map(
+    topics.map(({ name, partitions }) => [name ?? '', partitions.map((_, index) => index)]),
+  )
 }
 
 function message(write: (writer: Writer) => void): Buffer {
@@ -197,8 +251,7 @@ function message(write: (writer: Writer) => void): Buffer {
 
 /** Newer versions only append fields. */
 function subscribedTopics(metadata: Buffer): readonly string[] {
-  const version = Math.min(metadata.readInt16BE(0), MESSAGE_VERSION)
-  return readConsumerProtocolSubscription(metadata, 2, metadata.length, version).topics
+  return readConsumerProtocolSubscription(metadata, 2, metadata.length, 0).topics
 }
 
 /** Decodes the assignment of a member of a classic group. */
