@@ -1,6 +1,37 @@
-import type { Gateway, GatewayPart } from '../gateway.ts'
+import type { Handler } from '../../../http/http-port.ts'
+import { logIn } from '../../../http/listener-security.ts'
+import type { Route } from '../../../http/router.ts'
+import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
+import { RequestBodies } from '../native/request-bodies.ts'
+import type { ProxyRoute } from './call.ts'
+import { Instances } from './consuming/instances.ts'
+import { Polls } from './consuming/polls.ts'
+import { Schemas } from './schemas.ts'
+import { consumerRoutes } from './v2/consumers.ts'
+import { metadataRoutes } from './v2/metadata.ts'
+import { produceRoutes } from './v2/produce.ts'
+import { v3Routes } from './v3/routes.ts'
 
 /** Confluent's REST Proxy: v2, and parts of v3. */
-export function restProxy(_gateway: Gateway): GatewayPart {
-  return { routes: [] }
+export function restProxy(gateway: Gateway): GatewayPart {
+  const schemas = new Schemas(gateway)
+  const bodies = new RequestBodies(gateway.context.config.get('ottla.http.max.body.bytes'))
+  const instances = new Instances(gateway)
+  const loggedIn = ([method, pattern, handle]: ProxyRoute): Route<Handler> => [
+    method,
+    pattern,
+    async (request, path) => {
+      const user = await logIn(gateway.security, request, REALM)
+      return handle({ gateway, schemas, bodies, request, user, path })
+    },
+  ]
+  const consuming = consumerRoutes(instances, new Polls())
+  return {
+    routes: [...metadataRoutes, ...produceRoutes, ...consuming, ...v3Routes()].map(loggedIn),
+    restored: () => {
+      schemas.forget()
+      instances.forget()
+    },
+    close: () => instances.close().finally(() => schemas.close()),
+  }
 }

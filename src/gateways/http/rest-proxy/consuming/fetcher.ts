@@ -1,0 +1,163 @@
+import { ErrorCode, type FetchResponse } from '#protocol'
+import { groupBy } from '../../../../base/group-by.ts'
+import { accepted, errorOfLeader } from '../../../../client/broker-error.ts'
+import { isRetriable, type KafkaClient } from '../../../../client/kafka-client.ts'
+import { connectToLeader } from '../../../../client/leaders.ts'
+import { byTopic, partitionKey, type TopicPartition } from '../../../../client/topic-partition.ts'
+import { pause, within } from '../../../../env/pause.ts'
+
+/** Where the next record of a partition is read. */
+export interface Cursor extends TopicPartition {
+  offset: number
+  /** Of the topic that the offset was last read in. */
+  topicId?: string
+}
+
+export interface Fetched {
+  readonly cursor: Cursor
+  /** The offset that was asked for. */
+  readonly from: number
+  /** Has batches, or the error OFFSET_OUT_OF_RANGE. */
+  readonly data: FetchResponse['responses'][number]['partitions'][number]
+}
+
+const PARTITION_MAX_BYTES = 1024 * 1024
+/** A wait cannot be withdrawn, and holds up the next on its connection. */
+const MAX_WAIT_MS = 500
+/** The partitions of a leader that takes longer are left for the next time. */
+const SLOW_MS = 5_000
+const RETRY_PAUSE_MS = 100
+
+/**
+ * Reads committed records from cursors, which it does not move. It fetches nothing ahead, so that a
+ * consumer takes no memory for records between its requests.
+ */
+export class Fetcher {
+  readonly #client: KafkaClient
+  readonly #waiter: KafkaClient
+  /** By leader. */
+  readonly #waits = new Map<number, Promise<unknown>>()
+  #byLeader: ReadonlyMap<number, readonly Cursor[]> = new Map()
+
+  /** It must be closed. */
+  constructor(client: KafkaClient) {
+    this.#client = client.fork()
+    this.#waiter = client.fork()
+  }
+
+  /**
+   * Resolves to what is there now, in the order of the cursors. Leaves out partitions that are gone
+   * or cannot be read for the moment.
+   */
+  async fetch(cursors: readonly Cursor[], maxBytes: number): Promise<Fetched[]> {
+    this.#byLeader = await this.#withLeaders(cursors)
+    const share = Math.ceil(maxBytes / this.#byLeader.size)
+    const { clock } = this.#client.world
+    const parts = await Promise.all(
+      [...this.#byLeader].map(([leader, led]) =>
+        within(clock, SLOW_MS, fetchFrom(this.#client, leader, led, share, 0), () => undefined),
+      ),
+    )
+    const found = new Map(parts.flatMap((part) => part ?? []).map((each) => [each.cursor, each]))
+    return cursors.flatMap((cursor) => found.get(cursor) ?? [])
+  }
+
+  /** Resolves when the partitions of the last fetch may have records, or sooner. */
+  async wait(limitMs: number): Promise<void> {
+    const { clock } = this.#client.world
+    for (const [leader, led] of this.#byLeader) {
+      if (this.#waits.has(leader)) continue
+      this.#waits.set(
+        leader,
+        this.#waitAt(leader, led).finally(() => this.#waits.delete(leader)),
+      )
+    }
+    const waitMs = this.#waits.size === 0 ? RETRY_PAUSE_MS : MAX_WAIT_MS
+    await within(clock, Math.min(limitMs, waitMs), Promise.race(this.#waits.values()), () => 0)
+  }
+
+  close(): void {
+    this.#client.close()
+    this.#waiter.close()
+  }
+
+  async #waitAt(leader: number, cursors: readonly Cursor[]): Promise<void> {
+    const { clock } = this.#client.world
+    const startMs = clock.monotonicMs()
+    // The next fetch reports what is wrong.
+    const found = await fetchFrom(this.#waiter, leader, cursors, 1, MAX_WAIT_MS).catch(() => [])
+    if (found.length > 0) return
+    await pause(clock, Math.max(0, startMs + RETRY_PAUSE_MS - clock.monotonicMs()))
+  }
+
+  async #withLeaders(cursors: readonly Cursor[]): Promise<Map<number, Cursor[]>> {
+    if (cursors.length === 0) return new Map()
+    const { topics } = await this.#client.metadata([...new Set(cursors.map(({ topic }) => topic))])
+    const places = new Map<string, { readonly topicId: string; readonly leaderId: number }>()
+    for (const { name, topicId, partitions } of topics) {
+      for (const { partitionIndex: partition, leaderId } of partitions) {
+        places.set(partitionKey({ topic: name ?? '', partition }), { topicId, leaderId })
+      }
+    }
+    const byLeader = groupBy(cursors, (cursor) => {
+      const place = places.get(partitionKey(cursor))
+      if (place === undefined) return -1
+      // A topic that was created again has other records at the same offsets.
+      if ((cursor.topicId ?? place.topicId) !== place.topicId) cursor.offset = 0
+      cursor.topicId = place.topicId
+      return place.leaderId
+    })
+    byLeader.delete(-1)
+    return byLeader
+  }
+}
+
+async function fetchFrom(
+  client: KafkaClient,
+  leader: number,
+  cursors: readonly Cursor[],
+  maxBytes: number,
+  maxWaitMs: number,
+): Promise<Fetched[]> {
+  const asked = new Map(
+    cursors.map((cursor) => [partitionKey(cursor), { cursor, from: cursor.offset }]),
+  )
+  const partitionMaxBytes = Math.min(maxBytes, PARTITION_MAX_BYTES)
+  const topics = byTopic(cursors).map(([topic, own]) => ({
+    topic,
+    partitions: own.map(({ partition, offset }) => ({
+      partition,
+      fetchOffset: offset,
+      partitionMaxBytes,
+    })),
+  }))
+  const request = {
+    maxWaitMs,
+    minBytes: 1,
+    maxBytes,
+    isolationLevel: 1,
+    topics,
+    forgottenTopicsData: [],
+  }
+  try {
+    const reply = await (await connectToLeader(client, leader)).request('Fetch', request)
+    accepted(reply)
+    return reply.responses.flatMap(({ topic, partitions }) =>
+      partitions.flatMap((data) => {
+        const place = asked.get(partitionKey({ topic, partition: data.partitionIndex }))
+        return place !== undefined && isNews(data) ? [{ data, ...place }] : []
+      }),
+    )
+  } catch (error) {
+    if (error instanceof Error && isRetriable(error)) return []
+    throw error
+  }
+}
+
+function isNews({ errorCode, records }: Fetched['data']): boolean {
+  if (errorCode === ErrorCode.NONE) return records?.some(({ length }) => length > 0) === true
+  if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return true
+  const error = errorOfLeader(errorCode)
+  if (error.isRetriable) return false
+  throw error
+}

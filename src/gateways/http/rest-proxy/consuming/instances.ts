@@ -1,0 +1,130 @@
+import type { Timer } from '../../../../env/env.ts'
+import { HttpError } from '../../../../http/http-error.ts'
+import { clientName } from '../../../../http/listener-security.ts'
+import { CodedError } from '../../errors.ts'
+import type { Gateway } from '../../gateway.ts'
+import type { Call } from '../call.ts'
+import { Instance, type InstanceSettings } from './instance.ts'
+
+interface Entry {
+  readonly key: string
+  readonly instance: Instance
+  /** The user and the address that made it. */
+  readonly maker: string
+  /** Under way. */
+  requests: number
+  expiry: Timer | undefined
+}
+
+/** For the last commit and for leaving the group. */
+const DELETE_MS = 10_000
+const STOP_MS = 2_000
+/** By then the coordinator has heard of a member that comes. */
+const JOIN_MS = 50
+
+/** The consumer instances of this node. Each user has names of their own. */
+export class Instances {
+  readonly #gateway: Gateway
+  readonly #entries = new Map<string, Entry>()
+
+  constructor(gateway: Gateway) {
+    this.#gateway = gateway
+  }
+
+  /** Throws `HttpError`. */
+  add(call: Call, settings: InstanceSettings): void {
+    const { groupId, name } = settings
+    const key = keyOf(call, groupId, name)
+    if (this.#entries.has(key)) {
+      throw new CodedError(40902, `the group ${groupId} already has a consumer instance ${name}`)
+    }
+    const maker = clientName(call.user, call.request)
+    this.#mustHaveRoom(maker)
+    const instance = new Instance(this.#gateway, settings)
+    const entry: Entry = { key, instance, maker, requests: 0, expiry: undefined }
+    this.#entries.set(key, entry)
+    this.#expireLater(entry)
+  }
+
+  /** Runs `use` with the instance in the path, which does not expire meanwhile. */
+  async with<Result>(call: Call, use: (instance: Instance) => Promise<Result>): Promise<Result> {
+    const entry = this.#entryOf(call)
+    entry.expiry?.cancel()
+    entry.requests++
+    try {
+      return await use(entry.instance)
+    } catch (error) {
+      // Deleting it has closed its connections.
+      throw this.#entries.get(entry.key) === entry ? error : unknown(call)
+    } finally {
+      if (--entry.requests === 0 && this.#entries.get(entry.key) === entry) this.#expireLater(entry)
+    }
+  }
+
+  delete(call: Call): Promise<void> {
+    return this.#close(this.#entryOf(call), DELETE_MS)
+  }
+
+  /** Spares the instances of a group the wait for their heartbeats when its members change. */
+  announceRebalance(groupId: string): void {
+    this.#gateway.client.world.clock.after(JOIN_MS, () => {
+      for (const { instance } of this.#entries.values()) {
+        if (instance.settings.groupId === groupId) instance.hurry()
+      }
+    })
+  }
+
+  /** Their offsets mean nothing in the data that the cluster has now. */
+  forget(): void {
+    for (const { instance, expiry } of this.#entries.values()) {
+      expiry?.cancel()
+      instance.abandon()
+    }
+    this.#entries.clear()
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#entries.values()].map((entry) => this.#close(entry, STOP_MS)))
+  }
+
+  #entryOf(call: Call): Entry {
+    const { group = '', instance = '' } = call.path
+    const entry = this.#entries.get(keyOf(call, group, instance))
+    if (entry === undefined) throw unknown(call)
+    return entry
+  }
+
+  #mustHaveRoom(maker: string): void {
+    const key = 'ottla.http.max.consumer.instances'
+    const max = this.#gateway.context.config.get(key)
+    const share = Math.ceil(max * 0.9)
+    if (this.#entries.size < share) return
+    const own = [...this.#entries.values()].filter((each) => each.maker === maker).length
+    if (own < share && this.#entries.size < max) return
+    const count = own < share ? `this node has ${max}` : `you have ${own}`
+    const reason = `${count} consumer instances, which is the limit; delete some, or raise ${key}`
+    throw new HttpError(503, reason, { 'retry-after': '10' })
+  }
+
+  #expireLater(entry: Entry): void {
+    const { env, config } = this.#gateway.context
+    const idleMs = config.get('ottla.http.consumer.instance.timeout.ms')
+    entry.expiry = env.clock.after(idleMs, () => void this.#close(entry, DELETE_MS))
+  }
+
+  async #close({ key, instance, expiry }: Entry, limitMs: number): Promise<void> {
+    this.#entries.delete(key)
+    expiry?.cancel()
+    await instance.close(limitMs)
+    if (this.#entries.size > 0) this.announceRebalance(instance.settings.groupId)
+  }
+}
+
+function keyOf({ user }: Call, groupId: string, name: string): string {
+  return JSON.stringify([user.principal, groupId, name])
+}
+
+function unknown({ path: { group, instance } }: Call): CodedError {
+  const reason = `the group ${group} has no consumer instance ${instance} of yours on this node`
+  return new CodedError(40403, `${reason}; it may have expired`)
+}

@@ -1,0 +1,101 @@
+import { errorText } from '../../../../base/error-text.ts'
+import type { Committer } from '../../../../client/committed-offsets.ts'
+import { GroupMember } from '../../../../client/group-member.ts'
+import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import type { TopicPartition } from '../../../../client/topic-partition.ts'
+import { within } from '../../../../env/pause.ts'
+
+export interface RebalanceListener {
+  /** The last chance to commit. It does not reject. */
+  revoking(): Promise<void>
+  /** `isContinuous` if no other member can have had the partitions that stay. */
+  assigned(partitions: readonly TopicPartition[], isContinuous: boolean): void
+}
+
+/** Keeps an instance in its group. It rejoins by itself: others must not wait for its next poll. */
+export class Membership {
+  readonly #client: KafkaClient
+  readonly #member: GroupMember
+  readonly #listener: RebalanceListener
+  #topics: readonly string[] = []
+  #joining: Promise<void> | undefined
+  #mustJoinAgain = false
+  /** Why the last attempt to join failed, until somebody has been told. */
+  #failure: Error | undefined
+  #hasLeft = false
+
+  constructor(client: KafkaClient, groupId: string, listener: RebalanceListener) {
+    this.#client = client
+    this.#listener = listener
+    const onRebalance = () => this.#join()
+    this.#member = new GroupMember(client, groupId, { isProxy: true, onRebalance })
+  }
+
+  get topics(): readonly string[] {
+    return this.#topics
+  }
+
+  get committer(): Committer {
+    return this.#member.committer
+  }
+
+  /** False while the partitions may go to others. */
+  get isStable(): boolean {
+    return this.#joining === undefined && !this.#member.mustJoin
+  }
+
+  /** Joins again if these are other topics, or if topics have other partitions now. */
+  async update(topics: readonly string[]): Promise<void> {
+    const isSame = topics.join() === this.#topics.join()
+    this.#topics = topics
+    if (!isSame || (this.isStable && (await this.#member.hasStaleAssignment()))) this.#join()
+  }
+
+  /** Resolves when the member has joined, or after `limitMs`. Rejects if it could not. */
+  async settled(limitMs: number): Promise<void> {
+    if (this.#joining === undefined && this.#member.mustJoin && !this.#failure) this.#join()
+    if (this.#joining) await within(this.#client.world.clock, limitMs, this.#joining, () => 0)
+    const failure = this.#failure
+    this.#failure = undefined
+    if (failure !== undefined) throw failure
+  }
+
+  hurry(): void {
+    this.#member.hurry()
+  }
+
+  leave(): Promise<void> {
+    this.#hasLeft = true
+    // First, or a join that is waiting would begin again as a new member.
+    this.#member.close()
+    return this.#member.leave()
+  }
+
+  #join(): void {
+    if (this.#hasLeft) return
+    this.#mustJoinAgain = true
+    this.#failure = undefined
+    this.#joining ??= this.#joinWhileNeeded()
+  }
+
+  async #joinWhileNeeded(): Promise<void> {
+    try {
+      while (this.#mustJoinAgain) {
+        await this.#listener.revoking()
+        this.#mustJoinAgain = false
+        const [before, topics] = [this.committer, new Set(this.#topics)]
+        const partitions = await this.#member.join([...topics])
+        if (this.#hasLeft) break
+        const { memberId, generationId = 0 } = this.committer
+        const missed = generationId - 1 - (before.generationId ?? 0)
+        // kafkajs assigns its own topics to all members.
+        const own = partitions.filter(({ topic }) => topics.has(topic))
+        this.#listener.assigned(own, memberId === before.memberId && missed <= 0)
+      }
+    } catch (error) {
+      if (!this.#hasLeft)
+        this.#failure = error instanceof Error ? error : new Error(errorText(error))
+    }
+    this.#joining = undefined
+  }
+}

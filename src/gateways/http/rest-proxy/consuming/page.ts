@@ -1,0 +1,159 @@
+import { isUtf8 } from 'node:buffer'
+import {
+  describeUnreadable,
+  type ReceivedRecord,
+  recordsFrom,
+  type UnreadableBatch,
+} from '../../../../client/received-records.ts'
+import { TimeBudget } from '../../../../env/time-budget.ts'
+import { MAX_RECORDS as DECODED_AT_ONCE } from '../../../../services/registry/record-batches.ts'
+import { CodedError } from '../../errors.ts'
+import type { Call } from '../call.ts'
+import { type Format, schemaTypeOf } from '../formats.ts'
+import type { Cursor, Fetched } from './fetcher.ts'
+
+/** Of the JSON, which may be much longer than the keys and values. */
+const MAX_CHARACTERS = 16 * 1024 * 1024
+
+/** Undefined for bytes that are not in the format. */
+type Json = string | undefined
+
+/** The records of one response. The first is taken whatever its size. */
+export class Page {
+  /** Of keys and values. */
+  bytes = 0
+  isFull = false
+  readonly #texts: string[] = []
+  #characters = 0
+  readonly #moves: { readonly cursor: Cursor; readonly from: number; readonly to: number }[] = []
+  readonly #format: Format
+  readonly #maxBytes: number
+  readonly #budget: TimeBudget
+  readonly #decode: ((bytes: Buffer, topic: string) => Promise<Json>) | undefined
+
+  constructor(call: Call, format: Format, maxBytes: number) {
+    this.#format = format
+    this.#maxBytes = maxBytes
+    this.#budget = new TimeBudget(call.gateway.client.world.clock)
+    this.#decode = schemaTypeOf(format) && call.schemas.decoderFor(call)
+  }
+
+  get isEmpty(): boolean {
+    return this.#texts.length === 0
+  }
+
+  get json(): string {
+    return `[${this.#texts.join()}]`
+  }
+
+  get cursors(): readonly Cursor[] {
+    return this.#moves.map(({ cursor }) => cursor)
+  }
+
+  /** Moves the cursors behind the records. */
+  pass(): void {
+    for (const { cursor, from, to } of this.#moves) if (cursor.offset === from) cursor.offset = to
+  }
+
+  /**
+   * Adds records up to the first that does not fit or cannot be shown. Rejects with `HttpError` if
+   * one that cannot be shown would be the first of the page.
+   */
+  async add({ cursor, from, data }: Fetched): Promise<void> {
+    let broken: UnreadableBatch | undefined
+    const all = recordsFrom(cursor.topic, data, from, (batch) => {
+      broken ??= batch
+    })
+    const records = all.records.filter(({ offset }) => offset <= (broken?.lastOffset ?? offset))
+    const rest = await this.#take(records)
+    if (rest === undefined && broken !== undefined && this.isEmpty) {
+      throw new CodedError(50002, `${describeUnreadable(broken)}; seek past it`)
+    }
+    const end = broken === undefined ? all.nextOffset : (records.at(-1)?.offset ?? from - 1) + 1
+    this.#moves.push({ cursor, from, to: rest?.offset ?? end })
+    if (this.#budget.isOver(true)) await this.#budget.pause()
+  }
+
+  /** Resolves to the first record that is left. */
+  async #take(records: readonly ReceivedRecord[]): Promise<ReceivedRecord | undefined> {
+    for (let at = 0; at < records.length; ) {
+      const some = this.#fitting(records.slice(at, at + DECODED_AT_ONCE))
+      const fields = await this.#jsonOfAll(some)
+      for (const [index, record] of some.entries()) {
+        const text = this.#textOf(record, fields[2 * index], fields[2 * index + 1])
+        if (text === undefined) return record
+        this.#texts.push(text)
+        this.#characters += text.length
+        this.bytes += sizeOf(record)
+      }
+      at += some.length
+      this.isFull ||= some.length === 0 || this.#characters > MAX_CHARACTERS
+      if (this.isFull) return records[at]
+      if (this.#budget.isOver(true)) await this.#budget.pause()
+    }
+    return undefined
+  }
+
+  #fitting(records: readonly ReceivedRecord[]): readonly ReceivedRecord[] {
+    let bytes = this.bytes
+    const end = records.findIndex((record, index) => {
+      bytes += sizeOf(record)
+      return bytes > this.#maxBytes && (index > 0 || !this.isEmpty)
+    })
+    return end < 0 ? records : records.slice(0, end)
+  }
+
+  /** Keys and values in turn. */
+  #jsonOfAll(records: readonly ReceivedRecord[]): readonly Json[] | Promise<readonly Json[]> {
+    const [decode, topic = ''] = [this.#decode, records[0]?.topic]
+    const fields = records.flatMap(({ key, value }) => [key, value])
+    if (decode === undefined) return fields.map(this.#format === 'json' ? validJson : base64Json)
+    return Promise.all(fields.map((bytes) => (bytes === null ? 'null' : decode(bytes, topic))))
+  }
+
+  #textOf(record: ReceivedRecord, keyJson: Json, value: Json): Json {
+    const { topic, partition, offset, headers } = record
+    // Most producers write keys as plain text, whatever their values are.
+    const key = keyJson ?? plainText(record.key)
+    if (key === undefined || value === undefined) {
+      if (!this.isEmpty) return undefined
+      const place = `the ${key === undefined ? 'key' : 'value'} at offset ${offset} of ${topic}-${partition}`
+      const cause = this.#decode ? `${this.#format} that a registered schema decodes` : 'JSON'
+      throw new CodedError(42203, `${place} is not ${cause}; seek past it, or read it as binary`)
+    }
+    const fields = `"key":${key},"value":${value},"partition":${partition},"offset":${offset}`
+    const more = headers.length === 0 ? '' : `,"headers":[${headers.map(headerJson).join()}]`
+    return `{"topic":${JSON.stringify(topic)},${fields}${more}}`
+  }
+}
+
+function sizeOf({ key, value }: ReceivedRecord): number {
+  return (key?.length ?? 0) + (value?.length ?? 0)
+}
+
+function headerJson({ key, value }: ReceivedRecord['headers'][number]): string {
+  return `{"key":${JSON.stringify(key)},"value":${base64Json(value)}}`
+}
+
+function base64Json(bytes: Buffer | null): string {
+  return bytes === null ? 'null' : `"${bytes.toString('base64')}"`
+}
+
+/** Bytes that begin like Confluent's wire format are not taken for text. */
+function plainText(bytes: Buffer | null): Json {
+  const isText = bytes !== null && bytes[0] !== 0 && isUtf8(bytes)
+  return isText ? JSON.stringify(bytes.toString()) : undefined
+}
+
+function validJson(bytes: Buffer | null): Json {
+  if (bytes === null) return 'null'
+  const text = isUtf8(bytes) ? bytes.toString() : ''
+  // Spares most plain keys an exception.
+  if (!/^\s*([[{"]|-?\d[\d.eE+-]*\s*$|true|false|null)/.test(text)) return undefined
+  try {
+    JSON.parse(text)
+    return text
+  } catch {
+    return undefined
+  }
+}

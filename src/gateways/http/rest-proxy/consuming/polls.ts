@@ -1,0 +1,97 @@
+import { ErrorCode } from '#protocol'
+import type { HttpResponse } from '../../../../env/env.ts'
+import { pause } from '../../../../env/pause.ts'
+import { response } from '../../../../http/responses.ts'
+import { type Call, charge } from '../call.ts'
+import { type Format, mediaTypeOf } from '../formats.ts'
+import type { Cursor, Fetcher } from './fetcher.ts'
+import { Page } from './page.ts'
+
+/** What a poll reads. */
+export interface Source {
+  readonly fetcher: Fetcher
+  /** Resolves to the cursors that are to be read now, within `limitMs` if there are none yet. */
+  cursors(call: Call, limitMs: number): Promise<readonly Cursor[]>
+  /** False if the cursor was replaced or revoked. */
+  isCurrent(cursor: Cursor): boolean
+  /** Called for a cursor whose offset is not in the log. */
+  reset(cursor: Cursor): Promise<void>
+}
+
+export interface Poll {
+  readonly format: Format
+  /** On the monotonic clock of the client. */
+  readonly endMs: number
+  readonly minBytes: number
+  readonly maxBytes: number
+}
+
+/** Of the keys and values of a response. */
+const MAX_BYTES = 4 * 1024 * 1024
+/** With this much in responses that are being made or sent, further ones are small. */
+const MAX_HELD_BYTES = 128 * 1024 * 1024
+const SMALL_BYTES = 64 * 1024
+/** Between looks whether there is enough for `minBytes`. */
+const GATHER_MS = 100
+
+/** Answers requests for records, with one allowance of memory for all. */
+export class Polls {
+  #heldBytes = 0
+
+  /** The cursors move only once the connection has taken all records. */
+  async answer(call: Call, source: Source, poll: Poll): Promise<HttpResponse> {
+    const page = await this.#awaited(call, source, poll)
+    const type = mediaTypeOf(poll.format)
+    if (page === undefined) return response(200, type, '[]')
+    charge(call, 'reading', (quota) => quota.fetched(page.bytes))
+    const { json } = page
+    this.#heldBytes += json.length
+    call.request.onClose(() => {
+      this.#heldBytes -= json.length
+    })
+    // Without a length, the client cannot see the end of the body before the cursors have moved.
+    async function* body(sent: Page): AsyncGenerator<string> {
+      yield json
+      sent.pass()
+    }
+    return response(200, type, body(page))
+  }
+
+  /** Undefined if there is no record in time. */
+  async #awaited(call: Call, source: Source, poll: Poll): Promise<Page | undefined> {
+    const { clock } = call.gateway.client.world
+    let hasLeft = false
+    call.request.onClose(() => {
+      hasLeft = true
+    })
+    const leftMs = () => (hasLeft ? 0 : poll.endMs - clock.monotonicMs())
+    for (;;) {
+      const { page, hasMoved } = await this.#page(call, source, poll, leftMs())
+      const isUsable = !page.isEmpty && page.cursors.every((cursor) => source.isCurrent(cursor))
+      if (isUsable && (page.isFull || page.bytes >= poll.minBytes || leftMs() <= 0)) return page
+      // Markers of transactions and aborted records.
+      if (page.isEmpty) page.pass()
+      if (leftMs() <= 0) return undefined
+      if (isUsable) await pause(clock, Math.min(GATHER_MS, leftMs()))
+      else if (!hasMoved) await source.fetcher.wait(leftMs())
+    }
+  }
+
+  async #page(call: Call, source: Source, poll: Poll, leftMs: number) {
+    const cursors = await source.cursors(call, leftMs)
+    const allowed = this.#heldBytes < MAX_HELD_BYTES ? MAX_BYTES : SMALL_BYTES
+    const maxBytes = Math.min(poll.maxBytes, allowed)
+    const page = new Page(call, poll.format, maxBytes)
+    this.#heldBytes += maxBytes
+    try {
+      const fetched = await source.fetcher.fetch(cursors, maxBytes)
+      for (const each of fetched) {
+        if (each.data.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) await source.reset(each.cursor)
+        else if (!page.isFull) await page.add(each)
+      }
+      return { page, hasMoved: fetched.length > 0 }
+    } finally {
+      this.#heldBytes -= maxBytes
+    }
+  }
+}

@@ -1,0 +1,164 @@
+import { didYouMean } from '../../../base/nearest.ts'
+import { parseDate } from '../../../env/node/date-at.ts'
+import { readBody } from '../../../http/request-body.ts'
+import { shown } from '../../../services/input/input-error.ts'
+import { elementsOf, membersOf } from '../../../services/input/json-members.ts'
+import { CodedError } from '../errors.ts'
+import { inUtf8 } from '../native/media-type.ts'
+import type { Call } from './call.ts'
+import { jsonText } from './json-text.ts'
+
+const MAX_INT = 2 ** 31 - 1
+/** Of a list in a request. The broker takes no more in one of its own. */
+const MAX_ITEMS = 50_000
+/** As for a string in Kafka's protocol. */
+const MAX_WORD_BYTES = 32_767
+const BASE64 = /^[\w+/-]*={0,2}$/
+const INSTANT = /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/
+
+/**
+ * The fields of a JSON object, each with the text that it was sent as, so that numbers keep their
+ * digits. Null counts as absent. All methods throw an `HttpError` that names the field.
+ */
+export class Fields {
+  readonly #members: ReadonlyMap<string, string>
+  readonly #place: string
+  readonly #code: number
+
+  /** An empty body has no fields. `code` is that of a field that is wrong. */
+  static async ofBody(call: Call, code = 422): Promise<Fields> {
+    return Fields.of(call, inUtf8(await readBody(call.request)), code)
+  }
+
+  static async of({ gateway }: Call, utf8: Buffer, code: number): Promise<Fields> {
+    return new Fields((await jsonText(utf8, gateway.client.world.clock)) ?? '{}', '', code)
+  }
+
+  private constructor(json: string, place: string, code: number) {
+    const members = membersOf(json)
+    if (members === undefined)
+      throw new CodedError(code, `${place || 'the body'} must be an object`)
+    this.#members = members
+    this.#place = place
+    this.#code = code
+  }
+
+  /** Refuses all others, since a misspelled field would be lost. */
+  only(names: readonly string[]): this {
+    for (const name of this.#members.keys()) {
+      if (names.includes(name)) continue
+      const hint = didYouMean(name.slice(0, 100), names, '') || `; there are ${names.join(', ')}`
+      this.refuse('', `has no field ${shown(name)}${hint}`)
+    }
+    return this
+  }
+
+  get names(): readonly string[] {
+    return [...this.#members.keys()]
+  }
+
+  /** With an empty name, about the object itself. */
+  refuse(name: string, cause: string, code = this.#code): never {
+    throw new CodedError(code, `${this.#placeOf(name) || 'the body'} ${cause}`)
+  }
+
+  missing(name: string): never {
+    return this.refuse(name, 'is missing')
+  }
+
+  json(name: string): string | undefined {
+    const json = this.#members.get(name)
+    return json === 'null' ? undefined : json
+  }
+
+  text(name: string): string | undefined {
+    const json = this.json(name)
+    if (json === undefined) return undefined
+    return json.startsWith('"') ? JSON.parse(json) : this.refuse(name, 'must be a string')
+  }
+
+  /** A short string, or a number or a boolean as it was written. */
+  word(name: string): string | undefined {
+    const json = this.json(name)
+    if (json === undefined) return undefined
+    if (/^[[{]/.test(json)) this.refuse(name, 'must not be a list or an object')
+    if (Buffer.byteLength(json) > MAX_WORD_BYTES) this.refuse(name, 'is too long')
+    return json.startsWith('"') ? JSON.parse(json) : json
+  }
+
+  /** Also takes one in a string, as Confluent's does. */
+  integer(name: string, min = 0, max = MAX_INT): number | undefined {
+    const word = this.word(name)
+    if (word === undefined) return undefined
+    const number = /^-?\d+$/.test(word) ? Number(word) : Number.NaN
+    if (number >= min && number <= max) return number
+    return this.refuse(name, `must be a whole number from ${min} to ${max}`)
+  }
+
+  /** In any case, and `true` also without quotes. */
+  oneOf<Word extends string>(name: string, words: readonly Word[]): Word | undefined {
+    const given = this.word(name)?.toLowerCase()
+    if (given === undefined) return undefined
+    const found = words.find((each) => each.toLowerCase() === given)
+    return found ?? this.refuse(name, `must be one of ${words.join(', ')}`)
+  }
+
+  boolean(name: string): boolean | undefined {
+    const word = this.oneOf(name, ['true', 'false'])
+    return word === undefined ? undefined : word === 'true'
+  }
+
+  /** Takes ISO 8601 with a zone, or milliseconds. */
+  timeMs(name: string): number | undefined {
+    const word = this.word(name)
+    if (word === undefined) return undefined
+    const timeMs = INSTANT.test(word) ? parseDate(word) : Number(/^\d{1,15}$/.exec(word)?.[0])
+    return timeMs >= 0 ? timeMs : this.refuse(name, 'must be a time such as 2030-01-31T12:00:00Z')
+  }
+
+  /** Node would skip what is not Base64. */
+  base64(name: string): Buffer | null {
+    const json = this.json(name)
+    if (json === undefined) return null
+    const text = json.startsWith('"') ? this.text(name)?.replace(/[\r\n]/g, '') : undefined
+    const isValid = text !== undefined && BASE64.test(text) && text.length % 4 !== 1
+    return isValid ? Buffer.from(text, 'base64') : this.refuse(name, 'must be a string in Base64')
+  }
+
+  object(name: string): Fields | undefined {
+    const json = this.json(name)
+    return json === undefined ? undefined : new Fields(json, this.#placeOf(name), this.#code)
+  }
+
+  /** Each object of a list is cut into fields when its turn comes. */
+  *objects(name: string): Generator<Fields> {
+    for (const [at, json] of (this.#items(name) ?? []).entries()) {
+      yield new Fields(json, `${this.#placeOf(name)}[${at}]`, this.#code)
+    }
+  }
+
+  texts(name: string): string[] | undefined {
+    return this.#items(name)?.map((json) =>
+      json.startsWith('"') ? JSON.parse(json) : this.refuse(name, 'must be a list of strings'),
+    )
+  }
+
+  integers(name: string): number[] | undefined {
+    return this.#items(name)?.map((json) =>
+      /^\d{1,9}$/.test(json) ? Number(json) : this.refuse(name, 'must be a list of whole numbers'),
+    )
+  }
+
+  #items(name: string): readonly string[] | undefined {
+    const json = this.json(name)
+    if (json === undefined) return undefined
+    const items = elementsOf(json) ?? this.refuse(name, 'must be a list')
+    return items.length > MAX_ITEMS
+      ? this.refuse(name, `has more than ${MAX_ITEMS} items`, 413)
+      : items
+  }
+
+  #placeOf(name: string): string {
+    return this.#place === '' || name === '' ? this.#place + name : `${this.#place}.${name}`
+  }
+}

@@ -1,0 +1,34 @@
+import { isUtf8 } from 'node:buffer'
+import type { Clock } from '../../../env/env.ts'
+import { othersTurn } from '../../../env/pause.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import { JsonFault, JsonSplitter, lineAt, type Span } from '../native/json-splitter.ts'
+
+/** Cutting JSON into its fields happens in one piece. */
+const MAX_VALUES = 1_000_000
+const BYTES_PER_TURN = 64 * 1024
+
+/** Resolves to the text of the one JSON value in these bytes, if any. Rejects with `HttpError`. */
+export async function jsonText(bytes: Buffer, clock: Clock): Promise<string | undefined> {
+  if (!isUtf8(bytes)) throw new HttpError(400, 'this is not valid UTF-8')
+  const splitter = new JsonSplitter(bytes, false)
+  const spans: Span[] = []
+  for (scan(splitter, bytes, spans); !splitter.isDone; scan(splitter, bytes, spans)) {
+    await othersTurn(clock)
+  }
+  const [span] = spans
+  if (span === undefined) return undefined
+  if (span.valueCount <= MAX_VALUES) return bytes.toString('utf8', span.start, span.end)
+  throw new HttpError(413, `this has more than ${MAX_VALUES} JSON values; send less at once`)
+}
+
+function scan(splitter: JsonSplitter, bytes: Buffer, spans: Span[]): void {
+  const invalid = (at: number, cause: string) =>
+    new HttpError(400, `this is not valid JSON: in line ${lineAt(bytes, at)}, ${cause}`)
+  try {
+    splitter.scan(BYTES_PER_TURN, spans)
+  } catch (error) {
+    throw error instanceof JsonFault ? invalid(error.at, error.message) : error
+  }
+  if (spans[1] !== undefined) throw invalid(spans[1].start, 'a second value follows')
+}

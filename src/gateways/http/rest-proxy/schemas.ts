@@ -1,0 +1,138 @@
+import type { HttpRequest } from '../../../env/env.ts'
+import type { EndUser } from '../../../http/listener-security.ts'
+import { clientName } from '../../../http/listener-security.ts'
+import { Operation, ResourceType } from '../../../security/acls/acl.ts'
+import type { SchemaType } from '../../../services/registry/formats/format.ts'
+import { RecordDecoder } from '../../../services/registry/record-decoder.ts'
+import { Registry } from '../../../services/registry/registry.ts'
+import { RegistryError, RegistryErrorCode } from '../../../services/registry/registry-error.ts'
+import type { StoredSchema } from '../../../services/registry/schema.ts'
+import { SchemaCache, type SchemaName } from '../../../services/registry/schema-cache.ts'
+import { SchemaEncoder, UnfitValue } from '../../../services/registry/schema-encoder.ts'
+import { SchemaWorkers } from '../../../services/registry/schema-workers.ts'
+import { qualified } from '../../../services/registry/subjects.ts'
+import { CodedError } from '../errors.ts'
+import type { Gateway } from '../gateway.ts'
+
+interface Asker {
+  readonly user: EndUser
+  readonly request: HttpRequest
+}
+
+const { INVALID_SCHEMA, SCHEMA_NOT_FOUND, SUBJECT_NOT_FOUND } = RegistryErrorCode
+
+/**
+ * The rules and the topic of the Schema Registry, which need not run, with the rights that it asks
+ * of a user. Methods reject with `HttpError`, or the errors of the client.
+ */
+export class Schemas {
+  readonly #cache: SchemaCache
+  readonly #workers: SchemaWorkers
+  readonly #registry: Registry
+  readonly #encoder: SchemaEncoder
+  readonly #newDecoder: () => RecordDecoder
+  #decoder: RecordDecoder
+
+  constructor({ context: { config, startWorker }, client: shared }: Gateway) {
+    // A registration waits for its transaction.
+    const client = shared.fork()
+    const { clock } = client.world
+    const topic = config.get('ottla.schema.registry.topic')
+    const replicationFactor = config.get('ottla.schema.registry.topic.replication.factor')
+    this.#cache = new SchemaCache(client, topic, replicationFactor ?? undefined)
+    this.#workers = new SchemaWorkers(clock, startWorker)
+    const options = { form: 'standard', workers: this.#workers } as const
+    this.#encoder = new SchemaEncoder(client, this.#cache, startWorker, options)
+    this.#newDecoder = () => new RecordDecoder(client, topic, startWorker, options)
+    this.#decoder = this.#newDecoder()
+    this.#registry = new Registry({
+      clock,
+      workers: this.#workers,
+      log: this.#cache.log,
+      stored: this.#cache.stored,
+      defaultLevel: config.get('ottla.schema.registry.compatibility.level'),
+      isModeMutable: false,
+    })
+  }
+
+  async find({ user }: Asker, name: SchemaName): Promise<StoredSchema> {
+    this.#authorize(user, 'read')
+    return this.#cache.find(name).catch(refuse)
+  }
+
+  /** Resolves to the version of the subject that has this schema, which is added if need be. */
+  async register(
+    { user, request }: Asker,
+    subject: string,
+    schemaType: SchemaType,
+    text: string,
+  ): Promise<StoredSchema> {
+    if (!this.#may(user, 'register')) this.#authorize(user, 'read')
+    // To the registry, no text means that of the latest version.
+    if (text === '') throw new CodedError(42205, 'the schema is empty')
+    const { registration } = this.#registry
+    const [name, schema] = [qualified(subject), { schemaType, schema: text, references: [] }]
+    const how = { client: clientName(user, request), normalize: false, force: false }
+    return registration
+      .lookUp(name, schema, false, how)
+      .catch((error: unknown) => {
+        const code = error instanceof RegistryError ? error.code : undefined
+        if (code !== SUBJECT_NOT_FOUND && code !== SCHEMA_NOT_FOUND) throw error
+        this.#authorize(user, 'register')
+        return registration.register(name, schema, how)
+      })
+      .catch(refuse)
+  }
+
+  /** `placeOf` names the text with an index, for the message if it does not fit. */
+  encode(
+    { user, request }: Asker,
+    schema: StoredSchema,
+    texts: readonly string[],
+    placeOf: (index: number) => string,
+  ): Promise<Buffer[]> {
+    const client = clientName(user, request)
+    return this.#encoder.encode(schema, texts, { client }).catch((error: unknown) => {
+      if (!(error instanceof UnfitValue)) return refuse(error)
+      const reason = `does not fit the schema ${schema.id}: ${error.message}`
+      throw new CodedError(42203, `${placeOf(error.index)} ${reason}`)
+    })
+  }
+
+  /** Returns a function that resolves to undefined for bytes that no schema decodes. */
+  decoderFor({ user, request }: Asker) {
+    this.#authorize(user, 'read')
+    const client = clientName(user, request)
+    return (bytes: Buffer, topic: string) => this.#decoder.toJson(bytes, { topic, client })
+  }
+
+  forget(): void {
+    this.#cache.forget()
+    this.#decoder = this.#newDecoder()
+  }
+
+  close(): void {
+    this.#workers.close()
+  }
+
+  #may(user: EndUser, action: 'read' | 'register'): boolean {
+    const operation = action === 'read' ? Operation.READ : Operation.WRITE
+    return user.may(operation, ResourceType.TOPIC, this.#cache.topic)
+  }
+
+  #authorize(user: EndUser, action: 'read' | 'register'): void {
+    if (this.#may(user, action)) return
+    const right = `${action === 'read' ? 'READ' : 'WRITE'} on the topic ${this.#cache.topic}`
+    throw new CodedError(40301, `you may not ${action} schemas, which takes ${right}`)
+  }
+}
+
+/** The codes of the registry mean other things here. */
+function refuse(error: unknown): never {
+  if (!(error instanceof RegistryError)) throw error
+  const { code, status, message } = error
+  if (status === 429 || status === 503)
+    throw new CodedError(status, message, { 'retry-after': '1' })
+  if (status === 413) throw new CodedError(status, message)
+  throw new CodedError(code === INVALID_SCHEMA ? 42205 : 42207, message)
+}

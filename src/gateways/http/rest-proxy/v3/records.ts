@@ -1,0 +1,139 @@
+import type { Published, RecordToPublish } from '../../../../client/publisher.ts'
+import { type HttpResponse, NetworkError } from '../../../../env/env.ts'
+import { dateAt } from '../../../../env/node/date-at.ts'
+import { TimeBudget } from '../../../../env/time-budget.ts'
+import { HttpError } from '../../../../http/http-error.ts'
+import { response } from '../../../../http/responses.ts'
+import { CodedError, errorBody } from '../../errors.ts'
+import { checkMayPublish, publish, refusalOf } from '../../native/publish.ts'
+import { Fields } from '../fields.ts'
+import { headersIn } from '../formats.ts'
+import { asV3Error } from './errors.ts'
+import { JsonStream, type Piece } from './json-stream.ts'
+import { type Data, DataReader } from './record-data.ts'
+import type { ClusterCall } from './resources.ts'
+
+const FIELDS = ['partition_id', 'headers', 'key', 'value', 'timestamp']
+/** Of those that are stored together. */
+const MAX_RECORDS = 1_000
+/** With this much in incomplete records, only small ones are taken. */
+const MAX_HELD_BYTES = 128 * 1024 * 1024
+const SMALL_BYTES = 64 * 1024
+
+interface Prepared {
+  readonly record: RecordToPublish & { readonly timestampMs: number }
+  readonly key: Data
+  readonly value: Data
+}
+
+/** Takes concatenated records, and answers with a report for each as soon as it is stored. */
+export class RecordStreams {
+  /** Of the records that have begun to arrive, in all streams. */
+  #heldBytes = 0
+
+  answer(call: ClusterCall): HttpResponse {
+    const { request, user, path } = call
+    checkMayPublish(user, path['topic'] ?? '')
+    if (!request.header('transfer-encoding') && !Number(request.header('content-length'))) {
+      throw new CodedError(42206, 'the request has no record')
+    }
+    return { receivesStream: true, ...response(200, 'application/json', this.#reports(call)) }
+  }
+
+  /** Reads on only when all that has arrived is stored and reported, which bounds the memory. */
+  async *#reports(call: ClusterCall): AsyncGenerator<string> {
+    const stream = new JsonStream(call.gateway.context.config.get('ottla.http.max.body.bytes'))
+    try {
+      for await (const chunk of call.request.body) {
+        const pieces = this.#cut(stream, chunk)
+        for (let at = 0; at < pieces.length; at += MAX_RECORDS) {
+          yield await stored(call, pieces.slice(at, at + MAX_RECORDS))
+        }
+        if (stream.isBroken) return
+      }
+      for (const piece of stream.end()) yield await stored(call, [piece])
+    } catch (error) {
+      // With this one, the client has left.
+      if (!(error instanceof NetworkError)) throw error
+    } finally {
+      this.#heldBytes -= stream.heldBytes
+    }
+  }
+
+  #cut(stream: JsonStream, chunk: Buffer): readonly Piece[] {
+    const ofOthers = this.#heldBytes - stream.heldBytes
+    const pieces = stream.push(chunk)
+    if (ofOthers > MAX_HELD_BYTES && stream.heldBytes > SMALL_BYTES) {
+      stream.drop(new HttpError(503, 'too many large records are arriving; try again later'))
+    }
+    this.#heldBytes = ofOthers + stream.heldBytes
+    return pieces
+  }
+}
+
+/** Resolves to a line for each piece. */
+async function stored(call: ClusterCall, pieces: readonly Piece[]): Promise<string> {
+  const reader = new DataReader(call)
+  const budget = new TimeBudget(call.gateway.client.world.clock)
+  const preparing: (Promise<Prepared | HttpError> | HttpError)[] = []
+  const refused = (error: unknown) => refusal(call, error)
+  for (const piece of pieces) {
+    const fields =
+      piece instanceof HttpError ? piece : await Fields.of(call, piece, 400).catch(refused)
+    // Without waiting, so that the records of a schema are encoded together.
+    preparing.push(
+      fields instanceof HttpError ? fields : prepared(call, reader, fields).catch(refused),
+    )
+    if (budget.isOver()) await budget.pause()
+  }
+  const all = await Promise.all(preparing)
+  const records = all.flatMap((each) => (each instanceof HttpError ? [] : each.record))
+  const outcomes = (await published(call, records)).values()
+  const lines = all.map((each) => {
+    const report =
+      each instanceof HttpError ? errorBody(each) : reportOf(call, each, outcomes.next().value)
+    return `${JSON.stringify(report)}\r\n`
+  })
+  return lines.join('')
+}
+
+async function prepared(call: ClusterCall, reader: DataReader, fields: Fields): Promise<Prepared> {
+  const partition = fields.only(FIELDS).integer('partition_id')
+  const headers = headersIn(fields, 'name')
+  const timestampMs = fields.timeMs('timestamp') ?? call.gateway.context.env.clock.now()
+  const [key, value] = await Promise.all([reader.read(fields, 'key'), reader.read(fields, 'value')])
+  const record = { key: key.bytes, value: value.bytes, partition, headers, timestampMs }
+  return { record, key, value }
+}
+
+async function published(call: ClusterCall, records: readonly RecordToPublish[]) {
+  if (records.length === 0) return []
+  const { gateway, user, path } = call
+  return publish(gateway, user, path['topic'] ?? '', records).catch((error: unknown) => {
+    const failure = refusal(call, error)
+    return records.map((): Published => failure)
+  })
+}
+
+function reportOf(call: ClusterCall, { record, key, value }: Prepared, outcome?: Published) {
+  if (outcome === undefined) throw new RangeError('a record has no outcome')
+  if (outcome instanceof Error) return errorBody(refusalOf(outcome))
+  return {
+    error_code: 200,
+    cluster_id: call.clusterId,
+    topic_name: outcome.topic,
+    partition_id: outcome.partition,
+    offset: outcome.offset,
+    timestamp: dateAt(record.timestampMs).toISOString(),
+    key: key.report,
+    value: value.report,
+  }
+}
+
+/** The status has been sent, so even a fault of the gateway is a report. */
+function refusal({ gateway }: ClusterCall, error: unknown): HttpError {
+  const known = asV3Error(error)
+  if (known instanceof HttpError) return known
+  gateway.context.env.logger.error({ err: error }, 'the REST Proxy failed')
+  return new HttpError(500, 'the REST Proxy failed; its log says why')
+}
