@@ -1,6 +1,6 @@
 import { equal, match } from 'node:assert/strict'
 import { check } from '../runner/check.ts'
-import { docker, registerSchema, withContainer, writeAndRead } from './docker.ts'
+import { docker, registerSchema, useRestProxy, withContainer, writeAndRead } from './docker.ts'
 import { image } from './images.ts'
 
 /**
@@ -237,12 +237,23 @@ export async function contracts(): Promise<void> {
   })
 
   await check('network', 'starts with the commands of Redpanda compose files', async () => {
-    const ports = ['--publish', '19092:19092', '--publish', '9644', '--publish', '18081']
+    const ports = [
+      '--publish',
+      '19092:19092',
+      '--publish',
+      '9644',
+      '--publish',
+      '18081',
+      '--publish',
+      '18082',
+    ]
     const command = [
       'redpanda start',
       '--kafka-addr internal://0.0.0.0:9092,external://0.0.0.0:19092',
       '--advertise-kafka-addr internal://redpanda-0:9092,external://localhost:19092',
       '--schema-registry-addr internal://0.0.0.0:8081,external://0.0.0.0:18081',
+      '--pandaproxy-addr internal://0.0.0.0:8082,external://0.0.0.0:18082',
+      '--advertise-pandaproxy-addr internal://redpanda-0:8082,external://localhost:18082',
       '--smp 1',
     ]
     await withContainer([...ports, image, ...command], async (container) => {
@@ -251,6 +262,7 @@ export async function contracts(): Promise<void> {
       const status = await fetch(`http://${await container.address(9644)}/v1/status/ready`)
       match(await status.text(), /ready/)
       await registerSchema(`http://${await container.address(18081)}`)
+      await useRestProxy(`http://${await container.address(18082)}`)
     })
   })
 
@@ -260,10 +272,19 @@ export async function contracts(): Promise<void> {
     async () => {
       const command = ['redpanda', 'start', '--kafka-addr', '0.0.0.0:9092']
       const advertised = '--advertise-kafka-addr=localhost:9092'
-      const parameters = ['--publish', '9092:9092', image, ...command, advertised]
+      const parameters = [
+        '--publish',
+        '9092:9092',
+        '--publish',
+        '8082',
+        image,
+        ...command,
+        advertised,
+      ]
       await withContainer(parameters, async (container) => {
         await container.says('Successfully started Redpanda!')
         await writeAndRead('localhost:9092')
+        await useRestProxy(`http://${await container.address(8082)}`)
       })
     },
   )

@@ -1,4 +1,4 @@
-import { match } from 'node:assert/strict'
+import { deepEqual, equal, match } from 'node:assert/strict'
 import { Kafka, logLevel } from 'kafkajs'
 import { run } from '../runner/command.ts'
 import { until, within } from '../servers/until.ts'
@@ -75,6 +75,23 @@ export async function read(broker: string, topic: string): Promise<void> {
   })
   await within(`a record of ${topic}`, arrival)
   await consumer.disconnect()
+}
+
+/** Writes a record through a REST Proxy, and reads it with an instance at its `base_uri`. */
+export async function useRestProxy(proxy: string): Promise<void> {
+  const post = async (url: string, body: object) => {
+    const headers = { 'content-type': 'application/vnd.kafka.json.v2+json' }
+    const response = await fetch(url, { method: 'POST', headers, body: JSON.stringify(body) })
+    const text = await response.text()
+    equal(response.ok, true, text)
+    return text
+  }
+  await post(`${proxy}/topics/clicks`, { records: [{ value: 'hello' }] })
+  const settings = { format: 'json', 'auto.offset.reset': 'earliest' }
+  const { base_uri: instance } = JSON.parse(await post(`${proxy}/consumers/web`, settings))
+  await post(`${instance}/subscription`, { topics: ['clicks'] })
+  const records = await (await fetch(`${instance}/records?timeout=20000`)).json()
+  deepEqual(records, [{ topic: 'clicks', key: null, value: 'hello', partition: 0, offset: 0 }])
 }
 
 /** Registers a schema, the first one, for the topic `orders`. */

@@ -56,4 +56,8 @@ const value = await new Promise((resolve) => {
 equal(value, 'hello')
 await consumer.disconnect()
 await producer.disconnect()
+if (mode === 'redpanda') {
+  const topics = await (await fetch(`${container.getRestProxyAddress()}/topics`)).json()
+  equal(topics.join(), 'orders')
+}
 await container.stop()

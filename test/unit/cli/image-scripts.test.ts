@@ -19,7 +19,7 @@ function run(script: string, args: readonly string[], variables: Record<string, 
   for (const name of ['ottla', 'kafka-storage', 'etc/kafka/docker/launch']) {
     write(name, '#!/bin/bash\necho "$(basename "$0") $*"\nenv | grep -E "^KAFKA_|_COMMAND="\n')
   }
-  write('redpanda-ports', '#!/bin/bash\n')
+  write('redpanda-ports', '#!/bin/bash\necho "redpanda-ports $*" >&2\n')
   write('etc/kafka/kafka.properties', '# defaults')
   const textOf = (path: string) =>
     readFileSync(new URL(`../../../deploy/docker/${path}`, import.meta.url), 'utf8')
@@ -90,15 +90,24 @@ describe('rpk redpanda start', () => {
 
   it('obeys addresses and properties, and names the rest', () => {
     const { lines, stdout, stderr } = start(
-      '--smp 1 --overprovisioned --kafka-addr in://:1 --kafka-addr=out://:2 --seeds a:1 --pandaproxy-addr :3 --set redpanda.default_topic_partitions=3 --set=redpanda.other=x',
+      '--smp 1 --overprovisioned --kafka-addr in://:1 --kafka-addr=out://:2 --seeds a:1 --config c --set redpanda.default_topic_partitions=3 --set=redpanda.other=x',
       { REDPANDA_ADVERTISE_KAFKA_ADDRESS: 'in://a:1', RP_BOOTSTRAP_USER: 'a:b' },
     )
     expect(lines).toContain('KAFKA_LISTENERS=in://:1,out://:2')
     expect(lines).toContain('KAFKA_ADVERTISED_LISTENERS=in://a:1')
     expect(lines).toContain('rpk: these are not needed: --smp --overprovisioned')
-    expect(stdout).toContain('--set num.partitions=3\n')
+    expect(stdout).toContain('--set ottla.http.port=8082 --set num.partitions=3\n')
+    expect(stderr).not.toContain('redpanda-ports')
     expect(stderr).toContain('--seeds has no effect')
-    expect(stderr).toContain('no effect: RP_BOOTSTRAP_USER --pandaproxy-addr redpanda.other\n')
+    expect(stderr).toContain('no effect: RP_BOOTSTRAP_USER --config redpanda.other\n')
+  })
+
+  it('opens the HTTP gateway at the addresses of the REST proxy', () => {
+    const { stdout, stderr } = start(
+      '--pandaproxy-addr in://0.0.0.0:28082,out://[::]:18082 --advertise-pandaproxy-addr in://a:28082 --schema-registry-addr in://:8081,out://:18081',
+    )
+    expect(stdout).toContain('--set ottla.http.port=28082\n')
+    expect(stderr).toBe('redpanda-ports 18081:8081 18082:28082\n')
   })
 
   it('warns that the passwords of Redpanda protect nothing', () => {
