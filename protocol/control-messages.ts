@@ -24,6 +24,9 @@ export interface ControlPeer {
   control(request: ControlRequestBody, timeoutMs: number): Promise<ControlResponse>
 }
 
+/** The types of `LeaseSettlement`, by their numbers. */
+export const LEASE_SETTLEMENTS = ['extend', 'accept', 'reject', 'release', 'return'] as const
+
 /** Value of `version` in requests and responses: the set of messages that this node supports. */
 const VERSION = 1
 

@@ -26,7 +26,7 @@ export function makeBrokerContext(options: BrokerOptions, node: ReturnType<typeo
   const { clock, random, logger } = env
   const { brokerId, metadata, metadataLog, channel, replicas, controller } = node
   const coordinators = makeCoordinators(options, node)
-  const { transactions, localMarkers, shareCoordinator } = coordinators
+  const { transactions, localMarkers, shareCoordinator, leaseManager } = coordinators
   const quotas = new ClientQuotas(config, connectionClock, metadata)
   const connectionRates = new ConnectionRates(config, connectionClock, metadata)
   const fetchSessions = new FetchSessions(config, connectionClock, random)
@@ -58,6 +58,7 @@ export function makeBrokerContext(options: BrokerOptions, node: ReturnType<typeo
       new ControllerService(controller, metadata),
       new TransactionService({ clock, transactions, local: localMarkers }),
       shareCoordinator,
+      leaseManager,
       ...(channel === undefined
         ? []
         : [new ForwardedRequests(servedApis(options), quotas, () => broker)]),

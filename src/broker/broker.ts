@@ -297,6 +297,7 @@ async function stopParts(
   await server?.stop(STOP_DEADLINE_MS, () => {
     replicas.completeParkedFetches()
     context.sharePartitionManager.completeParked()
+    context.leaseManager.stop()
     transactions.stop()
     groups.stop()
     context.shareCoordinator.stop()

@@ -7,6 +7,7 @@ import { BrokerPeers } from './peer/broker-peers.ts'
 import { InternalTopicStore } from './replica/internal-topic-store.ts'
 import { PartitionLeaders } from './replica/partition-leaders.ts'
 import { DeadLetters } from './share/dead-letters.ts'
+import { LeaseManager } from './share/lease-manager.ts'
 import { ShareCoordinator } from './share/share-coordinator.ts'
 import { SharePartitionManager } from './share/share-partition-manager.ts'
 import { SharePartitions } from './share/share-partitions.ts'
@@ -54,29 +55,25 @@ export function makeCoordinators(
     replicas,
     peer: (id) => leaders.to(id),
   })
-  const sharePartitionManager = new SharePartitionManager({
+  const partitions = new SharePartitions({
     clock,
     connectionClock,
+    logger: logger.child({ room: 'share' }),
     config,
     metadata,
-    memory: replicas.fetchMemory,
-    partitions: new SharePartitions({
+    logs: replicas,
+    states: shareCoordinator,
+    deadLetters: new DeadLetters({
       clock,
-      logger: logger.child({ room: 'share' }),
       config,
+      topics: controller.topics,
+      logger: logger.child({ room: 'share' }),
       metadata,
-      logs: replicas,
-      states: shareCoordinator,
-      deadLetters: new DeadLetters({
-        clock,
-        config,
-        topics: controller.topics,
-        logger: logger.child({ room: 'share' }),
-        metadata,
-        sink: partitionLeaders,
-      }),
+      sink: partitionLeaders,
     }),
   })
+  const ofReaders = { clock, connectionClock, metadata, memory: replicas.fetchMemory, partitions }
+  const sharePartitionManager = new SharePartitionManager({ config, ...ofReaders })
   const localMarkers = new LocalMarkers(replicas, groups, clock)
   const others = new OtherBrokers(
     (id) => {
@@ -103,6 +100,7 @@ export function makeCoordinators(
     coordinators: new ClusterCoordinators({ clock, brokerId, transactions, others }),
     localMarkers,
     sharePartitionManager,
+    leaseManager: new LeaseManager({ random, ...ofReaders }),
     shareCoordinator,
     partitionLeaders,
     coordinatorAt: (id: number) => coordinators.to(id),

@@ -21,6 +21,7 @@ import type { CheckPool } from '../replica/batch-checks.ts'
 import type { FetchSessions } from '../replica/fetch-sessions.ts'
 import type { OtherBroker, PartitionLeaders } from '../replica/partition-leaders.ts'
 import type { ReplicaManager } from '../replica/replica-manager.ts'
+import type { LeaseManager } from '../share/lease-manager.ts'
 import type { ShareCoordinator } from '../share/share-coordinator.ts'
 import type { SharePartitionManager } from '../share/share-partition-manager.ts'
 import type { ClientTelemetry } from '../telemetry/client-telemetry.ts'
@@ -47,6 +48,7 @@ export interface BrokerContext {
   readonly transactions: TransactionCoordinator
   /** Acquires and acknowledges records for members of share groups. */
   readonly sharePartitionManager: SharePartitionManager
+  readonly leaseManager: LeaseManager
   /** Progress of share groups. */
   readonly shareCoordinator: ShareCoordinator
   readonly partitionLeaders: PartitionLeaders
@@ -86,7 +88,7 @@ export interface BrokerContext {
 export interface ControlReceiver {
   receive(
     request: ControlRequest,
-    connection: Pick<Caller, 'connectionId' | 'onClose'>,
+    connection: Pick<Caller, 'connectionId' | 'closed' | 'onClose'>,
   ): ControlResponseBody | Promise<ControlResponseBody> | undefined
 }
 

@@ -163,7 +163,7 @@ export class Server implements ConnectionHost {
     const origin: Origin = {
       remoteAddress: own.addresses.remoteAddress,
       listenerName: listener.name,
-      mayBeNode: false,
+      mayBeNode: true,
       sendsFiles: false,
       principal: () => NODE,
     }

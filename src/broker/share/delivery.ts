@@ -20,6 +20,8 @@ export interface StateBatch {
   readonly lastOffset: number
   readonly deliveryState: Delivery
   readonly deliveryCount: number
+  /** Wall-clock time before which available records are not delivered again. */
+  readonly notBeforeMs?: number
 }
 
 /** Records that a member has acquired. Both offsets are inclusive. */

@@ -1,5 +1,4 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import { assert } from '../../base/assert.ts'
 import {
   Acknowledge,
   type AcknowledgedBatch,
@@ -7,26 +6,12 @@ import {
   Delivery,
   type StateBatch,
 } from './delivery.ts'
+import { KeyOrder } from './key-order.ts'
+import { type Holder, isDeliverable, isOpen, type Run, Runs } from './runs.ts'
 
 interface OffsetRange {
   readonly firstOffset: number
   readonly lastOffset: number
-}
-
-/** Adjacent records in the same state. */
-interface Run {
-  first: number
-  /** Inclusive. */
-  last: number
-  state: Delivery
-  deliveryCount: number
-  /**
-   * The member that has acquired the records; undefined if there is none, or while their dead
-   * letters are being written.
-   */
-  memberId: string | undefined
-  /** Monotonic time at which the acquisition lock expires. */
-  lockedUntilMs: number
 }
 
 /** Records that were given up, and for which dead letters have to be written. */
@@ -35,17 +20,19 @@ export interface DeadRange extends AcquiredRange {
 }
 
 export interface InFlightOptions {
-  /** Maximum number of deliveries of a record. */
+  /** Maximum number of deliveries of a record to members. Leases have no limit. */
   readonly deliveryLimit: () => number
   /**
    * Reports whether records that are given up are returned by `takeDead` before they count as done.
    */
   readonly buriesDead: () => boolean
+  /** Returns the time before which a record that is released now does not return; 0 for none. */
+  readonly retryAtMs?: (deliveryCount: number) => number
 }
 
-/** What one request of a member acquires, over one or more batches. */
+/** What one request acquires, over one or more batches. */
 export interface Acquisition {
-  readonly memberId: string
+  readonly memberId: Holder
   readonly lockedUntilMs: number
   readonly maxRecords: number
   /**
@@ -64,87 +51,161 @@ export interface Acquisition {
   isOver: boolean
 }
 
+/** What the content of a record says about its delivery. */
+export interface Inspected {
+  readonly offset: number
+  readonly key: Buffer | null
+  /** A time in the future, or 0. */
+  readonly notBeforeMs: number
+}
+
+/** What becomes of the lease of one record. */
+export interface LeaseSettlement {
+  readonly offset: number
+  /** That of the lease. */
+  readonly deliveryCount: number
+  readonly type: 'accept' | 'reject' | 'release' | 'return' | 'extend'
+  /** For `release` and `return`: a time in the future, or 0. Default: the group's backoff, none. */
+  readonly notBeforeMs?: number | undefined
+  /** For `extend`. */
+  readonly lockedUntilMs: number
+}
+
 /**
  * The in-flight records of one partition for one share group, as a pure state machine.
  *
  *     all done | runs: available, acquired, acknowledged, archived | not read yet
  *              startOffset                                         endOffset
  *
- * The runs cover the middle part in ascending order and without gaps; the first one is never done.
- * Adjacent records in the same state form one run, so there are at most twice as many runs as
- * records that are not done.
+ * An available record waits while its time has not come, or an earlier one of its key is not done.
  */
 export class InFlight {
-  #startOffset: number
-  #endOffset: number
-  readonly #runs: Run[] = []
-  /** Number of in-flight records that are not done. */
-  #openCount = 0
+  #runs: Runs
   #dead: DeadRange[] = []
+  #order: KeyOrder | undefined
+  /** Offsets that `#order` has let go during the current change. */
+  readonly #unblocked: number[] = []
+  /** Unfinished records from here on must be inspected before anything later is acquired. */
+  #uninspectedOffset = MAX_OFFSET
+  /** No record waits for an earlier time than this. */
+  #nextDueMs = Number.POSITIVE_INFINITY
   readonly #options: InFlightOptions
 
   /** Restores the stored state. Offsets that are not in any batch are available. */
   constructor(startOffset: number, batches: readonly StateBatch[], options: InFlightOptions) {
-    this.#startOffset = startOffset
-    this.#endOffset = startOffset
+    const runs = new Runs(startOffset)
+    this.#runs = runs
     this.#options = options
-    for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of batches) {
-      if (lastOffset < this.#endOffset) continue
-      const first = Math.max(firstOffset, this.#endOffset)
-      if (first > this.#endOffset) this.#append(first - 1, Delivery.available, 0)
-      this.#append(lastOffset, deliveryState, deliveryCount)
+    for (const { firstOffset, lastOffset, deliveryState, deliveryCount, notBeforeMs } of batches) {
+      if (lastOffset < runs.endOffset) continue
+      const first = Math.max(firstOffset, runs.endOffset)
+      if (first > runs.endOffset) runs.append(first - 1, Delivery.available)
+      runs.append(lastOffset, deliveryState, deliveryCount, this.#due(notBeforeMs ?? 0))
       // The previous leader stopped before the dead letters were written.
       if (deliveryState === Delivery.acquired) {
         const isRejected = deliveryCount < options.deliveryLimit()
         this.#dead.push({ firstOffset: first, lastOffset, deliveryCount, isRejected })
       }
     }
-    this.#advance()
   }
 
   get startOffset(): number {
-    return this.#startOffset
+    return this.#runs.startOffset
   }
 
   get endOffset(): number {
-    return this.#endOffset
+    return this.#runs.endOffset
   }
 
+  /** Number of in-flight records that are not done. */
   get openCount(): number {
-    return this.#openCount
+    return this.#runs.openCount
+  }
+
+  /** How many of them wait. */
+  get waitingCount(): number {
+    return this.#runs.waitingCount
   }
 
   /** Number of finished records after the start offset. */
   get completeCount(): number {
-    return this.#endOffset - this.#startOffset - this.#openCount
+    return this.endOffset - this.startOffset - this.openCount
   }
 
   /**
-   * Returns the first available offset at or after `from`, or `endOffset` if there is none in
-   * flight.
+   * Returns the first offset at or after `from` that can be acquired, or `endOffset` if there is
+   * none in flight.
    */
   nextAvailable(from: number): number {
-    for (let index = this.#find(from); index < this.#runs.length; index++) {
-      const run = this.#runs[index]!
-      if (run.state === Delivery.available) return Math.max(run.first, from)
-    }
-    return Math.max(this.#endOffset, from)
+    const run = this.#runs.find(from, MAX_OFFSET, isDeliverable)
+    return Math.max(run?.first ?? this.endOffset, from)
+  }
+
+  /** Like `nextAvailable`, but never beyond a record that is yet to be inspected or read. */
+  nextToRead(from: number): number {
+    return Math.min(this.nextAvailable(from), this.#nextUninspected)
+  }
+
+  get #nextUninspected(): number {
+    const run = this.#runs.find(this.#uninspectedOffset, MAX_OFFSET, isOpen)
+    return run === undefined ? this.endOffset : Math.max(run.first, this.#uninspectedOffset)
+  }
+
+  /** From now on, each batch goes through `inspect`, also those that are in flight already. */
+  startInspecting(isOrderedByKey: boolean): void {
+    this.#uninspectedOffset = this.startOffset
+    this.#order = isOrderedByKey ? new KeyOrder() : undefined
   }
 
   /**
-   * Acquires the available records of one batch for a member. `room` limits the
-   * number of records that become in flight. Returns the acquired records in order.
+   * Takes the records of a batch into flight while there is `room`, and lets those wait that must.
+   * `recordsFrom` returns them from an offset on. Returns false if an earlier batch comes first.
+   */
+  inspect(
+    batch: OffsetRange,
+    recordsFrom: (offset: number) => Iterable<Inspected>,
+    room: () => number,
+  ): boolean {
+    const from = this.#nextUninspected
+    if (from > batch.lastOffset) return true
+    if (from < batch.firstOffset) return false
+    for (const record of recordsFrom(from)) {
+      const { offset } = record
+      if (offset >= this.endOffset) {
+        if (room() <= 0) break
+        this.#runs.append(offset, Delivery.available)
+      }
+      this.#holdBack(record)
+    }
+    // Offsets at the end whose records are removed or unreadable.
+    this.#lookAt(batch, room())
+    this.#uninspectedOffset = Math.min(batch.lastOffset + 1, this.endOffset)
+    return true
+  }
+
+  #holdBack({ offset, key, notBeforeMs }: Inspected): void {
+    if (this.#runs.find(offset, offset, isOpen) === undefined) return
+    const isBlocked = key !== null && this.#order?.add(offset, key) === true
+    if (!isBlocked && notBeforeMs === 0) return
+    this.#change(offset, offset, (run) => {
+      run.isBlocked = isBlocked
+      if (run.deliveryCount === 0) run.notBeforeMs = this.#due(notBeforeMs)
+    })
+  }
+
+  /**
+   * Acquires the available records of one batch. `room` limits the number of records that become in
+   * flight. Returns the acquired records in order.
    */
   acquire(batch: OffsetRange, acquisition: Acquisition, room: number): AcquiredRange[] {
     this.#lookAt(batch, room)
     const { memberId, lockedUntilMs, maxRecords, isStrict } = acquisition
     const acquired: AcquiredRange[] = []
-    for (let index = this.#find(batch.firstOffset); !acquisition.isOver; index++) {
-      const next = this.#runs[index]
-      if (next === undefined || next.first > batch.lastOffset) break
-      if (next.state !== Delivery.available) continue
+    for (let offset = batch.firstOffset; !acquisition.isOver; ) {
+      const next = this.#runs.find(offset, batch.lastOffset, isDeliverable)
+      if (next === undefined) break
       const { deliveryCount } = next
-      const company = this.#companyOf(deliveryCount, maxRecords)
+      const company = isLease(memberId) ? undefined : this.#companyOf(deliveryCount, maxRecords)
       const onlyDelivered = company === undefined ? undefined : deliveryCount
       if (acquisition.count === 0) acquisition.onlyDelivered = onlyDelivered
       const limit = company ?? (isStrict ? maxRecords : MAX_OFFSET)
@@ -153,21 +214,22 @@ export class InFlight {
         acquisition.isOver = true
         break
       }
-      const firstOffset = Math.max(next.first, batch.firstOffset)
+      const firstOffset = Math.max(next.first, offset)
       const lastOffset = Math.min(
         next.last,
         batch.lastOffset,
         firstOffset + limit - acquisition.count - 1,
       )
-      index = this.#cut(firstOffset, lastOffset)
-      const run = this.#runs[index]!
-      run.state = Delivery.acquired
-      run.deliveryCount++
-      run.memberId = memberId
-      run.lockedUntilMs = lockedUntilMs
-      acquired.push({ firstOffset, lastOffset, deliveryCount: run.deliveryCount })
+      this.#change(firstOffset, lastOffset, (run) => {
+        run.state = Delivery.acquired
+        run.deliveryCount++
+        run.holder = memberId
+        run.lockedUntilMs = lockedUntilMs
+      })
+      acquired.push({ firstOffset, lastOffset, deliveryCount: deliveryCount + 1 })
       acquisition.count += lastOffset - firstOffset + 1
       if (acquisition.count >= limit) acquisition.isOver = true
+      offset = lastOffset + 1
     }
     if (acquisition.count >= maxRecords) acquisition.isOver = true
     return acquired
@@ -180,13 +242,14 @@ export class InFlight {
   skip(firstOffset: number, lastOffset: number): void {
     // Earlier offsets are not in flight yet, because of the limit. They have to be read first, and
     // these again after them.
-    if (firstOffset > this.#endOffset) return
-    if (lastOffset < this.#endOffset && this.nextAvailable(firstOffset) > lastOffset) return
-    this.#lookAt({ firstOffset, lastOffset }, MAX_OFFSET)
+    if (firstOffset > this.endOffset) return
+    if (lastOffset >= this.#uninspectedOffset && this.#nextUninspected >= firstOffset) {
+      this.#uninspectedOffset = lastOffset + 1
+    }
     this.#change(firstOffset, lastOffset, (run) => {
       if (run.state === Delivery.available) this.#finish(run, Delivery.archived)
     })
-    this.#advance()
+    if (lastOffset >= this.endOffset) this.#runs.append(lastOffset, Delivery.archived)
   }
 
   /**
@@ -211,7 +274,21 @@ export class InFlight {
         from = firstOffset + index + 1
       }
     }
-    this.#advance()
+  }
+
+  /** Returns false, and changes nothing, if that lease has ended. */
+  settleLease(settlement: LeaseSettlement): boolean {
+    const { offset, deliveryCount, type, notBeforeMs, lockedUntilMs } = settlement
+    const isThatLease = (run: Run) => isLease(run.holder) && run.deliveryCount === deliveryCount
+    if (this.#runs.find(offset, offset, isThatLease) === undefined) return false
+    this.#change(offset, offset, (run) => {
+      if (type === 'accept') this.#finish(run, Delivery.acknowledged)
+      else if (type === 'reject') this.#giveUp(run, true)
+      else if (type === 'release') this.#giveBack(run, notBeforeMs)
+      else if (type === 'return') this.#undo(run, notBeforeMs)
+      else run.lockedUntilMs = lockedUntilMs
+    })
+    return true
   }
 
   /**
@@ -219,49 +296,64 @@ export class InFlight {
    * there were any.
    */
   release(memberId: string): boolean {
-    let isAny = false
-    for (const run of this.#runs) {
-      if (run.memberId !== memberId) continue
-      isAny = true
-      this.#giveBack(run)
-    }
-    if (isAny) this.#advance()
-    return isAny
+    return this.#changeWhere(
+      ({ holder }) => holder === memberId,
+      (run) => this.#giveBack(run),
+    )
   }
 
-  /** Releases records whose acquisition lock has expired. Returns true if there were any. */
-  expire(nowMs: number): boolean {
-    let isAny = false
-    for (const run of this.#runs) {
-      if (run.memberId === undefined || run.lockedUntilMs > nowMs) continue
-      isAny = true
-      this.#giveBack(run)
-    }
-    if (isAny) this.#advance()
-    return isAny
+  /** Takes back the leases of a request whose response could not be sent. */
+  returnLeases(request: number): void {
+    this.#changeWhere(
+      ({ holder }) => holder === request,
+      (run) => this.#undo(run),
+    )
   }
 
-  /** The time at which the next acquisition lock expires; infinity if there is none. */
-  get nextExpiryMs(): number {
+  /**
+   * Releases records whose acquisition lock has expired: those of members, or those that are leased,
+   * which have another clock. Returns true if there were any.
+   */
+  expire(nowMs: number, ofLeases = false): boolean {
+    return this.#changeWhere(
+      (run) => isLocked(run, ofLeases) && run.lockedUntilMs <= nowMs,
+      (run) => this.#giveBack(run),
+    )
+  }
+
+  /** Returns the time at which the next of these locks expires; infinity if there is none. */
+  nextExpiryMs(ofLeases = false): number {
     let next = Number.POSITIVE_INFINITY
-    for (const { memberId, lockedUntilMs } of this.#runs) {
-      if (memberId !== undefined && lockedUntilMs < next) next = lockedUntilMs
+    for (const run of this.#runs.all) {
+      if (isLocked(run, ofLeases) && run.lockedUntilMs < next) next = run.lockedUntilMs
     }
     return next
   }
 
+  /** When to call `wake`; infinity if no record waits for a time. */
+  get nextDueMs(): number {
+    return this.#nextDueMs
+  }
+
+  /** Ends the waiting of records whose wall-clock time has come. */
+  wake(nowMs: number): void {
+    this.#nextDueMs = Number.POSITIVE_INFINITY
+    this.#changeWhere(
+      ({ notBeforeMs }) => {
+        if (notBeforeMs > nowMs) this.#due(notBeforeMs)
+        return notBeforeMs !== 0 && notBeforeMs <= nowMs
+      },
+      (run) => {
+        run.notBeforeMs = 0
+      },
+    )
+  }
+
   /** Archives records before a new log start offset. */
   beginAt(offset: number): void {
-    if (offset <= this.#startOffset) return
-    if (offset >= this.#endOffset) {
-      this.#runs.length = 0
-      this.#openCount = 0
-      this.#startOffset = offset
-      this.#endOffset = offset
-      return
-    }
-    this.#change(this.#startOffset, offset - 1, (run) => this.#finish(run, Delivery.archived))
-    this.#advance()
+    if (offset <= this.startOffset) return
+    this.#change(this.startOffset, offset - 1, (run) => this.#finish(run, Delivery.archived))
+    if (offset > this.endOffset) this.#runs = new Runs(offset)
   }
 
   /** Returns the records that were given up since the last call, and that need dead letters. */
@@ -274,31 +366,31 @@ export class InFlight {
   /** Called when the dead letters of these records have been written. */
   buried(ranges: readonly OffsetRange[]): void {
     for (const { firstOffset, lastOffset } of ranges) {
-      this.#change(Math.max(firstOffset, this.#startOffset), lastOffset, (run) => {
-        const isDying = run.state === Delivery.acquired && run.memberId === undefined
+      this.#change(firstOffset, lastOffset, (run) => {
+        const isDying = run.state === Delivery.acquired && run.holder === undefined
         if (isDying) this.#finish(run, Delivery.archived)
       })
     }
-    this.#advance()
   }
 
   /**
-   * Returns the state that another leader needs to continue. Acquired
-   * records are stored as available, without their current delivery.
+   * Returns the state that another leader needs to continue. Acquired records are stored as
+   * available, without their current delivery. What `inspect` has found is found again.
    */
   toBatches(): StateBatch[] {
     const batches: StateBatch[] = []
-    for (const { first, last, state, deliveryCount, memberId } of this.#runs) {
-      const isHeld = memberId !== undefined
+    for (const { first, last, state, deliveryCount, holder, notBeforeMs } of this.#runs.all) {
+      const isHeld = holder !== undefined
       const deliveryState = isHeld ? Delivery.available : state
       const count = isHeld ? deliveryCount - 1 : deliveryCount
       if (deliveryState === Delivery.available && count === 0) continue
-      batches.push({
+      const batch = {
         firstOffset: first,
         lastOffset: last,
         deliveryState,
         deliveryCount: Math.min(count, MAX_INT16),
-      })
+      }
+      batches.push(notBeforeMs === 0 ? batch : { notBeforeMs, ...batch })
     }
     return batches
   }
@@ -318,45 +410,32 @@ export class InFlight {
     return Math.max(1, Math.floor(maxRecords / 2 ** (deliveryCount - threshold + 1)))
   }
 
-  #append(last: number, state: Delivery, deliveryCount: number): void {
-    const first = this.#endOffset
-    this.#runs.push({ first, last, state, deliveryCount, memberId: undefined, lockedUntilMs: 0 })
-    this.#endOffset = last + 1
-    if (!isDone(state)) this.#openCount += last - first + 1
-  }
-
   /**
    * Adds records to those in flight, at most `room`. Offsets skipped in between are not in the log.
    */
   #lookAt(batch: OffsetRange, room: number): void {
-    if (room <= 0 || batch.lastOffset < this.#endOffset) return
-    if (batch.firstOffset > this.#endOffset) {
-      this.#append(batch.firstOffset - 1, Delivery.archived, 0)
-    }
-    this.#append(Math.min(batch.lastOffset, this.#endOffset + room - 1), Delivery.available, 0)
-    this.#advance()
+    const runs = this.#runs
+    if (room <= 0 || batch.lastOffset < runs.endOffset) return
+    if (batch.firstOffset > runs.endOffset) runs.append(batch.firstOffset - 1, Delivery.archived)
+    runs.append(Math.min(batch.lastOffset, runs.endOffset + room - 1), Delivery.available)
   }
 
   #requireHeld(memberId: string, { firstOffset, lastOffset }: AcknowledgedBatch): void {
-    if (lastOffset >= this.#endOffset) {
+    if (lastOffset >= this.endOffset) {
       throw new KafkaError(ErrorCode.INVALID_REQUEST, 'No member has acquired these offsets.')
     }
     // Records before the start offset are done. Acknowledging them again is not an error.
-    const first = Math.max(firstOffset, this.#startOffset)
-    for (let index = this.#find(first); index < this.#runs.length; index++) {
-      const run = this.#runs[index]!
-      if (run.first > lastOffset) return
-      if (run.memberId !== memberId) {
-        throw new KafkaError(
-          ErrorCode.INVALID_RECORD_STATE,
-          `The member does not hold the records from offset ${Math.max(run.first, first)} on.`,
-        )
-      }
-    }
+    const other = this.#runs.find(firstOffset, lastOffset, ({ holder }) => holder !== memberId)
+    if (other === undefined) return
+    const first = Math.max(other.first, firstOffset)
+    throw new KafkaError(
+      ErrorCode.INVALID_RECORD_STATE,
+      `The member does not hold the records from offset ${first} on.`,
+    )
   }
 
   #settle(firstOffset: number, lastOffset: number, type: number, renewedUntilMs: number): void {
-    this.#change(Math.max(firstOffset, this.#startOffset), lastOffset, (run) => {
+    this.#change(firstOffset, lastOffset, (run) => {
       switch (type) {
         case Acknowledge.accept:
           this.#finish(run, Delivery.acknowledged)
@@ -376,12 +455,27 @@ export class InFlight {
     })
   }
 
-  #giveBack(run: Run): void {
-    if (run.deliveryCount >= this.#options.deliveryLimit()) this.#giveUp(run, false)
-    else {
-      run.state = Delivery.available
-      run.memberId = undefined
-    }
+  #giveBack(run: Run, notBeforeMs?: number): void {
+    const { deliveryLimit, retryAtMs } = this.#options
+    if (!isLease(run.holder) && run.deliveryCount >= deliveryLimit()) this.#giveUp(run, false)
+    else this.#makeAvailable(run, notBeforeMs ?? retryAtMs?.(run.deliveryCount) ?? 0)
+  }
+
+  #undo(run: Run, notBeforeMs = 0): void {
+    run.deliveryCount--
+    this.#makeAvailable(run, notBeforeMs)
+  }
+
+  #makeAvailable(run: Run, notBeforeMs: number): void {
+    run.state = Delivery.available
+    run.holder = undefined
+    run.notBeforeMs = this.#due(notBeforeMs)
+  }
+
+  /** Notes a time that a record waits for, or 0, and returns it. */
+  #due(notBeforeMs: number): number {
+    if (notBeforeMs !== 0 && notBeforeMs < this.#nextDueMs) this.#nextDueMs = notBeforeMs
+    return notBeforeMs
   }
 
   #giveUp(run: Run, isRejected: boolean): void {
@@ -389,90 +483,50 @@ export class InFlight {
       this.#finish(run, Delivery.archived)
       return
     }
-    run.memberId = undefined
+    run.holder = undefined
     const { first: firstOffset, last: lastOffset, deliveryCount } = run
     this.#dead.push({ firstOffset, lastOffset, deliveryCount, isRejected })
   }
 
   #finish(run: Run, state: Delivery): void {
-    if (!isDone(run.state)) this.#openCount -= run.last - run.first + 1
+    const order = isOpen(run) ? this.#order : undefined
+    for (let offset = run.first; order !== undefined && offset <= run.last; offset++) {
+      const next = order.remove(offset)
+      if (next !== undefined) this.#unblocked.push(next)
+    }
     run.state = state
-    run.memberId = undefined
+    run.holder = undefined
+    run.notBeforeMs = 0
   }
 
   #change(firstOffset: number, lastOffset: number, change: (run: Run) => void): void {
-    const to = Math.min(lastOffset, this.#endOffset - 1)
-    if (firstOffset > to) return
-    for (let index = this.#cut(firstOffset, to); index < this.#runs.length; index++) {
-      const run = this.#runs[index]!
-      if (run.first > to) return
-      change(run)
+    this.#runs.change(firstOffset, lastOffset, change)
+    this.#unblock()
+  }
+
+  #changeWhere(test: (run: Readonly<Run>) => boolean, change: (run: Run) => void): boolean {
+    const isAny = this.#runs.changeWhere(test, change)
+    this.#unblock()
+    return isAny
+  }
+
+  #unblock(): void {
+    if (this.#unblocked.length === 0) return
+    for (const offset of this.#unblocked.splice(0)) {
+      this.#runs.change(offset, offset, (run) => {
+        run.isBlocked = false
+      })
     }
-  }
-
-  /**
-   * Splits runs so that one begins at the first offset and one ends at the last. Returns the index
-   * of the former.
-   */
-  #cut(firstOffset: number, lastOffset: number): number {
-    this.#cutBefore(lastOffset + 1)
-    return this.#cutBefore(firstOffset)
-  }
-
-  #cutBefore(offset: number): number {
-    const index = this.#find(offset)
-    const run = this.#runs[index]
-    if (run === undefined || run.first >= offset) return index
-    this.#runs.splice(index + 1, 0, { ...run, first: offset })
-    run.last = offset - 1
-    return index + 1
-  }
-
-  /** Returns the index of the run that contains the offset, or of the next one. */
-  #find(offset: number): number {
-    let low = 0
-    let high = this.#runs.length
-    while (low < high) {
-      const middle = (low + high) >> 1
-      if (this.#runs[middle]!.last < offset) low = middle + 1
-      else high = middle
-    }
-    return low
-  }
-
-  /** Merges adjacent runs in the same state, and removes finished ones at the start. */
-  #advance(): void {
-    let kept: Run | undefined
-    let length = 0
-    for (const run of this.#runs) {
-      if (kept === undefined && isDone(run.state)) {
-        this.#startOffset = run.last + 1
-      } else if (kept !== undefined && isSame(kept, run)) {
-        kept.last = run.last
-      } else {
-        kept = run
-        this.#runs[length++] = run
-      }
-    }
-    this.#runs.length = length
-    assert(this.#openCount >= 0, 'no record is finished twice')
   }
 }
 
 const MAX_INT16 = 32_767
 const MAX_OFFSET = Number.MAX_SAFE_INTEGER
 
-function isDone(state: Delivery): boolean {
-  return state === Delivery.acknowledged || state === Delivery.archived
+export function isLease(holder: Holder | undefined): holder is number {
+  return typeof holder === 'number'
 }
 
-function isSame(left: Run, right: Run): boolean {
-  // Once a record is done, neither its outcome nor its delivery count matters.
-  if (isDone(left.state)) return isDone(right.state)
-  return (
-    left.state === right.state &&
-    left.deliveryCount === right.deliveryCount &&
-    left.memberId === right.memberId &&
-    (left.memberId === undefined || left.lockedUntilMs === right.lockedUntilMs)
-  )
+function isLocked({ holder }: Readonly<Run>, ofLeases: boolean): boolean {
+  return holder !== undefined && isLease(holder) === ofLeases
 }

@@ -5,6 +5,7 @@ import { endOfTurn } from '../../env/pause.ts'
 import { CHUNK_SIZE } from '../../env/time-budget.ts'
 import type { AcquiredRange } from './delivery.ts'
 import type { Acquisition } from './in-flight.ts'
+import type { Holder } from './runs.ts'
 import type { SharePartition } from './share-partition.ts'
 import type { ShareKey } from './state-records.ts'
 
@@ -17,7 +18,7 @@ export interface ResponseMemory {
 
 export interface ShareFetchOptions {
   readonly memory: ResponseMemory
-  readonly memberId: string
+  readonly memberId: Holder
   /** Returns the time at which the locks of records acquired now expire. */
   readonly lockedUntilMs: () => number
   readonly maxWaitMs: number

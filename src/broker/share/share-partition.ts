@@ -1,18 +1,28 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
-import { pushAll } from '../../base/push-all.ts'
 import type { GroupConfig } from '../../config/group-config.ts'
 import { parseOffsetReset } from '../../config/offset-reset.ts'
-import type { Clock, Logger, Timer } from '../../env/env.ts'
+import type { Clock, Logger } from '../../env/env.ts'
+import { endOfTurn, pause } from '../../env/pause.ts'
 import { AbortedRanges } from '../../records/aborted-ranges.ts'
 import { baseOffsetOf, lastOffsetOf, sizeOf } from '../../records/batch.ts'
 import { AcquiredRecordsBuilder, type Taken } from './acquired-records-builder.ts'
+import { Alarm } from './alarm.ts'
+import { Burials } from './burials.ts'
 import type { DeadLetters } from './dead-letters.ts'
+import { backoffMs, inspected, maxDelayMs } from './delays.ts'
 import type { AcknowledgedBatch } from './delivery.ts'
-import { type Acquisition, type DeadRange, InFlight } from './in-flight.ts'
+import {
+  type Acquisition,
+  type DeadRange,
+  InFlight,
+  isLease,
+  type LeaseSettlement,
+} from './in-flight.ts'
 import type { SharedLog } from './shared-log.ts'
 import { NOT_BEGUN, type ShareKey, type ShareState } from './state-records.ts'
 import { type StateStore, StateWriter } from './state-writer.ts'
+import { type WaitingRecords, Window } from './window.ts'
 
 export interface SharePartitionOptions {
   readonly key: ShareKey
@@ -20,8 +30,17 @@ export interface SharePartitionOptions {
   readonly states: StateStore
   readonly deadLetters: DeadLetters
   readonly config: () => GroupConfig
+  readonly waitingRecords: WaitingRecords
   readonly clock: Clock
+  /** For leases, and for pauses that a test must not stop. */
+  readonly connectionClock: Clock
   readonly logger: Logger
+}
+
+/** What those who acquire leases ask of a partition. */
+export interface LeaseTerms {
+  readonly startAt: 'earliest' | 'latest' | undefined
+  readonly isOrderedByKey: boolean
 }
 
 /**
@@ -34,8 +53,9 @@ const READ_BYTES = 128 * 1024
  * may have left, and an administrator may have reset or deleted it.
  */
 const UNWATCHED_MS = 1_000
-/** A member may reject every other one of thousands of records with a single request. */
-const RANGES_PER_BURIAL = 100
+/** Waiting records can make a state long. Beyond a usual size, it is written less often. */
+const USUAL_BATCHES = 1_000
+const BATCHES_PER_MS = 100
 
 /**
  * One partition as read by one share group, on the broker that leads it (KIP-932). `InFlight`
@@ -51,18 +71,23 @@ export class SharePartition {
   /** Requests waiting for records, oldest first. */
   readonly #waiting = new Set<() => void>()
   readonly #logMoved = () => this.wakeNext()
-  /** Records whose dead letters are still to be written. */
-  readonly #dead: DeadRange[] = []
-  #burial: Promise<void> | undefined
+  readonly #burials = new Burials((ranges) => this.#bury(ranges))
+  readonly #window: Window
+  readonly #locks: Alarm
+  readonly #leases: Alarm
+  readonly #delays: Alarm
+  /** Undefined until leases are asked for. */
+  #terms: LeaseTerms | undefined
+  /** What the contents of records are read for. It never becomes less. */
+  #inspects: 'nothing' | 'headers' | 'keys too' = 'nothing'
+  #hasWarned = false
+  #nextWriteMs = Number.NEGATIVE_INFINITY
   #state: ShareState | undefined
   /** When records were last acquired, or the stored state was last checked. */
   #confirmedAtMs = 0
   #confirming: Promise<void> | undefined
   #records: InFlight | undefined
   #loading: Promise<InFlight> | undefined
-  #timer: Timer | undefined
-  /** The time at which the timer ends; infinity if none runs. */
-  #watchedUntilMs = Number.POSITIVE_INFINITY
   #failure: KafkaError | undefined
 
   constructor(options: SharePartitionOptions) {
@@ -72,6 +97,20 @@ export class SharePartition {
     this.#writer = new StateWriter(
       () => this.#write(),
       (error) => this.#fail(error),
+    )
+    const { clock, connectionClock } = options
+    this.#window = new Window(options.waitingRecords, options.config)
+    this.#locks = this.#expiryAlarm(clock, false)
+    this.#leases = this.#expiryAlarm(connectionClock, true)
+    this.#delays = new Alarm(
+      clock,
+      () => clock.now(),
+      (nowMs) => {
+        const records = this.#records!
+        records.wake(nowMs)
+        this.wakeNext()
+        return records.nextDueMs
+      },
     )
   }
 
@@ -100,8 +139,12 @@ export class SharePartition {
     records.beginAt(source.log.logStartOffset)
     const builder = new AcquiredRecordsBuilder(acquisition)
     let position = records.startOffset
-    while (!acquisition.isOver && builder.sizeBytes < maxBytes) {
-      position = records.nextAvailable(position)
+    for (let reads = 0; !acquisition.isOver && builder.sizeBytes < maxBytes; reads++) {
+      // Thousands of records that have to wait may come before the first that need not.
+      if (reads > 0 && this.#inspects !== 'nothing') await endOfTurn(this.#options.clock)
+      this.#requireOpen()
+      this.#chooseInspection(records)
+      position = records.nextToRead(position)
       const upTo = source.readableUpTo(this.#readsCommitted)
       if (position >= upTo || (position >= records.endOffset && this.#room(records) <= 0)) break
       const readBytes = Math.min(READ_BYTES, maxBytes - builder.sizeBytes)
@@ -126,10 +169,30 @@ export class SharePartition {
       position = slice.nextOffset
       if (!mayReadOn && builder.sizeBytes > 0) break
     }
-    if (builder.acquired.length > 0) this.#watchLocks(acquisition.lockedUntilMs)
+    const alarm = isLease(acquisition.memberId) ? this.#leases : this.#locks
+    if (builder.acquired.length > 0) alarm.set(acquisition.lockedUntilMs)
     source.consumedBytes += builder.sizeBytes
-    this.wakeNext()
+    this.#warnIfStalled(records)
+    this.#afterChange(records)
     return builder
+  }
+
+  #chooseInspection(records: InFlight): void {
+    const isOrdered = this.#terms?.isOrderedByKey === true
+    const isDelayed = this.#inspects === 'nothing' && maxDelayMs(this.#options.source.config) > 0
+    if (this.#inspects === 'keys too' || !(isOrdered || isDelayed)) return
+    this.#inspects = isOrdered ? 'keys too' : 'headers'
+    records.startInspecting(isOrdered)
+  }
+
+  #warnIfStalled(records: InFlight): void {
+    const { waitingCount, openCount } = records
+    if (waitingCount === 0) this.#hasWarned = false
+    if (this.#hasWarned || waitingCount < openCount || this.#room(records) > 0) return
+    this.#hasWarned = true
+    const { source, logger } = this.#options
+    const fields = { topic: source.topic, waitingCount, ...this.key }
+    logger.warn(fields, 'too many records wait for a share group; later ones wait behind them')
   }
 
   /**
@@ -159,7 +222,8 @@ export class SharePartition {
   }
 
   get #readsCommitted(): boolean {
-    return this.#options.config()['share.isolation.level'] === 'read_committed'
+    const isolation = this.#options.config()['share.isolation.level']
+    return isolation === 'read_committed' || this.#terms !== undefined
   }
 
   async #read(position: number, maxBytes: number, upTo: number) {
@@ -182,6 +246,10 @@ export class SharePartition {
     builder: AcquiredRecordsBuilder,
     position: number,
   ): number {
+    const { clock, source } = this.#options
+    const { locks } = this.#window
+    const room = () => this.#window.room(records, locks)
+    const times = { nowMs: clock.now(), maxDelayMs: maxDelayMs(source.config) }
     let nextOffset = position
     builder.begin(chunk)
     for (let start = 0; start < chunk.length && !builder.acquisition.isOver; ) {
@@ -194,7 +262,12 @@ export class SharePartition {
       if (aborted.leavesOut(chunk, start)) records.skip(firstOffset, lastOffset)
       else {
         const batch = { firstOffset, lastOffset }
-        builder.add(records.acquire(batch, builder.acquisition, this.#room(records)), start, end)
+        const mayAcquire =
+          this.#inspects === 'nothing' ||
+          records.inspect(batch, (from) => inspected(chunk, start, from, times), room)
+        // What is inspected is in flight already.
+        const more = this.#inspects === 'nothing' ? room() : 0
+        if (mayAcquire) builder.add(records.acquire(batch, builder.acquisition, more), start, end)
       }
       nextOffset = lastOffset + 1
       start = end
@@ -205,7 +278,7 @@ export class SharePartition {
 
   /** Returns how many more records may become in flight. */
   #room(records: InFlight): number {
-    return this.#options.config()['share.partition.max.record.locks'] - records.openCount
+    return this.#window.room(records)
   }
 
   /**
@@ -217,10 +290,44 @@ export class SharePartition {
     const { clock, config } = this.#options
     const renewedUntilMs = clock.monotonicMs() + config()['share.record.lock.duration.ms']
     records.acknowledge(memberId, batches, renewedUntilMs)
-    this.#watchLocks(renewedUntilMs)
+    this.#locks.set(renewedUntilMs)
     const stored = this.#writer.stored()
     this.#afterChange(records)
     return stored
+  }
+
+  /** Called before leases are acquired. Once any request asks for order, all get it. */
+  lease({ startAt, isOrderedByKey }: LeaseTerms): void {
+    this.#terms = {
+      startAt,
+      isOrderedByKey: isOrderedByKey || this.#terms?.isOrderedByKey === true,
+    }
+  }
+
+  get hasLeases(): boolean {
+    return !this.isClosed && Number.isFinite(this.#records?.nextExpiryMs(true))
+  }
+
+  /** Resolves, when they are stored, to whether each lease was still running. */
+  async settleLeases(settlements: readonly (LeaseSettlement | undefined)[]): Promise<boolean[]> {
+    const records = await this.#ready()
+    let isToStore = false
+    const applied = settlements.map((settlement) => {
+      if (settlement === undefined || !records.settleLease(settlement)) return false
+      if (settlement.type === 'extend') this.#leases.set(settlement.lockedUntilMs)
+      else isToStore = true
+      return true
+    })
+    const stored = isToStore ? this.#writer.stored() : undefined
+    this.#afterChange(records)
+    await stored
+    return applied
+  }
+
+  /** Takes back the leases of a request whose response could not be sent. */
+  returnLeases(request: number): void {
+    this.#records?.returnLeases(request)
+    this.wakeNext()
   }
 
   /** Releases the records of a member that has left. */
@@ -263,17 +370,17 @@ export class SharePartition {
 
   get #hasMore(): boolean {
     const records = this.#records
-    if (records === undefined) return false
+    if (records === undefined || this.isClosed) return false
     // Uses the same conditions as `take`. Otherwise a request that is
     // woken in vain would wait again, and be woken in an endless loop.
-    const next = records.nextAvailable(records.startOffset)
+    const next = records.nextToRead(records.startOffset)
     if (next >= this.#options.source.readableUpTo(this.#readsCommitted)) return false
     return next < records.endOffset || this.#room(records) > 0
   }
 
   /** Resolves when the state is stored, and all dead letters are written. */
   async whenIdle(): Promise<void> {
-    while (this.#burial !== undefined) await this.#burial
+    await this.#burials.whenIdle()
     await this.#writer.whenIdle()
   }
 
@@ -282,6 +389,13 @@ export class SharePartition {
     void this.#ready()
       .then(() => this.#confirm())
       .then(goOn, goOn)
+  }
+
+  /** Loads the state, or checks that it is still the stored one. Rejects with `KafkaError`. */
+  async check(): Promise<void> {
+    if (this.#records !== undefined) this.#confirmedAtMs = Number.NEGATIVE_INFINITY
+    await this.#ready()
+    await this.#confirm()
   }
 
   /** Closes this object after an error. The stored state is unknown, and has to be read again. */
@@ -294,8 +408,8 @@ export class SharePartition {
 
   close(error: KafkaError): void {
     this.#failure ??= error
-    this.#timer?.cancel()
-    this.#timer = undefined
+    for (const alarm of [this.#locks, this.#leases, this.#delays]) alarm.stop()
+    this.#window.close()
     this.wakeNext()
   }
 
@@ -324,12 +438,18 @@ export class SharePartition {
       const records = new InFlight(startOffset, state.batches, {
         deliveryLimit: () => config()['share.delivery.count.limit'],
         buriesDead: () => deadLetters.isWanted(config()),
+        retryAtMs: (deliveryCount) => {
+          const pauseMs = backoffMs(config(), deliveryCount)
+          return pauseMs === 0 ? 0 : Math.floor(clock.now() + pauseMs)
+        },
       })
+      records.wake(clock.now())
       this.#records = records
       // Stored before any record is delivered: a group that starts at
       // the end would otherwise start at a later end after a restart.
       if (isNew) await this.#writer.stored()
-      this.#bury(records)
+      this.#burials.add(records.takeDead())
+      this.#delays.set(records.nextDueMs)
       return records
     } catch (error) {
       this.#fail(error)
@@ -340,7 +460,7 @@ export class SharePartition {
   /** Returns the start offset of a new group. */
   async #firstOffset(): Promise<number> {
     const { source, config, clock } = this.#options
-    const reset = parseOffsetReset(config()['share.auto.offset.reset'])
+    const reset = parseOffsetReset(this.#terms?.startAt ?? config()['share.auto.offset.reset'])
     const end = source.readableUpTo(false)
     if (reset?.at === 'earliest') return source.log.logStartOffset
     if (reset?.at !== 'ago') return end
@@ -349,6 +469,9 @@ export class SharePartition {
   }
 
   async #write(): Promise<void> {
+    const { connectionClock, states } = this.#options
+    const earlyMs = this.#nextWriteMs - connectionClock.monotonicMs()
+    if (earlyMs > 0) await pause(connectionClock, earlyMs)
     // The object that replaces this one may have read the state already.
     if (this.#failure !== undefined) throw this.#failure
     const records = this.#records!
@@ -361,54 +484,38 @@ export class SharePartition {
       batches: records.toBatches(),
     }
     this.#state = state
-    await this.#options.states.write(this.key, state)
+    const surplus = Math.min(state.batches.length, 2 * records.waitingCount) - USUAL_BATCHES
+    this.#nextWriteMs = connectionClock.monotonicMs() + surplus / BATCHES_PER_MS
+    await states.write(this.key, state)
   }
 
   #afterChange(records: InFlight): void {
-    this.#bury(records)
+    this.#burials.add(records.takeDead())
+    this.#delays.set(records.nextDueMs)
     this.wakeNext()
   }
 
-  /**
-   * Writes dead letters for records that were given up. Those of nearby records share a read of the
-   * log, and a write.
-   */
-  #bury(records: InFlight): void {
-    pushAll(this.#dead, records.takeDead())
-    if (this.#burial !== undefined || this.#dead.length === 0) return
-    const ranges = this.#dead.splice(0, RANGES_PER_BURIAL)
-    ranges.sort((left, right) => left.firstOffset - right.firstOffset)
-    this.#burial = this.#buryAll(records, ranges).then(() => {
-      this.#burial = undefined
-      this.#bury(records)
-    })
-  }
-
-  async #buryAll(records: InFlight, ranges: readonly DeadRange[]): Promise<void> {
+  async #bury(ranges: readonly DeadRange[]): Promise<void> {
     const { source, config, deadLetters } = this.#options
     const letters = { groupId: this.key.groupId, source, ranges }
     await deadLetters.write(letters, config, () => this.isClosed)
     if (this.isClosed) return
-    records.buried(ranges)
+    this.#records!.buried(ranges)
     this.#writer.changed()
     this.wakeNext()
   }
 
-  /** Sets a timer for a lock, unless one runs that ends earlier. */
-  #watchLocks(untilMs: number): void {
-    if (untilMs >= this.#watchedUntilMs || this.isClosed) return
-    const { clock } = this.#options
-    this.#timer?.cancel()
-    this.#watchedUntilMs = untilMs
-    this.#timer = clock.after(Math.max(0, untilMs - clock.monotonicMs()), () => {
-      this.#watchedUntilMs = Number.POSITIVE_INFINITY
+  #expiryAlarm(clock: Clock, ofLeases: boolean): Alarm {
+    const expire = (nowMs: number) => {
       const records = this.#records!
-      if (records.expire(clock.monotonicMs())) {
+      if (this.isClosed) return Number.POSITIVE_INFINITY
+      if (records.expire(nowMs, ofLeases)) {
         this.#writer.changed()
         this.#afterChange(records)
       }
-      this.#watchLocks(records.nextExpiryMs)
-    })
+      return records.nextExpiryMs(ofLeases)
+    }
+    return new Alarm(clock, () => clock.monotonicMs(), expire)
   }
 }
 

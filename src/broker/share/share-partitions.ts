@@ -5,12 +5,14 @@ import type { MetadataView } from '../metadata/image.ts'
 import type { DeadLetters } from './dead-letters.ts'
 import { keyText } from './share-coordinator-shard.ts'
 import { SharePartition } from './share-partition.ts'
-import type { SharedLogs } from './shared-log.ts'
+import type { SharedLog, SharedLogs } from './shared-log.ts'
 import type { ShareKey } from './state-records.ts'
 import type { StateStore } from './state-writer.ts'
+import type { WaitingRecords } from './window.ts'
 
 export interface SharePartitionsOptions {
   readonly clock: Clock
+  readonly connectionClock: Clock
   readonly logger: Logger
   readonly config: BrokerConfig
   readonly metadata: MetadataView
@@ -33,11 +35,12 @@ const MAX_PARTITIONS = 200_000
 
 /**
  * The partitions that share groups read from this broker. Each one exists while a session contains
- * it.
+ * it, or it has leases.
  */
 export class SharePartitions {
   readonly #options: SharePartitionsOptions
   readonly #entries = new Map<string, Entry>()
+  readonly #waitingRecords: WaitingRecords = { count: 0 }
 
   constructor(options: SharePartitionsOptions) {
     this.#options = options
@@ -91,15 +94,23 @@ export class SharePartitions {
     return entry.partition
   }
 
-  #open(key: ShareKey): SharePartition {
-    const { logs, states, deadLetters, clock, logger, config, metadata } = this.#options
-    const { groupId, topicId, partition } = key
+  /** Returns the log. Throws `KafkaError` if this broker is not its leader. */
+  requireLeader({ topicId, partition }: ShareKey): SharedLog {
+    const { logs } = this.#options
     const source = logs.find(topicId, true, partition)
     const refusal = source?.refusal(-1) ?? logs.absence(topicId, true, partition)
     if (source === undefined || refusal !== ErrorCode.NONE) throw new KafkaError(refusal)
+    return source
+  }
+
+  #open(key: ShareKey): SharePartition {
+    const { states, deadLetters, clock, connectionClock, logger, config, metadata } = this.#options
+    const { groupId } = key
     return new SharePartition({
       key,
-      source,
+      source: this.requireLeader(key),
+      waitingRecords: this.#waitingRecords,
+      connectionClock,
       states,
       deadLetters,
       config: () => config.groupConfig(metadata.current.groupConfigs.get(groupId)),

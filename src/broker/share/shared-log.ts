@@ -1,4 +1,5 @@
 import type { ErrorCode } from '#protocol'
+import type { TopicConfig } from '../../config/topic-config.ts'
 import type { AbortedTransaction, LogSlice, TimestampOffset } from '../log/log.ts'
 
 /** The part of a partition that share groups use. Implemented by `replica`. */
@@ -7,6 +8,7 @@ export interface SharedLog {
   readonly topicId: string
   readonly index: number
   readonly leaderEpoch: number
+  readonly config: TopicConfig
   readonly log: {
     readonly logStartOffset: number
     read(

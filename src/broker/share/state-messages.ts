@@ -73,6 +73,7 @@ export function stateFromWire(wire: WireState): ShareState {
         lastOffset: toNumber(batch.lastOffset ?? 0),
         deliveryState: batch.deliveryState ?? 0,
         deliveryCount: batch.deliveryCount ?? 0,
+        notBeforeMs: toNumber(batch.notBeforeMs ?? 0),
       }),
     ),
   }

@@ -149,14 +149,14 @@ function without(batches: readonly StateBatch[], first: number, last: number): S
  * Converts a stored batch. Unknown states of newer versions become available: one delivery too many
  * is better than none.
  */
-export function stateBatchOf(batch: {
-  readonly firstOffset: number
-  readonly lastOffset: number
-  readonly deliveryState: number
-  readonly deliveryCount: number
-}): StateBatch {
-  const { deliveryState } = batch
-  return { ...batch, deliveryState: isDelivery(deliveryState) ? deliveryState : Delivery.available }
+export function stateBatchOf({
+  notBeforeMs = 0,
+  ...batch
+}: Omit<StateBatch, 'deliveryState'> & { readonly deliveryState: number }): StateBatch {
+  const { firstOffset, lastOffset, deliveryCount } = batch
+  const deliveryState = isDelivery(batch.deliveryState) ? batch.deliveryState : Delivery.available
+  const known = { firstOffset, lastOffset, deliveryState, deliveryCount }
+  return notBeforeMs === 0 ? known : { notBeforeMs, ...known }
 }
 
 function isDelivery(code: number): code is Delivery {

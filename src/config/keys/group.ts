@@ -650,6 +650,22 @@ export const groupOnlyKeys = {
     default: true,
     doc: 'Whether members of a share group may extend their lock on a record.',
   },
+  'ottla.share.retry.backoff.ms': {
+    type: 'int',
+    default: 0,
+    min: 0,
+    max: DAY_MS,
+    listedIfSet: true,
+    doc: 'Pause before a share group gets a record again that was released, or whose lock has expired. It doubles with each delivery. Other records are delivered meanwhile.',
+  },
+  'ottla.share.retry.backoff.max.ms': {
+    type: 'int',
+    default: 600_000,
+    min: 0,
+    max: DAY_MS,
+    listedIfSet: true,
+    doc: 'Up to which ottla.share.retry.backoff.ms doubles.',
+  },
   'streams.assignor.name': {
     type: 'string',
     default: 'sticky',

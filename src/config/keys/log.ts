@@ -567,6 +567,16 @@ export const logKeys = {
     odd: [100],
     doc: 'How often expired producer ids are removed.',
   },
+  'ottla.log.delivery.max.delay.ms': {
+    type: 'long',
+    default: 0,
+    min: 0,
+    max: 366 * DAY_MS,
+    dynamic: 'cluster',
+    topicKey: 'ottla.delivery.max.delay.ms',
+    listedIfSet: true,
+    doc: 'How long after its timestamp the header ottla-deliver-at (milliseconds since 1970) may keep a record from share groups and webhooks, and at most for nine tenths of retention.ms. 0: the header has no effect.',
+  },
   'ottla.producer.ids.max': {
     type: 'int',
     default: 1_000_000,

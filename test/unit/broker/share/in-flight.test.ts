@@ -87,7 +87,7 @@ describe('records in flight', () => {
   it('are available again when their lock expires', async () => {
     const records = new InFlight(0, [], options)
     records.acquire(batch(0, 1), by('a', { lockedUntilMs: 50 }), 100)
-    expect(records.nextExpiryMs).toBe(50)
+    expect(records.nextExpiryMs()).toBe(50)
     expect([records.expire(49), records.expire(50)]).toEqual([false, true])
     expect(records.nextAvailable(0)).toBe(0)
     expect(await codeOf(() => records.acknowledge('a', [accept(0, 1)], 0))).toBe(

@@ -225,7 +225,7 @@ export class RecordByRecord {
     const expiries = this.#records.flatMap(({ state, untilMs }) =>
       state === 'held' ? untilMs : [],
     )
-    expect(subject.nextExpiryMs).toBe(Math.min(Number.POSITIVE_INFINITY, ...expiries))
+    expect(subject.nextExpiryMs()).toBe(Math.min(Number.POSITIVE_INFINITY, ...expiries))
   }
 }
 

@@ -45,6 +45,7 @@ function partitionWith(parts: {
     topicId,
     index: 0,
     leaderEpoch: 2,
+    config: new BrokerConfig().topicConfig(undefined),
     log: {
       logStartOffset: 0,
       read: async (offset: number) => {
@@ -89,7 +90,9 @@ function partitionWith(parts: {
       sink: { append: () => Promise.resolve() },
     }),
     config: () => new BrokerConfig().groupConfig(undefined),
+    waitingRecords: { count: 0 },
     clock,
+    connectionClock: clock,
     logger,
   })
   const take = (memberId = 'a', maxRecords = 10, lockedUntilMs = 30_000) => {

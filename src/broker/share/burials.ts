@@ -1,0 +1,34 @@
+import { pushAll } from '../../base/push-all.ts'
+import type { DeadRange } from './in-flight.ts'
+
+/** A member may reject every other one of thousands of records with a single request. */
+const RANGES_PER_BURIAL = 100
+
+/**
+ * The records of one share partition whose dead letters are still to be written. Those of nearby
+ * records share a read of the log, and a write.
+ */
+export class Burials {
+  readonly #write: (ranges: readonly DeadRange[]) => Promise<void>
+  readonly #dead: DeadRange[] = []
+  #current: Promise<void> | undefined
+
+  constructor(write: (ranges: readonly DeadRange[]) => Promise<void>) {
+    this.#write = write
+  }
+
+  add(dead: readonly DeadRange[]): void {
+    pushAll(this.#dead, dead)
+    if (this.#current !== undefined || this.#dead.length === 0) return
+    const ranges = this.#dead.splice(0, RANGES_PER_BURIAL)
+    ranges.sort((left, right) => left.firstOffset - right.firstOffset)
+    this.#current = this.#write(ranges).then(() => {
+      this.#current = undefined
+      this.add([])
+    })
+  }
+
+  async whenIdle(): Promise<void> {
+    while (this.#current !== undefined) await this.#current
+  }
+}

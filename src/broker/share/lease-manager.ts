@@ -1,0 +1,217 @@
+import {
+  type ControlRequest,
+  type ControlResponseBody,
+  type controlWire,
+  ErrorCode,
+  KafkaError,
+  LEASE_SETTLEMENTS,
+  toNumber,
+} from '#protocol'
+import { bigBuffers } from '../../base/big-buffers.ts'
+import type { Clock, Random, Timer } from '../../env/env.ts'
+import type { MetadataView } from '../metadata/image.ts'
+import type { LeaseSettlement } from './in-flight.ts'
+import { keyText } from './share-coordinator-shard.ts'
+import {
+  type PartitionTaken,
+  type ResponseMemory,
+  ShareFetch,
+  type ShareFetchCaller,
+} from './share-fetch.ts'
+import type { SharePartition } from './share-partition.ts'
+import type { SharePartitions } from './share-partitions.ts'
+import type { ShareKey } from './state-records.ts'
+
+type AcquireRequest = controlWire.control.AcquireLeasesRequest.$Properties
+type SettleRequest = controlWire.control.SettleLeasesRequest.$Properties
+type WirePartition = controlWire.control.LeasedPartition.$Properties
+type WireSettlement = controlWire.control.LeaseSettlement.$Properties
+
+export interface LeaseManagerOptions {
+  /** Clock of the broker, for the times that records wait for. */
+  readonly clock: Clock
+  /** For the deadlines of leases: a test that moves the other clock must not end deliveries. */
+  readonly connectionClock: Clock
+  readonly random: Random
+  readonly metadata: MetadataView
+  readonly partitions: SharePartitions
+  readonly memory: ResponseMemory
+}
+
+const MAX_BYTES = 4 * 1024 * 1024
+const MAX_LEASE_MS = 12 * 3_600_000
+/** A partition is dropped after one to two such periods without requests and leases. */
+const IDLE_MS = 30_000
+
+/**
+ * Leases the records of share groups to the services of any node. A lease is an acquisition lock
+ * with a deadline of its own, which belongs to no member and no connection.
+ */
+export class LeaseManager {
+  readonly #options: LeaseManagerOptions
+  readonly #held = new Map<string, { readonly key: ShareKey; isUsed: boolean }>()
+  /** Tells the leases of a partition from those before its state was read again. */
+  readonly #epochs = new WeakMap<SharePartition, number>()
+  readonly #waiting = new Set<ShareFetch>()
+  #requestCount = 0
+  #sweep: Timer | undefined
+
+  constructor(options: LeaseManagerOptions) {
+    this.#options = options
+  }
+
+  /** Returns undefined if the message is for another module. */
+  receive(
+    request: ControlRequest,
+    caller: ShareFetchCaller,
+  ): Promise<ControlResponseBody> | undefined {
+    if (request.request === 'acquireLeases') return this.#acquire(request.acquireLeases, caller)
+    return request.request === 'settleLeases' ? this.#settle(request.settleLeases) : undefined
+  }
+
+  /** Answers all waiting requests. */
+  stop(): void {
+    this.#sweep?.cancel()
+    for (const fetch of this.#waiting) fetch.expire()
+  }
+
+  async #acquire(request: AcquireRequest, caller: ShareFetchCaller): Promise<ControlResponseBody> {
+    const { connectionClock, partitions, memory } = this.#options
+    const keys = (request.partitions ?? []).map(this.#keysOf(request))
+    for (const key of keys) this.#hold(key)
+    const terms = {
+      startAt: START_POINTS.find((name) => name === request.startAt),
+      isOrderedByKey: request.orderByKey ?? false,
+    }
+    const opened = new Map<ShareKey, SharePartition>()
+    const open = (key: ShareKey) => {
+      const partition = partitions.get(key)
+      if (opened.get(key) !== partition) partition.lease(terms)
+      opened.set(key, partition)
+      return partition
+    }
+    if (!request.maxRecords) {
+      const loaded = await Promise.all(keys.map((key) => load(key, open)))
+      return { acquireLeases: { partitions: loaded.filter(({ errorCode }) => errorCode) } }
+    }
+    const memberId = ++this.#requestCount
+    const fetch = new ShareFetch(connectionClock, open, {
+      memory,
+      memberId,
+      lockedUntilMs: () => this.#deadlineAfter(request.leaseMs),
+      maxWaitMs: request.maxWaitMs ?? 0,
+      maxBytes: MAX_BYTES,
+      maxRecords: request.maxRecords,
+      isStrict: true,
+    })
+    this.#waiting.add(fetch)
+    const taken = await fetch.run(keys, caller).finally(() => this.#waiting.delete(fetch))
+    if (taken === undefined) for (const each of opened.values()) each.returnLeases(memberId)
+    const leased = (taken ?? []).map((each) => this.#toWire(each, opened.get(each.key)))
+    return { acquireLeases: { partitions: leased } }
+  }
+
+  #toWire(taken: PartitionTaken, partition: SharePartition | undefined): WirePartition {
+    const { key, errorCode, errorMessage, records, acquired } = taken
+    const copy = Buffer.concat(records)
+    bigBuffers.releaseAll(records)
+    return {
+      partitionIndex: key.partition,
+      errorCode,
+      errorMessage,
+      leaseEpoch: partition === undefined ? 0 : this.#epochOf(partition),
+      records: copy,
+      acquired: [...acquired],
+    }
+  }
+
+  #epochOf(partition: SharePartition): number {
+    const epoch = this.#epochs.get(partition) ?? 1 + this.#options.random.below(2 ** 31 - 1)
+    this.#epochs.set(partition, epoch)
+    return epoch
+  }
+
+  async #settle(request: SettleRequest): Promise<ControlResponseBody> {
+    const keyOf = this.#keysOf(request)
+    const results = (request.partitions ?? []).map(async ({ partitionIndex, settlements }) => {
+      try {
+        return { applied: await this.#settleIn(keyOf(partitionIndex ?? 0), settlements ?? []) }
+      } catch (error) {
+        if (!(error instanceof KafkaError)) throw error
+        return { errorCode: error.code, errorMessage: error.message }
+      }
+    })
+    return { settleLeases: { partitions: await Promise.all(results) } }
+  }
+
+  async #settleIn(key: ShareKey, settlements: readonly WireSettlement[]): Promise<boolean[]> {
+    const { partitions } = this.#options
+    partitions.requireLeader(key)
+    const partition = partitions.known(key)
+    if (partition === undefined || partition.isClosed) return settlements.map(() => false)
+    const epoch = this.#epochs.get(partition)
+    return partition.settleLeases(
+      settlements.map((each) => (each.leaseEpoch === epoch ? this.#fromWire(each) : undefined)),
+    )
+  }
+
+  #fromWire(wire: WireSettlement): LeaseSettlement | undefined {
+    const type = LEASE_SETTLEMENTS[wire.type ?? 0]
+    if (type === undefined) return undefined
+    const notBeforeMs = toNumber(wire.notBeforeMs ?? 0)
+    const isPast = notBeforeMs <= this.#options.clock.now()
+    return {
+      type,
+      offset: toNumber(wire.offset ?? 0),
+      deliveryCount: wire.deliveryCount ?? 0,
+      notBeforeMs: notBeforeMs === 0 ? undefined : isPast ? 0 : notBeforeMs,
+      lockedUntilMs: this.#deadlineAfter(wire.leaseMs),
+    }
+  }
+
+  #deadlineAfter(leaseMs: number | null | undefined): number {
+    return this.#options.connectionClock.monotonicMs() + Math.min(leaseMs ?? 0, MAX_LEASE_MS)
+  }
+
+  #keysOf({ groupId, topic }: SettleRequest | AcquireRequest): (partition: number) => ShareKey {
+    const topicId = this.#options.metadata.current.topicsByName.get(topic ?? '')?.topicId
+    if (topicId === undefined) throw new KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    return (partition) => ({ groupId: groupId ?? '', topicId, partition })
+  }
+
+  #hold(key: ShareKey): void {
+    const text = keyText(key)
+    if (!this.#held.has(text)) this.#options.partitions.hold(key)
+    this.#held.set(text, { key, isUsed: true })
+    this.#sweep ??= this.#options.connectionClock.after(IDLE_MS, () => this.#dropIdle())
+  }
+
+  #dropIdle(): void {
+    const { partitions, connectionClock } = this.#options
+    for (const [text, held] of this.#held) {
+      if (!held.isUsed && partitions.known(held.key)?.hasLeases !== true) {
+        this.#held.delete(text)
+        partitions.drop(held.key)
+      }
+      held.isUsed = false
+    }
+    this.#sweep =
+      this.#held.size === 0 ? undefined : connectionClock.after(IDLE_MS, () => this.#dropIdle())
+  }
+}
+
+const START_POINTS = ['earliest', 'latest'] as const
+
+/** Reads the state, or checks it: the group may have been deleted and created again. */
+async function load(
+  key: ShareKey,
+  open: (key: ShareKey) => SharePartition,
+): Promise<WirePartition> {
+  try {
+    await open(key).check()
+    return { partitionIndex: key.partition }
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error
+    return { partitionIndex: key.partition, errorCode: error.code, errorMessage: error.message }
+  }
+}

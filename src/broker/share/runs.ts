@@ -1,0 +1,183 @@
+import { Delivery } from './delivery.ts'
+
+/** The id of a member, or the number of the request that has acquired leases. */
+export type Holder = string | number
+
+/** Adjacent records in the same state. */
+export interface Run {
+  first: number
+  /** Inclusive. */
+  last: number
+  state: Delivery
+  deliveryCount: number
+  /** Undefined if they are not acquired, or while their dead letters are being written. */
+  holder: Holder | undefined
+  /** Monotonic time at which the acquisition lock expires. */
+  lockedUntilMs: number
+  /** Wall-clock time before which they are not delivered; 0 if there is none, or it has come. */
+  notBeforeMs: number
+  /** Whether an earlier record with the same key is not done. */
+  isBlocked: boolean
+}
+
+/**
+ * The states of the offsets from `startOffset` up to `endOffset`, in ascending order and without
+ * gaps. The first run is never done. Neighbours differ, so there are at most twice as many runs as
+ * records that are not done.
+ */
+export class Runs {
+  #startOffset: number
+  #endOffset: number
+  #openCount = 0
+  #waitingCount = 0
+  readonly #runs: Run[] = []
+
+  constructor(startOffset: number) {
+    this.#startOffset = startOffset
+    this.#endOffset = startOffset
+  }
+
+  get startOffset(): number {
+    return this.#startOffset
+  }
+
+  get endOffset(): number {
+    return this.#endOffset
+  }
+
+  /** Number of records that are not done. */
+  get openCount(): number {
+    return this.#openCount
+  }
+
+  /** How many of them wait for a time, or for another record. */
+  get waitingCount(): number {
+    return this.#waitingCount
+  }
+
+  get all(): readonly Readonly<Run>[] {
+    return this.#runs
+  }
+
+  /** Adds the offsets from `endOffset` to `last`. */
+  append(last: number, state: Delivery, deliveryCount = 0, notBeforeMs = 0): void {
+    const run: Run = {
+      first: this.#endOffset,
+      last,
+      state,
+      deliveryCount,
+      holder: undefined,
+      lockedUntilMs: 0,
+      notBeforeMs,
+      isBlocked: false,
+    }
+    this.#endOffset = last + 1
+    this.#count(run, 1)
+    this.#merge(this.#runs.push(run) - 1, this.#runs.length)
+  }
+
+  /** Returns the first run with offsets from `first` to `last` that passes the test. */
+  find(
+    first: number,
+    last: number,
+    test: (run: Readonly<Run>) => boolean,
+  ): Readonly<Run> | undefined {
+    if (first > last) return undefined
+    for (let index = this.#indexOf(first); index < this.#runs.length; index++) {
+      const run = this.#runs[index]!
+      if (run.first > last) break
+      if (test(run)) return run
+    }
+    return undefined
+  }
+
+  /** Calls `change` with runs of exactly those offsets from `first` to `last` that are here. */
+  change(first: number, last: number, change: (run: Run) => void): void {
+    const to = Math.min(last, this.#endOffset - 1)
+    if (Math.max(first, this.#startOffset) > to) return
+    const begin = this.#cutBefore(first)
+    const end = this.#cutBefore(to + 1)
+    for (let index = begin; index < end; index++) this.#apply(this.#runs[index]!, change)
+    this.#merge(begin, end)
+  }
+
+  /** Returns true if any run has passed the test. */
+  changeWhere(test: (run: Readonly<Run>) => boolean, change: (run: Run) => void): boolean {
+    const passed = this.#runs.filter(test)
+    for (const run of passed) this.#apply(run, change)
+    if (passed.length > 0) this.#merge(0, this.#runs.length)
+    return passed.length > 0
+  }
+
+  #apply(run: Run, change: (run: Run) => void): void {
+    this.#count(run, -1)
+    change(run)
+    this.#count(run, 1)
+  }
+
+  #count(run: Run, sign: 1 | -1): void {
+    const count = sign * (run.last - run.first + 1)
+    if (isOpen(run)) this.#openCount += count
+    if (run.state === Delivery.available && !isDeliverable(run)) this.#waitingCount += count
+  }
+
+  /** Splits the run that contains the offset. Returns the index of the first run from there on. */
+  #cutBefore(offset: number): number {
+    const index = this.#indexOf(offset)
+    const run = this.#runs[index]
+    if (run === undefined || run.first >= offset) return index
+    const rest = { ...run }
+    rest.first = offset
+    run.last = offset - 1
+    this.#runs.splice(index + 1, 0, rest)
+    return index + 1
+  }
+
+  /** Returns the index of the run that contains the offset, or of the next one. */
+  #indexOf(offset: number): number {
+    let low = 0
+    let high = this.#runs.length
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if (this.#runs[middle]!.last < offset) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+
+  /** Merges the runs [begin, end) and their neighbours, and removes finished ones at the start. */
+  #merge(begin: number, end: number): void {
+    const runs = this.#runs
+    const stop = Math.min(end + 1, runs.length)
+    let length = begin
+    for (let index = begin; index < stop; index++) {
+      const run = runs[index]!
+      const kept = length === 0 ? undefined : runs[length - 1]
+      if (kept === undefined && !isOpen(run)) this.#startOffset = run.last + 1
+      else if (kept !== undefined && isSame(kept, run)) kept.last = run.last
+      else runs[length++] = run
+    }
+    if (length < stop) runs.splice(length, stop - length)
+  }
+}
+
+export function isOpen({ state }: Readonly<Run>): boolean {
+  return state !== Delivery.acknowledged && state !== Delivery.archived
+}
+
+export function isDeliverable({ state, notBeforeMs, isBlocked }: Readonly<Run>): boolean {
+  return state === Delivery.available && notBeforeMs === 0 && !isBlocked
+}
+
+function isSame(left: Run, right: Run): boolean {
+  // Once a record is done, neither its outcome nor its delivery count matters.
+  if (!isOpen(left)) return !isOpen(right)
+  return (
+    left.state === right.state &&
+    left.deliveryCount === right.deliveryCount &&
+    left.holder === right.holder &&
+    left.notBeforeMs === right.notBeforeMs &&
+    left.isBlocked === right.isBlocked &&
+    (left.holder === undefined || left.lockedUntilMs === right.lockedUntilMs)
+  )
+}

@@ -1,0 +1,44 @@
+import type { GroupConfig } from '../../config/group-config.ts'
+import type { InFlight } from './in-flight.ts'
+
+/** Counts the waiting records in all share partitions of a broker. */
+export interface WaitingRecords {
+  count: number
+}
+
+/**
+ * Of one share partition, besides its locks. The state is stored whole, in one batch of at most
+ * 1 MiB: a waiting record and the finished ones after it take 50 bytes, and 10,000 locks as much.
+ */
+export const MAX_WAITING = 10_000
+/** Each takes up to 300 bytes of memory. */
+const MAX_WAITING_OF_BROKER = 500_000
+
+/** Limits the records that a share partition has in flight. */
+export class Window {
+  readonly #all: WaitingRecords
+  readonly #config: () => GroupConfig
+  #counted = 0
+
+  constructor(all: WaitingRecords, config: () => GroupConfig) {
+    this.#all = all
+    this.#config = config
+  }
+
+  get locks(): number {
+    return this.#config()['share.partition.max.record.locks']
+  }
+
+  /** Returns how many more records may become in flight. Those that wait need no lock. */
+  room({ openCount, waitingCount }: InFlight, locks = this.locks): number {
+    const others = this.#all.count - this.#counted
+    this.#counted = Math.max(0, Math.min(waitingCount, MAX_WAITING, MAX_WAITING_OF_BROKER - others))
+    this.#all.count = others + this.#counted
+    return locks + this.#counted - openCount
+  }
+
+  close(): void {
+    this.#all.count -= this.#counted
+    this.#counted = 0
+  }
+}
