@@ -7,6 +7,10 @@ export interface AcquiredRecord extends ReceivedRecord {
   readonly deliveryCount: number
 }
 
+export interface MissingRecords extends Acknowledgement {
+  readonly deliveryCount: number
+}
+
 type FetchedPartition = Pick<
   ShareFetchResponse['responses'][number]['partitions'][number],
   'partitionIndex' | 'records' | 'acquiredRecords'
@@ -21,34 +25,41 @@ export function acquiredRecordsFrom(
   topic: string,
   fetched: FetchedPartition,
   onUnreadable: (batch: UnreadableBatch) => void,
-): { readonly records: AcquiredRecord[]; readonly missing: Acknowledgement[] } {
+): { readonly records: AcquiredRecord[]; readonly missing: MissingRecords[] } {
   const ranges = [...fetched.acquiredRecords].sort((a, b) => a.firstOffset - b.firstOffset)
   const unreadable: UnreadableBatch[] = []
   const start = ranges[0]?.firstOffset ?? 0
-  const all = recordsFrom(topic, { ...fetched, abortedTransactions: null }, start, (batch) => {
+  const noteUnreadable = (batch: UnreadableBatch) => {
     onUnreadable(batch)
     unreadable.push(batch)
-  }).records
+  }
+  let at = 0
+  const isAcquired = (offset: number) => {
+    while ((ranges[at]?.lastOffset ?? offset) < offset) at++
+    return (ranges[at]?.firstOffset ?? Number.POSITIVE_INFINITY) <= offset
+  }
+  const whole = { abortedTransactions: null, ...fetched }
+  const all = recordsFrom(topic, whole, start, noteUnreadable, isAcquired).records
   const records: AcquiredRecord[] = []
-  const missing: Acknowledgement[] = []
-  const skip = (firstOffset: number, lastOffset: number) => {
+  const missing: MissingRecords[] = []
+  const skip = (firstOffset: number, lastOffset: number, deliveryCount: number) => {
     if (firstOffset > lastOffset) return
     const isUnreadable = unreadable.some(
       (batch) => batch.offset <= lastOffset && batch.lastOffset >= firstOffset,
     )
     const type = isUnreadable ? Acknowledge.reject : Acknowledge.gap
-    missing.push({ firstOffset, lastOffset, type })
+    missing.push({ firstOffset, lastOffset, type, deliveryCount })
   }
   let index = 0
   for (const { firstOffset, lastOffset, deliveryCount } of ranges) {
     let nextOffset = firstOffset
     for (let record = all[index]; record && record.offset <= lastOffset; record = all[++index]) {
       if (record.offset < nextOffset) continue
-      skip(nextOffset, record.offset - 1)
-      records.push({ ...record, deliveryCount })
+      skip(nextOffset, record.offset - 1, deliveryCount)
+      records.push({ deliveryCount, ...record })
       nextOffset = record.offset + 1
     }
-    skip(nextOffset, lastOffset)
+    skip(nextOffset, lastOffset, deliveryCount)
   }
   return { records, missing }
 }

@@ -62,13 +62,14 @@ const ABORT = 0
 /**
  * Returns the records of one partition in a Fetch response, starting at `position`. Omits control
  * records, and records of aborted transactions if the broker lists those. `nextOffset` is the
- * position of the next fetch.
+ * position of the next fetch. `isWanted` is called with ascending offsets.
  */
 export function recordsFrom(
   topic: string,
   { partitionIndex: partition, records: chunks, abortedTransactions }: FetchedPartition,
   position: number,
   onUnreadable: (batch: UnreadableBatch) => void = refuseUnreadable,
+  isWanted?: (offset: number) => boolean,
 ): { readonly records: ReceivedRecord[]; readonly nextOffset: number } {
   const records: ReceivedRecord[] = []
   let nextOffset = position
@@ -94,7 +95,7 @@ export function recordsFrom(
       const cursor = recordsOrDefect(bytes, at, DEFAULT_DECOMPRESSION_LIMITS)
       while (cursor.next()) {
         const offset = baseOffset + cursor.offsetDelta
-        if (offset < position) continue
+        if (offset < position || isWanted?.(offset) === false) continue
         records.push({
           topic,
           partition,

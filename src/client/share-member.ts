@@ -47,6 +47,18 @@ export class ShareMember {
     this.#heartbeat ??= this.#beat()
   }
 
+  /** Resolves after a further heartbeat, with which the coordinator learns of new partitions. */
+  refresh(): Promise<void> {
+    const before = this.#heartbeat
+    this.#timer?.cancel()
+    this.#heartbeat = (async () => {
+      await before
+      this.#timer?.cancel()
+      await this.#beat()
+    })()
+    return this.#heartbeat
+  }
+
   /** Makes one attempt. If that fails, the member stays until its session ends. */
   async leave(): Promise<void> {
     this.#hasLeft = true

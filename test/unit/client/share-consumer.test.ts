@@ -231,8 +231,8 @@ it('acknowledges offsets without a record as gaps, and rejects unreadable record
   )
   expect(deliveries(records)).toEqual(['b:2', 'd:1', 'f:1'])
   expect(missing).toEqual([
-    { firstOffset: 4, lastOffset: 4, type: Acknowledge.gap },
-    { firstOffset: 6, lastOffset: 7, type: Acknowledge.reject },
+    { firstOffset: 4, lastOffset: 4, type: Acknowledge.gap, deliveryCount: 1 },
+    { firstOffset: 6, lastOffset: 7, type: Acknowledge.reject, deliveryCount: 1 },
   ])
   expect(reported).toEqual([6])
 })

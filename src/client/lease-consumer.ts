@@ -1,0 +1,224 @@
+import { asBuffer, toNumber } from '#protocol'
+import type { Timer } from '../env/env.ts'
+import { within } from '../env/pause.ts'
+import { type AcquiredRecord, acquiredRecordsFrom } from './acquired-records.ts'
+import type { KafkaClient } from './kafka-client.ts'
+import { type LeasedPartition, LeaseFetcher } from './lease-fetcher.ts'
+import { type Lease, Leases, leaseIdOf, type Settlement } from './leases.ts'
+import { describeUnreadable } from './received-records.ts'
+import { Acknowledge } from './share-session.ts'
+
+export interface LeaseConsumerOptions {
+  /** A share group. Stock share consumers may be members too. */
+  readonly groupId: string
+  /** It need not exist yet. */
+  readonly topic: string
+  /**
+   * Where the group starts in a partition for which it has no offset. Default: its config.
+   * Partitions that are added later are read from their start.
+   */
+  readonly startAt?: 'earliest' | 'latest' | undefined
+  /** A record is leased only when all earlier ones of its key and partition are done. */
+  readonly isOrderedByKey?: boolean | undefined
+  /** Told of errors, such as a missing topic. The consumer tries again until it is closed. */
+  readonly onError?: ((error: Error) => void) | undefined
+  /** How long after the death of this node its leases end. Default: 10 s. */
+  readonly leaseMs?: number | undefined
+}
+
+export interface LeasedRecord extends AcquiredRecord, Lease {
+  /** For `Leases.settle` on any node. */
+  readonly leaseId: string
+}
+
+const LEASE_MS = 10_000
+const TICKS_PER_LEASE = 10
+/** A lease is extended at this age, so that a few requests may fail. */
+const EXTENDED_AFTER_TICKS = 3
+/** Records that no call of `next` has taken by then go back to the group. */
+const UNCLAIMED_TICKS = 2
+const CLOSING_MS = 2_000
+
+/**
+ * Acquires committed records of a topic for a share group, with the rights of a node. The broker sets
+ * no limit on their attempts. The lease of each record is extended until it is settled or handed
+ * over, so those of a node that dies end within seconds.
+ */
+export class LeaseConsumer {
+  readonly #client: KafkaClient
+  readonly #options: LeaseConsumerOptions
+  readonly #leaseMs: number
+  readonly #fetcher: LeaseFetcher
+  readonly #leases: Leases
+  /** The records whose leases are extended, with the tick at which that was last done. */
+  readonly #held = new Map<LeasedRecord, number>()
+  /** Those of them that `next` has not returned yet. Each leader may send all that was wanted. */
+  #unclaimed: LeasedRecord[] = []
+  readonly #settling = new Set<Promise<boolean>>()
+  readonly #ready: Promise<void>
+  #markReady = () => {}
+  #call:
+    | { readonly maxRecords: number; readonly resolve: (records: LeasedRecord[]) => void }
+    | undefined
+  #tickCount = 0
+  #timer: Timer | undefined
+  #closed: Promise<void> | undefined
+
+  constructor(client: KafkaClient, options: LeaseConsumerOptions) {
+    const { groupId, topic, startAt, isOrderedByKey = false, leaseMs = LEASE_MS } = options
+    this.#client = client
+    this.#options = options
+    this.#leaseMs = leaseMs
+    this.#leases = new Leases(client)
+    this.#ready = new Promise((resolve) => {
+      this.#markReady = resolve
+    })
+    this.#fetcher = new LeaseFetcher(client, {
+      groupId,
+      topic,
+      startAt,
+      isOrderedByKey,
+      leaseMs,
+      wanted: () => this.#call?.maxRecords ?? 0,
+      onLeased: (partition) => this.#receive(partition),
+      onReady: () => this.#markReady(),
+      onError: (error) => options.onError?.(error),
+    })
+  }
+
+  /** Resolves when the group has its start offsets, so that no later record is missed; or at `close`. */
+  ready(): Promise<void> {
+    this.#fetcher.fetch()
+    return this.#ready
+  }
+
+  /**
+   * Resolves to at most `maxRecords`, and to none only after `close`. One call at a time. Requests
+   * for records are sent only while a call waits.
+   */
+  next(maxRecords: number): Promise<readonly LeasedRecord[]> {
+    if (this.#call !== undefined) throw new TypeError('the last call of next is still waiting')
+    if (this.#closed !== undefined) return Promise.resolve([])
+    return new Promise((resolve) => {
+      this.#call = { maxRecords: Math.max(1, Math.min(maxRecords, 2 ** 30)), resolve }
+      this.#hand()
+      if (this.#call !== undefined) this.#fetcher.fetch()
+    })
+  }
+
+  /** Like `Leases.settle`, but resolves to false instead of rejecting. */
+  settle(record: LeasedRecord, settlement: Settlement): Promise<boolean> {
+    if (settlement.type !== 'extend') this.#held.delete(record)
+    return this.#settle(record, settlement)
+  }
+
+  /** Stops extending the lease, which then ends `durationMs` from now unless somebody settles it. */
+  handOver(record: LeasedRecord, durationMs: number): void {
+    if (this.#held.delete(record)) void this.#settle(record, { type: 'extend', durationMs })
+  }
+
+  /** Waits for settlements, returns all records that it still extends, and leaves the group. */
+  close(): Promise<void> {
+    this.#closed ??= this.#close()
+    return this.#closed
+  }
+
+  async #close(): Promise<void> {
+    this.#fetcher.stop()
+    this.#timer?.cancel()
+    this.#markReady()
+    this.#call?.resolve([])
+    this.#call = undefined
+    for (const record of this.#held.keys()) void this.settle(record, { type: 'return' })
+    // Without a cluster, the leases and the membership end by themselves.
+    const all = Promise.all([this.#fetcher.leave(), ...this.#settling])
+    await within(this.#client.world.clock, CLOSING_MS, all, () => undefined)
+    this.#fetcher.close()
+    this.#leases.close()
+  }
+
+  #settle(lease: Lease, settlement: Settlement): Promise<boolean> {
+    const { groupId, topic } = this.#options
+    const end = (isApplied: boolean) => {
+      this.#settling.delete(settling)
+      return isApplied
+    }
+    const settling = this.#leases
+      .settle(groupId, topic, lease, settlement)
+      .then(end, () => end(false))
+    this.#settling.add(settling)
+    return settling
+  }
+
+  #receive(leased: LeasedPartition): void {
+    const partition = leased.partitionIndex ?? 0
+    const leaseEpoch = leased.leaseEpoch ?? 0
+    const acquiredRecords = (leased.acquired ?? []).map((range) => ({
+      firstOffset: toNumber(range.firstOffset ?? 0),
+      lastOffset: toNumber(range.lastOffset ?? 0),
+      deliveryCount: range.deliveryCount ?? 0,
+    }))
+    const chunks = leased.records ? [asBuffer(leased.records)] : []
+    const { records, missing } = acquiredRecordsFrom(
+      this.#options.topic,
+      { partitionIndex: partition, records: chunks, acquiredRecords },
+      (batch) => this.#options.onError?.(new Error(describeUnreadable(batch))),
+    )
+    for (const { firstOffset, lastOffset, type, deliveryCount } of missing) {
+      const settlement = { type: type === Acknowledge.reject ? 'reject' : 'accept' } as const
+      for (let offset = firstOffset; offset <= lastOffset; offset++) {
+        void this.#settle({ partition, offset, deliveryCount, leaseEpoch }, settlement)
+      }
+    }
+    for (const record of records) {
+      const { offset, deliveryCount } = record
+      const leaseId = leaseIdOf({ partition, offset, deliveryCount, leaseEpoch })
+      const held = { leaseId, leaseEpoch, ...record }
+      this.#held.set(held, this.#tickCount)
+      this.#unclaimed.push(held)
+    }
+    this.#hand()
+    this.#keepTicking()
+  }
+
+  #hand(): void {
+    const call = this.#call
+    if (call === undefined || this.#unclaimed.length === 0) return
+    this.#call = undefined
+    call.resolve(this.#unclaimed.splice(0, call.maxRecords))
+  }
+
+  #keepTicking(): void {
+    if (this.#held.size === 0 || this.#closed !== undefined) return
+    this.#timer ??= this.#client.world.clock.after(this.#leaseMs / TICKS_PER_LEASE, () => {
+      this.#timer = undefined
+      this.#tickCount++
+      this.#returnUnclaimed()
+      this.#extendOld()
+      this.#keepTicking()
+    })
+  }
+
+  #returnUnclaimed(): void {
+    const isOld = (record: LeasedRecord) =>
+      this.#tickCount - (this.#held.get(record) ?? 0) >= UNCLAIMED_TICKS
+    const old = this.#unclaimed.filter(isOld)
+    this.#unclaimed = this.#unclaimed.slice(old.length)
+    for (const record of old) void this.settle(record, { type: 'return' })
+  }
+
+  #extendOld(): void {
+    const extension = { type: 'extend', durationMs: this.#leaseMs } as const
+    const { groupId, topic } = this.#options
+    for (const [record, tick] of this.#held) {
+      if (this.#tickCount - tick < EXTENDED_AFTER_TICKS) continue
+      this.#held.set(record, this.#tickCount)
+      this.#leases.settle(groupId, topic, record, extension).then(
+        // Another node has settled it, or its leader has changed.
+        (isRunning) => isRunning || this.#held.delete(record),
+        // The next extension may still be in time.
+        () => false,
+      )
+    }
+  }
+}

@@ -1,0 +1,206 @@
+import { type controlWire, ErrorCode } from '#protocol'
+import { groupBy } from '../base/group-by.ts'
+import type { Timer } from '../env/env.ts'
+import { BrokerError, errorOfLeader } from './broker-error.ts'
+import type { KafkaClient } from './kafka-client.ts'
+import { type LeaseRoutes, leaseRoutes, sendToLeader } from './lease-requests.ts'
+import { ShareMember } from './share-member.ts'
+
+export type LeasedPartition = controlWire.control.LeasedPartition.$Properties
+
+export interface LeaseFetcherOptions {
+  readonly groupId: string
+  readonly topic: string
+  readonly startAt: 'earliest' | 'latest' | undefined
+  readonly isOrderedByKey: boolean
+  readonly leaseMs: number
+  /** Returns how many records are wanted now. */
+  readonly wanted: () => number
+  readonly onLeased: (partition: LeasedPartition) => void
+  /** Called when the group has start offsets in all partitions, or the topic does not exist. */
+  readonly onReady: () => void
+  readonly onError: (error: Error) => void
+}
+
+const MAX_WAIT_MS = 1_000
+const FIRST_PAUSE_MS = 50
+const MAX_PAUSE_MS = 2_000
+
+/**
+ * Keeps a request for leases at each leader of a topic while records are wanted. It is a member of
+ * the share group, so that the coordinator keeps a state for each partition, but reads all of them.
+ */
+export class LeaseFetcher {
+  readonly #client: KafkaClient
+  readonly #polls: KafkaClient
+  readonly #options: LeaseFetcherOptions
+  #member: ShareMember | undefined
+  #routes: LeaseRoutes | undefined
+  #beating: Promise<void> | undefined
+  #isRouting = false
+  /** Partitions whose leader has the group's state. */
+  readonly #prepared = new Set<number>()
+  /** Left out until the next routing, so that they hold up no others. */
+  readonly #failed = new Set<number>()
+  readonly #busy = new Set<number>()
+  /** Partitions that come later have only records that came later too. */
+  #first: { readonly topicId: string; readonly count: number } | undefined
+  #retry: Timer | undefined
+  #pauseMs = FIRST_PAUSE_MS
+  #isClosed = false
+
+  constructor(client: KafkaClient, options: LeaseFetcherOptions) {
+    this.#client = client.fork()
+    this.#polls = client.fork()
+    this.#options = options
+  }
+
+  /** Starts, and is called again whenever more is wanted. */
+  fetch(): void {
+    const routes = this.#routes
+    if (this.#isClosed) return
+    if (routes === undefined) {
+      if (this.#retry === undefined) void this.#route()
+      return
+    }
+    const usable = [...routes.leaders.keys()].filter((partition) => !this.#failed.has(partition))
+    for (const [leader, led] of groupBy(usable, (partition) => routes.leaders.get(partition))) {
+      if (leader === undefined || this.#busy.has(leader)) continue
+      const unprepared = led.filter((partition) => !this.#prepared.has(partition))
+      const wanted = this.#options.wanted()
+      if (unprepared.length > 0) void this.#poll(routes, leader, unprepared, 0)
+      else if (wanted > 0) void this.#poll(routes, leader, this.#inTurn(led), wanted)
+    }
+  }
+
+  /** The broker takes back what a waiting request acquires. */
+  stop(): void {
+    this.#isClosed = true
+    this.#retry?.cancel()
+    this.#polls.close()
+  }
+
+  /** Never rejects: the coordinator removes a member that could not leave. */
+  async leave(): Promise<void> {
+    await Promise.allSettled([this.#member?.leave()])
+  }
+
+  close(): void {
+    this.#client.close()
+  }
+
+  /** A busy partition must not starve the others. */
+  #inTurn(partitions: readonly number[]): number[] {
+    const first = this.#client.world.random.below(partitions.length)
+    return [...partitions.slice(first), ...partitions.slice(0, first)]
+  }
+
+  async #route(): Promise<void> {
+    if (this.#isRouting || this.#isClosed) return
+    this.#isRouting = true
+    try {
+      const routes = await leaseRoutes(this.#client, this.#options.topic)
+      const { topicId, leaders } = routes
+      this.#first ??= { topicId, count: leaders.size }
+      if (topicId !== this.#routes?.topicId) this.#prepared.clear()
+      const isNew = topicId !== this.#routes?.topicId || leaders.size !== this.#routes.leaders.size
+      if (isNew) await this.#beat()
+      this.#routes = routes
+      this.#failed.clear()
+    } catch (error) {
+      if (error instanceof BrokerError && error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+        this.#first ??= { topicId: '', count: 0 }
+        this.#options.onReady()
+      }
+      this.#retryAfter(error)
+    }
+    this.#isRouting = false
+    this.fetch()
+  }
+
+  /** Joins, or lets the coordinator know of new partitions. Never rejects. */
+  #beat(): Promise<void> | undefined {
+    if (this.#isClosed) return undefined
+    this.#member ??= this.#newMember()
+    this.#beating ??= this.#member.refresh().then(() => {
+      this.#beating = undefined
+    })
+    return this.#beating
+  }
+
+  #newMember(): ShareMember {
+    const { groupId, topic } = this.#options
+    const member = new ShareMember(this.#client, {
+      groupId,
+      topics: [topic],
+      // Finds new partitions, and leaders that have replaced silent ones.
+      onAssignment: () => void this.#route(),
+      onFailure: (error) => {
+        if (this.#member === member) this.#member = undefined
+        void Promise.allSettled([member.leave()])
+        this.#retryAfter(error)
+      },
+    })
+    return member
+  }
+
+  async #poll(
+    routes: LeaseRoutes,
+    leader: number,
+    all: readonly number[],
+    maxRecords: number,
+  ): Promise<void> {
+    const { groupId, topic, isOrderedByKey: orderByKey, leaseMs } = this.#options
+    const isLater = (partition: number) =>
+      routes.topicId !== this.#first?.topicId || partition >= this.#first.count
+    // The start applies to a whole request, and matters only until a partition is prepared.
+    const startsLater = maxRecords > 0 || all.every(isLater)
+    const partitions = all.filter((partition) => startsLater || !isLater(partition))
+    const startAt = startsLater ? 'earliest' : (this.#options.startAt ?? '')
+    const limits = { maxRecords, maxWaitMs: MAX_WAIT_MS, leaseMs }
+    const acquireLeases = { groupId, topic, partitions, startAt, orderByKey, ...limits }
+    this.#busy.add(leader)
+    try {
+      const response = await sendToLeader(this.#polls, routes, leader, { acquireLeases })
+      if (routes.topicId === this.#routes?.topicId) {
+        for (const partition of partitions) this.#prepared.add(partition)
+      }
+      for (const leased of response.acquireLeases?.partitions ?? []) {
+        const { partitionIndex, errorCode, errorMessage } = leased
+        if (errorCode) this.#fail([partitionIndex ?? 0], errorOfLeader(errorCode, errorMessage))
+        else this.#options.onLeased(leased)
+      }
+      if (this.#prepared.size === routes.leaders.size) {
+        this.#pauseMs = FIRST_PAUSE_MS
+        this.#options.onReady()
+      }
+    } catch (error) {
+      this.#fail(partitions, error)
+    }
+    this.#busy.delete(leader)
+    this.fetch()
+  }
+
+  #fail(partitions: readonly number[], error: unknown): void {
+    for (const partition of partitions) {
+      this.#failed.add(partition)
+      this.#prepared.delete(partition)
+    }
+    this.#retryAfter(error)
+  }
+
+  #retryAfter(error: unknown): void {
+    if (this.#isClosed || this.#retry !== undefined) return
+    this.#retry = this.#client.world.clock.after(this.#pauseMs, () => {
+      this.#retry = undefined
+      if (this.#routes !== undefined) void this.#beat()
+      void this.#route()
+    })
+    // The first failures are usually those of a leader that moves.
+    const isPassing = error instanceof BrokerError && error.isRetriable
+    if (error instanceof Error && (!isPassing || this.#pauseMs === MAX_PAUSE_MS)) {
+      this.#options.onError(error)
+    }
+    this.#pauseMs = Math.min(MAX_PAUSE_MS, this.#pauseMs * 2)
+  }
+}
