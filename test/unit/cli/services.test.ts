@@ -49,10 +49,10 @@ describe('--with', () => {
   )
 
   it('gives the program of ottla run the addresses', async () => {
-    const code = `Promise.all(['SCHEMA_REGISTRY_URL', 'OTTLA_CONSOLE_URL'].map((name) =>
+    const code = `Promise.all(['SCHEMA_REGISTRY_URL', 'OTTLA_CONSOLE_URL', 'OTTLA_HTTP_URL'].map((name) =>
       fetch(process.env[name]))).then((all) => console.log(all.map(({ status }) => status).join()))`
-    const args = ['run', '--with', 'registry,console', '--', process.execPath, '-e', code]
-    expect((await ottla(args).end()).stdout).toBe('200,200\n')
+    const args = ['run', '--with', 'registry,console,http', '--', process.execPath, '-e', code]
+    expect((await ottla(args).end()).stdout).toBe('200,200,200\n')
   })
 
   it('starts them on each node of a cluster, whose status lists them', async () => {
@@ -85,10 +85,10 @@ it('a broker without services does not load them', async () => {
 })
 
 describe('every HTTP port', () => {
-  const ALL = ['--with=registry,console', '--admin-port=0', '--set=ottla.metrics.port=0']
+  const ALL = ['--with=registry,console,http', '--admin-port=0', '--set=ottla.metrics.port=0']
   const statuses = async (fields: Record<string, string>, headers: Record<string, string>) => {
-    const { schemaRegistry, console: page, admin, metrics } = fields
-    const urls = [schemaRegistry!, page!, `${admin}/v1/test/clock`, metrics!]
+    const { schemaRegistry, console: page, http, admin, metrics } = fields
+    const urls = [schemaRegistry!, page!, http!, `${admin}/v1/test/clock`, metrics!]
     const responses = await Promise.all(urls.map((url) => httpRequest(url, { headers })))
     return [...new Set(responses.map(({ status }) => status))]
   }

@@ -55,6 +55,23 @@ describe('services of a broker', () => {
     expect(await get(`${broker.consoleUrl}/api/topics`)).toHaveLength(1)
   })
 
+  it('publish each record after a restore, whatever they have published before', async () => {
+    const broker = await closing(startBroker({ http: true, topics: ['orders'] }))
+    const publish = (body: string) =>
+      fetch(`${broker.httpUrl}/v1/topics/orders/records`, { method: 'POST', body })
+    await publish('a')
+    const snapshot = broker.snapshot()
+    await publish('b')
+    await broker.restore(snapshot)
+    await publish('c')
+    await broker.reset()
+    await publish('d')
+    expect((await broker.records('orders')).map((record) => record.text())).toEqual(['d'])
+    await broker.restore(snapshot)
+    await publish('e')
+    expect((await broker.records('orders')).map((record) => record.text())).toEqual(['a', 'e'])
+  })
+
   it('go on while the clock of the broker is frozen', async () => {
     const broker = await closing(startBroker({ schemaRegistry: true }))
     broker.clock.freeze()

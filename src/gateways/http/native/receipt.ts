@@ -34,7 +34,12 @@ export function receipt(
     }
   }
   const members = `"topic":${JSON.stringify(topic)},"stored":${stored},"records":[${list}]`
-  if (failures.size === 0) return { status: 200, headers: HEADERS, body: `{${members}}` }
+  if (failures.size === 0) {
+    // Without a length it would be sent in chunks, which takes longer.
+    const body = `{${members}}`
+    const headers = { 'content-length': String(Buffer.byteLength(body)), ...HEADERS }
+    return { status: 200, headers, body }
+  }
   const { refusal, index } = [...failures.values()].reduce((worst, each) =>
     each.refusal.status > worst.refusal.status ? each : worst,
   )
