@@ -7,7 +7,11 @@ import { chromium } from '../runner/toolchains.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { startServer } from '../servers/server.ts'
 import { until } from '../servers/until.ts'
+import { checkActing } from './acting.ts'
+import { checkLooks } from './looks.ts'
 import { checkOrigins } from './origins.ts'
+import { startShop } from './shop.ts'
+import { rowOf, visiting } from './visit.ts'
 
 /** The web console as a person uses it, beside a stock client. */
 const server = await startServer()
@@ -42,25 +46,12 @@ const browser = await playwright.launch({
 })
 print({ client: 'web console in Chromium', version: browser.version() })
 
-/** Opens a page, and fails if its script does. */
-async function visit(place: string, look: (page: Page) => Promise<void>): Promise<void> {
-  const page = await browser.newPage()
-  const errors: string[] = []
-  page.on('pageerror', ({ message }) => errors.push(message))
-  try {
-    await page.goto(`${url}/${place}`)
-    await look(page)
-    equal(errors.join('\n'), '')
-  } finally {
-    await page.close()
-  }
-}
-
-const rowOf = (page: Page, text: string) => page.getByRole('row').filter({ hasText: text })
+const visit = (place: string, look: (page: Page) => Promise<void>) =>
+  visiting(browser, `${url}/${place}`, look)
 
 await check('metadata', 'topics are listed and found by name', () =>
   visit('', async (page) => {
-    await rowOf(page, 'orders').getByText('120').waitFor()
+    await rowOf(page, 'orders').getByText('120', { exact: true }).waitFor()
     await page.getByPlaceholder('Find a topic').fill('pay')
     await rowOf(page, 'orders').waitFor({ state: 'detached' })
     await page.getByRole('link', { name: 'payments' }).click()
@@ -94,7 +85,12 @@ await check('consume', 'a search finds a record, which shows every digit', () =>
     await page.keyboard.press('Enter')
     await rowOf(page, 'customer 77').click()
     await page.getByText('"exact": 12345678901234567890').waitFor()
-    await page.getByText('header source').waitFor()
+    await page.getByRole('link', { name: 'Link to this record' }).click()
+    await page.reload()
+    await page.getByRole('definition').getByText('shop').waitFor()
+    await page.getByRole('button', { name: 'read-only' }).click()
+    await page.getByText('started without --write').waitFor()
+    equal(await page.getByRole('button', { name: 'Resend' }).count(), 0)
   }),
 )
 
@@ -126,6 +122,11 @@ if (server.kind !== 'external') {
 }
 
 await checkOrigins(browser)
+
+const shop = await startShop()
+await checkLooks(browser, shop)
+await checkActing(browser, shop)
+await shop.close()
 
 await browser.close()
 await Promise.all([admin.disconnect(), producer.disconnect()])

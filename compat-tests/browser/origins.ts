@@ -16,7 +16,12 @@ export async function checkOrigins(browser: Browser): Promise<void> {
   const [allowed, foreign] = [`http://localhost:${port}`, `http://127.0.0.1:${port}`]
   const broker = new Command(process.execPath, [
     ...[ottlaMain, 'serve', '--memory', '--port=0', '--topic=orders', '--user=ann:secret'],
-    ...['--with=registry,console', '--admin-port=0', `--set=ottla.http.allowed.origins=${allowed}`],
+    ...[
+      '--with=registry,console',
+      '--write',
+      '--admin-port=0',
+      `--set=ottla.http.allowed.origins=${allowed}`,
+    ],
   ])
   const ready = await until('the broker is ready', () => /^.*"ready"\}$/m.exec(broker.printed)?.[0])
   const { schemaRegistry, admin, console: consoleUrl } = JSON.parse(ready)
@@ -48,6 +53,34 @@ export async function checkOrigins(browser: Browser): Promise<void> {
     await page.goto(`${consoleUrl}/#/topics`)
     await page.getByRole('link', { name: 'orders' }).waitFor()
   })
+
+  await check(
+    'security',
+    'no other page changes anything through the console, or frames it',
+    async () => {
+      const topic = `${consoleUrl}/api/topics/orders`
+      for (const origin of [allowed, foreign]) {
+        await page.goto(origin)
+        const request = {
+          method: 'POST',
+          mode: 'no-cors',
+          credentials: 'include',
+          body: '{}',
+        } as const
+        await page.evaluate(([to, init]) => fetch(to, init).then(() => true), [
+          `${topic}/records`,
+          request,
+        ] as const)
+      }
+      const headers = { authorization: `Basic ${btoa('ann:secret')}` }
+      equal((await (await fetch(topic, { headers })).json()).partitions[0].endOffset, 0)
+      const refusal = page.waitForEvent('console', (message) =>
+        /frame-ancestors/.test(message.text()),
+      )
+      await page.setContent(`<iframe src="${consoleUrl}"></iframe>`)
+      await refusal
+    },
+  )
 
   await page.close()
   site.close()

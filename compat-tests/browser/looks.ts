@@ -1,0 +1,105 @@
+import { deepEqual } from 'node:assert/strict'
+import { join } from 'node:path'
+import type { Browser, Page } from 'playwright-core'
+import { check } from '../runner/check.ts'
+import type { Shop } from './shop.ts'
+import { press, rowOf, visiting } from './visit.ts'
+
+/** A folder for a picture of each scene, to look at after a change of the page. */
+const PICTURES = process.env['OTTLA_SCREENSHOTS']
+
+/** A name, the address, a text that is there once it has loaded, and buttons to press then. */
+const SCENES: readonly (readonly [string, string, string, ...string[]])[] = [
+  ['topics', 'topics', ' KB'],
+  ['create', 'topics', ' KB', 'Create a topic'],
+  ['records', 'topics/orders?field=total&is=gt&value=480', 'customer-'],
+  ['filter', 'topics/orders', 'customer-', 'Filter by a field'],
+  ['export', 'topics/orders', 'customer-', 'Export'],
+  ['trim', 'topics/jobs', 'resize', 'Trim', 'Preview'],
+  ['delete', 'topics/orders', 'customer-', 'Delete'],
+  ['produce', 'topics/payments', 'No records here.', 'Produce'],
+  ['record', 'topics/orders/records/1/7', 'customer-22'],
+  ['resend', 'topics/orders/records/1/7', 'customer-22', 'Resend'],
+  ['letters', 'topics/dlq.jobs', 'from jobs'],
+  ['redrive', 'topics/dlq.jobs', 'from jobs', 'Redrive all'],
+  ['rate', 'topics/orders/rate', 'Records per second'],
+  ['topic-groups', 'topics/orders/groups', 'billing'],
+  ['partitions', 'topics/orders/partitions', 'Partition 2'],
+  ['settings', 'topics/orders/settings', 'retention.ms'],
+  ['configure', 'topics/orders/settings', 'retention.ms', 'Change retention.ms', 'Review'],
+  ['groups', 'groups', 'billing'],
+  ['group', 'groups/billing', 'Progress'],
+  ['reset', 'groups/billing', 'Progress', 'Reset offsets', 'Preview'],
+  ['schemas', 'schemas', 'payments-value'],
+  ['schema', 'schemas/payments-value', '"Payment"'],
+  ['comparison', 'schemas/payments-value?version=2&with=1', 'lines added'],
+  ['acls', 'acls', 'User:ann'],
+  ['brokers', 'brokers', 'controller'],
+  ['missing', 'topics/nothing', 'there is no topic'],
+]
+
+/** Every page and dialog, wide and narrow, in light and dark. */
+export async function checkLooks(browser: Browser, shop: Shop): Promise<void> {
+  const look = async (page: Page) => {
+    const flaws: string[] = []
+    for (const [name, place, text, ...buttons] of SCENES) {
+      await page.goto('about:blank')
+      await page.goto(`${shop.url}/#/${place}`)
+      await page.getByRole('main').getByText(text).first().waitFor()
+      for (const button of buttons) await press(page, button)
+      if (name === 'letters') await rowOf(page, 'from jobs').first().click()
+      if (PICTURES !== undefined) await page.waitForTimeout(name === 'group' ? 14_000 : 700)
+      for (const [width, colorScheme] of VIEWS) {
+        await page.setViewportSize({ width, height: 800 })
+        await page.emulateMedia({ colorScheme })
+        const scene = `${name}-${width}-${colorScheme}`
+        flaws.push(...(await page.evaluate<string[]>(FLAWS)).map((flaw) => `${scene}: ${flaw}`))
+        if (PICTURES !== undefined) await page.screenshot({ path: join(PICTURES, `${scene}.png`) })
+      }
+    }
+    deepEqual(flaws, [])
+    const pages = await page.getByRole('navigation', { name: 'Cluster' }).getByRole('link').all()
+    for (const link of pages) {
+      const place = (await link.getAttribute('href'))?.slice(2)
+      deepEqual([place, SCENES.some((scene) => scene[1] === place)], [place, true])
+    }
+  }
+  await check('admin', 'every page fits 390 px, has labels, and is legible in light and dark', () =>
+    visiting(browser, shop.url, look, shop.as('admin')),
+  )
+}
+
+const VIEWS = [
+  [390, 'light'],
+  [390, 'dark'],
+  [1200, 'dark'],
+  [1200, 'light'],
+] as const
+
+/** Runs in the page. As a text, because tsx adds calls to functions that the page lacks. */
+const FLAWS = `(() => {
+  const flaws = new Set()
+  const scope = document.querySelector('dialog[open]') ?? document.body
+  for (const box of [document.documentElement, ...scope.querySelectorAll('nav, .table, .content')]) {
+    if (box.scrollWidth > box.clientWidth) flaws.add('scrolls sideways: ' + box.localName)
+  }
+  for (const control of scope.querySelectorAll('input, select, textarea, button, a')) {
+    const text = control.matches('button, a') ? control.textContent : control.labels[0]?.textContent
+    if (!text && !control.ariaLabel) flaws.add('has no label: ' + control.outerHTML)
+  }
+  const brightness = (colour) => {
+    const [scale, weights] = [colour.startsWith('rgb') ? 255 : 1, [0.2126, 0.7152, 0.0722]]
+    const parts = colour.match(/[\\d.]+/g).slice(0, 3).map((part) => part / scale)
+    const linear = parts.map((part) => part < 0.04 ? part / 12.92 : ((part + 0.055) / 1.055) ** 2.4)
+    return linear.reduce((sum, part, at) => sum + part * weights[at], 0.05)
+  }
+  const behind = (element) => {
+    const colour = getComputedStyle(element).backgroundColor
+    return /rgba|\\//.test(colour) ? behind(element.parentElement) : colour
+  }
+  for (const element of scope.querySelectorAll(':not(:has(*), :empty)')) {
+    const ratio = brightness(getComputedStyle(element).color) / brightness(behind(element))
+    if (Math.max(ratio, 1 / ratio) < 4.5) flaws.add('is too faint for WCAG: ' + element.textContent)
+  }
+  return [...flaws]
+})()`
