@@ -56,10 +56,46 @@ public final class ShareChecks {
     print("{\"client\":\"Java share consumer\",\"version\":" + quoted(Checks.clientVersion()) + "}");
     admin = Admin.create(Map.of("bootstrap.servers", BOOTSTRAP));
     acknowledging();
+    if (System.getenv("BROKER_IS_OTTLA") != null) waiting();
     members();
     administration();
     if (System.getenv("BROKER_IS_FOREIGN") == null) restart();
     admin.close();
+  }
+
+  /** Ottla's own settings, which need nothing of the client. */
+  private static void waiting() {
+    check("consume", "ottla-deliver-at delays a record, and no later one", () -> {
+      String topic = produced(1, 0);
+      ConfigEntry allowed = new ConfigEntry("ottla.delivery.max.delay.ms", "60000");
+      admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.TOPIC, topic),
+          List.of(new AlterConfigOp(allowed, AlterConfigOp.OpType.SET)))).all().get();
+      try (Member member = new Member(topic, fromStart());
+          var producer = new KafkaProducer<>(
+              Map.<String, Object>of("bootstrap.servers", BOOTSTRAP), new StringSerializer(), new StringSerializer())) {
+        producer.send(new ProducerRecord<>(topic, "first")).get();
+        member.take(1);
+        long due = System.currentTimeMillis() + 3_000;
+        ProducerRecord<String, String> later = new ProducerRecord<>(topic, "later");
+        later.headers().add("ottla-deliver-at", Long.toString(due).getBytes(StandardCharsets.UTF_8));
+        producer.send(later);
+        producer.send(new ProducerRecord<>(topic, "now")).get();
+        equal(List.of("now", "later"), member.take(2).stream().map(ConsumerRecord::value).toList());
+        yes(System.currentTimeMillis() >= due, "too early");
+      }
+    });
+
+    check("consume", "a released record returns after the group's pause", () -> {
+      String topic = produced(1, 1);
+      String group = fromStart("ottla.share.retry.backoff.ms", "2000");
+      try (Member member = new Member(topic, group, "share.acknowledgement.mode", "explicit")) {
+        member.consumer.acknowledge(member.take(1).get(0), AcknowledgeType.RELEASE);
+        long released = System.currentTimeMillis();
+        member.consumer.commitSync();
+        equal(Optional.of((short) 2), member.take(1).get(0).deliveryCount());
+        yes(System.currentTimeMillis() - released >= 1_990, "too early");
+      }
+    });
   }
 
   private static void acknowledging() {

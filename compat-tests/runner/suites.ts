@@ -337,7 +337,8 @@ export const suites: readonly Suite[] = [
     prepare() {
       requireProgram('java')
       const path = `${javaChecks()}:${join(clientJars('4.4.0'), '*')}`
-      return { command: 'java', parameters: ['-Xmx512m', '-cp', path, 'ShareChecks'] }
+      const environment = target() === 'ottla' ? { BROKER_IS_OTTLA: '1' } : {}
+      return { command: 'java', parameters: ['-Xmx512m', '-cp', path, 'ShareChecks'], environment }
     },
   },
   {
