@@ -1,4 +1,6 @@
-import type { Network } from './env.ts'
+import type { Network, Socket } from './env.ts'
+
+const UNREAD_BYTES = 64
 
 /**
  * Returns different ports that are free now. Another process may take one before it is used, which
@@ -11,6 +13,32 @@ export async function freePorts(network: Network, host: string, count: number): 
   const ports = listeners.map(({ port }) => port)
   await Promise.all(listeners.map((listener) => listener.close()))
   return ports
+}
+
+/**
+ * Like `freePorts`, but for about a minute the system gives these ports only to who asks for them
+ * by number: each has a closed connection in the state TIME_WAIT. A listener could not keep them,
+ * since the port of a node that does not serve has to refuse connections.
+ */
+export function reservedPorts(network: Network, host: string, count: number): Promise<number[]> {
+  return Promise.all(Array.from({ length: count }, () => reservedPort(network, host)))
+}
+
+async function reservedPort(network: Network, host: string): Promise<number> {
+  // The side that closes first keeps the state.
+  const listener = await network.listen(host, 0, (socket) => socket.destroy())
+  // A port that this machine cannot connect to may still serve others.
+  await Promise.allSettled([network.connect(host, listener.port).then(untilClosed)])
+  await listener.close()
+  return listener.port
+}
+
+function untilClosed(socket: Socket): Promise<unknown> {
+  return new Promise((closed) => {
+    const ignore = () => undefined
+    const readTarget = () => Buffer.alloc(UNREAD_BYTES)
+    socket.start({ readTarget, received: ignore, drained: ignore, closed })
+  })
 }
 
 /** Throws the `NetworkError` of the first port that is not available. */

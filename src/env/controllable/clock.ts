@@ -27,6 +27,8 @@ export class ControllableClock implements Clock {
   #order = 0
   /** Difference to the inner clock, in ms. */
   #aheadMs = 0
+  /** What `reset` has taken back of it. Monotonic time cannot go back. */
+  #setBackMs = 0
   /** Times of the inner clock at which this clock was stopped; undefined while it runs. */
   #frozen: { readonly wallMs: number; readonly monotonicMs: number } | undefined
   /** Timer of the inner clock for the earliest timer of this one. */
@@ -39,7 +41,15 @@ export class ControllableClock implements Clock {
   }
 
   now(): number {
-    return Math.round((this.#frozen?.wallMs ?? this.#inner.now()) + this.#aheadMs)
+    const innerMs = this.#frozen?.wallMs ?? this.#inner.now()
+    return Math.round(innerMs + this.#aheadMs - this.#setBackMs)
+  }
+
+  /** How far the wall-clock time is ahead of that of the inner clock. */
+  get leadMs(): number {
+    return this.#frozen === undefined
+      ? Math.round(this.#aheadMs - this.#setBackMs)
+      : this.now() - this.#inner.now()
   }
 
   monotonicMs(): number {
@@ -82,6 +92,15 @@ export class ControllableClock implements Clock {
     const move = this.#moving.then(() => this.#move(durationMs))
     this.#moving = move
     return move
+  }
+
+  /** Lets the clock run, with the wall-clock time of the inner one. Timers keep their delays. */
+  reset(): Promise<void> {
+    this.#moving = this.#moving.then(() => {
+      this.resume()
+      this.#setBackMs = this.#aheadMs
+    })
+    return this.#moving
   }
 
   async #move(durationMs: number): Promise<void> {
