@@ -22,7 +22,7 @@ import { internalTopicConfigs } from './internal-topic-settings.ts'
 import { MAX_CHANGES_PER_REQUEST, MAX_CONFIG_VALUE_BYTES, requireFewChanges } from './limits.ts'
 import type { NewTopic } from './new-topic.ts'
 import { newPartitionRecord } from './partition-records.ts'
-import { checkAssignments, checkRoom, placeReplicas } from './replica-placement.ts'
+import { cappedReplicas, checkAssignments, checkRoom, placeReplicas } from './replica-placement.ts'
 
 export interface CreatedTopic {
   /** `ZERO_UUID` if the request was only validated. */
@@ -154,10 +154,12 @@ function assignmentsOf(
   }
   const count = partitionCount === -1 ? config.get('num.partitions') : partitionCount
   request.checkSize(count)
+  const asked =
+    replicationFactor === -1 ? config.get('default.replication.factor') : replicationFactor
   return placeReplicas(
     image,
     count,
-    replicationFactor === -1 ? config.get('default.replication.factor') : replicationFactor,
+    config.get('ottla.replication.factor.cap.enable') ? cappedReplicas(image, asked) : asked,
     random.below(Math.max(image.brokers.size, 1)),
   )
 }

@@ -13,6 +13,7 @@ export type ReplicaAssignment = readonly number[]
  * leaderships of a failed broker would move to the same one.
  */
 const TOLERATED_EXCESS = 2
+const CAP_ADVICE = 'for tests, ottla.replication.factor.cap.enable=true accepts such topics'
 
 /**
  * Distributes new partitions over the brokers. Those in service become leaders in turn, and each
@@ -34,10 +35,11 @@ export function placeReplicas(
     )
   }
   if (living.length === 0 || replicationFactor > openCount) {
+    const advice = image.brokers.size === 1 ? `; ${CAP_ADVICE}` : ''
     const reason =
       living.length === 0
         ? 'no broker that may get replicas is in service'
-        : `the replication factor is ${replicationFactor}, but the number of brokers that are not cordoned is ${openCount}`
+        : `the replication factor is ${replicationFactor}, but the number of brokers that are not cordoned is ${openCount}${advice}`
     throw new KafkaError(ErrorCode.INVALID_REPLICATION_FACTOR, reason)
   }
   const counts = new Map<number, number>()
@@ -60,6 +62,11 @@ export function placeReplicas(
     for (const brokerId of replicas) counts.set(brokerId, countOf(brokerId) + 1)
     return replicas
   })
+}
+
+/** Lowers a replication factor to the number of brokers that may get replicas. */
+export function cappedReplicas(image: MetadataImage, replicationFactor: number): number {
+  return Math.min(replicationFactor, Math.max(1, candidatesIn(image).openCount))
 }
 
 /** The brokers that are not cordoned, both lists sorted by `rackByRack`. */

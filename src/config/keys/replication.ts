@@ -208,6 +208,11 @@ export const replicationKeys = {
     effect: 'none',
     doc: 'A Java class that decides quotas. Java classes cannot be loaded.',
   },
+  'ottla.replication.factor.cap.enable': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether a new topic that asks for more replicas than there are brokers gets one on each broker, instead of being refused. For tests and development with the settings of production.',
+  },
   'ottla.partitions.per.broker.max': {
     type: 'int',
     default: 100_000,
