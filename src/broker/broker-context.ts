@@ -23,7 +23,8 @@ import { TransactionService } from './txn/transaction-service.ts'
 /** Creates everything that requests of clients use. Nothing runs yet. */
 export function makeBrokerContext(options: BrokerOptions, node: ReturnType<typeof makeNode>) {
   const { env, config, connectionClock = env.clock, startChecker: startThread, cores = 1 } = options
-  const { clock, random, logger } = env
+  const { random, logger } = env
+  const clock = options.clusterClock ?? env.clock
   const { brokerId, metadata, metadataLog, channel, replicas, controller } = node
   const coordinators = makeCoordinators(options, node)
   const { transactions, localMarkers, shareCoordinator, leaseManager } = coordinators

@@ -21,7 +21,7 @@ export function makeCoordinators(
   options: BrokerOptions,
   { brokerId, metadata, brokerAt, replicas, controller }: ReturnType<typeof makeNode>,
 ) {
-  const { env, config, connectionClock = env.clock } = options
+  const { env, config, connectionClock = env.clock, clusterClock = env.clock } = options
   const { clock, random, logger } = env
   // Separate connections, so that requests that wait for replicas do not delay the others.
   const persisters = new BrokerPeers(brokerAt)
@@ -49,7 +49,7 @@ export function makeCoordinators(
     shareCoordinator,
   })
   const partitionLeaders = new PartitionLeaders({
-    clock,
+    clock: clusterClock,
     brokerId,
     metadata,
     replicas,
@@ -84,6 +84,7 @@ export function makeCoordinators(
   )
   const transactions = new TransactionCoordinator({
     clock,
+    retryClock: clusterClock,
     logger: logger.child({ room: 'txn' }),
     config,
     metadata,
@@ -97,7 +98,7 @@ export function makeCoordinators(
   return {
     groups,
     transactions,
-    coordinators: new ClusterCoordinators({ clock, brokerId, transactions, others }),
+    coordinators: new ClusterCoordinators({ clock: clusterClock, brokerId, transactions, others }),
     localMarkers,
     sharePartitionManager,
     leaseManager: new LeaseManager({ random, ...ofReaders }),

@@ -43,8 +43,8 @@ export function makeNode(
   open: OpenListeners,
   failed: (error: Error) => void,
 ) {
-  const { env, config } = options
-  const { clock, random, logger } = env
+  const { env, config, clusterClock: clock = env.clock } = options
+  const { random, logger } = env
   const brokerId = config.get('node.id')
   const [first] = logs.directories
   assert(first !== undefined, 'there is a log directory')
@@ -65,7 +65,7 @@ export function makeNode(
   const [brokers, controllers] = [peersOf(toBrokers), peersOf(toControllers)]
   const { path: directory, directoryId, wasClean } = first
   const metadataLog = new RaftDriver({
-    env,
+    env: { ...env, clock },
     config,
     directory,
     clusterId,
@@ -196,10 +196,11 @@ export function registration(
  * Returns how this node authenticates to others. Throws `ConfigError` if required credentials are
  * missing.
  */
-function nodeLogins({ env, config, readFile = noFile }: BrokerOptions) {
+function nodeLogins({ env, config, readFile = noFile, clusterClock }: BrokerOptions) {
   if (isAlone(config)) return {}
   const { ofBrokers, ofControllers } = nodeListeners(config)
-  const { clock, random } = env
+  const { random } = env
+  const clock = clusterClock ?? env.clock
   const loginTo = (
     listener: NodeListener | undefined,
     mechanismKey: NodeLoginOptions['mechanismKey'],

@@ -13,6 +13,11 @@ export interface BrokerOptions {
    * connections.
    */
   readonly connectionClock?: Clock | undefined
+  /**
+   * Clock for all that nodes do with each other: the quorum, heartbeats and replication. Defaults
+   * to the clock of `env`. If that one jumps, nodes must not take each other for dead.
+   */
+  readonly clusterClock?: Clock | undefined
   readonly config: BrokerConfig
   /**
    * Replaces the table of APIs, for example by one that wraps each handler to observe it or to

@@ -1,7 +1,7 @@
 import type { ApiName, Requests, ResponseDrafts } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { ConfigRefusal } from '../controller/forwarded-request.ts'
-import type { BrokerContext, Handler, RequestContext } from './request-context.ts'
+import type { BrokerContext, Handler, HandlerResult, RequestContext } from './request-context.ts'
 
 /** How requests of this API are forwarded to the active controller (KIP-590). */
 export interface Forwarding<Name extends ApiName> {
@@ -24,6 +24,15 @@ export interface Forwarding<Name extends ApiName> {
    * Others are asked for again.
    */
   isFinal?(response: ResponseDrafts[Name]): boolean
+  /**
+   * Runs on the node that has the client's connection, and decides whether and when to `forward`.
+   * The handler runs on the controller, which cannot close that connection.
+   */
+  around?<Forwarded>(
+    context: RequestContext,
+    request: Requests[Name],
+    forward: () => Promise<Forwarded>,
+  ): Promise<Forwarded | HandlerResult<Name>>
 }
 
 /** What the server needs to serve one API. */

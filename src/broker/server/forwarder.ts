@@ -43,7 +43,17 @@ export class Forwarder {
    * is found in time, returns the API's own NOT_CONTROLLER answer, which clients retry. Rejects for
    * errors that the response cannot express.
    */
-  async forward(
+  forward(
+    entry: ApiEntry,
+    context: RequestContext,
+    request: Requests[ApiName],
+    body: Buffer,
+  ): Promise<HandlerResult<ApiName> | EncodedResponse> {
+    const forward = () => this.#forward(entry, context, request, body)
+    return entry.forwarding?.around?.(context, request, forward) ?? forward()
+  }
+
+  async #forward(
     entry: ApiEntry,
     context: RequestContext,
     request: Requests[ApiName],

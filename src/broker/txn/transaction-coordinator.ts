@@ -30,6 +30,8 @@ export interface ProducerIdSource {
 }
 
 export interface TransactionCoordinatorOptions extends CoordinatorOptions {
+  /** For the pauses between attempts to send markers, if `clock` can be stopped. */
+  readonly retryClock?: CoordinatorOptions['clock']
   readonly producerIds: ProducerIdSource
   readonly destination: MarkerDestination
   /** Returns the finalized level of the feature `transaction.version`. */
@@ -49,8 +51,8 @@ export class TransactionCoordinator {
 
   constructor(options: TransactionCoordinatorOptions) {
     this.#options = options
-    const { clock, config, logger, metadata, destination } = options
-    this.#markers = new MarkerSender({ clock, logger, metadata, destination })
+    const { clock, config, logger, metadata, destination, retryClock = clock } = options
+    this.#markers = new MarkerSender({ clock: retryClock, logger, metadata, destination })
     const ids = { count: 0 }
     const finish = (prepared: PreparedTransaction) => void this.#finish(prepared)
     this.#topic = new CoordinatorTopic(
