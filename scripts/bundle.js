@@ -96,6 +96,14 @@ const servicesApart = {
     )
   },
 }
+/** Avro, Protobuf and JSON Schema are loaded with the first record of a test that has a schema. */
+const schemasApart = {
+  name: 'schemas beside this file',
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /\/record-schemas\.ts$/ }, ({ kind }) =>
+      kind === 'entry-point' ? undefined : { path: './record-schemas.js', external: true },
+    ),
+}
 /** Errors that one bundle throws and another catches. `instanceof` needs a single class of each. */
 const SHARED_ERRORS = ['src/env/env.ts', 'src/config/config-error.ts']
 const errorsApart = {
@@ -160,7 +168,7 @@ const shortLocals = {
   },
 }
 const options = {
-  plugins: [withoutLong, librariesApart, servicesApart, errorsApart, shortLocals],
+  plugins: [withoutLong, librariesApart, servicesApart, schemasApart, errorsApart, shortLocals],
   absWorkingDir: root,
   bundle: true,
   platform: 'node',
@@ -250,6 +258,11 @@ const bundles = await Promise.all([
     ...options,
     entryPoints: ['src/services/registry/worker.ts'],
     outfile: 'dist/schema-worker.js',
+  }),
+  build({
+    ...options,
+    entryPoints: ['src/embed/records/record-schemas.ts'],
+    outfile: 'dist/record-schemas.js',
   }),
   build({ ...program, entryPoints: ['src/embed/index.ts'], outfile: 'dist/library.js' }),
   build({ ...runner, entryPoints: ['src/embed/runners/jest.ts'], outfile: 'dist/runner-jest.js' }),

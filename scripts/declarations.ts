@@ -3,8 +3,11 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
+import { ApiKey } from '../protocol/generated/api-keys.ts'
+import { ErrorCode } from '../protocol/generated/errors.ts'
 
 const SPECIFIER = /(from |import\(|import )['"](\.[^'"]*|ottla|#[^'"]*)['"]/g
+const PROTOCOL_NAMES = 'src/embed/protocol-names.ts'
 
 /**
  * Writes the declarations of the entry points into `dist`, and those that they import. `entries`
@@ -30,7 +33,8 @@ export function writeDeclarations(
         if (!names.has(path)) names.set(path, declarationOf(basename(path)))
         return names.get(path)!
       }
-      const text = readFileSync(join(emitted, declarationOf(source)), 'utf8')
+      const declared = readFileSync(join(emitted, declarationOf(source)), 'utf8')
+      const text = (source === PROTOCOL_NAMES ? withNamesListed(declared) : declared)
         .replace(SPECIFIER, (_, before: string, specifier: string) => {
           return `${before}'./${nameOf(specifier).replace(/\.d\.(m?)ts$/, '.$1js')}'`
         })
@@ -42,6 +46,15 @@ export function writeDeclarations(
   } finally {
     rmSync(emitted, { recursive: true })
   }
+}
+
+/** Replaces the types that derive from the protocol by unions of their names. */
+function withNamesListed(declared: string): string {
+  const unionOf = (names: object) => Object.keys(names).map((name) => `\n  | '${name}'`)
+  return declared
+    .replace(/^import .*\r?\n/m, '')
+    .replace(/(type ApiName =).*/, `$1${unionOf(ApiKey).join('')}`)
+    .replace(/(type ErrorName =).*/, `$1${unionOf(ErrorCode).join('')}`)
 }
 
 function declarationOf(path: string): string {

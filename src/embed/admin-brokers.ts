@@ -37,15 +37,22 @@ export class AdminBrokers {
     topics,
     properties,
     snapshot,
+    anyReplicationFactor,
     ...others
   }: Readonly<Record<string, unknown>>): Promise<{ id: string; bootstrapServers: string }> {
     if (this.#others.size >= MAX_BROKERS) {
       throw new HttpError(400, `the limit of ${MAX_BROKERS} brokers is reached`)
     }
-    warnOfOtherFields('POST /brokers', others, ['topics', 'properties', 'snapshot'])
+    warnOfOtherFields('POST /brokers', others, [
+      'topics',
+      'properties',
+      'snapshot',
+      'anyReplicationFactor',
+    ])
     // `startBroker` checks the options, and its errors become the response.
     const options = {
       host: this.main.host,
+      anyReplicationFactor,
       ...(topics === undefined ? {} : { topics }),
       ...(properties === undefined ? {} : { properties }),
       ...(snapshot === undefined ? {} : { snapshot: this.snapshots.find(String(snapshot)) }),

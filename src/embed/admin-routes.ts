@@ -1,8 +1,10 @@
+import { ErrorCode, KafkaError } from '#protocol'
 import { HttpError } from '../http/http-error.ts'
 import type { Route } from '../http/router.ts'
 import type { EmbeddedBroker, FaultRule, StoredRecord } from './contract.ts'
+import { GROUP_STATES } from './groups.ts'
 import type { KeptSnapshots } from './kept-snapshots.ts'
-import { GROUP_STATES } from './running-broker.ts'
+import { decodedOf } from './records/decoded-part.ts'
 import { isNewTopic } from './topic-fields.ts'
 
 export type Body = Readonly<Record<string, unknown>>
@@ -21,11 +23,12 @@ export type AdminHandler = (request: AdminRequest) => unknown
 
 /** What the admin port does with one broker. */
 export const brokerRoutes: readonly Route<AdminHandler>[] = [
-  ['POST', '/reset', ({ broker }) => broker.reset()],
+  ['POST', '/reset', ({ broker, body }) => broker.reset(body)],
   ['POST', '/topics', ({ broker, body }) => broker.createTopics(topicsOf(body))],
   ['GET', '/clock', ({ broker }) => ({ nowMs: broker.clock.now() })],
   ['POST', '/clock/freeze', ({ broker }) => broker.clock.freeze()],
   ['POST', '/clock/resume', ({ broker }) => broker.clock.resume()],
+  ['POST', '/clock/reset', ({ broker }) => broker.clock.reset()],
   [
     'POST',
     '/clock/advance',
@@ -50,6 +53,19 @@ export const brokerRoutes: readonly Route<AdminHandler>[] = [
         ...numberIn(query, 'limit'),
       })
       return records.map(shown)
+    },
+  ],
+  [
+    'POST',
+    '/topics/:name/records',
+    ({ broker, name, body: { records, ...options } }) => {
+      if (!Array.isArray(records)) {
+        throw new HttpError(400, 'expected {"records": [{"key": "a", "value": {"id": 1}}]}')
+      }
+      // `produce` checks the records and the options.
+      return broker.produce(name, records, options).catch((error: unknown) => {
+        throw error instanceof KafkaError ? refused(error) : badInput(error)
+      })
     },
   ],
   [
@@ -130,7 +146,18 @@ function ruleOf(body: Body): FaultRule {
   return pattern === undefined ? rule : { ...rule, clientId: new RegExp(pattern) }
 }
 
-function shown({ topic, partition, offset, timestamp, key, value, headers }: StoredRecord) {
+function refused(error: KafkaError): Error {
+  const isMissing = error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+  return isMissing ? error : new HttpError(400, error.message)
+}
+
+function badInput(error: unknown): unknown {
+  return error instanceof TypeError ? new HttpError(400, error.message) : error
+}
+
+/** Only what was written with a schema has `keyJson` or `valueJson`. */
+function shown(record: StoredRecord) {
+  const { topic, partition, offset, timestamp, key, value, headers } = record
   const text = (bytes: Buffer | null) => bytes?.toString('utf8') ?? null
   const base64 = (bytes: Buffer | null) => bytes?.toString('base64') ?? null
   return {
@@ -142,6 +169,8 @@ function shown({ topic, partition, offset, timestamp, key, value, headers }: Sto
     value: text(value),
     keyBase64: base64(key),
     valueBase64: base64(value),
+    keyJson: decodedOf(record, 'key'),
+    valueJson: decodedOf(record, 'value'),
     headers: headers.map((header) => ({ key: header.key, value: text(header.value) })),
   }
 }

@@ -1,9 +1,12 @@
 /// <reference types="node" preserve="true" />
 
 /**
- * The exported types of the package. This file imports nothing, so that no internal type is
- * published.
+ * The exported types of the package. This file imports only lists of names, so that no internal
+ * type is published.
  */
+import type { ApiName, ErrorName } from './protocol-names.ts'
+
+export type { ApiName, ErrorName }
 
 /** Services to start with a broker, or with each node of a cluster, on free ports. */
 export interface ServiceOptions {
@@ -22,26 +25,21 @@ export interface ServiceAddresses {
   readonly httpUrl?: string
 }
 
-/** A broker in this process. Any Kafka client can connect to it. */
-export interface EmbeddedBroker extends ServiceAddresses, AsyncDisposable {
+/** What a broker and a cluster in this process both offer. Any Kafka client can connect. */
+export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   /** Comma-separated `host:port`, for clients that take a string. */
   readonly bootstrapServers: string
   /** The same addresses as a list, for clients such as kafkajs. */
   readonly brokers: string[]
-  readonly host: string
-  readonly port: number
   readonly clusterId: string
-  /**
-   * With `tls`: the PEM certificate that clients must trust. For kafkajs: `ssl: { ca: broker.ca }`.
-   */
-  readonly ca?: string
   /**
    * The broker's clock. Retention, compaction, session and transaction timeouts and record
    * timestamps follow it. Connections do not: long polls end by the machine's clock, and clients
-   * have clocks of their own.
+   * have clocks of their own. The nodes of a cluster share it, but watch each other by the
+   * machine's.
    */
   readonly clock: BrokerClock
-  /** Makes requests fail on purpose. */
+  /** Makes requests of clients fail on purpose. */
   readonly faults: Faults
   /** Records the latest requests and their answers. */
   readonly recorder: FlightRecorder
@@ -52,19 +50,16 @@ export interface EmbeddedBroker extends ServiceAddresses, AsyncDisposable {
    * connections stay open. Group members rejoin, and clients find recreated topics with their next
    * metadata refresh.
    */
-  reset(): Promise<void>
+  reset(options?: ResetOptions): Promise<void>
   /**
-   * Returns everything that the broker stores: records, offsets, groups, open transactions,
-   * configs. Pass it to `restore`, to another broker (`startBroker({ snapshot })`), or save it to a
-   * file. Only for brokers in memory.
+   * Stores records without a client, and resolves to their positions when consumers can read them.
+   * Faults, logins and a stopped clock do not affect it. A text or bytes stand for `{ value }`.
    */
-  snapshot(): Buffer
-  /**
-   * Replaces everything that the broker stores with a snapshot of this or another broker. Takes
-   * milliseconds. The address stays the same; connections close, and clients reconnect by
-   * themselves. Does not affect the clock, the fault rules or the recorder.
-   */
-  restore(snapshot: Buffer): Promise<void>
+  produce(
+    topic: string,
+    records: readonly (NewRecord | string | Uint8Array)[],
+    options?: ProduceOptions,
+  ): Promise<RecordPosition[]>
   /** Returns the current records of a topic, partition by partition, in offset order. */
   records(topic: string, options?: ReadOptions): Promise<StoredRecord[]>
   /**
@@ -87,22 +82,37 @@ export interface EmbeddedBroker extends ServiceAddresses, AsyncDisposable {
     listener: (event: BrokerEvents[Name]) => void,
   ): () => void
   /**
-   * Stops the broker and closes all its sockets and files. Until then it keeps the process alive.
+   * Stops all nodes and closes their sockets and files. Until then they keep the process alive.
    * Idempotent.
    */
   close(): Promise<void>
 }
 
-export interface StartBrokerOptions extends ServiceOptions {
+/** A broker in this process. */
+export interface EmbeddedBroker extends EmbeddedKafka {
+  readonly host: string
+  readonly port: number
+  /**
+   * With `tls`: the PEM certificate that clients must trust. For kafkajs: `ssl: { ca: broker.ca }`.
+   */
+  readonly ca?: string
+  /**
+   * Returns everything that the broker stores: records, offsets, groups, open transactions,
+   * configs. Pass it to `restore`, to another broker (`startBroker({ snapshot })`), or save it to a
+   * file. Only for brokers in memory.
+   */
+  snapshot(): Buffer
+  /**
+   * Replaces everything that the broker stores with a snapshot of this or another broker. Takes
+   * milliseconds. The address stays the same; connections close, and clients reconnect by
+   * themselves. Does not affect the clock, the fault rules or the recorder.
+   */
+  restore(snapshot: Buffer): Promise<void>
+}
+
+export interface StartBrokerOptions extends StartOptions {
   /** Port to listen on. Default: 0, any free port. */
   readonly port?: number
-  /** Address to listen on. Default: 127.0.0.1. */
-  readonly host?: string
-  /**
-   * Where records are stored. 'memory', the default, leaves nothing behind; a directory is kept
-   * when the broker closes.
-   */
-  readonly storage?: 'memory' | { readonly dir: string }
   /** Initial content: a snapshot of another broker. Requires memory storage. */
   readonly snapshot?: Buffer
   /**
@@ -116,13 +126,28 @@ export interface StartBrokerOptions extends ServiceOptions {
    * commas, or begin or end with white space.
    */
   readonly users?: readonly { readonly username: string; readonly password: string }[]
-  /** Topics to create before `startBroker` resolves. */
+}
+
+/** The options of both a broker and a cluster. */
+export interface StartOptions extends ServiceOptions {
+  /** Address to listen on. Default: 127.0.0.1. */
+  readonly host?: string
+  /**
+   * Where records are stored. 'memory', the default, leaves nothing behind; a directory is kept,
+   * and gets a subdirectory for each node of a cluster.
+   */
+  readonly storage?: 'memory' | { readonly dir: string }
+  /** Topics to create at the start. */
   readonly topics?: readonly (string | TopicSpec)[]
   /**
-   * Groups with committed offsets, created before `startBroker` resolves. Their topics must be
-   * among `topics`.
+   * Groups with committed offsets, created at the start. Their topics must be among `topics`.
    */
   readonly groups?: readonly GroupSpec[]
+  /**
+   * Accepts topics that ask for more replicas than there are brokers, such as three of a single
+   * broker. They get one on each, which then satisfies their `min.insync.replicas`.
+   */
+  readonly anyReplicationFactor?: boolean
   /** Any keys of a Kafka broker's server.properties. */
   readonly properties?: Readonly<Record<string, string | number | boolean>>
   /** A log level, or a logger with the methods of pino. Default: 'silent'. */
@@ -175,6 +200,15 @@ export interface GroupSpec {
   }[]
 }
 
+/** What `reset` resets besides the data. */
+export interface ResetOptions {
+  /** As `clock.reset()` does. */
+  readonly clock?: boolean
+  /** As `faults.clear()` does; those with a `probability` begin again with their seed. */
+  readonly faults?: boolean
+  readonly recorder?: boolean
+}
+
 export interface BrokerClock {
   /** Returns the broker's time in milliseconds since 1970. */
   now(): number
@@ -188,6 +222,11 @@ export interface BrokerClock {
    * periodic work runs at most once per step.
    */
   advance(duration: number | string): Promise<void>
+  /**
+   * Sets the broker's time back to the machine's, and lets it run. Clients stamp their records with
+   * the machine's time, so to a broker that is far ahead they arrive expired.
+   */
+  reset(): Promise<void>
 }
 
 /**
@@ -195,16 +234,27 @@ export interface BrokerClock {
  * matches a request applies. Omitted fields of a rule match everything.
  */
 export interface Faults {
-  add(rule: FaultRule): ActiveFault
+  /** A misspelt name is an error of the compiler, or if it is in a `string`, a `RangeError`. */
+  add<Api extends string = string, Failure extends string = string>(
+    rule: FaultRule<CheckedName<Api, ApiName>, CheckedName<Failure, ErrorName>>,
+  ): ActiveFault
   /** Removes all rules and empties the log. Requests held by `hang` continue. */
   clear(): void
   /** Faults that fired, oldest first. Only the last 10,000 are kept. */
   readonly log: readonly FiredFault[]
 }
 
-export interface FaultRule {
+/** A literal must be one of the names. Of a `string`, the compiler cannot know. */
+export type CheckedName<Given extends string, Names extends string> = Given extends Names
+  ? Given
+  : Record<never, never> extends Record<Given, true>
+    ? Given
+    : Names
+
+/** Editors suggest the names. `FaultRule<ApiName, ErrorName>` accepts no others. */
+export interface FaultRule<Api = ApiName | (string & {}), Failure = ErrorName | (string & {})> {
   /** Names as in Kafka's protocol: 'Produce', 'Fetch', 'OffsetCommit', … */
-  readonly api?: string | readonly string[]
+  readonly api?: Api | readonly Api[]
   readonly apiVersion?: number
   readonly clientId?: string | RegExp
   /** Matches requests that name this topic. */
@@ -217,15 +267,15 @@ export interface FaultRule {
   readonly times?: number
   /** Probability, from 0 to 1, that the rule applies to a matching request. Default: 1. */
   readonly probability?: number
-  readonly action: FaultAction
+  readonly action: FaultAction<Failure>
 }
 
-export type FaultAction =
+export type FaultAction<Failure = ErrorName | (string & {})> =
   /**
    * Does not execute the request, and answers it with this error for everything that it names. The
    * names are those of Kafka's protocol, such as 'NOT_LEADER_OR_FOLLOWER'.
    */
-  | { readonly error: string }
+  | { readonly error: Failure }
   /** Delays the request. */
   | { readonly delayMs: number }
   /**
@@ -285,6 +335,51 @@ export interface RecordedRequest {
   readonly response: unknown
 }
 
+/** A key or value is a text, bytes, null, or anything else as JSON, unless it has a schema. */
+export interface NewRecord {
+  readonly key?: unknown
+  readonly value?: unknown
+  /** A list stands for several headers of one name. */
+  readonly headers?: Readonly<Record<string, HeaderValue | readonly HeaderValue[]>>
+  /** Default: by the key, as Java and kafkajs choose it. Records without one take turns. */
+  readonly partition?: number
+  /** Milliseconds since 1970. Default: the broker's time. */
+  readonly timestamp?: number
+}
+
+export type HeaderValue = string | Uint8Array | null
+
+export interface RecordPosition {
+  readonly partition: number
+  readonly offset: number
+}
+
+/** Schemas encode in Confluent's wire format. A string names a subject, for its latest version. */
+export interface ProduceOptions {
+  readonly keySchema?: string | RecordSchema
+  readonly valueSchema?: string | RecordSchema
+}
+
+/** A schema to register, or a version of a subject. The registry need not run for either. */
+export interface RecordSchema {
+  /** Its text, or for Avro and JSON Schema also an object. Default: one that is registered. */
+  readonly schema?: string | object
+  /** Of `schema`. Default: 'AVRO'. */
+  readonly type?: 'AVRO' | 'PROTOBUF' | 'JSON'
+  /** Registered schemas that `schema` uses. */
+  readonly references?: readonly {
+    readonly name: string
+    readonly subject: string
+    readonly version: number
+  }[]
+  /** Default: the name of the topic with `-key` or `-value`. */
+  readonly subject?: string
+  /** Without `schema`. Default: the latest. */
+  readonly version?: number
+  /** Chooses among the messages of a Protobuf file. Default: the first. */
+  readonly messageName?: string
+}
+
 export interface ReadOptions {
   /** Default: all partitions. */
   readonly partition?: number
@@ -319,8 +414,13 @@ export interface StoredRecord {
   readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[]
   /** Returns the value as UTF-8 text, or null for a null value. */
   text(): string | null
-  /** Returns the value parsed as JSON. Throws the errors of `JSON.parse`. */
+  /**
+   * Returns the value parsed as JSON, or decoded by its registered schema: Avro, Protobuf or JSON
+   * Schema. Throws `SyntaxError` if it is neither.
+   */
   json(): unknown
+  /** The same for the key. */
+  keyJson(): unknown
 }
 
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead'
@@ -339,26 +439,30 @@ export interface GroupSnapshot {
 export interface BrokerEvents {
   readonly topicCreated: { readonly topic: string; readonly partitions: number }
   readonly topicDeleted: { readonly topic: string }
-  /** The broker cannot continue, because its disk failed or because of a bug. */
+  /** A node cannot continue, because its disk failed or because of a bug. */
   readonly failed: { readonly error: Error }
   readonly closed: Record<string, never>
 }
 
 /** A cluster in this process. Each node is both broker and controller. */
-export interface EmbeddedCluster extends ServiceAddresses, AsyncDisposable {
-  /** Comma-separated `host:port` of all nodes. */
-  readonly bootstrapServers: string
-  readonly brokers: string[]
-  readonly clusterId: string
+export interface EmbeddedCluster extends EmbeddedKafka {
   /** Indexed by node id. */
   readonly nodes: readonly EmbeddedNode[]
   /**
-   * Creates the topics that do not exist yet, by default with up to three replicas. Resolves when
-   * clients can use all of them.
+   * Resolves to the node that leads a partition, by default partition 0. After a failure, it waits
+   * until clients are served by the next one.
    */
-  createTopics(topics: readonly NewTopic[]): Promise<void>
-  /** Stops all nodes. Idempotent. */
-  close(): Promise<void>
+  leaderOf(topic: string, partition?: number, options?: WaitOptions): Promise<EmbeddedNode>
+  /**
+   * Makes a node the leader of a partition, by default any other one, and resolves to it when
+   * clients are served there. A node without a replica takes over that of another node.
+   */
+  moveLeader(
+    topic: string,
+    partition?: number,
+    to?: EmbeddedNode | number,
+    options?: WaitOptions,
+  ): Promise<EmbeddedNode>
 }
 
 export interface EmbeddedNode extends ServiceAddresses {
@@ -376,22 +480,16 @@ export interface EmbeddedNode extends ServiceAddresses {
   heal(): void
 }
 
-export interface StartClusterOptions extends ServiceOptions {
+export interface StartClusterOptions extends StartOptions {
   /** Number of nodes. Default: 3. */
   readonly brokers?: number
-  /** Address to listen on. Default: 127.0.0.1. */
-  readonly host?: string
   /** Racks, assigned to the nodes in turn. */
   readonly racks?: readonly string[]
   /**
-   * 'memory', the default, leaves nothing behind. A directory gets a subdirectory for each node,
-   * and is kept.
+   * Replicas of topics that do not say. From three on, two must be in sync for `acks=all`. Default:
+   * one on each node, at most three.
    */
-  readonly storage?: 'memory' | { readonly dir: string }
-  readonly topics?: readonly (string | TopicSpec)[]
-  /** Broker configuration for all nodes. */
-  readonly properties?: Readonly<Record<string, string | number | boolean>>
-  readonly logger?: LogLevel | BrokerLogger
+  readonly replicationFactor?: number
 }
 
 /** Starts a cluster in this process. Resolves when all nodes are in service. */

@@ -27,3 +27,9 @@ function parsed(text: string): number {
   }
   return sum
 }
+
+/** Returns a text such as '8d' or '1.5h', rounded. */
+export function durationText(ms: number): string {
+  const unit = ['d', 'h', 'm', 's'].find((each) => ms >= UNIT_MS[each]!) ?? 'ms'
+  return `${Number((ms / UNIT_MS[unit]!).toFixed(1))}${unit}`
+}

@@ -1,4 +1,5 @@
 import type { GroupSnapshot, StoredRecord } from './contract.ts'
+import { decodedOf, type Part } from './records/decoded-part.ts'
 
 const SHOWN_RECORDS = 10
 const SHOWN_CHARACTERS = 80
@@ -14,15 +15,20 @@ export function tailText(records: readonly StoredRecord[]): string {
   return [head, ...shown.map(recordLine)].join('\n')
 }
 
-function recordLine({ partition, offset, key, value }: StoredRecord): string {
-  return `  ${partition}@${offset}  ${bytesText(key)}: ${bytesText(value)}`
+export function recordLine(record: StoredRecord): string {
+  const { partition, offset } = record
+  return `  ${partition}@${offset}  ${partText(record, 'key')}: ${partText(record, 'value')}`
 }
 
-function bytesText(bytes: Buffer | null): string {
-  if (bytes === null) return 'null'
-  const text = bytes
-    .toString('utf8', 0, SHOWN_CHARACTERS * 4)
-    .replace(/[\p{Cc}\p{Bidi_Control}]/gu, '.')
+function partText(record: StoredRecord, part: Part): string {
+  const decoded = decodedOf(record, part)
+  if (decoded !== undefined) return shortLine(JSON.stringify(decoded))
+  return shortLine(record[part]?.toString('utf8', 0, SHOWN_CHARACTERS * 4) ?? 'null')
+}
+
+/** Returns the start of a text, without characters that a terminal would act on. */
+export function shortLine(whole: string): string {
+  const text = whole.slice(0, SHOWN_CHARACTERS + 1).replace(/[\p{Cc}\p{Bidi_Control}]/gu, '.')
   return text.length > SHOWN_CHARACTERS ? `${text.slice(0, SHOWN_CHARACTERS)}…` : text
 }
 

@@ -2,6 +2,7 @@ import type { ApiTable } from '../broker/api/api-row.ts'
 import { apis } from '../broker/api/table.ts'
 import { ControllableClock } from '../env/controllable/clock.ts'
 import type { Clock } from '../env/env.ts'
+import { EarlyExpiry } from './early-expiry.ts'
 import { FaultRules } from './faults/fault-rules.ts'
 import { RequestRing } from './flight-recorder.ts'
 import { watchedApis } from './watched-apis.ts'
@@ -9,31 +10,50 @@ import { watchedApis } from './watched-apis.ts'
 export interface InstrumentOptions {
   readonly seed?: number | undefined
   readonly recordedRequests?: number | undefined
+  /** For a whole cluster, whose faults are meant for clients and not for its replication. */
+  readonly sparesNodes?: boolean
 }
 
 const RECORDED_REQUESTS = 1_000
 
-/** The clock, fault rules and flight recorder with which tests control and observe a broker. */
+/** The clock, fault rules and flight recorder with which tests control and observe nodes. */
 export class Instruments {
   /** Runs independently of the broker's clock. */
   readonly machineClock: Clock
   readonly clock: ControllableClock
+  /** Tells the time of `clock`, but its timeouts neither stop nor jump with it. */
+  readonly clusterClock: Clock
   readonly faults: FaultRules
   readonly recorder: RequestRing
   readonly apis: ApiTable
 
-  constructor(
-    machineClock: Clock,
-    { seed = 1, recordedRequests = RECORDED_REQUESTS }: InstrumentOptions = {},
-  ) {
+  constructor(machineClock: Clock, options: InstrumentOptions = {}) {
+    const { seed = 1, recordedRequests = RECORDED_REQUESTS, sparesNodes = false } = options
     this.machineClock = machineClock
     this.clock = new ControllableClock(machineClock)
+    this.clusterClock = {
+      now: () => this.clock.now(),
+      monotonicMs: () => machineClock.monotonicMs(),
+      after: (delayMs, run) => machineClock.after(delayMs, run),
+      endOfTick: (run) => machineClock.endOfTick(run),
+    }
     this.faults = new FaultRules(Object.keys(apis), seed)
     this.recorder = new RequestRing(machineClock, recordedRequests)
-    this.apis = watchedApis(apis, {
+    this.apis = watchedApis(noticing(new EarlyExpiry(this.clock)), {
       faults: this.faults,
       recorder: this.recorder,
       clock: machineClock,
+      sparesNodes,
     })
   }
+}
+
+function noticing(expiry: EarlyExpiry): ApiTable {
+  const { Produce: row } = apis
+  if (row === undefined) return apis
+  const handle: typeof row.handle = (context, request) => {
+    expiry.check(context.broker, request)
+    return row.handle(context, request)
+  }
+  return { ...apis, Produce: { ...row, handle } }
 }

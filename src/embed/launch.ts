@@ -129,7 +129,8 @@ export class OwnLaunch implements Launch {
   async restart(broker: Broker, snapshot: Buffer): Promise<Broker> {
     if (!(this.#disk instanceof MemoryDisk)) throw onlyMemory()
     const disk = new MemoryDisk(unpackImage(snapshot))
-    await this.#instruments.faults.release(broker.stop('alone'))
+    this.#instruments.faults.release(broker.context)
+    await broker.stop('alone')
     this.#disk = disk
     return this.start()
   }

@@ -6,44 +6,22 @@ import { userSettings } from '../config/users.ts'
 import { NodeClock } from '../env/node/clock.ts'
 import type { RunningServices } from '../launch/service-host.ts'
 import { serviceSettings } from '../launch/service-settings.ts'
-import {
-  BYTES,
-  COUNT,
-  checkOptions,
-  FLAG,
-  GROUPS,
-  LOGGER,
-  NUMBER,
-  type OptionKinds,
-  PROPERTIES,
-  STORAGE,
-  TEXT,
-  TOPICS,
-  USERS,
-} from './checked-options.ts'
+import { BYTES, COUNT, checkOptions, FLAG, type OptionKinds, USERS } from './checked-options.ts'
 import type { StartBroker, StartBrokerOptions } from './contract.ts'
 import { Instruments } from './instruments.ts'
 import { OwnLaunch } from './launch.ts'
 import { RunningBroker } from './running-broker.ts'
-import { SERVICE_OPTIONS, servicesIn } from './service-options.ts'
-import { TEST_DEFAULTS } from './test-defaults.ts'
+import { servicesIn } from './service-options.ts'
+import { START_OPTIONS, testDefaults } from './start-options.ts'
 
 const SOURCE = 'startBroker'
 
 const OPTIONS: OptionKinds<StartBrokerOptions> = {
   port: COUNT,
-  host: TEXT,
-  storage: STORAGE,
   snapshot: BYTES,
   tls: FLAG,
   users: USERS,
-  ...SERVICE_OPTIONS,
-  topics: TOPICS,
-  groups: GROUPS,
-  properties: PROPERTIES,
-  logger: LOGGER,
-  seed: NUMBER,
-  recordedRequests: COUNT,
+  ...START_OPTIONS,
 }
 
 /**
@@ -98,13 +76,12 @@ function configOf(
   host: string,
   certificate: OwnCertificate | undefined,
 ) {
-  const { port = 0, storage = 'memory', users = [], properties = {} } = options
+  const { port = 0, users = [], properties = {} } = options
   const encrypted = certificate === undefined ? 'PLAINTEXT' : 'SSL'
   const protocol = users.length === 0 ? encrypted : `SASL_${encrypted}`
   const defaults: Setting[] = Object.entries({
-    ...TEST_DEFAULTS,
+    ...testDefaults(options),
     listeners: `${protocol}://${hostPort(host, port)}`,
-    'ottla.storage': storage === 'memory' ? 'memory' : 'disk',
     ...(certificate === undefined
       ? {}
       : {

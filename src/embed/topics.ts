@@ -2,8 +2,10 @@ import { ErrorCode, type KafkaError } from '#protocol'
 import type { BrokerContext } from '../broker/api/request-context.ts'
 import type { TopicToCreate } from '../config/environment.ts'
 import { warn } from '../env/node/warning.ts'
+import type { ClusterView } from './cluster-view.ts'
 import type { NewTopic, TopicSpec } from './contract.ts'
 import { countIn, specOf } from './topic-fields.ts'
+import { NotYet } from './until.ts'
 
 const TIMEOUT_MS = 30_000
 
@@ -20,12 +22,27 @@ export async function createMissingTopics(
   if (first !== undefined) throw refused(...first)
 }
 
-export async function createTopics(
-  broker: Pick<BrokerContext, 'controller' | 'metadata'>,
-  topics: readonly NewTopic[],
-): Promise<void> {
+/** Creates the topics that do not exist yet. Resolves when all running nodes serve them. */
+export async function createTopics(view: ClusterView, topics: readonly NewTopic[]): Promise<void> {
+  view.requireOpen()
   const specs = topics.map(specOf)
-  const brokerCount = broker.metadata.current.brokers.size
+  if (specs.length === 0) return
+  await view.change((active) => create(active, specs))
+  await view.settle(() => specs.every(({ name }) => isServed(view, name)))
+}
+
+/** Partitions that cannot get a leader are not waited for. */
+function isServed(view: ClusterView, name: string): boolean {
+  const topic = view.image.topicsByName.get(name)
+  return (topic?.partitions ?? []).every(
+    (partition, index) =>
+      !view.mayGetLeader(partition) || !(topic && view.leader(topic, index) instanceof NotYet),
+  )
+}
+
+async function create(broker: BrokerContext, specs: readonly TopicSpec[]): Promise<void> {
+  const isCapped = broker.config.get('ottla.replication.factor.cap.enable')
+  const brokerCount = isCapped ? Number.POSITIVE_INFINITY : broker.metadata.current.brokers.size
   const wanted = specs.map((spec) => withKafkaJsFields(spec, brokerCount))
   const errors = await refusals(broker.controller, wanted)
   // Only what Ottla's own fields ask for is worth an error: objects that are shared with kafkajs

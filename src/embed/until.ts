@@ -5,27 +5,42 @@ const DEFAULT_TIMEOUT_MS = 10_000
 const FIRST_PAUSE_MS = 1
 const MAX_PAUSE_MS = 20
 
-export interface Condition<Value> {
-  /** Resolves to undefined while the condition does not hold. */
-  readonly probe: () => Promise<Value | undefined>
+/** What a probe returns while its condition does not hold. */
+export class NotYet {
   /** Describes the actual state, for the error. */
   readonly complaint: () => string
+
+  constructor(complaint: string | (() => string)) {
+    this.complaint = typeof complaint === 'string' ? () => complaint : complaint
+  }
 }
 
-/**
- * Polls until the probe finds something, and resolves to that. Rejects with the complaint after the
- * timeout.
- */
+export type Probe<Value> = () => Value | NotYet | Promise<Value | NotYet>
+
+/** Polls until the probe finds something or the time is up, and resolves to its last result. */
+export async function poll<Value>(
+  clock: Clock,
+  timeoutMs: number,
+  probe: Probe<Value>,
+): Promise<Value | NotYet> {
+  const deadlineMs = clock.monotonicMs() + timeoutMs
+  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS)) {
+    const beganMs = clock.monotonicMs()
+    const found = await probe()
+    const nowMs = clock.monotonicMs()
+    if (!(found instanceof NotYet) || nowMs >= deadlineMs) return found
+    // A look at a large topic must leave time to the broker and to the program under test.
+    await pause(clock, Math.min(Math.max(pauseMs, nowMs - beganMs), deadlineMs - nowMs))
+  }
+}
+
+/** Like `poll`, but rejects with the complaint after the timeout. */
 export async function until<Value>(
   clock: Clock,
   timeoutMs: number = DEFAULT_TIMEOUT_MS,
-  { probe, complaint }: Condition<Value>,
+  probe: Probe<Value>,
 ): Promise<Value> {
-  const deadlineMs = clock.monotonicMs() + timeoutMs
-  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS)) {
-    const found = await probe()
-    if (found !== undefined) return found
-    if (clock.monotonicMs() >= deadlineMs) throw new Error(`after ${timeoutMs} ms: ${complaint()}`)
-    await pause(clock, pauseMs)
-  }
+  const found = await poll(clock, timeoutMs, probe)
+  if (found instanceof NotYet) throw new Error(`after ${timeoutMs} ms: ${found.complaint()}`)
+  return found
 }

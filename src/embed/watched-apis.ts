@@ -1,82 +1,127 @@
 import type { ApiName, Requests } from '#protocol'
-import { type ApiRow, type ApiTable, withRows } from '../broker/api/api-row.ts'
+import { type ApiRow, type ApiTable, type Forwarding, withRows } from '../broker/api/api-row.ts'
 import {
   CLOSE_CONNECTION,
+  type Handler,
   type HandlerResult,
   NO_RESPONSE,
   type RequestContext,
 } from '../broker/api/request-context.ts'
 import { onResponse } from '../broker/api/responses.ts'
+import { isSentByNode } from '../broker/replica/partition-leaders.ts'
 import type { Clock } from '../env/env.ts'
 import type { FaultAction } from './contract.ts'
 import { errorResponse } from './faults/error-responses.ts'
 import { errorCodeOf, type FaultRules } from './faults/fault-rules.ts'
 import type { RequestRing } from './flight-recorder.ts'
 
+/** Of the requests that the library sends for a test. They meet no faults, and are not recorded. */
+export const OWN_CLIENT_ID = '__ottla-library'
+
 export interface Watchers {
   readonly faults: FaultRules
   readonly recorder: RequestRing
   /** The clock of connections, so that delays elapse while the broker's clock is stopped. */
   readonly clock: Clock
+  /** Whether what nodes ask of each other is left alone too. */
+  readonly sparesNodes: boolean
 }
 
 /** Returns the same APIs with each handler wrapped by the fault rules and the flight recorder. */
 export function watchedApis(apis: ApiTable, watchers: Watchers): ApiTable {
-  return withRows(apis, (name, row) => watchedRow(name, row, watchers))
+  return withRows(apis, (name, row) => new WatchedApi(name, watchers).row(row))
 }
 
-function watchedRow<Name extends ApiName>(
-  name: Name,
-  row: ApiRow<Name>,
-  { faults, recorder, clock }: Watchers,
-): ApiRow<Name> {
-  // A delayed request outlives the read buffer, so its frame must not be borrowed from there.
-  const { borrowsUpToBytes: _, ...owning } = row
-  const disturbed = async (
+class WatchedApi<Name extends ApiName> {
+  readonly #name: Name
+  readonly #watchers: Watchers
+  /** Requests that met the rules before they were handed to the controller. */
+  readonly #decided = new WeakSet<RequestContext>()
+
+  constructor(name: Name, watchers: Watchers) {
+    this.#name = name
+    this.#watchers = watchers
+  }
+
+  row(row: ApiRow<Name>): ApiRow<Name> {
+    // A delayed request outlives the read buffer, so its frame must not be borrowed from there.
+    const { borrowsUpToBytes: _, forwarding, ...owning } = row
+    const handle: Handler<Name> = (context, request) => {
+      const run = () => row.handle(context, request)
+      if (this.#isSpared(context)) return run()
+      const isDecided = forwarding && (context.isForwarded || this.#decided.has(context))
+      const action = isDecided ? undefined : this.#decide(context, request)
+      const disturbed = action && (() => this.#disturbed(action, context, request, run))
+      return this.#recorded(context, request, disturbed ?? run)
+    }
+    if (forwarding === undefined) return { ...owning, handle }
+    return { ...owning, handle, forwarding: { ...forwarding, around: this.#around } }
+  }
+
+  /** A request that reaches the controller is recorded there, with its decoded response. */
+  readonly #around: NonNullable<Forwarding<Name>['around']> = async (context, request, forward) => {
+    this.#decided.add(context)
+    const action = this.#isSpared(context) ? undefined : this.#decide(context, request)
+    if (action === undefined) return forward()
+    const isExecuted = !('error' in action || ('drop' in action && action.drop === 'before'))
+    const disturbed = () => this.#disturbed(action, context, request, forward)
+    return isExecuted ? disturbed() : this.#recorded(context, request, disturbed)
+  }
+
+  #isSpared({ clientId }: RequestContext): boolean {
+    return clientId === OWN_CLIENT_ID || (this.#watchers.sparesNodes && isSentByNode(clientId))
+  }
+
+  #decide({ apiVersion, clientId, broker }: RequestContext, request: Requests[Name]) {
+    const inHand = { api: this.#name, apiVersion, clientId, request }
+    return this.#watchers.faults.decide(inHand, broker.metadata)
+  }
+
+  async #disturbed<Result>(
     action: FaultAction,
-    context: RequestContext,
+    { apiVersion, broker }: RequestContext,
     request: Requests[Name],
-  ): Promise<HandlerResult<Name>> => {
+    run: () => Result | Promise<Result>,
+  ): Promise<Result | HandlerResult<Name>> {
+    const { faults, clock } = this.#watchers
     if ('error' in action) {
       const errorCode = errorCodeOf(action.error)
-      return errorResponse(name, request, errorCode, context.apiVersion) ?? CLOSE_CONNECTION
+      return errorResponse(this.#name, request, errorCode, apiVersion) ?? CLOSE_CONNECTION
     }
-    if ('delayMs' in action) {
-      const goesOn = await faults.hold((release) => clock.after(action.delayMs, release))
-      return goesOn ? row.handle(context, request) : CLOSE_CONNECTION
+    if ('drop' in action) {
+      if (action.drop === 'after') await run()
+      return CLOSE_CONNECTION
     }
-    if ('hang' in action) {
-      const goesOn = await faults.hold((release) => void faults.cleared.then(release))
-      return goesOn ? row.handle(context, request) : CLOSE_CONNECTION
-    }
-    if (action.drop === 'after') await row.handle(context, request)
-    return CLOSE_CONNECTION
+    const goesOn = await faults.hold(broker, (release) => {
+      if ('delayMs' in action) clock.after(action.delayMs, release)
+      else void faults.cleared.then(release)
+    })
+    return goesOn ? run() : CLOSE_CONNECTION
   }
-  const handle = (context: RequestContext, request: Requests[Name]) => {
-    const { apiVersion, clientId, broker } = context
-    const action = faults.decide({ api: name, apiVersion, clientId, request }, broker.metadata)
-    return action === undefined ? row.handle(context, request) : disturbed(action, context, request)
-  }
-  if (!recorder.isOn) return { ...owning, handle }
-  return {
-    ...owning,
-    handle: (context, request) => {
-      const answered = recorder.begin({
-        connectionId: context.caller.connectionId,
-        clientId: context.clientId,
-        api: name,
-        apiVersion: context.apiVersion,
-        request,
-      })
-      return onResponse(handle(context, request), (response) => {
-        answered(recordedResponse(response))
-        return response
-      })
-    },
+
+  #recorded<Result>(
+    { caller, clientId, apiVersion }: RequestContext,
+    request: Requests[Name],
+    run: () => Result | Promise<Result>,
+  ): Result | Promise<Result> {
+    const { recorder } = this.#watchers
+    if (!recorder.isOn) return run()
+    const { connectionId } = caller
+    const answered = recorder.begin({
+      connectionId,
+      clientId,
+      api: this.#name,
+      apiVersion,
+      request,
+    })
+    return onResponse(run(), (response) => {
+      answered(recordedResponse(response))
+      return response
+    })
   }
 }
 
-function recordedResponse(response: HandlerResult<ApiName>): unknown {
+function recordedResponse(response: unknown): unknown {
   if (response === NO_RESPONSE) return 'none'
   return response === CLOSE_CONNECTION ? 'closed' : response
 }

@@ -87,7 +87,7 @@ async function settingsIn(
   }
 }
 
-function settingsOf(properties: ClientProperties): Promise<ClientSettings> {
+export function settingsOf(properties: ClientProperties): Promise<ClientSettings> {
   const defaults = { clientId: '', softwareVersion: version, timeoutMs: CLIENT_TIMEOUT_MS }
   const all = new Map([...properties, ['bootstrap.servers', BOOTSTRAP]])
   return clientSettings(all, readConfigFile, defaults)

@@ -10,6 +10,8 @@ import { type LocalNode, nodeClientOptions } from './node-client.ts'
 import { type Standalone, standaloneContext } from './standalone.ts'
 import { SERVICES, type Service, type ServiceUrls } from './table.ts'
 
+// For the library, whose bundle has no client.
+export { registerSchema } from './register-schema.ts'
 // For the image's stand-alone registry, which has no other bundle.
 export { registryOfVariables } from './registry-variables.ts'
 

@@ -102,6 +102,17 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       }
     },
 
+    async 'record-schemas.js'() {
+      const code = `
+        import { startBroker } from 'ottla'
+        const broker = await startBroker()
+        const valueSchema = { type: 'PROTOBUF', schema: 'syntax = "proto3"; message A { int32 n = 1; }' }
+        await broker.produce('a', [{ value: { n: 1 } }], { valueSchema })
+        console.log((await broker.records('a'))[0].json().n)
+        await broker.close()`
+      expect(await project.node([project.write('schemas.mjs', code)])).toBe('1')
+    },
+
     async 'ottla.js'() {
       const { admin, metrics } = await serve('--admin-port=0', '--set=ottla.metrics.port=0')
       expect(await (await fetch(metrics)).text()).toContain('process_resident_memory_bytes')

@@ -98,7 +98,9 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
        const servers: string = (await new OttlaContainer('ottla', { schemaRegistry: true }).start()).schemaRegistryUrl
        const text: string | null | undefined = records[0]?.text()
        const off: () => void = broker.on('topicCreated', ({ topic }) => topic.length)
-       test('typed', async ({ broker }) => {
+       test('typed', async ({ broker, cluster }) => {
+         await (await cluster.moveLeader('a', 0, await cluster.leaderOf('a'))).kill()
+         await expect(cluster).toReceiveRecord('a', { valueContaining: { n: 1 } })
          await broker.clock.advance('7d')
          await expect(broker).toReceiveRecord('a', { value: { n: 1 } }, { timeoutMs: 5 })
        })
@@ -116,6 +118,43 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
         /wrong\.mts\(2,[\s\S]*TopicSpec'[\s\S]*wrong\.mts\(3,[\s\S]*"nothing"/,
       ),
     })
+  })
+
+  it('has the names of APIs and errors as types, and still takes them from a string', async () => {
+    const start = `import { type ApiName, type ErrorName, type FaultRule, startCluster } from 'ottla'
+       const { faults } = await startCluster()
+       declare const name: string, names: string[], suffix: \`\${string}Fetch\`, isOn: boolean\n`
+    write(
+      'names.mts',
+      `${start}
+       faults.add({ api: 'Produce', action: { error: 'NOT_LEADER_OR_FOLLOWER' } })
+       faults.add({ api: ['Fetch', 'ShareFetch'], action: { delayMs: 1 } })
+       faults.add({ api: name, action: { error: name } })
+       faults.add({ api: names, action: { hang: true } })
+       faults.add({ api: ['Fetch', name], action: { drop: 'after' } })
+       faults.add({ api: suffix, action: isOn ? { error: 'NONE' } : { drop: 'before' } })
+       faults.add({ api: isOn ? 'Fetch' : ['Produce', 'Metadata'], action: { hang: true } })
+       faults.add({ api: undefined, action: { hang: true } })
+       const inferred = { api: 'Produce', action: { error: 'CORRUPT_MESSAGE' } }
+       const loose: FaultRule = { api: name, action: { error: name } }
+       const strict: FaultRule<ApiName, ErrorName> = { api: 'Fetch', action: { error: 'NONE' } }
+       for (const rule of [inferred, loose, strict]) faults.add(rule)
+       faults.add(inferred), faults.add(loose), faults.add(strict)
+       export const add: (rule: FaultRule) => unknown = faults.add`,
+    )
+    const misspelt = [
+      "faults.add({ api: 'Prodcue', action: { hang: true } })",
+      "faults.add({ api: ['Fetch', 'Prodcue'], action: { hang: true } })",
+      "faults.add({ api: name, action: { error: 'NOT_LEADER' } })",
+      "faults.add({ api: 'Fetch', tiems: 1, action: { hang: true } })",
+    ]
+    write('misspelt.mts', start + misspelt.join('\n'))
+    const output = await node(tsc, ...STRICT, 'names.mts', 'misspelt.mts').catch(
+      ({ stdout }) => stdout,
+    )
+    expect(output.match(/^\w+\.mts\(\d+/gm), output).toEqual(
+      misspelt.map((_, index) => `misspelt.mts(${index + 4}`),
+    )
   })
 
   it('has declarations for compilers that ignore `exports`', () => {
@@ -195,17 +234,19 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     // The default test timeout of Vitest and Jest is 5 s.
     expect(output).toContain('after 4000 ms: 0 of 1 records arrived in orders; its records:')
     expect(output).toContain('0@0  k: {"n":1,"at":2}')
+    expect(output).toMatch(/value\.n +2 +1\n/)
     const recordings = readdirSync(project.path('recordings'))
     expect(recordings).toEqual([expect.stringMatching(/^fails-here-.*\.jsonl$/)])
     const text = readFileSync(project.path('recordings', recordings[0]!), 'utf8')
     expect(text).toContain('"api":"Produce"')
   })
 
-  it('provides Jest with a setup and a teardown for the whole run', async () => {
+  it('provides Jest with a setup, which takes options, and a teardown for the whole run', async () => {
     const code = `
       const setup = require('ottla/jest'), teardown = require('ottla/jest-teardown')
       void (async () => {
-        await setup()
+        await setup({}, { globals: { ottla: { topics: ['orders'], schemaRegistry: true } } })
+        await fetch(process.env.SCHEMA_REGISTRY_URL + '/subjects')
         const [host, port] = process.env.KAFKA_BROKERS.split(':')
         const socket = require('node:net').connect(port, host)
         await new Promise((resolve) => socket.once('connect', resolve))

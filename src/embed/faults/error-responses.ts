@@ -11,6 +11,12 @@ type ErrorResponses = {
 }
 
 const NO_BYTES = Buffer.alloc(0)
+const NO_SHARES = {
+  throttleTimeMs: 0,
+  acquisitionLockTimeoutMs: 0,
+  responses: [],
+  nodeEndpoints: [],
+}
 
 /** For each API, a response in which everything has failed. */
 const errorResponses: ErrorResponses = {
@@ -100,6 +106,9 @@ const errorResponses: ErrorResponses = {
     brokers: [],
   }),
   ListGroups: (_request, errorCode) => ({ errorCode, groups: [] }),
+  // For the whole request, as when the session is lost: an incremental one names no partitions.
+  ShareFetch: (_request, errorCode) => ({ ...NO_SHARES, errorCode }),
+  ShareAcknowledge: (_request, errorCode) => ({ ...NO_SHARES, errorCode }),
 }
 
 /** Returns undefined if the API is not supported or the request has no response. */

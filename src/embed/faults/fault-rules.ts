@@ -1,4 +1,6 @@
 import { type ApiName, ErrorCode } from '#protocol'
+import { didYouMean } from '../../base/nearest.ts'
+import type { BrokerContext } from '../../broker/api/request-context.ts'
 import type { MetadataView } from '../../broker/metadata/image.ts'
 import type { ActiveFault, FaultAction, FaultRule, Faults, FiredFault } from '../contract.ts'
 import { canRespondWithErrors } from './error-responses.ts'
@@ -27,17 +29,19 @@ interface Rule {
 /** The active rules in order, and a log of the faults that fired. */
 export class FaultRules implements Faults {
   readonly #apis: ReadonlySet<string>
-  readonly #draws: SeededDraws
+  readonly #seed: number
+  #draws: SeededDraws
   #rules: Rule[] = []
   #added = 0
   #log: FiredFault[] = []
   /** Delayed requests. The argument tells whether the request should still be executed. */
-  readonly #held = new Set<(goesOn: boolean) => void>()
-  #isStopping = false
+  readonly #held = new Map<(goesOn: boolean) => void, BrokerContext>()
+  readonly #stopping = new WeakSet<BrokerContext>()
   #cleared: { readonly promise: Promise<void>; readonly resolve: () => void } = deferred()
 
   constructor(apis: readonly string[], seed: number) {
     this.#apis = new Set(apis)
+    this.#seed = seed
     this.#draws = new SeededDraws(seed)
   }
 
@@ -51,31 +55,25 @@ export class FaultRules implements Faults {
   }
 
   /**
-   * Delays a request until `begin`'s argument is called. Resolves to false if the broker stops
-   * first: it would wait for the request, and the client for the response.
+   * Delays a request until `begin`'s argument is called. Resolves to false if its node stops first:
+   * that would wait for the request, and the client for the response.
    */
-  async hold(begin: (release: () => void) => void): Promise<boolean> {
-    if (this.#isStopping) return false
+  async hold(node: BrokerContext, begin: (release: () => void) => void): Promise<boolean> {
+    if (this.#stopping.has(node)) return false
     return new Promise((resolve) => {
       const end = (goesOn: boolean) => {
         this.#held.delete(end)
         resolve(goesOn)
       }
-      this.#held.add(end)
+      this.#held.set(end, node)
       begin(() => end(true))
     })
   }
 
-  /**
-   * Releases all delayed requests, and delays no others until the broker has stopped. The rules
-   * stay in place.
-   */
-  async release(stopped: Promise<void>): Promise<void> {
-    this.#isStopping = true
-    for (const end of [...this.#held]) end(false)
-    await stopped.finally(() => {
-      this.#isStopping = false
-    })
+  /** Ends the delayed requests of a node that is about to stop. The rules stay in place. */
+  release(node: BrokerContext): void {
+    this.#stopping.add(node)
+    for (const [end, holder] of [...this.#held]) if (holder === node) end(false)
   }
 
   /**
@@ -86,7 +84,8 @@ export class FaultRules implements Faults {
     requireWellFormed(rule)
     const apis = typeof rule.api === 'string' ? [rule.api] : rule.api
     for (const api of apis ?? []) {
-      if (!this.#apis.has(api)) throw new RangeError(`there is no API ${api}`)
+      if (this.#apis.has(api)) continue
+      throw new RangeError(`there is no API ${api}${didYouMean(String(api), this.#apis)}`)
     }
     if ('error' in rule.action) {
       errorCodeOf(rule.action.error)
@@ -110,6 +109,13 @@ export class FaultRules implements Faults {
     this.#log = []
     this.#cleared.resolve()
     this.#cleared = deferred()
+  }
+
+  /** Like `clear`, and the numbers of rules and the draws begin again. */
+  reset(): void {
+    this.clear()
+    this.#added = 0
+    this.#draws = new SeededDraws(this.#seed)
   }
 
   /** Returns the fault for a request, or undefined if no rule applies. */
@@ -185,9 +191,9 @@ function isAction(action: unknown): boolean {
 /** Throws `RangeError` if Kafka has no error of this name. */
 export function errorCodeOf(name: string): ErrorCode {
   const known: Readonly<Record<string, ErrorCode>> = ErrorCode
-  const code = known[name]
-  if (code === undefined) throw new RangeError(`there is no error ${name}`)
-  return code
+  const code = Object.hasOwn(known, name) ? known[name] : undefined
+  if (code !== undefined) return code
+  throw new RangeError(`there is no error ${name}${didYouMean(String(name), Object.keys(known))}`)
 }
 
 function matchesCaller(

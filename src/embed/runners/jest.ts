@@ -1,16 +1,22 @@
-import { type EmbeddedBroker, startBroker } from 'ottla'
+import { type EmbeddedBroker, type StartBrokerOptions, startBroker } from 'ottla'
+import { exportAddresses } from './variables.ts'
+
+/** The part of Jest's configuration of a project that is used here. */
+export interface ProjectConfig {
+  readonly globals?: { readonly ottla?: StartBrokerOptions; readonly [name: string]: unknown }
+}
 
 /** Jest runs setup and teardown in the same process. */
 let broker: EmbeddedBroker | undefined
 
 /**
- * For `globalSetup: 'ottla/jest'`. Starts one broker for the whole run, and sets KAFKA_BROKERS and
- * BOOTSTRAP_SERVERS.
+ * For `globalSetup: 'ottla/jest'`. Starts one broker for the whole run, with the options in
+ * `globals: { ottla: { topics: ['orders'] } }`. Sets KAFKA_BROKERS, BOOTSTRAP_SERVERS and the
+ * variables of its services.
  */
-export async function setup(): Promise<void> {
-  broker = await startBroker()
-  process.env['KAFKA_BROKERS'] = broker.bootstrapServers
-  process.env['BOOTSTRAP_SERVERS'] = broker.bootstrapServers
+export async function setup(_globalConfig?: unknown, project?: ProjectConfig): Promise<void> {
+  broker = await startBroker(project?.globals?.ottla)
+  exportAddresses(broker)
 }
 
 /** For `globalTeardown: 'ottla/jest-teardown'`. */

@@ -1,25 +1,35 @@
-import type { EmbeddedBroker, StoredRecord, WaitOptions } from 'ottla'
+import type { EmbeddedKafka, StoredRecord, WaitOptions } from 'ottla'
+import { recordLine } from '../failure-text.ts'
+import { warnOfOtherFields } from '../other-fields.ts'
+import type { Equals } from './differences.ts'
+import { compared, nearestText } from './expected-record.ts'
 
 /** The expected fields of a record. Omitted fields match anything. */
 export interface ExpectedRecord {
-  readonly key?: string | null
+  /** As `value`. */
+  readonly key?: string | number | boolean | object | null
   /**
-   * Text, null, or the value parsed as JSON. `expect.objectContaining` and similar matchers work
-   * here.
+   * The whole value: text, bytes, null, or the value parsed as JSON or decoded by its schema.
+   * `expect.objectContaining` and similar matchers work here.
    */
   readonly value?: unknown
+  /**
+   * A part of the value: some of its fields, at any depth, as for `toMatchObject`; or a piece of
+   * its text, or a pattern for one.
+   */
+  readonly valueContaining?: unknown
   readonly headers?: Readonly<Record<string, string>>
   readonly partition?: number
 }
 
 /**
- * Matchers for an embedded broker: `await expect(broker).toReceiveRecord('orders', { value: { n: 1
- * } })`.
+ * Matchers for a broker or a cluster:
+ * `await expect(broker).toReceiveRecord('orders', { value: { n: 1 } })`.
  */
 export interface BrokerMatchers {
   /**
    * Passes if the topic contains such a record or receives one within `timeoutMs` (default: 4 s).
-   * The failure message shows the records in the topic.
+   * The failure message shows the last records, and how the nearest one differs.
    */
   toReceiveRecord(topic: string, expected?: ExpectedRecord, options?: WaitOptions): Promise<void>
   /**
@@ -55,12 +65,14 @@ interface Verdict {
  */
 const TIMEOUT_MS = 4_000
 const ALL = { limit: Number.POSITIVE_INFINITY }
+const AT_ONCE = { count: 0, timeoutMs: 0 }
+const FIELDS = ['key', 'value', 'valueContaining', 'headers', 'partition']
 
 /** Each matcher takes what `BrokerMatchers` declares, after the broker. */
 type Implementations = {
   [Name in keyof BrokerMatchers]: (
     this: MatcherContext,
-    broker: EmbeddedBroker,
+    broker: EmbeddedKafka,
     ...parameters: Parameters<BrokerMatchers[Name]>
   ) => Promise<Verdict>
 }
@@ -68,23 +80,34 @@ type Implementations = {
 const implementations: Implementations = {
   async toReceiveRecord(
     this: MatcherContext,
-    broker: EmbeddedBroker,
+    broker: EmbeddedKafka,
     topic: string,
     expected: ExpectedRecord = {},
     options: WaitOptions = {},
   ): Promise<Verdict> {
-    const where = (record: StoredRecord) => isLike(this, record, expected)
+    warnOfOtherFields('toReceiveRecord', expected, FIELDS)
+    const equals: Equals = (actual, wanted) => this.equals(actual, wanted)
+    const where = (record: StoredRecord) =>
+      compared(equals, record, expected).differences.length === 0
     if (this.isNot) {
       const found = (await broker.records(topic, ALL)).find(where)
       const place = found === undefined ? '' : `${found.partition}@${found.offset}`
-      return { pass: found !== undefined, message: () => `${topic} has such a record at ${place}` }
+      const line = found === undefined ? '' : recordLine(found)
+      const message = () => `${topic} has such a record at ${place}\n${line}`
+      return { pass: found !== undefined, message }
     }
-    return verdictOf(broker.waitForRecords(topic, { timeoutMs: TIMEOUT_MS, ...options, where }))
+    const waiting = broker.waitForRecords(topic, { timeoutMs: TIMEOUT_MS, ...options, where })
+    const verdict = await verdictOf(waiting)
+    if (verdict.pass) return verdict
+    // The failure says already why there is nothing to look at, if that is so.
+    const [look] = await Promise.allSettled([broker.waitForRecords(topic, AT_ONCE)])
+    const nearest = nearestText(equals, look.status === 'fulfilled' ? look.value : [], expected)
+    return { pass: false, message: () => `${verdict.message()}\n\n${nearest}` }
   },
 
   async toHaveCaughtUp(
     this: MatcherContext,
-    broker: EmbeddedBroker,
+    broker: EmbeddedKafka,
     groupId: string,
     options: WaitOptions & { readonly topic?: string } = {},
   ): Promise<Verdict> {
@@ -113,30 +136,5 @@ async function verdictOf(waiting: Promise<unknown>): Promise<Verdict> {
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error)
     return { pass: false, message: () => reason }
-  }
-}
-
-function isLike(
-  { equals }: MatcherContext,
-  record: StoredRecord,
-  { key, value, headers = {}, partition = record.partition }: ExpectedRecord,
-): boolean {
-  if (partition !== record.partition) return false
-  if (key !== undefined && (record.key?.toString() ?? null) !== key) return false
-  if (value !== undefined && !equals(valueLike(record, value), value)) return false
-  return Object.entries(headers).every(([name, text]) =>
-    record.headers.some((header) => header.key === name && header.value?.toString() === text),
-  )
-}
-
-/** Returns the value of a record in the form of the expected value. */
-function valueLike(record: StoredRecord, requested: unknown): unknown {
-  if (typeof requested === 'string' || requested === null) return record.text()
-  if (Buffer.isBuffer(requested)) return record.value
-  try {
-    return record.json()
-  } catch {
-    // Not JSON; the expected value may be `expect.stringContaining`.
-    return record.text()
   }
 }

@@ -1,5 +1,7 @@
-import { type StartBrokerOptions, startBroker } from 'ottla'
+import { type ServiceAddresses, type StartBrokerOptions, startBroker } from 'ottla'
 import type {} from 'vitest'
+import { SERVICES } from '../../launch/table.ts'
+import { exportAddresses } from './variables.ts'
 
 /** The part of Vitest's global setup context that is used here. */
 export interface SetupContext {
@@ -7,9 +9,11 @@ export interface SetupContext {
 }
 
 /** The result of `inject('ottla')` in a test. */
-export interface ProvidedBroker {
+export interface ProvidedBroker extends ServiceAddresses {
   readonly bootstrapServers: string
   readonly brokers: string[]
+  /** With `tls`: the certificate that clients must trust. */
+  readonly ca?: string
 }
 
 declare module 'vitest' {
@@ -20,8 +24,8 @@ declare module 'vitest' {
 
 /**
  * Creates a global setup that starts one broker for the whole run: `export default
- * brokerForAllTests({ topics: ['orders'] })`. Sets KAFKA_BROKERS and BOOTSTRAP_SERVERS, and
- * provides `ottla`.
+ * brokerForAllTests({ topics: ['orders'] })`. Sets KAFKA_BROKERS, BOOTSTRAP_SERVERS and the
+ * variables of its services, and provides `ottla`.
  */
 export function brokerForAllTests(
   options: StartBrokerOptions = {},
@@ -29,9 +33,14 @@ export function brokerForAllTests(
   return async (context) => {
     const broker = await startBroker(options)
     const { bootstrapServers, brokers } = broker
-    process.env['KAFKA_BROKERS'] = bootstrapServers
-    process.env['BOOTSTRAP_SERVERS'] = bootstrapServers
-    context.provide('ottla', { bootstrapServers, brokers: [...brokers] })
+    const optional = ['ca' as const, ...SERVICES.map(({ option }) => `${option}Url` as const)]
+    const present = optional.flatMap((name) => (broker[name] ? [[name, broker[name]]] : []))
+    exportAddresses(broker)
+    context.provide('ottla', {
+      bootstrapServers,
+      brokers: [...brokers],
+      ...Object.fromEntries(present),
+    })
     return () => broker.close()
   }
 }

@@ -1,4 +1,12 @@
-import { type EmbeddedBroker, type StartBrokerOptions, startBroker } from 'ottla'
+import {
+  type EmbeddedBroker,
+  type EmbeddedCluster,
+  type EmbeddedKafka,
+  type StartBrokerOptions,
+  type StartClusterOptions,
+  startBroker,
+  startCluster,
+} from 'ottla'
 import { test as base, expect, type TestAPI, type TestContext } from 'vitest'
 import { writeArtefact } from '../../env/node/artefact.ts'
 import { type BrokerMatchers, matchers } from './matchers.ts'
@@ -9,13 +17,19 @@ declare module 'vitest' {
 
 expect.extend(matchers)
 
-type Fixtures = { brokerOptions: StartBrokerOptions; broker: EmbeddedBroker }
+type Fixtures = {
+  brokerOptions: StartBrokerOptions
+  broker: EmbeddedBroker
+  clusterOptions: StartClusterOptions
+  cluster: EmbeddedCluster
+}
 
 /**
  * Vitest's `test` with a broker: `test('…', async ({ broker }) => …)`. Each test that uses it gets
  * its own, so tests can run concurrently. Options for `startBroker` are set with `test.extend({
- * brokerOptions: { topics: ['orders'] } })`. If OTTLA_RECORDINGS names a folder, failed tests save
- * the requests and responses of their clients there.
+ * brokerOptions: { topics: ['orders'] } })`. `cluster` and `clusterOptions` are the same for
+ * `startCluster`. If OTTLA_RECORDINGS names a folder, failed tests save the requests and responses
+ * of their clients there.
  */
 export const test: TestAPI<Fixtures> = base.extend<Fixtures>({
   brokerOptions: {},
@@ -25,13 +39,20 @@ export const test: TestAPI<Fixtures> = base.extend<Fixtures>({
     await use(broker)
     await broker.close()
   },
+  clusterOptions: {},
+  cluster: async ({ clusterOptions, task, onTestFailed }, use) => {
+    const cluster = await startCluster(clusterOptions)
+    onTestFailed(() => keepRecording(cluster, task))
+    await use(cluster)
+    await cluster.close()
+  },
 })
 
 /**
  * Saves the requests and answers of a failed test to a file in the folder OTTLA_RECORDINGS, if that
  * is set.
  */
-function keepRecording({ recorder }: EmbeddedBroker, { id, name }: TestContext['task']): void {
+function keepRecording({ recorder }: EmbeddedKafka, { id, name }: TestContext['task']): void {
   const folder = process.env['OTTLA_RECORDINGS']
   if (folder === undefined || folder === '') return
   const title = name.replace(/[^\p{L}\p{N}]+/gu, '-').slice(0, 80)

@@ -52,6 +52,20 @@ async function send(bootstrapServers: string, topic: string, value: string): Pro
 }
 
 describe('the admin API', () => {
+  it('stores records, with a schema too, and resets the clock', async () => {
+    const path = '/v1/test/topics/orders/records'
+    const valueSchema = { schema: { type: 'map', values: 'int' } }
+    const records = [{ key: 'k', value: { n: 1 } }]
+    const stored = await exchange('POST', path, { records, valueSchema })
+    expect(stored.body).toEqual([{ partition: 0, offset: 0 }])
+    expect((await exchange('GET', path)).body).toMatchObject([{ key: 'k', valueJson: { n: 1 } }])
+    expect((await exchange('POST', path, { records: [{ n: 1 }] })).status).toBe(400)
+    expect((await exchange('POST', path, { records: [{ partition: 1 }] })).status).toBe(404)
+    await broker.clock.advance('1d')
+    await exchange('POST', '/v1/test/reset', { clock: true })
+    expect(broker.clock.now() - Date.now()).toBeLessThan(60_000)
+  })
+
   it('returns records, waits for them, and reports what is missing', async () => {
     const waiting = exchange('POST', '/v1/test/topics/orders/records/wait', { timeoutMs: 30_000 })
     await send(broker.bootstrapServers, 'orders', '{"n":1}')

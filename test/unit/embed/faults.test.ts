@@ -9,6 +9,7 @@ import {
 import { connected } from '../../connected.ts'
 import { HOST } from '../../host.ts'
 import { RawClient, requestFrame, responseIn } from '../../raw-client.ts'
+import { clientOf as ownClientOf } from '../client/with-client.ts'
 
 const TIMEOUT_MS = 60_000
 
@@ -281,5 +282,18 @@ describe('the flight recorder', () => {
     const broker = await started({ recordedRequests: 0 })
     await producerOf(broker)
     expect(broker.recorder.requests).toEqual([])
+  })
+})
+
+describe('errors for share groups', () => {
+  it.each(['ShareFetch', 'ShareAcknowledge'] as const)('fail a whole %s', async (api) => {
+    const broker = await startBroker()
+    onTestFinished(() => broker.close())
+    broker.faults.add({ api, action: { error: 'SHARE_SESSION_LIMIT_REACHED' } })
+    const session = { groupId: 'a', memberId: 'b', shareSessionEpoch: 1, topics: [] }
+    const sizes = { maxWaitMs: 0, minBytes: 0, maxRecords: 1, batchSize: 1 }
+    const client = await ownClientOf(broker)
+    const response = await client.send(api, { ...session, ...sizes, forgottenTopicsData: [] })
+    expect(response.errorCode).toBe(ErrorCode.SHARE_SESSION_LIMIT_REACHED)
   })
 })

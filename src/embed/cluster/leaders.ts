@@ -1,0 +1,76 @@
+import { ErrorCode } from '#protocol'
+import { ElectionType } from '../../broker/controller/elect-leaders.ts'
+import type { PartitionImage } from '../../broker/metadata/image.ts'
+import type { ClusterView } from '../cluster-view.ts'
+import { refusal } from '../refusal.ts'
+import { NotYet } from '../until.ts'
+
+export interface TopicPartition {
+  readonly topic: string
+  readonly partition: number
+}
+
+/** Returns the id of the leader, once producers and consumers are served there. */
+export function servingLeader(view: ClusterView, { topic, partition }: TopicPartition) {
+  const leader = view.leader(view.topic(topic), partition)
+  if (leader instanceof NotYet) return leader
+  // Until then, it tells no consumer where the partition ends.
+  const isReady = leader.highWatermark >= leader.leaderEpochStartOffset || !leader.hasEnoughInSync
+  return isReady ? leader.leaderId : new NotYet(`${topic}-${partition} waits for its followers`)
+}
+
+/** Chooses the next leader among the running nodes: one that has the records, if there is one. */
+export function successorOf(view: ClusterView, { topic, partition }: TopicPartition): number {
+  const { leaderId, inSyncReplicas, replicas } = view.partition(view.topic(topic), partition)
+  const running = view.running.map(({ brokerId }) => brokerId)
+  const successor = [...inSyncReplicas, ...replicas, ...running].find(
+    (id) => id !== leaderId && running.includes(id),
+  )
+  if (successor !== undefined) return successor
+  throw new Error(`no other node runs that could lead ${topic}-${partition}`)
+}
+
+/**
+ * Takes the next step of a move. The node becomes the preferred replica, or the controller would
+ * hand the partition back when it balances the leaders.
+ */
+export async function moveTowards(
+  view: ClusterView,
+  place: TopicPartition,
+  nodeId: number,
+): Promise<true | NotYet> {
+  const { topic, partition: partitionIndex } = place
+  const current = view.partition(view.topic(topic), partitionIndex)
+  const isMoving = current.addingReplicas.length + current.removingReplicas.length > 0
+  if (current.replicas[0] !== nodeId) {
+    const move = { topic, partitionIndex, replicas: replicasLedBy(view, current, nodeId) }
+    const [outcome] = await view.change(({ controller }) =>
+      controller.alterReassignments([move], { allowReplicationFactorChange: true }),
+    )
+    if (outcome?.error !== undefined) throw refusal(outcome.error.code, outcome.error.message)
+  } else if (isMoving || !current.inSyncReplicas.includes(nodeId)) {
+    return new NotYet(`node ${nodeId} is not in sync with ${topic}-${partitionIndex}`)
+  } else if (current.leaderId !== nodeId) {
+    const topics = [{ topic, partitions: [partitionIndex] }]
+    const [election] = await view.change(({ controller }) =>
+      controller.electLeaders({ electionType: ElectionType.preferred, topics }),
+    )
+    const { code = ErrorCode.ELECTION_NOT_NEEDED, message = '' } = election?.error ?? {}
+    if (code !== ErrorCode.ELECTION_NOT_NEEDED) return new NotYet(message)
+  } else {
+    const leader = servingLeader(view, place)
+    if (leader instanceof NotYet) return leader
+    if (leader === nodeId) return true
+  }
+  return new NotYet(`node ${nodeId} does not lead ${topic}-${partitionIndex}`)
+}
+
+/** Keeps the number of replicas. A node without one replaces a stopped node, or else the last. */
+function replicasLedBy(view: ClusterView, partition: PartitionImage, nodeId: number): number[] {
+  const isRunning = (id: number) => view.running.some(({ brokerId }) => brokerId === id)
+  const settled = partition.replicas.filter((id) => !partition.addingReplicas.includes(id))
+  const replaced = settled.includes(nodeId)
+    ? nodeId
+    : (settled.find((id) => !isRunning(id)) ?? settled.at(-1))
+  return [nodeId, ...settled.filter((id) => id !== replaced)]
+}

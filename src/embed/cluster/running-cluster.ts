@@ -1,0 +1,91 @@
+import type { Broker } from '../../broker/broker.ts'
+import type { ClusterImage } from '../../broker/metadata/image.ts'
+import { ClusterView } from '../cluster-view.ts'
+import type { EmbeddedCluster, EmbeddedNode, WaitOptions } from '../contract.ts'
+import type { Instruments } from '../instruments.ts'
+import { RunningKafka } from '../running-kafka.ts'
+import { addressesOf } from '../service-options.ts'
+import { moveTowards, servingLeader, successorOf } from './leaders.ts'
+import type { RunningNode } from './running-node.ts'
+
+/** The implementation of `EmbeddedCluster`. */
+export class RunningCluster extends RunningKafka implements EmbeddedCluster {
+  readonly clusterId: string
+  readonly brokers: string[]
+  readonly bootstrapServers: string
+  readonly nodes: readonly RunningNode[]
+  /** The newest metadata whose topics were announced. */
+  #announced: ClusterImage | undefined
+
+  constructor(clusterId: string, nodes: readonly RunningNode[], instruments: Instruments) {
+    super(new ClusterView('cluster', nodes, instruments.machineClock), instruments)
+    this.clusterId = clusterId
+    this.nodes = nodes
+    this.brokers = nodes.map(({ bootstrapServers }) => bootstrapServers)
+    this.bootstrapServers = this.brokers.join(',')
+    for (const node of nodes) node.onStarted((broker) => this.#listenTo(broker))
+  }
+
+  async start(): Promise<void> {
+    const starts = await Promise.allSettled(this.nodes.map((node) => node.start()))
+    for (const start of starts) if (start.status === 'rejected') throw start.reason
+    Object.assign(this, addressesOf(this.nodes[0]?.services?.urls ?? {}))
+  }
+
+  async leaderOf(topic: string, partition = 0, options: WaitOptions = {}): Promise<EmbeddedNode> {
+    const { view } = this
+    const leader = () => servingLeader(view, { topic, partition })
+    return this.#node(await view.until(options.timeoutMs, leader))
+  }
+
+  async moveLeader(
+    topic: string,
+    partition = 0,
+    to?: EmbeddedNode | number,
+    options: WaitOptions = {},
+  ): Promise<EmbeddedNode> {
+    const { view } = this
+    const place = { topic, partition }
+    if (to === undefined) await this.leaderOf(topic, partition, options)
+    const node = this.#node(typeof to === 'object' ? to.id : (to ?? successorOf(view, place)))
+    if (node.state !== 'running') throw new Error(`node ${node.id} is ${node.state}`)
+    await view.until(options.timeoutMs, () => moveTowards(view, place, node.id))
+    return node
+  }
+
+  protected override async emptied(): Promise<void> {
+    for (const { services } of this.nodes) services?.restored()
+  }
+
+  protected override async stopNodes(): Promise<void> {
+    await Promise.all(this.nodes.map((node) => node.stop()))
+  }
+
+  #node(id: number): RunningNode {
+    const node = this.nodes.find((each) => each.id === id)
+    if (node !== undefined) return node
+    throw new RangeError(`there is no node ${id}; the ids are 0 to ${this.nodes.length - 1}`)
+  }
+
+  #listenTo({ context: { metadata }, failed }: Broker): void {
+    this.#announce(metadata.current)
+    metadata.subscribe((image, { created, deleted }) => {
+      if (created.length + deleted.length > 0) this.#announce(image)
+    })
+    failed.then((error) => this.events.emit('failed', { error }))
+  }
+
+  /** Each node applies each change, and the first one tells. */
+  #announce(image: ClusterImage): void {
+    const before = this.#announced ?? image
+    if (image.offset < before.offset) return
+    this.#announced = image
+    for (const { topicId, name, partitions } of image.topicsById.values()) {
+      if (before.topicsById.has(topicId)) continue
+      this.events.emit('topicCreated', { topic: name, partitions: partitions.length })
+    }
+    for (const { topicId, name } of before.topicsById.values()) {
+      if (!image.topicsById.has(topicId)) this.events.emit('topicDeleted', { topic: name })
+    }
+  }
+}

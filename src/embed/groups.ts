@@ -1,0 +1,159 @@
+import { ErrorCode, errorName } from '#protocol'
+import type { GroupCoordinator } from '../broker/group/group-coordinator.ts'
+import { unlessRefused } from '../broker/group/unless-refused.ts'
+import { OFFSETS_TOPIC } from '../config/internal-topics.ts'
+import type { ClusterView } from './cluster-view.ts'
+import type { GroupSnapshot, GroupSpec, GroupState } from './contract.ts'
+import { groupText } from './failure-text.ts'
+import { RecordReader } from './records/record-reader.ts'
+import { NotYet } from './until.ts'
+
+const CONSUMER_GROUP_STATES = {
+  Empty: 'Empty',
+  Assigning: 'PreparingRebalance',
+  Reconciling: 'CompletingRebalance',
+  Stable: 'Stable',
+} as const
+
+export const GROUP_STATES: readonly GroupState[] = [
+  'Empty',
+  'PreparingRebalance',
+  'CompletingRebalance',
+  'Stable',
+  'Dead',
+]
+
+/** Creates a group by committing its offsets. The topics must exist. */
+export async function createGroup(view: ClusterView, spec: GroupSpec): Promise<void> {
+  const { groupId } = spec
+  const offsets = spec.offsets.map(({ topic: name, partition, offset }) => {
+    const topic = view.topic(name)
+    view.partition(topic, partition)
+    return { topic: name, topicId: topic.topicId, partition, offset, leaderEpoch: -1, metadata: '' }
+  })
+  await unlessRefused(view.newest.groups.coordinatorOf(groupId))
+  const groups = await view.until(undefined, async () => {
+    return (await coordinatorOf(view, groupId)) ?? noCoordinator(groupId)
+  })
+  const codes = await groups.commitOffsets({
+    groupId,
+    memberId: '',
+    groupInstanceId: null,
+    clientHost: '',
+    generation: -1,
+    knowsGroupIdNotFound: true,
+    retentionTimeMs: -1,
+    offsets,
+  })
+  const code = codes.find((each) => each !== ErrorCode.NONE)
+  if (code !== undefined) {
+    throw new Error(`offsets of group ${groupId} cannot be committed: ${errorName(code)}`)
+  }
+}
+
+export async function groupIn(
+  view: ClusterView,
+  groupId: string,
+  state: GroupState,
+): Promise<GroupSnapshot | NotYet> {
+  const groups = await coordinatorOf(view, groupId)
+  if (groups instanceof NotYet) return groups
+  const group = groups && (await describe(groups, groupId))
+  if (group?.state === state) return group
+  if (group === undefined && state === 'Dead' && !(groups && (await isListed(groups, groupId)))) {
+    return { groupId, state, protocolType: '', members: [] }
+  }
+  return new NotYet(`group ${groupId} is not ${state}; ${groupText(group)}`)
+}
+
+/** Finds out whether the group has committed the end of its topics, or of one. */
+export async function caughtUp(
+  view: ClusterView,
+  groupId: string,
+  only: string | undefined,
+): Promise<true | NotYet> {
+  const behind = (lag: string) => new NotYet(`group ${groupId} has not caught up: ${lag}`)
+  const groups = await coordinatorOf(view, groupId)
+  if (groups instanceof NotYet) return groups
+  const committed = groups ? await unlessRefused(groups.allCommittedOffsets(groupId)) : []
+  if (committed === undefined) return noCoordinator(groupId)
+  if (only === undefined && committed.length === 0) return behind('it has no committed offsets')
+  if (only !== undefined && !view.image.topicsByName.has(only)) {
+    return behind(`there is no topic ${only}`)
+  }
+  const lag: string[] = []
+  for (const name of only === undefined ? committed.map(({ topic }) => topic) : [only]) {
+    const partitions = committed.find(({ topic }) => topic === name)?.partitions ?? []
+    const offsets = new Map(partitions.map((each) => [each.partition, each.committed.offset]))
+    for await (const text of lagIn(view, name, offsets)) lag.push(text)
+  }
+  return lag.length === 0 || behind(lag.join(', '))
+}
+
+/** Describes the partitions of a topic that have records behind these offsets. */
+async function* lagIn(view: ClusterView, name: string, offsets: ReadonlyMap<number, number>) {
+  const topic = view.image.topicsByName.get(name)
+  if (topic === undefined) return
+  for (const index of topic.partitions.keys()) {
+    const source = view.source(topic, index)
+    const offset = offsets.get(index) ?? 0
+    if (source === undefined || source instanceof NotYet) yield `${name}-${index} has no leader`
+    else if (await new RecordReader(view).hasRecordFrom(source, offset)) {
+      const end = source.replica.log.lastStableOffset(source.endOffset)
+      yield `${name}-${index} at ${offset} of ${end}`
+    }
+  }
+}
+
+/** Resolves to undefined if there are no groups at all. */
+async function coordinatorOf(
+  view: ClusterView,
+  groupId: string,
+): Promise<GroupCoordinator | NotYet | undefined> {
+  if (!view.isStopped && !view.image.topicsByName.has(OFFSETS_TOPIC)) return undefined
+  for (const { groups } of view.running) {
+    if ((await unlessRefused(groups.exists(groupId))) !== undefined) return groups
+  }
+  return noCoordinator(groupId)
+}
+
+function noCoordinator(groupId: string): NotYet {
+  return new NotYet(`no running node coordinates group ${groupId}`)
+}
+
+/** A group of the consumer protocol (KIP-848) gets the state names of the classic one. */
+async function describe(
+  groups: GroupCoordinator,
+  groupId: string,
+): Promise<GroupSnapshot | undefined> {
+  const classic = await unlessRefused(groups.describe(groupId))
+  if (classic !== undefined) {
+    return {
+      groupId,
+      state: GROUP_STATES.find((state) => state === classic.state) ?? 'Dead',
+      protocolType: classic.protocolType,
+      members: classic.members.map(({ memberId, groupInstanceId, clientId }) => ({
+        memberId,
+        groupInstanceId,
+        clientId,
+      })),
+    }
+  }
+  const group = await unlessRefused(groups.describeConsumer(groupId))
+  if (group === undefined) return undefined
+  return {
+    groupId,
+    state: CONSUMER_GROUP_STATES[group.state],
+    protocolType: 'consumer',
+    members: group.members.map(({ memberId, instanceId, clientId }) => ({
+      memberId,
+      groupInstanceId: instanceId,
+      clientId,
+    })),
+  }
+}
+
+async function isListed(groups: GroupCoordinator, groupId: string): Promise<boolean> {
+  const listed = await unlessRefused(groups.list())
+  return listed === undefined || listed.some((group) => group.groupId === groupId)
+}

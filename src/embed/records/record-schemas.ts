@@ -1,0 +1,92 @@
+// The entry of a bundle, which is loaded with the first record that has a schema. A test may spend
+// its own process on its own schemas, so unlike a service this needs no worker.
+import { errorText } from '../../base/error-text.ts'
+import { getOrMake } from '../../base/get-or-make.ts'
+import { didYouMean } from '../../base/nearest.ts'
+import type { ParsedSchema } from '../../services/registry/formats/format.ts'
+import { parseSchema, SchemaParser } from '../../services/registry/parse-schema.ts'
+import type { Schema, StoredSchema } from '../../services/registry/schema.ts'
+import { sourceOf } from '../../services/registry/schema-source.ts'
+import { StoredSchemas } from '../../services/registry/stored-schemas.ts'
+import { qualified } from '../../services/registry/subjects.ts'
+import { DATA_START, withSchemaId } from '../../services/registry/wire-format.ts'
+import type { RecordFields } from './record-reader.ts'
+
+/** The schemas in the topic of a registry, at one moment. */
+export class RecordSchemas {
+  readonly #stored = new StoredSchemas()
+  readonly #parsed = new Map<StoredSchema, ParsedSchema>()
+
+  constructor(records: readonly RecordFields[]) {
+    for (const { key, value } of records) {
+      this.#stored.apply({ key: key?.toString() ?? '', value: value?.toString() ?? null })
+    }
+  }
+
+  /** Returns undefined if no schema has the id. The subject tells its context. */
+  toJson(id: number, bytes: Buffer, subject: string): string | { problem: string } | undefined {
+    const schema = this.#stored.firstWithId(id, this.#stored.contextWithId(id, subject))
+    try {
+      return schema && this.#parse(schema).toJson(bytes.subarray(DATA_START))
+    } catch (error) {
+      return { problem: errorText(error) }
+    }
+  }
+
+  /** Returns a version of a subject, by default the latest. Throws if there is none. */
+  version(subject: string, version: number | undefined): StoredSchema {
+    const versions = this.#versionsOf(subject)
+    const found = versions.findLast((each) => each.version === (version ?? each.version))
+    if (found !== undefined) return found
+    if (versions.length > 0) throw new Error(`the subject ${subject} has no version ${version}`)
+    const subjects = this.#stored.subjects.filter((each) => this.#versionsOf(each).length > 0)
+    const hint = didYouMean(subject, subjects, '; to register one, pass { schema }')
+    throw new Error(`no schema is registered for the subject ${subject}${hint}`)
+  }
+
+  /** Returns the version of a subject that has this schema, if any. Throws if it is invalid. */
+  equalTo(subject: string, schema: Schema): StoredSchema | undefined {
+    const { text } = new SchemaParser().parse(sourceOf(this.#stored, subject, schema), true)
+    const references = JSON.stringify(schema.references)
+    return this.#versionsOf(subject).findLast(
+      (each) => each.schema === text && JSON.stringify(each.references) === references,
+    )
+  }
+
+  /** Returns a function that throws for a value that does not fit the schema. */
+  encoder(schema: StoredSchema, messageName: string | undefined): (value: unknown) => Buffer {
+    if (messageName !== undefined && schema.schemaType !== 'PROTOBUF') {
+      throw new Error(`${schema.subject} is not Protobuf, so it has no message ${messageName}`)
+    }
+    const parsed = this.#parse(schema)
+    const encoding = schema.schemaType === 'AVRO' ? 'latin1' : 'base64'
+    return (value) => {
+      const data = parsed.fromJson?.(jsonText(value, encoding), messageName)
+      if (data === undefined) throw new Error('schemas of this type cannot encode')
+      return withSchemaId(schema.id, data)
+    }
+  }
+
+  #versionsOf(subject: string): readonly StoredSchema[] {
+    return this.#stored.versionsOf(this.#stored.aliased(qualified(subject)), false)
+  }
+
+  #parse(schema: StoredSchema): ParsedSchema {
+    return getOrMake(this.#parsed, schema, () => parseSchema(this.#stored, schema))
+  }
+}
+
+/** Also writes what JSON lacks, in the forms that the encoders read. */
+function jsonText(value: unknown, ofBytes: BufferEncoding): string {
+  return JSON.stringify(value, function (this: object, name, converted: unknown) {
+    // A Buffer has been through its `toJSON` by now.
+    const given: unknown = Reflect.get(this, name)
+    if (ArrayBuffer.isView(given)) {
+      return Buffer.from(given.buffer, given.byteOffset, given.byteLength).toString(ofBytes)
+    }
+    if (given instanceof Map) return Object.fromEntries(given)
+    if (typeof given === 'number' && !Number.isFinite(given)) return String(given)
+    if (typeof given !== 'bigint') return converted
+    return Number.isSafeInteger(Number(given)) ? Number(given) : String(given)
+  })
+}

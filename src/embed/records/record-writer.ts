@@ -1,0 +1,134 @@
+import { ErrorCode, errorName } from '#protocol'
+import { groupBy } from '../../base/group-by.ts'
+import type { TopicImage } from '../../broker/metadata/image.ts'
+import { AppendRequest } from '../../broker/replica/append-request.ts'
+import { ACKS_NONE, type Partition } from '../../broker/replica/partition.ts'
+import { murmur2 } from '../../client/partitioner.ts'
+import { within } from '../../env/pause.ts'
+import { HEADER_BYTES } from '../../records/batch.ts'
+import { buildBatch, recordBytes } from '../../records/build.ts'
+import type { ClusterView } from '../cluster-view.ts'
+import type { RecordPosition } from '../contract.ts'
+import { refusal } from '../refusal.ts'
+import { NotYet } from '../until.ts'
+import type { EncodedRecord } from './new-records.ts'
+
+/** As clients make them, so that consumers with small fetches meet nothing unusual. */
+const BATCH_BYTES = 256 * 1024
+/** After this time, the leader is looked for again. */
+const COMMIT_WAIT_MS = 100
+
+interface Placed {
+  readonly record: EncodedRecord
+  readonly position: { readonly partition: number; offset: number }
+}
+
+/** Where a batch was appended. Offset and epoch identify it in the log of any replica. */
+interface Appended {
+  readonly baseOffset: number
+  readonly endOffset: number
+  readonly leaderEpoch: number
+}
+
+/** Appends records at their leaders, without a request that a fault could hit. */
+export class RecordWriter {
+  readonly #view: ClusterView
+
+  constructor(view: ClusterView) {
+    this.#view = view
+  }
+
+  /** Resolves when the records are committed. Those of a partition keep their order. */
+  async write(
+    topic: TopicImage,
+    records: readonly EncodedRecord[],
+    nowMs: number,
+  ): Promise<RecordPosition[]> {
+    const maxBytes = this.#view.newest.config.topicConfig(topic.configs)['max.message.bytes']
+    const placed = this.#placed(topic, records, maxBytes)
+    const writes = [...groupBy(placed, ({ position }) => position.partition)].map(
+      async ([index, all]) => {
+        for (const batch of batchesOf(all, Math.min(maxBytes, BATCH_BYTES), nowMs)) {
+          const records = batch.map(({ record }) => record)
+          let offset = await this.#store(topic, index, { records, timestampMs: nowMs })
+          for (const { position } of batch) position.offset = offset++
+        }
+      },
+    )
+    for (const write of await Promise.allSettled(writes)) {
+      if (write.status === 'rejected') throw write.reason
+    }
+    return placed.map(({ position }) => position)
+  }
+
+  /** Checks all records before any is stored. */
+  #placed(topic: TopicImage, records: readonly EncodedRecord[], maxBytes: number): Placed[] {
+    let turn = 0
+    return records.map((record, index) => {
+      const sizeBytes = HEADER_BYTES + recordBytes(record, 0, 0)
+      if (sizeBytes > maxBytes) {
+        const limit = `max.message.bytes of ${topic.name} is ${maxBytes}`
+        const reason = `records[${index}] takes ${sizeBytes} bytes, but ${limit}`
+        throw refusal(ErrorCode.MESSAGE_TOO_LARGE, reason)
+      }
+      const hash = () => (record.key === null ? turn++ : murmur2(record.key) & 0x7fffffff)
+      const partition = record.partition ?? hash() % topic.partitions.length
+      this.#view.partition(topic, partition)
+      return { record, position: { partition, offset: -1 } }
+    })
+  }
+
+  /** Stores a batch exactly once, also if its leader changes. Resolves to its first offset. */
+  #store(topic: TopicImage, index: number, batch: Parameters<typeof buildBatch>[0]) {
+    const view = this.#view
+    let appended: Appended | undefined
+    return view.until<number>(undefined, async () => {
+      const current = view.topic(topic.name)
+      if (current.topicId !== topic.topicId) throw new Error(`topic ${topic.name} was deleted`)
+      const leader = view.leader(current, index)
+      if (leader instanceof NotYet) return leader
+      const lacking = `${topic.name}-${index} has too few replicas in sync`
+      if (appended === undefined || !contains(leader, appended)) {
+        if (!leader.hasEnoughInSync) return new NotYet(`${lacking} for min.insync.replicas`)
+        appended = this.#append(leader, buildBatch(batch))
+      }
+      const { baseOffset, endOffset } = appended
+      const committed = Promise.allSettled([leader.whenCommitted(endOffset)])
+      await within(view.clock, COMMIT_WAIT_MS, committed, () => undefined)
+      const isCommitted = leader.highWatermark >= endOffset && contains(leader, appended)
+      return isCommitted ? baseOffset : new NotYet(`${lacking}; the records may still appear`)
+    })
+  }
+
+  #append(leader: Partition, batch: Buffer): Appended {
+    const request = new AppendRequest(ACKS_NONE, 0, this.#view.clock)
+    const { errorCode, errorMessage, recordErrors, baseOffset } = request.append(leader, batch)
+    if (errorCode === ErrorCode.NONE) {
+      return { baseOffset, endOffset: leader.log.logEndOffset, leaderEpoch: leader.leaderEpoch }
+    }
+    const reason = recordErrors[0]?.batchIndexErrorMessage ?? errorMessage ?? errorName(errorCode)
+    throw refusal(errorCode, `${leader.topic}-${leader.index} refuses the records: ${reason}`)
+  }
+}
+
+function contains(leader: Partition, { endOffset, leaderEpoch }: Appended): boolean {
+  const { log } = leader
+  if (leader.leaderEpoch === leaderEpoch || endOffset <= log.logStartOffset) return true
+  return log.logEndOffset >= endOffset && log.epochAt(endOffset - 1) === leaderEpoch
+}
+
+function* batchesOf(all: readonly Placed[], maxBytes: number, nowMs: number): Generator<Placed[]> {
+  const timeOf = ({ record }: Placed) => record.timestampMs ?? nowMs
+  let batch: Placed[] = []
+  let sizeBytes = HEADER_BYTES
+  for (const next of all) {
+    sizeBytes += recordBytes(next.record, timeOf(next) - timeOf(batch[0] ?? next), batch.length)
+    if (sizeBytes > maxBytes && batch.length > 0) {
+      yield batch
+      batch = []
+      sizeBytes = HEADER_BYTES + recordBytes(next.record, 0, 0)
+    }
+    batch.push(next)
+  }
+  yield batch
+}

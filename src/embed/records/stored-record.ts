@@ -1,0 +1,51 @@
+import { schemaIdOf } from '../../services/registry/wire-format.ts'
+import type { StoredRecord } from '../contract.ts'
+import type { RecordFields } from './record-reader.ts'
+import type { RecordSchemas } from './record-schemas.ts'
+
+export class DecodedRecord implements StoredRecord {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+  readonly timestamp: number
+  readonly key: Buffer | null
+  readonly value: Buffer | null
+  readonly headers: StoredRecord['headers']
+  readonly #schemas: RecordSchemas | undefined
+
+  /** `schemas` is undefined if none is registered. */
+  constructor(fields: RecordFields, schemas: RecordSchemas | undefined) {
+    this.topic = fields.topic
+    this.partition = fields.partition
+    this.offset = fields.offset
+    this.timestamp = fields.timestamp
+    this.key = fields.key
+    this.value = fields.value
+    this.headers = fields.headers
+    this.#schemas = schemas
+  }
+
+  text(): string | null {
+    return this.value === null ? null : this.value.toString('utf8')
+  }
+
+  json(): unknown {
+    return JSON.parse(this.#jsonText('value'))
+  }
+
+  keyJson(): unknown {
+    return JSON.parse(this.#jsonText('key'))
+  }
+
+  #jsonText(part: 'key' | 'value'): string {
+    const bytes = this[part]
+    if (bytes === null) return 'null'
+    const id = schemaIdOf(bytes)
+    if (id === undefined) return bytes.toString('utf8')
+    const decoded = this.#schemas?.toJson(id, bytes, `${this.topic}-${part}`)
+    if (typeof decoded === 'string') return decoded
+    const place = `the ${part} of ${this.topic}-${this.partition} at offset ${this.offset}`
+    const reason = decoded ? `does not fit it: ${decoded.problem}` : 'no schema has this id'
+    throw new SyntaxError(`${place} is not JSON; it names schema ${id}, but ${reason}`)
+  }
+}

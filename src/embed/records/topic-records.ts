@@ -1,0 +1,112 @@
+import { ErrorCode } from '#protocol'
+import { isInternalTopic } from '../../config/internal-topics.ts'
+import type { ControllableClock } from '../../env/controllable/clock.ts'
+import { schemaIdOf } from '../../services/registry/wire-format.ts'
+import type { ClusterView } from '../cluster-view.ts'
+import type {
+  NewRecord,
+  ProduceOptions,
+  ReadOptions,
+  RecordPosition,
+  StoredRecord,
+  WaitForRecordsOptions,
+} from '../contract.ts'
+import { expiryText } from '../early-expiry.ts'
+import { tailText } from '../failure-text.ts'
+import { refusal } from '../refusal.ts'
+import { createTopics } from '../topics.ts'
+import { NotYet } from '../until.ts'
+import { encodedRecords, schemasIn } from './new-records.ts'
+import { type ReadRecords, RecordReader } from './record-reader.ts'
+import { RecordWriter } from './record-writer.ts'
+import { DecodedRecord } from './stored-record.ts'
+import { TopicSchemas } from './topic-schemas.ts'
+
+/** What a test does with records: it stores them, looks at them, and waits for them. */
+export class TopicRecords {
+  readonly #view: ClusterView
+  readonly #clock: ControllableClock
+  readonly #reader: RecordReader
+  readonly #schemas: TopicSchemas
+
+  constructor(view: ClusterView, clock: ControllableClock) {
+    this.#view = view
+    this.#clock = clock
+    this.#reader = new RecordReader(view)
+    this.#schemas = new TopicSchemas(view, this.#reader)
+  }
+
+  async produce(
+    topic: string,
+    records: readonly (NewRecord | string | Uint8Array)[],
+    options: ProduceOptions,
+  ): Promise<RecordPosition[]> {
+    const view = this.#view
+    view.requireOpen()
+    if (typeof topic !== 'string' || !Array.isArray(records)) {
+      throw new TypeError('produce takes the name of a topic and a list of records')
+    }
+    if (isInternalTopic(topic)) {
+      throw refusal(ErrorCode.INVALID_TOPIC_EXCEPTION, `only the broker writes to ${topic}`)
+    }
+    const [ofKey, ofValue] = schemasIn(options)
+    const encoded = encodedRecords(
+      records,
+      ofKey && (await this.#schemas.encoder(ofKey, `${topic}-key`)),
+      ofValue && (await this.#schemas.encoder(ofValue, `${topic}-value`)),
+    )
+    const mayCreate = view.newest.config.get('auto.create.topics.enable')
+    if (mayCreate && !view.image.topicsByName.has(topic)) await createTopics(view, [topic])
+    return new RecordWriter(view).write(view.topic(topic), encoded, this.#clock.now())
+  }
+
+  async records(topic: string, options: ReadOptions): Promise<StoredRecord[]> {
+    const view = this.#view
+    const { records, unavailable } = await view.until(undefined, () => this.#read(topic, options))
+    if (unavailable.length === 0) return records
+    throw refusal(ErrorCode.NOT_LEADER_OR_FOLLOWER, unavailableText(topic, unavailable))
+  }
+
+  waitFor(topic: string, options: WaitForRecordsOptions): Promise<StoredRecord[]> {
+    const { count = 1, where = () => true, timeoutMs } = options
+    const reading = { limit: Number.POSITIVE_INFINITY, ...options }
+    const view = this.#view
+    const lacking = (found: number, state: () => string) =>
+      new NotYet(() => `${found} of ${count} records arrived in ${topic}; ${state()}`)
+    return view.until<StoredRecord[]>(timeoutMs, async () => {
+      if (view.isStopped) return lacking(0, () => 'all nodes are stopped')
+      if (!view.image.topicsByName.has(topic)) {
+        return count > 0 ? lacking(0, () => 'there is no such topic') : []
+      }
+      const read = await this.#read(topic, reading)
+      if (read instanceof NotYet) return lacking(0, read.complaint)
+      const found = read.records.filter(where)
+      return found.length >= count ? found : lacking(found.length, () => this.#state(topic, read))
+    })
+  }
+
+  #state(topic: string, { records, unavailable }: ReadRecords<StoredRecord>): string {
+    const missing = unavailable.length === 0 ? [] : [unavailableText(topic, unavailable)]
+    const expiry = expiryText(this.#view, topic, this.#clock.leadMs) ?? []
+    return [tailText(records), missing, expiry].flat().join('\n')
+  }
+
+  async #read(topic: string, options: ReadOptions): Promise<ReadRecords<StoredRecord> | NotYet> {
+    const read = await this.#reader.read(topic, options)
+    if (read instanceof NotYet) return read
+    const { records, unavailable } = read
+    const needsSchemas = records.some(({ key, value }) => hasSchema(key) || hasSchema(value))
+    const schemas = needsSchemas ? await this.#schemas.current() : undefined
+    if (schemas instanceof NotYet) return schemas
+    return { records: records.map((fields) => new DecodedRecord(fields, schemas)), unavailable }
+  }
+}
+
+function hasSchema(bytes: Buffer | null): boolean {
+  return bytes !== null && schemaIdOf(bytes) !== undefined
+}
+
+function unavailableText(topic: string, [first, ...others]: readonly number[]): string {
+  const more = others.length === 0 ? '' : ` and ${others.length} more partitions`
+  return `no running node has a replica of ${topic}-${first}${more}`
+}

@@ -1,0 +1,95 @@
+import { errorText } from '../../base/error-text.ts'
+import { NetworkError } from '../../env/env.ts'
+import { NodeNetwork } from '../../env/node/network.ts'
+import { NodeRandom } from '../../env/node/random.ts'
+import type { Schema, StoredSchema } from '../../services/registry/schema.ts'
+import type { ClusterView } from '../cluster-view.ts'
+import type { RecordSchema } from '../contract.ts'
+import { NotYet } from '../until.ts'
+import { OWN_CLIENT_ID } from '../watched-apis.ts'
+import type { RecordReader } from './record-reader.ts'
+import type { RecordSchemas } from './record-schemas.ts'
+
+const ALL = { isolationLevel: 'read_committed', limit: Number.POSITIVE_INFINITY } as const
+
+/** Reads and registers schemas in the topic of the registry, which need not run. */
+export class TopicSchemas {
+  readonly #view: ClusterView
+  readonly #reader: RecordReader
+  /** By the log that they were read from. */
+  readonly #read = new WeakMap<object, { endOffset: number; schemas: RecordSchemas }>()
+
+  constructor(view: ClusterView, reader: RecordReader) {
+    this.#view = view
+    this.#reader = reader
+  }
+
+  /** Resolves to undefined if there are none. */
+  async current(): Promise<RecordSchemas | NotYet | undefined> {
+    const { image, newest } = this.#view
+    const topic = image.topicsByName.get(newest.config.get('ottla.schema.registry.topic'))
+    const source = topic && this.#view.source(topic, 0)
+    if (source instanceof NotYet) return source
+    if (topic === undefined || source === undefined) return undefined
+    const { log } = source.replica
+    const endOffset = log.lastStableOffset(source.endOffset)
+    const known = this.#read.get(log)
+    if (known?.endOffset === endOffset) return known.schemas
+    const read = await this.#reader.read(topic.name, ALL)
+    if (read instanceof NotYet) return read
+    const schemas = await schemasIn(read.records)
+    this.#read.set(log, { endOffset, schemas })
+    return schemas
+  }
+
+  /** Registers the schema if it is given as a text, and new to its subject. */
+  async encoder(choice: RecordSchema, usualSubject: string): Promise<(value: unknown) => Buffer> {
+    const { subject = usualSubject, schema, version, messageName } = choice
+    const known = await this.#loaded()
+    if (schema === undefined) return known.encoder(known.version(subject, version), messageName)
+    const wanted = schemaOf(schema, choice)
+    try {
+      const equal = known.equalTo(subject, wanted)
+      if (equal !== undefined) return known.encoder(equal, messageName)
+      const registered = await this.#register(subject, wanted)
+      return (await this.#loaded()).encoder(registered, messageName)
+    } catch (cause) {
+      const what = `the ${wanted.schemaType} schema for ${subject}`
+      throw new Error(`${what} cannot be used: ${errorText(cause)}`, { cause })
+    }
+  }
+
+  async #loaded(): Promise<RecordSchemas> {
+    return (await this.#view.until(undefined, () => this.current())) ?? schemasIn([])
+  }
+
+  async #register(subject: string, schema: Schema): Promise<StoredSchema> {
+    const { registerSchema } = await import('../../launch/service-host.ts')
+    const { clock, nodes, newest } = this.#view
+    const network = new NodeNetwork({ logger: newest.logger })
+    const connect = (nodeId: number | undefined) => {
+      const node = nodes.find(({ id, state }) => state === 'running' && id === (nodeId ?? id))
+      if (node?.broker !== undefined) return node.broker.connect()
+      throw new NetworkError('ECONNREFUSED', 'the node does not run in this process')
+    }
+    const world = { clock, network, random: new NodeRandom() }
+    const { config } = newest
+    return registerSchema({ world, config, connect, clientId: OWN_CLIENT_ID }, subject, schema)
+  }
+}
+
+async function schemasIn(records: ConstructorParameters<typeof RecordSchemas>[0]) {
+  const { RecordSchemas } = await import('./record-schemas.ts')
+  return new RecordSchemas(records)
+}
+
+function schemaOf(
+  given: string | object,
+  { type = 'AVRO', references = [] }: RecordSchema,
+): Schema {
+  return {
+    schemaType: type,
+    schema: typeof given === 'string' ? given : JSON.stringify(given),
+    references: references.map(({ name, subject, version }) => ({ name, subject, version })),
+  }
+}

@@ -1,0 +1,110 @@
+import { shortLine } from '../failure-text.ts'
+
+/** The equality of the test runner, which knows its `expect.any` and the like. */
+export type Equals = (actual: unknown, expected: unknown) => boolean
+
+export interface Difference {
+  readonly path: string
+  readonly expected: unknown
+  readonly actual: unknown
+}
+
+/** How deep the objects may have more fields than expected. */
+export type Leniency = 'nowhere' | 'at the top' | 'everywhere'
+
+type Fields = Readonly<Record<string, unknown>>
+
+/** Compares values field by field. */
+export class Comparison {
+  readonly differences: Difference[] = []
+  /** Number of fields that are as expected. */
+  matches = 0
+  readonly #equals: Equals
+
+  constructor(equals: Equals) {
+    this.#equals = equals
+  }
+
+  compare(path: string, actual: unknown, expected: unknown, leniency: Leniency = 'nowhere'): void {
+    const inner = leniency === 'everywhere' ? leniency : 'nowhere'
+    if (isMatcher(expected)) {
+      const sample = containedSample(expected)
+      if (sample === undefined || !isFields(actual) || this.#equals(actual, expected)) {
+        this.#leaf(path, actual, expected)
+      } else
+        this.#explained(path, actual, expected, () =>
+          this.compare(path, actual, sample, 'at the top'),
+        )
+    } else if (Array.isArray(actual) && Array.isArray(expected)) {
+      if (actual.length !== expected.length) this.#leaf(path, actual, expected)
+      else
+        expected.forEach((each, at) => void this.compare(`${path}[${at}]`, actual[at], each, inner))
+    } else if (isFields(actual) && isFields(expected)) {
+      const names = Object.keys(leniency === 'nowhere' ? { ...expected, ...actual } : expected)
+      for (const name of names) {
+        this.compare(`${path}.${name}`, own(actual, name), own(expected, name), inner)
+      }
+    } else this.#leaf(path, actual, expected)
+  }
+
+  /** For values that are known to differ: `descend` may tell where. */
+  #explained(path: string, actual: unknown, expected: unknown, descend: () => void): void {
+    const before = this.differences.length
+    descend()
+    if (this.differences.length === before) this.differences.push({ path, actual, expected })
+  }
+
+  #leaf(path: string, actual: unknown, expected: unknown): void {
+    this.note(this.#equals(actual, expected), { path, actual, expected })
+  }
+
+  note(isAsExpected: boolean, difference: Difference): void {
+    if (isAsExpected) this.matches++
+    else this.differences.push(difference)
+  }
+}
+
+/** Returns a value as one short line. */
+export function valueText(value: unknown): string {
+  return value === undefined ? '(nothing)' : shortLine(written(value, 0))
+}
+
+/** No line has room for more. */
+const SHOWN_DEPTH = 8
+const SHOWN_ITEMS = 40
+
+function written(value: unknown, depth: number): string {
+  if (depth > SHOWN_DEPTH) return '…'
+  const each = (item: unknown) => written(item, depth + 1)
+  if (typeof value === 'string') return JSON.stringify(value)
+  if (typeof value === 'function') return value.name
+  if (Buffer.isBuffer(value)) return `<${value.toString('hex', 0, SHOWN_ITEMS)}>`
+  if (Array.isArray(value)) return `[${value.slice(0, SHOWN_ITEMS).map(each).join(',')}]`
+  if (isMatcher(value)) return `${value}(${value.sample === undefined ? '' : each(value.sample)})`
+  if (!isFields(value)) return String(value)
+  const fields = Object.entries(value).slice(0, SHOWN_ITEMS)
+  return `{${fields.map(([name, field]) => `${each(name)}:${each(field)}`).join(',')}}`
+}
+
+interface AsymmetricMatcher {
+  readonly sample?: unknown
+}
+
+function isMatcher(value: unknown): value is AsymmetricMatcher {
+  return typeof Object(value).asymmetricMatch === 'function'
+}
+
+/** Returns the argument of `expect.objectContaining`. */
+function containedSample(matcher: AsymmetricMatcher): Fields | undefined {
+  const { sample } = matcher
+  return String(matcher) === 'ObjectContaining' && isFields(sample) ? sample : undefined
+}
+
+/** Not by the prototype: Jest runs tests in a realm of their own. */
+function isFields(value: unknown): value is Fields {
+  return Object.prototype.toString.call(value) === '[object Object]'
+}
+
+function own(fields: Fields, name: string): unknown {
+  return Object.hasOwn(fields, name) ? fields[name] : undefined
+}

@@ -1,0 +1,150 @@
+import { endOfTurn } from '../env/pause.ts'
+import type { ClusterView } from './cluster-view.ts'
+import type {
+  BrokerClock,
+  BrokerEvents,
+  EmbeddedKafka,
+  FlightRecorder,
+  GroupSnapshot,
+  GroupSpec,
+  GroupState,
+  NewRecord,
+  NewTopic,
+  ProduceOptions,
+  ReadOptions,
+  RecordPosition,
+  ResetOptions,
+  StoredRecord,
+  WaitForRecordsOptions,
+  WaitOptions,
+} from './contract.ts'
+import { durationMs } from './duration.ts'
+import { Events } from './events.ts'
+import type { FaultRules } from './faults/fault-rules.ts'
+import { caughtUp, createGroup, groupIn } from './groups.ts'
+import type { Instruments } from './instruments.ts'
+import { warnOfOtherFields } from './other-fields.ts'
+import { TopicRecords } from './records/topic-records.ts'
+import { createTopics } from './topics.ts'
+
+/** The implementation of all that a broker and a cluster have in common. */
+export abstract class RunningKafka implements EmbeddedKafka {
+  abstract readonly bootstrapServers: string
+  abstract readonly brokers: string[]
+  abstract readonly clusterId: string
+  readonly clock: BrokerClock
+  readonly faults: FaultRules
+  readonly recorder: FlightRecorder
+  // Private, so that a test runner which prints this object does not print all nodes.
+  readonly #view: ClusterView
+  readonly #records: TopicRecords
+  readonly #events = new Events()
+  #closed: Promise<void> | undefined
+
+  constructor(view: ClusterView, { clock, faults, recorder }: Instruments) {
+    this.#view = view
+    this.#records = new TopicRecords(view, clock)
+    this.faults = faults
+    this.recorder = recorder
+    this.clock = {
+      now: () => clock.now(),
+      freeze: () => clock.freeze(),
+      resume: () => clock.resume(),
+      reset: () => clock.reset(),
+      advance: async (duration) => {
+        await clock.advance(durationMs(duration))
+        await view.replicated()
+      },
+    }
+  }
+
+  protected get view(): ClusterView {
+    return this.#view
+  }
+
+  protected get events(): Events {
+    return this.#events
+  }
+
+  /** Called when `reset` has deleted all data. */
+  protected abstract emptied(): Promise<void>
+
+  protected abstract stopNodes(): Promise<void>
+
+  createTopics(topics: readonly NewTopic[]): Promise<void> {
+    return createTopics(this.#view, topics)
+  }
+
+  async createGroups(groups: readonly GroupSpec[]): Promise<void> {
+    for (const group of groups) await createGroup(this.#view, group)
+  }
+
+  async reset(options: ResetOptions = {}): Promise<void> {
+    const view = this.#view
+    view.requireOpen()
+    // As a hook of a test runner, it is called with whatever that passes.
+    const given: ResetOptions = typeof options === 'object' && options !== null ? options : {}
+    warnOfOtherFields('reset', given, ['clock', 'faults', 'recorder'])
+    if (given.faults === true) {
+      this.faults.reset()
+      // Requests that were held go first, so that what they store is deleted too.
+      await endOfTurn(view.clock)
+    }
+    if (given.clock === true) await this.clock.reset()
+    await view.change(({ controller }) => controller.removeEverything())
+    for (const { controller } of view.running) controller.topics.deletedNames.clear()
+    await this.emptied()
+    if (given.recorder === true) this.recorder.clear()
+  }
+
+  produce(
+    topic: string,
+    records: readonly (NewRecord | string | Uint8Array)[],
+    options: ProduceOptions = {},
+  ): Promise<RecordPosition[]> {
+    return this.#records.produce(topic, records, options)
+  }
+
+  records(topic: string, options: ReadOptions = {}): Promise<StoredRecord[]> {
+    return this.#records.records(topic, options)
+  }
+
+  async waitForRecords(
+    topic: string,
+    options: WaitForRecordsOptions = {},
+  ): Promise<StoredRecord[]> {
+    return this.#records.waitFor(topic, options)
+  }
+
+  async waitForGroup(
+    groupId: string,
+    state: GroupState,
+    { timeoutMs }: WaitOptions = {},
+  ): Promise<GroupSnapshot> {
+    return this.#view.until(timeoutMs, () => groupIn(this.#view, groupId, state))
+  }
+
+  async caughtUp(
+    groupId: string,
+    { timeoutMs, topic }: WaitOptions & { readonly topic?: string } = {},
+  ): Promise<void> {
+    await this.#view.until(timeoutMs, () => caughtUp(this.#view, groupId, topic))
+  }
+
+  on<Name extends keyof BrokerEvents>(
+    name: Name,
+    listener: (event: BrokerEvents[Name]) => void,
+  ): () => void {
+    return this.#events.on(name, listener)
+  }
+
+  close(): Promise<void> {
+    this.#view.close()
+    this.#closed ??= this.stopNodes().then(() => this.#events.emit('closed', {}))
+    return this.#closed
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+}
