@@ -235,8 +235,10 @@ export interface BrokerClock {
  */
 export interface Faults {
   /** A misspelt name is an error of the compiler, or if it is in a `string`, a `RangeError`. */
-  add<Api extends string = string, Failure extends string = string>(
-    rule: FaultRule<CheckedName<Api, ApiName>, CheckedName<Failure, ErrorName>>,
+  add<Api extends string = string, Listed extends string = string, Failure extends string = string>(
+    rule: Omit<FaultRule<never, CheckedName<Failure, ErrorName>>, 'api'> & {
+      readonly api?: CheckedName<Api, ApiName> | readonly CheckedName<Listed, ApiName>[]
+    },
   ): ActiveFault
   /** Removes all rules and empties the log. Requests held by `hang` continue. */
   clear(): void

@@ -45,6 +45,9 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
   it.each(RELEASES)('has the types of release %s', async (release) => {
     mkdirSync(project.path(release))
     extract(release, 'types', project.path(release))
+    // Fixtures are both given and taken, so a program has those of `test` with today's broker.
+    const fixtures = readFileSync(project.path(release, 'vitest.d.mts'), 'utf8')
+    write(join(release, 'vitest.d.mts'), fixtures.replace("'./index.js'", "'ottla'"))
     const { exports } = recorded<Surface>(release, 'surface')
     const lines = Object.entries(exports).flatMap(([name, values], index) => {
       const file = name.split('/')[1] ?? 'index'
@@ -63,7 +66,8 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     })
     write('released.mts', lines.join('\n'))
     // The two versions declare the same global types.
-    expect(await node(tsc, ...STRICT, '--skipLibCheck', 'released.mts')).toBe('')
+    const checking = node(tsc, ...STRICT, '--skipLibCheck', 'released.mts')
+    expect(await checking.catch(({ stdout, message }) => stdout || message)).toBe('')
   })
 
   it('can be imported, and a closed broker does not keep the process alive', async () => {
@@ -86,7 +90,7 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       'types.mts',
       `import { type EmbeddedBroker, type StoredRecord, startBroker } from 'ottla'
        import { expect } from 'vitest'
-       import { test } from 'ottla/vitest'
+       import { clusterTest, test } from 'ottla/vitest'
        import setup, { brokerForAllTests } from 'ottla/vitest-setup'
        import jestSetup from 'ottla/jest'
        import { matchers } from 'ottla/matchers'
@@ -98,9 +102,11 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
        const servers: string = (await new OttlaContainer('ottla', { schemaRegistry: true }).start()).schemaRegistryUrl
        const text: string | null | undefined = records[0]?.text()
        const off: () => void = broker.on('topicCreated', ({ topic }) => topic.length)
-       test('typed', async ({ broker, cluster }) => {
+       clusterTest('typed', async ({ cluster }) => {
          await (await cluster.moveLeader('a', 0, await cluster.leaderOf('a'))).kill()
          await expect(cluster).toReceiveRecord('a', { valueContaining: { n: 1 } })
+       })
+       test('typed', async ({ broker }) => {
          await broker.clock.advance('7d')
          await expect(broker).toReceiveRecord('a', { value: { n: 1 } }, { timeoutMs: 5 })
        })

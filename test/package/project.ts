@@ -4,8 +4,6 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
-  readdirSync,
-  readFileSync,
   renameSync,
   rmSync,
   symlinkSync,
@@ -17,6 +15,9 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, inject, onTestFinished } from 'vitest'
 import { root } from '../repository/sources.ts'
 import { endInput, OttlaProcess } from '../unit/cli/process.ts'
+import { npm, pack } from './pack.ts'
+
+export { pack, variablesForNpm } from './pack.ts'
 
 const run = promisify(execFile)
 /** Generous, since npm, a compiler or a test runner has to start while other tests are running. */
@@ -111,35 +112,4 @@ async function installed(flags: readonly string[]): Promise<string> {
     if (!existsSync(folder)) throw error
   }
   return folder
-}
-
-/** The variables of this process, without what `npm test` says about the checkout. */
-export function variablesForNpm(): NodeJS.ProcessEnv {
-  const own = /^npm_(package|lifecycle|config_(local_prefix|allow_scripts))/i
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !own.test(name)))
-}
-
-async function npm(folder: string, ...args: string[]): Promise<string> {
-  const options = { cwd: folder, env: variablesForNpm(), shell: process.platform === 'win32' }
-  return (await run('npm', args, options)).stdout.trim()
-}
-
-/**
- * Packs a copy of the checkout, and returns the path of the archive. In the checkout itself npm
- * would run `prepare`, which replaces dist/ while other tests use it.
- */
-export async function pack(destination: string): Promise<string> {
-  const copy = join(destination, 'checkout')
-  mkdirSync(copy)
-  const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
-  manifest.scripts.prepare = undefined
-  // Other tests are writing to the cache.
-  const filter = (path: string) => !path.endsWith('.compile-cache')
-  for (const name of readdirSync(root).filter((each) => manifest.files.includes(each))) {
-    cpSync(join(root, name), join(copy, name), { recursive: true, filter })
-  }
-  writeFileSync(join(copy, 'package.json'), JSON.stringify(manifest))
-  const name = await npm(copy, 'pack', '--silent', '--pack-destination', destination)
-  rmSync(copy, { recursive: true })
-  return join(destination, name)
 }

@@ -17,19 +17,14 @@ declare module 'vitest' {
 
 expect.extend(matchers)
 
-type Fixtures = {
-  brokerOptions: StartBrokerOptions
-  broker: EmbeddedBroker
-  clusterOptions: StartClusterOptions
-  cluster: EmbeddedCluster
-}
+type Fixtures = { brokerOptions: StartBrokerOptions; broker: EmbeddedBroker }
+type ClusterFixtures = { clusterOptions: StartClusterOptions; cluster: EmbeddedCluster }
 
 /**
  * Vitest's `test` with a broker: `test('…', async ({ broker }) => …)`. Each test that uses it gets
  * its own, so tests can run concurrently. Options for `startBroker` are set with `test.extend({
- * brokerOptions: { topics: ['orders'] } })`. `cluster` and `clusterOptions` are the same for
- * `startCluster`. If OTTLA_RECORDINGS names a folder, failed tests save the requests and responses
- * of their clients there.
+ * brokerOptions: { topics: ['orders'] } })`. If OTTLA_RECORDINGS names a folder, failed tests save
+ * the requests and responses of their clients there.
  */
 export const test: TestAPI<Fixtures> = base.extend<Fixtures>({
   brokerOptions: {},
@@ -39,6 +34,10 @@ export const test: TestAPI<Fixtures> = base.extend<Fixtures>({
     await use(broker)
     await broker.close()
   },
+})
+
+/** The same with a `cluster`, whose options for `startCluster` are `clusterOptions`. */
+export const clusterTest: TestAPI<ClusterFixtures> = base.extend<ClusterFixtures>({
   clusterOptions: {},
   cluster: async ({ clusterOptions, task, onTestFailed }, use) => {
     const cluster = await startCluster(clusterOptions)
