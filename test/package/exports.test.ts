@@ -47,7 +47,7 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     extract(release, 'types', project.path(release))
     // Fixtures are both given and taken, so a program has those of `test` with today's broker.
     const fixtures = readFileSync(project.path(release, 'vitest.d.mts'), 'utf8')
-    write(join(release, 'vitest.d.mts'), fixtures.replace("'./index.js'", "'ottla'"))
+    write(join(release, 'vitest.d.mts'), fixtures.replace("'./contract.js'", "'ottla'"))
     const { exports } = recorded<Surface>(release, 'surface')
     const lines = Object.entries(exports).flatMap(([name, values], index) => {
       const file = name.split('/')[1] ?? 'index'

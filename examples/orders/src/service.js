@@ -21,7 +21,13 @@ export async function startService(kafka, { name, topics, output, handle }) {
     maxInFlightRequests: 1,
     createPartitioner: Partitioners.DefaultPartitioner,
   })
-  const consumer = kafka.consumer({ groupId: name, maxWaitTimeInMs: 100, heartbeatInterval: 500 })
+  const consumer = kafka.consumer({
+    groupId: name,
+    maxWaitTimeInMs: 100,
+    // When its coordinator dies, kafkajs joins as a new member, and waits for the old one's session.
+    sessionTimeout: 6000,
+    heartbeatInterval: 500,
+  })
 
   async function resultOf({ topic, partition, message }) {
     const { key, value, offset } = message

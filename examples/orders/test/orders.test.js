@@ -1,10 +1,8 @@
 import { describe, expect, vi } from 'vitest'
-import { clusterTest, openShop, order, PATIENT, settled, test } from './shop.js'
+import { clusterTest, order, PATIENT, settled, test } from './shop.js'
 
 describe('an order', () => {
-  test('is reserved, paid and confirmed', async ({ broker }) => {
-    const shop = await openShop(broker)
-
+  test('is reserved, paid and confirmed', async ({ broker, shop }) => {
     await broker.produce('orders', [order('1')])
 
     await expect(broker).toReceiveRecord('payments', { valueContaining: { status: 'paid' } })
@@ -15,9 +13,8 @@ describe('an order', () => {
 
   test('that is sold out is not charged, and one that is declined frees its items', async ({
     broker,
+    shop,
   }) => {
-    const shop = await openShop(broker)
-
     await broker.produce('orders', [order('1', { quantity: 101 }), order('2', { amount: 500 })])
 
     await settled(broker)
@@ -31,8 +28,7 @@ describe('an order', () => {
 })
 
 describe('retries and dead letters', () => {
-  test('a bank that fails twice is asked a third time', async ({ broker }) => {
-    const shop = await openShop(broker)
+  test('a bank that fails twice is asked a third time', async ({ broker, shop }) => {
     const charge = vi.spyOn(shop.bank, 'charge')
     charge.mockRejectedValueOnce(new Error('timeout')).mockRejectedValueOnce(new Error('timeout'))
 
@@ -46,8 +42,8 @@ describe('retries and dead letters', () => {
 
   test('while the bank is down, orders become dead letters, which can be sent again', async ({
     broker,
+    shop,
   }) => {
-    const shop = await openShop(broker)
     const charge = vi.spyOn(shop.bank, 'charge').mockRejectedValue(new Error('the bank is down'))
     await broker.produce('orders', [order('1')])
     const [{ key, value }] = await broker.waitForRecords('payment.dead-letters', PATIENT)
@@ -59,9 +55,7 @@ describe('retries and dead letters', () => {
     expect(shop.mailer.mails).toEqual([{ to: 'alice', text: 'Order 1 is on its way.' }])
   })
 
-  test('a broken record does not hold up the one behind it', async ({ broker }) => {
-    const shop = await openShop(broker)
-
+  test('a broken record does not hold up the one behind it', async ({ broker, shop }) => {
     await broker.produce('orders', [{ key: '1', value: '{"id":' }, order('1')])
 
     await settled(broker)
@@ -76,8 +70,8 @@ describe('retries and dead letters', () => {
 describe('lost answers', () => {
   test('a payment is stored once, although its producer has to send it again', async ({
     broker,
+    shop,
   }) => {
-    await openShop(broker)
     // The broker stores the record, and closes the connection instead of answering.
     const lost = broker.faults.add({
       api: 'Produce',
@@ -91,18 +85,19 @@ describe('lost answers', () => {
     await settled(broker)
     expect(lost.fired).toBe(1)
     expect(await broker.records('payments')).toHaveLength(1)
+    expect(shop.mailer.mails).toHaveLength(1)
   })
 
   test('an order whose offset is not committed comes again, and counts once', async ({
     broker,
+    shop,
   }) => {
-    const shop = await openShop(broker)
-    // As if the service had been too slow, and the group had gone on without it.
+    // The group is about to deal out its partitions anew, and refuses the commit.
     broker.faults.add({
       api: 'OffsetCommit',
       topic: 'orders',
-      times: 2,
-      action: { error: 'UNKNOWN_MEMBER_ID' },
+      times: 1,
+      action: { error: 'REBALANCE_IN_PROGRESS' },
     })
 
     await broker.produce('orders', [order('1')])
@@ -115,8 +110,7 @@ describe('lost answers', () => {
 })
 
 describe('a cluster', () => {
-  clusterTest('loses the leader of the payments, and no order', async ({ cluster }) => {
-    const shop = await openShop(cluster)
+  clusterTest('loses the leader of the payments, and no order', async ({ cluster, shop }) => {
     const orders = Array.from({ length: 30 }, (_, index) => order(String(index)))
     await cluster.produce('orders', orders.slice(0, 15))
     await cluster.waitForRecords('payments', PATIENT)
@@ -136,15 +130,15 @@ describe('a cluster', () => {
 describe('time', () => {
   test('after eight days without the services, they read all again and do nothing twice', async ({
     broker,
+    shop,
   }) => {
-    const shop = await openShop(broker)
     await broker.produce('orders', [order('1')])
     await settled(broker)
     await shop.stop()
 
     // Kafka forgets the offsets of a group that has been empty for seven days.
     await broker.clock.advance('8d')
-    await openShop(broker, shop)
+    await shop.start()
 
     await settled(broker)
     expect(await broker.records('reservations')).toHaveLength(2)
@@ -152,8 +146,7 @@ describe('time', () => {
     expect(shop.mailer.mails).toHaveLength(1)
   })
 
-  test('dead letters outlive the orders', async ({ broker }) => {
-    const shop = await openShop(broker)
+  test('dead letters outlive the orders', async ({ broker, shop }) => {
     await broker.produce('orders', [order('1', { quantity: -1 })])
     await settled(broker)
     await shop.stop()

@@ -1,110 +1,17 @@
-import type { StoredRecord } from 'ottla'
-import { shortLine } from '../failure-text.ts'
-import { decodedOf, jsonOf, type Part } from '../records/decoded-part.ts'
-import { Comparison, type Difference, type Equals, valueText } from './differences.ts'
-import type { ExpectedRecord } from './matchers.ts'
-
-const SHOWN_DIFFERENCES = 12
-
-/** The record matches if the comparison has no differences. */
-export function compared(equals: Equals, record: StoredRecord, wanted: ExpectedRecord): Comparison {
-  const { key, value, valueContaining: piece, headers = {}, partition } = wanted
-  const comparison = new Comparison(equals)
-  if (partition !== undefined) comparison.compare('partition', record.partition, partition)
-  if (key !== undefined) comparison.compare('key', partLike(record, 'key', key), key)
-  if (value !== undefined) comparison.compare('value', partLike(record, 'value', value), value)
-  if (typeof piece === 'string' || isPattern(piece)) {
-    const decoded = decodedOf(record, 'value')
-    const actual = decoded === undefined ? record.text() : textOf(decoded)
-    const isFound = typeof piece === 'string' ? actual?.includes(piece) : hasMatch(actual, piece)
-    comparison.note(isFound === true, { path: 'value', actual, expected: piece })
-  } else if (piece !== undefined) {
-    comparison.compare('value', partLike(record, 'value', piece), piece, 'everywhere')
-  }
-  for (const [name, text] of Object.entries(headers)) {
-    const texts = record.headers.flatMap((each) =>
-      each.key === name ? [each.value?.toString()] : [],
-    )
-    const isFound = texts.some((each) => equals(each, text))
-    comparison.note(isFound, { path: `headers.${name}`, actual: texts.at(-1), expected: text })
-  }
-  return comparison
-}
-
-/** Shows what was expected beside the record that comes nearest to it. */
-export function nearestText(
-  equals: Equals,
-  records: readonly StoredRecord[],
-  wanted: ExpectedRecord,
-): string {
-  let nearest: { record: StoredRecord; comparison: Comparison } | undefined
-  for (const record of records) {
-    const comparison = compared(equals, record, wanted)
-    if (!nearest || !isNearer(nearest.comparison, comparison)) nearest = { record, comparison }
-  }
-  const given = Object.entries(wanted).filter(([, each]) => each !== undefined)
-  const expected = given.map(([name, each]) => `\n  ${name}: ${valueText(each)}`).join('')
-  const lines = [`Expected ${expected === '' ? 'any record' : `a record with${expected}`}`]
-  if (nearest !== undefined && nearest.comparison.differences.length > 0) {
-    const { record, comparison } = nearest
-    const which = records.length === 1 ? 'The only record' : `The nearest of ${records.length}`
-    lines.push(`${which}, ${record.partition}@${record.offset}, differs:`)
-    lines.push(table(comparison.differences))
-  }
-  return lines.join('\n')
-}
-
-function isNearer(one: Comparison, other: Comparison): boolean {
-  const lead = one.matches - other.matches
-  return lead > 0 || (lead === 0 && one.differences.length < other.differences.length)
-}
-
-function table(differences: readonly Difference[]): string {
-  const shown = differences.slice(0, SHOWN_DIFFERENCES)
-  const rows = [['field', 'expected', 'found'], ...shown.map(cellsOf)]
-  const widthOf = (column: number) => Math.max(...rows.map((row) => row[column]?.length ?? 0))
-  const lines = rows.map((row) => row.map((cell, column) => cell.padEnd(widthOf(column))))
-  const more = differences.length - shown.length
-  return [...lines.map((cells) => cells.join('  ')), ...(more > 0 ? [`and ${more} more`] : [])]
-    .map((line) => `  ${line.trimEnd()}`)
-    .join('\n')
-}
-
-/** Of long texts, it shows the part in which they begin to differ. */
-function cellsOf({ path, expected, actual }: Difference): string[] {
-  if (typeof expected !== 'string' || typeof actual !== 'string') {
-    return [shortLine(path), valueText(expected), valueText(actual)]
-  }
-  let same = 0
-  while (same < expected.length && expected[same] === actual[same]) same++
-  const from = (text: string) => valueText(same < 50 ? text : `…${text.slice(same - 20)}`)
-  return [shortLine(path), from(expected), from(actual)]
-}
-
-/** Returns a key or value in the form of the expected one. */
-function partLike(record: StoredRecord, part: Part, expected: unknown): unknown {
-  const bytes = record[part]
-  if (bytes === null || Buffer.isBuffer(expected)) return bytes
-  const text = bytes.toString()
-  if (typeof expected === 'string' || expected === null) {
-    const decoded = text === expected ? undefined : decodedOf(record, part)
-    // Null stands for no value at all, and not for one that decodes to null.
-    return decoded ?? text
-  }
-  const json = jsonOf(record, part)
-  // Of what is not JSON, `expect.stringContaining` may be expected.
-  return json === undefined ? text : json
-}
-
-function textOf(decoded: unknown): string {
-  return typeof decoded === 'string' ? decoded : JSON.stringify(decoded)
-}
-
-function isPattern(value: unknown): value is RegExp {
-  return Object.prototype.toString.call(value) === '[object RegExp]'
-}
-
-/** Unlike `test`, `search` does not depend on an earlier use of the pattern. */
-function hasMatch(text: string | null, pattern: RegExp): boolean {
-  return text !== null && text.search(pattern) !== -1
+/** The expected fields of a record. Omitted fields match anything. */
+export interface ExpectedRecord {
+  /** As `value`. */
+  readonly key?: string | number | boolean | object | null
+  /**
+   * The whole value: text, bytes, null, or the value parsed as JSON or decoded by its schema.
+   * `expect.objectContaining` and similar matchers work here.
+   */
+  readonly value?: unknown
+  /**
+   * A part of the value: some of its fields, at any depth, as for `toMatchObject`; or a piece of
+   * its text, or a pattern for one.
+   */
+  readonly valueContaining?: unknown
+  readonly headers?: Readonly<Record<string, string>>
+  readonly partition?: number
 }

@@ -2,25 +2,10 @@ import type { EmbeddedKafka, StoredRecord, WaitOptions } from 'ottla'
 import { recordLine } from '../failure-text.ts'
 import { warnOfOtherFields } from '../other-fields.ts'
 import type { Equals } from './differences.ts'
-import { compared, nearestText } from './expected-record.ts'
+import type { ExpectedRecord } from './expected-record.ts'
+import { compared, nearestText } from './record-comparison.ts'
 
-/** The expected fields of a record. Omitted fields match anything. */
-export interface ExpectedRecord {
-  /** As `value`. */
-  readonly key?: string | number | boolean | object | null
-  /**
-   * The whole value: text, bytes, null, or the value parsed as JSON or decoded by its schema.
-   * `expect.objectContaining` and similar matchers work here.
-   */
-  readonly value?: unknown
-  /**
-   * A part of the value: some of its fields, at any depth, as for `toMatchObject`; or a piece of
-   * its text, or a pattern for one.
-   */
-  readonly valueContaining?: unknown
-  readonly headers?: Readonly<Record<string, string>>
-  readonly partition?: number
-}
+export type { ExpectedRecord }
 
 /**
  * Matchers for a broker or a cluster:
