@@ -59,10 +59,10 @@ const withoutPinoStreams = {
   },
 }
 /**
- * Libraries for certificates (a third of all code), tokens, regular expressions, codecs and CSV,
- * kept out of the main bundle so that they are loaded only when needed.
+ * Libraries for certificates (a third of all code), tokens, regular expressions, codecs, CSV and
+ * WebSocket, kept out of the main bundle so that they are loaded only when needed.
  */
-const APART = ['node-forge', 'jose', 're2js', 'snappyjs', 'fzstd', 'csv-parse']
+const APART = ['node-forge', 'jose', 're2js', 'snappyjs', 'fzstd', 'csv-parse', 'ws']
 const librariesApart = {
   name: 'libraries beside this file',
   setup: ({ onResolve }) =>
@@ -176,7 +176,13 @@ const options = {
   target: 'node20.19',
   // Becomes `require`: code that load.cjs or Jest runs cannot use `import()`.
   supported: { 'dynamic-import': false },
-  define: { OTTLA_VERSION: JSON.stringify(version), OTTLA_IS_BUNDLED: 'true' },
+  define: {
+    OTTLA_VERSION: JSON.stringify(version),
+    OTTLA_IS_BUNDLED: 'true',
+    // Removes the search of ws for native packages that are not installed with this one.
+    'process.env.WS_NO_BUFFER_UTIL': 'true',
+    'process.env.WS_NO_UTF_8_VALIDATE': 'true',
+  },
   external,
   logOverride: {
     // Only the sources need import.meta: the bundle has `require`.

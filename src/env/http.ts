@@ -44,4 +44,46 @@ export interface HttpResponse {
    * may take any time, within `receiveIdleMs`. Such a response must begin without reading it.
    */
   readonly receivesStream?: boolean | undefined
+  /**
+   * In place of `body`, for a writer that must know what waits to be sent. Called when the headers
+   * are sent; not for HEAD, nor if the client has left.
+   */
+  readonly stream?: ((stream: HttpStream) => HttpStreamListener) | undefined
+  /** Accepts the request if it asks for a WebSocket. Otherwise the rest of the response is sent. */
+  readonly webSocket?: WebSocketAcceptor | undefined
+}
+
+/** The request's `onClose` tells of its end. `sendTimeoutMs` applies. */
+export interface HttpStream {
+  /** Returns false if the system has not taken everything yet. */
+  write(chunks: readonly Buffer[]): boolean
+  /** Closes the connection at once. */
+  abort(): void
+  /** Ends the stream after what was written. */
+  end(): void
+}
+
+export interface HttpStreamListener {
+  /** Called when the system has taken everything, after `write` has returned false. */
+  drained(): void
+}
+
+export interface WebSocketAcceptor {
+  /** A larger message closes the connection with the code 1009. */
+  readonly maxMessageBytes: number
+  /** Not called if the handshake fails. */
+  open(socket: HttpWebSocket): WebSocketListener
+}
+
+/** Each chunk is a text message. */
+export interface HttpWebSocket extends HttpStream {
+  /** Closes the connection instead if the peer has been silent for several pings. */
+  ping(): void
+  /** Stops reading. Messages that were read already still arrive. */
+  pause(): void
+  resume(): void
+}
+
+export interface WebSocketListener extends HttpStreamListener {
+  received(message: Buffer): void
 }

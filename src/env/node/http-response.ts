@@ -1,6 +1,7 @@
 import type { ServerResponse } from 'node:http'
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { HttpResponse } from '../env.ts'
+import { ResponseStream } from './http-stream.ts'
 
 /** Responses that wait behind another one, by connection. */
 const queued = new WeakMap<object, Set<ServerResponse>>()
@@ -26,10 +27,16 @@ export function closeWithConnection(outgoing: ServerResponse): void {
  */
 export async function sendResponse(
   outgoing: ServerResponse,
-  { status, headers, body }: HttpResponse,
+  { status, headers, body, stream }: HttpResponse,
   timeoutMs: number,
 ): Promise<void> {
   outgoing.writeHead(status, headers)
+  if (stream !== undefined && outgoing.req.method !== 'HEAD') {
+    outgoing.flushHeaders()
+    outgoing.req.resume()
+    if (!outgoing.destroyed) new ResponseStream(outgoing, timeoutMs).open(stream)
+    return
+  }
   if (typeof body === 'string' || Buffer.isBuffer(body)) outgoing.end(body)
   else {
     // The first chunk may be long in coming.

@@ -17,6 +17,7 @@ import {
 import { NodeHttpRequest } from './http-request.ts'
 import { closeWithConnection, sendResponse } from './http-response.ts'
 import { exemptStreams, receiveStream } from './http-streamed-request.ts'
+import { UpgradableMessage, Upgrades } from './http-upgrades.ts'
 
 /** How often in `receiveTimeoutMs` Node looks for requests that take too long. */
 const CHECKS_PER_TIMEOUT = 8
@@ -32,6 +33,7 @@ const BAD_TARGET = plain(400, 'the target of the request is not a URL\n')
 /** Implements `Http.listen`. */
 export async function listen(options: HttpListenOptions): Promise<HttpListener> {
   const { host, port, limits, respond, failed } = options
+  const upgrades = new Upgrades(limits.sendTimeoutMs)
   const serve = async (
     incoming: IncomingMessage,
     outgoing: ServerResponse,
@@ -40,6 +42,9 @@ export async function listen(options: HttpListenOptions): Promise<HttpListener> 
     closeWithConnection(outgoing)
     const request = NodeHttpRequest.of(incoming, outgoing, certificate)
     const response = request === undefined ? BAD_TARGET : await respond(request)
+    if (response.webSocket !== undefined && upgrades.has(incoming)) {
+      return upgrades.accept(incoming, response.webSocket)
+    }
     const sent = sendResponse(outgoing, response, limits.sendTimeoutMs)
     await (response.receivesStream === true ? receiveStream(incoming, limits, sent) : sent)
   }
@@ -52,6 +57,7 @@ export async function listen(options: HttpListenOptions): Promise<HttpListener> 
     })
   })
   exemptStreams(server)
+  upgrades.serveOn(server)
   server.maxConnections = limits.maxConnections
   limitAddresses(server, limits.maxConnectionsPerAddress)
   return new Promise((resolve, reject) => {
@@ -65,8 +71,8 @@ export async function listen(options: HttpListenOptions): Promise<HttpListener> 
       // Reports a failed accept; without a listener the event would end the process.
       server.on('error', failed)
       // The address of a server on a TCP port always has this type.
-      const bound = server.address() as AddressInfo
-      resolve({ address: bound.address, port: bound.port, renewTls, close: () => close(server) })
+      const { address, port } = server.address() as AddressInfo
+      resolve({ address, port, renewTls, close: () => close(server, upgrades) })
     })
   })
 }
@@ -94,10 +100,11 @@ function limitAddresses(server: Server, maxCount: number): void {
   })
 }
 
-function close(server: Server): Promise<void> {
+function close(server: Server, upgrades: Upgrades): Promise<void> {
   return new Promise((resolve) => {
     server.close(() => resolve())
     server.closeAllConnections()
+    upgrades.closeAll()
   })
 }
 
@@ -106,6 +113,7 @@ async function serverFor(
   serve: (incoming: IncomingMessage, outgoing: ServerResponse, certificate?: Buffer) => void,
 ): Promise<{ server: Server; renewTls: HttpListener['renewTls'] }> {
   const options: ServerOptions = {
+    IncomingMessage: UpgradableMessage,
     requestTimeout: limits.receiveTimeoutMs,
     headersTimeout: limits.receiveTimeoutMs,
     connectionsCheckingInterval: Math.ceil(limits.receiveTimeoutMs / CHECKS_PER_TIMEOUT),

@@ -1,6 +1,9 @@
 import type { IncomingMessage, Server } from 'node:http'
+import timers from 'node:timers'
 import type { HttpLimits } from '../env.ts'
 
+/** Test frameworks may replace them later. */
+const { clearInterval, setInterval, setTimeout } = timers
 const CHECKS_PER_IDLE_TIME = 4
 
 /** The latest streamed request of a connection. */

@@ -1,0 +1,87 @@
+import type { IncomingMessage } from 'node:http'
+import type { Socket } from 'node:net'
+import type { WebSocket } from 'ws'
+import type { HttpWebSocket, WebSocketAcceptor } from '../env.ts'
+import { NodeStream } from './http-stream.ts'
+
+const MAX_SILENT_PINGS = 4
+const NORMAL_CLOSURE = 1000
+const GOING_AWAY = 1001
+const TEXT = { binary: false }
+
+/** Resolves to undefined if the handshake is invalid, which `ws` tells the client. */
+export async function acceptWebSocket(
+  incoming: IncomingMessage,
+  acceptor: WebSocketAcceptor,
+  sendTimeoutMs: number,
+): Promise<NodeWebSocket | undefined> {
+  const { WebSocketServer } = await import('ws')
+  const server = new WebSocketServer({
+    noServer: true,
+    clientTracking: false,
+    maxPayload: acceptor.maxMessageBytes,
+    // Its pongs would pile up for a peer that does not read.
+    autoPong: false,
+  })
+  let accepted: NodeWebSocket | undefined
+  // Calls back at once, since nothing is left to verify.
+  server.handleUpgrade(incoming, incoming.socket, Buffer.alloc(0), (webSocket) => {
+    accepted = new NodeWebSocket(webSocket, incoming.socket, sendTimeoutMs)
+    accepted.open(acceptor)
+  })
+  return accepted
+}
+
+export class NodeWebSocket extends NodeStream implements HttpWebSocket {
+  readonly #webSocket: WebSocket
+  readonly #socket: Socket
+  #bytesRead = 0
+  #silentPings = 0
+
+  constructor(webSocket: WebSocket, socket: Socket, sendTimeoutMs: number) {
+    super(socket, sendTimeoutMs)
+    this.#webSocket = webSocket
+    this.#socket = socket
+  }
+
+  open(acceptor: WebSocketAcceptor): void {
+    const webSocket = this.#webSocket
+    const listener = acceptor.open(this)
+    this.listener = listener
+    webSocket.on('message', (message: Buffer) => listener.received(message))
+    webSocket.on('ping', (data) => {
+      if (!this.#socket.writableNeedDrain) webSocket.pong(data, false, this.taken)
+    })
+    // The peer's fault, of which `ws` has told it with a close frame.
+    webSocket.on('error', () => this.closeIfUnread())
+  }
+
+  ping(): void {
+    const { bytesRead } = this.#socket
+    const isSilent = bytesRead === this.#bytesRead && !this.#webSocket.isPaused
+    this.#silentPings = isSilent ? this.#silentPings + 1 : 0
+    this.#bytesRead = bytesRead
+    if (this.#silentPings >= MAX_SILENT_PINGS) this.abort()
+    else if (this.#socket.writableLength === 0) this.#webSocket.ping('', false, this.taken)
+  }
+
+  pause(): void {
+    this.#webSocket.pause()
+  }
+
+  resume(): void {
+    this.#webSocket.resume()
+  }
+
+  end(): void {
+    this.#webSocket.close(NORMAL_CLOSURE)
+  }
+
+  goAway(): void {
+    this.#webSocket.close(GOING_AWAY, 'the server stops')
+  }
+
+  protected send(chunk: Buffer): void {
+    this.#webSocket.send(chunk, TEXT, this.taken)
+  }
+}
