@@ -1,8 +1,10 @@
 import { generateKeyPairSync, sign } from 'node:crypto'
+import { once } from 'node:events'
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { WebSocket } from 'ws'
 import { ErrorCode } from '#protocol'
 import { BrokerClient } from '../broker-client.ts'
 import { connected } from '../connected.ts'
@@ -133,6 +135,16 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       expect(await project.ottla(`produce orders orders.csv -b ${address}`)).toBe(
         'sent 1 record to orders\n',
       )
+    },
+
+    async 'ws.js'() {
+      const { http } = await serve('--with=http')
+      const socket = new WebSocket(`${http}/v1/websocket`)
+      onTestFinished(() => socket.terminate())
+      await once(socket, 'open')
+      socket.send(JSON.stringify({ type: 'publish', topic: 'orders', record: { value: 'tea' } }))
+      const [answer] = await once(socket, 'message')
+      expect(JSON.parse(answer)).toMatchObject({ type: 'published', offset: 0 })
     },
 
     async 'tools.js'() {

@@ -1,0 +1,106 @@
+import { didYouMean } from '../../../base/nearest.ts'
+import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import { logInCaller } from './browser-login.ts'
+import { failure, streamText } from './events.ts'
+import type { Hub } from './hub.ts'
+import { OPTION_NAMES, type OptionSource, parseOptions } from './options.ts'
+import { Outlet } from './outlet.ts'
+import type { Caller } from './places.ts'
+
+/** The last keeps nginx from holding events back. */
+const HEADERS = { 'content-type': 'text/event-stream; charset=utf-8', 'x-accel-buffering': 'no' }
+const COMMENT = [Buffer.from(':\n\n')]
+/** A client reconnects after one to two times this, so that a crowd does not come back at once. */
+const RETRY_MS = 1_000
+const ID_PARAMETERS = ['lastEventId', 'Last-Event-ID', 'last-event-id']
+const KNOWN_PARAMETERS = [...OPTION_NAMES, ...ID_PARAMETERS, 'authorization']
+const MAX_CHECKED_NAMES = 16
+const MAX_CHECKED_LENGTH = 16
+
+/** Serves `GET /v1/topics/T/events`. */
+export async function eventStream(
+  hub: Hub,
+  request: HttpRequest,
+  topic: string,
+): Promise<HttpResponse> {
+  const caller = await logInCaller(hub.gateway.security, request)
+  try {
+    return await subscribe(hub, request, caller, topic)
+  } catch (error) {
+    const isTemporary = error instanceof HttpError && [429, 503].includes(error.status)
+    if (!isTemporary || !isReconnecting(request)) throw error
+    // After any other status, an EventSource gives up for good.
+    const body = `retry: ${retryMs(hub) * 3}\n${streamText(failure(error))}`
+    return { status: 200, headers: HEADERS, body }
+  }
+}
+
+async function subscribe(
+  hub: Hub,
+  request: HttpRequest,
+  caller: Caller,
+  topic: string,
+): Promise<HttpResponse> {
+  checkSpelling(request.query)
+  const options = parseOptions(topic, optionsOf(request))
+  if (options.groupId !== undefined) refuseEmbedding(request)
+  const outlet = new Outlet(hub)
+  const free = hub.places.take(caller)
+  const destination = { caller, outlet, name: undefined, failed: () => outlet.end() }
+  const subscriber = hub.subscriber(options, destination)
+  const stopTicks = hub.onTick(() => {
+    subscriber.tick()
+    if (!outlet.isBusy) outlet.write(COMMENT)
+  })
+  request.onClose(() => {
+    outlet.closed()
+    subscriber.close()
+    stopTicks()
+    free()
+  })
+  await subscriber.open()
+  const stream: HttpResponse['stream'] = (opened) => {
+    outlet.open(opened)
+    outlet.write([Buffer.from(`retry: ${retryMs(hub)}\n`)])
+    // The first id follows the headers at once, whatever else waits for its turn.
+    subscriber.run()
+    return outlet
+  }
+  return { status: 200, headers: HEADERS, body: '', stream }
+}
+
+/** Other parameters pass, since polyfills and proxies add their own. */
+function checkSpelling(query: URLSearchParams): void {
+  for (const name of [...query.keys()].slice(0, MAX_CHECKED_NAMES)) {
+    if (name.length > MAX_CHECKED_LENGTH || KNOWN_PARAMETERS.includes(name)) continue
+    const hint = didYouMean(name, KNOWN_PARAMETERS)
+    if (hint !== '') throw new HttpError(400, `there is no option ${JSON.stringify(name)}${hint}`)
+  }
+}
+
+/** The header comes first: an EventSource reconnects with the URL that it began with. */
+function optionsOf(request: HttpRequest): OptionSource {
+  const { query } = request
+  return (name) => {
+    if (name !== 'lastEventId') return query.getAll(name)
+    const header = request.header('last-event-id')
+    return header ? [header] : ID_PARAMETERS.flatMap((each) => query.getAll(each))
+  }
+}
+
+function isReconnecting(request: HttpRequest): boolean {
+  const isEventSource = request.header('accept') === 'text/event-stream'
+  return isEventSource && request.header('last-event-id') !== undefined
+}
+
+function retryMs({ client }: Hub): number {
+  return RETRY_MS + client.world.random.below(RETRY_MS)
+}
+
+/** A group's stream takes records from others, and images and links are loaded without `Origin`. */
+function refuseEmbedding(request: HttpRequest): void {
+  const isForeign = /^(cross|same)-site$/.test(request.header('sec-fetch-site') ?? '')
+  if (!isForeign || request.header('origin') !== undefined) return
+  throw new HttpError(403, 'a page of another origin reads in a group with EventSource or fetch')
+}

@@ -1,0 +1,66 @@
+import { isUtf8 } from 'node:buffer'
+import { getOrMake } from '../../../base/get-or-make.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import { elementsOf, membersOf } from '../../../services/input/json-members.ts'
+
+const MAX_CHARACTERS = 4_096
+const MAX_DEPTH = 8
+
+/** Some fields of an object, and in turn some of theirs. */
+export interface Fields {
+  isWhole: boolean
+  readonly inner: Map<string, Fields>
+}
+
+/** Parses `a,b.c`. Throws `HttpError`. */
+export function parseFields(text: string): Fields {
+  if (text.length > MAX_CHARACTERS) refuse(`has at most ${MAX_CHARACTERS} characters`)
+  const none = (): Fields => ({ isWhole: false, inner: new Map() })
+  const root = none()
+  for (const path of text.split(',')) {
+    const names = path.trim().split('.')
+    if (names.includes('')) refuse('is a list of names such as id,position.lat')
+    if (names.length > MAX_DEPTH) refuse(`has at most ${MAX_DEPTH} levels`)
+    names.reduce((outer, name) => getOrMake(outer.inner, name, none), root).isWhole = true
+  }
+  return root
+}
+
+function refuse(reason: string): never {
+  throw new HttpError(400, `"fields" ${reason}`)
+}
+
+/**
+ * Cuts a JSON object, or each object of an array, down to the fields, which keep their text. Returns
+ * any other value as it is.
+ */
+export function withOnly(fields: Fields, value: Buffer | null): Buffer | null {
+  if (value === null || !isUtf8(value)) return value
+  const json = value.toString()
+  if (!/^\s*[[{]/.test(json)) return value
+  try {
+    JSON.parse(json)
+  } catch {
+    return value
+  }
+  return Buffer.from(cut(fields, json) ?? json)
+}
+
+function cut(fields: Fields, json: string): string | undefined {
+  if (fields.isWhole) return json
+  const elements = elementsOf(json)
+  if (elements === undefined) return cutObject(fields, json)
+  return `[${elements.map((element) => cutObject(fields, element) ?? element).join()}]`
+}
+
+function cutObject({ inner }: Fields, json: string): string | undefined {
+  const members = membersOf(json)
+  if (members === undefined) return undefined
+  const kept: string[] = []
+  for (const [name, member] of members) {
+    const fields = inner.get(name)
+    const text = fields && cut(fields, member)
+    if (text !== undefined) kept.push(`${JSON.stringify(name)}:${text}`)
+  }
+  return `{${kept.join()}}`
+}

@@ -1,0 +1,135 @@
+import { ErrorCode } from '#protocol'
+import { BrokerError } from '../../../client/broker-error.ts'
+import { isRetriable, type KafkaClient } from '../../../client/kafka-client.ts'
+import { LeaseConsumer, type LeasedRecord } from '../../../client/lease-consumer.ts'
+import { within } from '../../../env/pause.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import { CodedError } from '../errors.ts'
+import type { GroupOptions } from './options.ts'
+
+const MAX_RECORDS_PER_CALL = 500
+const START_AT = { start: 'earliest', end: 'latest' } as const
+
+export interface Member {
+  /** How many more records it can be given now. */
+  readonly room: number
+  give(record: LeasedRecord): void
+  fail(error: unknown): void
+}
+
+/** A record that a member was sent, and that is not known to be settled. */
+export interface Unsettled {
+  deadlineMs: number
+  settled(): void
+}
+
+/** The subscribers of a topic in one group on this node. They share one member of the share group. */
+export class Group {
+  readonly members = new Set<Member>()
+  readonly consumer: LeaseConsumer
+  /** By lease id. */
+  readonly unsettled = new Map<string, Unsettled>()
+  readonly #client: KafkaClient
+  readonly #options: GroupOptions
+  /** Members that have room, in the order of their turns. */
+  readonly #ready = new Set<Member>()
+  #lastError: Error | undefined
+  #isLeasing = false
+
+  constructor(client: KafkaClient, options: GroupOptions) {
+    const { groupId, topic, from, isOrderedByKey } = options
+    const startAt = from && START_AT[from]
+    const onError = (error: Error) => this.#noteError(error)
+    this.#client = client
+    this.#options = options
+    this.consumer = new LeaseConsumer(client, { groupId, topic, startAt, isOrderedByKey, onError })
+  }
+
+  /** Throws `HttpError` if a subscriber with these options would disturb the others. */
+  checkAgrees({ selection, isOrderedByKey, groupId }: GroupOptions): void {
+    const own = this.#options
+    const isSame = selection.recordsName === own.selection.recordsName
+    if (isSame && isOrderedByKey === own.isOrderedByKey) return
+    const other = isSame ? 'order' : 'filter or key'
+    throw new HttpError(409, `the subscribers in the group ${groupId} have another ${other}`)
+  }
+
+  /** Resolves when the group has its start. Rejects with `HttpError`. */
+  ready(): Promise<void> {
+    const { world, settings } = this.#client
+    return within(world.clock, settings.timeoutMs, this.consumer.ready(), () => {
+      const cause = this.#lastError?.message ?? 'its coordinator does not answer'
+      const reason = `the group ${this.#options.groupId} is not available: ${cause}`
+      return Promise.reject(new HttpError(503, reason, { 'retry-after': '1' }))
+    })
+  }
+
+  /** Gives the member records while it has room. */
+  offer(member: Member): void {
+    this.#ready.add(member)
+    if (!this.#isLeasing) this.#lease().catch((error: unknown) => this.#fail(error))
+  }
+
+  withdraw(member: Member): void {
+    this.#ready.delete(member)
+  }
+
+  async #lease(): Promise<void> {
+    this.#isLeasing = true
+    for (let room = this.#room(); room > 0; room = this.#room()) {
+      const records = await this.consumer.next(room)
+      if (records.length === 0) return
+      for (const record of records) this.#handOut(record)
+    }
+    this.#isLeasing = false
+  }
+
+  #room(): number {
+    let room = 0
+    for (const member of this.#ready) {
+      room += member.room
+      if (room >= MAX_RECORDS_PER_CALL) return MAX_RECORDS_PER_CALL
+    }
+    return room
+  }
+
+  #handOut(record: LeasedRecord): void {
+    if (!this.#options.selection.matches(record)) {
+      void this.consumer.settle(record, { type: 'accept' })
+      return
+    }
+    for (const member of this.#ready) {
+      this.#ready.delete(member)
+      if (member.room === 0) continue
+      member.give(record)
+      if (member.room > 0) this.#ready.add(member)
+      return
+    }
+    void this.consumer.settle(record, { type: 'return' })
+  }
+
+  #noteError(error: Error): void {
+    const { topic, groupId } = this.#options
+    this.#lastError = error
+    if (!(error instanceof BrokerError) || isRetriable(error)) return
+    if (error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+      this.#fail(new CodedError(40401, `there is no topic ${topic}`))
+    } else if (REFUSALS.has(error.code)) {
+      this.#fail(new HttpError(409, `the group ${groupId} cannot be joined: ${error.message}`))
+    }
+  }
+
+  /** The last member to go closes the group. */
+  #fail(error: unknown): void {
+    for (const member of this.members) member.fail(error)
+  }
+}
+
+/** Errors that another attempt would meet again. */
+const REFUSALS: ReadonlySet<number> = new Set([
+  ErrorCode.GROUP_ID_NOT_FOUND,
+  ErrorCode.INCONSISTENT_GROUP_PROTOCOL,
+  ErrorCode.INVALID_GROUP_ID,
+  ErrorCode.GROUP_MAX_SIZE_REACHED,
+  ErrorCode.UNSUPPORTED_VERSION,
+])

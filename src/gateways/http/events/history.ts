@@ -1,0 +1,177 @@
+import { getOrMake } from '../../../base/get-or-make.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { Clock, Timer } from '../../../env/env.ts'
+import { pause } from '../../../env/pause.ts'
+import { TimeBudget } from '../../../env/time-budget.ts'
+import type { Cursor } from './cursor.ts'
+import { type Feed, RETRY_MS } from './feed.ts'
+import { fetchPages, type Page } from './pages.ts'
+import type { Scheduler } from './scheduler.ts'
+import { isOfCluster, type Subscriber } from './subscriber.ts'
+
+const FETCH_BYTES = 256 * 1024
+const PARTITIONS_PER_FETCH = 100
+const MAX_CACHED_BYTES = 32 * 1024 * 1024
+/** Also bounds the number of pages, which are searched one by one. */
+const MIN_PAGE_BYTES = 8 * 1024
+const CACHED_MS = 10_000
+
+/** What a subscriber lacks of the records that its feed has passed. */
+export interface Lack {
+  readonly feed: Feed
+  readonly cursor: Cursor
+  /** When it subscribed. What was read before may since have been removed or compacted. */
+  readonly sinceMs: number
+}
+
+interface Want extends Lack {
+  readonly partition: number
+}
+
+interface Cached {
+  readonly key: string
+  readonly page: Page
+  readonly atMs: number
+}
+
+/**
+ * Reads old records for all subscribers that are behind, with one connection and one small fetch at
+ * a time for each leader. They share what was read through a cache of limited size.
+ */
+export class History {
+  readonly #client: KafkaClient
+  readonly #clock: Clock
+  readonly #scheduler: Scheduler
+  /** By leader. */
+  readonly #queues = new Map<number, Map<Subscriber, Want>>()
+  /** The oldest first. */
+  readonly #cached = new Set<Cached>()
+  readonly #byPartition = new Map<string, Cached[]>()
+  #bytes = 0
+  #expiry: Timer | undefined
+
+  constructor(client: KafkaClient, scheduler: Scheduler) {
+    this.#client = client.fork()
+    this.#clock = client.world.clock
+    this.#scheduler = scheduler
+  }
+
+  /** Returns the page with the next offset in that partition, if it is cached. */
+  find({ feed, cursor, sinceMs }: Lack, partition: number): Page | undefined {
+    const offset = cursor.at(partition)
+    return this.#byPartition
+      .get(keyOf(feed, partition))
+      ?.findLast(({ page, atMs }) => page.from <= offset && offset < page.to && atMs >= sinceMs)
+      ?.page
+  }
+
+  /** Runs the subscriber when that page has been read, or that has failed. */
+  read(subscriber: Subscriber, lack: Lack, partition: number): void {
+    const leader = lack.feed.layout.leaders[partition] ?? -1
+    const isIdle = !this.#queues.has(leader)
+    const queue = getOrMake(this.#queues, leader, () => new Map())
+    queue.set(subscriber, { partition, ...lack })
+    if (isIdle) void this.#serve(leader, queue)
+  }
+
+  forget(subscriber: Subscriber): void {
+    for (const queue of this.#queues.values()) queue.delete(subscriber)
+  }
+
+  close(): void {
+    this.#client.close()
+    this.#expiry?.cancel()
+  }
+
+  async #serve(leader: number, queue: Map<Subscriber, Want>): Promise<void> {
+    for (const [subscriber, want] of queue) {
+      const read = await this.#fetch(leader, want).catch((error: unknown) => {
+        if (!isOfCluster(error)) subscriber.fail(error)
+        return []
+      })
+      queue.delete(subscriber)
+      if (this.find(want, want.partition) !== undefined) this.#scheduler.add(subscriber)
+      else void pause(this.#clock, RETRY_MS).then(() => this.#scheduler.add(subscriber))
+      this.#wakeServed(queue, want.feed, read)
+      // Reading faster than subscribers take it would push their pages out of the cache.
+      await this.#scheduler.afterBackground()
+    }
+    this.#queues.delete(leader)
+  }
+
+  #wakeServed(queue: Map<Subscriber, Want>, feed: Feed, read: readonly Page[]): void {
+    const ranges = new Map<number, { from: number; to: number }>()
+    for (const { partition, from, to } of read) {
+      getOrMake(ranges, partition, () => ({ from, to })).to = to
+    }
+    for (const [subscriber, { feed: own, cursor, partition }] of queue) {
+      const range = own === feed ? ranges.get(partition) : undefined
+      const offset = cursor.at(partition)
+      if (range === undefined || offset < range.from || offset >= range.to) continue
+      queue.delete(subscriber)
+      this.#scheduler.add(subscriber)
+    }
+  }
+
+  async #fetch(leader: number, want: Want): Promise<readonly Page[]> {
+    const { feed } = want
+    const offsets = this.#offsetsFor(leader, want)
+    if (!offsets.has(want.partition)) return []
+    const fetch = { layout: feed.layout, leader, offsets, maxWaitMs: 0, maxBytes: FETCH_BYTES }
+    const { pages } = await fetchPages(this.#client, fetch)
+    const budget = new TimeBudget(this.#clock)
+    const read: Page[] = []
+    let bytes = 0
+    for (const page of pages) {
+      read.push(page)
+      bytes += page.bytes
+      if (bytes > MAX_CACHED_BYTES) break
+      if (budget.isOver(true)) await budget.pause()
+    }
+    this.#keep(feed, read)
+    return read
+  }
+
+  /** The wanted partition first, and those that the subscriber will want next. */
+  #offsetsFor(leader: number, want: Want): Map<number, number> {
+    const { feed, cursor } = want
+    const { leaders } = feed.layout
+    const offsets = new Map<number, number>()
+    for (let step = 0; step < leaders.length && offsets.size < PARTITIONS_PER_FETCH; step++) {
+      const partition = (want.partition + step) % leaders.length
+      const offset = cursor.at(partition)
+      if (leaders[partition] !== leader || offset >= feed.head.at(partition)) continue
+      if (this.find(want, partition) === undefined) offsets.set(partition, offset)
+    }
+    return offsets
+  }
+
+  /** Makes room first, so that the pages of one fetch never push out each other. */
+  #keep(feed: Feed, pages: readonly Page[]): void {
+    this.#evict(() => this.#bytes > MAX_CACHED_BYTES)
+    const atMs = this.#clock.monotonicMs()
+    for (const page of pages) {
+      const cached = { key: keyOf(feed, page.partition), page, atMs }
+      this.#cached.add(cached)
+      getOrMake(this.#byPartition, cached.key, () => []).push(cached)
+      this.#bytes += Math.max(MIN_PAGE_BYTES, page.bytes)
+    }
+    this.#expiry?.cancel()
+    this.#expiry = this.#clock.after(CACHED_MS, () => this.#evict(() => true))
+  }
+
+  #evict(isNeeded: () => boolean): void {
+    for (const cached of this.#cached) {
+      if (!isNeeded()) return
+      this.#cached.delete(cached)
+      this.#bytes -= Math.max(MIN_PAGE_BYTES, cached.page.bytes)
+      const ofPartition = this.#byPartition.get(cached.key) ?? []
+      ofPartition.shift()
+      if (ofPartition.length === 0) this.#byPartition.delete(cached.key)
+    }
+  }
+}
+
+function keyOf({ layout }: Feed, partition: number): string {
+  return `${layout.topicId} ${partition}`
+}

@@ -1,0 +1,43 @@
+import { errorText } from '../../../base/error-text.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import { shown } from '../../../services/input/input-error.ts'
+import { type OptionSource, refuse } from './options.ts'
+
+/** A JSON object of a client. */
+export type Message = Readonly<Record<string, unknown>>
+
+/** Throws `HttpError`, like all functions here. */
+export function parseMessage(text: string, what: string): Message {
+  let value: unknown
+  try {
+    value = JSON.parse(text)
+  } catch (error) {
+    throw new HttpError(400, `${what} is not JSON: ${errorText(error)}`)
+  }
+  if (isMessage(value)) return value
+  throw new HttpError(400, `${what} is not a JSON object`)
+}
+
+function isMessage(value: unknown): value is Message {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+/** A misspelt option must not pass for a default. */
+export function checkFields(message: Message, known: readonly string[]): void {
+  const unknown = Object.keys(message).find((name) => !known.includes(name))
+  if (unknown === undefined) return
+  throw new HttpError(400, `there is no field ${shown(unknown)} here, only ${known.join(', ')}`)
+}
+
+export function textIn(message: Message, name: string): string {
+  const value = message[name]
+  return typeof value === 'string' ? value : refuse(name, 'must be given as a string')
+}
+
+export function optionsIn(message: Message): OptionSource {
+  return (name) =>
+    [message[name] ?? []].flat().map((value: unknown) => {
+      const isPlain = typeof value === 'string' || Number.isSafeInteger(value)
+      return isPlain ? String(value) : refuse(name, 'must be given as a string or a whole number')
+    })
+}

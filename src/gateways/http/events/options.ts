@@ -1,0 +1,112 @@
+import { parseDate } from '../../../env/node/date-at.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import { Cursor } from './cursor.ts'
+import { Selection } from './selection.ts'
+
+export interface BroadcastOptions {
+  readonly topic: string
+  readonly selection: Selection
+  readonly groupId: undefined
+  /** A number is a time since 1970. */
+  readonly from: 'start' | 'end' | number | Cursor
+}
+
+export interface GroupOptions {
+  readonly topic: string
+  readonly selection: Selection
+  readonly groupId: string
+  /** For a new group. */
+  readonly from: 'start' | 'end' | undefined
+  readonly isOrderedByKey: boolean
+  readonly isAutomatic: boolean
+  readonly leaseMs: number
+  /** How many records a subscriber may have without having settled them. */
+  readonly prefetch: number
+}
+
+export type SubscriptionOptions = BroadcastOptions | GroupOptions
+
+/** Returns the values of an option, from a query or from a message. */
+export type OptionSource = (name: string) => readonly string[]
+
+const GROUP_OPTIONS = ['order', 'ack', 'leaseMs', 'prefetch']
+export const OPTION_NAMES = [
+  ...['from', 'lastEventId', 'filter', 'key', 'fields', 'group'],
+  ...GROUP_OPTIONS,
+]
+export const LEASE_MS = { default: 30_000, min: 100, max: 12 * 3_600_000 }
+export const PREFETCH = { default: 16, min: 1, max: 1_000 }
+const MAX_NAME_LENGTH = 249
+
+/** Throws `HttpError`. */
+export function parseOptions(topic: string, source: OptionSource): SubscriptionOptions {
+  checkName('topic', topic)
+  const single = (name: string): string | undefined => {
+    const [value, second] = source(name)
+    return second === undefined ? value : refuse(name, 'is given twice')
+  }
+  const selection = new Selection(single('filter') ?? '', source('key'), source('fields').join())
+  const groupId = single('group')
+  if (groupId === undefined) {
+    const stray = GROUP_OPTIONS.find((name) => source(name).length > 0)
+    if (stray !== undefined) refuse(stray, 'needs a group')
+    const from = startOf(single('from') ?? 'end')
+    const lastEventId = single('lastEventId')
+    return { topic, selection, groupId, from: lastEventId ? Cursor.parse(lastEventId) : from }
+  }
+  checkName('group', groupId)
+  const choice = <Word extends string>(name: string, ...words: Word[]): Word | undefined => {
+    const value = single(name)
+    const word = words.find((each) => each === value)
+    return word === value ? word : refuse(name, `is ${words.join(' or ')} in a group`)
+  }
+  const whole = (name: string, range: typeof PREFETCH) =>
+    wholeNumber(name, Number(single(name) ?? range.default), range)
+  return {
+    topic,
+    selection,
+    groupId,
+    from: choice('from', 'start', 'end'),
+    isOrderedByKey: choice('order', 'key', 'none') === 'key',
+    isAutomatic: choice('ack', 'manual', 'auto') === 'auto',
+    leaseMs: whole('leaseMs', LEASE_MS),
+    prefetch: whole('prefetch', PREFETCH),
+  }
+}
+
+/** Throws `HttpError`. */
+export function checkName(what: string, name: string): void {
+  if (name.trim() !== '' && name.length <= MAX_NAME_LENGTH) return
+  refuse(what, `is a name of 1 to ${MAX_NAME_LENGTH} characters`)
+}
+
+/** Throws `HttpError`. */
+export function wholeNumber(
+  name: string,
+  value: unknown,
+  { min, max }: { readonly min: number; readonly max: number },
+): number {
+  const isWhole = typeof value === 'number' && Number.isInteger(value)
+  if (isWhole && value >= min && value <= max) return value
+  return refuse(name, `is a whole number from ${min} to ${max}`)
+}
+
+export function refuse(name: string, reason: string): never {
+  throw new HttpError(400, `"${name}" ${reason}`)
+}
+
+/** A `+` that was not encoded arrives as a space. */
+const TIME = /^(\d{4}-\d\d-\d\d)(?:(T\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+ -]\d\d:\d\d)?)?$/
+
+function startOf(text: string): 'start' | 'end' | number {
+  if (text === 'start' || text === 'end') return text
+  if (/^\d{1,15}$/.test(text)) return Number(text)
+  const [, date, time = 'T00:00', zone = 'Z'] = TIME.exec(text) ?? []
+  const ms = date === undefined ? Number.NaN : parseDate(date + time + zone.replace(' ', '+'))
+  // Negative times have a meaning of their own to brokers.
+  if (!Number.isNaN(ms)) return Math.max(0, ms)
+  return refuse(
+    'from',
+    'is start, end, milliseconds since 1970, or a time such as 2026-12-24T18:00Z',
+  )
+}

@@ -1,0 +1,71 @@
+import type { HttpStream, HttpStreamListener } from '../../../env/env.ts'
+import type { Backlog } from './backlog.ts'
+import type { Scheduler, Task } from './scheduler.ts'
+
+interface Surroundings {
+  readonly backlog: Backlog
+  readonly scheduler: Scheduler
+}
+
+/** The sending side of a connection. It never queues: writers wait until the last write is taken. */
+export class Outlet implements HttpStreamListener {
+  readonly #surroundings: Surroundings
+  #stream: HttpStream | undefined
+  #isBusy = true
+  #waiting: Set<Task> | undefined
+
+  constructor(surroundings: Surroundings) {
+    this.#surroundings = surroundings
+  }
+
+  get isBusy(): boolean {
+    return this.#isBusy
+  }
+
+  /** Until then, the outlet is busy. */
+  open(stream: HttpStream): void {
+    this.#stream = stream
+    this.drained()
+  }
+
+  /** If the outlet is busy, the task runs when it is free. */
+  isFreeFor(task: Task): boolean {
+    if (!this.#isBusy) return true
+    this.#waiting ??= new Set()
+    this.#waiting.add(task)
+    return false
+  }
+
+  forget(task: Task): void {
+    this.#waiting?.delete(task)
+  }
+
+  write(chunks: readonly Buffer[]): void {
+    if (this.#stream?.write(chunks) !== false) return
+    this.#isBusy = true
+    this.#surroundings.backlog.hold(this, chunks)
+  }
+
+  drained(): void {
+    const { backlog, scheduler } = this.#surroundings
+    backlog.release(this)
+    this.#isBusy = this.#stream === undefined
+    for (const task of this.#waiting ?? []) scheduler.add(task)
+    this.#waiting = undefined
+  }
+
+  end(): void {
+    this.#stream?.end()
+  }
+
+  abort(): void {
+    this.#stream?.abort()
+    this.closed()
+  }
+
+  closed(): void {
+    this.#surroundings.backlog.release(this)
+    this.#stream = undefined
+    this.#isBusy = true
+  }
+}

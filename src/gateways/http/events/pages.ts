@@ -1,0 +1,165 @@
+import { ErrorCode, type FetchResponse } from '#protocol'
+import { accepted } from '../../../client/broker-error.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { connectToLeader } from '../../../client/leaders.ts'
+import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
+import {
+  describeUnreadable,
+  type ReceivedRecord,
+  recordsFrom,
+  type UnreadableBatch,
+} from '../../../client/received-records.ts'
+import {
+  baseOffsetOf,
+  isControl,
+  isTransactional,
+  LENGTH_PREFIX_BYTES,
+  producerIdOf,
+  sizeOf,
+} from '../../../records/batch.ts'
+import type { Layout } from './layout.ts'
+import type { Gap } from './starts.ts'
+
+/** The committed records of a partition from the offset `from` up to, but not including, `to`. */
+export interface Page {
+  readonly partition: number
+  readonly from: number
+  readonly to: number
+  readonly records: readonly ReceivedRecord[]
+  /** About what the records take, in memory or as events. */
+  readonly bytes: number
+  /** Why there are no records, if some were there. */
+  readonly loss?: Pick<Gap, 'reason' | 'message'>
+}
+
+/** What a subscriber is sent at once, unless a record is larger. */
+export const PAGE_BYTES = 32 * 1024
+
+/** The first that names topics by id, so that a new topic is not taken for a deleted one. */
+const FETCH_VERSION = 13
+const RECORD_OVERHEAD_BYTES = 300
+const HEADER_OVERHEAD_BYTES = 100
+const ID_BYTES_PER_PARTITION = 3
+
+export interface PageFetch {
+  readonly layout: Layout
+  readonly leader: number
+  /** Offsets by partition. The first partitions are served first. */
+  readonly offsets: ReadonlyMap<number, number>
+  readonly maxWaitMs: number
+  readonly maxBytes: number
+}
+
+export interface FetchedPages {
+  /** Decompresses a batch at a time, as it is read. */
+  readonly pages: Generator<Page, void>
+  readonly hasErrors: boolean
+  /** Whether a partition ends before its offset. */
+  readonly isTruncated: boolean
+}
+
+type Fetched = FetchResponse['responses'][number]['partitions'][number]
+
+/** Sends one Fetch request. Rejects like the client. */
+export async function fetchPages(client: KafkaClient, fetch: PageFetch): Promise<FetchedPages> {
+  const { layout, leader, offsets, maxWaitMs, maxBytes } = fetch
+  const partitions = [...offsets].map(([partition, fetchOffset]) => ({
+    partition,
+    fetchOffset,
+    partitionMaxBytes: maxBytes,
+  }))
+  const connection = await connectToLeader(client, leader)
+  const reply = await connection.requestIn(FETCH_VERSION, 'Fetch', {
+    maxWaitMs,
+    minBytes: 1,
+    maxBytes,
+    isolationLevel: 1,
+    topics: [{ topicId: layout.topicId, partitions }],
+  })
+  accepted(reply)
+  const all = reply.responses.flatMap((response) => response.partitions)
+  const served = all.filter(({ errorCode }) => errorCode === ErrorCode.NONE)
+  const outside = all.filter(({ errorCode }) => errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)
+  const removed = await removedPages(client, fetch, outside)
+  function* pages(): Generator<Page, void> {
+    yield* removed
+    for (const fetched of served) {
+      const from = offsets.get(fetched.partitionIndex)
+      if (from !== undefined && fetched.records?.length) yield* pagesOf(layout, fetched, from)
+    }
+  }
+  return {
+    pages: pages(),
+    hasErrors: served.length + removed.length < all.length,
+    isTruncated: removed.length < outside.length,
+  }
+}
+
+async function removedPages(
+  client: KafkaClient,
+  { layout: { topic }, offsets }: PageFetch,
+  outside: readonly Fetched[],
+): Promise<Page[]> {
+  const time = OffsetTime.earliest
+  const questions = outside.map(({ partitionIndex: partition }) => ({ topic, partition, time }))
+  return (await listOffsets(client, questions)).flatMap(({ partition, offset: to }) => {
+    const from = offsets.get(partition) ?? to
+    const message = `the records of partition ${partition} before offset ${to} have been removed`
+    const loss = { reason: 'removed', message } as const
+    return from < to ? [{ partition, from, to, records: [], bytes: 0, loss }] : []
+  })
+}
+
+function* pagesOf({ topic, leaders }: Layout, fetched: Fetched, start: number): Generator<Page> {
+  const partition = fetched.partitionIndex
+  let page = { from: start, records: [] as ReceivedRecord[], bytes: 0 }
+  const cut = (to: number): Page => {
+    const whole = { partition, to, ...page }
+    page = { from: to, records: [], bytes: 0 }
+    return whole
+  }
+  let position = start
+  for (const batch of batchesOf(fetched)) {
+    const unreadable: UnreadableBatch[] = []
+    const read = recordsFrom(topic, batch, position, (each) => unreadable.push(each))
+    for (const record of read.records) {
+      const bytes = bytesOf(record) + leaders.length * ID_BYTES_PER_PARTITION
+      if (page.bytes > 0 && page.bytes + bytes > PAGE_BYTES) yield cut(record.offset)
+      page.records.push(record)
+      page.bytes += bytes
+      position = record.offset + 1
+    }
+    for (const message of unreadable.map(describeUnreadable)) {
+      if (position > page.from) yield cut(position)
+      yield { loss: { reason: 'unreadable', message }, ...cut(Math.max(position, read.nextOffset)) }
+    }
+    position = Math.max(position, read.nextOffset)
+  }
+  if (position > page.from) yield cut(position)
+}
+
+/** Splits a response, since a small one may hold many batches that are huge when decompressed. */
+function* batchesOf(fetched: Fetched): Generator<Parameters<typeof recordsFrom>[1]> {
+  const { partitionIndex, records: chunks } = fetched
+  const bytes = Buffer.concat(chunks ?? [])
+  let aborted = fetched.abortedTransactions ?? []
+  for (let at = 0; at + LENGTH_PREFIX_BYTES <= bytes.length; at += sizeOf(bytes, at)) {
+    const batch = bytes.subarray(at, at + sizeOf(bytes, at))
+    if (batch.length < sizeOf(bytes, at)) return
+    const own = isTransactional(batch, 0)
+      ? aborted.filter(({ producerId }) => producerId === producerIdOf(batch, 0))
+      : []
+    yield { partitionIndex, records: [batch], abortedTransactions: own }
+    if (!isControl(batch, 0)) continue
+    const ended = new Set(own.filter(({ firstOffset }) => firstOffset <= baseOffsetOf(batch, 0)))
+    aborted = aborted.filter((transaction) => !ended.has(transaction))
+  }
+}
+
+function bytesOf({ key, value, headers }: ReceivedRecord): number {
+  let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
+  for (const header of headers) {
+    bytes += HEADER_OVERHEAD_BYTES + header.key.length + (header.value?.length ?? 0)
+  }
+  return bytes
+}

@@ -1,0 +1,56 @@
+import type { HttpRequest } from '../../../env/env.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import type { EndUser } from '../../../http/listener-security.ts'
+import { ANONYMOUS, printPrincipal } from '../../../security/principal.ts'
+
+const LATER = { 'retry-after': '5' }
+
+/** Who subscribes. */
+export interface Caller {
+  readonly user: EndUser
+  /** The user, or without a login the address. */
+  readonly name: string
+}
+
+export function callerOf(user: EndUser, { remoteAddress }: HttpRequest): Caller {
+  const principal = printPrincipal(user.principal)
+  return { user, name: principal === printPrincipal(ANONYMOUS) ? remoteAddress : principal }
+}
+
+/**
+ * A limited number of something. One caller gets nine tenths at most: it may be a proxy for all
+ * others, or it may not.
+ */
+export class Places {
+  readonly #max: number
+  readonly #what: string
+  readonly #counts = new Map<string, number>()
+  #total = 0
+
+  /** `what` follows the number in a refusal. */
+  constructor(max: number, what: string) {
+    this.#max = max
+    this.#what = what
+  }
+
+  /** Returns the function that frees the place, to be called once. Throws `HttpError`. */
+  take({ name }: Caller): () => void {
+    const count = this.#counts.get(name) ?? 0
+    if (this.#total >= this.#max) {
+      throw new HttpError(503, `this node has its limit of ${this.#max} ${this.#what}`, LATER)
+    }
+    if (count >= this.#max - Math.floor(this.#max / 10)) {
+      const reason = `${name} has ${count} of the ${this.#max} ${this.#what}; the rest is for others`
+      throw new HttpError(429, reason, LATER)
+    }
+    this.#change(name, 1)
+    return () => this.#change(name, -1)
+  }
+
+  #change(name: string, by: number): void {
+    const count = (this.#counts.get(name) ?? 0) + by
+    if (count === 0) this.#counts.delete(name)
+    else this.#counts.set(name, count)
+    this.#total += by
+  }
+}

@@ -1,0 +1,57 @@
+import type { ReceivedRecord } from '../../../client/received-records.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import { eventJson } from '../../../services/push/event-json.ts'
+import { type Filter, FilterError, parseFilter } from '../../../services/push/filter.ts'
+import { type Fields, parseFields, withOnly } from './fields.ts'
+
+const MAX_KEYS = 100
+const MAX_KEY_CHARACTERS = 8_192
+
+/** Which records a subscriber gets, and what of them. */
+export class Selection {
+  /** Equal for selections of the same records. */
+  readonly recordsName: string
+  /** Equal for subscribers that get the same bytes. */
+  readonly name: string
+  /** As `keyText` writes them. Empty for any key. */
+  readonly keys: readonly string[]
+  readonly #filter: Filter | undefined
+  readonly #fields: Fields | undefined
+
+  /** Throws `HttpError`. */
+  constructor(filter: string, keys: readonly string[], fields: string) {
+    if (keys.length > MAX_KEYS || keys.join('').length > MAX_KEY_CHARACTERS) {
+      const limits = `${MAX_KEYS} keys, of ${MAX_KEY_CHARACTERS} characters in all`
+      throw new HttpError(400, `a subscriber names at most ${limits}`)
+    }
+    this.keys = keys.map((key) => keyText(Buffer.from(key)))
+    this.#filter = filter === '' ? undefined : filterOf(filter)
+    this.#fields = fields === '' ? undefined : parseFields(fields)
+    this.recordsName = JSON.stringify([filter, keys.toSorted()])
+    this.name = this.recordsName + fields
+  }
+
+  matches(record: ReceivedRecord): boolean {
+    const { key } = record
+    const hasKey = this.keys.length === 0 || (key !== null && this.keys.includes(keyText(key)))
+    return hasKey && (this.#filter?.(record) ?? true)
+  }
+
+  jsonOf(record: ReceivedRecord): string {
+    if (this.#fields === undefined) return eventJson(record)
+    return eventJson({ ...record, value: withOnly(this.#fields, record.value) })
+  }
+}
+
+/** A character for each byte, so that keys which are not UTF-8 stay different. */
+export function keyText(key: Buffer): string {
+  return key.toString('latin1')
+}
+
+function filterOf(text: string): Filter {
+  try {
+    return parseFilter(text)
+  } catch (error) {
+    throw error instanceof FilterError ? new HttpError(400, error.message) : error
+  }
+}

@@ -1,0 +1,146 @@
+import { isUtf8 } from 'node:buffer'
+import type { HttpWebSocket, WebSocketListener } from '../../../env/env.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import { errorBody } from '../errors.ts'
+import type { Hub } from './hub.ts'
+import { type Message, parseMessage } from './messages.ts'
+import { refuse } from './options.ts'
+import { Outlet } from './outlet.ts'
+import type { Caller } from './places.ts'
+import type { Task } from './scheduler.ts'
+import { SocketCommands } from './socket-commands.ts'
+
+/** While this much has arrived and is not answered, the socket is not read. */
+const MAX_PENDING_MESSAGES = 2_000
+const MAX_PENDING_BYTES = 2 * 1024 * 1024
+const MESSAGES_PER_TURN = 64
+const MAX_REF_LENGTH = 256
+
+interface Answer {
+  /** Of the message. */
+  readonly bytes: number
+  /** Undefined until it is known; empty for none. */
+  text: string | undefined
+}
+
+/** One WebSocket. Its messages are carried out in their order, and answered in it. */
+export class SocketSession implements WebSocketListener, Task {
+  readonly isBackground = false
+  readonly #hub: Hub
+  readonly #socket: HttpWebSocket
+  readonly #outlet: Outlet
+  readonly #commands: SocketCommands
+  readonly #stopTicks: () => void
+  #inbox: Buffer[] = []
+  readonly #answers: Answer[] = []
+  #pendingBytes = 0
+  #isPaused = false
+  /** Later messages may be about the subscription, or rely on it. */
+  #isSubscribing = false
+  #isClosed = false
+
+  constructor(hub: Hub, caller: Caller, socket: HttpWebSocket) {
+    this.#hub = hub
+    this.#socket = socket
+    this.#outlet = new Outlet(hub)
+    this.#outlet.open(socket)
+    this.#commands = new SocketCommands(hub, caller, this.#outlet)
+    this.#stopTicks = hub.onTick(() => {
+      this.#commands.tick()
+      socket.ping()
+    })
+  }
+
+  received(message: Buffer): void {
+    this.#inbox.push(message)
+    this.#pendingBytes += message.length
+    this.#regulate()
+    this.#hub.scheduler.add(this)
+  }
+
+  drained(): void {
+    this.#outlet.drained()
+  }
+
+  /** What has arrived is still carried out: a client may publish and close without waiting. */
+  closed(): void {
+    this.#isClosed = true
+    this.#stopTicks()
+    this.#outlet.closed()
+    this.#commands.unsubscribeAll()
+    this.#hub.scheduler.add(this)
+  }
+
+  run(): void {
+    this.#sendAnswers()
+    let count = 0
+    for (const bytes of this.#inbox) {
+      if (this.#isSubscribing || count === MESSAGES_PER_TURN || !this.#carryOut(bytes)) break
+      count++
+    }
+    this.#inbox = this.#inbox.slice(count)
+    if (count > 0) this.#hub.scheduler.add(this)
+    this.#regulate()
+  }
+
+  /** Returns false if the message has to wait. */
+  #carryOut(bytes: Buffer): boolean {
+    const answer: Answer = { bytes: bytes.length, text: undefined }
+    let ref: unknown
+    const answered = (fields: object | undefined) => {
+      answer.text = fields === undefined ? '' : JSON.stringify({ ...fields, ref })
+      this.#hub.scheduler.add(this)
+    }
+    const refused = (error: unknown) =>
+      answered({ type: 'error', ...errorBody(this.#hub.refusalOf(error)) })
+    try {
+      if (!isUtf8(bytes)) throw new HttpError(400, 'a message is JSON in UTF-8')
+      const text = bytes.toString()
+      const message = parseMessage(text, 'the message')
+      ref = refIn(message)
+      if (message['type'] !== 'subscribe') this.#commands.run(message, text).then(answered, refused)
+      else if (this.#isClosed) answered(undefined)
+      // Its answer is the first event of the subscription, which must follow earlier answers.
+      else if (this.#answers.length > 0) return false
+      else this.#subscribe(message, ref).then(() => answered(undefined), refused)
+    } catch (error) {
+      refused(error)
+    }
+    this.#answers.push(answer)
+    return true
+  }
+
+  async #subscribe(message: Message, ref: unknown): Promise<void> {
+    this.#isSubscribing = true
+    try {
+      await this.#commands.subscribe(message, ref)
+    } finally {
+      this.#isSubscribing = false
+    }
+  }
+
+  #sendAnswers(): void {
+    if (this.#answers[0]?.text === undefined) return
+    if (!this.#isClosed && !this.#outlet.isFreeFor(this)) return
+    const open = this.#answers.findIndex(({ text }) => text === undefined)
+    const known = this.#answers.splice(0, open < 0 ? this.#answers.length : open)
+    for (const { bytes } of known) this.#pendingBytes -= bytes
+    const messages = known.flatMap(({ text }) => (text ? Buffer.from(text) : []))
+    if (messages.length > 0) this.#outlet.write(messages)
+  }
+
+  #regulate(): void {
+    const count = this.#inbox.length + this.#answers.length
+    const isFull = count >= MAX_PENDING_MESSAGES || this.#pendingBytes >= MAX_PENDING_BYTES
+    if (isFull === this.#isPaused) return
+    this.#isPaused = isFull
+    if (isFull) this.#socket.pause()
+    else this.#socket.resume()
+  }
+}
+
+function refIn({ ref }: Message): unknown {
+  const isShort = typeof ref === 'string' && ref.length <= MAX_REF_LENGTH
+  if (ref === undefined || isShort || Number.isSafeInteger(ref)) return ref
+  return refuse('ref', `is a whole number or a string of at most ${MAX_REF_LENGTH} characters`)
+}

@@ -1,0 +1,107 @@
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import { Cursor, MAX_PARTITIONS, tagOf } from './cursor.ts'
+import { type Layout, layoutOf } from './layout.ts'
+import type { BroadcastOptions } from './options.ts'
+
+/** Records that a subscriber does not get, or that are not what they were. */
+export interface Gap {
+  readonly reason: 'removed' | 'unreadable' | 'truncated' | 'recreated'
+  readonly message: string
+  readonly partition?: number
+  /** Where the subscriber was, and where it continues. */
+  readonly from?: number
+  readonly to?: number
+}
+
+interface Ends {
+  readonly layout: Layout
+  readonly end: Cursor
+}
+
+export interface Start extends Ends {
+  readonly cursor: Cursor
+  readonly gaps: readonly Gap[]
+}
+
+/** Finds where subscribers begin. A crowd that arrives at once shares its requests. */
+export class Starts {
+  readonly #client: KafkaClient
+  readonly #ends = new Lookups<Ends>()
+  readonly #times = new Lookups<Cursor>()
+
+  constructor(client: KafkaClient) {
+    this.#client = client
+  }
+
+  /** Rejects with `HttpError`, or like the client. */
+  async of({ topic, from }: BroadcastOptions): Promise<Start> {
+    const ends = await this.#ends.run(topic, () => this.#endsOf(topic))
+    const { layout, end } = ends
+    const at = (time: number) =>
+      this.#times.run(`${layout.topicId} ${time}`, () => this.#cursorAt(layout, time, end))
+    if (from === 'end') return { cursor: end, gaps: [], ...ends }
+    if (!(from instanceof Cursor)) {
+      return { cursor: await at(from === 'start' ? OffsetTime.earliest : from), gaps: [], ...ends }
+    }
+    if (from.tag === end.tag) return { ...withinEnd(from, end), ...ends }
+    const message = `the last event id is of another topic, or of an earlier ${topic} that was deleted`
+    const gaps = [{ reason: 'recreated', message }] as const
+    return { cursor: await at(OffsetTime.earliest), gaps, ...ends }
+  }
+
+  async #endsOf(topic: string): Promise<Ends> {
+    const layout = await this.#client.withRetries(() => layoutOf(this.#client, topic))
+    if (layout.leaders.length > MAX_PARTITIONS) {
+      const reason = `a topic with more than ${MAX_PARTITIONS} partitions is read only in a group`
+      throw new HttpError(422, reason)
+    }
+    return { layout, end: await this.#cursorAt(layout, OffsetTime.latest, undefined) }
+  }
+
+  /** A partition without a record of that time begins at `end`, which was looked up before. */
+  async #cursorAt(layout: Layout, time: number, end: Cursor | undefined): Promise<Cursor> {
+    const { topic, topicId, leaders } = layout
+    const questions = leaders.map((_, partition) => ({ topic, partition, time }))
+    const found = await listOffsets(this.#client, questions, 'read_committed')
+    const offsets = found.map(({ partition, offset }) =>
+      offset < 0 ? (end?.at(partition) ?? 0) : offset,
+    )
+    return new Cursor(tagOf(topicId), offsets)
+  }
+}
+
+/** A log gets shorter only in an unclean election, or when a backup replaces it. */
+function withinEnd(cursor: Cursor, end: Cursor): Pick<Start, 'cursor' | 'gaps'> {
+  const gaps: Gap[] = []
+  const offsets = cursor.offsets.map((from, partition) => {
+    const to = end.offsets[partition] ?? from
+    if (from <= to) return from
+    const message = `partition ${partition} ends at offset ${to}, before the position ${from}`
+    gaps.push({ reason: 'truncated', message, partition, from, to })
+    return to
+  })
+  return { cursor: gaps.length === 0 ? cursor : new Cursor(cursor.tag, offsets), gaps }
+}
+
+/** Those who ask during a lookup share the next one, so no answer is older than its question. */
+class Lookups<Value> {
+  readonly #running = new Map<string, { readonly current: Promise<Value>; next?: Promise<Value> }>()
+
+  run(key: string, lookUp: () => Promise<Value>): Promise<Value> {
+    const running = this.#running.get(key)
+    if (running === undefined) return this.#begin(key, lookUp)
+    const again = () => this.#begin(key, lookUp)
+    running.next ??= running.current.then(again, again)
+    return running.next
+  }
+
+  #begin(key: string, lookUp: () => Promise<Value>): Promise<Value> {
+    const current = lookUp().finally(() => {
+      if (this.#running.get(key)?.next === undefined) this.#running.delete(key)
+    })
+    this.#running.set(key, { current })
+    return current
+  }
+}

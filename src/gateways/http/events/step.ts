@@ -1,0 +1,85 @@
+import { Cursor, idOf, setOffset } from './cursor.ts'
+import { type Event, Events, notice } from './events.ts'
+import type { Page } from './pages.ts'
+import { keyText, type Selection } from './selection.ts'
+
+/** The events that take a subscriber to a cursor. */
+export interface Advance {
+  readonly events: Events
+  readonly cursor: Cursor
+}
+
+const NO_EVENTS = new Events([])
+/** What a step keeps for different selections, as a count and as a multiple of its own size. */
+const MAX_KEPT = 256
+const MAX_KEPT_FACTOR = 4
+
+/** Encodes what the pages have beyond `start`, up to `maxRecords`. Each event has its own id. */
+export function advanceOver(
+  start: Cursor,
+  pages: readonly Page[],
+  selection: Selection,
+  maxRecords: number,
+): Advance {
+  const { tag } = start
+  const offsets = [...start.offsets]
+  const events: Event[] = []
+  const result = () => ({ events: new Events(events), cursor: new Cursor(tag, offsets) })
+  let left = maxRecords
+  for (const { partition, to, records, loss } of pages) {
+    const from = offsets[partition] ?? 0
+    if (from >= to) continue
+    for (const record of records) {
+      if (record.offset < from || !selection.matches(record)) continue
+      if (left-- === 0) return result()
+      setOffset(offsets, partition, record.offset + 1)
+      events.push({ type: 'record', id: idOf(tag, offsets), json: selection.jsonOf(record) })
+    }
+    setOffset(offsets, partition, to)
+    if (loss) events.push(notice('gap', idOf(tag, offsets), { ...loss, partition, from, to }))
+  }
+  return result()
+}
+
+/** New records of a topic. Subscribers that have all earlier ones share their encoding. */
+export class Step {
+  readonly before: Cursor
+  readonly after: Cursor
+  readonly pages: readonly Page[]
+  readonly bytes: number
+  readonly atMs: number
+  readonly #kept = new Map<string, Events>()
+  #keptLength = 0
+  #keys: ReadonlySet<string> | undefined
+
+  constructor(before: Cursor, after: Cursor, pages: readonly Page[], atMs: number) {
+    this.before = before
+    this.after = after
+    this.pages = pages
+    this.bytes = pages.reduce((sum, { bytes }) => sum + bytes, 1024 + after.offsets.length * 8)
+    this.atMs = atMs
+  }
+
+  /** The events from `before` to `after`. */
+  eventsFor(selection: Selection): Events {
+    if (selection.keys.length > 0 && !this.#concerns(selection.keys)) return NO_EVENTS
+    const kept = this.#kept.get(selection.name)
+    if (kept !== undefined) return kept
+    const { events } = advanceOver(this.before, this.pages, selection, Infinity)
+    if (this.#kept.size < MAX_KEPT && this.#keptLength < this.bytes * MAX_KEPT_FACTOR) {
+      this.#kept.set(selection.name, events)
+      this.#keptLength += events.list.reduce((sum, { id }) => sum + (id?.length ?? 0), 0)
+      this.#keptLength += events.jsonLength
+    }
+    return events
+  }
+
+  /** Thousands of subscribers may each follow a key of their own. */
+  #concerns(wanted: readonly string[]): boolean {
+    this.#keys ??= new Set(
+      this.pages.flatMap(({ records }) => records.flatMap(({ key }) => (key ? keyText(key) : []))),
+    )
+    const keys = this.#keys
+    return wanted.some((key) => keys.has(key)) || this.pages.some(({ loss }) => loss)
+  }
+}

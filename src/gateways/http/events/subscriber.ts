@@ -1,0 +1,193 @@
+import { BrokerError } from '../../../client/broker-error.ts'
+import { type Clock, NetworkError } from '../../../env/env.ts'
+import type { HttpError } from '../../../http/http-error.ts'
+import type { EndUser } from '../../../http/listener-security.ts'
+import { Operation, ResourceType } from '../../../security/acls/acl.ts'
+import { CodedError } from '../errors.ts'
+import type { Backlog } from './backlog.ts'
+import { type Event, Events, failure } from './events.ts'
+import type { SubscriptionOptions } from './options.ts'
+import type { Outlet } from './outlet.ts'
+import type { Caller } from './places.ts'
+import type { Scheduler, Task } from './scheduler.ts'
+
+/** A subscriber whose turn takes longer gets its next one in the background. */
+const SLOW_MS = 2
+const MIN_THROTTLE_MS = 100
+
+/** Where the events of a subscriber go. */
+export interface Destination {
+  readonly caller: Caller
+  readonly outlet: Outlet
+  /** Of a WebSocket's subscription. */
+  readonly name: string | undefined
+  /** Called after a `failure` event. */
+  failed(): void
+}
+
+export interface SubscriberSurroundings {
+  readonly clock: Clock
+  readonly scheduler: Scheduler
+  readonly backlog: Backlog
+  /** That of the quotas. */
+  readonly clientId: string
+  /** Converts any error for a client, and logs bugs. */
+  refusalOf(error: unknown): HttpError
+}
+
+export function isOfCluster(error: unknown): boolean {
+  return error instanceof BrokerError || error instanceof NetworkError
+}
+
+/** Throws `HttpError`, the same whether the topic and the group exist or not. */
+export function checkMayRead(user: EndUser, topic: string, groupId: string | undefined): void {
+  if (!user.may(Operation.READ, ResourceType.TOPIC, topic)) {
+    throw new CodedError(40301, `you may not read the topic ${topic}`)
+  }
+  if (groupId !== undefined && !user.may(Operation.READ, ResourceType.GROUP, groupId)) {
+    throw new CodedError(40301, `you may not read in the group ${groupId}`)
+  }
+}
+
+/** Sends events as the connection, the credit, the ACLs and the quota allow. */
+export abstract class Subscriber<Options extends SubscriptionOptions = SubscriptionOptions>
+  implements Task
+{
+  readonly options: Options
+  /** How many more records the client wants. */
+  credit = Infinity
+  protected readonly destination: Destination
+  protected isClosed = false
+  protected isBehind = false
+  readonly #surroundings: SubscriberSurroundings
+  #greeting: readonly Event[] | undefined
+  #state: 'opening' | 'greeting' | 'sending' | 'throttled' = 'opening'
+  #failure: HttpError | undefined
+  #isSlow = false
+
+  constructor(surroundings: SubscriberSurroundings, options: Options, destination: Destination) {
+    this.#surroundings = surroundings
+    this.options = options
+    this.destination = destination
+  }
+
+  get isBackground(): boolean {
+    return this.isBehind || this.#isSlow
+  }
+
+  /**
+   * Resolves when no later record is missed; `more` is added to the event `subscribed`. Rejects with
+   * `HttpError`, and must then be closed.
+   */
+  async open(more: object = {}): Promise<void> {
+    try {
+      this.#checkRights()
+      this.#greeting = await this.join(more)
+    } catch (error) {
+      throw this.#surroundings.refusalOf(error)
+    }
+    if (this.#failure !== undefined) throw this.#failure
+    this.#state = 'greeting'
+    this.run()
+  }
+
+  run(): void {
+    const { clock } = this.#surroundings
+    if (this.#state === 'opening' || (this.isClosed && this.#failure === undefined)) return
+    const startMs = clock.monotonicMs()
+    try {
+      if (this.#state === 'greeting' || this.#failure !== undefined) this.#announce()
+      if (!this.isClosed && this.#state !== 'greeting') this.work()
+    } catch (error) {
+      this.fail(error)
+    }
+    this.#isSlow = clock.monotonicMs() - startMs > SLOW_MS
+  }
+
+  grant(credit: number): void {
+    this.credit += credit
+    this.#surroundings.scheduler.add(this)
+  }
+
+  /** Called every few seconds. */
+  tick(): void {
+    try {
+      if (!this.isClosed) this.#checkRights()
+    } catch (error) {
+      this.fail(error)
+    }
+  }
+
+  /** Ends the subscription with a `failure` event. */
+  fail(error: unknown): void {
+    if (this.isClosed) return
+    this.close()
+    this.#failure = this.#surroundings.refusalOf(error)
+    this.#surroundings.scheduler.add(this)
+  }
+
+  /** Idempotent. */
+  close(): void {
+    this.#failure = undefined
+    this.destination.outlet.forget(this)
+    if (this.isClosed) return
+    this.isClosed = true
+    this.leave()
+  }
+
+  /** Resolves to the first events. Must not join if the subscriber was closed meanwhile. */
+  protected abstract join(more: object): Promise<readonly Event[]>
+
+  protected abstract leave(): void
+
+  /** Sends a little, and sees to it that the subscriber runs again. */
+  protected abstract work(): void
+
+  /** If this is false, the subscriber runs again when it may be true. */
+  protected maySend(): boolean {
+    const isWilling = this.credit > 0 && this.#state === 'sending'
+    return isWilling && this.destination.outlet.isFreeFor(this)
+  }
+
+  /** Returns false, and sends nothing, if the quota is used up. Throws `HttpError`. */
+  protected send(events: Events): boolean {
+    if (events.list.length === 0) return true
+    const { clock, clientId, scheduler } = this.#surroundings
+    this.#checkRights()
+    const quota = this.destination.caller.user.quota(clientId)
+    if (quota === undefined || quota.fetched(events.jsonLength)) {
+      this.credit -= events.recordCount
+      this.write(events)
+      return true
+    }
+    this.#state = 'throttled'
+    clock.after(Math.max(MIN_THROTTLE_MS, quota.throttleMs), () => {
+      this.#state = 'sending'
+      scheduler.add(this)
+    })
+    return false
+  }
+
+  protected write(events: Events): void {
+    this.destination.outlet.write(events.chunks(this.destination.name))
+  }
+
+  protected get isGreeted(): boolean {
+    return this.#state === 'sending' || this.#state === 'throttled'
+  }
+
+  /** Sends the first events and the last, which need no credit. */
+  #announce(): void {
+    if (!this.destination.outlet.isFreeFor(this)) return
+    const error = this.#failure
+    this.write(new Events([...(this.#greeting ?? []), ...(error ? [failure(error)] : [])]))
+    this.#greeting = undefined
+    this.#failure = undefined
+    this.#state = 'sending'
+    if (error !== undefined) this.destination.failed()
+  }
+
+  #checkRights(): void {
+    checkMayRead(this.destination.caller.user, this.options.topic, this.options.groupId)
+  }
+}
