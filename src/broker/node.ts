@@ -102,6 +102,7 @@ export function makeNode(
           isCordoned: () => logs.areAllCordoned,
           mayHaveController: () => metadataLog.mayHaveLeader(),
           heartbeatMs: () => config.get('broker.heartbeat.interval.ms'),
+          pollMs: options.lifecyclePollMs,
           registrationTimeoutMs: config.get('initial.broker.registration.timeout.ms'),
           failed,
         })

@@ -18,6 +18,11 @@ export interface BrokerOptions {
    * to the clock of `env`. If that one jumps, nodes must not take each other for dead.
    */
   readonly clusterClock?: Clock | undefined
+  /**
+   * How often to ask the controller while entering or leaving service. For nodes in one process,
+   * where a request costs little and a test waits.
+   */
+  readonly lifecyclePollMs?: number
   readonly config: BrokerConfig
   /**
    * Replaces the table of APIs, for example by one that wraps each handler to observe it or to

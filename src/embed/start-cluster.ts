@@ -40,6 +40,7 @@ const CLUSTER_DEFAULTS: Readonly<Record<string, string>> = {
   'broker.heartbeat.interval.ms': '200',
   'broker.session.timeout.ms': '1500',
   'controller.quorum.election.timeout.ms': '300',
+  'controller.quorum.election.backoff.max.ms': '50',
   'controller.quorum.fetch.timeout.ms': '800',
 }
 

@@ -25,6 +25,8 @@ export interface BrokerLifecycleOptions {
   readonly heartbeatMs: () => number
   /** `initial.broker.registration.timeout.ms`, after which the start fails. */
   readonly registrationTimeoutMs: number
+  /** Replaces the pauses between requests while this broker enters or leaves service. */
+  readonly pollMs?: number | undefined
   /**
    * Called when another process has registered with this broker's id. This broker must stop, since
    * its requests are rejected.
@@ -134,7 +136,7 @@ export class BrokerLifecycle {
    * controller has accepted it in time.
    */
   async start(): Promise<void> {
-    const { brokerId, clock, logger, registrationTimeoutMs } = this.#options
+    const { brokerId, clock, logger, registrationTimeoutMs, pollMs } = this.#options
     const deadlineMs = clock.monotonicMs() + registrationTimeoutMs
     const registration = this.#options.registration()
     let reported = ''
@@ -147,12 +149,12 @@ export class BrokerLifecycle {
           throw error instanceof KafkaError ? new RegistrationRefused(brokerId, error) : error
         }
         const { message: reason } = error
-        if (retryMs === MAX_RETRY_MS && reason !== reported) {
+        if (pollMs === undefined && retryMs === MAX_RETRY_MS && reason !== reported) {
           reported = reason
           logger.warn({ reason }, 'waiting for the registration of this broker')
         }
       }
-      await pause(clock, retryMs)
+      await pause(clock, pollMs ?? retryMs)
     }
     logger.info({ brokerEpoch: this.#brokerEpoch }, 'registered')
     this.#beat()
@@ -235,7 +237,7 @@ export class BrokerLifecycle {
       const changes = this.#isFenced || this.#wantShutDown || isOutdated
       const longestMs = Math.floor(this.#sessionMs / HEARTBEATS_PER_SESSION)
       const pauseMs = Math.min(this.#options.heartbeatMs(), longestMs)
-      this.#beatSoon(changes ? EAGER_HEARTBEAT_MS : pauseMs)
+      this.#beatSoon(changes ? (this.#options.pollMs ?? EAGER_HEARTBEAT_MS) : pauseMs)
     })
   }
 

@@ -13,6 +13,8 @@ import type { Instruments } from '../instruments.ts'
 import { limitMemory } from '../memory-limit.ts'
 import { addressesOf } from '../service-options.ts'
 
+const LIFECYCLE_POLL_MS = 4
+
 export interface NodeParts {
   readonly id: number
   readonly bootstrapServers: string
@@ -72,7 +74,15 @@ export class RunningNode implements EmbeddedNode {
       limitMemory(disk, config)
       const env = { clock, random: new NodeRandom(), disk, network, http: nodeHttp, logger }
       const broker = await keptAlive(
-        Broker.start({ env, config, dataDirs: [dataDir], apis, connectionClock, clusterClock }),
+        Broker.start({
+          env,
+          config,
+          dataDirs: [dataDir],
+          apis,
+          connectionClock,
+          clusterClock,
+          lifecyclePollMs: LIFECYCLE_POLL_MS,
+        }),
       )
       try {
         this.#services = await startServices({ env, config, connectionClock, broker: () => broker })
