@@ -10,7 +10,7 @@ export function membersOf(json: string): Map<string, string> | undefined {
   if (parts === undefined) return undefined
   const members = new Map<string, string>()
   for (let at = 0; at < parts.length; at += 2) {
-    members.set(JSON.parse(parts[at] ?? ''), parts[at + 1] ?? '')
+    members.set(textOf(parts[at] ?? ''), parts[at + 1] ?? '')
   }
   return members
 }
@@ -28,7 +28,7 @@ function partsOf(json: string, opening: string): string[] | undefined {
   for (let at = start; depth > 0 && at < json.length; at++) {
     const character = json[at]
     if (character === '"') {
-      for (at++; at < json.length && json[at] !== '"'; at++) if (json[at] === '\\') at++
+      at = endOfString(json, at)
     } else if (character === '{' || character === '[') depth++
     else if (character === '}' || character === ']') depth--
     if (depth === 0 || (depth === 1 && (character === ',' || character === ':'))) {
@@ -39,13 +39,38 @@ function partsOf(json: string, opening: string): string[] | undefined {
   return parts[0] === '' ? [] : parts
 }
 
+/** Returns the index of the quote that closes the one at `start`. */
+function endOfString(json: string, start: number): number {
+  for (let at = json.indexOf('"', start + 1); at >= 0; at = json.indexOf('"', at + 1)) {
+    let backslashes = 0
+    while (json[at - 1 - backslashes] === '\\') backslashes++
+    if (backslashes % 2 === 0) return at
+  }
+  return json.length
+}
+
+function textOf(string: string): string {
+  return string.includes('\\') ? JSON.parse(string) : string.slice(1, -1)
+}
+
 /** Returns a string as its UTF-8, and any other value as its JSON. Throws `InputError`. */
 export function bytesOfJson(json: string | undefined): Buffer | null {
   if (json === undefined || json === 'null') return null
-  if (!json.startsWith('"')) return Buffer.from(withoutLayout(json))
-  const text: string = JSON.parse(json)
+  if (!json.startsWith('"')) return Buffer.from(compact(json))
+  const text = textOf(json)
   if (/\p{Surrogate}/u.test(text)) {
     throw new InputError('has half of a surrogate pair, which UTF-8 cannot encode')
   }
   return Buffer.from(text)
+}
+
+function compact(json: string): string {
+  if (!/[\s\\]/.test(json)) return json
+  try {
+    return withoutLayout(json)
+  } catch (error) {
+    // The stack of a regular expression ends at some millions.
+    if (!(error instanceof RangeError)) throw error
+    throw new InputError('has too many escapes in one string; send the value itself as a string')
+  }
 }

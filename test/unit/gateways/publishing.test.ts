@@ -91,6 +91,7 @@ describe('bad input', () => {
     ['{"a":1}\r\n{"a":}', LINES, '', 400, 'line 2 is not JSON: a value is expected before "}"'],
     ['{"a":1\n{"a":2}', LINES, '', 400, 'line 1 is not JSON: in line 2, a comma or }'],
     ["[1,\n{'a':1}]", FORM, '', 400, 'element 2 (line 2) is not JSON: a name in double quotes'],
+    ['// exported\n[1]', FORM, '', 400, 'line 1 is not JSON: it has a comment'],
     ['[1,2', JSON_TYPE, '', 400, 'is it cut off?'],
     ['[1]\n[2]', JSON_TYPE, '', 400, 'use format=jsonl'],
     ['12 34', JSON_TYPE, '', 400, 'line 1 is not JSON'],
@@ -116,6 +117,7 @@ describe('bad input', () => {
     ['1', JSON_TYPE, '?key=a&key=b', 400, 'key is given twice'],
     ['1', JSON_TYPE, '?partition=-1', 400, 'partition must be a number'],
     ['1', JSON_TYPE, '?partition=1', 404, 'has no such partition'],
+    ['{}', JSON_TYPE, `?key-field=${'a.'.repeat(10)}a`, 400, 'at most 10 levels'],
     ['1', JSON_TYPE, '?header=a', 400, 'NAME=VALUE'],
     [
       '[{"id":1},{"no":2}]',

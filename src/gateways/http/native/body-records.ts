@@ -4,8 +4,7 @@ import { keyInField } from '../../../services/input/key-field.ts'
 import { recordOfJson } from '../../../services/input/record-json.ts'
 import { binaryEvent, isBinaryEvent, opaqueEvent, structuredEvent } from './cloud-events.ts'
 import { type BodyRecord, type BodyRecords, type JsonReading, jsonRecords } from './json-body.ts'
-import { beginsLikeJson } from './json-splitter.ts'
-import { headOf, inUtf8, mediaTypeOf } from './media-type.ts'
+import { beginsLikeJson, inUtf8, mediaTypeOf } from './media-type.ts'
 import type { Format, RecordOptions } from './record-options.ts'
 
 const JSON_LINES = /^(application|text)\/(x-)?(ndjson|jsonl|json-?lines)$/
@@ -65,7 +64,7 @@ function formatOf(type: string, body: Buffer, options: RecordOptions): Format {
   if (options.keyField !== undefined || options.valueSchema !== undefined) return 'json'
   if (!UNSAID.has(type)) return 'binary'
   // An empty body is refused as JSON: it is more often a mistake than a value.
-  return body.length === 0 || beginsLikeJson(headOf(body)) ? 'json' : 'binary'
+  return body.length === 0 || beginsLikeJson(body) ? 'json' : 'binary'
 }
 
 function readerOf(format: Format, { keyField }: RecordOptions): JsonReading['recordOf'] {

@@ -8,7 +8,7 @@ import { JsonFault, JsonSplitter, lineAt, type Span } from './json-splitter.ts'
 
 export const MAX_RECORDS = 100_000
 /** Of a record that is taken apart, which happens in one piece. */
-const MAX_VALUES = 500_000
+const MAX_VALUES = 200_000
 /** A few milliseconds of work, after which other clients have their turn. */
 const BYTES_PER_TURN = 64 * 1024
 

@@ -250,12 +250,6 @@ export class JsonSplitter {
   }
 }
 
-/** Reports whether the text begins with an object or an array. */
-export function beginsLikeJson(bytes: Buffer): boolean {
-  const first = firstOf(bytes)
-  return first === OPEN_OBJECT || first === OPEN_ARRAY
-}
-
 function firstOf(bytes: Buffer): number {
   let at = 0
   while (isLayout(bytes[at] ?? END)) at++

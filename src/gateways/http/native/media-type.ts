@@ -46,11 +46,14 @@ function decoderOf(encoding: string) {
   }
 }
 
-/** Returns the first characters of what may be text, in UTF-8. */
-export function headOf(bytes: Buffer): Buffer {
-  const head = bytes.subarray(0, 1_024)
-  if (head[0] !== 0xef && wideEncodingOf(head) === undefined) return head
-  return Buffer.from(
-    head.toString('latin1').replace(/^\xef\xbb\xbf|^\0*\xfe\xff|^\xff\xfe|\0/g, ''),
-  )
+const HEAD_BYTES = 1_024
+/** Also behind comments or a code fence, which are then refused and not stored as text. */
+const LIKE_JSON = /^\s*(?:(?:\/\/|#|```)[^\r\n]*[\r\n]\s*)*[[{]/
+
+/** Reports whether a body is text that begins with an object or an array. */
+export function beginsLikeJson(bytes: Buffer): boolean {
+  const head = bytes.toString('latin1', 0, HEAD_BYTES)
+  const isNarrow = wideEncodingOf(bytes) === undefined
+  const ascii = isNarrow ? head : head.replace(/\0/g, '')
+  return LIKE_JSON.test(ascii.replace(/^(\xef\xbb\xbf|\xfe\xff|\xff\xfe)/, ''))
 }

@@ -39,6 +39,9 @@ export interface RecordOptions {
   readonly valueSchema: SchemaChoice | undefined
 }
 
+/** Each level reads its part of the record again. */
+const MAX_KEY_LEVELS = 10
+
 export const NO_OPTIONS = optionsIn(new URLSearchParams())
 
 /** Throws `HttpError`, also for an unknown option: records would be stored without its effect. */
@@ -55,6 +58,9 @@ export function recordOptionsOf(query: URLSearchParams): RecordOptions {
   const options = optionsIn(query)
   if (options.keyField !== undefined && /^(records|binary)$/.test(options.format ?? '')) {
     refuse(`key-field cannot be used with format=${options.format}`)
+  }
+  if ((options.keyField?.split('.').length ?? 0) > MAX_KEY_LEVELS) {
+    refuse(`key-field has at most ${MAX_KEY_LEVELS} levels`)
   }
   return options
 }
