@@ -114,6 +114,7 @@ class Exchange {
   readonly #timer: NodeJS.Timeout
   #sent: http.ClientRequest | undefined
   #response: http.IncomingMessage | undefined
+  #sendings = 0
   #isOver = false
 
   constructor(request: OutgoingRequest, open: () => http.ClientRequest, result: Result) {
@@ -127,6 +128,7 @@ class Exchange {
   }
 
   send(): void {
+    this.#sendings++
     try {
       const sent = this.#open()
       this.#sent = sent
@@ -146,8 +148,8 @@ class Exchange {
   #failed(sent: http.ClientRequest, error: NodeJS.ErrnoException): void {
     if (this.#sent !== sent || this.#isOver) return
     const wasIdle = sent.reusedSocket && (error.code === 'ECONNRESET' || error.code === 'EPIPE')
-    // Each time uses up a kept connection, so this ends.
-    if (wasIdle && this.#response === undefined) this.send()
+    // Only once: the request itself may be what makes the server drop connections.
+    if (wasIdle && this.#response === undefined && this.#sendings === 1) this.send()
     else this.#giveUp(asNetworkError(error))
   }
 
