@@ -77,7 +77,8 @@ class Parser {
       return inner
     }
     if (this.#take('hasPrefix')) return this.#prefixTest()
-    if (this.#isHeaders && this.#tokens[this.#index + 1]?.text === ':') {
+    const second = this.#tokens[this.#index + 1]
+    if (this.#isHeaders && second?.kind === 'sign' && second.text === ':') {
       this.#index += 2
       const name = this.#name()
       return ({ headers }) => headers.some(({ key }) => key === name)
