@@ -1,6 +1,187 @@
-import type { Gateway, GatewayPart } from '../gateway.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { HttpRequest, HttpResponse } from '../../../env/env.ts'
+import { within } from '../../../env/pause.ts'
+import { eachInChunks } from '../../../env/time-budget.ts'
+import { HttpError } from '../../../http/http-error.ts'
+import type { Handler } from '../../../http/http-port.ts'
+import { type EndUser, logIn } from '../../../http/listener-security.ts'
+import { readText } from '../../../http/request-body.ts'
+import { jsonResponse, withHeaders } from '../../../http/responses.ts'
+import { topicExists } from '../../../services/push/webhooks/cluster-answers.ts'
+import { declare, declaredIn } from '../../../services/push/webhooks/declared.ts'
+import { describe } from '../../../services/push/webhooks/description.ts'
+import {
+  readChange,
+  readCreation,
+  readRotation,
+  settingsOfNew,
+} from '../../../services/push/webhooks/settings.ts'
+import { parseJson, type Subscription } from '../../../services/push/webhooks/subscription.ts'
+import {
+  SubscriptionError,
+  unknownSubscription,
+} from '../../../services/push/webhooks/subscription-error.ts'
+import { type Surroundings, surroundingsOf } from '../../../services/push/webhooks/surroundings.ts'
+import { Webhooks } from '../../../services/push/webhooks/webhooks.ts'
+import { CodedError } from '../errors.ts'
+import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
+import { MANAGE, maySee, requireOnCluster, requireOnTopic, requireToCreate, SEE } from './access.ts'
 
-/** Webhooks and their management. */
-export function subscriptionRoutes(_gateway: Gateway): GatewayPart {
-  return { routes: [] }
+const PATH = '/v1/subscriptions'
+const MAX_BODY_BYTES = 64 * 1024
+/** How long a request waits for the subscriptions in the configuration. */
+const DECLARING_MS = 5_000
+const STATUSES = { invalid: 422, unknown: 404, conflict: 409 } as const
+
+interface Call {
+  readonly user: EndUser
+  readonly request: HttpRequest
+  readonly name: string
+}
+
+/** Webhooks and their management. Throws `ConfigError`. */
+export function subscriptionRoutes(gateway: Gateway): GatewayPart {
+  const surroundings = surroundingsOf(gateway.context, gateway.publisher)
+  const creations = declaredIn(surroundings)
+  const webhooks = new Webhooks(surroundings)
+  let isPastStart = false
+  const declared = declare(surroundings, webhooks, creations, () => isPastStart)
+  const api = new SubscriptionsApi(surroundings, webhooks)
+  const handler =
+    (right: typeof MANAGE | typeof SEE, run: (call: Call) => Promise<HttpResponse>): Handler =>
+    async (request, { name = '' }) => {
+      const user = await logIn(gateway.security, request, REALM)
+      requireOnCluster(user, right)
+      await within(gateway.client.world.clock, DECLARING_MS, declared, () => undefined)
+      return run({ user, request, name }).catch((error: unknown) => {
+        if (!(error instanceof SubscriptionError)) throw error
+        throw new HttpError(STATUSES[error.kind], error.message)
+      })
+    }
+  return {
+    routes: [
+      ['GET', PATH, handler(SEE, (call) => api.list(call))],
+      ['POST', PATH, handler(MANAGE, (call) => api.create(call))],
+      ['GET', `${PATH}/:name`, handler(SEE, (call) => api.describe(call))],
+      ['PATCH', `${PATH}/:name`, handler(MANAGE, (call) => api.change(call))],
+      ['DELETE', `${PATH}/:name`, handler(MANAGE, (call) => api.delete(call))],
+      ['POST', `${PATH}/:name/pause`, handler(MANAGE, (call) => api.pause(call))],
+      ['POST', `${PATH}/:name/resume`, handler(MANAGE, (call) => api.resume(call))],
+      ['POST', `${PATH}/:name/redrive`, handler(MANAGE, (call) => api.redrive(call))],
+      ['POST', `${PATH}/:name/rotate`, handler(MANAGE, (call) => api.rotate(call))],
+    ],
+    restored: () => {
+      isPastStart = true
+      webhooks.restored()
+    },
+    close: () => {
+      isPastStart = true
+      return webhooks.close()
+    },
+  }
+}
+
+class SubscriptionsApi {
+  readonly #client: KafkaClient
+  /** The broker may take long to tell a lag, and would hold up all else on that connection. */
+  readonly #forFigures: KafkaClient
+  readonly #webhooks: Webhooks
+
+  constructor({ client }: Surroundings, webhooks: Webhooks) {
+    this.#client = client
+    this.#forFigures = client.fork()
+    this.#webhooks = webhooks
+  }
+
+  async list({ user }: Call): Promise<HttpResponse> {
+    const visible = (await this.#webhooks.list()).filter((each) => maySee(user, each))
+    const { clock } = this.#client.world
+    const subscriptions = await eachInChunks(clock, visible, (each) =>
+      describe(this.#forFigures, each),
+    )
+    return jsonResponse(200, { subscriptions })
+  }
+
+  async create({ user, request }: Call): Promise<HttpResponse> {
+    const creation = readCreation(await bodyOf(request))
+    const { name, topic, deadLetterTopic: named } = creation
+    requireOnTopic(user, 'READ', topic)
+    await this.#requireForDeadLetters(user, settingsOfNew(creation).deadLetterTopic, named)
+    if (!(await topicExists(this.#client, topic))) {
+      throw new CodedError(40401, `there is no topic ${topic}`)
+    }
+    const created = await this.#webhooks.create(creation)
+    const response = await this.#show(201, created, { secret: created.secret })
+    return withHeaders(response, { location: `${PATH}/${name}` })
+  }
+
+  async describe(call: Call): Promise<HttpResponse> {
+    return this.#show(200, await this.#find(call))
+  }
+
+  async change(call: Call): Promise<HttpResponse> {
+    const change = readChange(await bodyOf(call.request))
+    const subscription = await this.#findToSend(call)
+    const { deadLetterTopic: named } = change
+    if (named !== undefined) await this.#requireForDeadLetters(call.user, named, named)
+    return this.#show(200, await this.#webhooks.change(subscription, change))
+  }
+
+  async delete(call: Call): Promise<HttpResponse> {
+    await this.#webhooks.delete(await this.#find(call))
+    return { status: 204, headers: {}, body: '' }
+  }
+
+  async pause(call: Call): Promise<HttpResponse> {
+    return this.#show(200, await this.#webhooks.pause(await this.#find(call)))
+  }
+
+  async resume(call: Call): Promise<HttpResponse> {
+    return this.#show(200, await this.#webhooks.resume(await this.#findToSend(call)))
+  }
+
+  async redrive(call: Call): Promise<HttpResponse> {
+    const subscription = await this.#findToSend(call)
+    requireOnTopic(call.user, 'READ', subscription.deadLetterTopic)
+    return this.#show(202, await this.#webhooks.redrive(subscription))
+  }
+
+  async rotate(call: Call): Promise<HttpResponse> {
+    const rotation = readRotation(await bodyOf(call.request))
+    const rotated = await this.#webhooks.rotate(await this.#findToSend(call), rotation)
+    return this.#show(200, rotated, { secret: rotated.secret })
+  }
+
+  async #find({ user, name }: Call): Promise<Subscription> {
+    const subscription = await this.#webhooks.find(name)
+    if (subscription === undefined || !maySee(user, subscription)) throw unknownSubscription(name)
+    return subscription
+  }
+
+  /** For a user who makes records flow, and so needs the rights of its creator. */
+  async #findToSend(call: Call): Promise<Subscription> {
+    const subscription = await this.#find(call)
+    requireOnTopic(call.user, 'READ', subscription.topic)
+    requireOnTopic(call.user, 'WRITE', subscription.deadLetterTopic)
+    return subscription
+  }
+
+  /** The default topic comes with the subscription. One that is `named` is the user's to create. */
+  async #requireForDeadLetters(user: EndUser, topic: string, named: string | undefined) {
+    requireOnTopic(user, 'WRITE', topic)
+    if (topic === named && !(await topicExists(this.#client, topic))) requireToCreate(user, topic)
+  }
+
+  async #show(status: number, subscription: Subscription, more = {}): Promise<HttpResponse> {
+    return jsonResponse(status, { ...(await describe(this.#forFigures, subscription)), ...more })
+  }
+}
+
+async function bodyOf(request: HttpRequest): Promise<unknown> {
+  const text = await readText(request, MAX_BODY_BYTES)
+  try {
+    return text.trim() === '' ? {} : parseJson(text, 'the body')
+  } catch (error) {
+    throw error instanceof SubscriptionError ? new HttpError(400, error.message) : error
+  }
 }

@@ -1,0 +1,61 @@
+import type { Subscription } from '../../../embed/subscriptions.ts'
+import { dateAt } from '../../../env/node/date-at.ts'
+import { facts, type Output, table } from './output.ts'
+
+const UNITS = [
+  ['d', 86_400_000],
+  ['h', 3_600_000],
+  ['m', 60_000],
+  ['s', 1_000],
+] as const
+
+// In JSON, both have what the gateway answers.
+
+export function listOutput(all: readonly Subscription[]): Output {
+  // A path may hold a token, and is often long.
+  const rows = all.map(({ name, topic, state, problem, lag, deadLetters, url }) => [
+    ...[name, topic, state === 'active' && problem !== null ? 'held up' : state],
+    ...[lag, deadLetters, new URL(url).origin],
+  ])
+  const columns = ['name', 'topic', 'state', 'lag', 'dead letters', 'receiver']
+  return { json: all, text: table(columns, rows, 'no subscriptions').text }
+}
+
+export function descriptionOutput(subscription: Subscription): Output {
+  const { name, state, problem, lastFailure, redrive } = subscription
+  const { text } = facts(name, [
+    ['state', state === 'disabled' ? 'disabled by its receiver (410), until it is resumed' : state],
+    ...(problem === null ? [] : [['held up', problem] as const]),
+    ['topic', subscription.topic],
+    ['url', subscription.url],
+    ['lag', subscription.lag],
+    ['dead letters', `${subscription.deadLetters ?? '-'} in ${subscription.deadLetterTopic}`],
+    ['last failure', lastFailure && failureText(lastFailure)],
+    ...(redrive === null ? [] : [['redrive', redriveText(redrive)] as const]),
+    ['filter', subscription.filter],
+    ['payload', subscription.payload],
+    ['concurrency', subscription.concurrency],
+    ['order', subscription.orderedByKey ? 'per key' : 'none'],
+    ['attempts', subscription.maxAttempts],
+    ['retry delays', subscription.retryDelaysMs.map(durationText).join(', ')],
+    ['timeout', durationText(subscription.timeoutMs)],
+    ['share group', subscription.group],
+  ])
+  return { json: subscription, text }
+}
+
+export function redriveText({ done, total, failed }: NonNullable<Subscription['redrive']>): string {
+  return `${done} of ${total} done${failed === 0 ? '' : `, ${failed} failed again`}`
+}
+
+function failureText(failure: NonNullable<Subscription['lastFailure']>): string {
+  const { time, reason, partition, offset, attempt } = failure
+  const place =
+    offset === null ? '' : ` (partition ${partition}, offset ${offset}, attempt ${attempt})`
+  return `${dateAt(time).toISOString().replace(/\.\d+/, '')} ${reason}${place}`
+}
+
+function durationText(ms: number): string {
+  const [unit, unitMs] = UNITS.find(([, each]) => ms > 0 && ms % each === 0) ?? ['ms', 1]
+  return `${ms / unitMs}${unit}`
+}

@@ -1,0 +1,71 @@
+import { nodeHttp } from '../env/node/http.ts'
+
+/** How to reach a gateway that has TLS or users. All certificates and keys are PEM. */
+export interface GatewayAccess {
+  readonly ca?: string | undefined
+  readonly identity?: { readonly privateKey: string; readonly certificateChain: string } | undefined
+  readonly verifiesHostName?: boolean | undefined
+  readonly user?:
+    | { readonly username: string; readonly password: string }
+    | { readonly token: string }
+    | undefined
+}
+
+export class GatewayRefusal extends Error {
+  override readonly name = 'GatewayRefusal'
+  readonly status: number
+
+  constructor(status: number, message: string) {
+    super(message)
+    this.status = status
+  }
+}
+
+/** The gateway gives up on the cluster before that. */
+const TIMEOUT_MS = 60_000
+const MAX_BYTES = 256 * 1024 * 1024
+
+/** Resolves to the JSON of the response. Rejects with `GatewayRefusal` or `NetworkError`. */
+export async function callGateway(
+  httpUrl: string,
+  { ca, identity, verifiesHostName, user }: GatewayAccess,
+  method: string,
+  path: string,
+  json: object | undefined,
+): Promise<unknown> {
+  const http = await nodeHttp.client({ trusted: ca, identity, verifiesHostName })
+  try {
+    const { status, body, header } = await http.request({
+      method,
+      url: new URL(httpUrl.replace(/\/+$/, '') + path),
+      headers: { 'content-type': 'application/json', ...loginOf(user) },
+      body: Buffer.from(json === undefined ? '' : JSON.stringify(json)),
+      timeoutMs: TIMEOUT_MS,
+      maxBytes: MAX_BYTES,
+    })
+    if (status === 204) return undefined
+    const answer = header('content-type') === 'application/json' ? parsed(body) : undefined
+    if (answer !== undefined && status < 300) return answer
+    const isOurs = answer !== undefined && 'error_code' in answer && 'message' in answer
+    if (isOurs) throw new GatewayRefusal(status, String(answer.message))
+    throw new GatewayRefusal(status, `${httpUrl} does not answer as a gateway (status ${status})`)
+  } finally {
+    http.close()
+  }
+}
+
+function loginOf(user: GatewayAccess['user']): Record<string, string> {
+  if (user === undefined) return {}
+  if ('token' in user) return { authorization: `Bearer ${user.token}` }
+  const credentials = Buffer.from(`${user.username}:${user.password}`).toString('base64')
+  return { authorization: `Basic ${credentials}` }
+}
+
+function parsed(body: Buffer | undefined): object | undefined {
+  try {
+    const json: unknown = JSON.parse(body?.toString() ?? '')
+    return typeof json === 'object' && json !== null ? json : undefined
+  } catch {
+    return undefined
+  }
+}

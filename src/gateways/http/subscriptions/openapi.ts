@@ -1,0 +1,188 @@
+import {
+  MAX_ATTEMPTS,
+  MAX_CONCURRENCY,
+  MAX_DELAY_MS,
+  MAX_DELAYS,
+  MAX_TIMEOUT_MS,
+  MAX_URL_CHARACTERS,
+  NAME_PATTERN,
+} from '../../../services/push/webhooks/settings.ts'
+import { SECRET_FORM } from '../../../services/push/webhooks/signature.ts'
+
+const contentOf = (schema: string) => ({
+  content: { 'application/json': { schema: { $ref: `#/components/schemas/${schema}` } } },
+})
+const answer = (description: string, schema = 'Error') => ({ description, ...contentOf(schema) })
+
+const REFUSALS = {
+  401: answer('The listener needs a login.'),
+  403: answer('The user lacks a right on the cluster, the topic or the dead letter topic.'),
+  503: answer('The cluster is not available.'),
+}
+
+const OF_BODY = {
+  400: answer('The body is not JSON.'),
+  409: answer('The name is taken, or a limit of the cluster is reached.'),
+  413: answer('The body is too large.'),
+  422: answer('A field is unknown or invalid, or webhooks may not go to the URL.'),
+}
+
+function operation(operationId: string, summary: string, responses: object, body?: string) {
+  return {
+    operationId,
+    tags: ['Webhooks'],
+    summary,
+    ...(body === undefined ? {} : { requestBody: contentOf(body) }),
+    responses: { ...responses, ...(body === undefined ? {} : OF_BODY), ...REFUSALS },
+  }
+}
+
+/** An operation on one subscription. */
+function onOne(operationId: string, summary: string, responses: object, body?: string) {
+  const unknown = { 404: answer('There is no such subscription that the user may see.') }
+  return {
+    ...operation(operationId, summary, { ...responses, ...unknown }, body),
+    parameters: [{ name: 'name', in: 'path', required: true, schema: { type: 'string' } }],
+  }
+}
+
+const SHOWN = { 200: answer('The subscription as it is now.', 'Subscription') }
+
+export const paths = {
+  '/v1/subscriptions': {
+    get: operation('listSubscriptions', 'List subscriptions', {
+      200: answer('Those whose topic the user may describe, by name.', 'SubscriptionList'),
+    }),
+    post: operation(
+      'createSubscription',
+      'Send the records of a topic to a URL',
+      {
+        201: answer('Records written from now on are delivered.', 'SubscriptionWithSecret'),
+        404: answer('There is no such topic (40401).'),
+      },
+      'NewSubscription',
+    ),
+  },
+  '/v1/subscriptions/{name}': {
+    get: onOne('describeSubscription', 'Show settings, lag and failures', SHOWN),
+    patch: onOne('changeSubscription', 'Change some settings', SHOWN, 'SubscriptionChange'),
+    delete: onOne('deleteSubscription', 'Delete a subscription and its share group', {
+      204: { description: 'It is deleted. Its dead letter topic stays.' },
+    }),
+  },
+  '/v1/subscriptions/{name}/pause': { post: onOne('pauseSubscription', 'Stop sending', SHOWN) },
+  '/v1/subscriptions/{name}/resume': {
+    post: onOne('resumeSubscription', 'Go on sending, also after the status 410', SHOWN),
+  },
+  '/v1/subscriptions/{name}/redrive': {
+    post: onOne('redriveSubscription', 'Send each dead letter once more', {
+      202: answer('The redrive has begun, or one was under way.', 'Subscription'),
+    }),
+  },
+  '/v1/subscriptions/{name}/rotate': {
+    post: onOne(
+      'rotateSubscriptionSecret',
+      'Set a new secret, while the old one still signs',
+      { 200: answer('The subscription with its new secret.', 'SubscriptionWithSecret') },
+      'SubscriptionRotation',
+    ),
+  },
+}
+
+const whole = (minimum: number, maximum: number, description: string) => ({
+  type: 'integer',
+  minimum,
+  maximum,
+  description,
+})
+const text = (description: string) => ({ type: 'string', description })
+const figure = (description: string) => ({ type: ['integer', 'null'], description })
+const time = { type: 'integer', description: 'Milliseconds since 1970.' }
+const secret = text(`${SECRET_FORM}.`)
+
+const settings = {
+  url: { maxLength: MAX_URL_CHARACTERS, ...text('The receiver: http or https, without a user.') },
+  filter: text('Selects records by key and headers. Default: all.'),
+  concurrency: whole(1, MAX_CONCURRENCY, 'Requests at a time, in the cluster. Default: 10.'),
+  orderedByKey: { type: 'boolean', description: 'A record waits for earlier ones of its key.' },
+  retryDelaysMs: {
+    type: 'array',
+    minItems: 1,
+    maxItems: MAX_DELAYS,
+    items: whole(0, MAX_DELAY_MS, 'The pause after a failed attempt. The last one repeats.'),
+  },
+  maxAttempts: {
+    anyOf: [whole(1, MAX_ATTEMPTS, 'Default: one more than pauses.'), { const: 'unlimited' }],
+  },
+  timeoutMs: whole(1, MAX_TIMEOUT_MS, 'Of a request. Default: 15000.'),
+  deadLetterTopic: text('Default: dlq.webhooks.NAME.'),
+  payload: { enum: ['json', 'raw'], description: 'The record as JSON, or its value alone.' },
+}
+
+const identity = {
+  name: { type: 'string', pattern: NAME_PATTERN.source },
+  topic: { type: 'string' },
+}
+
+const allOf = (properties: object, type: unknown = 'object') => ({
+  type,
+  required: Object.keys(properties),
+  properties,
+})
+
+const shown = {
+  ...identity,
+  state: { enum: ['active', 'paused', 'disabled'], description: 'disabled after the status 410.' },
+  ...settings,
+  group: text('Its share group.'),
+  createdAt: time,
+  lag: figure('Records that are neither delivered nor given up.'),
+  deadLetters: figure('Dead letters that are not redriven.'),
+  lastFailure: allOf(
+    {
+      time,
+      reason: { type: 'string' },
+      partition: figure('Of the record.'),
+      offset: figure('Of the record.'),
+      attempt: figure('From 1.'),
+    },
+    ['object', 'null'],
+  ),
+  problem: { type: ['string', 'null'], description: 'What holds it up, other than its receiver.' },
+  redrive: allOf(
+    {
+      startedAt: time,
+      total: { type: 'integer' },
+      done: { type: 'integer', description: 'The redrive is over when this is the total.' },
+      failed: { type: 'integer', description: 'Those of them that are dead letters again.' },
+    },
+    ['object', 'null'],
+  ),
+}
+
+const onlyOf = (properties: object) => ({ type: 'object', additionalProperties: false, properties })
+
+export const schemas = {
+  NewSubscription: {
+    ...onlyOf({
+      ...identity,
+      ...settings,
+      secret,
+      from: {
+        type: ['string', 'integer'],
+        description: 'start, end (the default), or a time in ISO 8601 or in ms since 1970.',
+      },
+    }),
+    required: ['name', 'topic', 'url'],
+  },
+  SubscriptionChange: onlyOf({ ...settings, secret }),
+  SubscriptionRotation: onlyOf({
+    secret,
+    overlapMs: whole(0, MAX_DELAY_MS, 'How long the old secret still signs. Default: a day.'),
+  }),
+  Subscription: allOf(shown),
+  SubscriptionWithSecret: allOf({ ...shown, secret }),
+  SubscriptionList: allOf({
+    subscriptions: { type: 'array', items: { $ref: '#/components/schemas/Subscription' } },
+  }),
+}

@@ -1,0 +1,158 @@
+import { ErrorCode } from '#protocol'
+import { getOrMake } from '../../../base/get-or-make.ts'
+import { deleteGroups } from '../../../client/groups.ts'
+import { MIB } from '../../../config/keys/row.ts'
+import { isAlone } from '../../../config/node-roles.ts'
+import type { Timer } from '../../../env/env.ts'
+import { within } from '../../../env/pause.ts'
+import { Delivery } from './delivery.ts'
+import { LastingFailure } from './lasting-failure.ts'
+import { HANDOVER_MS, Roster } from './roster.ts'
+import { groupOf, type Subscription } from './subscription.ts'
+import type { Surroundings } from './surroundings.ts'
+
+/** How often the changes that other nodes have made are read. */
+const TICK_MS = 500
+/** Each write is a transaction, and a dead receiver gives something to report all the time. */
+const REPORT_INTERVAL_MS = 2_000
+const MAX_BYTES_OF_ONE = 32 * MIB
+
+/** Keeps a delivery running for each active subscription that is this node's. */
+export class Dispatcher {
+  readonly #surroundings: Surroundings
+  /** Without other nodes, all subscriptions are its own and all changes pass through it. */
+  readonly #isAlone: boolean
+  /** By share group. */
+  readonly #deliveries = new Map<string, Delivery>()
+  /** Work in the background, of which each kind runs once at a time. */
+  readonly #chores = new Map<string, Promise<void>>()
+  readonly #failures = new Map<string, LastingFailure>()
+  #roster: Roster | undefined
+  #timer: Timer | undefined
+  #reportedMs = Number.NEGATIVE_INFINITY
+  #isClosed = false
+
+  constructor(surroundings: Surroundings) {
+    this.#surroundings = surroundings
+    this.#isAlone = isAlone(surroundings.config)
+    this.#tick()
+  }
+
+  /** Acts on the subscriptions as the store has them now. */
+  reconcile(): void {
+    const { store, client } = this.#surroundings
+    if (this.#isClosed) return
+    const { all } = store
+    const isIdle =
+      store.isLoaded && all.length + store.leftGroups.size + this.#deliveries.size === 0
+    if (!(isIdle && this.#isAlone)) {
+      this.#timer ??= client.world.clock.after(isIdle ? 2 * TICK_MS : TICK_MS, () => this.#tick())
+    }
+    if (!store.isLoaded) return
+    if (isIdle) this.#leave()
+    else if (!this.#isAlone) this.#roster ??= new Roster(this.#surroundings)
+    this.#assign(all.filter((subscription) => this.#owns(groupOf(subscription))))
+    if (store.leftGroups.size > 0) this.#chore('delete groups', () => this.#deleteLeftGroups())
+  }
+
+  restored(): void {
+    for (const delivery of this.#deliveries.values()) delivery.abandon()
+    this.#surroundings.store.forget()
+    this.#tick()
+  }
+
+  async close(): Promise<void> {
+    const { store, client } = this.#surroundings
+    this.#isClosed = true
+    this.#timer?.cancel()
+    await Promise.all([...this.#deliveries.values()].map((each) => each.stop(HANDOVER_MS)))
+    this.#leave()
+    this.#chore('store the last reports', () => store.storeReports())
+    const last = ['leave', 'store the last reports'].map((name) => this.#chores.get(name))
+    await within(client.world.clock, HANDOVER_MS, Promise.all(last), () => undefined)
+  }
+
+  #tick(): void {
+    const { store, client } = this.#surroundings
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.#chore('read subscriptions', () => store.catchUp().then(() => this.reconcile()))
+    const roster = this.#roster
+    if (roster !== undefined) this.#chore('look for nodes', () => roster.refresh())
+    const nowMs = client.world.clock.monotonicMs()
+    if (store.hasReports && nowMs - this.#reportedMs >= REPORT_INTERVAL_MS) {
+      this.#reportedMs = nowMs
+      this.#chore('store reports', () => store.storeReports())
+    }
+    // Also while the topic of subscriptions has no leader.
+    this.reconcile()
+  }
+
+  #owns(groupId: string): boolean {
+    return this.#isAlone || this.#roster?.owns(groupId) === true
+  }
+
+  #assign(own: readonly Subscription[]): void {
+    const byGroup = new Map(own.map((subscription) => [groupOf(subscription), subscription]))
+    for (const [groupId, delivery] of this.#deliveries) {
+      const subscription = byGroup.get(groupId)
+      const isActive = subscription?.state === 'active'
+      if (isActive && delivery.fits(subscription)) continue
+      // Nobody waits for a paused one, and a request that is cancelled would be sent twice.
+      void delivery.stop(
+        subscription === undefined || isActive ? HANDOVER_MS : subscription.timeoutMs,
+      )
+    }
+    const active = [...byGroup].filter(([, { state }]) => state === 'active')
+    const bufferBytes = this.#surroundings.config.get('ottla.webhooks.buffer.bytes')
+    const maxBytes = Math.min(MAX_BYTES_OF_ONE, bufferBytes / active.length)
+    for (const [groupId, subscription] of active) {
+      const delivery = this.#deliveries.get(groupId) ?? this.#begin(groupId, subscription)
+      if (delivery.fits(subscription)) delivery.update(subscription, maxBytes)
+    }
+  }
+
+  #begin(groupId: string, subscription: Subscription): Delivery {
+    const delivery = new Delivery(this.#surroundings, subscription, () => {
+      this.#deliveries.delete(groupId)
+      this.reconcile()
+    })
+    this.#deliveries.set(groupId, delivery)
+    return delivery
+  }
+
+  /** A group keeps a dead member until its session ends, and cannot be deleted before that. */
+  async #deleteLeftGroups(): Promise<void> {
+    const { store, client } = this.#surroundings
+    // The loop also visits what is added meanwhile.
+    for (const groupId of store.leftGroups) {
+      if (!this.#owns(groupId) || this.#deliveries.has(groupId)) continue
+      const refusal = (await deleteGroups(client, [groupId])).get(groupId)
+      const isGone = refusal === undefined || refusal.code === ErrorCode.GROUP_ID_NOT_FOUND
+      if (isGone) await store.groupIsDeleted(groupId)
+    }
+  }
+
+  #leave(): void {
+    const roster = this.#roster
+    this.#roster = undefined
+    if (roster !== undefined) this.#chores.set('leave', roster.close())
+  }
+
+  /** What fails is tried again at the next tick. */
+  #chore(name: string, run: () => Promise<void>): void {
+    if (this.#chores.has(name)) return
+    const failure = getOrMake(
+      this.#failures,
+      name,
+      () => new LastingFailure(this.#surroundings, name),
+    )
+    const chore = run()
+      .then(
+        () => failure.succeeded(),
+        (error: unknown) => failure.failed(error),
+      )
+      .finally(() => this.#chores.delete(name))
+    this.#chores.set(name, chore)
+  }
+}

@@ -1,0 +1,184 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Kafka, logLevel, Partitioners } from 'kafkajs'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { randomUuid } from '#protocol'
+import { groupBy } from '../../src/base/group-by.ts'
+import { createTopic } from '../../src/client/topics.ts'
+import { clusterNodes, clusterSettings } from '../../src/config/cluster-nodes.ts'
+import { startBroker } from '../../src/embed/index.ts'
+import { subscriptionsAt } from '../../src/embed/subscriptions.ts'
+import { freePorts } from '../../src/env/free-ports.ts'
+import { NodeNetwork } from '../../src/env/node/network.ts'
+import { NodeRandom } from '../../src/env/node/random.ts'
+import { quietLogger } from '../../src/env/quiet-logger.ts'
+import { clusterClient } from '../cluster-client.ts'
+import { type Receiver, startReceiver } from '../receiver.ts'
+import { OttlaProcess } from '../unit/cli/process.ts'
+import { tool } from '../unit/cli/tools/tool-run.ts'
+
+const HOST = '127.0.0.1'
+const KEYS = 8
+
+let folder: string
+let receiver: Receiver
+
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'ottla-webhooks-'))
+  receiver = await startReceiver()
+})
+
+afterEach(() => receiver.close())
+
+const soon = <Value>(read: () => Value) => expect.poll(read, { timeout: 60_000 })
+
+/** Node 0 has no gateway. */
+async function startNodes() {
+  const ports = await freePorts(new NodeNetwork({ logger: quietLogger }), HOST, 9)
+  const httpPorts = ports.splice(6)
+  const plan = { clusterId: randomUuid(new NodeRandom()), nodes: clusterNodes(HOST, ports, []) }
+  const start = (id: number) => {
+    const settings = [
+      ...clusterSettings(plan, plan.nodes[id]!).map(({ key, value }) => `${key}=${value}`),
+      ...['offsets', 'share.coordinator.state'].map((of) => `${of}.topic.num.partitions=3`),
+      ...['transaction.state.log.num.partitions=3', 'group.initial.rebalance.delay.ms=0'],
+      ...(id === 0 ? [] : [`ottla.http.port=${httpPorts[id]}`]),
+    ]
+    const options = settings.flatMap((setting) => ['--set', setting])
+    return new OttlaProcess(['serve', '--data-dir', join(folder, `${id}`), ...options], folder)
+  }
+  const nodes = plan.nodes.map(({ id }) => start(id))
+  const kill = async (id: number) => {
+    nodes[id]!.process.kill('SIGKILL')
+    await nodes[id]!.end()
+  }
+  onTestFinished(async () => {
+    await Promise.all(nodes.map((_, id) => kill(id)))
+    rmSync(folder, { recursive: true })
+  })
+  await Promise.all(nodes.map((node) => node.ready()))
+  return {
+    nodes,
+    kill,
+    brokers: plan.nodes.map(({ port }) => `${HOST}:${port}`),
+    at: (id: number) => subscriptionsAt(`http://${HOST}:${httpPorts[id]}`),
+    restart: async (id: number) => {
+      nodes[id] = start(id)
+      await nodes[id].ready()
+    },
+  }
+}
+
+/** Writes numbers with a few keys, in order, until it is stopped. Resolves to how many. */
+async function keepWriting(brokers: string[], topic: string) {
+  const retry = { retries: 1_000, maxRetryTime: 300 }
+  const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING, retry })
+  const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner, retry })
+  await producer.connect()
+  await producer.send({ topic, messages: [{ key: 'poison', value: '"poison"' }] })
+  let isStopped = false
+  let count = 0
+  const writing = (async () => {
+    for (; !isStopped; count++) {
+      await producer.send({ topic, messages: [{ key: `${count % KEYS}`, value: `${count}` }] })
+    }
+    await producer.disconnect()
+  })()
+  return async () => {
+    isStopped = true
+    await writing
+    return count
+  }
+}
+
+describe('webhooks in a cluster of three processes', () => {
+  it('miss no record, keep the order of keys and count attempts across kill -9', async () => {
+    const { nodes, brokers, at, kill, restart } = await startNodes()
+    const client = await clusterClient(brokers.join(), { timeoutMs: 30_000 })
+    await createTopic(client, { name: 'orders', partitionCount: 3, replicationFactor: 3 })
+    client.close()
+    const numbers: number[] = []
+    const attempts: number[] = []
+    const hook = receiver.hook((request) => {
+      const { value } = request.event()
+      if (value === 'poison') attempts.push(Number(request.headers['ottla-attempt']))
+      else numbers.push(Number(value))
+      return value === 'poison' ? 500 : 200
+    })
+    const wanted = {
+      ...{ name: 'billing', topic: 'orders', url: hook.url, orderedByKey: true },
+      ...({ retryDelaysMs: [100], maxAttempts: 'unlimited' } as const),
+    }
+    const creations = await Promise.allSettled([at(1).create(wanted), at(2).create(wanted)])
+    const refusals = creations.flatMap((each) => (each.status === 'rejected' ? [each.reason] : []))
+    expect(refusals).toMatchObject([{ status: 409 }])
+    const stopWriting = await keepWriting(brokers, 'orders')
+    await soon(() => Math.min(numbers.length / 20, attempts.length)).toBeGreaterThan(5)
+    // The command finds a gateway behind a broker without one.
+    expect((await tool(['subscription', 'list', '-b', brokers[0]!])).stdout).toContain('billing')
+
+    const delivering = nodes.findLastIndex(({ stdout }) => stdout.includes('a webhook failed'))
+    const other = 3 - delivering
+    await soon(() => at(other).describe('billing')).toMatchObject({ lastFailure: { offset: 0 } })
+    await kill(delivering)
+    const before = { numbers: numbers.length, attempt: attempts.at(-1)! }
+    await soon(() => numbers.length).toBeGreaterThan(before.numbers + 100)
+    await restart(delivering)
+    await nodes[delivering]!.prints(/a webhook failed/)
+    const count = await stopWriting()
+
+    await soon(() => new Set(numbers).size).toBe(count)
+    for (const ofKey of groupBy(new Set(numbers), (number) => number % KEYS).values()) {
+      expect(ofKey).toEqual(ofKey.toSorted((left, right) => left - right))
+    }
+    await soon(() => attempts.at(-1)).toBeGreaterThan(before.attempt)
+    expect(attempts).toEqual(attempts.toSorted((left, right) => left - right))
+    await at(other).change('billing', { maxAttempts: 1 })
+    await soon(() => at(delivering).describe('billing')).toMatchObject({ lag: 0, deadLetters: 1 })
+  }, 180_000)
+})
+
+describe('webhooks of a broker that restarts', () => {
+  it('go on with their retries and their redrive', async () => {
+    const options = { http: true, storage: { dir: folder }, topics: ['orders'] }
+    let broker = await startBroker(options)
+    onTestFinished(async () => {
+      await broker.close()
+      rmSync(folder, { recursive: true })
+    })
+    const restart = async () => {
+      await broker.close()
+      broker = await startBroker(options)
+    }
+    const subscriptions = subscriptionsAt(() => broker.httpUrl)
+    const state = () => subscriptions.describe('billing')
+    const hook = receiver.hook(() => 500)
+    const settings = { retryDelaysMs: [3_600_000], concurrency: 1 }
+    await subscriptions.create({ name: 'billing', topic: 'orders', url: hook.url, ...settings })
+    const values = Array.from({ length: 20 }, (_, index) => index)
+    await fetch(`${broker.httpUrl}/v1/topics/orders/records`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(values),
+    })
+    await soon(state).toMatchObject({ lastFailure: { offset: 19 } })
+
+    await restart()
+    await soon(state).toMatchObject({ lag: 20, lastFailure: { offset: 19, attempt: 1 } })
+    expect(hook.requests).toHaveLength(20)
+    await broker.clock.advance('1h')
+    await soon(state).toMatchObject({ lag: 0, deadLetters: 20, lastFailure: { attempt: 2 } })
+
+    hook.requests.length = 0
+    hook.answer = () => (hook.requests.length > 10 ? undefined : 200)
+    await subscriptions.redrive('billing')
+    await hook.received(11)
+    expect((await state()).redrive).toMatchObject({ total: 20, done: 8 })
+    hook.answer = () => 200
+    await restart()
+    await soon(state).toMatchObject({ deadLetters: 0, redrive: { done: 20, failed: 0 } })
+    expect(new Set(hook.values())).toEqual(new Set(values))
+    expect(hook.requests).toHaveLength(11 + 12)
+  })
+})
