@@ -19,6 +19,14 @@ const RETRY_MS = 10_000
 /** How long the records of a schema stay undecoded after it has exceeded a limit. */
 const SKIPPED_MS = 60_000
 
+export interface DecoderOptions extends ConversionOptions {
+  /**
+   * Rejects while the schemas cannot be read or the workers are busy, so that a good record is not
+   * taken for a bad one.
+   */
+  readonly isStrict?: boolean
+}
+
 export interface Decoding {
   /** Where the record is from. Its subjects tell the context of the id. */
   readonly topic?: string
@@ -33,6 +41,7 @@ export interface Decoding {
 export class RecordDecoder {
   readonly schemasTopic: string
   readonly #clock: Clock
+  readonly #isStrict: boolean
   readonly #form: JsonForm | undefined
   readonly #stored = new StoredSchemas()
   readonly #log: SchemaLog
@@ -42,14 +51,17 @@ export class RecordDecoder {
   /** When to read the schemas again for an id that is known, and for one that is not. */
   #staleAtMs = 0
   #retryAtMs = 0
+  /** Why the schemas could not be read the last time. */
+  #failure: Error | undefined
 
   constructor(
     client: KafkaClient,
     topic = SCHEMAS_TOPIC,
     start: StartWorker = startWorker,
-    { form, workers }: ConversionOptions = {},
+    { form, workers, isStrict = false }: DecoderOptions = {},
   ) {
     this.#form = form
+    this.#isStrict = isStrict
     this.schemasTopic = topic
     this.#clock = client.world.clock
     this.#log = new SchemaLog({ client, topic, state: this.#stored })
@@ -64,7 +76,10 @@ export class RecordDecoder {
   async toJson(bytes: Buffer, { topic, client = '' }: Decoding = {}): Promise<string | undefined> {
     const id = schemaIdOf(bytes)
     const stored = id === undefined ? undefined : await this.#schemaOf(id, topic)
-    if (stored === undefined) return undefined
+    if (stored === undefined) {
+      if (this.#isStrict && id !== undefined && this.#failure) throw this.#failure
+      return undefined
+    }
     return this.#batches.add(client, stored, bytes.subarray(DATA_START), bytes.length)
   }
 
@@ -82,7 +97,7 @@ export class RecordDecoder {
       const [data, lengths] = [Buffer.concat(records), records.map(({ length }) => length)]
       return await this.#workers.run('decode', { source, data, lengths, form: this.#form }, client)
     } catch (error) {
-      if (error instanceof RegistryError) return none
+      if (error instanceof RegistryError && !this.#isStrict) return none
       if (!(error instanceof LimitExceeded || error instanceof InvalidSchema)) throw error
       this.#skippedUntilMs.set(stored, this.#clock.monotonicMs() + SKIPPED_MS)
       return none
@@ -111,9 +126,11 @@ export class RecordDecoder {
   async #readSchemas(): Promise<void> {
     try {
       await this.#log.catchUp()
+      this.#failure = undefined
       this.#staleAtMs = this.#clock.monotonicMs() + STALE_MS
     } catch (error) {
       if (!(error instanceof NetworkError || error instanceof BrokerError)) throw error
+      this.#failure = error
       this.#retryAtMs = this.#clock.monotonicMs() + RETRY_MS
       this.#staleAtMs = this.#retryAtMs
     }

@@ -9,8 +9,8 @@ import type { Call } from './call.ts'
 import { jsonText } from './json-text.ts'
 
 const MAX_INT = 2 ** 31 - 1
-/** Of a list in a request. The broker takes no more in one of its own. */
-const MAX_ITEMS = 50_000
+/** Of a list. The broker takes 50,000 in all lists of one of its own requests. */
+export const MAX_ITEMS = 10_000
 /** As for a string in Kafka's protocol. */
 const MAX_WORD_BYTES = 32_767
 const BASE64 = /^[\w+/-]*={0,2}$/
@@ -131,8 +131,8 @@ export class Fields {
   }
 
   /** Each object of a list is cut into fields when its turn comes. */
-  *objects(name: string): Generator<Fields> {
-    for (const [at, json] of (this.#items(name) ?? []).entries()) {
+  *objects(name: string, maxItems = MAX_ITEMS): Generator<Fields> {
+    for (const [at, json] of (this.#items(name, maxItems) ?? []).entries()) {
       yield new Fields(json, `${this.#placeOf(name)}[${at}]`, this.#code)
     }
   }
@@ -149,12 +149,12 @@ export class Fields {
     )
   }
 
-  #items(name: string): readonly string[] | undefined {
+  #items(name: string, maxItems = MAX_ITEMS): readonly string[] | undefined {
     const json = this.json(name)
     if (json === undefined) return undefined
     const items = elementsOf(json) ?? this.refuse(name, 'must be a list')
-    return items.length > MAX_ITEMS
-      ? this.refuse(name, `has more than ${MAX_ITEMS} items`, 413)
+    return items.length > maxItems
+      ? this.refuse(name, `has more than ${maxItems} items`, 413)
       : items
   }
 

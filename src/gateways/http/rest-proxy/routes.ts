@@ -1,3 +1,4 @@
+import { HttpError } from '../../../http/http-error.ts'
 import type { Handler } from '../../../http/http-port.ts'
 import { logIn } from '../../../http/listener-security.ts'
 import type { Route } from '../../../http/router.ts'
@@ -12,6 +13,9 @@ import { metadataRoutes } from './v2/metadata.ts'
 import { produceRoutes } from './v2/produce.ts'
 import { v3Routes } from './v3/routes.ts'
 
+/** Names become strings of Kafka's protocol, in requests on connections that all users share. */
+const MAX_NAME_LENGTH = 4_096
+
 /** Confluent's REST Proxy: v2, and parts of v3. */
 export function restProxy(gateway: Gateway): GatewayPart {
   const schemas = new Schemas(gateway)
@@ -22,6 +26,9 @@ export function restProxy(gateway: Gateway): GatewayPart {
     pattern,
     async (request, path) => {
       const user = await logIn(gateway.security, request, REALM)
+      if (Object.values(path).some(({ length }) => length > MAX_NAME_LENGTH)) {
+        throw new HttpError(414, `a name in a path has at most ${MAX_NAME_LENGTH} characters`)
+      }
       return handle({ gateway, schemas, bodies, request, user, path })
     },
   ]

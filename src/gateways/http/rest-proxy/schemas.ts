@@ -41,7 +41,7 @@ export class Schemas {
     const replicationFactor = config.get('ottla.schema.registry.topic.replication.factor')
     this.#cache = new SchemaCache(client, topic, replicationFactor ?? undefined)
     this.#workers = new SchemaWorkers(clock, startWorker)
-    const options = { form: 'standard', workers: this.#workers } as const
+    const options = { form: 'standard', workers: this.#workers, isStrict: true } as const
     this.#encoder = new SchemaEncoder(client, this.#cache, startWorker, options)
     this.#newDecoder = () => new RecordDecoder(client, topic, startWorker, options)
     this.#decoder = this.#newDecoder()
@@ -103,7 +103,8 @@ export class Schemas {
   decoderFor({ user, request }: Asker) {
     this.#authorize(user, 'read')
     const client = clientName(user, request)
-    return (bytes: Buffer, topic: string) => this.#decoder.toJson(bytes, { topic, client })
+    return (bytes: Buffer, topic: string) =>
+      this.#decoder.toJson(bytes, { topic, client }).catch(refuse)
   }
 
   forget(): void {

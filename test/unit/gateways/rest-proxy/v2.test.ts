@@ -41,6 +41,7 @@ it('describes brokers, topics and partitions', async () => {
   const offsets = await call('GET', `/topics/${topic}/partitions/1/offsets`)
   expect(offsets.json).toEqual({ beginning_offset: 0, end_offset: 1 })
   expect(offsets.headers.get('content-type')).toBe('application/vnd.kafka.v2+json')
+  expect(refusal(await call('GET', `/topics/${'x'.repeat(40_000)}`))).toMatch(/^414/)
   expect(refusal(await call('GET', '/topics/none/partitions'))).toMatch(/^40401/)
   expect(refusal(await call('GET', `/topics/${topic}/partitions/2`))).toMatch(/^40402/)
 })

@@ -15,7 +15,7 @@ async function setUp() {
     const body = JSON.stringify({ schema: JSON.stringify(schema) })
     await fetch(`${broker.schemaRegistryUrl}/subjects/a/versions`, { method: 'POST', body })
   }
-  return { broker, clock, register, decoder: new RecordDecoder(cluster) }
+  return { broker, clock, cluster, register, decoder: new RecordDecoder(cluster) }
 }
 
 const withFirstSchema = Buffer.from([0, 0, 0, 0, 1, 2])
@@ -28,6 +28,14 @@ it('an id that stands for another schema after a reset is noticed', async () => 
   await register('boolean')
   await clock.advance(1_000)
   expect(await decoder.toJson(Buffer.from([0, 0, 0, 0, 1, 1]))).toBe('true')
+})
+
+it('a strict decoder fails while the schemas cannot be read', async () => {
+  const { broker, cluster } = await setUp()
+  const decoder = new RecordDecoder(cluster, undefined, undefined, { isStrict: true })
+  await broker.close()
+  await expect(decoder.toJson(withFirstSchema)).rejects.toMatchObject({ name: 'NetworkError' })
+  expect(await decoder.toJson(Buffer.from('plain'))).toBeUndefined()
 })
 
 it('records are left as they are while the schemas cannot be read', async () => {

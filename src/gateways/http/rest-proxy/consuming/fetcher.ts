@@ -39,9 +39,9 @@ export class Fetcher {
   readonly #waits = new Map<number, Promise<unknown>>()
   #byLeader: ReadonlyMap<number, readonly Cursor[]> = new Map()
 
-  /** It must be closed. */
+  /** It waits on connections of its own, and must be closed. */
   constructor(client: KafkaClient) {
-    this.#client = client.fork()
+    this.#client = client
     this.#waiter = client.fork()
   }
 
@@ -77,7 +77,6 @@ export class Fetcher {
   }
 
   close(): void {
-    this.#client.close()
     this.#waiter.close()
   }
 

@@ -22,6 +22,7 @@ import { partitionOf } from '../topics.ts'
 const BODY_FIELDS = ['records', 'key_schema', 'key_schema_id', 'value_schema', 'value_schema_id']
 /** The last two are Strimzi's. */
 const RECORD_FIELDS = ['key', 'value', 'partition', 'headers', 'timestamp']
+const MAX_RECORDS = 50_000
 const SCHEMA_MISSING = { key: 42201, value: 42202 } as const
 
 type Side = keyof typeof SCHEMA_MISSING
@@ -51,7 +52,7 @@ async function store(call: Call, body: Fields, format: Format): Promise<HttpResp
   const { topic = '' } = path
   const partition =
     path['partition'] === undefined ? undefined : (await partitionOf(call)).partition
-  const given = await mapped(call, body.objects('records'), (record) => ({
+  const given = await mapped(call, body.objects('records', MAX_RECORDS), (record) => ({
     fields: record.only(RECORD_FIELDS),
     partition: record.integer('partition') ?? partition,
     headers: headersIn(record, 'key'),

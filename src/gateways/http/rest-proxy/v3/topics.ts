@@ -6,7 +6,7 @@ import { jsonResponse, withHeaders } from '../../../../http/responses.ts'
 import { OPERATIONS_ON, Operation, ResourceType } from '../../../../security/acls/acl.ts'
 import { CodedError } from '../../errors.ts'
 import { authorize, charge, may, NO_CONTENT } from '../call.ts'
-import { Fields } from '../fields.ts'
+import { Fields, MAX_ITEMS } from '../fields.ts'
 import { topicOf, visibleTopics } from '../topics.ts'
 import {
   type ClusterCall,
@@ -80,6 +80,9 @@ function topicIn(body: Fields, name: string) {
     if (!/^\d{1,9}$/.test(partition)) replicas?.refuse('', 'must have partitions as its names')
     return { partitionIndex: Number(partition), brokerIds: replicas?.integers(partition) ?? [] }
   })
+  if (assignments.flatMap(({ brokerIds }) => [0, ...brokerIds]).length > 4 * MAX_ITEMS) {
+    body.refuse('replicas_assignments', 'is too long; give partitions_count instead', 413)
+  }
   return {
     name,
     numPartitions: body.integer('partitions_count', DEFAULT) ?? DEFAULT,
