@@ -47,6 +47,7 @@ export async function checkLooks(browser: Browser, shop: Shop): Promise<void> {
       await page.goto(`${shop.url}/#/${place}`)
       await page.getByRole('main').getByText(text).first().waitFor()
       for (const button of buttons) await press(page, button)
+      await page.locator('[aria-busy=true]').waitFor({ state: 'detached' })
       if (name === 'letters') await rowOf(page, 'from jobs').first().click()
       if (PICTURES !== undefined) await page.waitForTimeout(name === 'group' ? 14_000 : 700)
       for (const [width, colorScheme] of VIEWS) {

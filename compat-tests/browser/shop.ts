@@ -45,7 +45,13 @@ export async function startShop() {
     topic: 'orders',
     messages: Array.from({ length: ORDERS }, (_, id) => order(id)),
   })
-  await producer.send({ topic: 'jobs', messages: ['resize', MARKUP].map((value) => ({ value })) })
+  await producer.send({
+    topic: 'jobs',
+    messages: ['resize', MARKUP].map((value) => ({
+      value,
+      timestamp: String(Date.now() - 7_200_000),
+    })),
+  })
   await producer.send({ topic: 'dlq.jobs', messages: [0, 1, 99].map(deadLetter) })
   const partitions = [0, 1, 2].map((partition) => ({ partition, offset: '150' }))
   await admin.setOffsets({ groupId: 'billing', topic: 'orders', partitions })

@@ -53,7 +53,7 @@ export interface Point {
 }
 
 export interface RateData {
-  /** Records per second, from each time to the next. */
+  /** Records per second, in the step before each time. */
   readonly points: readonly Point[]
 }
 

@@ -1,14 +1,12 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
 import { type Decoded, recordToJson } from '../../client/record-json.ts'
 import { pause } from '../../env/pause.ts'
-import { TimeBudget } from '../../env/time-budget.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { CSV_HEAD, csvRow } from './csv.ts'
 import type { ExportSize } from './data.ts'
-import { decodedAll } from './fields.ts'
+import { decodedInTurns } from './decoding.ts'
 import { committedRanges, offsetsIn } from './ranges.ts'
-import type { OffsetRange } from './record-pages.ts'
+import { isEmpty, type OffsetRange } from './record-pages.ts'
 import { recordsAt, scan } from './record-scan.ts'
 import { type Selection, selectionOf } from './record-search.ts'
 import { authorize, type ConsoleRequest, Download, decodingFor, quotaOf } from './request.ts'
@@ -27,13 +25,8 @@ const FORMATS: ReadonlyMap<string, Format> = new Map<string, Format>([
 
 /** Of the offsets that an export reads, so that it is refused at once and never cut short. */
 const MAX_OFFSETS = 10_000_000
-const MAX_EXPORTS = 8
-const MAX_EXPORTS_OF_ONE = 2
 const PART_CHARACTERS = 256 * 1024
 const MIN_PAUSE_MS = 100
-
-/** Who has an export in progress, by console. */
-const running = new WeakMap<object, string[]>()
 
 /** Refuses as the export would, which a browser does not explain when it downloads a file. */
 export async function exportSize(request: ConsoleRequest): Promise<ExportSize> {
@@ -50,9 +43,7 @@ export async function exportRecords(request: ConsoleRequest): Promise<Download> 
   const format = FORMATS.get(ending)
   if (format === undefined) throw new HttpError(400, `the format is jsonl or csv, not "${ending}"`)
   const { ranges, select } = await planOf(request)
-  const askers = mustHaveRoom(request)
-  askers.push(request.asker)
-  request.onClose(() => askers.splice(askers.indexOf(request.asker), 1))
+  request.onClose(request.exportSlots.take(request.asker))
   const headers = {
     'content-type': format.type,
     'content-disposition': `attachment; filename="${request.name}.${ending}"`,
@@ -63,7 +54,7 @@ export async function exportRecords(request: ConsoleRequest): Promise<Download> 
 async function planOf(request: ConsoleRequest) {
   const { client, user, name, query } = request
   authorize(user, 'READ', 'TOPIC', name)
-  mustHaveRoom(request)
+  request.exportSlots.mustHaveRoom(request.asker)
   const select = selectionOf(query, decodingFor(request, name), client.world.clock)
   const ranges = await committedRanges(client, name, query)
   if (offsetsIn(ranges) > MAX_OFFSETS) {
@@ -71,19 +62,12 @@ async function planOf(request: ConsoleRequest) {
     throw new HttpError(400, `${limit}; choose a later start or a partition, or use ottla consume`)
   }
   // The cluster may refuse, which must happen before the response has begun.
-  const [{ partition, start } = { partition: 0, start: 0 }] = ranges.filter(
-    (each) => each.start < each.end,
+  const first = ranges.filter((range) => !isEmpty(range)).slice(0, 1)
+  await recordsAt(
+    client,
+    first.map(({ partition, start }) => ({ topic: name, partition, offset: start })),
   )
-  await recordsAt(client, offsetsIn(ranges) > 0 ? [{ topic: name, partition, offset: start }] : [])
   return { ranges, select }
-}
-
-function mustHaveRoom({ decoder, asker }: ConsoleRequest): string[] {
-  const askers = getOrMake(running, decoder, (): string[] => [])
-  const own = askers.filter((each) => each === asker)
-  if (askers.length < MAX_EXPORTS && own.length < MAX_EXPORTS_OF_ONE) return askers
-  const limit = `${MAX_EXPORTS} exports run at a time, ${MAX_EXPORTS_OF_ONE} for each visitor`
-  throw new HttpError(429, `at most ${limit}; try again when one has ended`)
 }
 
 async function* partsOf(
@@ -108,12 +92,8 @@ async function* partsOf(
         quota = quotaOf(request)
       }
       if (hasLeft) return
-      const selected = await select(records)
-      const decoded = await decodedAll(selected, toJson)
-      const budget = new TimeBudget(clock)
-      for (const record of selected) {
-        part += line(record, decoded.get(record))
-        if (budget.isOver()) await budget.pause()
+      for await (const some of decodedInTurns(await select(records), toJson, clock)) {
+        for (const [record, decoded] of some) part += line(record, decoded)
         if (part.length < PART_CHARACTERS) continue
         yield part
         part = ''

@@ -1,11 +1,9 @@
 import type { ReceivedRecord } from '../../client/received-records.ts'
-import type { Decoded } from '../../client/record-json.ts'
 import type { FieldData, RecordData } from './data.ts'
 import { originOf } from './dead-letters.ts'
 
 /** Longer fields are cut, so that a page of large records stays small. */
 const MAX_TEXT_BYTES = 64 * 1024
-const DECODED_AT_ONCE = 1_000
 /** Confluent's wire format: a zero byte, the id of the schema, the data. */
 const MAGIC = 0
 const SCHEMA_ID_END = 5
@@ -34,31 +32,13 @@ export async function recordData(record: ReceivedRecord, toJson: ToJson): Promis
   }
 }
 
-/** Returns the JSON of the keys and values that have a schema. */
-export async function decodedAll(
-  records: readonly ReceivedRecord[],
-  toJson: ToJson,
-): Promise<ReadonlyMap<ReceivedRecord, Decoded>> {
-  const decoded = new Map<ReceivedRecord, Decoded>()
-  const jsonOf = (bytes: Buffer | null) => (mayHaveSchema(bytes) ? toJson(bytes) : undefined)
-  const typed = records.filter(({ key, value }) => mayHaveSchema(key) || mayHaveSchema(value))
-  for (let at = 0; at < typed.length; at += DECODED_AT_ONCE) {
-    const decoding = typed.slice(at, at + DECODED_AT_ONCE).map(async (record) => {
-      const [key, value] = await Promise.all([jsonOf(record.key), jsonOf(record.value)])
-      decoded.set(record, { key, value })
-    })
-    await Promise.all(decoding)
-  }
-  return decoded
-}
-
-function mayHaveSchema(bytes: Buffer | null): bytes is Buffer {
-  return bytes !== null && bytes.length > SCHEMA_ID_END && bytes[0] === MAGIC
+export function mayHaveSchema(bytes: Buffer): boolean {
+  return bytes.length > SCHEMA_ID_END && bytes[0] === MAGIC
 }
 
 async function fieldData(bytes: Buffer | null, toJson: ToJson): Promise<FieldData | null> {
   if (bytes === null) return null
-  const isTyped: boolean = mayHaveSchema(bytes)
+  const isTyped = mayHaveSchema(bytes)
   const json = isTyped ? await toJson(bytes) : undefined
   const number = json === undefined ? numberIn(bytes) : undefined
   const hasSchema = isTyped && number === undefined

@@ -10,9 +10,10 @@ import type { RecordDecoder } from '../registry/record-decoder.ts'
 import type { SchemaEncoder } from '../registry/schema-encoder.ts'
 import { Body } from './body.ts'
 import type { ProblemData, SessionData } from './data.ts'
+import { ExportSlots } from './export-slots.ts'
 import { PAGES } from './pages.ts'
 import { refusalFor } from './refusals.ts'
-import { type Action, type ConsoleRequest, Download, type View } from './request.ts'
+import { type Action, type ConsoleRequest, Download, forLog, type View } from './request.ts'
 import type { Visitors } from './visitors.ts'
 import { isForeign } from './write-access.ts'
 
@@ -40,6 +41,7 @@ export const routes: readonly Route<View[1]>[] = PAGES.flatMap(({ views }) =>
 /** Serves the page, and the routes of its table. */
 export function consoleApi(options: ConsoleOptions): HttpApi {
   const { page, writes, visitors, decoder, encoder } = options
+  const exportSlots = new ExportSlots()
   const requestOf = async (request: HttpRequest, parameters: PathParameters) => {
     const visitor = await visitors.of(request)
     const own = {
@@ -48,7 +50,14 @@ export function consoleApi(options: ConsoleOptions): HttpApi {
       query: request.query,
       onClose: (run: () => void) => request.onClose(run),
     }
-    return { decoder, encoder, parameters, ...own, ...visitor } satisfies ConsoleRequest
+    return {
+      decoder,
+      encoder,
+      exportSlots,
+      parameters,
+      ...own,
+      ...visitor,
+    } satisfies ConsoleRequest
   }
   const showing = (show: View[1]) =>
     handlerOf(async (request, parameters) => show(await requestOf(request, parameters)))
@@ -98,7 +107,7 @@ async function run(
 ): Promise<unknown> {
   const fields = { user: printPrincipal(request.user.principal), address: http.remoteAddress }
   const note = (more: object) => void Object.assign(fields, more)
-  note(request.parameters)
+  for (const [name, text] of Object.entries(request.parameters)) note({ [name]: forLog(text) })
   try {
     if (request.whyReadOnly !== undefined) throw new HttpError(403, request.whyReadOnly)
     const body = Body.of(await readText(http, MAX_BODY_BYTES))

@@ -56,9 +56,9 @@ export async function resetOffsets(request: ActionRequest): Promise<void> {
   const offsets = body
     .offsets('offsets')
     .map(([place, each]) => ({ topic: each.text('topic'), ...place }))
-  note({ offsets })
   authorize(user, 'READ', 'GROUP', name)
   for (const { topic } of offsets) authorize(user, 'READ', 'TOPIC', topic)
+  note({ offsets })
   const { group } = await progressOf(request, name)
   if (group.members.length > 0) {
     throw new HttpError(409, `the group ${name} has members; stop them first`)

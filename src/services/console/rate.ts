@@ -1,6 +1,6 @@
 import { listOffsets, OffsetTime } from '../../client/offsets.ts'
 import { HttpError } from '../../http/http-error.ts'
-import type { RateData } from './data.ts'
+import type { Point, RateData } from './data.ts'
 import { authorize, type ConsoleRequest, numberIn } from './request.ts'
 import { chosenPartitions } from './topics.ts'
 
@@ -24,8 +24,7 @@ export async function rateData({ client, user, name, query }: ConsoleRequest): P
   const spanMs = Math.max(1, numberIn(query.get('minutes') ?? '60')) * 60_000
   if (spanMs > nowMs / 2) throw new HttpError(400, 'the rate is not shown for so long a time')
   const stepMs = Math.ceil(spanMs / steps)
-  // Whole steps, so that the chart keeps its shape from one look to the next.
-  const startMs = (Math.floor(nowMs / stepMs) - steps + 1) * stepMs
+  const lastMs = Math.floor(nowMs / stepMs) * stepMs
   const offsetsAt = async (time: number) => {
     const found = await listOffsets(
       client,
@@ -33,20 +32,23 @@ export async function rateData({ client, user, name, query }: ConsoleRequest): P
     )
     return found.map(({ offset }) => offset)
   }
-  let later = await offsetsAt(OffsetTime.latest)
-  const points: RateData['points'][number][] = []
-  for (let step = steps - 1; step >= 0; step--) {
-    const timeMs = startMs + step * stepMs
-    const found = await offsetsAt(timeMs)
-    const earlier = later.map((next, index) => {
-      const offset = found[index] ?? -1
-      return offset < 0 ? next : Math.min(offset, next)
-    })
-    const count = later.reduce((sum, next, index) => sum + next - (earlier[index] ?? next), 0)
-    // The last step has only begun. Its first moments would make much of few records.
-    const lengthMs = Math.max(stepMs / 4, Math.min(stepMs, nowMs - timeMs))
-    points.unshift({ timeMs, value: (count * 1_000) / lengthMs })
-    later = earlier
+  const ends = await offsetsAt(OffsetTime.latest)
+  // The sum of the offsets, of which the last stands in where no record is so late.
+  const writtenBy = async (timeMs: number) =>
+    (await offsetsAt(timeMs)).reduce((sum, offset, index) => {
+      const end = ends[index] ?? 0
+      return sum + (offset < 0 ? end : Math.min(offset, end))
+    }, 0)
+  const rateOf = (count: number) => (Math.max(0, count) * 1_000) / stepMs
+  // Whole steps, so that the chart keeps its shape from one look to the next; and one up to now.
+  const points: Point[] = []
+  let before = await writtenBy(lastMs - steps * stepMs)
+  for (let timeMs = lastMs - (steps - 1) * stepMs; timeMs <= lastMs; timeMs += stepMs) {
+    const written = await writtenBy(timeMs)
+    points.push({ timeMs, value: rateOf(written - before) })
+    before = written
   }
+  const all = ends.reduce((sum, end) => sum + end, 0)
+  points.push({ timeMs: nowMs, value: rateOf(all - (await writtenBy(nowMs - stepMs))) })
   return { points }
 }

@@ -72,10 +72,12 @@ export async function readPage(client: KafkaClient, request: PageRequest): Promi
   }
   let scanned = 0
   let size = Math.ceil(limit / strips.length)
+  const maxSize = Math.ceil(MAX_WINDOWS / strips.length)
   while (records.length < limit) {
     // Any partition may have the next record.
     const unknown = strips.filter(({ range, found }) => found.length === 0 && !isEmpty(range))
     if (unknown.length > 0 && clock.monotonicMs() < endMs) {
+      const beganMs = clock.monotonicMs()
       const windows = unknown.map((strip) => takeWindow(strip, size, isBackwards))
       const read = await readRanges(client, topic, windows, select, onUnreadable)
       scanned += read.scanned
@@ -84,7 +86,8 @@ export async function readPage(client: KafkaClient, request: PageRequest): Promi
       }
       const isSparse = read.matching.length < windows.length
       const isSmall = read.bytes < WINDOW_BYTES * windows.length
-      if (isSparse && isSmall) size = Math.min(size * 4, Math.ceil(MAX_WINDOWS / strips.length))
+      const isQuick = clock.monotonicMs() - beganMs < SEARCH_MS / 8
+      if (isSparse && isSmall && isQuick) size = Math.min(size * 4, maxSize)
     } else {
       const next = nextOf(strips, isBackwards)?.found.shift()
       if (next === undefined) break

@@ -1,16 +1,21 @@
-import { getOrMake } from '../../base/get-or-make.ts'
+import { groupBy } from '../../base/group-by.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import { Reader } from '../../client/reader.ts'
-import { type ReceivedRecord, refuseUnreadable } from '../../client/received-records.ts'
+import {
+  type ReceivedRecord,
+  recordsFrom,
+  refuseUnreadable,
+  type UnreadableBatch,
+} from '../../client/received-records.ts'
 import { type Position, partitionKey } from '../../client/topic-partition.ts'
 import { othersTurn } from '../../env/pause.ts'
+import { Fetcher, type Take } from './fetcher.ts'
 import { isEmpty, type OffsetRange } from './record-pages.ts'
 import { bordersOf } from './sizes.ts'
 
-const WAIT_MS = 20
 /** What is fetched is decompressed in one turn of the event loop. */
 const SCAN_BYTES = 256 * 1024
-const LOOKUP_BYTES = 16 * 1024
+const LOOKUP_BYTES = 32 * 1024
+const LOOKUPS_AT_ONCE = 8
 
 export interface Scanned {
   /** May be empty. */
@@ -28,19 +33,21 @@ export async function* scan(
   topic: string,
   ranges: readonly OffsetRange[],
 ): AsyncGenerator<Scanned> {
+  const fetcher = new Fetcher(client, [topic], 'read_committed', SCAN_BYTES)
   for (let rest of ranges) {
-    const { partition, start, end } = rest
-    const reader = new Reader(client, {
-      isolation: 'read_committed',
-      reset: 'earliest',
-      maxWaitMs: 0,
-      partitionMaxBytes: SCAN_BYTES,
-      onUnreadable: (batch) => batch.offset >= end || refuseUnreadable(batch),
-    })
-    reader.assign([{ topic, partition, offset: start }])
+    const { partition, end } = rest
+    const onUnreadable = (batch: UnreadableBatch) => batch.offset >= end || refuseUnreadable(batch)
     while (!isEmpty(rest)) {
-      const records = (await reader.next(WAIT_MS)).filter(({ offset }) => offset < end)
-      rest = { partition, start: Math.min(end, reader.undelivered[0]?.offset ?? end), end }
+      let records: readonly ReceivedRecord[] = []
+      const [moved] = await fetcher.next(
+        [{ topic, partition, offset: rest.start }],
+        (fetched, { offset }) => {
+          const read = recordsFrom(topic, fetched, offset, onUnreadable, (each) => each < end)
+          records = read.records
+          return read.nextOffset
+        },
+      )
+      rest = { partition, start: Math.min(end, moved?.offset ?? rest.start), end }
       yield { records, rest }
       await othersTurn(client.world.clock)
     }
@@ -48,54 +55,54 @@ export async function* scan(
 }
 
 /**
- * Returns for each position the record there, or else the next in its partition; undefined if there
- * is none.
+ * Returns for each position the record there, or else the next that can be read in its partition;
+ * undefined if there is none.
  */
 export async function recordsAt(
   client: KafkaClient,
   positions: readonly Position[],
 ): Promise<readonly (ReceivedRecord | undefined)[]> {
-  const open = new Map<string, Position[]>()
-  for (const position of positions.toSorted((one, other) => one.offset - other.offset)) {
-    getOrMake(open, partitionKey(position), () => []).push(position)
-  }
-  const firsts = () => [...open.values()].flatMap((own) => own.slice(0, 1))
-  const borders = await bordersOf(client, firsts())
-  const endOf = (position: Position) => borders.get(partitionKey(position))?.endOffset ?? 0
+  // The last of each list is the next to find.
+  const open = groupBy(
+    positions.toSorted((one, other) => other.offset - one.offset),
+    partitionKey,
+  )
+  const firsts = [...open.values()].flatMap((own) => own.slice(-1))
+  const borders = await bordersOf(client, firsts)
   const found = new Map<Position, ReceivedRecord>()
-  for (let next = firsts(); next.length > 0; next = firsts()) {
-    for (const position of next) {
-      const own = open.get(partitionKey(position)) ?? []
-      const records = await firstRecords(client, position, endOf(position))
-      if (records.length === 0) own.length = 0
-      for (const record of records) {
-        while (own[0] !== undefined && own[0].offset <= record.offset) {
-          found.set(own[0], record)
-          own.shift()
-        }
+  const take: Take = (fetched, position) => {
+    const own = open.get(partitionKey(position)) ?? []
+    const read = recordsFrom(position.topic, fetched, position.offset, () => undefined)
+    for (const record of read.records) {
+      for (
+        let next = own.at(-1);
+        next !== undefined && next.offset <= record.offset;
+        next = own.at(-1)
+      ) {
+        found.set(next, record)
+        own.pop()
       }
     }
+    return read.nextOffset
+  }
+  const reading = new Map<string, Position>()
+  const goOn = ({ topic, partition, offset: reached }: Position) => {
+    const key = partitionKey({ topic, partition })
+    const offset = Math.max(reached, open.get(key)?.at(-1)?.offset ?? Infinity)
+    if (offset < (borders.get(key)?.endOffset ?? 0)) reading.set(key, { topic, partition, offset })
+    else reading.delete(key)
+  }
+  for (const first of firsts) goOn(first)
+  const fetcher = new Fetcher(
+    client,
+    firsts.map(({ topic }) => topic),
+    'read_uncommitted',
+    LOOKUP_BYTES,
+  )
+  while (reading.size > 0) {
+    const some = [...reading.values()].slice(0, LOOKUPS_AT_ONCE)
+    for (const moved of await fetcher.next(some, take)) goOn(moved)
+    await othersTurn(client.world.clock)
   }
   return positions.map((position) => found.get(position))
-}
-
-/** Resolves to one or more records from the position on, or to none if none is before `end`. */
-async function firstRecords(
-  client: KafkaClient,
-  position: Position,
-  end: number,
-): Promise<readonly ReceivedRecord[]> {
-  const reader = new Reader(client, {
-    reset: 'earliest',
-    maxWaitMs: 0,
-    partitionMaxBytes: LOOKUP_BYTES,
-    // Whoever needs the very record sees that another one has come.
-    onUnreadable: () => undefined,
-  })
-  reader.assign([position])
-  while (reader.undelivered.some(({ offset }) => offset < end)) {
-    const records = (await reader.next(WAIT_MS)).filter(({ offset }) => offset >= position.offset)
-    if (records.length > 0) return records
-  }
-  return []
 }

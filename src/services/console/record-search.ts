@@ -1,9 +1,9 @@
 import type { ReceivedRecord } from '../../client/received-records.ts'
 import type { Clock } from '../../env/env.ts'
-import { TimeBudget } from '../../env/time-budget.ts'
 import { HttpError } from '../../http/http-error.ts'
+import { decodedInTurns } from './decoding.ts'
 import { type Condition, conditionOf, RecordFields } from './field-conditions.ts'
-import { decodedAll, type ToJson } from './fields.ts'
+import type { ToJson } from './fields.ts'
 
 /** Resolves to those of the records that are wanted, in their order. */
 export type Selection = (records: readonly ReceivedRecord[]) => Promise<readonly ReceivedRecord[]>
@@ -24,13 +24,12 @@ export function selectionOf(query: URLSearchParams, toJson: ToJson, clock: Clock
   if (wanted !== '') conditions.unshift((fields) => fields.contains(wanted))
   if (conditions.length === 0) return async (records) => records
   return async (records) => {
-    const decoded = await decodedAll(records, toJson)
-    const budget = new TimeBudget(clock)
     const selected: ReceivedRecord[] = []
-    for (const record of records) {
-      const fields = new RecordFields(record, decoded.get(record))
-      if (conditions.every((condition) => condition(fields))) selected.push(record)
-      if (budget.isOver()) await budget.pause()
+    for await (const some of decodedInTurns(records, toJson, clock)) {
+      for (const [record, decoded] of some) {
+        const fields = new RecordFields(record, decoded)
+        if (conditions.every((condition) => condition(fields))) selected.push(record)
+      }
     }
     return selected
   }

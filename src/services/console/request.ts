@@ -1,3 +1,4 @@
+import { loggable } from '../../base/loggable.ts'
 import { isInternalTopic } from '../../config/internal-topics.ts'
 import type { HttpResponse } from '../../env/env.ts'
 import { HttpError } from '../../http/http-error.ts'
@@ -7,6 +8,7 @@ import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import type { RecordDecoder } from '../registry/record-decoder.ts'
 import type { SchemaEncoder } from '../registry/schema-encoder.ts'
 import type { Body } from './body.ts'
+import type { ExportSlots } from './export-slots.ts'
 import type { ToJson } from './fields.ts'
 import type { Visitor } from './visitors.ts'
 
@@ -14,6 +16,7 @@ import type { Visitor } from './visitors.ts'
 export interface ConsoleRequest extends Visitor {
   readonly decoder: RecordDecoder
   readonly encoder: SchemaEncoder
+  readonly exportSlots: ExportSlots
   /** Tells the clients of the console apart. */
   readonly asker: string
   /** `:name` in the path; empty if there is none. */
@@ -26,7 +29,7 @@ export interface ConsoleRequest extends Visitor {
 
 export interface ActionRequest extends ConsoleRequest {
   readonly body: Body
-  /** Adds to the line in the log. Not for the content of records. */
+  /** Adds to the line in the log, once the visitor is authorized. Not the content of records. */
   note(fields: object): void
 }
 
@@ -50,6 +53,7 @@ export type Action = readonly [
   act: (request: ActionRequest) => Promise<unknown>,
 ]
 
+const MAX_NAME_LENGTH = 249
 const VERBS = {
   READ: 'read',
   WRITE: 'write to',
@@ -105,6 +109,11 @@ export async function authorizeSchemas(request: ConsoleRequest): Promise<void> {
   if (await request.maySeeSchemas()) return
   const topic = request.encoder.schemasTopic
   throw new HttpError(403, `you may not read the topic ${topic}, which has the schemas`)
+}
+
+/** Cuts a name that is too long for a topic. */
+export function forLog(name: string): string | null {
+  return name.length <= MAX_NAME_LENGTH ? name : loggable(name)
 }
 
 /** Parses a part of a path or a query. */

@@ -13,6 +13,7 @@ import {
   type ActionRequest,
   authorize,
   type ConsoleRequest,
+  forLog,
   overQuota,
   quotaOf,
   refuseInternal,
@@ -31,11 +32,12 @@ export async function create(request: ActionRequest): Promise<void> {
   const settings = body
     .list('settings')
     .map((each) => [each.text('name'), each.text('value')] as const)
-  note({ name, partitionCount, replicationFactor, settings: Object.fromEntries(settings) })
+  note({ name: forLog(name) })
   if (!user.may(Operation.CREATE, Resource.CLUSTER, CLUSTER_NAME)) {
     authorize(user, 'CREATE', 'TOPIC', name)
   }
   refuseInternal(name)
+  note({ partitionCount, replicationFactor, settings: Object.fromEntries(settings) })
   chargePartitions(request, partitionCount ?? 1)
   try {
     await createTopic(client, {
@@ -70,8 +72,8 @@ export async function configure({ client, user, name, body, note }: ActionReques
       ? { name: setting, operation: 'delete' }
       : { name: setting, operation: 'set', value }
   })
-  note({ changes })
   authorize(user, 'ALTER_CONFIGS', 'TOPIC', name)
+  note({ changes })
   await alterConfigs(client, { type: ResourceType.topic, name }, changes)
 }
 
@@ -79,8 +81,8 @@ export async function configure({ client, user, name, body, note }: ActionReques
 export async function addPartitions(request: ActionRequest): Promise<void> {
   const { client, user, name, body, note } = request
   const partitionCount = body.number('partitions', 1)
-  note({ partitionCount })
   authorize(user, 'ALTER', 'TOPIC', name)
+  note({ partitionCount })
   refuseInternal(name)
   chargePartitions(request, Math.max(0, partitionCount - (await partitionCountOf(request))))
   await createPartitions(client, [{ name, partitionCount }])
@@ -113,8 +115,8 @@ export async function planTrim(request: ConsoleRequest): Promise<OffsetChange[]>
 /** Deletes the records before the `offsets` of the plan, so that none is hit that came after it. */
 export async function trim({ client, user, name, body, note }: ActionRequest): Promise<void> {
   const offsets = body.offsets('offsets').map(([place]) => place)
-  note({ offsets })
   authorize(user, 'DELETE', 'TOPIC', name)
+  note({ offsets })
   refuseInternal(name)
   const results = await deleteRecords(
     client,

@@ -11,9 +11,11 @@ const PROXY_HEADERS = ['forwarded', 'x-forwarded-for', 'x-forwarded-host', 'x-re
  * proxy has it too, and so has the visitor of a site that gives its name the address 127.0.0.1.
  */
 export function isLocal(request: Sender): boolean {
+  const origin = request.header('origin')
   return (
     LOOPBACK_ADDRESS.test(request.remoteAddress) &&
     LOOPBACK_HOST.test(request.header('host') ?? 'localhost') &&
+    (origin === undefined || LOOPBACK_HOST.test(URL.parse(origin)?.host ?? '')) &&
     PROXY_HEADERS.every((name) => request.header(name) === undefined)
   )
 }

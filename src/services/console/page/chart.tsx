@@ -17,7 +17,7 @@ const ROUND_NUMBERS = [1, 2, 3, 4, 6, 8, 10]
 export function Chart({ title, points, format, waiting = 'Measuring …' }: ChartProps) {
   const [chosenMs, setChosenMs] = useState<number>()
   const [first, last] = [points[0], points.at(-1)]
-  if (first === undefined || last === undefined || first === last) {
+  if (first === undefined || last === undefined || first.timeMs === last.timeMs) {
     return (
       <figure class="chart">
         <figcaption>

@@ -217,6 +217,7 @@ describe('a request', () => {
     ['192.0.2.7', { host: 'localhost:8080' }, false],
     ['192.0.2.7', { host: 'localhost', 'x-forwarded-for': '127.0.0.1' }, false],
     ['127.0.0.1', { host: 'localhost', forwarded: 'for=192.0.2.7' }, false],
+    ['127.0.0.1', { host: '127.0.0.1:8080', origin: 'https://proxy.example.com' }, false],
     ['127.0.0.1', { host: 'localhost.example.com:8080' }, false],
     ['127.0.0.1', { host: '127.0.0.1.example.com' }, false],
   ])('from %s with %o is local: %s', (address, headers, expected) => {

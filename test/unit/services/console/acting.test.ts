@@ -1,5 +1,5 @@
 import { parse } from 'csv-parse/sync'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { commitOffsets, committedOffsets } from '../../../../src/client/committed-offsets.ts'
 import type { KafkaClient } from '../../../../src/client/kafka-client.ts'
 import { Publisher, type RecordToPublish } from '../../../../src/client/publisher.ts'
@@ -8,6 +8,8 @@ import { TransactionalProducer } from '../../../../src/client/transactional-prod
 import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import type { Point, RecordData } from '../../../../src/services/console/data.ts'
+import { ExportSlots } from '../../../../src/services/console/export-slots.ts'
+import { recordsAt, scan } from '../../../../src/services/console/record-scan.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { letterHeaders, visitorOf } from './visitor.ts'
 
@@ -107,7 +109,7 @@ describe('topics', () => {
     const aged = (minutes: number) => ({ timestampMs: Date.now() - minutes * 60_000 })
     await filled('timed', [aged(90), ...Array(120).fill(aged(30)), ...Array(30).fill(aged(10))])
     const { points } = await web.get('topics/timed/rate?minutes=60')
-    expect(points).toHaveLength(60)
+    expect(points).toHaveLength(61)
     expect(points.map(({ value }: Point) => value).filter(Boolean)).toEqual([2, 0.5])
   })
 })
@@ -233,6 +235,51 @@ describe('records', () => {
     expect(await exported('format=jsonl')).toEqual([...values, 'other'])
     expect(await exported('search=OTHER')).toEqual(['other'])
     expect(await web.get('topics/long/export?format=xls')).toMatch(/^400 /)
+  })
+})
+
+it('a visitor has two exports at a time', () => {
+  const slots = new ExportSlots()
+  const [free] = ['ann', 'ann', 'bob'].map((asker) => slots.take(asker))
+  expect(() => slots.take('ann')).toThrow('2 for each visitor')
+  free?.()
+  expect(() => slots.take('ann')).not.toThrow()
+})
+
+describe('a scan', () => {
+  it('goes on behind records that are deleted meanwhile, and fails if the log gets shorter', async () => {
+    await filled('scanned', numbered(3))
+    await web.post('topics/scanned/trim', { offsets: [{ partition: 0, offset: 2 }] })
+    const impatient = await clusterClient(broker.bootstrapServers, { timeoutMs: 0 })
+    onTestFinished(() => impatient.close())
+    const offsets: number[] = []
+    const read = async () => {
+      for await (const { records } of scan(impatient, 'scanned', [
+        { partition: 0, start: 0, end: 9 },
+      ])) {
+        offsets.push(...records.map(({ offset }) => offset))
+      }
+    }
+    await expect(read()).rejects.toThrow('the log has become shorter')
+    expect(offsets).toEqual([2])
+  })
+
+  it('finds records in many partitions, also large ones and several of one', async () => {
+    await web.post('topics', { name: 'wide', partitions: 10 })
+    const places = numbered(30).map((_, at) => ({
+      topic: 'wide',
+      partition: at % 10,
+      offset: Math.floor(at / 10),
+    }))
+    await add(
+      'wide',
+      places.map(({ partition }) => ({ partition, value: Buffer.alloc(partition * 5_000) })),
+    )
+    const wanted = [
+      ...places.filter(({ offset }) => offset !== 1).reverse(),
+      { topic: 'wide', partition: 0, offset: 3 },
+    ]
+    expect(await recordsAt(cluster, wanted)).toMatchObject([...wanted.slice(0, -1), undefined])
   })
 })
 

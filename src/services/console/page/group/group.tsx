@@ -58,12 +58,7 @@ function Charts({ group }: { readonly group: GroupDetails }) {
         format={(seconds) => `${seconds < 1_000 ? amount(seconds) : count(Math.round(seconds))} s`}
         waiting={group.lagSeconds === undefined ? 'Not known.' : waiting}
       />
-      <Chart
-        title="Records committed per second"
-        points={history.rate}
-        format={amount}
-        waiting={waiting}
-      />
+      <Chart title="Committed per second" points={history.rate} format={amount} waiting={waiting} />
     </div>
   )
 }

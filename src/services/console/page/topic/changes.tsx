@@ -139,9 +139,8 @@ export function Trim({
   return (
     <Dialog
       title={`Trim ${topic.name}`}
-      action={plan === undefined ? 'Preview' : `Delete ${total}`}
+      action={plan === undefined ? 'Preview' : plan.length > 0 ? `Delete ${total}` : undefined}
       isDestructive={plan !== undefined}
-      isDisabled={plan?.length === 0}
       back={plan && (() => setPlan(undefined))}
       {...{ submit, close }}
     >

@@ -82,6 +82,7 @@ export function RecordButtons({ topic, record }: RecordProps) {
 export function RecordFields({
   record: { key, value, headers, origin },
 }: Pick<RecordProps, 'record'>) {
+  const isBare = origin !== undefined && key === null && value === null
   return (
     <div class="fields">
       {origin !== undefined && (
@@ -90,11 +91,11 @@ export function RecordFields({
           <a href={recordPlace(origin)}>
             offset {origin.offset} of {origin.topic}-{origin.partition}
           </a>
-          .
+          {isBare ? ', without its key and value.' : '.'}
         </p>
       )}
-      <Field name="key" field={key} />
-      <Field name="value" field={value} />
+      {!isBare && <Field name="key" field={key} />}
+      {!isBare && <Field name="value" field={value} />}
       {headers.length > 0 && (
         <section>
           <h2>headers</h2>

@@ -113,9 +113,7 @@ function Confirmation({ topic, plan }: { readonly topic: string; readonly plan: 
           { head: 'Records', isNumber: true, cell: ({ letters }) => count(letters) },
         ]}
       />
-      <p class="dim">
-        The letters stay in {topic}, so a second redrive sends them again. Trim it afterwards.
-      </p>
+      <p class="dim">The letters stay in {topic}, so a second redrive would send them again.</p>
     </>
   )
 }
