@@ -24,7 +24,7 @@ export async function startService(kafka, { name, topics, output, handle }) {
   const consumer = kafka.consumer({
     groupId: name,
     maxWaitTimeInMs: 100,
-    // When its coordinator dies, kafkajs joins as a new member, and waits for the old one's session.
+    // When its coordinator dies, kafkajs joins anew, and waits for its old session to end.
     sessionTimeout: 6000,
     heartbeatInterval: 500,
   })

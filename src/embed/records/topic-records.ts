@@ -28,6 +28,8 @@ export class TopicRecords {
   readonly #clock: ControllableClock
   readonly #reader: RecordReader
   readonly #schemas: TopicSchemas
+  /** The last call for each topic, while it lasts. */
+  readonly #producing = new Map<string, Promise<unknown>>()
 
   constructor(view: ClusterView, clock: ControllableClock) {
     this.#view = view
@@ -36,7 +38,21 @@ export class TopicRecords {
     this.#schemas = new TopicSchemas(view, this.#reader)
   }
 
-  async produce(
+  /** Calls for one topic take turns, so that those which nobody awaits keep their order too. */
+  produce(
+    topic: string,
+    records: readonly (NewRecord | string | Uint8Array)[],
+    options: ProduceOptions,
+  ): Promise<RecordPosition[]> {
+    const run = () => this.#produce(topic, records, options)
+    const producing = (this.#producing.get(topic)?.then(run, run) ?? run()).finally(() => {
+      if (this.#producing.get(topic) === producing) this.#producing.delete(topic)
+    })
+    this.#producing.set(topic, producing)
+    return producing
+  }
+
+  async #produce(
     topic: string,
     records: readonly (NewRecord | string | Uint8Array)[],
     options: ProduceOptions,

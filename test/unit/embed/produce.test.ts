@@ -60,6 +60,12 @@ describe('produce', () => {
     await expect(broker.produce('small', ['x'.repeat(1_000)])).rejects.toThrow(/max.message.bytes/)
   })
 
+  it('keeps the order of calls that run at the same time', async () => {
+    const values = Array.from({ length: 50 }, (_, index) => String(index))
+    await Promise.all(values.map((value) => broker.produce('hasty', [value])))
+    expect((await broker.records('hasty')).map((record) => record.text())).toEqual(values)
+  })
+
   it.each([
     [{ id: 1 }, /records\[1\] has the field id.*its data in value/],
     [null, /records\[1\]: a record is/],
@@ -120,6 +126,9 @@ describe('schemas', () => {
     })
     const [record] = await broker.records('proto')
     expect([record?.key, record?.keyJson(), record?.json()]).toEqual([bytes, item, item])
+    // As the usual library for kafkajs writes it: without the index of the message.
+    await broker.produce('proto', [Buffer.of(0, 0, 0, 0, id, 8, 1)])
+    expect((await broker.records('proto'))[1]?.json()).toEqual({ a: true })
   })
 
   it('that cannot be used are explained', async () => {
