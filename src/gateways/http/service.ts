@@ -9,6 +9,7 @@ import { eventRoutes } from './events/routes.ts'
 import type { Gateway } from './gateway.ts'
 import { nativeRoutes } from './native/routes.ts'
 import { restProxy } from './rest-proxy/routes.ts'
+import { hidingSubscriptions } from './subscriptions/access.ts'
 import { subscriptionRoutes } from './subscriptions/routes.ts'
 
 /** Connections besides those of subscribers, who must not lock out publishers. */
@@ -17,7 +18,8 @@ const MAX_OTHER_CONNECTIONS = 4_096
 /** The log over HTTP: the REST Proxy, native routes, event streams, WebSocket and webhooks. */
 export const start: StartService = async (context) => {
   const { env, config } = context
-  const security = context.security(config.get('ottla.http.listener') ?? listenerForUsers(config))
+  const listener = config.get('ottla.http.listener') ?? listenerForUsers(config)
+  const security = hidingSubscriptions(context.security(listener))
   const client = context.client('ottla-http')
   const gateway: Gateway = { context, client, security, publisher: new Publisher(client) }
   const parts = [nativeRoutes, eventRoutes, subscriptionRoutes, restProxy].map((of) => of(gateway))
