@@ -25,7 +25,14 @@ export interface ControlPeer {
 }
 
 /** The types of `LeaseSettlement`, by their numbers. */
-export const LEASE_SETTLEMENTS = ['extend', 'accept', 'reject', 'release', 'return'] as const
+export const LEASE_SETTLEMENTS = [
+  'check',
+  'extend',
+  'accept',
+  'reject',
+  'release',
+  'return',
+] as const
 
 /** Value of `version` in requests and responses: the set of messages that this node supports. */
 const VERSION = 1

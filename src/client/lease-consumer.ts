@@ -108,7 +108,7 @@ export class LeaseConsumer {
 
   /** Like `Leases.settle`, but resolves to false instead of rejecting. */
   settle(record: LeasedRecord, settlement: Settlement): Promise<boolean> {
-    if (settlement.type !== 'extend') this.#held.delete(record)
+    if (settlement.type !== 'extend' && settlement.type !== 'check') this.#held.delete(record)
     return this.#settle(record, settlement)
   }
 

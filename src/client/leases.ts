@@ -7,6 +7,8 @@ import type { KafkaClient } from './kafka-client.ts'
 import { type LeaseRoutes, leaseRoutes, sendToLeader } from './lease-requests.ts'
 
 export type Settlement =
+  /** Only asks whether the lease is running. */
+  | { readonly type: 'check' }
   /** Done. */
   | { readonly type: 'accept' }
   /** Never to be delivered again; goes to the group's dead letter topic, if it has one. */

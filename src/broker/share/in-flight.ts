@@ -1,4 +1,4 @@
-import { ErrorCode, KafkaError } from '#protocol'
+import { ErrorCode, KafkaError, type LEASE_SETTLEMENTS } from '#protocol'
 import {
   Acknowledge,
   type AcknowledgedBatch,
@@ -64,7 +64,7 @@ export interface LeaseSettlement {
   readonly offset: number
   /** That of the lease. */
   readonly deliveryCount: number
-  readonly type: 'accept' | 'reject' | 'release' | 'return' | 'extend'
+  readonly type: (typeof LEASE_SETTLEMENTS)[number]
   /** For `release` and `return`: a time in the future, or 0. Default: the group's backoff, none. */
   readonly notBeforeMs?: number | undefined
   /** For `extend`. */
@@ -286,7 +286,7 @@ export class InFlight {
       else if (type === 'reject') this.#giveUp(run, true)
       else if (type === 'release') this.#giveBack(run, notBeforeMs)
       else if (type === 'return') this.#undo(run, notBeforeMs)
-      else run.lockedUntilMs = lockedUntilMs
+      else if (type === 'extend') run.lockedUntilMs = lockedUntilMs
     })
     return true
   }

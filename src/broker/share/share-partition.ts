@@ -315,7 +315,7 @@ export class SharePartition {
     const applied = settlements.map((settlement) => {
       if (settlement === undefined || !records.settleLease(settlement)) return false
       if (settlement.type === 'extend') this.#leases.set(settlement.lockedUntilMs)
-      else isToStore = true
+      else if (settlement.type !== 'check') isToStore = true
       return true
     })
     const stored = isToStore ? this.#writer.stored() : undefined

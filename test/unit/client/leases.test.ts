@@ -118,6 +118,7 @@ it('a lease has its own deadline, and is settled through another connection', as
   await first.close()
   expect(await leaser().next(2)).toMatchObject([{ offset: 0, deliveryCount: 2 }])
   const leases = new Leases(client)
+  expect(await leases.settle(topic, topic, long!.leaseId, { type: 'check' })).toBe(true)
   const ids = [short!.leaseId, 'nonsense', '7-1-1-1', '0-1-1-1', long!.leaseId]
   const outcomes = await Promise.all(ids.map((id) => leases.settle(topic, topic, id, ACCEPT)))
   expect(outcomes).toEqual([false, false, false, false, true])
