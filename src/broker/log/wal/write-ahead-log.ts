@@ -26,6 +26,8 @@ const IDLE_BYTES_PER_LOG = 32 * 1024
 const SYNCS_AT_ONCE = 3
 /** Logs with more than this are synced one at a time, which lets frames in between. */
 const SMALL_SYNC_BYTES = 1024 * 1024
+/** A shortage that returns within this time is the same one, and is not logged again. */
+const SAME_SHORTAGE_MS = 60_000
 
 /** What a write-ahead log needs from its directory. */
 export interface WalHost {
@@ -64,6 +66,8 @@ export class WriteAheadLog {
   readonly #checkpoints = new SerialQueue()
   /** Set after a lack of space or descriptors. No entries are taken until it fires. */
   #retryTimer: Timer | undefined
+  /** When space or descriptors were last lacking; undefined once that is over. */
+  #shortAtMs: number | undefined
   #idleTimer: Timer | undefined
   #isStopped = false
 
@@ -143,6 +147,7 @@ export class WriteAheadLog {
       await this.#sync(file, isSmall && this.#mayBlockFor(frame))
       if (isSmall) this.#pace.observe(clock.monotonicMs() - startMs)
       if (this.#idleTimer === undefined) this.#checkpointWhenIdle()
+      if (this.#shortAtMs !== undefined) this.#reportRecovery(this.#shortAtMs)
       return true
     } catch (error) {
       this.#tolerate(error)
@@ -268,10 +273,29 @@ export class WriteAheadLog {
     if (!(error instanceof DiskError || error instanceof KafkaError)) throw error
     if (error instanceof DiskError && !isPassing(error)) this.#fail(error)
     if (this.#isStopped || this.#retryTimer !== undefined) return
+    this.#reportShortage(error)
     this.#retryTimer = this.#context.env.clock.after(RETRY_MS, () => {
       this.#retryTimer = undefined
       if (this.#files.some(({ state }) => state === 'sealed')) void this.tryCheckpoint()
     })
+  }
+
+  #reportShortage({ message: reason }: Error): void {
+    const { clock, logger } = this.#context.env
+    if (this.#shortAtMs === undefined) {
+      logger.warn(
+        { directory: this.#host.path, reason },
+        'the write-ahead log cannot be used: each partition syncs its own segment, which is slower',
+      )
+    }
+    this.#shortAtMs = clock.monotonicMs()
+  }
+
+  #reportRecovery(shortAtMs: number): void {
+    const { clock, logger } = this.#context.env
+    if (clock.monotonicMs() - shortAtMs < SAME_SHORTAGE_MS) return
+    this.#shortAtMs = undefined
+    logger.info({ directory: this.#host.path }, 'the write-ahead log is in use again')
   }
 
   #fail(error: DiskError): void {

@@ -370,6 +370,29 @@ describe('the files', () => {
     await expectValues(await machine.open(), ['first', 'a', 'b', 'c'])
   })
 
+  it.each(['ENOSPC', 'EMFILE'])('warn once for each episode of %s', async (code) => {
+    const machine = await Machine.start()
+    const log = await machine.used()
+    const failFor = async (seconds: number) => {
+      const mend = machine.disk.inject({ operation: 'write', path: WAL, code })
+      for (let second = 0; second < seconds; second++) {
+        await store(log, 'a')
+        machine.env.clock.advance(1_000)
+      }
+      mend()
+      await store(log, 'b')
+    }
+    await failFor(3)
+    await failFor(1)
+    expect(machine.env.lines).toHaveLength(1)
+    expect(JSON.stringify(machine.env.lines)).toMatch(/write-ahead log cannot be used/)
+    expect(JSON.stringify(machine.env.lines)).toContain(code)
+    machine.env.clock.advance(60_000)
+    await store(log, 'c')
+    await failFor(1)
+    expect(machine.env.lines).toHaveLength(2)
+  })
+
   it.each(['EIO', 'ENOSPC'])('take the directory offline if a sync fails with %s', async (code) => {
     const machine = await Machine.start()
     const log = await machine.used()
