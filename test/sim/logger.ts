@@ -6,7 +6,7 @@ const MAX_LINES = 10_000
 export class SimLogger implements Logger {
   readonly level = 'info'
   readonly lines: string[]
-  /** Also called for the lines of children, and for those beyond the limit. */
+  /** Also called for the lines of children, for those of the level debug, and beyond the limit. */
   onLine: (fields: object, message: string) => void = () => undefined
   readonly #fields: Record<string, unknown>
   readonly #nowMs: () => number
@@ -21,8 +21,8 @@ export class SimLogger implements Logger {
     // Below the log level.
   }
 
-  debug(): void {
-    // Below the log level.
+  debug(fields: object, message: string): void {
+    this.onLine(fields, message)
   }
 
   info(fields: object, message: string): void {

@@ -269,7 +269,7 @@ export class BrokerLifecycle {
       const untilMs = sentMs + SURE_SHARE * sessionMs
       this.#leases = this.#leases.filter((lease) => lease.untilMs > sentMs)
       this.#leases.push({ offset: response.metadataOffset, untilMs })
-      if (isFenced !== this.#isFenced) logger.info({ isFenced }, 'heartbeat answered')
+      if (isFenced !== this.#isFenced) logger.info({ isFenced }, newStateOf(response))
       this.#isFenced = isFenced
       this.#sessionMs = sessionMs
       this.#mayStop = shouldShutDown && this.#wantShutDown
@@ -335,6 +335,11 @@ export class BrokerLifecycle {
       else this.#waiting.push(one)
     }
   }
+}
+
+function newStateOf({ isFenced, shouldShutDown }: BrokerHeartbeatReply): string {
+  if (shouldShutDown) return 'the controller lets this broker stop'
+  return isFenced ? 'the controller has fenced this broker' : 'this broker is in service'
 }
 
 /**

@@ -1,6 +1,7 @@
 import { ErrorCode, KafkaError, type MetadataRecord } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock, Logger } from '../../env/env.ts'
+import type { BrokerImage } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataStore } from '../metadata/metadata-store.ts'
 import { cordonRecords, fenceRecords } from './broker-changes.ts'
@@ -14,6 +15,7 @@ import {
   type BrokerHeartbeat,
   type BrokerHeartbeatReply,
   decideHeartbeat,
+  type HeartbeatDecision,
   livingBroker,
 } from './heartbeat.ts'
 import type { MetadataWriter } from './metadata-writer.ts'
@@ -139,11 +141,15 @@ export class BrokerRegistry {
       this.#presence?.wasWrong(brokerId)
       this.#logger.warn({ brokerId }, 'a broker that was considered dead is alive')
     }
+    let change: string | undefined
     const decision = await this.#writer.write((image) => {
-      livingBroker(image, heartbeat)
+      const broker = livingBroker(image, heartbeat)
       this.#sessions.heard(brokerId, brokerEpoch, metadataOffset, this.#clock.monotonicMs())
-      return decideHeartbeat(image, this.#config, this.#sessions, heartbeat)
+      const decided = decideHeartbeat(image, this.#config, this.#sessions, heartbeat)
+      change = changeOf(broker, heartbeat, decided.response)
+      return decided
     })
+    if (change !== undefined) this.#logger.info({ brokerId }, change)
     return { ...decision, metadataOffset: this.#store.current.offset }
   }
 
@@ -238,6 +244,17 @@ export class BrokerRegistry {
     const moved = await this.#writer.write((image) => decideBalancing(image, this.#config))
     if (moved > 0) this.#logger.info({ partitions: moved }, 'leaders moved to preferred replicas')
   }
+}
+
+/** Returns the log message for a heartbeat that changes the state of its broker. */
+function changeOf(
+  { fenced, inControlledShutdown }: BrokerImage,
+  { wantShutDown }: BrokerHeartbeat,
+  { isFenced, shouldShutDown }: HeartbeatDecision,
+): string | undefined {
+  if (fenced) return isFenced ? undefined : 'broker in service'
+  if (shouldShutDown) return 'broker has shut down'
+  return wantShutDown && !inControlledShutdown ? 'broker is shutting down' : undefined
 }
 
 /**

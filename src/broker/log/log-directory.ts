@@ -67,6 +67,8 @@ export class LogDirectory implements LogHome {
   wal: WriteAheadLog | undefined
   offline: DiskError | undefined = undefined
   refusesProducers = false
+  /** Free space below which it does. */
+  reserveBytes = 0
   /** Number of logs being created here. */
   expectedLogs = 0
   /**
@@ -466,6 +468,7 @@ export class LogDirectory implements LogHome {
       this.#volumeBytes = totalBytes
       const wantedBytes = Math.max(reserve.bytes, (totalBytes * reserve.percent) / 100)
       const reserveBytes = Math.min(wantedBytes, totalBytes * reserve.maxShare)
+      this.reserveBytes = reserveBytes
       const isShort = freeBytes < reserveBytes
       // Only half, since accepted records may not have been written yet.
       this.#allowanceBytes = (freeBytes - reserveBytes) / 2

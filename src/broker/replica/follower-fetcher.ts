@@ -1,5 +1,6 @@
 import {
   ErrorCode,
+  errorName,
   type FetchRequestDraft,
   type FetchResponse,
   type FetchResponsePartitionData,
@@ -13,11 +14,13 @@ import { baseOffsetOf, HEADER_BYTES, lastOffsetOf, sizeOf } from '../../records/
 import { FollowedPartition } from './followed-partition.ts'
 import type { LeaderEndpoint } from './leader-endpoint.ts'
 import type { Partition } from './partition.ts'
+import type { PartitionEvents } from './partition-events.ts'
 import type { ReplicationThrottle } from './replication-throttle.ts'
 
 export interface FollowerFetcherOptions {
   readonly clock: Clock
   readonly logger: Logger
+  readonly events: PartitionEvents
   readonly config: BrokerConfig
   readonly leader: LeaderEndpoint
   readonly leaderId: number
@@ -71,6 +74,8 @@ export class FollowerFetcher {
   /** True if the leader keeps no session: every request names partitions without news, too. */
   #isWithoutSession = false
   #retryMs = FIRST_RETRY_MS
+  /** Fetches that have failed since the last one that was answered. */
+  #failures = 0
   #isFetching = false
   #interrupted = false
   #waitsBriefly = false
@@ -227,7 +232,7 @@ export class FollowerFetcher {
     this.#isFetching = false
     if (this.#stopped) return
     if (response.errorCode === ErrorCode.NONE) {
-      this.#retryMs = FIRST_RETRY_MS
+      this.#succeeded()
       this.#continueSession(response.sessionId)
       await this.#accept(response)
       return
@@ -237,12 +242,21 @@ export class FollowerFetcher {
     if (wasFull) await this.#backOff({ errorCode: response.errorCode })
   }
 
+  #succeeded(): void {
+    this.#retryMs = FIRST_RETRY_MS
+    if (this.#failures === 0) return
+    const { logger, leaderId } = this.#options
+    logger.info({ leaderId, failures: this.#failures }, 'fetching from a leader works again')
+    this.#failures = 0
+  }
+
   async #backOff(reason: object): Promise<void> {
     const { clock, config, logger, leaderId } = this.#options
     if (this.#stopped) return
     const retryMs = Math.min(this.#retryMs, config.get('replica.fetch.backoff.ms'))
     this.#retryMs = 2 * retryMs
-    logger.warn({ ...reason, leaderId, retryMs }, 'fetching from a leader failed')
+    const level = this.#failures++ === 0 ? 'warn' : 'debug'
+    logger[level]({ ...reason, leaderId, retryMs }, 'fetching from a leader failed')
     const untilMs = clock.monotonicMs() + retryMs
     while (!this.#stopped && clock.monotonicMs() < untilMs) {
       await this.#pause(untilMs - clock.monotonicMs())
@@ -425,12 +439,14 @@ export class FollowerFetcher {
   }
 
   #postpone(followed: FollowedPartition, errorCode: number, reason?: string): void {
-    const { clock, config, logger, leaderId } = this.#options
+    const { clock, config, logger, events, leaderId } = this.#options
     const { topic, index: partition } = followed.partition
     followed.postpone(clock.monotonicMs(), config.get('replica.fetch.backoff.ms'))
     const fields = { topic, partition, leaderId, errorCode, reason }
-    if (isPassing(errorCode)) logger.debug(fields, 'a partition cannot be fetched yet')
-    else logger.warn(fields, 'a partition could not be fetched')
+    logger.debug(fields, 'a partition could not be fetched')
+    if (isPassing(errorCode)) return
+    const cause = { leaderId, error: errorName(errorCode), reason }
+    events.add('warn', followed.partition, cause, 'partitions could not be fetched')
   }
 
   // Bringing the log in line with the leader's.
@@ -468,7 +484,9 @@ export class FollowerFetcher {
     const ownEnd = own.endOffset === -1 ? log.logEndOffset : own.endOffset
     const offset = Math.min(diverging.endOffset, ownEnd)
     const fields = { topic, partition: index, leaderEpoch, diverging, offset }
-    this.#options.logger.info({ ...fields, logEndOffset: log.logEndOffset }, 'log truncated')
+    const { logger, events, leaderId } = this.#options
+    logger.debug({ ...fields, logEndOffset: log.logEndOffset }, 'log truncated')
+    events.add('info', partition, { leaderId }, 'logs truncated to match their leader')
     if (offset < log.logStartOffset) await partition.restartAt(offset)
     else await partition.truncateTo(offset)
   }

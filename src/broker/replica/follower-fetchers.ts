@@ -4,11 +4,13 @@ import { javaHash } from '../coordinator/java-hash.ts'
 import { FollowerFetcher } from './follower-fetcher.ts'
 import type { ConnectToLeader } from './leader-endpoint.ts'
 import type { Partition } from './partition.ts'
+import type { PartitionEvents } from './partition-events.ts'
 import { ReplicationThrottle } from './replication-throttle.ts'
 
 export interface FollowerFetchersOptions {
   readonly clock: Clock
   readonly logger: Logger
+  readonly events: PartitionEvents
   readonly config: BrokerConfig
   readonly connect: ConnectToLeader
   readonly brokerId: number

@@ -75,7 +75,7 @@ export class IsrChanges {
         .splice(0, MAX_PARTITIONS_PER_REQUEST)
         .filter(({ isWanted }) => isWanted())
       if (changes.length === 0) continue
-      const altered = await this.#send(changes)
+      const altered = await this.#send(changes, retryMs === FIRST_RETRY_MS)
       if (this.#stopped) return
       if (altered === undefined) {
         this.#waiting = [...changes, ...this.#waiting]
@@ -93,7 +93,10 @@ export class IsrChanges {
   }
 
   /** Returns undefined if the changes must be sent again. */
-  async #send(changes: readonly Change[]): Promise<readonly PartitionAltered[] | undefined> {
+  async #send(
+    changes: readonly Change[],
+    isFirstAttempt: boolean,
+  ): Promise<readonly PartitionAltered[] | undefined> {
     const { alterations, brokerEpoch, logger } = this.#options
     try {
       return await alterations.alterPartition({
@@ -103,7 +106,10 @@ export class IsrChanges {
     } catch (error) {
       if (!(error instanceof KafkaError || error instanceof NetworkError)) throw error
       const fields = { err: error, partitions: changes.length }
-      logger.warn(fields, 'an ISR change did not reach the controller')
+      logger[isFirstAttempt ? 'warn' : 'debug'](
+        fields,
+        'an ISR change did not reach the controller',
+      )
       return undefined
     }
   }

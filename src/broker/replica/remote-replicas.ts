@@ -1,4 +1,4 @@
-import { ErrorCode } from '#protocol'
+import { ErrorCode, errorName } from '#protocol'
 import type { Log } from '../log/log.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import { type PartitionAltered, RECOVERED, RECOVERING } from '../metadata/partition-alteration.ts'
@@ -287,7 +287,11 @@ export class RemoteReplicas {
       const follower = this.find(brokerId)
       return follower === undefined || follower.isCaughtUp(writtenOffset, nowMs, maxMs)
     })
-    if (staying.length < this.#committed.length) this.#propose(staying)
+    if (staying.length === this.#committed.length) return
+    const brokerIds = this.#committed.filter((brokerId) => !staying.includes(brokerId))
+    const fields = { brokerIds, lagTimeMaxMs: maxMs }
+    this.#replication.events.add('warn', this.#partition, fields, 'followers have fallen behind')
+    this.#propose(staying)
   }
 
   /**
@@ -308,7 +312,7 @@ export class RemoteReplicas {
     const { topic, index } = this.#partition
     this.#proposed = inSync
     const fields = { topic, partition: index, from: this.#committed, to: inSync }
-    this.#replication.logger.info(fields, 'ISR change proposed')
+    this.#replication.logger.debug(fields, 'ISR change proposed')
     this.#submit(inSync, lacking)
   }
 
@@ -353,18 +357,22 @@ export class RemoteReplicas {
       this.#partition.inSyncChanged()
       return
     }
-    const { logger, brokerId } = this.#replication
+    const { logger, events, brokerId } = this.#replication
     if (errorCode === ErrorCode.NEW_LEADER_ELECTED) {
       // The change was made, and has completed a reassignment, for instance. The metadata will
       // follow.
       this.hasYielded = altered.leaderId !== brokerId
-      const fields = { topic, partition: index, leaderId: altered.leaderId }
-      logger.info(fields, 'an ISR change has led to a new leader')
+      const fields = { leaderId: altered.leaderId }
+      events.add('info', this.#partition, fields, 'an ISR change has led to a new leader')
       return
     }
     // The topic has been deleted. The metadata will follow.
     if (errorCode === ErrorCode.UNKNOWN_TOPIC_ID) return
-    logger.warn({ topic, partition: index, errorCode }, 'the controller rejected an ISR change')
+    logger.debug({ topic, partition: index, errorCode }, 'the controller rejected an ISR change')
+    // It is normal that a proposal crosses a change by the controller, as when a broker stops.
+    const level = isDefinite(errorCode) || isToldByMetadata(errorCode) ? 'info' : 'warn'
+    const cause = { error: errorName(errorCode) }
+    events.add(level, this.#partition, cause, 'the controller rejected an ISR change')
     if (isDefinite(errorCode)) {
       this.#proposed = undefined
       this.hasYielded = false

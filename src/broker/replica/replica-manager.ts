@@ -15,10 +15,12 @@ import type { PartitionAlterations } from './isr-changes.ts'
 import { IsrChanges } from './isr-changes.ts'
 import type { ConnectToLeader } from './leader-endpoint.ts'
 import { Partition } from './partition.ts'
+import { PartitionEvents } from './partition-events.ts'
 import { readReplicaFor } from './read-replica.ts'
 import type { FollowerIdentity, Replication } from './replication.ts'
 import { ReplicationThrottle } from './replication-throttle.ts'
 import { RetryOrder } from './retry-order.ts'
+import { RoleChanges } from './role-changes.ts'
 
 /**
  * Interval at which waiting producers check the disks again. Unwritten bytes at the limit take a
@@ -71,6 +73,9 @@ export interface HostingDirectory {
   /** -1 if unknown. */
   readonly totalBytes: number
   readonly usableBytes: number
+  /** Free space below which it is full, and refuses producers. */
+  readonly reserveBytes: number
+  readonly isFull: boolean
   readonly partitions: readonly Partition[]
   /** Copies of partitions that are being moved to this directory (KIP-113). */
   readonly future: readonly FutureReplica[]
@@ -117,6 +122,7 @@ export class ReplicaManager {
   readonly #folders: FolderQueue
   readonly #replication: Replication
   readonly #fetchers: FollowerFetchers
+  readonly #roleChanges: RoleChanges
   /** Limits what followers copy from this broker. */
   readonly throttle: ReplicationThrottle
   readonly retryOrder: RetryOrder
@@ -135,10 +141,13 @@ export class ReplicaManager {
     this.retryOrder = new RetryOrder(clock)
     this.#folders = new FolderQueue(clock)
     const brokerEpoch = () => this.#registered(brokerId)?.brokerEpoch ?? -1
+    const events = new PartitionEvents(clock, logger)
+    this.#roleChanges = new RoleChanges(events, brokerId)
     this.#replication = {
       brokerId,
       clock,
       logger,
+      events,
       lagTimeMaxMs: () => config.get('replica.lag.time.max.ms'),
       eligibleEpoch: (id) => {
         const broker = this.#registered(id)
@@ -152,7 +161,15 @@ export class ReplicaManager {
     }
     this.throttle = new ReplicationThrottle('leader', { config, clock, brokerId })
     this.fetchMemory = new FetchMemory(config)
-    this.#fetchers = new FollowerFetchers({ clock, logger, config, connect, brokerId, brokerEpoch })
+    this.#fetchers = new FollowerFetchers({
+      clock,
+      logger,
+      events,
+      config,
+      connect,
+      brokerId,
+      brokerEpoch,
+    })
   }
 
   #registered(brokerId: number): BrokerImage | undefined {
@@ -222,6 +239,7 @@ export class ReplicaManager {
     this.#openAgain?.cancel()
     this.#fetchers.stop()
     this.#replication.isrChanges.stop()
+    this.#replication.events.stop()
     for (const partition of this.partitions()) partition.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     this.#byName.clear()
     this.#byId.clear()
@@ -314,6 +332,8 @@ export class ReplicaManager {
       path: directory.path,
       isOffline: directory.offline !== undefined,
       isCordoned: logs.isCordoned(directory),
+      reserveBytes: directory.reserveBytes,
+      isFull: directory.refusesProducers,
       ...spaceOf(disk, directory.path),
       partitions: partitions.filter(({ log }) => logs.directoryOf(log) === directory),
       future: partitions.flatMap((partition) => {
@@ -385,7 +405,7 @@ export class ReplicaManager {
       topic = new HostedTopic(image, this.#options.config)
       this.#byName.set(image.name, topic)
       this.#byId.set(image.topicId, topic)
-    }
+    } else this.#roleChanges.report(topic.image, image)
     const before = topic.image.partitions
     topic.image = image
     for (const [index, partition] of image.partitions.entries()) {

@@ -1,5 +1,6 @@
 import type { Clock, Logger } from '../../env/env.ts'
 import type { IsrChanges } from './isr-changes.ts'
+import type { PartitionEvents } from './partition-events.ts'
 
 /** The follower that sends a fetch. */
 export interface FollowerIdentity {
@@ -13,6 +14,7 @@ export interface Replication {
   readonly brokerId: number
   readonly clock: Clock
   readonly logger: Logger
+  readonly events: PartitionEvents
   /** `replica.lag.time.max.ms`. */
   readonly lagTimeMaxMs: () => number
   /**

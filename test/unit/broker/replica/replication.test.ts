@@ -586,8 +586,11 @@ describe('replication', () => {
     await cluster.pass(10_000)
     await cluster.finish(cluster.node(2).start(), 'start')
     cluster.latencyMs = 100
-    const isYielding = () => cluster.node(1).logger.lines.some((line) => line.includes('proposed'))
-    await cluster.until(isYielding, 'the other one is to lead')
+    let isYielding = false
+    cluster.node(1).logger.onLine = (_, message) => {
+      isYielding ||= message === 'ISR change proposed'
+    }
+    await cluster.until(() => isYielding, 'the other one is to lead')
     const late = cluster.node(1).produce('t', ['b'])
     expect(cluster.node(1).find('t')!.log.logEndOffset).toBe(0)
     expect((await late).errorCode).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -694,6 +697,8 @@ describe('replication', () => {
         cluster.node(1).produce('t', ['value'], index),
       )
       await cluster.finish(Promise.all(appends), 'all acknowledged')
+      // Until a summary would have been written.
+      await cluster.pass(2_000)
       const { lines } = cluster.node(2).logger
       expect(lines.filter((line) => line.includes('could not be fetched'))).toEqual([])
     },
