@@ -13,7 +13,8 @@ import {
   openHttpPort,
 } from '../http/http-port.ts'
 import { response, textResponse } from '../http/responses.ts'
-import { notReadyResponse, probeRoutes, type WhyNotReady } from './probes.ts'
+import { CatchUp } from './catch-up.ts'
+import { notReadyResponse, probeRoutes, readinessResponse, type WhyNotReady } from './probes.ts'
 import { ScrapeQueue } from './scrape-queue.ts'
 
 /** The HTTP port for monitoring systems. It only reads. */
@@ -23,6 +24,7 @@ export class MetricsPort {
   readonly #times: RequestTimes
   readonly #figures: () => ProcessFigures
   #broker: MeasuredBroker | undefined
+  #catchUp: CatchUp | undefined
   #http: HttpPort | undefined
 
   constructor(port: number, clock: Clock, figures: () => ProcessFigures) {
@@ -52,9 +54,17 @@ export class MetricsPort {
         const chunks = await scrape(this.#broker, this.#times, this.#figures)
         return response(200, CONTENT_TYPE, inTime(this.#clock, chunks))
       })
+    const caughtUp = () => {
+      const reasons = whyNotReady()
+      return readinessResponse(reasons.length > 0 ? reasons : (this.#catchUp?.whyNot() ?? []))
+    }
     const api: HttpApi = {
       name: 'the metrics port',
-      routes: [...probeRoutes(whyNotReady), ['GET', '/metrics', metrics]],
+      routes: [
+        ...probeRoutes(whyNotReady),
+        ['GET', '/readyz/caught-up', caughtUp],
+        ['GET', '/metrics', metrics],
+      ],
       errorResponse: ({ status, message }) =>
         textResponse(status, `${status === 404 ? NOT_FOUND : message}\n`),
     }
@@ -65,6 +75,7 @@ export class MetricsPort {
   /** Without a broker, only probes are answered. */
   serve(broker: MeasuredBroker | undefined): void {
     this.#broker = broker
+    this.#catchUp = broker && new CatchUp(broker.context)
   }
 
   async close(): Promise<void> {

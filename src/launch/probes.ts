@@ -10,12 +10,13 @@ export function notReadyResponse(reasons: readonly string[]): HttpResponse {
   return textResponse(503, reasons.map((reason) => `not ready: ${reason}\n`).join(''))
 }
 
+export function readinessResponse(reasons: readonly string[]): HttpResponse {
+  return reasons.length === 0 ? textResponse(200, 'ok\n') : notReadyResponse(reasons)
+}
+
 /** The probes of an orchestrator or a load balancer. */
 export function probeRoutes(whyNotReady: WhyNotReady): readonly Route<Handler>[] {
-  const readiness = () => {
-    const reasons = whyNotReady()
-    return reasons.length === 0 ? textResponse(200, 'ok\n') : notReadyResponse(reasons)
-  }
+  const readiness = () => readinessResponse(whyNotReady())
   // Redpanda's words, for health checks written for its image.
   const status = () => {
     const reasons = whyNotReady()

@@ -1,0 +1,57 @@
+import type { BrokerContext } from '../broker/api/request-context.ts'
+import { hasRole } from '../config/node-roles.ts'
+
+const MAX_EXAMPLES = 3
+
+/**
+ * Tells whether a node that has started is a full member again, so that the next one may stop.
+ * Once it has been, it stays so: if every node lagged on some partition, as under too much load,
+ * clients would otherwise find none of them.
+ */
+export class CatchUp {
+  readonly #broker: BrokerContext
+  #isDone = false
+
+  constructor(broker: BrokerContext) {
+    this.#broker = broker
+  }
+
+  /** Returns what the node still lacks; nothing if it has caught up. */
+  whyNot(): readonly string[] {
+    if (this.#isDone) return []
+    const { behind, hasLeaderless } = this.#replicas()
+    const reasons = this.#lacksVote() ? ['it has no vote in the quorum yet'] : []
+    if (behind.length > 0) {
+      const examples = behind.slice(0, MAX_EXAMPLES).join(', ')
+      reasons.push(`replicas that are not in sync yet: ${behind.length}, such as ${examples}`)
+    }
+    this.#isDone = reasons.length === 0 && !hasLeaderless
+    return reasons
+  }
+
+  /**
+   * Partitions without a leader do not count until they have one: there is nothing to copy, and the
+   * leader may be a node that is only started once this one is ready. Nor do replicas that a
+   * reassignment is adding, on which no partition depends.
+   */
+  #replicas(): { behind: string[]; hasLeaderless: boolean } {
+    const { brokerId, metadata } = this.#broker
+    const behind: string[] = []
+    let hasLeaderless = false
+    for (const { name, partitions } of metadata.current.topicsByName.values()) {
+      partitions.forEach(({ leaderId, replicas, inSyncReplicas, addingReplicas }, index) => {
+        if (!replicas.includes(brokerId) || addingReplicas.includes(brokerId)) return
+        if (leaderId === -1) hasLeaderless = true
+        else if (!inSyncReplicas.includes(brokerId)) behind.push(`${name}-${index}`)
+      })
+    }
+    return { behind, hasLeaderless }
+  }
+
+  /** A controller that has returned with an empty disk asks for its vote again. */
+  #lacksVote(): boolean {
+    const { config, quorum } = this.#broker
+    const isNamed = config.get('controller.quorum.voters').length > 0
+    return isNamed && hasRole(config, 'controller') && quorum.progress.state === 'observer'
+  }
+}
