@@ -9,10 +9,12 @@ import { CheckPool } from './log/checker/check-pool.ts'
 import { cordonedProblem } from './log/cordoned-directories.ts'
 import type { makeNode } from './node.ts'
 import type { BrokerOptions } from './options.ts'
+import { BrokerPeers } from './peer/broker-peers.ts'
 import { AutoJoin } from './quorum/auto-join.ts'
 import { QuorumAdministration } from './quorum/quorum-administration.ts'
 import { ClientQuotas } from './quota/client-quotas.ts'
 import { ConnectionRates } from './quota/connection-rates.ts'
+import { Backlogs } from './replica/backlogs.ts'
 import { FetchSessions } from './replica/fetch-sessions.ts'
 import { servedApis } from './served-apis.ts'
 import { ForwardedRequests } from './server/forwarded-requests.ts'
@@ -32,6 +34,9 @@ export function makeBrokerContext(options: BrokerOptions, node: ReturnType<typeo
   const connectionRates = new ConnectionRates(config, connectionClock, metadata)
   const fetchSessions = new FetchSessions(config, connectionClock, random)
   const quorum = new QuorumAdministration(metadataLog, clock)
+  const leaders = new BrokerPeers(node.brokerAt)
+  const peer = (id: number) => leaders.to(id)
+  const backlogs = new Backlogs({ clock: connectionClock, brokerId, metadata, replicas, peer })
   const broker: BrokerContext = {
     brokerId,
     clock: connectionClock,
@@ -51,6 +56,7 @@ export function makeBrokerContext(options: BrokerOptions, node: ReturnType<typeo
     controller,
     quorum,
     ...coordinators,
+    backlogs,
     fetchSessions,
     telemetry: new ClientTelemetry(connectionClock, random, config, metadata),
     control: [
@@ -60,6 +66,7 @@ export function makeBrokerContext(options: BrokerOptions, node: ReturnType<typeo
       new TransactionService({ clock, transactions, local: localMarkers }),
       shareCoordinator,
       leaseManager,
+      backlogs,
       ...(channel === undefined
         ? []
         : [new ForwardedRequests(servedApis(options), quotas, () => broker)]),

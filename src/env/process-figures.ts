@@ -8,4 +8,9 @@ export interface ProcessFigures {
   readonly cpuSeconds: number
   readonly residentBytes: number
   readonly startSeconds: number
+  /** From and to devices, so without what the page cache serves. */
+  readonly diskReadBytes: number
+  readonly diskWrittenBytes: number
+  /** Undefined where the system does not tell. */
+  readonly openFiles: number | undefined
 }

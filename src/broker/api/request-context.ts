@@ -17,6 +17,7 @@ import type { GroupCoordinator } from '../group/group-coordinator.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import type { QuorumAdministration } from '../quorum/quorum-administration.ts'
 import type { Usage } from '../quota/usage.ts'
+import type { Backlogs } from '../replica/backlogs.ts'
 import type { CheckPool } from '../replica/batch-checks.ts'
 import type { FetchSessions } from '../replica/fetch-sessions.ts'
 import type { OtherBroker, PartitionLeaders } from '../replica/partition-leaders.ts'
@@ -52,6 +53,8 @@ export interface BrokerContext {
   /** Progress of share groups. */
   readonly shareCoordinator: ShareCoordinator
   readonly partitionLeaders: PartitionLeaders
+  /** How far consumers are behind. */
+  readonly backlogs: Backlogs
   /**
    * Returns a connection to another broker for requests about transactions. Throws `NetworkError`
    * while its address is unknown.

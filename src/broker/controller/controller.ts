@@ -108,6 +108,11 @@ export class Controller {
     return this.#writer.isActive
   }
 
+  /** See `MetadataWriter`. */
+  get uncleanElections(): number {
+    return this.#writer.uncleanElections
+  }
+
   /**
    * Resolves when all brokers have applied the metadata, so that
    * clients read their writes from any of them. See `MetadataLog`.

@@ -2,6 +2,7 @@ import { KafkaError, type MetadataRecord } from '#protocol'
 import type { Clock } from '../../env/env.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import { applied, type MetadataStore } from '../metadata/metadata-store.ts'
+import { RECOVERING } from '../metadata/partition-alteration.ts'
 import { type MetadataListener, type MetadataLog, notController } from '../quorum/metadata-log.ts'
 import type { Decide } from './decision.ts'
 import { OpenBatch } from './open-batch.ts'
@@ -27,6 +28,8 @@ export interface MetadataWriterOptions {
  * NOT_CONTROLLER, and the speculative image is discarded.
  */
 export class MetadataWriter implements MetadataListener {
+  /** Those that this node has committed as the active controller. */
+  uncleanElections = 0
   readonly #options: MetadataWriterOptions
   /** The quorum epoch in which this node is the active controller. */
   #activeEpoch: number | undefined
@@ -103,6 +106,7 @@ export class MetadataWriter implements MetadataListener {
   }
 
   committed(records: readonly MetadataRecord[], baseOffset: number): void {
+    if (this.isActive) this.uncleanElections += records.filter(isUncleanElection).length
     this.#options.store.committed(records, baseOffset)
   }
 
@@ -188,4 +192,8 @@ export class MetadataWriter implements MetadataListener {
     })
     return this.#lastAppend
   }
+}
+
+function isUncleanElection(record: MetadataRecord): boolean {
+  return record.type === 'PartitionChangeRecord' && record.leaderRecoveryState === RECOVERING
 }

@@ -45,8 +45,9 @@ export async function scanBatches(
   end: number,
   checkCrc: boolean,
   visit: VisitBatch,
+  firstWindowBytes = FIRST_WINDOW_BYTES,
 ): Promise<number> {
-  let window = Buffer.allocUnsafe(Math.min(FIRST_WINDOW_BYTES, Math.max(0, end - start)))
+  let window = Buffer.allocUnsafe(Math.min(firstWindowBytes, Math.max(0, end - start)))
   let position = start
   while (end - position >= HEADER_BYTES) {
     const wanted = Math.min(window.length, end - position)

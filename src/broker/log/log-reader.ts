@@ -18,6 +18,8 @@ import { replayProducers } from './producer-replay.ts'
 import type { Segment } from './segment.ts'
 import type { SegmentList } from './segment-list.ts'
 import {
+  type BatchTime,
+  firstBatchTime,
   firstRecordAtOrAfter,
   type LookupRange,
   recordOfMaxTimestamp,
@@ -279,6 +281,22 @@ export class LogReader {
     return best
   }
 
+  async timeOfNextBatch(
+    visible: OffsetRange,
+    isOpen: () => boolean,
+  ): Promise<BatchTime | undefined> {
+    let segment = this.#segments.at(this.#segments.floorIndex(visible.from))
+    while (segment !== undefined && segment.baseOffset < visible.to) {
+      // The folder of a deleted log is gone, which must not look like a failed disk.
+      if (!isOpen()) throw storageError()
+      const found = await this.#lookUp(segment, visible, firstBatchTime)
+      if (found !== undefined) return found
+      if (segment.removed) return this.timeOfNextBatch(visible, isOpen)
+      segment = this.#segments.behind(segment)
+    }
+    return undefined
+  }
+
   /** Loads the largest timestamp of every segment. */
   async learnTimes(): Promise<void> {
     await this.#segmentsWithTimes({ from: 0, to: Number.POSITIVE_INFINITY })
@@ -324,11 +342,11 @@ export class LogReader {
     }
   }
 
-  async #lookUp(
+  async #lookUp<Found>(
     segment: Segment,
     visible: OffsetRange,
-    search: (range: LookupRange) => Promise<TimestampOffset | undefined>,
-  ): Promise<TimestampOffset | undefined> {
+    search: (range: LookupRange) => Promise<Found | undefined>,
+  ): Promise<Found | undefined> {
     if (!segment.loadIndexes(this.#context.env.disk)) await this.#rebuildIndexes(segment)
     if (segment.removed) return undefined
     const { decompressionLimits: limits } = this.#context

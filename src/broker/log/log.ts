@@ -34,7 +34,7 @@ import type { RecoveredLog } from './recovered-log.ts'
 import { type LogHints, recoverLog } from './recovery.ts'
 import type { Segment } from './segment.ts'
 import { SegmentList } from './segment-list.ts'
-import type { TimestampOffset } from './timestamp-lookup.ts'
+import type { BatchTime, TimestampOffset } from './timestamp-lookup.ts'
 import type { AbortedTransaction } from './transaction-index.ts'
 
 export type { AppendResult, RecordError } from './append-result.ts'
@@ -555,6 +555,17 @@ export class Log {
   /** Finds the first record with the largest timestamp below `upperOffset` (KIP-734). */
   offsetOfMaxTimestamp(upperOffset: number): Promise<TimestampOffset | undefined> {
     return this.#reader.offsetOfMaxTimestamp(this.#visibleUpTo(upperOffset))
+  }
+
+  /** Finds the first batch with records of a producer in [fromOffset, upperOffset). */
+  async timeOfNextBatch(fromOffset: number, upperOffset: number): Promise<BatchTime | undefined> {
+    const { from, to } = this.#visibleUpTo(upperOffset)
+    const visible = { from: Math.max(from, fromOffset), to }
+    try {
+      return await this.#reader.timeOfNextBatch(visible, () => this.isOpen)
+    } catch (error) {
+      throw this.#reader.translate(error)
+    }
   }
 
   #visibleUpTo(upperOffset: number): OffsetRange {

@@ -1,22 +1,34 @@
 import type { DiskFile } from '../../env/env.ts'
 import {
   baseOffsetOf,
+  isControl,
+  isTransactional,
   lastOffsetOf,
   leaderEpochOf,
   maxTimestampOf,
+  producerIdOf,
   recordCountOf,
   recordTimestampOf,
   sizeOf,
 } from '../../records/batch.ts'
 import { CodecError, type DecompressionLimits } from '../../records/codecs/codec.ts'
 import { recordsOf } from '../../records/decompress.ts'
-import { scanBatches } from './batch-scan.ts'
+import { scanBatches, type VisitBatch } from './batch-scan.ts'
 import type { Segment } from './segment.ts'
 
 export interface TimestampOffset {
   readonly offset: number
   readonly timestampMs: number
   readonly leaderEpoch: number
+}
+
+/** What the header of a batch says about the time of its records. */
+export interface BatchTime {
+  readonly lastOffset: number
+  /** The largest one. */
+  readonly timestampMs: number
+  /** Producer id; undefined outside a transaction. */
+  readonly transactionOf: number | undefined
 }
 
 /** The part of a segment to search. Its file is open and its indexes are loaded. */
@@ -31,6 +43,26 @@ export interface LookupRange {
 }
 
 const nothing: Buffer = Buffer.alloc(0)
+/** Usually reaches the header of a batch from the index entry before it. */
+const NEAR_BYTES = 8 * 1024
+
+/** Finds the first batch with records of a producer, by headers alone. */
+export async function firstBatchTime(range: LookupRange): Promise<BatchTime | undefined> {
+  const { segment, file, fromOffset, upperOffset } = range
+  let found: BatchTime | undefined
+  const visit: VisitBatch = (bytes, at) => {
+    if (baseOffsetOf(bytes, at) >= upperOffset) return false
+    const lastOffset = lastOffsetOf(bytes, at)
+    if (lastOffset < fromOffset || isControl(bytes, at) || recordCountOf(bytes, at) === 0)
+      return true
+    const transactionOf = isTransactional(bytes, at) ? producerIdOf(bytes, at) : undefined
+    found = { lastOffset, timestampMs: maxTimestampOf(bytes, at), transactionOf }
+    return false
+  }
+  const start = segment.floorPosition(fromOffset)
+  await scanBatches(file, start, segment.writtenBytes, false, visit, NEAR_BYTES)
+  return found
+}
 
 /** Finds the first record with a timestamp of at least `timestampMs`. */
 export async function firstRecordAtOrAfter(

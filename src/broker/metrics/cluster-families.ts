@@ -1,7 +1,7 @@
 import type { BrokerContext } from '../api/request-context.ts'
 import type { PartitionImage, TopicImage } from '../metadata/image.ts'
 import type { Partition } from '../replica/partition.ts'
-import { type Family, gauge, type Sample } from './exposition.ts'
+import { counter, type Family, gauge, type Sample } from './exposition.ts'
 
 const one = (value: number): readonly Sample[] => [{ value }]
 
@@ -15,9 +15,15 @@ export function clusterFamilies({ metadata, controller }: BrokerContext): readon
   const offline = partitions.filter(({ leaderId }) => leaderId === -1).length
   const active = 'kafka_controller_kafkacontroller_activecontrollercount'
   const isActive = gauge(active, '1 for the active controller.', one(controller.isActive ? 1 : 0))
-  if (!controller.isActive) return [isActive]
+  const unclean = counter(
+    'kafka_controller_controllerstats_uncleanleaderelections_total',
+    'Elections by this controller of a leader that may lack committed records.',
+    one(controller.uncleanElections),
+  )
+  if (!controller.isActive) return [isActive, unclean]
   return [
     isActive,
+    unclean,
     gauge('kafka_brokers', 'Registered brokers.', one(brokers.size)),
     gauge(
       'kafka_broker_info',
@@ -48,22 +54,6 @@ export function clusterFamilies({ metadata, controller }: BrokerContext): readon
         labels: { topic: topic.name },
       })),
     ),
-  ]
-}
-
-/** Metrics of the metadata log, as this node sees it. */
-export function quorumFamilies({ quorum }: BrokerContext): readonly Family[] {
-  const { state, leaderId, epoch, highWatermark, logEndOffset } = quorum.progress
-  const ofRaft = (name: string, help: string, value: number) =>
-    gauge(`kafka_server_raftmetrics_${name}`, help, one(value))
-  return [
-    gauge('kafka_server_raftmetrics_current_state', 'Role of this node in the quorum.', [
-      { value: 1, labels: { current_state: state } },
-    ]),
-    ofRaft('current_leader', 'Id of the active controller; -1 if unknown.', leaderId),
-    ofRaft('current_epoch', 'Epoch of the quorum.', epoch),
-    ofRaft('high_watermark', 'End of the committed metadata.', highWatermark),
-    ofRaft('log_end_offset', 'End of the metadata log of this node.', logEndOffset),
   ]
 }
 
@@ -149,6 +139,11 @@ export function partitionFamilies({
       'Answers to consumers about this partition.',
       ({ fetchRequests }) => fetchRequests,
     ),
+    traffic(
+      'failedfetchrequests',
+      'Answers among them with an error.',
+      ({ failedFetchRequests }) => failedFetchRequests,
+    ),
     ofImage('leader', 'Id of the leader.', ({ leaderId }) => leaderId),
     ofImage(
       'leader_is_preferred',
@@ -156,6 +151,11 @@ export function partitionFamilies({
       ({ leaderId, replicas: all }) => (leaderId === all[0] ? 1 : 0),
     ),
     ofImage('replicas', 'Replicas of the partition.', ({ replicas: all }) => all.length),
+    gauge(
+      'kafka_cluster_partition_replicascount',
+      'Replicas of the partition.',
+      each(led, (partition) => labelled(partition.image.replicas.length, partition)),
+    ),
     ofImage(
       'in_sync_replica',
       'In-sync replicas of the partition.',
@@ -193,11 +193,6 @@ export function partitionFamilies({
       'kafka_server_replicamanager_underminisrpartitioncount',
       'Partitions led by this broker of which too few replicas are in sync for acks=all.',
       one(open.filter(({ replica }) => isBelowMinimum(replica)).length),
-    ),
-    gauge(
-      'kafka_log_logmanager_offlinelogdirectorycount',
-      'Log directories of this broker that have failed.',
-      one(replicas.directories().filter(({ isOffline }) => isOffline).length),
     ),
   ]
 }

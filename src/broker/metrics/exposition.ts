@@ -21,6 +21,10 @@ export function gauge(name: string, help: string, samples: Iterable<Sample>): Fa
   return { name, type: 'gauge', help, samples }
 }
 
+export function counter(name: string, help: string, samples: Iterable<Sample>): Family {
+  return { name, type: 'counter', help, samples }
+}
+
 export const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
 const CHUNK_CHARS = 64 * 1024

@@ -25,12 +25,13 @@ export async function groupFamilies(broker: BrokerContext): Promise<readonly Fam
     for (const { topic, partitions } of committed ?? []) {
       for (const { partition, committed: position } of partitions) {
         if (budget.isOver()) await budget.pause()
-        const end = broker.replicas.find(topic, false, partition)?.highWatermark ?? Number.NaN
-        table.add(partition, position.offset, Math.max(0, end - position.offset))
+        table.add(topic, partition, position.offset)
       }
       table.endTopic(groupId, topic)
     }
   }
+  const backlog = await broker.backlogs.of(table.positions)
+  const { offset, lag, seconds } = table.columns(backlog, broker.clock.now())
   return [
     gauge(
       'kafka_coordinator_group_groupmetadatamanager_numgroups',
@@ -38,18 +39,19 @@ export async function groupFamilies(broker: BrokerContext): Promise<readonly Fam
       [{ value: listed.length }],
     ),
     gauge('kafka_consumergroup_members', 'Members of the group.', members),
-    gauge('kafka_consumergroup_current_offset', 'Committed offset.', table.perPartition('offsets')),
+    gauge('kafka_consumergroup_current_offset', 'Committed offset.', table.perPartition(offset)),
     gauge(
       'kafka_consumergroup_lag',
       'Records behind the committed offset.',
-      table.perPartition('lags'),
+      table.perPartition(lag),
     ),
+    gauge('kafka_consumergroup_current_offset_sum', 'The same per topic.', table.sums(offset)),
+    gauge('kafka_consumergroup_lag_sum', 'The same per topic.', table.sums(lag)),
     gauge(
-      'kafka_consumergroup_current_offset_sum',
-      'The same per topic.',
-      table.perTopic('offsets'),
+      'ottla_consumergroup_lag_seconds',
+      'Age of the oldest record behind the committed offsets.',
+      table.maxima(seconds),
     ),
-    gauge('kafka_consumergroup_lag_sum', 'The same per topic.', table.perTopic('lags')),
   ]
 }
 

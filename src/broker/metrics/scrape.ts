@@ -1,9 +1,11 @@
 import type { ProcessFigures } from '../../env/process-figures.ts'
 import type { BrokerContext } from '../api/request-context.ts'
 import { clientFamilies } from './client-families.ts'
-import { clusterFamilies, partitionFamilies, quorumFamilies } from './cluster-families.ts'
-import { exposition, type Family, gauge } from './exposition.ts'
+import { clusterFamilies, partitionFamilies } from './cluster-families.ts'
+import { directoryFamilies } from './directory-families.ts'
+import { counter, exposition, type Family, gauge } from './exposition.ts'
 import { groupFamilies } from './group-families.ts'
+import { quorumFamilies } from './quorum-families.ts'
 import type { RequestTimes } from './request-times.ts'
 
 /** The part of a broker that metrics need. */
@@ -22,6 +24,7 @@ export async function scrape(
     ...clusterFamilies(context),
     ...quorumFamilies(context),
     ...partitionFamilies(context),
+    ...directoryFamilies(context),
     ...(await groupFamilies(context)),
     ...clientFamilies(context),
     gauge('kafka_server_socket_server_metrics_connection_count', 'Connections of clients.', [
@@ -35,6 +38,7 @@ export async function scrape(
 
 function processFamilies(figures: ProcessFigures): readonly Family[] {
   const { idleShare, cpuSeconds, residentBytes, startSeconds } = figures
+  const { diskReadBytes, diskWrittenBytes, openFiles } = figures
   const idle = [{ value: idleShare }]
   return [
     // Kafka has threads for each of the two; here one event loop does both.
@@ -42,12 +46,21 @@ function processFamilies(figures: ProcessFigures): readonly Family[] {
       'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent',
       'kafka_network_socketserver_networkprocessoravgidle_percent',
     ].map((name) => gauge(name, 'Idle share of the event loop, from 0 to 1.', idle)),
-    {
-      name: 'process_cpu_seconds_total',
-      type: 'counter',
-      help: 'Processor time of this process.',
-      samples: [{ value: cpuSeconds }],
-    },
+    // Gauges, as Strimzi has them, although they only grow.
+    gauge('kafka_server_kafkaserver_linux_disk_read_bytes', 'Bytes read from devices.', [
+      { value: diskReadBytes },
+    ]),
+    gauge('kafka_server_kafkaserver_linux_disk_write_bytes', 'Bytes written to devices.', [
+      { value: diskWrittenBytes },
+    ]),
+    gauge(
+      'process_open_fds',
+      'Open files and sockets.',
+      openFiles === undefined ? [] : [{ value: openFiles }],
+    ),
+    counter('process_cpu_seconds_total', 'Processor time of this process.', [
+      { value: cpuSeconds },
+    ]),
     gauge('process_resident_memory_bytes', 'Memory of this process.', [{ value: residentBytes }]),
     gauge('process_start_time_seconds', 'When this process started, since 1970.', [
       { value: startSeconds },

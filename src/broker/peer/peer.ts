@@ -64,6 +64,14 @@ export interface PeerSaslRequests {
   authenticate(token: Buffer): Promise<Responses['SaslAuthenticate']>
 }
 
+/** Counts the requests of one or more peers, without those of logins. */
+export interface PeerTraffic {
+  requests: number
+  responses: number
+  sentBytes: number
+  receivedBytes: number
+}
+
 export interface PeerOptions {
   readonly clock: Clock
   readonly network: Network
@@ -76,6 +84,7 @@ export interface PeerOptions {
   readonly maxFrameBytes: number
   /** Undefined for plain text without authentication. */
   readonly login: PeerLogin | undefined
+  readonly traffic?: PeerTraffic | undefined
   readonly closed: (peer: Peer) => void
 }
 
@@ -163,8 +172,17 @@ export class ReconnectingPeer implements Peer {
       if (isStale && this.#waiting.length === 1) this.#forgetConnection()
       if (this.#connecting) return
       if (this.#connection === undefined) this.#connect()
-      else this.#connection.send(chunks)
+      else this.#send(this.#connection, chunks)
     })
+  }
+
+  #send(connection: FramedConnection, chunks: Buffer[]): void {
+    const { traffic } = this.#options
+    if (traffic !== undefined) {
+      traffic.requests++
+      for (const { length } of chunks) traffic.sentBytes += length
+    }
+    connection.send(chunks)
   }
 
   #frame<Name extends PeerApiName>(
@@ -217,7 +235,7 @@ export class ReconnectingPeer implements Peer {
       }
     }
     this.#connecting = false
-    for (const { chunks } of this.#waiting) connection.send(chunks)
+    for (const { chunks } of this.#waiting) this.#send(connection, chunks)
   }
 
   /** Has no deadline of its own: those of the requests that wait for the login apply. */
@@ -255,6 +273,11 @@ export class ReconnectingPeer implements Peer {
       return
     }
     this.#waiting.shift()
+    const { traffic } = this.#options
+    if (traffic !== undefined) {
+      traffic.responses++
+      traffic.receivedBytes += frame.length
+    }
     next.deadline.cancel()
     next.resolve(frame)
   }

@@ -1,7 +1,7 @@
 import type { Endpoint } from '../../base/host-port.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock, Logger, Network } from '../../env/env.ts'
-import { type Peer, type PeerLogin, ReconnectingPeer } from './peer.ts'
+import { type Peer, type PeerLogin, type PeerTraffic, ReconnectingPeer } from './peer.ts'
 
 export interface PeersOptions {
   readonly clock: Clock
@@ -30,7 +30,7 @@ export class Peers {
    * Returns a new peer with a connection of its own, which opens with the first request. The caller
    * must close the peer.
    */
-  to(endpoint: Endpoint): Peer {
+  to(endpoint: Endpoint, traffic?: PeerTraffic): Peer {
     const { clock, network, logger, config, clusterId, nodeId, login } = this.#options
     const peer = new ReconnectingPeer({
       clock,
@@ -40,6 +40,7 @@ export class Peers {
       nodeId,
       endpoint,
       login,
+      traffic,
       maxInFlight: config.get('ottla.peer.max.in.flight.requests'),
       maxFrameBytes: largestResponseBytes(config),
       closed: (closed) => this.#open.delete(closed),

@@ -30,9 +30,13 @@ export class PendingBatches {
   }
 
   /** Resolves when everything below `endOffset` is committed and applied. */
-  committed(endOffset: number): Promise<void> {
+  committed(endOffset: number, onCommit?: () => void): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ endOffset, resolve, reject })
+      const commit = () => {
+        onCommit?.()
+        resolve()
+      }
+      this.#waiting.push({ endOffset, resolve: commit, reject })
     })
   }
 

@@ -2,6 +2,7 @@ import { type ControlRequest, type ControlResponseBody, ErrorCode, KafkaError } 
 import type { Clock } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import type { LeaderState, ReplicaProgress } from './leader-state.ts'
+import type { QuorumActivity } from './quorum-activity.ts'
 import type { RaftDriver } from './raft-driver.ts'
 import { voterFromWire } from './raft-wire.ts'
 import { fits, type NodeEndpoint, type ReplicaKey, type Voter } from './voter-set.ts'
@@ -81,10 +82,15 @@ export class QuorumAdministration {
     return {
       state: isObserver ? 'observer' : raft.role,
       leaderId: raft.leaderId,
+      votedId: raft.votedId,
       epoch: raft.epoch,
       highWatermark: raft.highWatermark,
       logEndOffset: endOffset,
     }
+  }
+
+  get activity(): QuorumActivity {
+    return this.#metadataLog.activity
   }
 
   /**

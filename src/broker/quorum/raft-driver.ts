@@ -27,6 +27,7 @@ import { MetadataLogError } from './metadata-log-error.ts'
 import { MetadataStorage } from './metadata-storage.ts'
 import { ParkedFetches } from './parked-fetches.ts'
 import { PendingBatches } from './pending-batches.ts'
+import { QuorumActivity } from './quorum-activity.ts'
 import type { QuorumPlace } from './quorum-config.ts'
 import { type JoinOutcome, QuorumDiscovery, quorumStateResponse } from './quorum-discovery.ts'
 import { Raft } from './raft.ts'
@@ -90,6 +91,7 @@ const BEGUN_ANEW =
  * depends on is on disk.
  */
 export class RaftDriver implements MetadataLog {
+  readonly activity: QuorumActivity
   readonly #options: RaftDriverOptions
   readonly #storage: MetadataStorage
   readonly #snapshots: SnapshotSchedule
@@ -130,7 +132,8 @@ export class RaftDriver implements MetadataLog {
       onProgress: () => this.#progressed(),
     })
     this.#snapshots = new SnapshotSchedule(config, env.logger, this.#storage)
-    this.#transport = new RaftTransport(options.peers)
+    this.activity = new QuorumActivity(env.clock)
+    this.#transport = new RaftTransport(options.peers, this.activity.traffic)
     this.#discovery = new QuorumDiscovery(this.#transport, () => this.#requestTimeoutMs)
     this.#parked = new ParkedFetches(env.clock)
     this.#appliedWaits = new AppliedWaits(env.clock, () => this.#raft?.leaderState)
@@ -259,7 +262,10 @@ export class RaftDriver implements MetadataLog {
     raft.appended(records.length)
     const endOffset = raft.log.endOffset
     this.#pending.add({ baseOffset, endOffset, sizeBytes: batch.length, records: () => records })
-    return { baseOffset, committed: this.#pending.committed(endOffset) }
+    this.activity.appended.add(records.length)
+    const startMs = this.#nowMs
+    const onCommit = () => this.activity.commitMs.add(this.#nowMs - startMs)
+    return { baseOffset, committed: this.#pending.committed(endOffset, onCommit) }
   }
 
   appliedEverywhere(): Promise<void> {
@@ -553,7 +559,10 @@ export class RaftDriver implements MetadataLog {
       if (errorCode !== ErrorCode.NONE) {
         return this.#retryLater({ type: 'append', batches: batches.slice(index) })
       }
-      for (const batch of decoded) this.#pending.add(batch)
+      for (const batch of decoded) {
+        this.#pending.add(batch)
+        this.activity.fetched.add(batch.endOffset - batch.baseOffset)
+      }
     }
     return undefined
   }

@@ -1,5 +1,5 @@
 import type { ControlRequestBody, ControlResponse } from '#protocol'
-import type { Peer } from '../peer/peer.ts'
+import type { Peer, PeerTraffic } from '../peer/peer.ts'
 import type { Peers } from '../peer/peers.ts'
 import type { NodeEndpoint } from './voter-set.ts'
 
@@ -15,11 +15,13 @@ const MAX_PEERS = 64
 /** Connections to the nodes of the quorum, opened on demand. */
 export class RaftTransport {
   readonly #peers: Peers
+  readonly #traffic: PeerTraffic
   /** Least recently used first. */
   readonly #open = new Map<string, Peer>()
 
-  constructor(peers: Peers) {
+  constructor(peers: Peers, traffic: PeerTraffic) {
     this.#peers = peers
+    this.#traffic = traffic
   }
 
   send(
@@ -29,7 +31,7 @@ export class RaftTransport {
     timeoutMs: number,
   ): Promise<ControlResponse> {
     const name = `${lane} ${host}:${port}`
-    const peer = this.#open.get(name) ?? this.#peers.to({ host, port })
+    const peer = this.#open.get(name) ?? this.#peers.to({ host, port }, this.#traffic)
     this.#open.delete(name)
     this.#open.set(name, peer)
     if (this.#open.size > MAX_PEERS) {

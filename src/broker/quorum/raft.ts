@@ -163,6 +163,11 @@ export class Raft {
     return this.#leaderId
   }
 
+  /** Whom this node has voted for in this epoch; -1 for nobody. */
+  get votedId(): number {
+    return this.#voted?.id ?? NOBODY
+  }
+
   get leader(): LeaderHint {
     return {
       epoch: this.#epoch,

@@ -190,7 +190,7 @@ export class Fetch extends FetchResponseBuilder {
   /** Counts what a follower gets against the throttle, and what consumers get for the metrics. */
   #sent(fetched: readonly PartitionFetched[]): void {
     const { follower } = this.options
-    for (const { target, records } of fetched) {
+    for (const { target, records, errorCode } of fetched) {
       const { partition } = target
       if (partition === undefined) continue
       if (follower !== undefined) {
@@ -198,6 +198,7 @@ export class Fetch extends FetchResponseBuilder {
         continue
       }
       partition.fetchRequests++
+      if (errorCode !== ErrorCode.NONE) partition.failedFetchRequests++
       for (const { length } of records) partition.consumedBytes += length
     }
   }

@@ -110,6 +110,7 @@ export class Partition {
   produceRequests = 0
   failedProduceRequests = 0
   fetchRequests = 0
+  failedFetchRequests = 0
   /** Set while the log is being truncated or moved; resolves when it can be used again. */
   changing: Promise<void> | undefined = undefined
   #replicas = 0

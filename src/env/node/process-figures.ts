@@ -1,17 +1,34 @@
+import { readdirSync, statSync } from 'node:fs'
 import type { ProcessFigures } from '../process-figures.ts'
+
+/** The unit in which Linux counts what a process reads and writes. */
+const BLOCK_BYTES = 512
+const DESCRIPTORS = '/proc/self/fd'
 
 /** Returns a function that reads the figures of this process. */
 export function watchProcess(): () => ProcessFigures {
   let seen = performance.eventLoopUtilization()
   return () => {
-    const { user, system } = process.cpuUsage()
+    const { userCPUTime, systemCPUTime, fsRead, fsWrite } = process.resourceUsage()
     const { utilization } = performance.eventLoopUtilization(seen)
     seen = performance.eventLoopUtilization()
     return {
       idleShare: 1 - utilization,
-      cpuSeconds: (user + system) / 1e6,
+      cpuSeconds: (userCPUTime + systemCPUTime) / 1e6,
       residentBytes: process.memoryUsage.rss(),
       startSeconds: performance.timeOrigin / 1_000,
+      diskReadBytes: fsRead * BLOCK_BYTES,
+      diskWrittenBytes: fsWrite * BLOCK_BYTES,
+      openFiles: countOpenFiles(),
     }
+  }
+}
+
+function countOpenFiles(): number | undefined {
+  try {
+    // From Linux 6.2 on, the size is their number.
+    return statSync(DESCRIPTORS).size || readdirSync(DESCRIPTORS).length
+  } catch {
+    return undefined
   }
 }

@@ -5,6 +5,7 @@ import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Broker } from '../../../../src/broker/broker.ts'
 import { partitionFamilies } from '../../../../src/broker/metrics/cluster-families.ts'
+import { directoryFamilies } from '../../../../src/broker/metrics/directory-families.ts'
 import { exposition } from '../../../../src/broker/metrics/exposition.ts'
 import { groupFamilies } from '../../../../src/broker/metrics/group-families.ts'
 import { AppendRequest } from '../../../../src/broker/replica/append-request.ts'
@@ -17,6 +18,7 @@ import { NodeNetwork } from '../../../../src/env/node/network.ts'
 import { NodeRandom } from '../../../../src/env/node/random.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { MetricsPort } from '../../../../src/launch/metrics-port.ts'
+import { BrokerClient } from '../../../broker-client.ts'
 import { connected } from '../../../connected.ts'
 import { noHttp } from '../../../no-http.ts'
 import { groupWorld } from '../group/group-world.ts'
@@ -30,6 +32,9 @@ async function measured() {
     cpuSeconds: 1.5,
     residentBytes: 2 ** 26,
     startSeconds: 1_000,
+    diskReadBytes: 512,
+    diskWrittenBytes: 1_024,
+    openFiles: 30,
   }))
   const keys = {
     listeners: 'PLAINTEXT://127.0.0.1:0',
@@ -67,7 +72,7 @@ async function measured() {
     logLevel: logLevel.NOTHING,
     retry: { retries: 50, initialRetryTime: 20, maxRetryTime: 200 },
   })
-  return { url, kafka, context: broker.context }
+  return { url, kafka, port: broker.listeners[0]?.port ?? 0, context: broker.context }
 }
 
 /** A consumer of kafkajs waits for its last fetch when it disconnects, by default for 5 s. */
@@ -114,6 +119,12 @@ describe('metrics', () => {
         'kafka_network_requestmetrics_requests_total{request="Produce"} 1',
         'ottla_request_duration_seconds_bucket{request="Produce",le="+Inf"} 1',
         'process_resident_memory_bytes 67108864',
+        'process_open_fds 30',
+        'kafka_server_kafkaserver_linux_disk_write_bytes 1024',
+        'kafka_cluster_partition_replicascount{topic="orders",partition="1"} 1',
+        'kafka_server_raftmetrics_current_vote 1',
+        'ottla_log_directory_full{directory="/memory"} 0',
+        expect.stringMatching(/^ottla_consumergroup_lag_seconds{.*"billing".*"orders"} [\d.]+$/),
       ]),
     )
     // One name, one place, as the format asks.
@@ -160,6 +171,22 @@ describe('metrics', () => {
     expect(figure('kafka_server_brokertopicmetrics_bytesout_total')).toBe(sizeBytes)
   })
 
+  it('count the answers to consumers that have an error', async () => {
+    const { url, kafka, port } = await measured()
+    const admin = await connected(kafka.admin())
+    await admin.createTopics({ topics: [{ topic: 'orders' }], timeout: 30_000 })
+    const client = await BrokerClient.connect(port, '127.0.0.1')
+    for (const fetchOffset of [0, 5]) {
+      const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 1_000 }]
+      const topics = [{ topic: 'orders', partitions }]
+      await client.send('Fetch', 4, { maxWaitMs: 0, minBytes: 0, topics })
+    }
+    client.close()
+    const text = await (await fetch(url)).text()
+    expect(text).toContain('totalfetchrequests_total{topic="orders",partition="0"} 2\n')
+    expect(text).toContain('failedfetchrequests_total{topic="orders",partition="0"} 1\n')
+  })
+
   it('count the members of groups of any kind', async () => {
     const { url, context: broker } = await measured()
     await broker.groups.coordinatorOf('queue')
@@ -183,7 +210,9 @@ describe('metrics', () => {
       { disk, config: { 'ottla.flush.policy': 'sync' } },
     )
     await world.createShorthanded('orders', { 'min.insync.replicas': '2' })
-    const report = () => text(exposition(world.clock, partitionFamilies(world.call(0).broker)))
+    const { broker } = world.call(0)
+    const families = () => [...partitionFamilies(broker), ...directoryFamilies(broker)]
+    const report = () => text(exposition(world.clock, families()))
     const before = await report()
     expect(before).toContain('kafka_server_replicamanager_underminisrpartitioncount 1\n')
     expect(before).toContain(

@@ -1,0 +1,30 @@
+import type { BrokerContext } from '../api/request-context.ts'
+import type { HostingDirectory } from '../replica/replica-manager.ts'
+import { type Family, gauge } from './exposition.ts'
+
+/** Metrics of this node's log directories. */
+export function directoryFamilies({ replicas }: BrokerContext): readonly Family[] {
+  const directories = replicas.directories()
+  const measured = directories.filter(({ isOffline, totalBytes }) => !isOffline && totalBytes >= 0)
+  const ofEach = (name: string, help: string, value: (directory: HostingDirectory) => number) =>
+    gauge(
+      `ottla_log_directory_${name}`,
+      help,
+      measured.map((each) => ({ value: value(each), labels: { directory: each.path } })),
+    )
+  return [
+    gauge(
+      'kafka_log_logmanager_offlinelogdirectorycount',
+      'Log directories of this broker that have failed.',
+      [{ value: directories.filter(({ isOffline }) => isOffline).length }],
+    ),
+    ofEach('size_bytes', 'Size of the volume.', ({ totalBytes }) => totalBytes),
+    ofEach('free_bytes', 'Free space of the volume.', ({ usableBytes }) => usableBytes),
+    ofEach(
+      'reserve_bytes',
+      'Free space below which producers are refused.',
+      ({ reserveBytes }) => reserveBytes,
+    ),
+    ofEach('full', '1 while producers are refused.', ({ isFull }) => (isFull ? 1 : 0)),
+  ]
+}

@@ -1,0 +1,160 @@
+import {
+  type ControlPeer,
+  type ControlRequest,
+  type ControlResponseBody,
+  ErrorCode,
+  KafkaError,
+  requireAccepted,
+} from '#protocol'
+import { getOrMake } from '../../base/get-or-make.ts'
+import { type Clock, NetworkError } from '../../env/env.ts'
+import type { MetadataView } from '../metadata/image.ts'
+import type { Partition } from './partition.ts'
+import type { ReplicaManager } from './replica-manager.ts'
+import { NOTHING_UNREAD, Reading, UnreadTimes } from './unread-times.ts'
+
+/** Committed offsets, as columns of the same length. */
+export interface Positions {
+  readonly topics: string[]
+  readonly partitions: number[]
+  readonly offsets: number[]
+}
+
+/** What lies behind each position. NaN stands for unknown. */
+export interface Backlog {
+  readonly highWatermarks: number[]
+  /** Of the next record; `NOTHING_UNREAD` if there is none. */
+  readonly timestampsMs: number[]
+}
+
+export interface BacklogsOptions {
+  readonly clock: Clock
+  readonly brokerId: number
+  readonly metadata: MetadataView
+  readonly replicas: ReplicaManager
+  /** Throws `NetworkError` while the address of the broker is unknown. */
+  readonly peer: (brokerId: number) => ControlPeer
+}
+
+/** Time after which a scrape reads no more logs. The next one goes on where it has stopped. */
+const READ_MS = 2_000
+/** With `READ_MS`, well below the 10 s for which Prometheus waits. */
+const ANSWER_MS = 2_000
+const MAX_POSITIONS_PER_REQUEST = 10_000
+
+/** Tells how far consumers are behind, from this broker's replicas or from other leaders. */
+export class Backlogs {
+  readonly #options: BacklogsOptions
+  readonly #times: UnreadTimes
+
+  constructor(options: BacklogsOptions) {
+    this.#options = options
+    this.#times = new UnreadTimes(options.clock)
+  }
+
+  async of(positions: Positions): Promise<Backlog> {
+    const reading = new Reading(this.#options.clock, READ_MS)
+    const backlog = await this.#ofOwnReplicas(positions, reading)
+    const asked = [...backlog.elsewhere].map(([leaderId, rows]) =>
+      this.#ask(leaderId, rows, positions, backlog, reading),
+    )
+    await Promise.all([this.#findTimes(positions, backlog, reading), ...asked])
+    return backlog
+  }
+
+  /** Answers other brokers. Returns undefined if the message belongs to another module. */
+  receive(request: ControlRequest): Promise<ControlResponseBody> | undefined {
+    if (request.request !== 'backlog') return undefined
+    const { topics, partitions, offsets, readMs } = request.backlog
+    const positions = { topics: topics ?? [], partitions: partitions ?? [], offsets: offsets ?? [] }
+    const { length } = positions.topics
+    const isWhole = positions.partitions.length === length && positions.offsets.length === length
+    if (!isWhole || length > MAX_POSITIONS_PER_REQUEST) {
+      const reason = `a request has up to ${MAX_POSITIONS_PER_REQUEST} whole positions`
+      throw new KafkaError(ErrorCode.INVALID_REQUEST, reason)
+    }
+    return this.#answer(positions, Math.min(readMs ?? 0, READ_MS))
+  }
+
+  async #answer(positions: Positions, readMs: number): Promise<ControlResponseBody> {
+    const reading = new Reading(this.#options.clock, readMs)
+    const backlog = await this.#ofOwnReplicas(positions, reading)
+    await this.#findTimes(positions, backlog, reading)
+    const { highWatermarks, timestampsMs } = backlog
+    return { backlog: { highWatermarks, timestampsMs } }
+  }
+
+  /** Fills in what needs no read, and sorts the other rows by who has their records. */
+  async #ofOwnReplicas({ topics, partitions, offsets }: Positions, { budget }: Reading) {
+    const { brokerId, metadata, replicas } = this.#options
+    const highWatermarks = offsets.map(() => Number.NaN)
+    const timestampsMs = [...highWatermarks]
+    const behind = new Map<Partition, number[]>()
+    const elsewhere = new Map<number, number[]>()
+    for (let row = 0; row < topics.length; row++) {
+      if (budget.isOver()) await budget.pause()
+      const [topic, index] = [topics[row]!, partitions[row]!]
+      const image = metadata.current.topicsByName.get(topic)?.partitions[index]
+      if (image === undefined) continue
+      const { leaderId, inSyncReplicas } = image
+      // The log of a replica that is catching up ends too early.
+      const isCurrent = leaderId === -1 || inSyncReplicas.includes(brokerId)
+      const own = isCurrent ? replicas.find(topic, false, index) : undefined
+      if (own !== undefined) {
+        highWatermarks[row] = own.highWatermark
+        if (offsets[row]! >= own.highWatermark) timestampsMs[row] = NOTHING_UNREAD
+        else getOrMake(behind, own, () => []).push(row)
+      } else if (leaderId !== -1 && leaderId !== brokerId) {
+        getOrMake(elsewhere, leaderId, () => []).push(row)
+      }
+    }
+    return { highWatermarks, timestampsMs, behind, elsewhere }
+  }
+
+  async #findTimes(
+    { offsets }: Positions,
+    { behind, timestampsMs }: Backlog & { readonly behind: ReadonlyMap<Partition, number[]> },
+    reading: Reading,
+  ): Promise<void> {
+    for (const [partition, rows] of behind) {
+      rows.sort((one, other) => offsets[one]! - offsets[other]!)
+      const times = await this.#times.at(partition, pick(offsets, rows), reading)
+      for (const [at, row] of rows.entries()) timestampsMs[row] = times[at]!
+    }
+  }
+
+  /** Leaves the rows unknown if the leader does not answer, or is of a release that cannot. */
+  async #ask(
+    leaderId: number,
+    all: readonly number[],
+    { topics, partitions, offsets }: Positions,
+    backlog: Backlog,
+    { untilMs }: Reading,
+  ): Promise<void> {
+    const { clock, peer } = this.#options
+    try {
+      for (let from = 0; from < all.length; from += MAX_POSITIONS_PER_REQUEST) {
+        const rows = all.slice(from, from + MAX_POSITIONS_PER_REQUEST)
+        const readMs = Math.max(0, Math.floor(untilMs - clock.monotonicMs()))
+        const request = {
+          topics: pick(topics, rows),
+          partitions: pick(partitions, rows),
+          offsets: pick(offsets, rows),
+          readMs,
+        }
+        const response = await peer(leaderId).control({ backlog: request }, readMs + ANSWER_MS)
+        requireAccepted(response)
+        for (const [at, row] of rows.entries()) {
+          backlog.highWatermarks[row] = response.backlog?.highWatermarks?.[at] ?? Number.NaN
+          backlog.timestampsMs[row] = response.backlog?.timestampsMs?.[at] ?? Number.NaN
+        }
+      }
+    } catch (error) {
+      if (!(error instanceof NetworkError || error instanceof KafkaError)) throw error
+    }
+  }
+}
+
+function pick<Value>(column: readonly Value[], rows: readonly number[]): Value[] {
+  return rows.map((row) => column[row]!)
+}

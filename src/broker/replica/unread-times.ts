@@ -1,0 +1,151 @@
+import { KafkaError } from '#protocol'
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { Clock } from '../../env/env.ts'
+import { within } from '../../env/pause.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
+import type { Log } from '../log/log.ts'
+import type { BatchTime } from '../log/timestamp-lookup.ts'
+import type { Partition } from './partition.ts'
+
+/** The time for an offset behind which there is no record for a consumer. */
+export const NOTHING_UNREAD = Number.POSITIVE_INFINITY
+/** Offsets between two whose times are this close are not looked up. */
+const PRECISION_MS = 1_000
+/** What was not asked for in one to two such periods is forgotten. */
+const GENERATION_MS = 120_000
+const MAX_NEW_PER_GENERATION = 200_000
+
+/** Where the search from an offset has got: to a record with its time, or past what is skipped. */
+type Found = { readonly timestampMs: number } | { readonly nextOffset: number }
+type Generation = WeakMap<Log, { readonly cutCount: number; readonly found: Map<number, Found> }>
+
+/** Limits the reads for one scrape. */
+export class Reading {
+  readonly untilMs: number
+  readonly budget: TimeBudget
+
+  constructor(clock: Clock, durationMs: number) {
+    this.untilMs = clock.monotonicMs() + durationMs
+    this.budget = new TimeBudget(clock)
+  }
+}
+
+/**
+ * Finds the timestamp of the next record that a consumer at an offset gets, from the headers of
+ * batches. Markers and aborted transactions do not count: most clients never commit past them, so
+ * an idle topic would look unread for ever. Results are remembered, so that groups that stand still
+ * do not keep old segments open.
+ */
+export class UnreadTimes {
+  readonly #clock: Clock
+  #current: Generation = new WeakMap()
+  #former: Generation = new WeakMap()
+  #begunMs: number
+  #added = 0
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+    this.#begunMs = clock.monotonicMs()
+  }
+
+  /**
+   * Returns a time for each of the ascending offsets; NaN if it is unknown. Groups that keep up
+   * stand close together, so a few reads serve any number of them.
+   */
+  async at(partition: Partition, offsets: readonly number[], reading: Reading): Promise<number[]> {
+    this.#age()
+    const times = offsets.map(() => Number.NaN)
+    const lookUp = async (at: number) => {
+      if (reading.budget.isOver(true)) await reading.budget.pause()
+      times[at] = await this.#timeAt(partition, offsets[at]!, reading)
+    }
+    const between = async (low: number, high: number): Promise<void> => {
+      if (high - low < 2) return
+      const [first, last] = [times[low]!, times[high]!]
+      if (first === last || Math.abs(last - first) <= PRECISION_MS) {
+        times.fill(last, low + 1, high)
+        return
+      }
+      const middle = (low + high) >> 1
+      await lookUp(middle)
+      await between(low, middle)
+      await between(middle, high)
+    }
+    await lookUp(0)
+    if (offsets.length > 1) await lookUp(offsets.length - 1)
+    await between(0, offsets.length - 1)
+    return times
+  }
+
+  async #timeAt(partition: Partition, committed: number, reading: Reading): Promise<number> {
+    const { log, highWatermark, lastStableOffset } = partition
+    const start = Math.max(committed, log.logStartOffset)
+    let found = this.#recall(log, start) ?? { nextOffset: start }
+    while ('nextOffset' in found) {
+      const { nextOffset } = found
+      if (nextOffset >= highWatermark) return NOTHING_UNREAD
+      const leftMs = reading.untilMs - this.#clock.monotonicMs()
+      if (leftMs <= 0) return Number.NaN
+      const step = search(log, nextOffset, highWatermark)
+      const next = await within(this.#clock, leftMs, step, () => undefined)
+      if (next === undefined) return Number.NaN
+      found = next.found
+      // An open transaction may yet be aborted.
+      if (next.offset < lastStableOffset) this.#remember(log, start, found)
+      if (reading.budget.isOver()) await reading.budget.pause()
+    }
+    return found.timestampMs
+  }
+
+  #recall(log: Log, offset: number): Found | undefined {
+    const current = foundIn(this.#current, log).get(offset)
+    if (current !== undefined) return current
+    const former = foundIn(this.#former, log).get(offset)
+    if (former !== undefined) foundIn(this.#current, log).set(offset, former)
+    return former
+  }
+
+  #remember(log: Log, offset: number, found: Found): void {
+    if (this.#added++ < MAX_NEW_PER_GENERATION) foundIn(this.#current, log).set(offset, found)
+  }
+
+  #age(): void {
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs - this.#begunMs < GENERATION_MS) return
+    this.#former = this.#current
+    this.#current = new WeakMap()
+    this.#begunMs = nowMs
+    this.#added = 0
+  }
+}
+
+function foundIn(generation: Generation, log: Log): Map<number, Found> {
+  const { cutCount } = log
+  if (generation.get(log)?.cutCount !== cutCount) generation.delete(log)
+  return getOrMake(generation, log, () => ({ cutCount, found: new Map() })).found
+}
+
+/** Looks at the next batch with records. Resolves to undefined if the log cannot be read. */
+async function search(
+  log: Log,
+  fromOffset: number,
+  upperOffset: number,
+): Promise<{ readonly offset: number; readonly found: Found } | undefined> {
+  try {
+    const batch = await log.timeOfNextBatch(fromOffset, upperOffset)
+    if (!log.isOpen) return undefined
+    if (batch === undefined) return { offset: upperOffset - 1, found: { nextOffset: upperOffset } }
+    const { lastOffset: offset, timestampMs } = batch
+    if (await isAborted(log, batch)) return { offset, found: { nextOffset: offset + 1 } }
+    return { offset, found: { timestampMs: timestampMs < 0 ? Number.NaN : timestampMs } }
+  } catch (error) {
+    if (error instanceof KafkaError) return undefined
+    throw error
+  }
+}
+
+async function isAborted(log: Log, { lastOffset, transactionOf }: BatchTime): Promise<boolean> {
+  if (transactionOf === undefined) return false
+  const aborted = await log.abortedTransactions(lastOffset, lastOffset + 1)
+  return aborted.some(({ producerId }) => producerId === transactionOf)
+}
