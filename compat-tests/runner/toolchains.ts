@@ -316,6 +316,31 @@ export function kafkaTests(): string {
   return `${folder}:${join(jars, '*')}`
 }
 
+/** That of this machine, or else that of conda-forge. */
+export function helm(): string {
+  const version = '4.2.0'
+  const install = (target: string) => {
+    const source = ['--override-channels', '--channel=conda-forge', `kubernetes-helm=${version}`]
+    const create = ['create', '--quiet', '--yes', `--prefix=${join(target, 'env')}`]
+    download(requireProgram('micromamba'), [...create, ...source], target)
+  }
+  return pathOf('helm') ?? join(installOnce(`helm-${version}`, install), 'env/bin/helm')
+}
+
+/** Those of the distribution, only unpacked: an installation would start a server. */
+export function prometheus(): { prometheus: string; promtool: string } {
+  const folder = installOnce('prometheus', (target) => {
+    if (process.getuid?.() === 0) download('apt-get', ['update'], target)
+    download('apt-get', ['download', 'prometheus'], target)
+    for (const file of readdirSync(target))
+      execFileSync('dpkg-deb', ['-x', file, '.'], { cwd: target })
+  })
+  return {
+    prometheus: join(folder, 'usr/bin/prometheus'),
+    promtool: join(folder, 'usr/bin/promtool'),
+  }
+}
+
 export const kcat = () => packaged('kcat')
 export const chromium = () => packaged('chromium')
 

@@ -1,0 +1,138 @@
+import { deepEqual, equal, match, notDeepEqual, ok, rejects } from 'node:assert/strict'
+import { check } from '../runner/check.ts'
+import { helm, type Manifests, render } from './helm.ts'
+
+const on = { enabled: true }
+
+export const EVERYTHING = {
+  tls: { secretName: 'certificate' },
+  sasl: { secretName: 'users' },
+  services: { registry: on, console: on, http: on },
+  serviceMonitor: on,
+  prometheusRule: on,
+}
+
+const VARIANTS: Record<string, object> = {
+  'the defaults': {},
+  everything: EVERYTHING,
+  'one node': { replicas: 1, controllers: 1, podAntiAffinity: 'none' },
+  'seven nodes on IPv6': { replicas: 7, controllers: 5, listenAddress: '::' },
+  'the settings of pods': {
+    image: { repository: 'example.test/ottla', tag: '1', pullSecrets: ['pull'] },
+    fullnameOverride: 'kafka',
+    podAntiAffinity: 'required',
+    nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [] },
+    nodeSelector: { disk: 'ssd' },
+    tolerations: [{ key: 'brokers', operator: 'Exists' }],
+    priorityClassName: 'high',
+    podLabels: { team: 'data', 'app.kubernetes.io/name': 'other' },
+    podAnnotations: { note: 'a: b' },
+    podSecurityContext: null,
+    storage: { className: 'fast', size: '1Ti' },
+    extraEnv: [{ name: 'TZ', value: 'UTC' }],
+  },
+}
+
+const REFUSED: readonly (readonly [object, RegExp])[] = [
+  [{ image: {} }, /set image\.repository/],
+  [{ replica: 3 }, /replica/],
+  [{ replicas: 0 }, /replicas/],
+  [{ replicas: 1 }, /controllers must not exceed replicas/],
+  [{ controllers: 2 }, /controllers/],
+  [{ storage: { size: '20' } }, /size/],
+  [{ services: { mqtt: on } }, /mqtt/],
+  [{ services: { http: { ...on, port: 9092 } } }, /client and http have the same port/],
+  [{ tls: { combinedKey: 'all.pem' } }, /needs tls\.secretName/],
+  [{ sasl: { mechanisms: ['GSSAPI'] } }, /mechanisms/],
+  [{ sasl: { password: 'secret' } }, /password/],
+  [{ config: { listeners: 'PLAINTEXT://:1' } }, /which the chart sets/],
+  [{ config: { 'ssl.key.password': 'secret' } }, /goes into a ConfigMap/],
+  [{ config: { 'ottla.sasl.users': 'ann:secret' } }, /goes into a ConfigMap/],
+  [{ config: { log: { retention: 1 } } }, /log/],
+]
+
+/** What helm alone can tell. */
+export async function checkChart(): Promise<void> {
+  for (const [name, values] of Object.entries(VARIANTS)) {
+    await check(
+      'admin',
+      `the chart passes helm lint, and holds together, with ${name}`,
+      async () => {
+        const { code, stdout } = await helm(['lint', '--strict'], values)
+        equal(code, 0, stdout.toString())
+        requireReferences(await render(values))
+      },
+    )
+  }
+
+  await check('admin', 'the chart refuses bad values, and names them', async () => {
+    for (const [values, reason] of REFUSED) await rejects(render(values), reason)
+  })
+
+  await check(
+    'admin',
+    'the chart writes numbers, lists and text as the broker reads them',
+    async () => {
+      const config = {
+        'log.retention.bytes': 10_737_418_240,
+        'log.cleanup.policy': ['compact', 'delete'],
+        'auto.create.topics.enable': false,
+        'min.insync.replicas': 1,
+        'broker.rack': 'a\\b\nnode.id=9',
+      }
+      const { data } = (await render({ config })).one('ConfigMap')
+      for (const line of [
+        /^log\.retention\.bytes=10737418240$/m,
+        /^log\.cleanup\.policy=compact,delete$/m,
+        /^auto\.create\.topics\.enable=false$/m,
+        /^min\.insync\.replicas=1$/m,
+        /^broker\.rack=a\\\\b\\nnode\.id=9$/m,
+      ]) {
+        match(data['server.properties'] ?? '', line)
+      }
+    },
+  )
+
+  await check('admin', 'a new setting restarts the pods, and a further node does not', async () => {
+    const podOf = async (values: object) => (await render(values)).one('StatefulSet').spec.template
+    const usual = await podOf({})
+    deepEqual(await podOf({ replicas: 5 }), usual)
+    notDeepEqual(await podOf({ config: { 'num.partitions': 3 } }), usual)
+  })
+}
+
+/** Throws unless every selector and every name of a port or volume finds what it means. */
+function requireReferences(manifests: Manifests): void {
+  const { spec } = manifests.one('StatefulSet')
+  const { metadata, spec: pod } = spec.template
+  const [{ ports, volumeMounts }] = pod.containers
+  const services = manifests.all('Service')
+  const selects = (selector: object, labels: Record<string, string>) =>
+    Object.entries(selector).every(([name, value]) => labels[name] === value)
+
+  ok(selects(spec.selector.matchLabels, metadata.labels))
+  ok(selects(manifests.one('PodDisruptionBudget').spec.selector.matchLabels, metadata.labels))
+  for (const service of services) {
+    ok(selects(service.spec.selector, metadata.labels))
+    for (const { targetPort } of service.spec.ports) {
+      ok(
+        ports.some(({ name }) => name === targetPort),
+        targetPort,
+      )
+    }
+  }
+  const volumes = ['data', ...pod.volumes.map(({ name }) => name)]
+  deepEqual(volumeMounts.map(({ name }) => name).sort(), volumes.sort())
+
+  // Nodes need each other to become ready.
+  const headless = services.find((service) => service.metadata.name === spec.serviceName)
+  deepEqual([headless?.spec.clusterIP, headless?.spec.publishNotReadyAddresses], ['None', true])
+  equal(spec.podManagementPolicy, 'Parallel')
+  for (const monitor of manifests.all('ServiceMonitor')) {
+    const { matchLabels } = monitor.spec.selector
+    deepEqual(
+      services.filter((each) => selects(matchLabels, each.metadata.labels)),
+      [headless],
+    )
+  }
+}

@@ -1,0 +1,99 @@
+# Alerts for a cluster whose nodes Prometheus scrapes as the job "ottla". They wait long enough to
+# stay quiet during a rolling restart.
+groups:
+  - name: ottla
+    rules:
+      - alert: OttlaNotScraped
+        expr: absent(up{job="ottla"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Prometheus knows no node of {{ $labels.job }}, so no other alert can fire.
+
+      - alert: OttlaNodeDown
+        expr: up{job="ottla"} == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} is down or still starting; its /readyz tells why.'
+
+      # From `up`, since nodes that start without a quorum have no metrics.
+      - alert: OttlaQuorumLost
+        expr: |
+          count by (job) (up{job="ottla"})
+            unless on (job) kafka_controller_kafkacontroller_activecontrollercount{job="ottla"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.job }} has no active controller. Bring back a majority of them.'
+
+      - alert: OttlaOfflinePartitions
+        expr: max by (job) (kafka_controller_kafkacontroller_offlinepartitionscount{job="ottla"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $value }} partitions have no leader, and can be neither read nor written.'
+
+      # Sums, since a partition is reported by whichever node leads it.
+      - alert: OttlaUnderMinIsr
+        expr: sum by (job) (kafka_server_replicamanager_underminisrpartitioncount{job="ottla"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $value }} partitions have too few replicas in sync, and refuse acks=all.'
+
+      - alert: OttlaUnderReplicated
+        expr: sum by (job) (kafka_server_replicamanager_underreplicatedpartitions{job="ottla"}) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $value }} partitions lack a replica. Stop no further node.'
+
+      # Also if retention frees a little again and again.
+      - alert: OttlaDiskFull
+        expr: max_over_time(ottla_log_directory_full{job="ottla"}[5m]) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.directory }} on {{ $labels.instance }} is full, and refuses producers.'
+
+      # Less than a tenth is left above the reserve, or less than 40 % and four hours.
+      - alert: OttlaDiskFillingUp
+        expr: |
+          (ottla_log_directory_free_bytes{job="ottla"} - ottla_log_directory_reserve_bytes)
+            / ottla_log_directory_size_bytes < 0.1
+          or
+          (ottla_log_directory_free_bytes{job="ottla"} - ottla_log_directory_reserve_bytes)
+            / ottla_log_directory_size_bytes < 0.4
+            and predict_linear(ottla_log_directory_free_bytes{job="ottla"}[1h], 4 * 3600)
+              < ottla_log_directory_reserve_bytes
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.directory }} on {{ $labels.instance }} will be full soon.'
+
+      - alert: OttlaDiskFailed
+        expr: kafka_log_logmanager_offlinelogdirectorycount{job="ottla"} > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: A log directory of {{ $labels.instance }} has failed, and its replicas are offline.
+
+      # Without `instance`, since the coordinator of a group moves.
+      - alert: OttlaConsumerLag
+        expr: |
+          max by (job, consumergroup, topic) (ottla_consumergroup_lag_seconds{job="ottla"}) > 300
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind on
+            {{ $labels.topic }}.

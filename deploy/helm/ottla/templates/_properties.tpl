@@ -1,0 +1,114 @@
+{{/* Keys that follow from other values, and that `config` must not contradict. As YAML. */}}
+{{- define "ottla.ownKeys" -}}
+{{- $protocol := include "ottla.securityProtocol" . }}
+{{- $voters := list }}
+{{- range $id := until (int .Values.controllers) }}
+  {{- $host := printf "%s-%d.%s" (include "ottla.fullname" $) $id (include "ottla.nodeDomain" $) }}
+  {{- $voters = append $voters (printf "%d@%s:%d" $id $host (int $.Values.ports.controller)) }}
+{{- end }}
+log.dirs: /var/lib/kafka/data
+listener.security.protocol.map: CLIENT:{{ $protocol }},INTERNAL:{{ $protocol }},CONTROLLER:{{ $protocol }}
+inter.broker.listener.name: INTERNAL
+controller.listener.names: CONTROLLER
+controller.quorum.voters: {{ join "," $voters }}
+ottla.metrics.port: {{ .Values.ports.metrics }}
+config.providers: dir
+config.providers.dir.class: org.apache.kafka.common.config.provider.DirectoryConfigProvider
+config.providers.dir.param.allowed.paths: /etc/ottla
+
+{{- if .Values.tls.secretName }}
+ssl.truststore.location: /etc/ottla/tls/ca.crt
+  {{- with .Values.tls.combinedKey }}
+ssl.keystore.location: /etc/ottla/tls/{{ . }}
+  {{- else }}
+ssl.keystore.key: ${dir:/etc/ottla/tls:tls.key}
+ssl.keystore.certificate.chain: ${dir:/etc/ottla/tls:tls.crt}
+  {{- end }}
+{{- end }}
+
+{{- if .Values.sasl.secretName }}
+  {{- /* The dot keeps a line break at the end of the secret from being trimmed in only one key. */}}
+  {{- $password := "${dir:/etc/ottla/sasl:node-password}." }}
+listener.name.client.sasl.enabled.mechanisms: {{ join "," .Values.sasl.mechanisms }}
+listener.name.client.ottla.sasl.users: ${dir:/etc/ottla/sasl:users}
+  {{- range list "internal" "controller" }}
+listener.name.{{ . }}.sasl.enabled.mechanisms: SCRAM-SHA-512
+listener.name.{{ . }}.ottla.sasl.users: ottla-node:{{ $password }}
+listener.name.{{ . }}.scram-sha-512.sasl.jaas.config: >-
+  org.apache.kafka.common.security.scram.ScramLoginModule required
+  username="ottla-node" password="{{ $password }}";
+  {{- end }}
+  {{- if .Values.sasl.acls }}
+authorizer.class.name: org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users: {{ prepend .Values.sasl.superUsers "ottla-node" | join ";User:" | print "User:" | quote }}
+  {{- end }}
+{{- end }}
+
+{{- $prefixes := dict "registry" "ottla.schema.registry" "console" "ottla.console" "http" "ottla.http" }}
+{{- range $name, $port := include "ottla.servicePorts" . | fromYaml }}
+{{ get $prefixes $name }}.port: {{ $port }}
+{{ get $prefixes $name }}.listener: CLIENT
+{{- end }}
+{{- end }}
+
+{{/*
+Defaults that `config` may replace. The internal topics are named, since they would otherwise get
+fewer replicas if a client asks for them before all nodes have started.
+*/}}
+{{- define "ottla.defaultKeys" -}}
+{{- $factor := min 3 .Values.replicas }}
+{{- $inSync := ternary 2 1 (eq $factor 3) }}
+default.replication.factor: {{ $factor }}
+min.insync.replicas: {{ $inSync }}
+offsets.topic.replication.factor: {{ $factor }}
+transaction.state.log.replication.factor: {{ $factor }}
+transaction.state.log.min.isr: {{ $inSync }}
+share.coordinator.state.topic.replication.factor: {{ $factor }}
+share.coordinator.state.topic.min.isr: {{ $inSync }}
+{{- end }}
+
+{{/* Helm would print a large number with an exponent. */}}
+{{- define "ottla.propertyValue" -}}
+{{- if kindIs "slice" . }}
+  {{- range $index, $item := . }}{{ if $index }},{{ end }}{{ include "ottla.propertyValue" $item }}{{ end }}
+{{- else if and (kindIs "float64" .) (eq (floor .) (float64 .)) }}
+  {{- printf "%.0f" . }}
+{{- else }}
+  {{- toString . | replace "\\" "\\\\" | replace "\n" "\\n" | replace "\r" "\\r" }}
+{{- end }}
+{{- end }}
+
+{{/* What all nodes share. */}}
+{{- define "ottla.serverProperties" -}}
+{{- $own := include "ottla.ownKeys" . | fromYaml }}
+{{- $ofNode := list "node.id" "broker.id" "process.roles" "listeners" "advertised.listeners" "log.dir" }}
+{{- $keys := include "ottla.defaultKeys" . | fromYaml }}
+{{- range $key, $value := .Values.config }}
+  {{- if or (hasKey $own $key) (has $key $ofNode) }}
+    {{- fail (printf "config must not have %s, which the chart sets" $key) }}
+  {{- end }}
+  {{- if regexMatch "(password|secret\\.key|keystore\\.key|jaas\\.config|sasl\\.users)$" $key }}
+    {{- fail (printf "config must not have %s, since it goes into a ConfigMap: set it from a secret, through extraEnv" $key) }}
+  {{- end }}
+  {{- $_ := set $keys $key $value }}
+{{- end }}
+{{- range $key, $value := $own }}{{ $_ := set $keys $key $value }}{{ end }}
+{{- range $key, $value := $keys }}
+{{ $key }}={{ include "ottla.propertyValue" $value }}
+{{- end }}
+{{- end }}
+
+{{/* Takes a list of the context and the id of a node. */}}
+{{- define "ottla.nodeProperties" -}}
+{{- $ := first . }}
+{{- $id := last . }}
+{{- $ports := $.Values.ports }}
+{{- $host := printf "%s-%d.%s" (include "ottla.fullname" $) $id (include "ottla.nodeDomain" $) }}
+{{- $address := ternary "[::]" $.Values.listenAddress (eq $.Values.listenAddress "::") }}
+{{- $isController := lt $id (int $.Values.controllers) -}}
+node.id={{ $id }}
+process.roles=broker{{ if $isController }},controller{{ end }}
+listeners=CLIENT://{{ $address }}:{{ $ports.client }},INTERNAL://{{ $address }}:{{ $ports.internal }}
+{{- if $isController }},CONTROLLER://{{ $address }}:{{ $ports.controller }}{{ end }}
+advertised.listeners=CLIENT://{{ $host }}:{{ $ports.client }},INTERNAL://{{ $host }}:{{ $ports.internal }}
+{{- end }}

@@ -1,0 +1,122 @@
+# docs/operating/kubernetes.md explains the chart.
+
+image:
+  # Required: where you have pushed the image of the Dockerfile, such as registry.example.com/ottla.
+  repository: ''
+  # Default: the appVersion of the chart.
+  tag: ''
+  pullPolicy: IfNotPresent
+  # Names of secrets.
+  pullSecrets: []
+
+# Nodes. Each is a broker, and its id is the number of its pod.
+replicas: 3
+# The first so many nodes are also controllers: 1, 3 or 5. Never change it after the installation.
+controllers: 3
+
+# Name of the StatefulSet, and the start of all other names. Default: RELEASE-ottla.
+fullnameOverride: ''
+clusterDomain: cluster.local
+# Use '::' if pods have only IPv6 addresses.
+listenAddress: 0.0.0.0
+ports:
+  client: 9092
+  controller: 9093
+  internal: 9094
+  metrics: 9308
+
+tls:
+  # A secret with tls.crt, tls.key and ca.crt turns TLS on, for clients and between nodes.
+  secretName: ''
+  # An entry of that secret with the key and the certificate together, such as tls-combined.pem of
+  # cert-manager. It is read again when it is renewed; tls.crt and tls.key only at a start.
+  combinedKey: ''
+
+sasl:
+  # A secret turns SASL on, for clients and between nodes. Its entries:
+  #   users          NAME:PASSWORD,NAME:PASSWORD
+  #   node-password  with which the nodes log in to each other; without comma, " and \
+  secretName: ''
+  # Offered to clients.
+  mechanisms: [SCRAM-SHA-512, SCRAM-SHA-256, PLAIN]
+  # With ACLs, only these users may do what no ACL allows.
+  acls: true
+  superUsers: [admin]
+
+# They share the TLS settings, users and ACLs of the listener for clients.
+services:
+  registry:
+    enabled: false
+    port: 8081
+  console:
+    enabled: false
+    port: 8080
+  http:
+    enabled: false
+    port: 8082
+
+# Further keys of the broker, such as log.retention.hours: 72. They go into a ConfigMap, so set
+# passwords through extraEnv.
+config: {}
+# trace, debug, info, warn or error
+logLevel: info
+extraEnv: []
+
+storage:
+  # For each node. Kubernetes lets a StatefulSet change neither of the two.
+  size: 20Gi
+  # Default: that of the cluster.
+  className: ''
+
+# One core does the work of a node. What it does not use of its memory serves as page cache.
+resources:
+  requests:
+    cpu: 500m
+    memory: 1Gi
+  limits:
+    memory: 2Gi
+
+# required: each node on another machine; preferred: as far as there are machines; none.
+podAntiAffinity: preferred
+nodeAffinity: {}
+nodeSelector: {}
+tolerations: []
+topologySpreadConstraints: []
+priorityClassName: ''
+podLabels: {}
+podAnnotations: {}
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+
+# For handing over leadership, and writing everything to disk.
+terminationGracePeriodSeconds: 120
+# With services, a node goes on for this long, until no new HTTP connections are sent to it.
+shutdownDelaySeconds: 5
+# Time for clients to find a node that has caught up, before the next one stops.
+minReadySeconds: 10
+
+podDisruptionBudget:
+  enabled: true
+
+# These two need the Prometheus Operator. The labels are those by which your Prometheus selects.
+serviceMonitor:
+  enabled: false
+  interval: 30s
+  labels: {}
+prometheusRule:
+  enabled: false
+  # A group whose oldest unread record is older raises an alert.
+  lagSeconds: 300
+  labels: {}

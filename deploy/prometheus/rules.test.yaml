@@ -1,0 +1,161 @@
+# promtool test rules rules.test.yaml. Each series has a value for every minute.
+rule_files: [rules.yaml]
+tests:
+  - name: a rolling restart raises no alert
+    interval: 1m
+    input_series:
+      - { series: 'up{job="ottla",instance="a"}', values: 1x9 0 0 1x30 }
+      - { series: 'up{job="ottla",instance="b"}', values: 1x13 0 0 1x26 }
+      - series: kafka_controller_kafkacontroller_activecontrollercount{job="ottla",instance="a"}
+        values: 1x9 stale _ 0 0 1x28
+      - series: kafka_controller_kafkacontroller_activecontrollercount{job="ottla",instance="b"}
+        values: 0x10 1x2 stale _ 0x26
+      - series: kafka_controller_kafkacontroller_offlinepartitionscount{job="ottla",instance="a"}
+        values: 0x9 stale _x3 0x28
+      - series: kafka_server_replicamanager_underreplicatedpartitions{job="ottla",instance="c"}
+        values: 0x9 200x7 0x24
+      - series: kafka_server_replicamanager_underminisrpartitioncount{job="ottla",instance="c"}
+        values: 0x9 3 0x31
+      - series: kafka_log_logmanager_offlinelogdirectorycount{job="ottla",instance="c"}
+        values: 0x42
+      - series: ottla_log_directory_full{job="ottla",instance="c",directory="/d"}
+        values: 0x42
+      - series: ottla_consumergroup_lag_seconds{job="ottla",instance="c",consumergroup="g",topic="t"}
+        values: 2x9 400 400 2x30
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[40m])
+        eval_time: 40m
+        exp_samples: []
+
+  - name: the quorum is lost, whether the others run or wait to start
+    interval: 1m
+    input_series:
+      - { series: 'up{job="ottla",instance="a"}', values: 1x9 0x10 }
+      - { series: 'up{job="ottla",instance="b"}', values: 1x4 0x15 }
+      - series: kafka_controller_kafkacontroller_activecontrollercount{job="ottla",instance="a"}
+        values: 1x4 0x4 stale
+      - series: kafka_controller_kafkacontroller_activecontrollercount{job="kafka",instance="x"}
+        values: 1x20
+    alert_rule_test:
+      - { alertname: OttlaQuorumLost, eval_time: 4m, exp_alerts: [] }
+      - alertname: OttlaQuorumLost
+        eval_time: 6m
+        exp_alerts: &quorum
+          - exp_labels: { job: ottla, severity: critical }
+            exp_annotations:
+              summary: ottla has no active controller. Bring back a majority of them.
+      - { alertname: OttlaQuorumLost, eval_time: 15m, exp_alerts: *quorum }
+      - alertname: OttlaNodeDown
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { job: ottla, instance: b, severity: warning }
+            exp_annotations: { summary: b is down or still starting; its /readyz tells why. }
+
+  - name: the job has another name
+    interval: 1m
+    input_series:
+      - { series: 'up{job="brokers",instance="a"}', values: 1x10 }
+    alert_rule_test:
+      - alertname: OttlaNotScraped
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { job: ottla, severity: warning }
+            exp_annotations:
+              summary: Prometheus knows no node of ottla, so no other alert can fire.
+
+  - name: replicas are missing, also while leaders move
+    interval: 1m
+    input_series:
+      - series: kafka_server_replicamanager_underreplicatedpartitions{job="ottla",instance="a"}
+        values: 7x5 0x10
+      - series: kafka_server_replicamanager_underreplicatedpartitions{job="ottla",instance="b"}
+        values: 0x5 7x5 0x4
+      - series: kafka_server_replicamanager_underminisrpartitioncount{job="ottla",instance="a"}
+        values: 2x5
+      - series: kafka_controller_kafkacontroller_offlinepartitionscount{job="ottla",instance="a"}
+        values: 4x5
+    alert_rule_test:
+      - { alertname: OttlaUnderReplicated, eval_time: 9m, exp_alerts: [] }
+      - alertname: OttlaUnderReplicated
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { job: ottla, severity: warning }
+            exp_annotations: { summary: 7 partitions lack a replica. Stop no further node. }
+      - { alertname: OttlaUnderReplicated, eval_time: 13m, exp_alerts: [] }
+      - alertname: OttlaUnderMinIsr
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { job: ottla, severity: critical }
+            exp_annotations:
+              summary: 2 partitions have too few replicas in sync, and refuse acks=all.
+      - alertname: OttlaOfflinePartitions
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { job: ottla, severity: critical }
+            exp_annotations:
+              summary: 4 partitions have no leader, and can be neither read nor written.
+
+  - name: disks are full or have failed
+    interval: 1m
+    input_series:
+      - { series: 'ottla_log_directory_full{job="ottla",instance="a",directory="/d"}', values: 0 1 0 1 0x10 }
+      - series: kafka_log_logmanager_offlinelogdirectorycount{job="ottla",instance="b"}
+        values: 0 1x5
+    alert_rule_test:
+      - { alertname: OttlaDiskFull, eval_time: 0m, exp_alerts: [] }
+      - alertname: OttlaDiskFull
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { job: ottla, instance: a, directory: /d, severity: critical }
+            exp_annotations: { summary: '/d on a is full, and refuses producers.' }
+      - { alertname: OttlaDiskFull, eval_time: 10m, exp_alerts: [] }
+      - alertname: OttlaDiskFailed
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { job: ottla, instance: b, severity: critical }
+            exp_annotations:
+              summary: A log directory of b has failed, and its replicas are offline.
+
+  - name: disks that are low or falling raise an alert, those that are steady or roomy none
+    interval: 1m
+    input_series:
+      - { series: 'ottla_log_directory_free_bytes{job="ottla",instance="low",directory="/d"}', values: 140x60 }
+      - { series: 'ottla_log_directory_free_bytes{job="ottla",instance="falling",directory="/d"}', values: 440-2x60 }
+      - { series: 'ottla_log_directory_free_bytes{job="ottla",instance="steady",directory="/d"}', values: 250x60 }
+      - { series: 'ottla_log_directory_free_bytes{job="ottla",instance="roomy",directory="/d"}', values: 1000-5x60 }
+      - { series: 'ottla_log_directory_size_bytes{job="ottla",instance="low",directory="/d"}', values: 1000x60 }
+      - { series: 'ottla_log_directory_size_bytes{job="ottla",instance="falling",directory="/d"}', values: 1000x60 }
+      - { series: 'ottla_log_directory_size_bytes{job="ottla",instance="steady",directory="/d"}', values: 1000x60 }
+      - { series: 'ottla_log_directory_size_bytes{job="ottla",instance="roomy",directory="/d"}', values: 1000x60 }
+      - { series: 'ottla_log_directory_reserve_bytes{job="ottla",instance="low",directory="/d"}', values: 50x60 }
+      - { series: 'ottla_log_directory_reserve_bytes{job="ottla",instance="falling",directory="/d"}', values: 50x60 }
+      - { series: 'ottla_log_directory_reserve_bytes{job="ottla",instance="steady",directory="/d"}', values: 50x60 }
+      - { series: 'ottla_log_directory_reserve_bytes{job="ottla",instance="roomy",directory="/d"}', values: 50x60 }
+    alert_rule_test:
+      - alertname: OttlaDiskFillingUp
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: { job: ottla, instance: low, directory: /d, severity: warning }
+            exp_annotations: { summary: /d on low will be full soon. }
+          - exp_labels: { job: ottla, instance: falling, directory: /d, severity: warning }
+            exp_annotations: { summary: /d on falling will be full soon. }
+
+  - name: a group that stands still raises an alert, also while its coordinator moves
+    interval: 1m
+    input_series:
+      - series: ottla_consumergroup_lag_seconds{job="ottla",instance="a",consumergroup="stuck",topic="t"}
+        values: 0+60x8 stale
+      - series: ottla_consumergroup_lag_seconds{job="ottla",instance="b",consumergroup="stuck",topic="t"}
+        values: _x9 540+60x3 0x5
+      - series: ottla_consumergroup_lag_seconds{job="ottla",instance="a",consumergroup="idle",topic="t"}
+        values: 0x20
+      - series: ottla_consumergroup_lag_seconds{job="ottla",instance="a",consumergroup="busy",topic="t"}
+        values: 290x20
+    alert_rule_test:
+      - { alertname: OttlaConsumerLag, eval_time: 10m, exp_alerts: [] }
+      - alertname: OttlaConsumerLag
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { job: ottla, consumergroup: stuck, topic: t, severity: warning }
+            exp_annotations: { summary: stuck is 11m 0s behind on t. }
+      - { alertname: OttlaConsumerLag, eval_time: 14m, exp_alerts: [] }

@@ -1,0 +1,1 @@
+../helm/ottla/files/rules.yaml
