@@ -42,6 +42,8 @@ export class UnreadTimes {
   #former: Generation = new WeakMap()
   #begunMs: number
   #added = 0
+  /** Reads that have outlasted their scrape. More of them would take up all threads for files. */
+  #overdue = 0
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -85,9 +87,9 @@ export class UnreadTimes {
       const { nextOffset } = found
       if (nextOffset >= highWatermark) return NOTHING_UNREAD
       const leftMs = reading.untilMs - this.#clock.monotonicMs()
-      if (leftMs <= 0) return Number.NaN
+      if (leftMs <= 0 || this.#overdue > 0) return Number.NaN
       const step = search(log, nextOffset, highWatermark)
-      const next = await within(this.#clock, leftMs, step, () => undefined)
+      const next = await within(this.#clock, leftMs, step, () => this.#abandon(step))
       if (next === undefined) return Number.NaN
       found = next.found
       // An open transaction may yet be aborted.
@@ -95,6 +97,13 @@ export class UnreadTimes {
       if (reading.budget.isOver()) await reading.budget.pause()
     }
     return found.timestampMs
+  }
+
+  #abandon(read: Promise<unknown>): undefined {
+    const ended = () => this.#overdue--
+    this.#overdue++
+    read.then(ended, ended)
+    return undefined
   }
 
   #recall(log: Log, offset: number): Found | undefined {

@@ -103,14 +103,22 @@ describe('the time of the next unread record', () => {
     expect(reads).not.toHaveBeenCalled()
   })
 
-  it('is given up, but not the end offset, if the disk hangs', async () => {
-    const { world, log, write, backlogAt } = await lagging()
+  it('is given up, but not the end offset, for as long as a read hangs', async () => {
+    const { world, log, write, backlogAt, timesAt } = await lagging()
     await write(1_000)
-    vi.spyOn(log, 'timeOfNextBatch').mockReturnValue(new Promise(() => undefined))
+    let release = () => {}
+    const hanging = new Promise<undefined>((resolve) => {
+      release = () => resolve(undefined)
+    })
+    vi.spyOn(log, 'timeOfNextBatch').mockReturnValueOnce(hanging)
     const backlog = backlogAt(0)
     await turns()
     world.clock.advance(2_000)
     expect(await backlog).toMatchObject({ highWatermarks: [1], timestampsMs: [Number.NaN] })
+    expect(await timesAt(0)).toEqual([Number.NaN])
+    release()
+    await turns()
+    expect(await timesAt(0)).toEqual([1_000])
   })
 })
 
