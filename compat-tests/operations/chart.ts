@@ -80,7 +80,10 @@ export async function checkChart(): Promise<void> {
         'min.insync.replicas': 1,
         'broker.rack': 'a\\b\nnode.id=9',
       }
-      const { data } = (await render({ config })).one('ConfigMap')
+      const manifests = await render({ config, image: { repository: 'ottla', tag: 20_300_101 } })
+      const [{ image }] = manifests.one('StatefulSet').spec.template.spec.containers
+      equal(image, 'ottla:20300101')
+      const { data } = manifests.one('ConfigMap')
       for (const line of [
         /^log\.retention\.bytes=10737418240$/m,
         /^log\.cleanup\.policy=compact,delete$/m,

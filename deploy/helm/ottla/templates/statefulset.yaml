@@ -64,7 +64,8 @@ spec:
       {{- end }}
       containers:
         - name: ottla
-          image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+          {{- $tag := .Values.image.tag | default .Chart.AppVersion | include "ottla.propertyValue" }}
+          image: {{ printf "%s:%s" .Values.image.repository $tag | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [ottla, serve]
           args:
