@@ -62,6 +62,13 @@ export const COMMANDS: readonly CommandRow[] = [
   { name: 'quota', program: 'client', summary: 'manage limits for clients' },
   { name: 'subscription', program: 'client', summary: 'manage webhooks' },
   { name: 'cluster info', program: 'client', summary: 'show brokers, controller and features' },
+  { name: 'cluster rebalance', program: 'client', summary: 'spread partitions evenly over nodes' },
+  {
+    name: 'cluster drain',
+    program: 'client',
+    words: 'NODE…',
+    summary: 'move all replicas off nodes',
+  },
   {
     name: 'replay',
     program: 'client',

@@ -1,7 +1,7 @@
 import { type DescribeLogDirsResponse, ErrorCode } from '#protocol'
 import { accepted } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
-import type { TopicPartition } from './topic-partition.ts'
+import { byTopic, numbersOf, type TopicPartition } from './topic-partition.ts'
 
 export type LogDirectory = DescribeLogDirsResponse['results'][number]
 
@@ -10,16 +10,21 @@ export interface BrokerDirectories {
   readonly directories: readonly LogDirectory[]
 }
 
-/** Describes the log directories of these brokers, or of all. */
+/** Describes the log directories of these brokers, or of all, with these partitions or all. */
 export async function describeLogDirs(
   client: KafkaClient,
   brokerIds?: readonly number[],
+  partitions?: readonly TopicPartition[],
 ): Promise<BrokerDirectories[]> {
+  const topics =
+    partitions === undefined
+      ? null
+      : byTopic(partitions).map(([topic, own]) => ({ topic, partitions: numbersOf(own) }))
   const ids = brokerIds ?? (await client.withRetries(() => client.nodes())).map(({ id }) => id)
   return Promise.all(
     ids.map((brokerId) =>
       client.withRetries(async () => {
-        const response = await client.sendToBroker(brokerId, 'DescribeLogDirs', { topics: null })
+        const response = await client.sendToBroker(brokerId, 'DescribeLogDirs', { topics })
         accepted(response)
         return { brokerId, directories: response.results }
       }),

@@ -9,6 +9,7 @@ import { fileText } from '../../config/file-text.ts'
 import { jaasFileOf } from '../../config/jaas-file.ts'
 import { PropertiesError, parseProperties } from '../../config/properties.ts'
 import type { Terminal } from '../../env/terminal.ts'
+import { type Style, styleFor, wantsColour } from '../style.ts'
 import { UsageError } from '../usage-error.ts'
 import { keyValues } from './key-values.ts'
 import { linesOf } from './lines.ts'
@@ -39,6 +40,12 @@ export class ToolContext {
 
   get terminal(): Terminal {
     return this.world.terminal
+  }
+
+  /** Of standard output. */
+  get style(): Style {
+    const { isInteractive, variables, width } = this.terminal
+    return styleFor(wantsColour(isInteractive, variables), width)
   }
 
   /** Prints a line to standard output. Can be called without `this`. */

@@ -19,6 +19,9 @@ export const command: BrokerCommand = {
     {
       text: 'status says whether the cluster is healthy, degraded or unavailable, and why. It exits with 1 if it is unavailable: it has no controller, or a partition has no leader.',
     },
+    {
+      text: 'ottla cluster info, rebalance and drain work with any cluster, and each has its own --help.',
+    },
     { heading: 'Options', rows: optionRows({ ...clusterOptions, ...helpOption }) },
     {
       heading: 'Actions, from another terminal',

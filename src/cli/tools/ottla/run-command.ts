@@ -4,7 +4,6 @@ import { ClientSettingsError } from '../../../client/client-settings.ts'
 import { NetworkError, TlsError } from '../../../env/env.ts'
 import { type CommandRow, verbsInTable } from '../../command-table.ts'
 import { type ParsedOptions, parseOptions } from '../../parse-options.ts'
-import { styleFor, wantsColour } from '../../style.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ToolContext, type ToolWorld } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
@@ -29,12 +28,14 @@ export async function runCommand(
 ): Promise<number> {
   const { name } = row
   const { terminal } = world
-  const style = styleFor(wantsColour(terminal.isInteractive, terminal.variables), terminal.width)
+  const context = new ToolContext(world, 'ottla', TIMEOUT_MS)
+  const { style } = context
   const single = noun.commands['']
   const [verb = '', ...afterVerb] = args
   const command = single ?? (Object.hasOwn(noun.commands, verb) ? noun.commands[verb] : undefined)
   const rest = single === undefined ? afterVerb : args
-  const isHelp = args.includes('--help') || args.includes('-h')
+  const own = args.includes('--') ? args.slice(0, args.indexOf('--')) : args
+  const isHelp = own.includes('--help') || own.includes('-h')
   const full = `ottla ${name}${command === undefined || command === single ? '' : ` ${verb}`}`
   if (isHelp || (command === undefined && verb === '')) {
     terminal.write(
@@ -42,7 +43,6 @@ export async function runCommand(
     )
     return isHelp ? 0 : MISUSED
   }
-  const context = new ToolContext(world, 'ottla', TIMEOUT_MS)
   try {
     if (command === undefined) {
       const verbs = [...Object.keys(noun.commands), ...verbsInTable(name)]

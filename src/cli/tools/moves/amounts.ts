@@ -1,0 +1,32 @@
+import { UsageError } from '../../usage-error.ts'
+
+const PREFIXES = ['', 'k', 'M', 'G', 'T', 'P']
+
+/** `0 B`, `12.3 MB`, `120 GB`. */
+export function bytesText(bytes: number): string {
+  const power = Math.max(
+    0,
+    PREFIXES.findLastIndex((_, at) => bytes >= 1_000 ** at),
+  )
+  return `${Number((bytes / 1_000 ** power).toPrecision(3))} ${PREFIXES[power]}B`
+}
+
+export function secondsText(seconds: number): string {
+  if (seconds < 100) return `${Math.ceil(seconds)} s`
+  return seconds < 6_000 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3_600).toFixed(1)} h`
+}
+
+/** Below this, a number was meant in another unit. */
+const LEAST_RATE = 1_000
+
+/** Parses `50MB`, `50M`, `1.5GiB/s` or a number of bytes. Throws `UsageError`. */
+export function rateOf(text: string): number {
+  const match = /^(\d{1,12}(?:\.\d+)?) ?(?:([kKmMgG])(i)?)?[bB]?(?:\/s)?$/.exec(text)
+  const [, amount, prefix = '', binary] = match ?? []
+  const power = PREFIXES.findIndex((each) => each.toLowerCase() === prefix.toLowerCase())
+  const rate = Math.round(Number(amount) * (binary === undefined ? 1_000 : 1_024) ** power)
+  if (rate >= LEAST_RATE && Number.isSafeInteger(rate)) return rate
+  throw new UsageError(
+    `--throttle must be bytes per second from 1kB on, such as 50MB, not "${text}"`,
+  )
+}

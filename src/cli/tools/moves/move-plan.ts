@@ -1,0 +1,173 @@
+import { getOrMake } from '../../../base/get-or-make.ts'
+import type { PlannedMove } from '../../../client/balance/mover.ts'
+import { plan } from '../../../client/balance/planner.ts'
+import type { Survey, SurveyedPartition } from '../../../client/balance/survey.ts'
+import type { Throttle } from '../../../client/balance/throttle.ts'
+import { partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
+import { counted } from '../input/text.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import { bytesText } from './amounts.ts'
+
+export interface Goal {
+  /** Empty for a rebalance. */
+  readonly drained: readonly number[]
+  readonly ignoresRacks: boolean
+  readonly bytesPerSecond: number
+}
+
+/** Before and after. */
+type Pair = [number, number]
+
+export interface NodeChange {
+  readonly id: number
+  readonly rack: string | null
+  readonly replicas: Pair
+  readonly leaders: Pair
+  readonly bytes: Pair
+  /** What it has to send and to fetch. */
+  sentBytes: number
+  fetchedBytes: number
+}
+
+export interface MovePlan {
+  readonly nodes: readonly NodeChange[]
+  readonly moves: readonly PlannedMove[]
+  /** The partitions whose first replica is to become their leader. */
+  readonly elections: readonly TopicPartition[]
+  /** The drained nodes that would still get new partitions. */
+  readonly toCordon: readonly number[]
+}
+
+/** Throws `ToolFailure` if the goal cannot be reached now. */
+export function movePlan(survey: Survey, throttle: Throttle, goal: Goal): MovePlan {
+  const { drained } = goal
+  requireNoOtherMoves(survey, throttle)
+  requireNodes(survey, drained)
+  const targets = targetsOf(survey, goal)
+  const moves: PlannedMove[] = []
+  const elections: TopicPartition[] = []
+  const tally = new Tally(survey)
+  for (const each of survey.partitions) {
+    const { topic, partition, sizeBytes, leader, movesFrom } = each
+    const planned = targets.get(partitionKey(each))
+    const [replicas, target] = [movesFrom ?? each.replicas, planned ?? each.replicas]
+    const hasStarted = movesFrom !== undefined
+    const isMoved = planned !== undefined || hasStarted
+    if (isMoved) moves.push({ topic, partition, sizeBytes, replicas, target, hasStarted })
+    const isElected = leader !== target[0] && (isMoved || drained.length === 0)
+    if (isElected) elections.push({ topic, partition })
+    tally.add({ ...each, replicas }, target, isElected ? target[0]! : leader)
+  }
+  requireRoom(survey, tally.nodes)
+  const toCordon = survey.nodes
+    .filter(
+      ({ id, canBeCordoned, isCordoned }) => drained.includes(id) && canBeCordoned && !isCordoned,
+    )
+    .map(({ id }) => id)
+  return { nodes: tally.nodes, moves, elections, toCordon }
+}
+
+function targetsOf({ nodes, partitions }: Survey, { drained, ignoresRacks }: Goal) {
+  const staying = nodes.filter(({ id }) => !drained.includes(id))
+  const without = staying.find(({ rack }) => rack === null)
+  if (!ignoresRacks && without !== undefined && staying.some(({ rack }) => rack !== null)) {
+    throw new ToolFailure(
+      `node ${without.id} has no rack, but others have: set its broker.rack, or add --ignore-racks`,
+    )
+  }
+  const planned = ignoresRacks ? nodes.map((node) => ({ ...node, rack: null })) : nodes
+  try {
+    return new Map(plan(planned, partitions, drained).map((one) => [partitionKey(one), one.target]))
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error
+    throw new ToolFailure(`${error.message}: add a node first`)
+  }
+}
+
+function requireNoOtherMoves({ partitions }: Survey, throttle: Throttle): void {
+  const others = partitions.filter((each) => each.movesFrom && !throttle.covers(each))
+  const [first] = others
+  if (first === undefined) return
+  throw new ToolFailure(
+    `another tool is moving ${counted(others.length, 'partition')}, such as ${partitionKey(first)}: ` +
+      'wait for that (ottla kafka-reassign-partitions --list), or cancel it',
+  )
+}
+
+/** A node that is down can be drained, as long as others have what it had. */
+function requireNodes({ nodes, partitions }: Survey, drained: readonly number[]): void {
+  const live = nodes.map(({ id }) => id)
+  const used = new Set(
+    partitions.flatMap(({ replicas, movesFrom = [] }) => [...replicas, ...movesFrom]),
+  )
+  const unknown = drained.find((id) => !live.includes(id) && !used.has(id))
+  if (unknown !== undefined) {
+    throw new ToolFailure(
+      `node ${unknown} is not in service and has no replicas; the nodes are ${live.join(', ')}`,
+    )
+  }
+  const down = [...used].filter((id) => !live.includes(id))
+  if (down.some((id) => !drained.includes(id))) {
+    const missing = down.filter((id) => !drained.includes(id)).join(', ')
+    const all = [...new Set([...drained, ...down])].join(' ')
+    throw new ToolFailure(
+      `node ${missing} is down: start it, or if it is gone for good, run ottla cluster drain ${all}`,
+    )
+  }
+  const leaderless = partitions.find(({ leader }) => leader < 0)
+  if (leaderless !== undefined) {
+    throw new ToolFailure(
+      `${partitionKey(leaderless)} has no leader to copy from: start one of its nodes (${leaderless.replicas.join(', ')})`,
+    )
+  }
+}
+
+function requireRoom({ nodes }: Survey, changes: readonly NodeChange[]): void {
+  for (const { id, bytes } of changes) {
+    const freeBytes = nodes.find((node) => node.id === id)?.freeBytes ?? Infinity
+    const growth = bytes[1] - bytes[0]
+    if (growth <= freeBytes) continue
+    throw new ToolFailure(
+      `node ${id} would grow by ${bytesText(growth)}, and has only ${bytesText(freeBytes)} free`,
+    )
+  }
+}
+
+/** Sums up what the nodes have, and will have. */
+class Tally {
+  readonly #nodes = new Map<number, NodeChange>()
+
+  constructor({ nodes }: Survey) {
+    for (const { id, rack } of nodes) this.#of(id, rack)
+  }
+
+  get nodes(): NodeChange[] {
+    return [...this.#nodes.values()].sort((left, right) => left.id - right.id)
+  }
+
+  add(partition: SurveyedPartition, target: readonly number[], nextLeader: number): void {
+    const { replicas, leader, sizeBytes } = partition
+    for (const when of [0, 1] as const) {
+      for (const id of when === 0 ? replicas : target) {
+        this.#of(id).replicas[when]++
+        this.#of(id).bytes[when] += sizeBytes
+      }
+      this.#of(when === 0 ? leader : nextLeader).leaders[when]++
+    }
+    for (const id of target.filter((each) => !replicas.includes(each))) {
+      this.#of(id).fetchedBytes += sizeBytes
+      this.#of(leader).sentBytes += sizeBytes
+    }
+  }
+
+  #of(id: number, rack: string | null = null): NodeChange {
+    return getOrMake(this.#nodes, id, () => ({
+      ...{ id, rack, sentBytes: 0, fetchedBytes: 0 },
+      ...{ replicas: pair(), leaders: pair(), bytes: pair() },
+    }))
+  }
+}
+
+function pair(): Pair {
+  return [0, 0]
+}

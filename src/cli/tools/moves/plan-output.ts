@@ -1,0 +1,84 @@
+import { bytesOf } from '../../../client/balance/mover.ts'
+import { addedBy } from '../../../client/balance/planner.ts'
+import { inOrder } from '../../../client/topic-partition.ts'
+import { paragraph } from '../../columns.ts'
+import { counted } from '../input/text.ts'
+import { type Output, table } from '../ottla/output.ts'
+import { bytesText, secondsText } from './amounts.ts'
+import type { MovePlan } from './move-plan.ts'
+
+const MAX_LISTED = 20
+
+export function planJson({ nodes, moves, elections }: MovePlan) {
+  const both = ([before, after]: readonly number[]) => ({ before, after })
+  return {
+    nodes: nodes.map(({ id, rack, replicas, leaders, bytes }) => {
+      return { id, rack, replicas: both(replicas), leaders: both(leaders), bytes: both(bytes) }
+    }),
+    moves: inOrder(moves).map(({ topic, partition, replicas, target, sizeBytes }) => {
+      return { topic, partition, from: replicas, to: target, bytes: sizeBytes }
+    }),
+    elections: inOrder(elections),
+    bytes: bytesOf(moves),
+  }
+}
+
+/** `notes` follow the summary. */
+export function planOutput(
+  plan: MovePlan,
+  bytesPerSecond: number,
+  notes: readonly string[],
+): Output {
+  return {
+    json: planJson(plan),
+    text: (style) => {
+      const sentences = [...summaryOf(plan, bytesPerSecond), ...notes]
+      const parts = [
+        nodeTable(plan).text(style),
+        ...moveList(plan, style),
+        ...(sentences.length === 0 ? [] : [`${paragraph(style, sentences.join(' '))}\n`]),
+      ]
+      return parts.join('\n')
+    },
+  }
+}
+
+function changed(before: string | number, after: string | number): string {
+  return before === after ? String(before) : `${before} → ${after}`
+}
+
+function nodeTable({ nodes }: MovePlan): Output {
+  return table(
+    ['node', 'rack', 'replicas', 'leaders', 'size'],
+    nodes.map(({ id, rack, replicas, leaders, bytes: [before, after] }) => [
+      ...[id, rack, changed(...replicas), changed(...leaders)],
+      changed(bytesText(before), bytesText(after)),
+    ]),
+    'no nodes',
+  )
+}
+
+function moveList({ moves }: MovePlan, style: Parameters<Output['text']>[0]): string[] {
+  if (moves.length === 0) return []
+  const copied = (move: (typeof moves)[number]) => (move.sizeBytes + 1) * addedBy(move).length
+  const largest = inOrder(moves).sort((left, right) => copied(right) - copied(left))
+  const rows = inOrder(largest.slice(0, MAX_LISTED)).map((move) => [
+    ...[move.topic, move.partition, changed(move.replicas.join(), move.target.join())],
+    addedBy(move).length === 0 ? null : bytesText(bytesOf([move])),
+  ])
+  const list = table(['topic', 'partition', 'replicas', 'to copy'], rows, '').text(style)
+  const more = `and ${moves.length - MAX_LISTED} more that copy no more; -o json lists all`
+  return [moves.length > MAX_LISTED ? `${list}${style.dim(more)}\n` : list]
+}
+
+function summaryOf({ nodes, moves, elections, toCordon }: MovePlan, rate: number): string[] {
+  const count = moves.reduce((sum, move) => sum + addedBy(move).length, 0)
+  const most = Math.max(0, ...nodes.flatMap((node) => [node.sentBytes, node.fetchedBytes]))
+  const time = `${secondsText(Math.max(1, most / rate))} or more at ${bytesText(rate)}/s per node`
+  const copies = `${counted(count, 'replica')} to move, with ${bytesText(bytesOf(moves))}: ${time}.`
+  return [
+    ...(count === 0 ? [] : [copies]),
+    ...(elections.length === 0 ? [] : [`${counted(elections.length, 'leader')} to change.`]),
+    ...toCordon.map((id) => `Node ${id} will be cordoned, so that it gets no new partitions.`),
+  ]
+}

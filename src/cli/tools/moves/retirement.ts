@@ -1,0 +1,85 @@
+import { surveyCluster } from '../../../client/balance/survey.ts'
+import { BrokerError } from '../../../client/broker-error.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { describeQuorum, type QuorumReplica } from '../../../client/quorum.ts'
+import { partitionKey } from '../../../client/topic-partition.ts'
+import type { Output } from '../ottla/output.ts'
+import { ToolFailure } from '../tool-failure.ts'
+
+export const CORDON_KEY = 'cordoned.log.dirs'
+
+interface Step {
+  readonly what: string
+  readonly command?: string
+}
+
+/** Says what is left to do with drained nodes. Throws `ToolFailure` if one is not empty. */
+export async function retirementOf(
+  client: KafkaClient,
+  drained: readonly number[],
+): Promise<Output & { readonly json: object }> {
+  if (drained.length === 0) return { json: {}, text: () => '' }
+  const { nodes, partitions } = await surveyCluster(client)
+  const voters = await votersOf(client)
+  const retired = drained.map((id) => {
+    const left = partitions.find(({ replicas }) => replicas.includes(id))
+    if (left !== undefined) {
+      throw new ToolFailure(`node ${id} has got ${partitionKey(left)} meanwhile; run this again`)
+    }
+    const node = nodes.find((each) => each.id === id)
+    return {
+      node: id,
+      isCordoned: node?.isCordoned,
+      steps: stepsFor(id, node !== undefined, voters),
+    }
+  })
+  const linesOf = ({ node, isCordoned, steps }: (typeof retired)[number]) => [
+    '',
+    `Node ${node} has no replicas. To retire it:`,
+    ...steps.flatMap(({ what, command }, at) => [
+      `  ${at + 1}. ${what}`,
+      ...(command === undefined ? [] : [`     ${command}`]),
+    ]),
+    ...(isCordoned === true
+      ? [`To use it again: ottla config unset --broker ${node} ${CORDON_KEY}`]
+      : []),
+    ...(isCordoned === false ? ['While it runs, new topics may put replicas on it.'] : []),
+  ]
+  return {
+    json: { retirement: retired.map(({ node, steps }) => ({ node, steps })) },
+    text: ({ shown }) => `${retired.flatMap(linesOf).map(shown).join('\n')}\n`,
+  }
+}
+
+/** None for a cluster with ZooKeeper, or a user who may not ask. */
+async function votersOf(client: KafkaClient): Promise<readonly QuorumReplica[]> {
+  try {
+    return (await describeQuorum(client)).voters
+  } catch (error) {
+    if (error instanceof BrokerError) return []
+    throw error
+  }
+}
+
+function stepsFor(id: number, isRunning: boolean, voters: readonly QuorumReplica[]): Step[] {
+  const voter = voters.find((each) => each.id === id)
+  const steps: Step[] = []
+  if (voter !== undefined && voters.length === 1) {
+    steps.push({
+      what: 'It is the only controller: add another first (ottla serve --join … --voter).',
+    })
+  }
+  if (voter !== undefined) {
+    steps.push({
+      what: 'It is a controller. Take its vote, and take it out of controller.quorum.voters:',
+      command: `ottla kafka-metadata-quorum remove-controller -i ${id} -d=${voter.directoryId}`,
+    })
+  }
+  if (isRunning)
+    steps.push({ what: 'Take it out of the bootstrap servers of clients, and stop it.' })
+  steps.push({
+    what: 'Remove its registration:',
+    command: `ottla kafka-cluster unregister --id ${id}`,
+  })
+  return steps
+}

@@ -1,0 +1,25 @@
+import { UsageError } from '../../usage-error.ts'
+import { moveOptions, runMoves } from '../moves/run-moves.ts'
+import type { Noun } from './command.ts'
+
+export const command: Noun = {
+  examples: [
+    ['ottla cluster drain 3', 'show the plan, and ask'],
+    ['ottla cluster drain 4 5 --yes --throttle 200MB', ''],
+  ],
+  commands: {
+    '': {
+      words: 'NODE…',
+      wordCount: [1, Infinity],
+      summary: 'move all replicas off nodes, so that they can be retired',
+      options: moveOptions,
+      run: (client, options, context) =>
+        runMoves(client, options, context, [...new Set(options.words.map(nodeIdOf))]),
+    },
+  },
+}
+
+function nodeIdOf(word: string): number {
+  if (/^\d{1,10}$/.test(word)) return Number(word)
+  throw new UsageError(`NODE must be an id as ottla cluster info shows it, not "${word}"`)
+}

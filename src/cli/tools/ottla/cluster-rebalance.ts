@@ -1,0 +1,19 @@
+import { moveOptions, runMoves } from '../moves/run-moves.ts'
+import type { Noun } from './command.ts'
+
+export const command: Noun = {
+  examples: [
+    ['ottla cluster rebalance', 'show the plan, and ask'],
+    ['ottla cluster rebalance --dry-run -o json', 'all moves of the plan'],
+    ['ottla cluster rebalance --yes --throttle 200MB', ''],
+  ],
+  commands: {
+    '': {
+      words: '',
+      wordCount: [0, 0],
+      summary: 'spread replicas, data and leaders evenly over nodes and racks',
+      options: moveOptions,
+      run: (client, options, context) => runMoves(client, options, context, []),
+    },
+  },
+}

@@ -1,0 +1,233 @@
+import { ErrorCode } from '#protocol'
+import { inChunks } from '../../base/in-chunks.ts'
+import { pause } from '../../env/pause.ts'
+import { BrokerError } from '../broker-error.ts'
+import { electLeaders } from '../elections.ts'
+import { isRetriable, type KafkaClient } from '../kafka-client.ts'
+import { describeLogDirs } from '../log-dirs.ts'
+import { listReassignments, reassignPartitions } from '../reassignments.ts'
+import { partitionKey, type TopicPartition } from '../topic-partition.ts'
+import { addedBy, type Change, isSameList, type SizedPartition } from './planner.ts'
+import { ledPartitions, replicaSizes } from './survey.ts'
+import type { Throttle } from './throttle.ts'
+
+export type PlannedMove = Change<SizedPartition & { readonly hasStarted: boolean }>
+
+export interface MoveProgress {
+  readonly doneCount: number
+  readonly copiedBytes: number
+  /** Why nothing moves, if that is known. */
+  readonly obstacle: string | undefined
+}
+
+export interface MoverOptions {
+  readonly throttle: Throttle
+  readonly bytesPerSecond: number
+  readonly progressed: (progress: MoveProgress) => void
+}
+
+/** Replicas that are named in the throttle at a time. A config has at most 32,767 bytes. */
+const REPLICAS_PER_WAVE = 1_500
+const PARTITIONS_PER_ELECTION = 1_000
+const FIRST_LOOK_MS = 50
+const LOOK_MS = 500
+/** How long a node or the controller may be away, as for a restart. */
+const PATIENCE_MS = 300_000
+/** How long a node may lag behind the controller. */
+const SETTLE_MS = 15_000
+
+/** Carries out a plan, a part at a time, under a throttle. */
+export class Mover {
+  readonly #client: KafkaClient
+  readonly #options: MoverOptions
+  /** What has been started, and not seen complete. */
+  #moving: readonly PlannedMove[] = []
+  #doneCount = 0
+  #doneBytes = 0
+  #partialBytes = 0
+  #isStopped = false
+
+  constructor(client: KafkaClient, options: MoverOptions) {
+    this.#client = client
+    this.#options = options
+  }
+
+  get doneCount(): number {
+    return this.#doneCount
+  }
+
+  get isStopped(): boolean {
+    return this.#isStopped
+  }
+
+  /** Makes `move` and `elect` resolve soon. */
+  stop(): void {
+    this.#isStopped = true
+  }
+
+  /** If it rejects or is stopped, reassignments are left in progress. */
+  async move(moves: readonly PlannedMove[]): Promise<void> {
+    this.#moving = moves.filter(({ hasStarted }) => hasStarted)
+    for (const wave of wavesOf(moves)) {
+      if (this.#isStopped) return
+      this.#moving = wave
+      await this.#patiently(() => this.#start(wave))
+      await this.#awaitWave()
+    }
+  }
+
+  /** Returns the partitions that are still moving to their replicas from before. */
+  async cancel(): Promise<void> {
+    const cancels = this.#moving.map(({ topic, partition }) => ({
+      topic,
+      partition,
+      replicas: null,
+    }))
+    if (cancels.length === 0) return
+    for (const { refusal } of await reassignPartitions(this.#client, cancels)) {
+      const isOver = refusal?.code === ErrorCode.NO_REASSIGNMENT_IN_PROGRESS
+      if (refusal !== undefined && !isOver && !isDeleted(refusal)) throw refusal
+    }
+  }
+
+  /** Resolves to the number of these partitions whose first replica could not be made to lead. */
+  async elect(partitions: readonly TopicPartition[]): Promise<number> {
+    if (partitions.length === 0) return 0
+    const { clock } = this.#client.world
+    const wanted = new Set(partitions.map(partitionKey))
+    const endMs = clock.monotonicMs() + SETTLE_MS
+    for (let pauseMs = FIRST_LOOK_MS; ; pauseMs = Math.min(LOOK_MS, pauseMs * 2)) {
+      const left = (await ledPartitions(this.#client, topicsOf(partitions))).filter(
+        (each) => each.leader !== each.replicas[0] && wanted.has(partitionKey(each)),
+      )
+      if (left.length === 0 || this.#isStopped || clock.monotonicMs() > endMs) return left.length
+      for (const some of inChunks(left, PARTITIONS_PER_ELECTION)) {
+        await electLeaders(this.#client, 'preferred', some)
+      }
+      await pause(clock, pauseMs)
+    }
+  }
+
+  async #start(wave: readonly PlannedMove[]): Promise<void> {
+    const { throttle, bytesPerSecond } = this.#options
+    const liveIds = (await this.#client.nodes()).map(({ id }) => id)
+    const copies = wave.filter((move) => addedBy(move).length > 0)
+    if (copies.length > 0) await throttle.apply(copies, liveIds, bytesPerSecond)
+    const wanted = wave.map(({ topic, partition, target }) => ({
+      topic,
+      partition,
+      replicas: target,
+    }))
+    for (const { refusal, ...each } of await reassignPartitions(this.#client, wanted)) {
+      if (refusal === undefined || isDeleted(refusal)) continue
+      throw new BrokerError(refusal.code, `${partitionKey(each)} cannot move: ${refusal.message}`)
+    }
+  }
+
+  async #awaitWave(): Promise<void> {
+    const { clock } = this.#client.world
+    let listedMs = clock.monotonicMs()
+    for (let pauseMs = FIRST_LOOK_MS; ; pauseMs = Math.min(LOOK_MS, pauseMs * 2)) {
+      const unlisted = await this.#patiently(() => this.#look())
+      if (this.#moving.length === 0 || this.#isStopped) return
+      if (unlisted === undefined) listedMs = clock.monotonicMs()
+      else if (clock.monotonicMs() - listedMs > SETTLE_MS) {
+        const reason = `somebody else has cancelled or changed the move of ${partitionKey(unlisted)}`
+        throw new BrokerError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, reason)
+      }
+      await pause(clock, pauseMs)
+    }
+  }
+
+  /** Takes note of what is done. Resolves to a partition that is neither done nor moving. */
+  async #look(): Promise<TopicPartition | undefined> {
+    const client = this.#client
+    const current = await ledPartitions(client, topicsOf(this.#moving))
+    const replicasOf = new Map(current.map((each) => [partitionKey(each), each.replicas]))
+    this.#moving = this.#moving.filter((move) => {
+      // A topic that was deleted has nothing left to move.
+      if (!isSameList(replicasOf.get(partitionKey(move)) ?? move.target, move.target)) return true
+      this.#doneCount++
+      this.#doneBytes += bytesOf([move])
+      return false
+    })
+    this.#partialBytes = await this.#copiedSoFar()
+    this.#report(undefined)
+    const listed = new Set((await listReassignments(client)).map(partitionKey))
+    return this.#moving.find((move) => !listed.has(partitionKey(move)))
+  }
+
+  /** Of the partitions that are moving. Rejects if a node that has to copy one is down. */
+  async #copiedSoFar(): Promise<number> {
+    const copying = [...new Set(this.#moving.flatMap(addedBy))]
+    const liveIds = (await this.#client.nodes()).map(({ id }) => id)
+    const down = copying.find((id) => !liveIds.includes(id))
+    if (down !== undefined) {
+      throw new BrokerError(ErrorCode.REPLICA_NOT_AVAILABLE, `node ${down} is down`)
+    }
+    const moves = new Map(this.#moving.map((move) => [partitionKey(move), move]))
+    let sum = 0
+    for (const replica of replicaSizes(
+      await describeLogDirs(this.#client, copying, this.#moving),
+    )) {
+      const move = moves.get(partitionKey(replica))
+      if (move === undefined || move.replicas.includes(replica.brokerId)) continue
+      sum += Math.min(move.sizeBytes, replica.sizeBytes)
+    }
+    return sum
+  }
+
+  /** Repeats a step while nodes are away. Resolves to undefined if it is stopped meanwhile. */
+  async #patiently<Value>(step: () => Promise<Value>): Promise<Value | undefined> {
+    const { clock } = this.#client.world
+    const endMs = clock.monotonicMs() + PATIENCE_MS
+    while (!this.#isStopped) {
+      try {
+        return await step()
+      } catch (error) {
+        if (!isPassing(error) || clock.monotonicMs() > endMs) throw error
+        this.#report(error.message)
+        await pause(clock, LOOK_MS)
+      }
+    }
+    return undefined
+  }
+
+  #report(obstacle: string | undefined): void {
+    const copiedBytes = this.#doneBytes + this.#partialBytes
+    this.#options.progressed({ doneCount: this.#doneCount, copiedBytes, obstacle })
+  }
+}
+
+/** Returns how much these moves have to copy. */
+export function bytesOf(moves: readonly Change[]): number {
+  return moves.reduce((sum, move) => sum + move.sizeBytes * addedBy(move).length, 0)
+}
+
+/** What has started is all in the first wave, since a wave ends the throttle of the one before. */
+function wavesOf(moves: readonly PlannedMove[]): PlannedMove[][] {
+  const waves = [moves.filter(({ hasStarted }) => hasStarted)]
+  let named = waves.flat().reduce((sum, { replicas }) => sum + replicas.length, 0)
+  for (const move of moves.filter(({ hasStarted }) => !hasStarted)) {
+    named += move.replicas.length
+    if (named > REPLICAS_PER_WAVE) {
+      waves.push([])
+      named = move.replicas.length
+    }
+    waves.at(-1)?.push(move)
+  }
+  return waves.filter((wave) => wave.length > 0)
+}
+
+function topicsOf(partitions: readonly TopicPartition[]): string[] {
+  return [...new Set(partitions.map(({ topic }) => topic))]
+}
+
+function isDeleted({ code }: BrokerError): boolean {
+  return code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+}
+
+function isPassing(error: unknown): error is Error {
+  const isAway = error instanceof BrokerError && error.code === ErrorCode.BROKER_NOT_AVAILABLE
+  return isAway || (error instanceof Error && isRetriable(error))
+}

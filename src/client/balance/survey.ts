@@ -1,0 +1,104 @@
+import { ErrorCode } from '#protocol'
+import type { KafkaClient } from '../kafka-client.ts'
+import { type BrokerDirectories, describeLogDirs } from '../log-dirs.ts'
+import { type Assigned, listReassignments } from '../reassignments.ts'
+import { partitionKey } from '../topic-partition.ts'
+import type { PlannedNode, SizedPartition } from './planner.ts'
+
+export interface SurveyedNode extends PlannedNode {
+  /** Undefined if the node does not say. */
+  readonly freeBytes: number | undefined
+  /** Whether it knows `cordoned.log.dirs` (KIP-1066). */
+  readonly canBeCordoned: boolean
+}
+
+export interface LedPartition extends Assigned {
+  /** -1 if it has none. */
+  readonly leader: number
+}
+
+/** `replicas` are those that it will have after a reassignment in progress. */
+export interface SurveyedPartition extends SizedPartition, LedPartition {
+  /** The replicas before a reassignment in progress, which it gets again if that is cancelled. */
+  readonly movesFrom: readonly number[] | undefined
+}
+
+/** All that a plan rests on. */
+export interface Survey {
+  /** Those in service. */
+  readonly nodes: readonly SurveyedNode[]
+  readonly partitions: readonly SurveyedPartition[]
+  /** Topics with files on a node that the user may not describe, or that are being deleted. */
+  readonly hiddenTopicCount: number
+}
+
+const CORDON_VERSION = 5
+
+export async function surveyCluster(client: KafkaClient): Promise<Survey> {
+  const moving = new Map((await listReassignments(client)).map((one) => [partitionKey(one), one]))
+  const live = await client.withRetries(() => client.nodes())
+  const ids = live.map(({ id }) => id)
+  const brokers = await describeLogDirs(client, ids)
+  const sizes = new Map<string, number>()
+  const stored = replicaSizes(brokers)
+  for (const { sizeBytes, ...each } of stored) {
+    sizes.set(partitionKey(each), Math.max(sizeBytes, sizes.get(partitionKey(each)) ?? 0))
+  }
+  const partitions = (await ledPartitions(client)).map((each): SurveyedPartition => {
+    const move = moving.get(partitionKey(each))
+    return {
+      topic: each.topic,
+      partition: each.partition,
+      leader: each.leader,
+      sizeBytes: sizes.get(partitionKey(each)) ?? 0,
+      replicas: move?.replicas.filter((id) => !move.removingReplicas.includes(id)) ?? each.replicas,
+      movesFrom: move?.replicas.filter((id) => !move.addingReplicas.includes(id)),
+    }
+  })
+  const nodes = live.map(async ({ id, rack }, at): Promise<SurveyedNode> => {
+    const online = brokers[at]!.directories.filter(({ errorCode }) => errorCode === ErrorCode.NONE)
+    const open = online.filter(({ isCordoned }) => !isCordoned)
+    const isKnown = open.every(({ usableBytes }) => usableBytes >= 0)
+    const version = (await client.broker(id)).versionOf('DescribeLogDirs') ?? 0
+    return {
+      id,
+      rack,
+      isCordoned: open.length === 0,
+      freeBytes: isKnown ? open.reduce((sum, { usableBytes }) => sum + usableBytes, 0) : undefined,
+      canBeCordoned: version >= CORDON_VERSION,
+    }
+  })
+  const visible = new Set(partitions.map(({ topic }) => topic))
+  const hidden = new Set(stored.map(({ topic }) => topic).filter((topic) => !visible.has(topic)))
+  return { nodes: await Promise.all(nodes), partitions, hiddenTopicCount: hidden.size }
+}
+
+/** Returns the partitions of these topics, as far as they exist, or of all. */
+export async function ledPartitions(
+  client: KafkaClient,
+  names?: readonly string[],
+): Promise<LedPartition[]> {
+  const { topics } = await client.withRetries(() => client.metadata(names))
+  return topics.flatMap(({ name, partitions }) =>
+    partitions.map(({ partitionIndex: partition, leaderId: leader, replicaNodes: replicas }) => ({
+      topic: name ?? '',
+      partition,
+      leader,
+      replicas,
+    })),
+  )
+}
+
+export function replicaSizes(brokers: readonly BrokerDirectories[]) {
+  return brokers.flatMap(({ brokerId, directories }) =>
+    directories
+      .flatMap(({ topics }) => topics)
+      .flatMap(({ name: topic, partitions }) =>
+        partitions
+          .filter(({ isFutureKey }) => !isFutureKey)
+          .map(({ partitionIndex: partition, partitionSize: sizeBytes }) => {
+            return { topic, partition, brokerId, sizeBytes }
+          }),
+      ),
+  )
+}
