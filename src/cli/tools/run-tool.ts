@@ -15,9 +15,12 @@ import { runCommand } from './ottla/run-command.ts'
 
 const MISUSED = 2
 
-/** The bundler includes every file that fits the path. Only the one that is imported runs. */
+/**
+ * The bundler includes every file that fits the path. Only the one that is imported runs. Vitest
+ * must not list them, since its cache would then hide a new one.
+ */
 export async function loadNoun(row: CommandRow): Promise<Noun> {
-  const file: { command: Noun } = await import(`./ottla/${fileNameOf(row)}.ts`)
+  const file: { command: Noun } = await import(/* @vite-ignore */ `./ottla/${fileNameOf(row)}.ts`)
   return file.command
 }
 

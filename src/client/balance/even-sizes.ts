@@ -15,14 +15,23 @@ export function evenOutSizes<Each extends Item>(
   const { loads } = spread
   const mean = loads.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) / loads.length
   const tolerated = Math.max(TOLERATED_BYTES, mean * TOLERATED_SHARE)
-  for (let hasMoved = true; hasMoved; ) {
-    hasMoved = false
+  const pass = (isWorthTrying: (load: Load<Each>) => boolean) => {
+    const changed = new Set<Load<Each>>()
     const fullestFirst = loads.toSorted((left, right) => right.sizeBytes - left.sizeBytes)
     for (const full of fullestFirst) {
       for (const empty of fullestFirst.toReversed()) {
-        if (exchange(spread, { full, empty, mean, tolerated }, mayReturn)) hasMoved = true
+        if (!isWorthTrying(full) && !isWorthTrying(empty)) continue
+        if (!exchange(spread, { full, empty, mean, tolerated }, mayReturn)) continue
+        changed.add(full).add(empty)
       }
     }
+    return changed
+  }
+  // An exchange may also free a rack for two other nodes, so the last pass is over all.
+  for (let changed = pass(() => true); changed.size > 0; ) {
+    const last = changed
+    changed = pass((load) => last.has(load))
+    if (changed.size === 0) changed = pass(() => true)
   }
 }
 
@@ -40,24 +49,24 @@ function exchange<Each extends Item>(
 ): boolean {
   const gap = () => full.sizeBytes - empty.sizeBytes
   if (gap() <= tolerated) return false
-  const largestFirst = (left: Each, right: Each) => right.sizeBytes - left.sizeBytes
-  const large = full.items.filter((item) => spread.allows(item, full, empty)).sort(largestFirst)
-  const small = empty.items
-    .filter((item) => mayReturn(item, full.id) && spread.allows(item, empty, full))
-    .sort(largestFirst)
+  const small = empty.largestFirst
+  let at = small.length - 1
+  const mayBeTaken = (item: Each) => mayReturn(item, full.id) && spread.allows(item, empty, full)
   let hasMoved = false
-  for (const given of large) {
-    const taken = small.at(-1)
-    if (taken === undefined || gap() <= tolerated) break
+  for (const given of full.largestFirst) {
+    // Not even an exchange of all items would close the gap at this pace.
+    const isTooLittle = () =>
+      (given.sizeBytes - (small[at]?.sizeBytes ?? Infinity)) * 2 * full.count < gap()
+    while (!isTooLittle() && !mayBeTaken(small[at]!)) at--
+    if (isTooLittle() || gap() <= tolerated) break
     // Beyond the mean, a node would have to pass on what it has just got.
     if (hasMoved && (full.sizeBytes <= mean || empty.sizeBytes >= mean)) break
-    const gain = given.sizeBytes - taken.sizeBytes
-    if (gain > gap() * 0.75) continue
-    // Not even an exchange of all items would close the gap at this pace.
-    if (gain * 2 * full.count < gap()) break
+    const taken = small[at]!
+    if (given.sizeBytes - taken.sizeBytes > gap() * 0.75 || !spread.allows(given, full, empty))
+      continue
     spread.move(given, full, empty)
     spread.move(taken, empty, full)
-    small.pop()
+    at--
     hasMoved = true
   }
   return hasMoved

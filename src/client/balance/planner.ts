@@ -67,6 +67,7 @@ function shuffled(drafts: readonly Draft[]): Draft[] {
 class Planner {
   readonly #drafts: readonly Draft[]
   readonly #drained: ReadonlySet<number>
+  /** Of the nodes that stay. */
   readonly #racks: ReadonlyMap<number, string | null>
   /** The nodes that may get replicas. */
   readonly #open: readonly number[]
@@ -79,7 +80,7 @@ class Planner {
   ) {
     this.#drafts = drafts
     this.#drained = drained
-    this.#racks = new Map(nodes.map(({ id, rack }) => [id, rack]))
+    this.#racks = new Map(nodes.flatMap(({ id, rack }) => (drained.has(id) ? [] : [[id, rack]])))
     this.#open = nodes
       .filter(({ id, isCordoned }) => !isCordoned && !drained.has(id))
       .map(({ id }) => id)
@@ -103,7 +104,7 @@ class Planner {
     evenOutSizes(spread, () => true)
     for (const draft of this.#drafts) keepPlaces(draft)
     this.#evenOutLeaders((draft) => !draft.target.includes(draft.replicas[0]!))
-    if (!isDrain) this.#evenOutLeaders(() => true)
+    this.#evenOutLeaders((draft) => !isDrain || addedBy(draft).length > 0)
   }
 
   #loadsOf(nodesOf: (draft: Draft) => readonly number[]): Map<number, Load<Draft>> {
@@ -158,17 +159,18 @@ class Planner {
   /** Whether the rack of a node has a replica that stays, not counting that on `except`. */
   #othersInRack({ target }: Draft, node: number, except: number): boolean {
     const rack = this.#racks.get(node)
-    return target.some(
-      (id) => id !== except && this.#racks.get(id) === rack && !this.#drained.has(id),
-    )
+    for (const id of target) {
+      if (id !== except && this.#racks.get(id) === rack) return true
+    }
+    return false
   }
 
   /** No move leaves a partition in fewer racks. */
   #replicaSpread(mayLeave: (draft: Draft, from: number) => boolean): Spread<Draft> {
     return new Spread([...this.#replicas.values()], {
       allows: (draft, from, to) =>
-        !draft.target.includes(to) &&
         mayLeave(draft, from) &&
+        !draft.target.includes(to) &&
         (this.#othersInRack(draft, from, from) || !this.#othersInRack(draft, to, from)),
       moved: replaceReplica,
     })

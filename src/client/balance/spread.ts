@@ -26,6 +26,7 @@ export class Load<Each extends Item> {
   readonly #places = new Map<Each, number>()
   readonly #perTopic = new Map<string, { count: number }>()
   #cursor = 0
+  #sorted: readonly Each[] | undefined
 
   constructor(id: number) {
     this.id = id
@@ -33,6 +34,12 @@ export class Load<Each extends Item> {
 
   get count(): number {
     return this.items.length
+  }
+
+  /** A copy, which later moves leave as it is. */
+  get largestFirst(): readonly Each[] {
+    this.#sorted ??= this.items.toSorted((left, right) => right.sizeBytes - left.sizeBytes)
+    return this.#sorted
   }
 
   countOf(topic: string): number {
@@ -67,6 +74,7 @@ export class Load<Each extends Item> {
   #account({ topic, sizeBytes }: Each, sign: number): void {
     getOrMake(this.#perTopic, topic, () => ({ count: 0 })).count += sign
     this.sizeBytes += sign * sizeBytes
+    this.#sorted = undefined
   }
 }
 

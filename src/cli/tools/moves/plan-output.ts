@@ -67,14 +67,14 @@ function moveList({ moves }: MovePlan, style: Parameters<Output['text']>[0]): st
     addedBy(move).length === 0 ? null : bytesText(bytesOf([move])),
   ])
   const list = table(['topic', 'partition', 'replicas', 'to copy'], rows, '').text(style)
-  const more = `and ${moves.length - MAX_LISTED} more that copy no more; -o json lists all`
+  const more = `and ${moves.length - MAX_LISTED} more, none of them larger; -o json lists all`
   return [moves.length > MAX_LISTED ? `${list}${style.dim(more)}\n` : list]
 }
 
 function summaryOf({ nodes, moves, elections, toCordon }: MovePlan, rate: number): string[] {
   const count = moves.reduce((sum, move) => sum + addedBy(move).length, 0)
   const most = Math.max(0, ...nodes.flatMap((node) => [node.sentBytes, node.fetchedBytes]))
-  const time = `${secondsText(Math.max(1, most / rate))} or more at ${bytesText(rate)}/s per node`
+  const time = `about ${secondsText(Math.max(1, most / rate))} at ${bytesText(rate)}/s per node`
   const copies = `${counted(count, 'replica')} to move, with ${bytesText(bytesOf(moves))}: ${time}.`
   return [
     ...(count === 0 ? [] : [copies]),

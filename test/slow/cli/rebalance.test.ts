@@ -1,0 +1,198 @@
+import { Kafka, logLevel } from 'kafkajs'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { type EmbeddedCluster, startCluster } from '../../../src/embed/index.ts'
+import { connected } from '../../connected.ts'
+import { OttlaProcess } from '../../unit/cli/process.ts'
+import { type ToolInput, tool } from '../../unit/cli/tools/tool-run.ts'
+
+let cluster: EmbeddedCluster
+let kafka: Kafka
+
+beforeAll(async () => {
+  cluster = await startCluster({
+    brokers: 4,
+    // With the default of 11 windows, a throttle lets the bytes of 10 s pass at once.
+    properties: { 'replication.quota.window.num': 2, 'replica.fetch.max.bytes': 50_000 },
+  })
+  const retry = { retries: 100, initialRetryTime: 20, maxRetryTime: 100 }
+  kafka = new Kafka({ brokers: cluster.brokers, logLevel: logLevel.NOTHING, retry })
+})
+afterAll(() => cluster.close())
+
+const argsOf = (line: string) => [...line.split(' '), '-X', 'default.api.timeout.ms=30000']
+const variables = () => ({ KAFKA_BROKERS: cluster.bootstrapServers })
+const ottla = (line: string, given: ToolInput = {}) =>
+  tool(line.startsWith('kafka-') ? line.split(' ') : argsOf(line), {
+    ...given,
+    variables: variables(),
+  })
+const told = async (line: string, given?: ToolInput) => {
+  const { code, stdout, stderr } = await ottla(line, given)
+  expect(code, `${line}: ${stderr}`).toBe(0)
+  return stdout
+}
+
+/** On three of the four nodes, all led by the first. A fetch gets two batches of each partition. */
+async function createSkewed(topic: string, batches: number): Promise<void> {
+  await told(
+    `kafka-topics --create --topic ${topic} --replica-assignment ${Array(8).fill('0:1:2')}`,
+  )
+  onTestFinished(async () => void (await told(`topic delete ${topic}`)))
+  const producer = await connected(kafka.producer())
+  const messages = Array.from({ length: 8 }, (_, partition) => ({
+    partition,
+    value: 'x'.repeat(20_000),
+  }))
+  for (let sent = 0; sent < batches; sent++) await producer.send({ topic, messages })
+}
+
+async function layoutOf(topic: string) {
+  const [{ partitions }] = JSON.parse(await told(`topic describe ${topic} -o json`))
+  const all: { leader: number; replicas: string }[] = partitions
+  const perNode = (has: (each: (typeof all)[number], id: number) => boolean) =>
+    [0, 1, 2, 3].map((id) => all.filter((each) => has(each, id)).length)
+  return {
+    replicas: perNode(({ replicas }, id) => replicas.includes(`${id}`)),
+    leaders: perNode(({ leader }, id) => leader === id),
+  }
+}
+
+async function throttles(topic: string): Promise<string[]> {
+  const places = [`-t ${topic}`, ...[0, 1, 2, 3].map((id) => `--broker ${id}`)]
+  const texts = await Promise.all(places.map((place) => told(`config get ${place}`)))
+  return texts.flatMap((text) => text.match(/^\S*throttled\S* +\S+/gm) ?? [])
+}
+
+const moving = () => told('kafka-reassign-partitions --list')
+const NONE_MOVING = 'No partition reassignments found.\n'
+const EVEN = { replicas: [6, 6, 6, 6], leaders: [2, 2, 2, 2] }
+
+/** So slow that the moves do not end by themselves. */
+async function startSlowly(line: string): Promise<OttlaProcess> {
+  const child = new OttlaProcess(argsOf(`${line} --yes --throttle 1kB`), '.', variables())
+  onTestFinished(() => void child.process.kill('SIGKILL'))
+  await expect.poll(moving).toContain('adding')
+  return child
+}
+
+describe('ottla cluster rebalance and drain', () => {
+  it('lose no record of a producer that writes all the time', async () => {
+    await createSkewed('orders', 10)
+    const producer = await connected(kafka.producer({ idempotent: true }))
+    let [count, isWriting] = [0, true]
+    const writing = (async () => {
+      for (; isWriting; count++) {
+        await producer.send({
+          topic: 'orders',
+          messages: [{ value: `${count}`, partition: count % 8 }],
+        })
+      }
+    })()
+    const stopWriting = () => {
+      isWriting = false
+      return writing
+    }
+    onTestFinished(stopWriting)
+    const writesMore = () => expect.poll(() => count).toBeGreaterThan(count + 16)
+    await writesMore()
+
+    const { code, stdout, stderr } = await ottla('cluster rebalance', {
+      isTerminal: true,
+      input: 'y\n',
+    })
+    expect([code, stdout]).toEqual([
+      0,
+      expect.stringMatching(/6 replicas to move.*Go ahead.*Done/s),
+    ])
+    expect(stderr).toMatch(/\r.\[K\d of \d partitions/)
+    await expect.poll(() => layoutOf('orders')).toEqual(EVEN)
+    await writesMore()
+
+    expect(await told('cluster drain 0 --yes')).toMatch(
+      /remove-controller -i 0.*unregister --id 0/s,
+    )
+    await expect.poll(() => layoutOf('orders')).toMatchObject({ replicas: [0, 8, 8, 8] })
+    expect(await told('cluster rebalance')).toContain('Nothing has to move. Node 0 is cordoned')
+    await told('config unset --broker 0 cordoned.log.dirs')
+    await writesMore()
+    await stopWriting()
+
+    const values = (await told('consume orders --from start --exit')).trimEnd().split('\n')
+    const numbers = new Set(values.filter((value) => !value.startsWith('x')).map(Number))
+    expect([values.filter((value) => value.startsWith('x')).length, numbers.size]).toEqual([
+      80,
+      count,
+    ])
+    expect(await throttles('orders')).toEqual([])
+  })
+
+  it('change nothing unless they are told to, and say what they cannot do', async () => {
+    await createSkewed('plans', 1)
+    const before = await layoutOf('plans')
+    const { nodes, moves } = JSON.parse(await told('cluster rebalance --dry-run -o json'))
+    expect(nodes[3]).toMatchObject({ id: 3, replicas: { before: 0, after: 6 } })
+    expect(moves[0]).toMatchObject({ topic: 'plans', from: [0, 1, 2] })
+    for (const [line, code, message, given] of [
+      ['cluster rebalance', 2, '--yes carries out the plan', {}],
+      ['cluster rebalance', 1, 'nothing was changed', { isTerminal: true, input: '\n' }],
+      ['cluster rebalance -y --throttle 50', 2, '--throttle must be bytes per second', {}],
+      ['cluster drain 0 1 -y', 1, 'plans has 3 replicas, and only 2 of the nodes', {}],
+      ['cluster drain 9 -y', 1, 'the nodes are 0, 1, 2, 3', {}],
+      ['cluster drain first', 2, 'NODE must be an id', {}],
+    ] as const) {
+      expect(await ottla(line, given)).toMatchObject({
+        code,
+        stderr: expect.stringContaining(message),
+      })
+    }
+    expect(await layoutOf('plans')).toEqual(before)
+  })
+
+  it('cancel at Ctrl-C, and take over after a crash, but keep what an operator has set', async () => {
+    await createSkewed('large', 100)
+    await told('config set --broker 1 leader.replication.throttled.rate=999999999')
+    onTestFinished(
+      async () => void (await told('config unset --broker 1 leader.replication.throttled.rate')),
+    )
+    const own = [expect.stringMatching(/^leader\S+rate +999999999$/)]
+
+    const stopped = await startSlowly('cluster drain 2')
+    stopped.process.kill('SIGINT')
+    expect(await stopped.end()).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('the other moves are cancelled, and the throttle is removed'),
+    })
+    await expect.poll(moving).toBe(NONE_MOVING)
+    await expect.poll(() => throttles('large')).toEqual(own)
+    await expect.poll(() => told('config get --broker 2')).not.toContain('cordoned')
+
+    const crashed = await startSlowly('cluster rebalance')
+    crashed.process.kill('SIGKILL')
+    await crashed.end()
+    expect(await told('cluster rebalance --yes')).toMatch(/takes\sover\s\d\smove.*Node\s1\skeeps/s)
+    await expect.poll(() => layoutOf('large')).toEqual(EVEN)
+    await expect.poll(() => throttles('large')).toEqual(own)
+  })
+
+  it('wait for the moves of other tools, and for a node that is down, unless that is drained', async () => {
+    await createSkewed('left', 100)
+    const crashed = await startSlowly('cluster rebalance')
+    crashed.process.kill('SIGKILL')
+    await crashed.end()
+    const key = 'leader.replication.throttled.replicas'
+    const [{ value: marked }] = JSON.parse(await told(`config get -t left ${key} -o json`))
+    await told(`config unset -t left ${key}`)
+    await expect
+      .poll(async () => (await ottla('cluster rebalance')).stderr)
+      .toContain('another tool is moving')
+    await told(`config set -t left ${key}=${marked}`)
+    await expect.poll(async () => (await ottla('cluster rebalance --yes')).code).toBe(0)
+
+    await cluster.nodes[3]?.stop()
+    await expect
+      .poll(async () => (await ottla('cluster rebalance')).stderr)
+      .toContain('node 3 is down: start it')
+    await told('cluster drain 3 --yes')
+    await expect.poll(() => layoutOf('left')).toMatchObject({ replicas: [8, 8, 8, 0] })
+  })
+})
