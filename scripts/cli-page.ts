@@ -8,7 +8,7 @@ import {
 } from '../src/cli/command-table.ts'
 import { loadBrokerCommand } from '../src/cli/commands/dispatch.ts'
 import { optionRows, type Row, type Section } from '../src/cli/help.ts'
-import { clusterOptions, localOptions } from '../src/cli/tools/ottla/command.ts'
+import { clusterOptions, listedCommands, localOptions } from '../src/cli/tools/ottla/command.ts'
 import { loadNoun } from '../src/cli/tools/run-tool.ts'
 
 const WIDTH = 100
@@ -31,6 +31,10 @@ export async function cliPage(): Promise<string> {
     '## Options',
     prose(
       'An option is written as `--name value`, `--name=value`, `-n value` or `-nvalue`. Commands that connect to a cluster accept a name that is abbreviated while that is unambiguous; scripts should spell it out, because a release may add options. If an option is given twice and is not repeatable, the last value counts. `--` ends the options.',
+    ),
+    '### Times',
+    prose(
+      'Where a time goes, write an age (`30s`, `10m`, `1h30m`, `7d`, `2w`, `PT2H`), `now`, a date with or without a time (`2026-12-24T18:00+01:00`; UTC if it has no zone), or `@MILLISECONDS` since 1970. A number alone is an offset. In `topic` and `config`, the value of a key that ends in `.ms` may have such a unit too: `retention.ms=7d`.',
     ),
     '### Client options',
     prose(
@@ -57,8 +61,9 @@ async function commandParts(row: CommandRow): Promise<string[]> {
     const { help = [{ usage }] } = await loadBrokerCommand(row)
     return [head, sentence(row.summary), ...help.flatMap(sectionParts)]
   }
-  const { commands, examples } = await loadNoun(row)
-  const verbs = Object.entries(commands).flatMap(([verb, command]) => {
+  const noun = await loadNoun(row)
+  const { commands, examples } = noun
+  const verbs = listedCommands(noun).flatMap(([verb, command]) => {
     const isLocal = 'runLocally' in command
     const options = optionRows({ ...command.options, ...(isLocal ? localOptions : {}) })
     return [

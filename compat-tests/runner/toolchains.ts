@@ -343,6 +343,7 @@ export function prometheus(): { prometheus: string; promtool: string } {
 
 export const kcat = () => packaged('kcat')
 export const chromium = () => packaged('chromium')
+export const shell = (name: 'bash' | 'zsh' | 'fish') => packaged(name)
 
 /**
  * Returns the path of a program of the distribution, whose package has its name. Installs it if

@@ -56,6 +56,7 @@ export const COMMANDS: readonly CommandRow[] = [
   { name: 'console', program: 'client', summary: 'look into a cluster with a browser' },
   { name: 'topic', program: 'client', summary: 'manage topics' },
   { name: 'group', program: 'client', summary: 'manage consumer groups and their offsets' },
+  { name: 'schema', program: 'client', summary: 'register, check and compare schemas' },
   { name: 'config', program: 'client', summary: 'configure topics, brokers and groups' },
   { name: 'acl', program: 'client', summary: 'manage access control lists (ACLs)' },
   { name: 'user', program: 'client', summary: 'manage users for SCRAM authentication' },
@@ -80,6 +81,12 @@ export const COMMANDS: readonly CommandRow[] = [
     program: 'client',
     words: 'DIRECTORY…',
     summary: 'copy the data of a stopped Apache Kafka',
+  },
+  {
+    name: 'completion',
+    program: 'client',
+    words: 'SHELL',
+    summary: 'complete with Tab in bash, zsh or fish',
   },
 
   {

@@ -5,6 +5,9 @@ export interface Style {
   bold(text: string): string
   dim(text: string): string
   accent(text: string): string
+  /** For the lines of a comparison. */
+  added(text: string): string
+  removed(text: string): string
 }
 
 /** Longer lines are hard to read, and shorter ones have no room for two columns. */
@@ -16,7 +19,8 @@ export function styleFor(hasColour: boolean, terminalWidth?: number): Style {
   const paint = (open: number, close: number) => (text: string) =>
     hasColour ? `\u001b[${open}m${text}\u001b[${close}m` : text
   const width = Math.max(NARROWEST, Math.min(terminalWidth || WIDEST, WIDEST))
-  return { width, bold: paint(1, 22), dim: paint(2, 22), accent: paint(36, 39) }
+  const colours = { accent: paint(36, 39), added: paint(32, 39), removed: paint(31, 39) }
+  return { width, bold: paint(1, 22), dim: paint(2, 22), ...colours }
 }
 
 /**

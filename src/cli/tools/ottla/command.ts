@@ -16,6 +16,8 @@ interface CommandFacts {
   readonly options: OptionTable
   /** Minimum and maximum number of arguments. */
   readonly wordCount: readonly [least: number, most: number]
+  /** For one that programs call, and the help does not list. */
+  readonly isHidden?: true
 }
 
 /** A command that needs no cluster. */
@@ -59,6 +61,11 @@ export const clusterOptions = {
   },
   ...localOptions,
 } as const satisfies OptionTable
+
+/** Returns the verbs for people, with their commands. */
+export function listedCommands({ commands }: Noun): [verb: string, command: Command][] {
+  return Object.entries(commands).filter(([, { isHidden }]) => !isHidden)
+}
 
 /** Returns the command's own options, followed by those that it shares with others. */
 export function optionsOf(command: Command): OptionTable {

@@ -1,19 +1,15 @@
 import type { CommandRow } from '../../command-table.ts'
 import { helpPage, optionRows, type Row } from '../../help.ts'
 import type { Style } from '../../style.ts'
-import { type Command, type Noun, optionsOf } from './command.ts'
+import { type Command, listedCommands, type Noun, optionsOf } from './command.ts'
 
-export function nounPage(
-  { name, summary }: CommandRow,
-  { commands, examples }: Noun,
-  style: Style,
-): string {
-  const rows = Object.entries(commands).map(
+export function nounPage({ name, summary }: CommandRow, noun: Noun, style: Style): string {
+  const rows = listedCommands(noun).map(
     ([verb, command]): Row => [`ottla ${name} ${verb} ${command.words}`.trimEnd(), command.summary],
   )
   const page = helpPage(style, `ottla ${name}`, summary, [
     { heading: 'Commands', rows },
-    { heading: 'Examples', rows: examples },
+    { heading: 'Examples', rows: noun.examples },
   ])
   return `${page}\n${style.dim(`ottla ${name} COMMAND --help lists its options.`)}\n`
 }

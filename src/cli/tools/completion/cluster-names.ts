@@ -1,0 +1,57 @@
+import { escapeControls } from '../../../base/escape-controls.ts'
+import { listGroups } from '../../../client/groups.ts'
+import { listTopics } from '../../../client/topics.ts'
+import { within } from '../../../env/pause.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
+import type { ToolContext } from '../context.ts'
+import { reasonOf } from '../ottla/run-command.ts'
+import type { NameKind } from './suggestions.ts'
+
+/** The shell takes no keys meanwhile. */
+const TIMEOUT_MS = 1_500
+
+/** Resolves to none if the cluster does not answer at once. */
+export async function namesInCluster(
+  kind: NameKind,
+  options: ParsedOptions,
+  context: ToolContext,
+): Promise<readonly string[]> {
+  try {
+    const names = await within(
+      context.world.clock,
+      TIMEOUT_MS,
+      read(kind, options, context),
+      () => [],
+    )
+    // Nobody could type the others, and a terminal would obey them.
+    return names.filter((name) => name !== '' && escapeControls(name) === name)
+  } catch (error) {
+    if (reasonOf(error) === undefined) throw error
+    return []
+  }
+}
+
+async function read(kind: NameKind, options: ParsedOptions, context: ToolContext) {
+  // Only in Ottla's own commands, which have --brokers, is --property about the connection.
+  const words = options.has('bootstrap-server') ? [] : options.all('property')
+  const properties = context.properties(options.one('command-config'), [
+    ...words,
+    'default.api.timeout.ms=1',
+  ])
+  const client = await context.connect(
+    options.one('brokers') ?? options.one('bootstrap-server'),
+    properties,
+  )
+  switch (kind) {
+    case 'topic':
+      return (await listTopics(client)).filter((it) => !it.isInternal).map(({ name }) => name)
+    case 'group':
+      return (await listGroups(client)).map(({ groupId }) => groupId)
+    case 'node':
+      return (await client.nodes()).map(({ id }) => String(id))
+    case 'subject': {
+      const { withRegistry } = await import('../schemas/with-registry.ts')
+      return withRegistry({ client, options, context, isWriting: false }, (it) => it.subjects())
+    }
+  }
+}

@@ -1,0 +1,97 @@
+import { unescape as decoded } from 'node:querystring'
+import { NetworkError } from '../../../env/env.ts'
+import { nodeHttp } from '../../../env/node/http.ts'
+import { isObject, parsedJson } from '../../../services/registry/json.ts'
+import { RegistryError } from '../../../services/registry/registry-error.ts'
+import { UsageError } from '../../usage-error.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import type { RegistryCall, RegistryConnection } from './registry-call.ts'
+
+const MEDIA_TYPE = 'application/vnd.schemaregistry.v1+json'
+const TIMEOUT_MS = 30_000
+const MAX_BYTES = 256 * 1024 * 1024
+const REASONS: ReadonlyMap<string, string> = new Map([
+  ['ECONNREFUSED', 'connection refused (ottla serve --with registry starts one)'],
+  ['ENOTFOUND', 'unknown host'],
+])
+
+/**
+ * `addresses` are separated by commas, and tried in turn. `userInfo` is `USER:PASSWORD`, for those
+ * that have none. Rejects with `UsageError`.
+ */
+export async function overHttp(
+  addresses: string,
+  userInfo: string | undefined,
+): Promise<RegistryConnection> {
+  const bases = addresses.split(/,(?=\s*https?:)|,(?![^/]*@)/).map(baseOf)
+  const http = await nodeHttp.client({})
+  const send = async (base: URL, call: RegistryCall) => {
+    const login =
+      base.username === '' ? userInfo : `${decoded(base.username)}:${decoded(base.password)}`
+    const { status, body } = await http.request({
+      method: call.method,
+      url: urlOf(base, call),
+      headers: {
+        accept: `${MEDIA_TYPE}, application/json`,
+        'content-type': MEDIA_TYPE,
+        ...(login === undefined
+          ? {}
+          : { authorization: `Basic ${Buffer.from(login).toString('base64')}` }),
+      },
+      body: Buffer.from(call.body === undefined ? '' : JSON.stringify(call.body)),
+      timeoutMs: TIMEOUT_MS,
+      maxBytes: MAX_BYTES,
+    })
+    return answerOf(base.origin, status, body)
+  }
+  return {
+    close: () => http.close(),
+    async call(call) {
+      const failures: string[] = []
+      for (const base of bases) {
+        try {
+          return await send(base, call)
+        } catch (error) {
+          if (!(error instanceof NetworkError)) throw error
+          failures.push(`${base.origin}: ${REASONS.get(error.code) ?? error.message}`)
+        }
+      }
+      throw new ToolFailure(`cannot reach the registry at ${failures.join('; ')}`)
+    },
+  }
+}
+
+function baseOf(address: string): URL {
+  const text = address.includes('://') ? address.trim() : `http://${address.trim()}`
+  if (/^https?:/i.test(text) && URL.canParse(text)) return new URL(text)
+  // It may have a password, so it is not repeated.
+  throw new UsageError('the address of the registry must be a URL such as http://localhost:8081')
+}
+
+function urlOf(base: URL, { route, path = {}, query }: RegistryCall): URL {
+  const filled = route.replace(/:(\w+)/g, (_, name: string) => {
+    const value = path[name] ?? ''
+    // In a URL these lead to another route, however they are written.
+    if (/^\.{0,2}$/.test(value)) throw new UsageError(`"${value}" is not the name of a ${name}`)
+    return encodeURIComponent(value)
+  })
+  const url = new URL(base.origin + base.pathname.replace(/\/+$/, '') + filled)
+  url.search = new URLSearchParams(query).toString()
+  return url
+}
+
+function answerOf(origin: string, status: number, body: Buffer | undefined): unknown {
+  if (status === 401) {
+    throw new ToolFailure(
+      `the registry at ${origin} needs a valid login: put USER:PASSWORD@ into its URL, or add -X basic.auth.user.info=USER:PASSWORD`,
+    )
+  }
+  if (body === undefined)
+    throw new ToolFailure(`the answer of ${origin} is incomplete or too large`)
+  const json = parsedJson(body.toString())
+  if (status >= 200 && status < 300 && json !== undefined) return json
+  const { error_code: code, message } = isObject(json) ? json : {}
+  if (typeof code === 'number' && typeof message === 'string')
+    throw new RegistryError(code, message)
+  throw new ToolFailure(`${origin} does not answer like a Schema Registry (status ${status})`)
+}
