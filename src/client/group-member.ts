@@ -18,7 +18,7 @@ import { byTopic, numbersOf, type TopicPartition } from './topic-partition.ts'
 const SESSION_TIMEOUT_MS = 45_000
 const REBALANCE_TIMEOUT_MS = 300_000
 const HEARTBEAT_MS = 3_000
-/** By the names of their protocols, the preferred one first. The last is all that kafkajs offers. */
+/** By the names of their protocols, the preferred one first. kafkajs has only the last. */
 const ASSIGNORS = new Map([
   ['range', assignRanges],
   ['roundrobin', assignRoundRobin],
@@ -101,7 +101,7 @@ export class GroupMember {
     if (!this.#mustJoin) this.#beat(0)
   }
 
-  /** Reports whether the member is the leader, and topics of the group have other partitions now. */
+  /** Reports whether the member leads, and topics of the group have other partitions now. */
   async hasStaleAssignment(): Promise<boolean> {
     if (this.#led === undefined) return false
     const { topics, partitionsOf } = this.#led

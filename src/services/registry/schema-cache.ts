@@ -37,8 +37,8 @@ export class SchemaCache {
   }
 
   /**
-   * Sees all that was registered before the call. Rejects with `UnknownSchema`, or the errors of the
-   * client.
+   * Sees all that was registered before the call. Rejects with `UnknownSchema`, or the errors of
+   * the client.
    */
   async find(name: SchemaName): Promise<StoredSchema> {
     const isFixed = 'id' in name || typeof name.version === 'number'

@@ -22,7 +22,7 @@ export interface Encoding {
   readonly messageName?: string | undefined
 }
 
-/** A value does not fit its schema. The message names the field and the cause; the status is 422. */
+/** A value does not fit its schema. The message names the field and the cause. */
 export class UnfitValue extends RegistryError {
   /** Of the value among those of the call. */
   readonly index: number

@@ -6,8 +6,8 @@ import { type ExactJson, JsonNumber } from './exact-json.ts'
 /**
  * How a value is read. `complete`: only as `avroToJson` writes it. `exact`: fields with a default
  * may be missing. `converting`: also from a string, and rounded to a float. `default`: as in a
- * schema, where logical types have no form of their own. `standard`: as in Avro's own JSON encoding,
- * or else `exact` and rounded to a float.
+ * schema, where logical types have no form of their own. `standard`: as in Avro's own JSON
+ * encoding, or else `exact` and rounded to a float.
  */
 export type Reading = 'complete' | 'exact' | 'converting' | 'default' | 'standard'
 
