@@ -5,8 +5,8 @@ describe('an order', () => {
   test('is reserved, paid and confirmed', async ({ broker, shop }) => {
     await broker.produce('orders', [order('1')])
 
-    await expect(broker).toReceiveRecord('payments', { valueContaining: { status: 'paid' } })
     await settled(broker)
+    await expect(broker).toReceiveRecord('payments', { valueContaining: { status: 'paid' } })
     expect(shop.stock.get('tea')).toBe(98)
     expect(shop.mailer.mails).toEqual([{ to: 'alice', text: 'Order 1 is on its way.' }])
   })

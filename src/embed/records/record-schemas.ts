@@ -75,7 +75,7 @@ export class RecordSchemas {
       return parsed.toJson(data)
     } catch (error) {
       if (schema.schemaType !== 'PROTOBUF' || data[0] === 0) throw error
-      // @kafkajs/confluent-schema-registry leaves out the index of the message, and means the first.
+      // @kafkajs/confluent-schema-registry leaves out the index of the first message.
       return parsed.toJson(Buffer.concat([FIRST_MESSAGE, data]))
     }
   }
