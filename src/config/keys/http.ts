@@ -19,7 +19,7 @@ export const httpKeys = {
     default: 16 * 1024 * 1024,
     min: 1,
     max: 256 * 1024 * 1024,
-    doc: 'Largest body that POST /v1/topics/TOPIC/records accepts, before and after gzip is unpacked. Larger ones get 413. Each record must also fit max.message.bytes.',
+    doc: 'Largest body with records that the HTTP gateway accepts, before and after gzip is unpacked, and largest record in a stream of the REST Proxy v3. Larger ones get 413. Each record must also fit max.message.bytes.',
   },
   'ottla.http.max.subscribers': {
     type: 'int',

@@ -5,7 +5,9 @@ import type { Answer } from './gateway.ts'
 
 export interface DescribedOperation {
   readonly operationId?: string
+  readonly security?: readonly object[]
   readonly parameters?: readonly { readonly name: string; readonly in: string }[]
+  readonly requestBody?: { readonly content: object }
   readonly responses: Record<string, { readonly content?: Record<string, { schema?: object }> }>
 }
 
@@ -13,6 +15,17 @@ export const document = openApiDocument() as {
   readonly paths: Record<string, Record<string, DescribedOperation>>
   readonly components: { readonly schemas: Record<string, object> }
 }
+
+/** All operations of the document. Parameters that a path has for all of them are added. */
+export const operations = Object.entries(document.paths).flatMap(([path, item]) => {
+  const { parameters: shared = [], ...byMethod } = item as Pick<DescribedOperation, 'parameters'>
+  return Object.entries(byMethod as typeof item).map(([verb, operation]) => ({
+    ...operation,
+    method: verb.toUpperCase(),
+    path,
+    parameters: [...shared, ...(operation.parameters ?? [])],
+  }))
+})
 
 const ajv = new Ajv2020({ strict: false, validateFormats: false })
 ajv.addSchema(document, 'openapi')

@@ -4,11 +4,12 @@ import { listTopics } from '../../../src/client/topics.ts'
 import { alterScramUser } from '../../../src/client/users.ts'
 import { startBroker } from '../../../src/embed/index.ts'
 import { basic, startGuardedGateway, type TestGateway } from './gateway.ts'
-import { expectDescribed } from './openapi.ts'
+import { expectDescribed, operations } from './openapi.ts'
 
 let gateway: TestGateway
 beforeAll(async () => {
-  gateway = await startGuardedGateway()
+  const properties = { 'connection.failed.authentication.delay.ms': 0 }
+  gateway = await startGuardedGateway({ properties })
 })
 afterAll(() => gateway.close())
 
@@ -19,6 +20,15 @@ async function post(topic: string, authorization?: string, body = '{}', query = 
   expectDescribed('POST', path, answer)
   return answer
 }
+
+it('each route needs a login, unless the OpenAPI file says that it does not', async () => {
+  for (const { method, path, security } of operations) {
+    const { status } = await gateway.call(method, path.replace(/\{\w+\}/g, '0'), {
+      headers: { authorization: 'none' },
+    })
+    expect([method, path, status]).toEqual([method, path, security?.length === 0 ? 200 : 401])
+  }
+})
 
 describe('publishing with users', () => {
   it('needs a password', async () => {

@@ -1,4 +1,7 @@
 import { version } from '../../../base/version.ts'
+import * as events from '../events/openapi.ts'
+import * as restProxy from '../rest-proxy/openapi.ts'
+import * as subscriptions from '../subscriptions/openapi.ts'
 import * as native from './openapi.ts'
 
 /** What the `openapi.ts` of each part of the gateway exports. */
@@ -8,7 +11,7 @@ interface Description {
   readonly schemas: Readonly<Record<string, unknown>>
 }
 
-export const DESCRIPTIONS: readonly Description[] = [native]
+export const DESCRIPTIONS: readonly Description[] = [native, events, subscriptions, restProxy]
 
 const ERROR = {
   type: 'object',
