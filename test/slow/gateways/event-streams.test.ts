@@ -40,6 +40,8 @@ async function startNodes() {
       ),
       'log.dirs': join(folder, `${id}`),
       'ottla.http.port': new URL(urls[id]!).port,
+      'broker.session.timeout.ms': 3_000,
+      'broker.heartbeat.interval.ms': 500,
       'offsets.topic.num.partitions': 3,
       'share.coordinator.state.topic.num.partitions': 3,
     }

@@ -118,6 +118,8 @@ export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
       scheduler.add(this)
       return
     }
+    // The feed wakes all its subscribers for each step.
+    if (history.isReading(this, feed, this.#partition)) return
     const lack = { feed, cursor: this.#cursor, sinceMs: this.#sinceMs }
     const pages = this.#cachedPages(lack)
     if (pages.length > 0) {

@@ -6,10 +6,11 @@ import { type Event, Events, notice } from './events.ts'
 import type { Group, Member } from './group.ts'
 import { layoutOf } from './layout.ts'
 import type { GroupOptions } from './options.ts'
-import { PAGE_BYTES } from './pages.ts'
 import type { Caller } from './places.ts'
 import { type Destination, Subscriber, type SubscriberSurroundings } from './subscriber.ts'
 
+/** Of one write, unless a record is larger. */
+const WRITE_BYTES = 128 * 1024
 /** Between two looks for leases that were settled through other nodes. */
 const FIRST_LOOK_MS = 20
 const MAX_LOOK_MS = 1_000
@@ -33,6 +34,8 @@ export class GroupSubscriber extends Subscriber<GroupOptions> implements Member 
   #given: LeasedRecord[] = []
   /** With automatic acknowledgement: those that the system has not taken yet. */
   #written: readonly LeasedRecord[] = []
+  /** By the size of the last records. More would go back if the write is not taken at once. */
+  #perWrite = Infinity
   #look: Timer | undefined
   #lookMs = FIRST_LOOK_MS
 
@@ -42,8 +45,8 @@ export class GroupSubscriber extends Subscriber<GroupOptions> implements Member 
   }
 
   get room(): number {
-    const limit = Math.min(this.credit, this.options.prefetch - this.#unsettled.size)
-    return Math.max(0, limit - this.#given.length)
+    const free = this.options.prefetch - this.#unsettled.size
+    return Math.max(0, Math.min(this.credit, free, this.#perWrite) - this.#given.length)
   }
 
   give(record: LeasedRecord): void {
@@ -105,8 +108,9 @@ export class GroupSubscriber extends Subscriber<GroupOptions> implements Member 
       const json = `{${lease}"deliveryCount":${record.deliveryCount},${selection.jsonOf(record).slice(1)}`
       events.push({ type: 'record', id: undefined, json })
       length += json.length
-      if (length >= PAGE_BYTES) break
+      if (length >= WRITE_BYTES) break
     }
+    this.#perWrite = Math.ceil((WRITE_BYTES * events.length) / length)
     if (!this.send(new Events(events))) return
     const sent = this.#given.splice(0, events.length)
     if (isAutomatic) this.#written = sent

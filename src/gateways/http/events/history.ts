@@ -31,6 +31,7 @@ interface Want extends Lack {
 interface Cached {
   readonly key: string
   readonly page: Page
+  readonly bytes: number
   readonly atMs: number
 }
 
@@ -72,6 +73,11 @@ export class History {
     const queue = getOrMake(this.#queues, leader, () => new Map())
     queue.set(subscriber, { partition, ...lack })
     if (isIdle) void this.#serve(leader, queue)
+  }
+
+  /** False if the partition's leader has changed since `read`, since the old one may be silent. */
+  isReading(subscriber: Subscriber, { layout }: Feed, partition: number): boolean {
+    return this.#queues.get(layout.leaders[partition] ?? -1)?.has(subscriber) === true
   }
 
   forget(subscriber: Subscriber): void {
@@ -148,28 +154,42 @@ export class History {
 
   /** Makes room first, so that the pages of one fetch never push out each other. */
   #keep(feed: Feed, pages: readonly Page[]): void {
-    this.#evict(() => this.#bytes > MAX_CACHED_BYTES)
     const atMs = this.#clock.monotonicMs()
+    this.#evict((oldest) => this.#bytes > MAX_CACHED_BYTES || oldest.atMs < atMs - CACHED_MS)
+    const counted = new Set<ArrayBufferLike>()
     for (const page of pages) {
-      const cached = { key: keyOf(feed, page.partition), page, atMs }
+      const bytes = Math.max(MIN_PAGE_BYTES, page.bytes, bytesPinnedBy(page, counted))
+      const cached = { key: keyOf(feed, page.partition), page, bytes, atMs }
       this.#cached.add(cached)
       getOrMake(this.#byPartition, cached.key, () => []).push(cached)
-      this.#bytes += Math.max(MIN_PAGE_BYTES, page.bytes)
+      this.#bytes += bytes
     }
     this.#expiry?.cancel()
     this.#expiry = this.#clock.after(CACHED_MS, () => this.#evict(() => true))
   }
 
-  #evict(isNeeded: () => boolean): void {
+  #evict(isNeeded: (oldest: Cached) => boolean): void {
     for (const cached of this.#cached) {
-      if (!isNeeded()) return
+      if (!isNeeded(cached)) return
       this.#cached.delete(cached)
-      this.#bytes -= Math.max(MIN_PAGE_BYTES, cached.page.bytes)
+      this.#bytes -= cached.bytes
       const ofPartition = this.#byPartition.get(cached.key) ?? []
       ofPartition.shift()
       if (ofPartition.length === 0) this.#byPartition.delete(cached.key)
     }
   }
+}
+
+/** The last record of a huge batch keeps all of it in memory. */
+function bytesPinnedBy({ records }: Page, counted: Set<ArrayBufferLike>): number {
+  let bytes = 0
+  for (const { key, value, headers } of records) {
+    const buffer = (value ?? key ?? headers.find((header) => header.value)?.value)?.buffer
+    if (buffer === undefined || counted.has(buffer)) continue
+    counted.add(buffer)
+    bytes += buffer.byteLength
+  }
+  return bytes
 }
 
 function keyOf({ layout }: Feed, partition: number): string {

@@ -15,8 +15,8 @@ import { ACTIONS, type Action, FIELDS_OF, settle } from './settlements.ts'
 import { SocketSession } from './socket-session.ts'
 import { checkMayRead } from './subscriber.ts'
 
-/** A record of the default `max.message.bytes` fits, also in Base64 or with many escapes. */
-const MAX_MESSAGE_BYTES = 4 * 1024 * 1024
+/** A record of the default `max.message.bytes` fits, also in Base64. */
+const MAX_MESSAGE_BYTES = 2 * 1024 * 1024
 
 /** Server-sent events and WebSocket. */
 export function eventRoutes(gateway: Gateway): GatewayPart {

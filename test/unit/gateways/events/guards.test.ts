@@ -1,5 +1,8 @@
+import { once } from 'node:events'
+import { get } from 'node:https'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { deleteAcls } from '../../../../src/client/acls.ts'
+import { startBroker } from '../../../../src/embed/index.ts'
 import { basic, startGuardedGateway, type TestGateway } from '../gateway.ts'
 import { numbers, openSocket, openStream, soon } from './clients.ts'
 
@@ -114,5 +117,27 @@ describe('subscribers', () => {
     })
     streams[0]!.source.close()
     await soon(async () => (await socket.ask(second)).type).toBe('subscribed')
+    socket.socket.terminate()
+    for (const _ of numbers(2)) {
+      await soon(() => openSocket(own.url, login('ann')).then(() => true, String)).toBe(true)
+    }
+  })
+
+  it('are served over TLS, where a write is not taken at once', async () => {
+    const broker = await startBroker({ http: true, tls: true, topics: ['t'] })
+    onTestFinished(() => broker.close())
+    const { httpUrl = '', ca } = broker
+    const [response] = await once(get(`${httpUrl}/v1/topics/t/events`, { ca }), 'response')
+    let text = ''
+    response.on('data', (chunk: Buffer) => {
+      text += chunk
+    })
+    const { ask, send, records } = await openSocket(httpUrl, '', { ca })
+    await ask({ type: 'subscribe', topic: 't' })
+    const values = numbers(20).map((n) => ({ n, pad: 'x'.repeat(20_000) }))
+    for (const value of values) send({ type: 'publish', topic: 't', record: { value } })
+    await soon(() => records().map(({ value }) => value)).toEqual(values)
+    await soon(() => text.match(/"n":\d+/g)).toEqual(values.map(({ n }) => `"n":${n}`))
+    response.destroy()
   })
 })

@@ -118,7 +118,7 @@ describe('a WebSocket', () => {
     const own = await startGateway()
     onTestFinished(own.close)
     const [large, idle] = [await openSocket(own.url), await openSocket(own.url)]
-    large.socket.send('x'.repeat(4 * 1024 * 1024 + 1))
+    large.socket.send('x'.repeat(2 * 1024 * 1024 + 1))
     expect((await once(large.socket, 'close'))[0]).toBe(1009)
     const [[code]] = await Promise.all([once(idle.socket, 'close'), own.close()])
     expect(code).toBe(1001)
