@@ -8,20 +8,29 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
  */
 export function eventJson(record: ReceivedRecord): string {
   const { topic, partition, offset, timestampMs: timestamp, key, value, headers } = record
-  const listed = headers.map((header) => ({ key: header.key, ...inJson('value', header.value) }))
-  const named = Object.fromEntries(headers.map((each) => [each.key, textOf(each.value)]))
+  const place = `"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${offset}`
+  const members = `${keyMembers(key)},${headerMembers(headers)},${valueMembers(value)}`
+  return `{${place},"timestamp":${timestamp},${members}}`
+}
+
+function keyMembers(key: Buffer | null): string {
+  const text = textOf(key)
+  if (key === null || text !== null) return `"key":${JSON.stringify(text)}`
+  return `"key":null,"keyBase64":"${key.toString('base64')}"`
+}
+
+function headerMembers(headers: ReceivedRecord['headers']): string {
+  if (headers.length === 0) return '"headers":{}'
+  const listed = headers.map(({ key, value }) => {
+    const text = textOf(value)
+    if (value === null || text !== null) return { key, value: text }
+    return { key, value: null, valueBase64: value.toString('base64') }
+  })
+  const named = Object.fromEntries(listed.map(({ key, value }) => [key, value]))
   const isWhole =
     Object.keys(named).length === headers.length && listed.every((each) => !('valueBase64' in each))
-  const others = JSON.stringify({
-    topic,
-    partition,
-    offset,
-    timestamp,
-    ...inJson('key', key),
-    headers: named,
-    ...(isWhole ? {} : { headerList: listed }),
-  })
-  return `${others.slice(0, -1)},${valueMembers(value)}}`
+  const list = isWhole ? '' : `,"headerList":${JSON.stringify(listed)}`
+  return `"headers":${JSON.stringify(named)}${list}`
 }
 
 function valueMembers(value: Buffer | null): string {
@@ -48,10 +57,4 @@ function isJson(text: string): boolean {
 
 function textOf(bytes: Buffer | null): string | null {
   return bytes !== null && isUtf8(bytes) ? bytes.toString() : null
-}
-
-function inJson(name: string, bytes: Buffer | null): Record<string, string | null> {
-  const text = textOf(bytes)
-  if (bytes === null || text !== null) return { [name]: text }
-  return { [name]: null, [`${name}Base64`]: bytes.toString('base64') }
 }

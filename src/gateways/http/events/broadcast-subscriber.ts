@@ -6,7 +6,7 @@ import type { BroadcastOptions } from './options.ts'
 import { PAGE_BYTES, type Page } from './pages.ts'
 import type { Caller } from './places.ts'
 import type { Start, Starts } from './starts.ts'
-import { advanceOver, type Step } from './step.ts'
+import { type Step, sharedAdvanceOver } from './step.ts'
 import { type Destination, Subscriber, type SubscriberSurroundings } from './subscriber.ts'
 
 /** More than the one step that a feed adds in a round, so that a subscriber can make up for a stall. */
@@ -156,7 +156,8 @@ export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
 
   #sendOwn(pages: readonly Page[]): boolean {
     if (!this.#surroundings.backlog.hasRoomFor(this)) return false
-    const { events, cursor } = advanceOver(this.#cursor, pages, this.options.selection, this.credit)
+    const { selection } = this.options
+    const { events, cursor } = sharedAdvanceOver(this.#cursor, pages, selection, this.credit)
     if (!this.send(events)) return false
     this.#cursor = cursor
     return true

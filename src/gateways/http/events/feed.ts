@@ -32,7 +32,7 @@ export interface FeedSurroundings {
  * never waits for one that cannot write.
  */
 export class Feed implements Task {
-  readonly isBackground = false
+  readonly queue = 'live'
   readonly subscribers = new Set<Subscriber>()
   readonly #surroundings: FeedSurroundings
   readonly #polls: KafkaClient

@@ -11,7 +11,8 @@ import { isOfCluster, type Subscriber } from './subscriber.ts'
 
 const FETCH_BYTES = 256 * 1024
 const PARTITIONS_PER_FETCH = 100
-const MAX_CACHED_BYTES = 32 * 1024 * 1024
+/** Of the records. Their encodings, which go with them, take a multiple of that. */
+const MAX_CACHED_BYTES = 16 * 1024 * 1024
 /** Also bounds the number of pages, which are searched one by one. */
 const MIN_PAGE_BYTES = 8 * 1024
 const CACHED_MS = 10_000
@@ -100,7 +101,7 @@ export class History {
       else void pause(this.#clock, RETRY_MS).then(() => this.#scheduler.add(subscriber))
       this.#wakeServed(queue, want.feed, read)
       // Reading faster than subscribers take it would push their pages out of the cache.
-      await this.#scheduler.afterBackground()
+      await this.#scheduler.turnIn('behind')
     }
     this.#queues.delete(leader)
   }

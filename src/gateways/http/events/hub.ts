@@ -71,7 +71,7 @@ export class Hub implements BroadcastSurroundings, GroupSurroundings, FeedSurrou
 
   /** Calls `run` every few seconds, until the returned function is called. */
   onTick(run: () => void): () => void {
-    const task = { isBackground: false, run }
+    const task: Task = { queue: 'live', run }
     this.#ticks.add(task)
     this.#timer ??= this.clock.after(TICK_MS, () => this.#tick())
     return () => this.#ticks.delete(task)

@@ -26,6 +26,8 @@ export interface Page {
   readonly from: number
   readonly to: number
   readonly records: readonly ReceivedRecord[]
+  /** The JSON of the whole records, as far as a subscriber has needed it. */
+  readonly json: (string | undefined)[]
   /** About what the records take, in memory or as events. */
   readonly bytes: number
   /** Why there are no records, if some were there. */
@@ -106,7 +108,7 @@ async function removedPages(
     const from = offsets.get(partition) ?? to
     const message = `the records of partition ${partition} before offset ${to} have been removed`
     const loss = { reason: 'removed', message } as const
-    return from < to ? [{ partition, from, to, records: [], bytes: 0, loss }] : []
+    return from < to ? [{ partition, from, to, records: [], json: [], bytes: 0, loss }] : []
   })
 }
 
@@ -114,7 +116,7 @@ function* pagesOf({ topic, leaders }: Layout, fetched: Fetched, start: number): 
   const partition = fetched.partitionIndex
   let page = { from: start, records: [] as ReceivedRecord[], bytes: 0 }
   const cut = (to: number): Page => {
-    const whole = { partition, to, ...page }
+    const whole = { partition, to, json: page.records.map(() => undefined), ...page }
     page = { from: to, records: [], bytes: 0 }
     return whole
   }

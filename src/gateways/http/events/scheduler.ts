@@ -1,22 +1,19 @@
 import type { Clock } from '../../../env/env.ts'
 import { endOfTurn, othersTurn } from '../../../env/pause.ts'
 
+/** The time of each queue in a turn of the event loop. No queue waits for the end of another. */
+const MS_PER_TURN = { live: 3, costly: 1, behind: 2 } as const
+
 export interface Task {
-  /** Such tasks never hold up the others. */
-  readonly isBackground: boolean
+  readonly queue: keyof typeof MS_PER_TURN
   /** Does a little work, and never throws. */
   run(): void
 }
 
-/** Time in each turn of the event loop. */
-const FOREGROUND_MS = 3
-const BACKGROUND_MS = 2
-
 /** Runs the work for all subscribers in the order of its arrival, a few milliseconds at a time. */
 export class Scheduler {
   readonly #clock: Clock
-  readonly #foreground = new Set<Task>()
-  readonly #background = new Set<Task>()
+  readonly #queues = { live: new Set<Task>(), costly: new Set<Task>(), behind: new Set<Task>() }
   #isRunning = false
 
   constructor(clock: Clock) {
@@ -25,23 +22,24 @@ export class Scheduler {
 
   /** A task that waits already keeps its place. */
   add(task: Task): void {
-    const queue = task.isBackground ? this.#background : this.#foreground
-    queue.add(task)
+    this.#queues[task.queue].add(task)
     if (!this.#isRunning) void this.#run()
   }
 
-  /** Resolves after the background tasks that wait now. */
-  afterBackground(): Promise<void> {
-    return new Promise((run) => this.add({ isBackground: true, run }))
+  /** Resolves after the tasks that wait in that queue now. */
+  turnIn(queue: Task['queue']): Promise<void> {
+    return new Promise((run) => this.add({ queue, run }))
   }
 
   async #run(): Promise<void> {
+    const { live, costly, behind } = this.#queues
     this.#isRunning = true
     await endOfTurn(this.#clock)
     for (;;) {
-      this.#work(this.#foreground, FOREGROUND_MS)
-      this.#work(this.#background, BACKGROUND_MS)
-      if (this.#foreground.size + this.#background.size === 0) break
+      this.#work(live, MS_PER_TURN.live)
+      this.#work(costly, MS_PER_TURN.costly)
+      this.#work(behind, MS_PER_TURN.behind)
+      if (live.size + costly.size + behind.size === 0) break
       await othersTurn(this.#clock)
     }
     this.#isRunning = false

@@ -31,6 +31,11 @@ export class Selection {
     this.name = this.recordsName + fields
   }
 
+  /** Whether records keep all their fields. */
+  get isWhole(): boolean {
+    return this.#fields === undefined
+  }
+
   matches(record: ReceivedRecord): boolean {
     const { key } = record
     const hasKey = this.keys.length === 0 || (key !== null && this.keys.includes(keyText(key)))

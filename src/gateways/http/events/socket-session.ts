@@ -25,7 +25,7 @@ interface Answer {
 
 /** One WebSocket. Its messages are carried out in their order, and answered in it. */
 export class SocketSession implements WebSocketListener, Task {
-  readonly isBackground = false
+  readonly queue = 'live'
   readonly #hub: Hub
   readonly #socket: HttpWebSocket
   readonly #outlet: Outlet

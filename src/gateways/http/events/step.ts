@@ -14,8 +14,35 @@ const NO_EVENTS = new Events([])
 const MAX_KEPT = 256
 const MAX_KEPT_FACTOR = 4
 
+/** What pages were last encoded to, by the first of them. */
+const lastAdvances = new WeakMap<Page, { readonly request: string; readonly advance: Advance }>()
+
+/**
+ * Like `advanceOver`, but shares the result with a subscriber that asks the same next. A crowd that
+ * begins at the start, or that comes from a failed node, reads in step.
+ */
+export function sharedAdvanceOver(
+  start: Cursor,
+  pages: readonly Page[],
+  selection: Selection,
+  maxRecords: number,
+): Advance {
+  const [first] = pages
+  const count = pages.reduce((sum, { records }) => sum + records.length, 0)
+  if (first === undefined || count > maxRecords) {
+    return advanceOver(start, pages, selection, maxRecords)
+  }
+  const ranges = pages.map(({ partition, to, records }) => [partition, to, records.length])
+  const request = `${start.id} ${ranges.join()} ${selection.name}`
+  const last = lastAdvances.get(first)
+  if (last?.request === request) return last.advance
+  const advance = advanceOver(start, pages, selection, maxRecords)
+  lastAdvances.set(first, { request, advance })
+  return advance
+}
+
 /** Encodes what the pages have beyond `start`, up to `maxRecords`. Each event has its own id. */
-export function advanceOver(
+function advanceOver(
   start: Cursor,
   pages: readonly Page[],
   selection: Selection,
@@ -26,14 +53,16 @@ export function advanceOver(
   const events: Event[] = []
   const result = () => ({ events: new Events(events), cursor: new Cursor(tag, offsets) })
   let left = maxRecords
-  for (const { partition, to, records, loss } of pages) {
+  for (const { partition, to, records, json, loss } of pages) {
     const from = offsets[partition] ?? 0
     if (from >= to) continue
-    for (const record of records) {
+    for (const [at, record] of records.entries()) {
       if (record.offset < from || !selection.matches(record)) continue
       if (left-- === 0) return result()
       setOffset(offsets, partition, record.offset + 1)
-      events.push({ type: 'record', id: idOf(tag, offsets), json: selection.jsonOf(record) })
+      const text = (selection.isWhole && json[at]) || selection.jsonOf(record)
+      if (selection.isWhole) json[at] = text
+      events.push({ type: 'record', id: idOf(tag, offsets), json: text })
     }
     setOffset(offsets, partition, to)
     if (loss) events.push(notice('gap', idOf(tag, offsets), { ...loss, partition, from, to }))

@@ -11,7 +11,7 @@ import type { Outlet } from './outlet.ts'
 import type { Caller } from './places.ts'
 import type { Scheduler, Task } from './scheduler.ts'
 
-/** A subscriber whose turn takes longer gets its next one in the background. */
+/** A subscriber whose turn takes longer waits for its next one among the costly. */
 const SLOW_MS = 2
 const MIN_THROTTLE_MS = 100
 
@@ -71,8 +71,9 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
     this.destination = destination
   }
 
-  get isBackground(): boolean {
-    return this.isBehind || this.#isSlow
+  get queue(): Task['queue'] {
+    if (this.isBehind) return 'behind'
+    return this.#isSlow ? 'costly' : 'live'
   }
 
   /**

@@ -56,20 +56,18 @@ describe('fields', () => {
 })
 
 describe('the scheduler', () => {
-  it('lets the event loop and the foreground run during long work in the background', async () => {
+  it('lets the event loop and live subscribers run during long work for others', async () => {
     const clock = new NodeClock()
     const scheduler = new Scheduler(clock)
     const order: string[] = []
     const work = () => {
       for (const endMs = clock.monotonicMs() + 3; clock.monotonicMs() < endMs; );
-      order.push('background')
+      order.push('behind')
     }
-    for (const _ of numbers(6)) scheduler.add({ isBackground: true, run: work })
-    clock.after(1, () =>
-      scheduler.add({ isBackground: false, run: () => order.push('foreground') }),
-    )
+    for (const _ of numbers(6)) scheduler.add({ queue: 'behind', run: work })
+    clock.after(1, () => scheduler.add({ queue: 'live', run: () => order.push('live') }))
     await soon(() => order.length).toBe(7)
-    expect(order.indexOf('foreground')).toBeLessThan(3)
+    expect(order.indexOf('live')).toBeLessThan(3)
   })
 })
 
@@ -97,7 +95,7 @@ describe('the backlog', () => {
     }
     return { backlog, woken, aborted, hold, pass }
   }
-  const task: Task = { isBackground: true, run: () => undefined }
+  const task: Task = { queue: 'behind', run: () => undefined }
 
   it('counts shared bytes once', () => {
     const { backlog, aborted, hold } = backlogOf(100)

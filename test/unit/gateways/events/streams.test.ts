@@ -272,6 +272,17 @@ describe('an event stream', () => {
     }
   })
 
+  it('catches up with a topic that is being written, in a crowd', async () => {
+    const topic = await gateway.topic(8)
+    await send(topic, numbers(800), 8)
+    const opening = Promise.all(numbers(4).map(() => follow(topic, 'from=start')))
+    for (const round of numbers(10)) await send(topic, numbers(8, 800 + round * 8), 8)
+    for (const { has, values } of await opening) {
+      await has(880)
+      expect(sorted(values())).toEqual(numbers(880))
+    }
+  })
+
   it('shares one reader with all others of its topic', async () => {
     const topic = await gateway.topic()
     const streams = await Promise.all(numbers(30).map(() => follow(topic)))
