@@ -11,7 +11,7 @@ import { type Destination, Subscriber, type SubscriberSurroundings } from './sub
 
 /** Of one write, unless a record is larger. */
 const WRITE_BYTES = 128 * 1024
-/** Between two looks for leases that were settled through other nodes. */
+/** Between two looks for leases that have expired, or were settled through other nodes. */
 const FIRST_LOOK_MS = 20
 const MAX_LOOK_MS = 1_000
 /** A group keeps its own position. An id only marks the requests of a client that reconnects. */
@@ -118,17 +118,19 @@ export class GroupSubscriber extends Subscriber<GroupOptions> implements Member 
   }
 
   #handOver(group: Group, record: LeasedRecord): void {
-    const { clock, scheduler } = this.#surroundings
     const { leaseId } = record
-    const { leaseMs } = this.options
-    group.consumer.handOver(record, leaseMs)
+    group.consumer.handOver(record, this.options.leaseMs)
     this.#unsettled.add(leaseId)
-    const settled = () => {
+    group.unsettled.set(leaseId, this.#freeing(group, leaseId))
+  }
+
+  /** In a function of its own, so that the closure does not keep the record. */
+  #freeing(group: Group, leaseId: string): () => void {
+    return () => {
       this.#unsettled.delete(leaseId)
       group.unsettled.delete(leaseId)
-      scheduler.add(this)
+      this.#surroundings.scheduler.add(this)
     }
-    group.unsettled.set(leaseId, { deadlineMs: clock.monotonicMs() + leaseMs, settled })
   }
 
   #lookLater(group: Group): void {
@@ -142,13 +144,11 @@ export class GroupSubscriber extends Subscriber<GroupOptions> implements Member 
   }
 
   async #freeIfEnded(group: Group, id: string): Promise<boolean> {
-    const { clock, leases } = this.#surroundings
     const { groupId, topic } = this.options
-    const durationMs = Math.ceil((group.unsettled.get(id)?.deadlineMs ?? 0) - clock.monotonicMs())
-    const isRunning =
-      durationMs > 0 &&
-      (await leases.settle(groupId, topic, id, { type: 'extend', durationMs }).catch(() => true))
-    if (!isRunning) group.unsettled.get(id)?.settled()
+    const checked = this.#surroundings.leases.settle(groupId, topic, id, { type: 'check' })
+    // Without a leader it is not known, and the next look may tell.
+    const isRunning = await checked.catch(() => true)
+    if (!isRunning) group.unsettled.get(id)?.()
     return !isRunning
   }
 }

@@ -17,18 +17,12 @@ export interface Member {
   fail(error: unknown): void
 }
 
-/** A record that a member was sent, and that is not known to be settled. */
-export interface Unsettled {
-  deadlineMs: number
-  settled(): void
-}
-
 /** The subscribers of a topic in one group on this node. They share one member of the share group. */
 export class Group {
   readonly members = new Set<Member>()
   readonly consumer: LeaseConsumer
-  /** By lease id. */
-  readonly unsettled = new Map<string, Unsettled>()
+  /** For each lease that a member was sent, what to call when it has ended. */
+  readonly unsettled = new Map<string, () => void>()
   readonly #client: KafkaClient
   readonly #options: GroupOptions
   /** Members that have room, in the order of their turns. */

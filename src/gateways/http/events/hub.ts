@@ -129,9 +129,8 @@ export class Hub implements BroadcastSurroundings, GroupSurroundings, FeedSurrou
 
   /** Like `Leases.settle`. A subscriber of this node that has the lease gets room at once. */
   async settle(groupId: string, topic: string, id: string, how: Settlement): Promise<boolean> {
-    const unsettled = this.#groups.get(keyOf({ groupId, topic }))?.group.unsettled.get(id)
-    if (how.type !== 'extend') unsettled?.settled()
-    else if (unsettled) unsettled.deadlineMs = this.clock.monotonicMs() + how.durationMs
+    const group = this.#groups.get(keyOf({ groupId, topic }))?.group
+    if (how.type !== 'extend') group?.unsettled.get(id)?.()
     return this.leases.settle(groupId, topic, id, how)
   }
 

@@ -198,6 +198,14 @@ describe('a group', () => {
     })
   })
 
+  it('has room again when a lease expires', async () => {
+    const topic = await gateway.topic()
+    const stream = await join(topic, 'prefetch=1&leaseMs=100')
+    await post(topic, [7])
+    await stream.has(2)
+    expect(stream.records[1]!.data).toMatchObject({ value: 7, deliveryCount: 2 })
+  })
+
   it('in order per key has one record of a key out at a time', async () => {
     const topic = await gateway.topic()
     const stream = await join(topic, 'order=key')
