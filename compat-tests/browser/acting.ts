@@ -57,7 +57,13 @@ export async function checkActing(browser: Browser, shop: Shop): Promise<void> {
       await keyboard.type('d\n')
       await page.getByText('The topic typed is deleted.').waitFor()
       ok(!(await admin.listTopics()).includes('typed'))
-      match(shop.broker.printed, /"user":"User:admin".*"name":"typed".*console: delete a topic/)
+      await until(
+        'the deletion is logged',
+        () =>
+          /"user":"User:admin".*"name":"typed".*console: delete a topic/.exec(
+            shop.broker.printed,
+          )?.[0],
+      )
     },
   )
 

@@ -22,6 +22,11 @@ import { bordersOf } from './sizes.ts'
 import { allChosen } from './topics.ts'
 
 const MAX_INT16 = 2 ** 15 - 1
+/** The response to DeleteRecords has only codes. */
+const TRIM_REFUSALS: ReadonlyMap<number, string> = new Map([
+  [ErrorCode.POLICY_VIOLATION, 'a topic can be trimmed only if its cleanup.policy has delete'],
+  [ErrorCode.OFFSET_OUT_OF_RANGE, 'an offset is beyond the end of its partition'],
+])
 
 /** The body has `name`, and may have `partitions`, `replicas` and `settings`. */
 export async function create(request: ActionRequest): Promise<void> {
@@ -126,10 +131,7 @@ export async function trim({ client, user, name, body, note }: ActionRequest): P
   const [first] = refused
   if (first === undefined) return
   const others = refused.length < results.length ? '; the other partitions are trimmed' : ''
-  const reason =
-    first.code === ErrorCode.POLICY_VIOLATION
-      ? 'a topic can be trimmed only if its cleanup.policy has delete'
-      : first.message
+  const reason = TRIM_REFUSALS.get(first.code) ?? first.message
   throw new BrokerError(first.code, reason + others)
 }
 

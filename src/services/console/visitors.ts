@@ -29,7 +29,7 @@ export interface VisitorsOptions {
 
 const REALM = 'ottla-console'
 const NEEDS_LOGIN = 'a change from another machine needs a login, and'
-const NO_LISTENER_LOGIN = `${NEEDS_LOGIN} ottla.console.listener has neither SASL nor client certificates`
+const NO_LISTENER_LOGIN = `${NEEDS_LOGIN} the listener of this console has neither SASL nor client certificates`
 const NO_CLUSTER_LOGIN = `${NEEDS_LOGIN} this console connects to its cluster without SASL`
 
 /** Logs in those who must: to the listener in a broker, and else to the cluster. */

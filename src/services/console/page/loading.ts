@@ -11,9 +11,9 @@ export interface Loaded<Data> {
 export class Problem extends Error {}
 
 const REFRESH_MS = 3_000
-/** A view that takes the cluster long is loaded less often. */
+/** A view that takes the cluster long twice in a row is loaded less often. */
 const REST_FACTOR = 30
-const MAX_REST_MS = 30_000
+const MAX_REST_MS = 15_000
 const changes = new EventTarget()
 
 /**
@@ -26,6 +26,7 @@ export function useView<Data>(path: string | undefined, refreshMs = REFRESH_MS):
     if (path === undefined) return
     let left = new AbortController()
     let timer = 0
+    let previousMs = 0
     const stop = () => {
       left.abort()
       clearTimeout(timer)
@@ -39,7 +40,9 @@ export function useView<Data>(path: string | undefined, refreshMs = REFRESH_MS):
       setLoaded(({ data, path: before }) =>
         data === undefined || before !== path ? { path, ...answer } : { path, data, ...answer },
       )
-      const restMs = answer.data === undefined ? 0 : (performance.now() - startMs) * REST_FACTOR
+      const tookMs = answer.data === undefined ? 0 : performance.now() - startMs
+      const restMs = Math.min(tookMs, previousMs) * REST_FACTOR
+      previousMs = tookMs
       timer = setTimeout(loadIfSeen, Math.max(refreshMs, Math.min(restMs, MAX_REST_MS)))
     }
     const loadIfSeen = () => void (document.hidden || load())

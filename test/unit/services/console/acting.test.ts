@@ -1,8 +1,10 @@
 import { parse } from 'csv-parse/sync'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { commitOffsets, committedOffsets } from '../../../../src/client/committed-offsets.ts'
+import { alterConfigs, ResourceType } from '../../../../src/client/configs.ts'
 import type { KafkaClient } from '../../../../src/client/kafka-client.ts'
 import { Publisher, type RecordToPublish } from '../../../../src/client/publisher.ts'
+import { ShareConsumer } from '../../../../src/client/share-consumer.ts'
 import { moveShareGroup, shareOffsets } from '../../../../src/client/share-offsets.ts'
 import { TransactionalProducer } from '../../../../src/client/transactional-producer.ts'
 import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
@@ -18,7 +20,11 @@ let cluster: KafkaClient
 let web: ReturnType<typeof visitorOf>
 
 beforeAll(async () => {
-  const properties = { 'ottla.console.write': true }
+  const properties = {
+    'ottla.console.write': true,
+    'group.share.min.heartbeat.interval.ms': 50,
+    'group.share.heartbeat.interval.ms': 50,
+  }
   broker = await startBroker({ console: true, schemaRegistry: true, properties })
   cluster = await clusterClient(broker.bootstrapServers)
   web = visitorOf(`${broker.consoleUrl}`)
@@ -326,6 +332,27 @@ describe('dead letters', () => {
       { key: null, value: { text: 'copy' }, headers: [] },
     ])
     expect(await broker.records('jobs')).toHaveLength(3)
+  })
+
+  it('are understood as a share group writes them', async () => {
+    await filled('work', ['too hard'])
+    const settings = [{ name: 'errors.deadletterqueue.group.enable', value: 'true' }]
+    await web.post('topics', { name: 'work.dead', settings })
+    await alterConfigs(cluster, { type: ResourceType.group, name: 'workers' }, [
+      { name: 'share.auto.offset.reset', operation: 'set', value: 'earliest' },
+      { name: 'errors.deadletterqueue.topic.name', operation: 'set', value: 'work.dead' },
+    ])
+    const consumer = new ShareConsumer(cluster, {
+      groupId: 'workers',
+      topics: ['work'],
+      maxWaitMs: 10,
+    })
+    for (const record of await consumer.next(30_000)) await consumer.acknowledge(record, 'reject')
+    await consumer.close()
+    const plan = () => web.get('topics/work.dead/redrive')
+    await expect.poll(plan).toMatchObject({ topics: [{ name: 'work', letters: 1 }] })
+    await web.post('topics/work.dead/redrive', await plan())
+    expect(await valuesOf('work')).toEqual(['too hard', 'too hard'])
   })
 
   it('go step by step, each once and in order', async () => {

@@ -55,7 +55,7 @@ function Charts({ group }: { readonly group: GroupDetails }) {
       <Chart
         title="Lag in seconds"
         points={history.lag}
-        format={(seconds) => `${seconds < 1_000 ? amount(seconds) : count(Math.round(seconds))} s`}
+        format={(seconds) => `${seconds < 100 ? amount(seconds) : count(Math.round(seconds))} s`}
         waiting={group.lagSeconds === undefined ? 'Not known.' : waiting}
       />
       <Chart title="Committed per second" points={history.rate} format={amount} waiting={waiting} />
