@@ -32,6 +32,8 @@ export class ProduceRequests {
   readonly #client: KafkaClient
   /** Only leaders with a request that is in flight or about to be. */
   readonly #waiting = new Map<number, Waiting>()
+  /** The leaders whose last request has failed. */
+  readonly #unreached = new Set<number>()
 
   constructor(client: KafkaClient) {
     this.#client = client.fork()
@@ -65,16 +67,23 @@ export class ProduceRequests {
     const tried: PartitionQueue[] = []
     let sent: readonly Sent[] | undefined
     try {
-      const connection = await inTime(this.#client, connectToLeader(this.#client, leader))
+      const connection = await inTime(this.#client, this.#connect(leader))
       sent = this.#batchesOf(waiting.keys(), tried)
       if (sent.length > 0) this.#received(sent, await this.#request(connection, sent))
       return tried
     } catch (error) {
       if (!(error instanceof Error)) throw error
+      this.#unreached.add(leader)
       const failed = sent?.map(({ queue }) => queue) ?? [...waiting.keys()]
       for (const queue of failed) queue.failed(error, sent !== undefined)
       return sent === undefined ? failed : tried
     }
+  }
+
+  async #connect(leader: number): Promise<BrokerConnection> {
+    // It may be back with another address.
+    if (this.#unreached.delete(leader)) await this.#client.nodes()
+    return connectToLeader(this.#client, leader)
   }
 
   #batchesOf(queues: Iterable<PartitionQueue>, tried: PartitionQueue[]): readonly Sent[] {

@@ -79,9 +79,10 @@ describe('the payload', () => {
 
   it('may be large and compressed', async () => {
     const topic = await gateway.topic()
-    const lines = Array.from({ length: 9_000 }, (_, index) => `{"index":${index}}`)
+    const lines = Array.from({ length: 3_000 }, (_, index) => `[${index},"${'x'.repeat(99)}"]`)
     await post(topic, gzipSync(lines.join('\n')), LINES, '', { 'content-encoding': 'gzip' })
-    expect(await values(topic)).toEqual(lines)
+    await post(topic, gzipSync('[]'), LINES, '', { 'content-encoding': 'gzip' })
+    expect(await values(topic)).toEqual([...lines, '[]'])
   })
 })
 

@@ -1,28 +1,25 @@
-import { promisify } from 'node:util'
-import { gunzip } from 'node:zlib'
 import type { HttpRequest } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { clientName, type EndUser } from '../../../http/listener-security.ts'
 import { readBody } from '../../../http/request-body.ts'
+import { Gunzip } from './gunzip.ts'
 
 /** Up to this size a body is not counted: its connection has buffers of as much. */
 const SMALL_BYTES = 64 * 1024
 const MIN_TOTAL_BYTES = 256 * 1024 * 1024
-
-const unzip = promisify(gunzip)
 
 /** Reads bodies, with limits on each and on all that are in memory. One client may have half. */
 export class RequestBodies {
   readonly #maxBytes: number
   readonly #maxTotalBytes: number
   readonly #ofClients = new Map<string, number>()
+  readonly #gunzip: Gunzip
   #totalBytes = 0
-  /** One at a time, since the disk needs the same threads, and the size is not known before. */
-  #unzipping: Promise<unknown> = Promise.resolve()
 
   constructor(maxBytes: number, maxTotalBytes = Math.max(MIN_TOTAL_BYTES, 4 * maxBytes)) {
     this.#maxBytes = maxBytes
     this.#maxTotalBytes = maxTotalBytes
+    this.#gunzip = new Gunzip(maxBytes)
   }
 
   /** The body counts as in memory until `use` has settled. Rejects with `HttpError`. */
@@ -43,7 +40,10 @@ export class RequestBodies {
     }
     try {
       const body = await readBody(request, this.#maxBytes, hold)
-      return await use(isZipped ? await this.#unzipped(body, hold) : body)
+      if (!isZipped) return await use(body)
+      const unpacked = await this.#gunzip.unpack(body, clientName(user, request))
+      hold(body.length + unpacked.length)
+      return await use(unpacked)
     } finally {
       if (client !== undefined) this.#change(client, -heldBytes)
     }
@@ -62,26 +62,6 @@ export class RequestBodies {
     const own = (this.#ofClients.get(client) ?? 0) + bytes
     if (own === 0) this.#ofClients.delete(client)
     else this.#ofClients.set(client, own)
-  }
-
-  async #unzipped(zipped: Buffer, hold: (bytes: number) => void): Promise<Buffer> {
-    const unzipped = this.#unzipping.then(async () => {
-      const body = await unzip(zipped, { maxOutputLength: this.#maxBytes }).catch((error) => {
-        throw this.#refusalOf(error)
-      })
-      hold(zipped.length + body.length)
-      return body
-    })
-    this.#unzipping = Promise.allSettled([unzipped]).then(() => undefined)
-    return unzipped
-  }
-
-  #refusalOf(error: unknown): unknown {
-    if (error instanceof RangeError) {
-      return new HttpError(413, `a body has at most ${this.#maxBytes} bytes, also when unpacked`)
-    }
-    if (!(error instanceof Error)) return error
-    return new HttpError(400, `the body is not valid gzip: ${error.message}`)
   }
 }
 

@@ -50,15 +50,13 @@ function postRecords(gateway: Gateway, encoder: SchemaEncoder): Handler {
     const user = await logIn(gateway.security, request, REALM)
     checkMayPublish(user, topic)
     const options = recordOptionsOf(request.query)
-    // In an object, so that it is not awaited: from here on, the publisher counts the memory.
-    const { publishing, placeOf } = await bodies.with(request, user, async (body) => {
+    return bodies.with(request, user, async (body) => {
       let { records, placeOf } = await recordsOfBody(request, body, options, clock)
       if (options !== NO_OPTIONS) records = completed(records, options, 4 * maxBytes)
       if (options.keySchema !== undefined || options.valueSchema !== undefined) {
         records = await encodedRecords(encoder, { request, user }, { records, placeOf }, options)
       }
-      return { publishing: publish(gateway, user, topic, records), placeOf }
+      return receipt(topic, await publish(gateway, user, topic, records), placeOf)
     })
-    return receipt(topic, await publishing, placeOf)
   }
 }

@@ -1,0 +1,65 @@
+import { promisify } from 'node:util'
+import { gunzip, gunzipSync } from 'node:zlib'
+import { errorText } from '../../../base/error-text.ts'
+import { HttpError } from '../../../http/http-error.ts'
+
+/** Takes less time than the way to another thread and back. */
+const QUICK_BYTES = 128 * 1024
+
+const gunzipInThread = promisify(gunzip)
+
+/**
+ * Unpacks bodies. Large ones take another thread, one at a time, since the disk needs the same
+ * threads. Clients take turns at it.
+ */
+export class Gunzip {
+  readonly #maxBytes: number
+  /** Resolve when the last body of each client, and of all, is done. */
+  readonly #lastOf = new Map<string, Promise<void>>()
+  #last = Promise.resolve()
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes
+  }
+
+  /** Rejects with `HttpError`. */
+  async unpack(packed: Buffer, client: string): Promise<Buffer> {
+    try {
+      return this.#ifQuick(packed) ?? (await this.#inTurn(packed, client))
+    } catch (error) {
+      throw error instanceof RangeError
+        ? new HttpError(413, `a body has at most ${this.#maxBytes} bytes, also when unpacked`)
+        : new HttpError(400, `the body is not valid gzip: ${errorText(error)}`)
+    }
+  }
+
+  #ifQuick(packed: Buffer): Buffer | undefined {
+    if (packed.length > QUICK_BYTES) return undefined
+    try {
+      return gunzipSync(packed, { maxOutputLength: Math.min(QUICK_BYTES, this.#maxBytes) })
+    } catch (error) {
+      if (error instanceof RangeError) return undefined
+      throw error
+    }
+  }
+
+  #inTurn(packed: Buffer, client: string): Promise<Buffer> {
+    const unpacked = (this.#lastOf.get(client) ?? Promise.resolve()).then(() => {
+      const next = this.#last.then(() =>
+        gunzipInThread(packed, { maxOutputLength: this.#maxBytes }),
+      )
+      this.#last = settled(next)
+      return next
+    })
+    const done: Promise<void> = settled(unpacked).then(() => {
+      if (this.#lastOf.get(client) === done) this.#lastOf.delete(client)
+    })
+    this.#lastOf.set(client, done)
+    return unpacked
+  }
+}
+
+/** Resolves to nothing, so that no body is kept. */
+async function settled(work: Promise<unknown>): Promise<void> {
+  await Promise.allSettled([work])
+}
