@@ -1,12 +1,25 @@
 /// <reference types="node" preserve="true" />
 
 /**
- * The exported types of the package. This file imports only lists of names, so that no internal
- * type is published.
+ * The exported types of the package. This file imports only lists of names and the types of
+ * subscriptions, so that no internal type is published.
  */
 import type { ApiName, ErrorName } from './protocol-names.ts'
+import type {
+  NewSubscription,
+  Subscription,
+  SubscriptionSettings,
+  Subscriptions,
+} from './subscriptions.ts'
 
-export type { ApiName, ErrorName }
+export type {
+  ApiName,
+  ErrorName,
+  NewSubscription,
+  Subscription,
+  SubscriptionSettings,
+  Subscriptions,
+}
 
 /** Services to start with a broker, or with each node of a cluster, on free ports. */
 export interface ServiceOptions {
@@ -33,6 +46,10 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   readonly brokers: string[]
   readonly clusterId: string
   /**
+   * With `tls`: the PEM certificate that clients must trust. For kafkajs: `ssl: { ca: broker.ca }`.
+   */
+  readonly ca?: string
+  /**
    * The broker's clock. Retention, compaction, session and transaction timeouts and record
    * timestamps follow it. Connections do not: long polls end by the machine's clock, and clients
    * have clocks of their own. The nodes of a cluster share it, but watch each other by the
@@ -43,6 +60,8 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   readonly faults: Faults
   /** Records the latest requests and their answers. */
   readonly recorder: FlightRecorder
+  /** Manages webhooks, as the first of `users` if there are any. Requires `http: true`. */
+  readonly subscriptions: Subscriptions
   /** Creates the topics that do not exist yet. Resolves when clients can use all of them. */
   createTopics(topics: readonly NewTopic[]): Promise<void>
   /**
@@ -93,10 +112,6 @@ export interface EmbeddedBroker extends EmbeddedKafka {
   readonly host: string
   readonly port: number
   /**
-   * With `tls`: the PEM certificate that clients must trust. For kafkajs: `ssl: { ca: broker.ca }`.
-   */
-  readonly ca?: string
-  /**
    * Returns everything that the broker stores: records, offsets, groups, open transactions,
    * configs. Pass it to `restore`, to another broker (`startBroker({ snapshot })`), or save it to a
    * file. Only for brokers in memory.
@@ -115,9 +130,15 @@ export interface StartBrokerOptions extends StartOptions {
   readonly port?: number
   /** Initial content: a snapshot of another broker. Requires memory storage. */
   readonly snapshot?: Buffer
+}
+
+/** The options of both a broker and a cluster. */
+export interface StartOptions extends ServiceOptions {
+  /** Address to listen on. Default: 127.0.0.1. */
+  readonly host?: string
   /**
    * Encrypts connections, with a certificate created at the start for `host` and localhost. Clients
-   * find it in `ca` of the broker.
+   * find it in `ca`.
    */
   readonly tls?: boolean
   /**
@@ -126,12 +147,6 @@ export interface StartBrokerOptions extends StartOptions {
    * commas, or begin or end with white space.
    */
   readonly users?: readonly { readonly username: string; readonly password: string }[]
-}
-
-/** The options of both a broker and a cluster. */
-export interface StartOptions extends ServiceOptions {
-  /** Address to listen on. Default: 127.0.0.1. */
-  readonly host?: string
   /**
    * Where records are stored. 'memory', the default, leaves nothing behind; a directory is kept,
    * and gets a subdirectory for each node of a cluster.

@@ -4,6 +4,7 @@ import { OFFSETS_TOPIC } from '../config/internal-topics.ts'
 import type { RunningServices } from '../launch/service-host.ts'
 import { ClusterView, type ViewedNode } from './cluster-view.ts'
 import type { EmbeddedBroker } from './contract.ts'
+import type { GatewayAccess } from './gateway-call.ts'
 import type { Instruments } from './instruments.ts'
 import type { Launch } from './launch.ts'
 import { RunningKafka } from './running-kafka.ts'
@@ -15,8 +16,7 @@ export interface RunningBrokerParts {
   readonly launch: Launch
   readonly instruments: Instruments
   readonly host: string
-  /** PEM certificate that clients must trust. */
-  readonly ca?: string | undefined
+  readonly access?: GatewayAccess
   readonly services?: RunningServices | undefined
 }
 
@@ -26,19 +26,17 @@ export class RunningBroker extends RunningKafka implements EmbeddedBroker {
   readonly brokers: string[]
   readonly host: string
   readonly port: number
-  readonly ca?: string
   readonly #launch: Launch
   readonly #services: RunningServices | undefined
   /** A restore replaces its broker. */
   readonly #node: ViewedNode & { broker: Broker }
   #restored: Promise<void> = Promise.resolve()
 
-  constructor({ broker, launch, instruments, host, ca, services }: RunningBrokerParts) {
+  constructor({ broker, launch, instruments, host, access, services }: RunningBrokerParts) {
     const node = { id: broker.context.brokerId, state: 'running' as const, broker }
-    super(new ClusterView('broker', [node], instruments.machineClock), instruments)
+    super(new ClusterView('broker', [node], instruments.machineClock), instruments, access)
     this.host = host
     this.port = launch.port
-    if (ca !== undefined) this.ca = ca
     this.bootstrapServers = hostPort(host, this.port)
     this.brokers = [this.bootstrapServers]
     this.#launch = launch
@@ -83,6 +81,10 @@ export class RunningBroker extends RunningKafka implements EmbeddedBroker {
   /** Creates the topic of committed offsets, so that the first consumer need not wait for it. */
   async prepareGroups(): Promise<void> {
     await this.view.newest.controller.topics.ensureInternalTopic(OFFSETS_TOPIC)
+  }
+
+  protected override gatewayUrl(): string | undefined {
+    return addressesOf(this.#services?.urls ?? {}).httpUrl
   }
 
   protected override emptied(): Promise<void> {

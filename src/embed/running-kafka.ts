@@ -21,10 +21,12 @@ import type {
 import { durationMs } from './duration.ts'
 import { Events } from './events.ts'
 import type { FaultRules } from './faults/fault-rules.ts'
+import type { GatewayAccess } from './gateway-call.ts'
 import { caughtUp, createGroup, groupIn } from './groups.ts'
 import type { Instruments } from './instruments.ts'
 import { warnOfOtherFields } from './other-fields.ts'
 import { TopicRecords } from './records/topic-records.ts'
+import { type Subscriptions, subscriptionsAt } from './subscriptions.ts'
 import { createTopics } from './topics.ts'
 
 /** The implementation of all that a broker and a cluster have in common. */
@@ -32,20 +34,31 @@ export abstract class RunningKafka implements EmbeddedKafka {
   abstract readonly bootstrapServers: string
   abstract readonly brokers: string[]
   abstract readonly clusterId: string
+  readonly ca?: string
   readonly clock: BrokerClock
   readonly faults: FaultRules
   readonly recorder: FlightRecorder
+  readonly subscriptions: Subscriptions
   // Private, so that a test runner which prints this object does not print all nodes.
   readonly #view: ClusterView
   readonly #records: TopicRecords
   readonly #events = new Events()
   #closed: Promise<void> | undefined
 
-  constructor(view: ClusterView, { clock, faults, recorder }: Instruments) {
+  constructor(
+    view: ClusterView,
+    { clock, faults, recorder }: Instruments,
+    access: GatewayAccess = {},
+  ) {
     this.#view = view
     this.#records = new TopicRecords(view, clock)
     this.faults = faults
     this.recorder = recorder
+    if (access.ca !== undefined) this.ca = access.ca
+    this.subscriptions = subscriptionsAt(() => {
+      view.requireOpen()
+      return this.gatewayUrl()
+    }, access)
     this.clock = {
       now: () => clock.now(),
       freeze: () => clock.freeze(),
@@ -65,6 +78,9 @@ export abstract class RunningKafka implements EmbeddedKafka {
   protected get events(): Events {
     return this.#events
   }
+
+  /** Undefined unless a node that clients reach has the HTTP gateway. */
+  protected abstract gatewayUrl(): string | undefined
 
   /** Called when `reset` has deleted all data. */
   protected abstract emptied(): Promise<void>

@@ -2,11 +2,11 @@ import { hostPort } from '../base/host-port.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
 import type { Setting } from '../config/config-error.ts'
 import { commandLineSetting } from '../config/settings.ts'
-import { userSettings } from '../config/users.ts'
 import { NodeClock } from '../env/node/clock.ts'
 import type { RunningServices } from '../launch/service-host.ts'
 import { serviceSettings } from '../launch/service-settings.ts'
-import { BYTES, COUNT, checkOptions, FLAG, type OptionKinds, USERS } from './checked-options.ts'
+import { BYTES, COUNT, checkOptions, type OptionKinds } from './checked-options.ts'
+import { type ClientListener, clientListener } from './client-listener.ts'
 import type { StartBroker, StartBrokerOptions } from './contract.ts'
 import { Instruments } from './instruments.ts'
 import { OwnLaunch } from './launch.ts'
@@ -19,8 +19,6 @@ const SOURCE = 'startBroker'
 const OPTIONS: OptionKinds<StartBrokerOptions> = {
   port: COUNT,
   snapshot: BYTES,
-  tls: FLAG,
-  users: USERS,
   ...START_OPTIONS,
 }
 
@@ -32,9 +30,9 @@ export const startBroker: StartBroker = async (options = {}) => {
   checkOptions(SOURCE, options, OPTIONS)
   const host = options.host ?? '127.0.0.1'
   const instruments = new Instruments(new NodeClock(), options)
-  const certificate = options.tls === true ? await ownCertificate(host) : undefined
+  const listener = await clientListener(options, host, SOURCE)
   const launch = new OwnLaunch(options, instruments, (port) =>
-    configOf({ ...options, port }, host, certificate),
+    configOf({ ...options, port }, host, listener),
   )
   const broker = await launch.start()
   let services: RunningServices | undefined
@@ -45,7 +43,7 @@ export const startBroker: StartBroker = async (options = {}) => {
       launch,
       instruments,
       host,
-      ca: certificate?.certificate,
+      access: listener.access,
       services,
     })
     await running.createTopics(options.topics ?? [])
@@ -59,38 +57,13 @@ export const startBroker: StartBroker = async (options = {}) => {
   }
 }
 
-interface OwnCertificate {
-  readonly privateKey: string
-  readonly certificate: string
-}
-
-async function ownCertificate(host: string): Promise<OwnCertificate> {
-  // Imported on demand, since few tests use TLS.
-  const { selfSigned } = await import('../security/self-signed.ts')
-  // Clients check the certificate by the machine's clock.
-  return selfSigned([...new Set([host, 'localhost', '127.0.0.1', '::1'])], new NodeClock().now())
-}
-
-function configOf(
-  options: StartBrokerOptions,
-  host: string,
-  certificate: OwnCertificate | undefined,
-) {
-  const { port = 0, users = [], properties = {} } = options
-  const encrypted = certificate === undefined ? 'PLAINTEXT' : 'SSL'
-  const protocol = users.length === 0 ? encrypted : `SASL_${encrypted}`
+function configOf(options: StartBrokerOptions, host: string, listener: ClientListener) {
+  const { port = 0, properties = {} } = options
   const defaults: Setting[] = Object.entries({
     ...testDefaults(options),
-    listeners: `${protocol}://${hostPort(host, port)}`,
-    ...(certificate === undefined
-      ? {}
-      : {
-          'ssl.keystore.key': certificate.privateKey,
-          'ssl.keystore.certificate.chain': certificate.certificate,
-        }),
+    listeners: `${listener.protocol}://${hostPort(host, port)}`,
   }).map(([key, value]) => ({ key, value, source: SOURCE }))
-  if (users.length > 0) defaults.push(...userSettings(users, SOURCE))
-  defaults.push(...serviceSettings(servicesIn(options), () => 0, SOURCE))
+  defaults.push(...listener.settings, ...serviceSettings(servicesIn(options), () => 0, SOURCE))
   const given = Object.entries(properties).map(([key, value]) =>
     commandLineSetting(`${key}=${value}`, SOURCE),
   )

@@ -15,6 +15,7 @@ import { NodeRandom } from '../env/node/random.ts'
 import { PauseAwareClock } from '../env/pause-aware-clock.ts'
 import { serviceSettings, settingOfNode } from '../launch/service-settings.ts'
 import { COUNT, checkOptions, type OptionKinds, TEXTS } from './checked-options.ts'
+import { type ClientListener, clientListener } from './client-listener.ts'
 import { RunningCluster } from './cluster/running-cluster.ts'
 import { RunningNode } from './cluster/running-node.ts'
 import type { StartCluster, StartClusterOptions } from './contract.ts'
@@ -24,6 +25,7 @@ import { servicesIn } from './service-options.ts'
 import { START_OPTIONS, testDefaults } from './start-options.ts'
 
 const SOURCE = 'startCluster'
+const LOOPBACK = '127.0.0.1'
 const MEMORY_DIRECTORY = '/memory'
 
 const OPTIONS: OptionKinds<StartClusterOptions> = {
@@ -47,41 +49,46 @@ const CLUSTER_DEFAULTS: Readonly<Record<string, string>> = {
 /** Starts a cluster in this process. When the promise resolves, all nodes are in service. */
 export const startCluster: StartCluster = async (options = {}) => {
   checkOptions(SOURCE, options, OPTIONS)
-  const { brokers: count = 3, host = '127.0.0.1', storage = 'memory' } = options
+  const { brokers: count = 3, host = LOOPBACK, storage = 'memory' } = options
   if (count < 1) throw new RangeError('a cluster needs at least 1 node')
   const defaults = defaultsOf(options, count)
   const logger = loggerOf(options)
   const services = servicesIn(options)
-  const ports = await reservedPorts(
-    new NodeNetwork({ logger }),
-    host,
-    count * (2 + services.length),
-  )
+  const listener = await clientListener(options, host, SOURCE)
+  const network = new NodeNetwork({ logger })
+  // With TLS or users, clients get a listener of their own. Those of the nodes ask for no login, so
+  // they stay on loopback.
+  const isSecured = listener.protocol !== 'PLAINTEXT'
+  const nodeHost = isSecured ? LOOPBACK : host
+  const nodePorts = await reservedPorts(network, nodeHost, count * 2)
+  const securedPorts = await reservedPorts(network, host, isSecured ? count : 0)
   // Chosen here, so that they stay the same when a node restarts.
-  const servicePorts = ports.splice(count * 2)
+  const servicePorts = await reservedPorts(network, host, count * services.length)
   const plan: ClusterPlan = {
     clusterId: keptClusterId(options) ?? randomUuid(new NodeRandom()),
-    nodes: clusterNodes(host, ports, options.racks ?? []),
+    nodes: clusterNodes(nodeHost, nodePorts, options.racks ?? []),
   }
   const machineClock = new PauseAwareClock(new NodeClock())
   const instruments = new Instruments(machineClock, { ...options, sparesNodes: true })
   const nodes = plan.nodes.map((node) => {
+    const address = hostPort(host, securedPorts[node.id] ?? node.port)
+    const ofCluster = clusterSettings(plan, node)
+    const settings = isSecured ? withListener(ofCluster, listener, address) : ofCluster
     const enabling = serviceSettings(services, () => servicePorts.pop() ?? 0, SOURCE)
     const given = Object.entries(options.properties ?? {}).map(([key, value]) =>
       settingOfNode(commandLineSetting(`${key}=${value}`, SOURCE), node.id),
     )
     return new RunningNode({
       id: node.id,
-      bootstrapServers: hostPort(node.host, node.port),
-      config: () =>
-        new BrokerConfig([...clusterSettings(plan, node), ...enabling], defaults, given),
+      bootstrapServers: address,
+      config: () => new BrokerConfig([...settings, ...enabling], defaults, given),
       disk: storage === 'memory' ? new MemoryDisk() : new NodeDisk(),
       dataDir: storage === 'memory' ? MEMORY_DIRECTORY : directoryOf(storage.dir, node.id),
       logger: logger.child({ node: node.id }),
       instruments,
     })
   })
-  const cluster = new RunningCluster(plan.clusterId, nodes, instruments)
+  const cluster = new RunningCluster(plan.clusterId, nodes, instruments, listener.access)
   try {
     await cluster.start()
     await cluster.createTopics(options.topics ?? [])
@@ -91,6 +98,14 @@ export const startCluster: StartCluster = async (options = {}) => {
     await cluster.close()
     throw error
   }
+}
+
+function withListener(settings: readonly Setting[], added: ClientListener, address: string) {
+  const extended = (setting: Setting) =>
+    setting.key === 'listeners'
+      ? { ...setting, value: `${added.protocol}://${address},${setting.value}` }
+      : setting
+  return [...settings.map(extended), ...added.settings]
 }
 
 function defaultsOf(options: StartClusterOptions, count: number): Setting[] {

@@ -9,6 +9,7 @@ import {
   STORAGE,
   TEXT,
   TOPICS,
+  USERS,
 } from './checked-options.ts'
 import type { StartOptions } from './contract.ts'
 import { SERVICE_OPTIONS } from './service-options.ts'
@@ -17,6 +18,8 @@ import { TEST_DEFAULTS } from './test-defaults.ts'
 /** The options of both a broker and a cluster. */
 export const START_OPTIONS: OptionKinds<StartOptions> = {
   host: TEXT,
+  tls: FLAG,
+  users: USERS,
   storage: STORAGE,
   ...SERVICE_OPTIONS,
   topics: TOPICS,

@@ -2,6 +2,7 @@ import type { Broker } from '../../broker/broker.ts'
 import type { ClusterImage } from '../../broker/metadata/image.ts'
 import { ClusterView } from '../cluster-view.ts'
 import type { EmbeddedCluster, EmbeddedNode, WaitOptions } from '../contract.ts'
+import type { GatewayAccess } from '../gateway-call.ts'
 import type { Instruments } from '../instruments.ts'
 import { RunningKafka } from '../running-kafka.ts'
 import { addressesOf } from '../service-options.ts'
@@ -17,8 +18,13 @@ export class RunningCluster extends RunningKafka implements EmbeddedCluster {
   /** The newest metadata whose topics were announced. */
   #announced: ClusterImage | undefined
 
-  constructor(clusterId: string, nodes: readonly RunningNode[], instruments: Instruments) {
-    super(new ClusterView('cluster', nodes, instruments.machineClock), instruments)
+  constructor(
+    clusterId: string,
+    nodes: readonly RunningNode[],
+    instruments: Instruments,
+    access: GatewayAccess,
+  ) {
+    super(new ClusterView('cluster', nodes, instruments.machineClock), instruments, access)
     this.clusterId = clusterId
     this.nodes = nodes
     this.brokers = nodes.map(({ bootstrapServers }) => bootstrapServers)
@@ -51,6 +57,11 @@ export class RunningCluster extends RunningKafka implements EmbeddedCluster {
     if (node.state !== 'running') throw new Error(`node ${node.id} is ${node.state}`)
     await view.until(options.timeoutMs, () => moveTowards(view, place, node.id))
     return node
+  }
+
+  protected override gatewayUrl(): string | undefined {
+    const node = this.nodes.find(({ state }) => state === 'running')
+    return addressesOf(node?.services?.urls ?? {}).httpUrl
   }
 
   protected override async emptied(): Promise<void> {

@@ -7,6 +7,7 @@ import {
 } from '../../../src/embed/index.ts'
 import { connected } from '../../connected.ts'
 import { HOST } from '../../host.ts'
+import { startReceiver } from '../../receiver.ts'
 import { clientOf as ownClientOf } from '../../unit/client/with-client.ts'
 
 async function started(options: StartClusterOptions = {}): Promise<EmbeddedCluster> {
@@ -191,5 +192,33 @@ describe('reset of a cluster', () => {
     expect(events.toSorted()).toEqual(['+orders', '-__consumer_offsets', '-orders'])
     await cluster.close()
     await expect(cluster.records('orders')).rejects.toThrow('the cluster is closed')
+  })
+})
+
+describe('a cluster with TLS and users', () => {
+  it('serves only those, and has subscriptions while its first node is down', async () => {
+    const user = { username: 'alice', password: 'secret' }
+    const cluster = await started({ tls: true, users: [user], http: true })
+    const { brokers, ca = '' } = cluster
+    const client = (password: string) =>
+      new Kafka({
+        ...{ brokers, logLevel: logLevel.NOTHING, connectionTimeout: 20_000, ssl: { ca } },
+        sasl: { mechanism: 'scram-sha-256', ...user, password },
+      })
+    await expect(client('wrong').admin().connect()).rejects.toThrow(/authentication failed/i)
+    const admin = await connected(client(user.password).admin())
+    const advertised = (await admin.describeCluster()).brokers
+    expect(advertised.map(({ host, port }) => `${host}:${port}`).sort()).toEqual(brokers.toSorted())
+
+    const receiver = await startReceiver()
+    onTestFinished(() => receiver.close())
+    const hook = receiver.hook()
+    await cluster.nodes[0]?.stop()
+    await cluster.subscriptions.create({ name: 'billing', topic: 'orders', url: hook.url })
+    const producer = await connected(client(user.password).producer())
+    await producer.send({ topic: 'orders', messages: [{ value: '1' }] })
+    await hook.received(1)
+    await cluster.reset()
+    expect(await cluster.subscriptions.list()).toEqual([])
   })
 })
