@@ -270,7 +270,7 @@ export interface OutgoingHttpOptions {
   readonly identity?: TlsIdentity | undefined
   /** Default: true. */
   readonly verifiesHostName?: boolean | undefined
-  /** Asked at each connection for each IP address. Returns why it must not be dialled. */
+  /** Returns why an IP address must not be dialled. Names are resolved for each connection. */
   readonly refuseAddress?: ((address: string) => string | undefined) | undefined
 }
 

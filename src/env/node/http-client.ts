@@ -30,6 +30,7 @@ export class NodeHttpClient implements OutgoingHttp {
   readonly #names: HostNames
   /** By the scheme. */
   readonly #agents = new Map<string, http.Agent>()
+  #checkedHost: string | undefined
   #isClosed = false
 
   constructor(options: OutgoingHttpOptions, names = systemNames) {
@@ -40,9 +41,7 @@ export class NodeHttpClient implements OutgoingHttp {
   request(request: OutgoingRequest): Promise<IncomingResponse> {
     return new Promise((resolve, reject) => {
       const host = request.url.hostname.replace(/^\[|\]$/g, '')
-      // Node does not call `lookup` for an address.
-      const refusal = isIP(host) === 0 ? undefined : this.#options.refuseAddress?.(host)
-      if (refusal !== undefined) throw refused(host, refusal)
+      if (host !== this.#checkedHost) this.#check(host)
       if (this.#isClosed) throw cancelled()
       new Exchange(request, () => this.#open(host, request), {
         resolve,
@@ -54,6 +53,13 @@ export class NodeHttpClient implements OutgoingHttp {
   close(): void {
     this.#isClosed = true
     for (const agent of this.#agents.values()) agent.destroy()
+  }
+
+  /** Node does not call `lookup` for an address. */
+  #check(host: string): void {
+    const refusal = isIP(host) === 0 ? undefined : this.#options.refuseAddress?.(host)
+    if (refusal !== undefined) throw refused(host, refusal)
+    this.#checkedHost = host
   }
 
   #open(host: string, { method, url, headers, body }: OutgoingRequest): http.ClientRequest {

@@ -415,5 +415,7 @@ describe('the data of a broker', () => {
     await hook.received(2)
     expect([hook.values(), other.hook.values()]).toEqual([[1, 1], [2]])
     expect((await subscriptions.list()).map((each) => each.name)).toEqual([name])
+    // A deletion would wait for the member that the snapshot has in the share group.
+    await broker.reset()
   })
 })

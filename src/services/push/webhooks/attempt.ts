@@ -1,10 +1,11 @@
+import type { KeyObject } from 'node:crypto'
 import { version } from '../../../base/version.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
 import { HOUR_MS, KIB } from '../../../config/keys/row.ts'
 import { type IncomingResponse, NetworkError, type OutgoingHttp } from '../../../env/env.ts'
 import { parseDate } from '../../../env/node/date-at.ts'
 import { eventJson } from '../event-json.ts'
-import { signatures } from './signature.ts'
+import { signatures, signingKey } from './signature.ts'
 import { type Subscription, webhookIdOf } from './subscription.ts'
 import type { Surroundings } from './surroundings.ts'
 
@@ -12,6 +13,20 @@ export interface Message {
   readonly record: ReceivedRecord
   /** From 1. */
   readonly attempt: number
+}
+
+/** A subscription, with what all of its requests need. */
+export interface Receiver {
+  readonly subscription: Subscription
+  readonly url: URL
+  /** The present one first. */
+  readonly keys: readonly KeyObject[]
+}
+
+export function receiverOf(subscription: Subscription): Receiver {
+  const { url, secret, previousSecret } = subscription
+  const secrets = previousSecret === null ? [secret] : [secret, previousSecret.secret]
+  return { subscription, url: new URL(url), keys: secrets.map(signingKey) }
 }
 
 export interface Outcome {
@@ -41,8 +56,7 @@ const MAX_DRIFT_MS = 1
 export async function attempt(
   surroundings: Surroundings,
   http: OutgoingHttp,
-  subscription: Subscription,
-  url: URL,
+  receiver: Receiver,
   message: Message,
 ): Promise<Outcome> {
   const { clock } = surroundings.env
@@ -50,8 +64,9 @@ export async function attempt(
   const startMs = clock.now()
   const realStartMs = machine.monotonicMs()
   const aheadMs = clock.monotonicMs() - realStartMs
-  const { headers, body } = signed(subscription, message, machine.now(), startMs)
-  const { timeoutMs } = subscription
+  const { headers, body } = signed(receiver, message, machine.now(), startMs)
+  const { url } = receiver
+  const { timeoutMs } = receiver.subscription
   const request = { method: 'POST', url, headers, body, timeoutMs, maxBytes: MAX_RESPONSE_BYTES }
   const { kind, reason, retryAfterMs } = await http
     .request(request)
@@ -65,10 +80,11 @@ export async function attempt(
 }
 
 /** The receiver compares the timestamp with its machine's clock. */
-function signed(subscription: Subscription, message: Message, realMs: number, nowMs: number) {
+function signed({ subscription, keys }: Receiver, message: Message, realMs: number, nowMs: number) {
   const { record } = message
-  const { secret, previousSecret: previous, payload } = subscription
-  const secrets = previous !== null && nowMs < previous.until ? [secret, previous.secret] : [secret]
+  const { previousSecret, payload } = subscription
+  const validKeys =
+    previousSecret === null || nowMs < previousSecret.until ? keys : keys.slice(0, 1)
   const body = payload === 'raw' ? (record.value ?? NOTHING) : Buffer.from(eventJson(record))
   const id = webhookIdOf(subscription, record)
   const timestamp = String(Math.floor(realMs / 1_000))
@@ -77,7 +93,7 @@ function signed(subscription: Subscription, message: Message, realMs: number, no
     'user-agent': `ottla/${version}`,
     'webhook-id': id,
     'webhook-timestamp': timestamp,
-    'webhook-signature': signatures(secrets, id, timestamp, body),
+    'webhook-signature': signatures(validKeys, id, timestamp, body),
     'ottla-attempt': String(message.attempt),
   }
   return { body, headers: payload === 'raw' ? { ...placeOf(record), ...headers } : headers }

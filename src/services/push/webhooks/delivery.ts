@@ -11,6 +11,7 @@ import { bytesOf, Courier } from './courier.ts'
 import { type DeadLetter, MAX_RECORD_BYTES } from './dead-letters.ts'
 import { ReadAhead } from './read-ahead.ts'
 import { redrive } from './redrive.ts'
+import { Settlements } from './settlements.ts'
 import { groupOf, lettersToRedrive, type Subscription } from './subscription.ts'
 import type { Surroundings } from './surroundings.ts'
 
@@ -34,6 +35,7 @@ export class Delivery {
   readonly #surroundings: Surroundings
   readonly #courier: Courier
   readonly #consumer: LeaseConsumer
+  readonly #settlements: Settlements
   readonly #ahead = new ReadAhead()
   readonly #isOrderedByKey: boolean
   readonly #onEnd: () => void
@@ -60,6 +62,7 @@ export class Delivery {
       isOrderedByKey: subscription.orderedByKey,
       onError: (error) => this.#cannotRead(error),
     })
+    this.#settlements = new Settlements(surroundings.client.world.clock, this.#consumer)
     this.#lease().catch((error: unknown) => this.#crashed(error))
   }
 
@@ -115,6 +118,7 @@ export class Delivery {
     const ended = Promise.race([idle, late]).then(async () => {
       await this.#courier.close()
       await within(this.#surroundings.client.world.clock, CLOSING_MS, idle, () => undefined)
+      this.#settlements.flush()
       await this.#consumer.close()
       this.#onEnd()
     })
@@ -185,10 +189,11 @@ export class Delivery {
     return (await this.#courier.giveUp(letter)) ? ACCEPT : RETURN
   }
 
-  /** If the settlement is lost, the lease ends and the record comes again. */
   #settle(record: LeasedRecord, bytes: number, settlement: Settlement, durationMs: number): void {
-    void this.#consumer.settle(record, settlement)
     this.#ahead.remove(bytes, durationMs)
+    // The next record of a key waits for it, which does no harm while all requests have work.
+    const isBusy = this.#ahead.count >= this.#courier.subscription.concurrency
+    this.#settlements.add(record, settlement, isBusy)
     if (this.#room > 0) this.#wake()
   }
 

@@ -14,6 +14,11 @@ export class ReadAhead {
   /** Unknown before the first record. */
   #meanBytes: number | undefined
 
+  /** Of the records that are leased and not settled. */
+  get count(): number {
+    return this.#count
+  }
+
   add(bytes: number): void {
     this.#count++
     this.#bytes += bytes + OVERHEAD_BYTES

@@ -1,5 +1,5 @@
 import type { OutgoingHttp, Timer } from '../../../env/env.ts'
-import { attempt, type Message, type Outcome } from './attempt.ts'
+import { attempt, type Message, type Outcome, type Receiver, receiverOf } from './attempt.ts'
 import type { Subscription } from './subscription.ts'
 import type { Surroundings } from './surroundings.ts'
 
@@ -25,8 +25,7 @@ export class Sender {
   readonly #surroundings: Surroundings
   readonly #http: Promise<OutgoingHttp>
   readonly #waiting: Waiting[] = []
-  #subscription: Subscription
-  #url: URL
+  #receiver: Receiver
   #running = 0
   /** Requests at a time. Halves with each sign of overload, and grows by one otherwise. */
   #window: number
@@ -40,8 +39,7 @@ export class Sender {
     const { env, trusted, targets } = surroundings
     this.#surroundings = surroundings
     this.#http = env.http.client({ trusted, refuseAddress: targets.refuseAddress })
-    this.#subscription = subscription
-    this.#url = new URL(subscription.url)
+    this.#receiver = receiverOf(subscription)
     this.#window = subscription.concurrency
   }
 
@@ -50,10 +48,10 @@ export class Sender {
   }
 
   update(subscription: Subscription): void {
-    const { url, concurrency } = this.#subscription
-    this.#subscription = subscription
+    if (subscription === this.#receiver.subscription) return
+    const { url, concurrency } = this.#receiver.subscription
+    this.#receiver = receiverOf(subscription)
     if (subscription.url === url && subscription.concurrency === concurrency) return
-    this.#url = new URL(subscription.url)
     this.#window = subscription.concurrency
     this.#endPauses()
     this.#sendMore()
@@ -96,18 +94,11 @@ export class Sender {
   }
 
   async #attempt(message: Message): Promise<Outcome> {
-    const subscription = this.#subscription
-    const url = this.#url
+    const receiver = this.#receiver
     try {
-      const outcome = await attempt(
-        this.#surroundings,
-        await this.#http,
-        subscription,
-        url,
-        message,
-      )
+      const outcome = await attempt(this.#surroundings, await this.#http, receiver, message)
       // What an earlier receiver says does not hold for the present one.
-      if (subscription.url !== this.#subscription.url) {
+      if (receiver.subscription.url !== this.#receiver.subscription.url) {
         return outcome.kind === 'gone' ? NOT_SENT : outcome
       }
       if (!this.#isStopped) this.#heed(outcome)
@@ -127,7 +118,7 @@ export class Sender {
       this.#window = Math.ceil(this.#window / 2)
       this.#gapMs = Math.min(MAX_GAP_MS, this.#gapMs + GAP_STEP_MS)
     } else {
-      this.#window = Math.min(this.#subscription.concurrency, this.#window + 1)
+      this.#window = Math.min(this.#receiver.subscription.concurrency, this.#window + 1)
       this.#endGap()
     }
     if (retryAfterMs > 0) this.#holdUntil(endMs + retryAfterMs)

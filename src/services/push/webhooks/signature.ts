@@ -1,4 +1,4 @@
-import { createHmac } from 'node:crypto'
+import { createHmac, createSecretKey, type KeyObject } from 'node:crypto'
 import type { Random } from '../../../env/env.ts'
 
 // Standard Webhooks (https://www.standardwebhooks.com), with symmetric keys.
@@ -22,16 +22,21 @@ export function isSecret(value: unknown): boolean {
   return fits && PREFIX + key.toString('base64') === value
 }
 
-/** Returns the value of the header `webhook-signature`, with a signature for each secret. */
+/** Preparing a key takes as long as a signature. */
+export function signingKey(secret: string): KeyObject {
+  return createSecretKey(keyOf(secret))
+}
+
+/** Returns the value of the header `webhook-signature`, with a signature for each key. */
 export function signatures(
-  secrets: readonly string[],
+  keys: readonly KeyObject[],
   id: string,
   timestamp: string,
   body: Buffer,
 ): string {
-  const sign = (secret: string) =>
-    createHmac('sha256', keyOf(secret)).update(`${id}.${timestamp}.`).update(body).digest('base64')
-  return secrets.map((secret) => `v1,${sign(secret)}`).join(' ')
+  const sign = (key: KeyObject) =>
+    createHmac('sha256', key).update(`${id}.${timestamp}.`).update(body).digest('base64')
+  return keys.map((key) => `v1,${sign(key)}`).join(' ')
 }
 
 function keyOf(secret: string): Buffer {
