@@ -1,8 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { afterAll, afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { randomUuid } from '#protocol'
 import { groupBy } from '../../src/base/group-by.ts'
 import { createTopic } from '../../src/client/topics.ts'
@@ -13,7 +14,9 @@ import { freePorts } from '../../src/env/free-ports.ts'
 import { NodeNetwork } from '../../src/env/node/network.ts'
 import { NodeRandom } from '../../src/env/node/random.ts'
 import { quietLogger } from '../../src/env/quiet-logger.ts'
+import { BrokerClient } from '../broker-client.ts'
 import { clusterClient } from '../cluster-client.ts'
+import { batchOf, recordOf } from '../hostile/batches.ts'
 import { type Receiver, startReceiver } from '../receiver.ts'
 import { OttlaProcess } from '../unit/cli/process.ts'
 import { tool } from '../unit/cli/tools/tool-run.ts'
@@ -21,15 +24,19 @@ import { tool } from '../unit/cli/tools/tool-run.ts'
 const HOST = '127.0.0.1'
 const KEYS = 8
 
+const root = mkdtempSync(join(tmpdir(), 'ottla-webhooks-'))
 let folder: string
 let receiver: Receiver
 
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'ottla-webhooks-'))
+  folder = mkdtempSync(join(root, 'test-'))
   receiver = await startReceiver()
 })
 
 afterEach(() => receiver.close())
+
+// After the nodes of all tests have stopped.
+afterAll(() => rmSync(root, { recursive: true }))
 
 const soon = <Value>(read: () => Value) => expect.poll(read, { timeout: 60_000 })
 
@@ -55,7 +62,6 @@ async function startNodes() {
   }
   onTestFinished(async () => {
     await Promise.all(nodes.map((_, id) => kill(id)))
-    rmSync(folder, { recursive: true })
   })
   await Promise.all(nodes.map((node) => node.ready()))
   return {
@@ -139,17 +145,44 @@ describe('webhooks in a cluster of three processes', () => {
   }, 180_000)
 })
 
+describe('records that cannot be sent', () => {
+  it('are named, and hold up no others', async () => {
+    const properties = { 'ottla.compression.validation.enable': false }
+    const broker = await startBroker({ http: true, topics: ['t'], properties })
+    onTestFinished(() => broker.close())
+    const subscriptions = subscriptionsAt(broker.httpUrl)
+    const hook = receiver.hook()
+    const { deadLetterTopic } = await subscriptions.create({ name: 'n', topic: 't', url: hook.url })
+    const client = await BrokerClient.connect(broker.port)
+    onTestFinished(() => client.close())
+    const produce = (records: Buffer) => {
+      const topicData = [{ name: 't', partitionData: [{ index: 0, records }] }]
+      return client.send('Produce', 9, { acks: -1, timeoutMs: 30_000, topicData })
+    }
+    const gzipped = (payload: Buffer) =>
+      batchOf([], { attributes: 1, payload, recordCount: 1, lastOffsetDelta: 0 })
+    const reason = async () => (await subscriptions.describe('n')).lastFailure?.reason
+
+    await produce(gzipped(Buffer.from('this is not gzip')))
+    await soon(reason).toMatch(/the batch at offset 0 of t-0 cannot be read/)
+    await produce(gzipped(gzipSync(recordOf({ value: Buffer.alloc(17 * 1024 * 1024) }, 0))))
+    await soon(reason).toBe('the record has more than 16777216 bytes')
+    await produce(batchOf([{ value: Buffer.from('after') }]))
+    await soon(() => subscriptions.describe('n')).toMatchObject({ lag: 0, deadLetters: 1 })
+    expect(hook.values()).toEqual(['after'])
+    const [letter] = await broker.records(deadLetterTopic)
+    expect(letter?.headers.map(({ key }) => key)).toContain('__dlq.errors.omitted')
+  })
+})
+
 describe('webhooks of a broker that restarts', () => {
   it('go on with their retries and their redrive', async () => {
     const options = { http: true, storage: { dir: folder }, topics: ['orders'] }
     let broker = await startBroker(options)
-    onTestFinished(async () => {
+    onTestFinished(() => broker.close())
+    const restart = async (properties = {}) => {
       await broker.close()
-      rmSync(folder, { recursive: true })
-    })
-    const restart = async () => {
-      await broker.close()
-      broker = await startBroker(options)
+      broker = await startBroker({ properties, ...options })
     }
     const subscriptions = subscriptionsAt(() => broker.httpUrl)
     const state = () => subscriptions.describe('billing')
@@ -176,7 +209,9 @@ describe('webhooks of a broker that restarts', () => {
     await hook.received(11)
     expect((await state()).redrive).toMatchObject({ total: 20, done: 8 })
     hook.answer = () => 200
-    await restart()
+    const declared = [{ name: 'billing', topic: 'orders', url: hook.url, timeoutMs: 40_000 }]
+    await restart({ 'ottla.webhooks.subscriptions': JSON.stringify(declared) })
+    await soon(state).toMatchObject({ timeoutMs: 40_000, ...settings })
     await soon(state).toMatchObject({ deadLetters: 0, redrive: { done: 20, failed: 0 } })
     expect(new Set(hook.values())).toEqual(new Set(values))
     expect(hook.requests).toHaveLength(11 + 12)

@@ -5,9 +5,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { Producer } from '../../../src/client/producer.ts'
 import { startBroker } from '../../../src/embed/index.ts'
 import { subscriptionsAt } from '../../../src/embed/subscriptions.ts'
-import { hidingSubscriptions } from '../../../src/gateways/http/subscriptions/access.ts'
-import { withoutSecurity } from '../../../src/http/listener-security.ts'
-import { Operation, ResourceType } from '../../../src/security/acls/acl.ts'
 import { selfSigned } from '../../../src/security/self-signed.ts'
 import { type Receiver, startReceiver } from '../../receiver.ts'
 import { passwordOf, startGuardedGateway, type TestGateway } from './gateway.ts'
@@ -62,10 +59,16 @@ describe('the rights for a subscription', () => {
   })
 
   it('give nobody the topic with the secrets', async () => {
-    const credentials = { authorization: undefined, certificate: undefined, remoteAddress: '' }
-    const user = await hidingSubscriptions(withoutSecurity('127.0.0.1')).logIn(credentials)
-    const may = (topic: string) => user?.may(Operation.READ, ResourceType.TOPIC, topic)
-    expect([may(TOPIC), may('other')]).toEqual([false, true])
+    const topic = await gateway.topic()
+    await as('admin').create({ name: 'admins', topic, url: receiver.hook().url })
+    for (const [method, path] of [
+      ['GET', `/v1/topics/${TOPIC}/events?from=start`],
+      ['GET', `/topics/${TOPIC}/partitions/0/records?offset=0`],
+      ['POST', `/v1/topics/${TOPIC}/records`],
+    ] as const) {
+      const body = method === 'POST' ? [1] : undefined
+      expect((await gateway.call(method, path, { user: 'admin', body })).status).toBe(403)
+    }
   })
 })
 
@@ -100,7 +103,7 @@ describe('the stored form of a subscription', () => {
     }
     await producer.flush()
     const names = (await as('admin').list()).map(({ name }) => name)
-    expect(names.filter((name) => name !== 'anns')).toEqual(['stored'])
+    expect(names.filter((name) => !name.startsWith('a'))).toEqual(['stored'])
     const [request] = await hook.received(1)
     expect(request?.headers['webhook-id']).toMatch(/^msg_0123456789abcdef_0_0_[\da-z]+$/)
   })

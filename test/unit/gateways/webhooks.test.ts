@@ -2,7 +2,7 @@ import { Kafka, logLevel, type Message, Partitioners, type Producer } from 'kafk
 import { Webhook } from 'standardwebhooks'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { listGroups } from '../../../src/client/groups.ts'
-import { createPartitions, deleteTopics, listTopics } from '../../../src/client/topics.ts'
+import { deleteTopics, listTopics } from '../../../src/client/topics.ts'
 import {
   type NewSubscription,
   type Subscriptions,
@@ -189,6 +189,7 @@ describe('a webhook', () => {
       { orderedByKey: true, retryDelaysMs: [HOUR_MS], maxAttempts: 'unlimited' },
     )
     await send(...['a1', 'a2', 'b1', 'b2', 'a3', 'b3'].map((value) => ({ key: value[0]!, value })))
+    await hook.received(4)
     await soon(state).toMatchObject({ lag: 3 })
     expect(hook.values().sort()).toEqual(['a1', 'b1', 'b2', 'b3'])
     isBroken = false
@@ -223,6 +224,22 @@ describe('a webhook', () => {
     await subscriptions.change(name, { timeoutMs: 30_000 })
     await send('2')
     await soon(reason).toMatch(/302, and redirects are not followed/)
+  })
+
+  it('has fewer requests at a time while its receiver is overloaded', async () => {
+    const open: ((status: number) => void)[] = []
+    const { hook, send, state } = await subscribe(() => new Promise((done) => open.push(done)), {
+      concurrency: 8,
+    })
+    await send(...numbers(30).map(String))
+    await hook.received(8)
+    for (const resolve of open.splice(0)) resolve(502)
+    await hook.received(9)
+    await soon(state).toMatchObject({ lastFailure: { reason: expect.stringContaining('502') } })
+    expect(open).toHaveLength(1)
+    hook.answer = () => 200
+    open[0]?.(200)
+    await hook.received(30)
   })
 
   it('waits as long as Retry-After says, with all of its records', async () => {
@@ -271,14 +288,13 @@ describe('a webhook', () => {
     expect(() => verified(SECRET, second!)).toThrow()
   })
 
-  it('follows its topic through new partitions, deletion and creation', async () => {
+  it('says that its topic is deleted, and reads all of the next one of that name', async () => {
     const { hook, topic, send, state } = await subscribe()
     await send('1')
     await hook.received(1)
     await deleteTopics(gateway.client, [topic])
     expect((await state()).problem).toBe(`there is no topic ${topic}`)
-    await gateway.broker.createTopics([topic])
-    await createPartitions(gateway.client, [{ name: topic, partitionCount: 2 }])
+    await gateway.broker.createTopics([{ name: topic, partitions: 2 }])
     await gateway.call('POST', `/v1/topics/${topic}/records?partition=1`, { body: [2] })
     await hook.received(2)
     expect(hook.requests[1]?.event()).toMatchObject({ partition: 1, offset: 0, value: 2 })

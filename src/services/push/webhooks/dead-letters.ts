@@ -43,7 +43,7 @@ export async function createDeadLetterTopic(client: KafkaClient, name: string): 
   }
 }
 
-/** Returns where the dead letters begin and end that are not redriven. Undefined without a topic. */
+/** Returns the range of the dead letters that are not redriven. Undefined without a topic. */
 export async function waitingLetters(
   client: KafkaClient,
   topic: string,

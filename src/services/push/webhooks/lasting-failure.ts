@@ -3,7 +3,7 @@ import type { Surroundings } from './surroundings.ts'
 /** Longer than an election takes. */
 const PATIENCE_MS = 30_000
 
-/** Logs the failures of work that is tried again: quietly at first, and as warnings if they last. */
+/** Logs the failures of work that is tried again: quietly at first, as warnings if they last. */
 export class LastingFailure {
   readonly #surroundings: Surroundings
   readonly #work: string

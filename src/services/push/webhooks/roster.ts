@@ -20,8 +20,8 @@ const MAX_SILENCE_MS = 30_000
 const NOTHING = Buffer.alloc(0)
 
 /**
- * The nodes that deliver webhooks, which are the members of a group. Each works out for itself which
- * subscriptions are its own, so that a new one needs no rebalance (rendezvous hashing).
+ * The nodes that deliver webhooks, which are the members of a group. Each works out for itself
+ * which subscriptions are its own, so that a new one needs no rebalance (rendezvous hashing).
  */
 export class Roster {
   readonly #surroundings: Surroundings
