@@ -1,8 +1,8 @@
 /**
- * npx tsx bench/http-publish.ts [--rounds 3] [--connections 64] [--node-options=--cpu-prof] [LOAD…]
- * Posts JSON orders with wrk, in turns to the HTTP gateway (flush policy os) and to a bare node:http
- * server that stores nothing. Prints the medians of the rates, of the processor time, and of the
- * ratios of each round. The loads are single, login, batch and keyed. Linux only; needs wrk.
+ * npx tsx bench/http-publish.ts [--rounds 3] [--connections 64] [--node-options=FLAGS] [LOAD…]
+ * Posts JSON orders with wrk, in turns to the HTTP gateway (flush policy os) and to a bare server
+ * of node:http that stores nothing. Prints the medians of the rates, of the processor time, and of
+ * the ratios of each round. The loads are single, login, batch and keyed. Linux only; needs wrk.
  */
 import { execFile, spawn } from 'node:child_process'
 import { rmSync, writeFileSync } from 'node:fs'

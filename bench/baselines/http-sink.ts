@@ -1,4 +1,4 @@
-/** Reads the body of each request, and answers as briefly as the gateway does. It stores nothing. */
+/** Reads the body of each request, stores nothing, and answers as the gateway does. */
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 

@@ -8,7 +8,7 @@ export interface KeyInField {
   readonly keyJson: string
 }
 
-/** Takes the key of a record from a field of its value, which is valid JSON. Throws `InputError`. */
+/** Takes a key from a field of a value, which is valid JSON. Throws `InputError`. */
 export function keyInField(json: string, path: string): KeyInField {
   const keyJson = fieldOf(json, path)
   // A table has no other way to say that a row has no key.

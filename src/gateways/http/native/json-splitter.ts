@@ -52,8 +52,8 @@ const BYTE_ORDER_MARK = '\xef\xbb\xbf'
 type Expected = 'value' | 'value or ]' | 'name' | 'name or }' | ':' | ', or end' | 'nothing'
 
 /**
- * Checks a sequence of JSON values in UTF-8, and finds where they are. Unlike `JSON.parse` it builds
- * nothing, and can stop at any token: a client decides how much there is.
+ * Checks a sequence of JSON values in UTF-8, and finds where they are. Unlike `JSON.parse` it
+ * builds nothing, and can stop at any token: a client decides how much there is.
  */
 export class JsonSplitter {
   /** True if the input is one array, whose elements are the records. */

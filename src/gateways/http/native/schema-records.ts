@@ -11,7 +11,7 @@ import { CodedError } from '../errors.ts'
 import type { BodyRecord, BodyRecords } from './json-body.ts'
 import type { RecordOptions, SchemaChoice } from './record-options.ts'
 
-/** Encodes keys and values by the schemas of the options. Null stays null. Rejects with `HttpError`. */
+/** Encodes keys and values as the options say. Null stays null. Rejects with `HttpError`. */
 export async function encodedRecords(
   encoder: SchemaEncoder,
   { request, user }: { readonly request: HttpRequest; readonly user: EndUser },
