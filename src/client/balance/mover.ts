@@ -71,6 +71,7 @@ export class Mover {
     for (const wave of wavesOf(moves)) {
       if (this.#isStopped) return
       this.#moving = wave
+      this.#report(undefined)
       await this.#patiently(() => this.#start(wave))
       await this.#awaitWave()
     }

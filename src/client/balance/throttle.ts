@@ -98,7 +98,7 @@ export class Throttle {
     await this.#removeLists([...this.#topics.keys()].filter((topic) => !lists.has(topic)))
     const value = String(bytesPerSecond)
     const changes = RATE_KEYS.map((name): ConfigChange => ({ name, operation: 'set', value }))
-    for (const id of nodeIds) await alterConfigs(this.#client, nodeResource(id), changes)
+    await Promise.all(nodeIds.map((id) => alterConfigs(this.#client, nodeResource(id), changes)))
   }
 
   /** Resolves to the nodes that keep their rates because they are down. These limit nothing. */

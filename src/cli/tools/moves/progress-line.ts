@@ -15,6 +15,7 @@ export class ProgressLine {
   readonly #count: number
   readonly #bytes: number
   readonly #startMs: number
+  /** The first after the moves have begun. */
   #first: MoveProgress | undefined
   #last: MoveProgress | undefined
   #advancedMs: number
@@ -35,7 +36,7 @@ export class ProgressLine {
     const { doneCount, copiedBytes } = this.#last ?? progress
     if (progress.doneCount > doneCount || progress.copiedBytes > copiedBytes)
       this.#advancedMs = nowMs
-    this.#first ??= progress
+    if (this.#last !== undefined) this.#first ??= progress
     this.#last = progress
     const text = this.#textOf(progress, nowMs)
     if (terminal.isWatched) {

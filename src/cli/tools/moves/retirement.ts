@@ -1,3 +1,4 @@
+import { ZERO_UUID } from '#protocol'
 import { surveyCluster } from '../../../client/balance/survey.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -63,6 +64,17 @@ async function votersOf(client: KafkaClient): Promise<readonly QuorumReplica[]> 
 
 function stepsFor(id: number, isRunning: boolean, voters: readonly QuorumReplica[]): Step[] {
   const voter = voters.find((each) => each.id === id)
+  const unregister = {
+    what: 'Remove its registration:',
+    command: `ottla kafka-cluster unregister --id ${id}`,
+  }
+  // Kafka's static quorum knows no directories, and cannot change.
+  if (voter?.directoryId === ZERO_UUID) {
+    return [
+      { what: 'It has to stay a controller: restart it with process.roles=controller.' },
+      unregister,
+    ]
+  }
   const steps: Step[] = []
   if (voter !== undefined && voters.length === 1) {
     steps.push({
@@ -77,9 +89,5 @@ function stepsFor(id: number, isRunning: boolean, voters: readonly QuorumReplica
   }
   if (isRunning)
     steps.push({ what: 'Take it out of the bootstrap servers of clients, and stop it.' })
-  steps.push({
-    what: 'Remove its registration:',
-    command: `ottla kafka-cluster unregister --id ${id}`,
-  })
-  return steps
+  return [...steps, unregister]
 }

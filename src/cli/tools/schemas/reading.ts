@@ -6,7 +6,7 @@ import type { Style } from '../../style.ts'
 import { UsageError } from '../../usage-error.ts'
 import { type Output, table } from '../ottla/output.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import { hunksOf, lineDiff } from './line-diff.ts'
+import { hunksOf } from './hunks.ts'
 import { linesOfSchema } from './readable.ts'
 import { type RegistryClient, type SchemaText, unless } from './registry-client.ts'
 
@@ -94,7 +94,7 @@ export async function compareVersions(
     ...text.references.map((each) => `// reference ${referenceText(each)}`),
     ...linesOfSchema(text),
   ]
-  const diff = hunksOf(lineDiff(linesOf(from), linesOf(to)))
+  const diff = hunksOf(linesOf(from).join('\n'), linesOf(to).join('\n'))
   const names = [from, to].map(({ version, id }) => `${subject} version ${version} (id ${id})`)
   const lines =
     diff.length === 0

@@ -92,6 +92,7 @@ function jsonIn(schema: string): ExactJson | undefined {
 
 function isAvro(json: ExactJson): boolean {
   if (!isExactObject(json)) return isList(json) || typeof json === 'string'
+  if (isList(member(json, 'fields')) && !isJsonSchema(json)) return true
   const type = member(json, 'type')
   return (
     typeof type === 'string' && /^(record|enum|fixed|map|int|long|float|double|bytes)$/.test(type)

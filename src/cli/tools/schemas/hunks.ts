@@ -1,0 +1,35 @@
+import { type DiffLine, lineDiff } from '../../../services/console/page/schema/line-diff.ts'
+
+const CONTEXT = 3
+const SIGNS = { same: ' ', removed: '-', added: '+' } as const
+
+interface Hunk {
+  /** The numbers of its first line in the two texts. */
+  readonly from: number
+  readonly to: number
+  readonly lines: DiffLine[]
+}
+
+/** Formats what the console shows as changed with some lines around it, as `diff -u` does. */
+export function hunksOf(before: string, after: string): string[] {
+  const diff = lineDiff(before, after)
+  const isShown = (at: number) =>
+    diff.slice(Math.max(0, at - CONTEXT), at + CONTEXT + 1).some(({ change }) => change !== 'same')
+  const hunks: Hunk[] = []
+  let [from, to] = [1, 1]
+  for (const [at, line] of diff.entries()) {
+    if (isShown(at)) {
+      if (at === 0 || !isShown(at - 1)) hunks.push({ from, to, lines: [] })
+      hunks.at(-1)?.lines.push(line)
+    }
+    if (line.change !== 'added') from++
+    if (line.change !== 'removed') to++
+  }
+  return hunks.flatMap(textOf)
+}
+
+function textOf({ from, to, lines }: Hunk): string[] {
+  const without = (other: string) => lines.filter(({ change }) => change !== other).length
+  const head = `@@ -${from},${without('added')} +${to},${without('removed')} @@`
+  return [head, ...lines.map(({ change, text }) => SIGNS[change] + text)]
+}
