@@ -1,8 +1,9 @@
 /**
  * npx tsx bench/console.ts [RECORDS] [TOPICS] [ROUNDS] Measures the web console in Chromium: from a
  * change of the address to the first page of records, in a topic of RECORDS (10,000,000) and in one
- * of 1,000; and with TOPICS (10,000) topics, until their list shows, and until it has narrowed to one
- * with its size. Prints the medians of ROUNDS (9) interleaved rounds, and the speed of an export.
+ * of 1,000; and with TOPICS (10,000) topics, until their list shows, and until it has narrowed to
+ * one with its size. Prints the medians of ROUNDS (9) interleaved rounds, and the speed of an
+ * export.
  */
 import { spawn } from 'node:child_process'
 import { rmSync } from 'node:fs'
@@ -53,7 +54,9 @@ async function fill(topic: string, count: number): Promise<void> {
   })
 }
 
-/** Resolves to the time, by the page's clock, from `step` to the first frame in which `until` holds. */
+/**
+ * Resolves to the time, by the page's clock, from `step` to the first frame in which `until` holds.
+ */
 function timed(step: string, until: string): Promise<number> {
   return page.evaluate(`new Promise((resolve) => {
     const startMs = performance.now()
@@ -72,7 +75,9 @@ async function opened(place: string, until: string): Promise<number> {
   return timed(`location.hash = '#/${place}'`, until)
 }
 
-/** Runs the steps in turn, and prints for each its first time, the median, and the broker's share. */
+/**
+ * Runs the steps in turn, and prints for each its first time, the median, and the broker's share.
+ */
 async function compare(steps: Readonly<Record<string, () => Promise<number>>>): Promise<number[]> {
   const measured = Object.entries(steps).map(([name, step]) => ({
     name,

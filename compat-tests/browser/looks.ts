@@ -43,7 +43,8 @@ export async function checkLooks(browser: Browser, shop: Shop): Promise<void> {
   const look = async (page: Page) => {
     const flaws: string[] = []
     for (const [name, place, text, ...buttons] of SCENES) {
-      await page.goto('about:blank')
+      await page.goto(`${shop.url}/#/nowhere`)
+      await page.getByText('There is no page').waitFor()
       await page.goto(`${shop.url}/#/${place}`)
       await page.getByRole('main').getByText(text).first().waitFor()
       for (const button of buttons) await press(page, button)

@@ -44,7 +44,9 @@ export class ClusterLogins {
     this.#own = own
   }
 
-  /** The login lasts as long as the request. Rejects with `HttpError`, or the errors of a client. */
+  /**
+   * The login lasts as long as the request. Rejects with `HttpError`, or the errors of a client.
+   */
   async of(request: HttpRequest, realm: string): Promise<ClusterLogin> {
     const authorization = request.header('authorization') ?? ''
     const key = createHash('sha256').update(authorization).digest('base64')
@@ -118,7 +120,9 @@ function nameIn(sasl: SaslCredentials): string {
   return isObject(claims) && typeof claims['sub'] === 'string' ? claims['sub'] : 'bearer of a token'
 }
 
-/** Asks the cluster whether the client may read a topic. True also if it may know of its absence. */
+/**
+ * Asks the cluster whether the client may read a topic. True also if it may know of its absence.
+ */
 export async function mayRead(client: KafkaClient, name: string): Promise<boolean> {
   const { topics } = await client.send('Metadata', {
     topics: [{ name }],

@@ -12,8 +12,8 @@ export type FetchedPartition = FetchResponse['responses'][number]['partitions'][
 export type Take = (fetched: FetchedPartition, position: Position) => number
 
 /**
- * Fetches records that are known to exist. Unlike a `Reader` it fetches nothing ahead, and fails if a
- * log has become shorter, where that would wait for ever.
+ * Fetches records that are known to exist. Unlike a `Reader` it fetches nothing ahead, and fails if
+ * a log has become shorter, where that would wait for ever.
  */
 export class Fetcher {
   readonly #client: KafkaClient

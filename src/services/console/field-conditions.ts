@@ -43,8 +43,8 @@ const INTEGER = /^-?\d+$/
 const MAX_FIELD_LENGTH = 1_000
 
 /**
- * `field` is `key`, `value`, `headers.NAME`, or a path into the JSON of one of the first two, such as
- * `value.items.0.sku`. `value.` may be left out. Throws `HttpError`.
+ * `field` is `key`, `value`, `headers.NAME`, or a path into the JSON of one of the first two, such
+ * as `value.items.0.sku`. `value.` may be left out. Throws `HttpError`.
  */
 export function conditionOf(field: string, operator: string, wanted: string): Condition {
   const test = TESTS.get(operator)

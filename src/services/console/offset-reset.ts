@@ -21,8 +21,8 @@ export function destinationIn(query: URLSearchParams): Destination {
 }
 
 /**
- * Returns how a reset `to` the place in the query would move a group: in a `topic`, there also in one
- * `partition`, or in all topics that it has read.
+ * Returns how a reset `to` the place in the query would move a group: in a `topic`, there also in
+ * one `partition`, or in all topics that it has read.
  */
 export async function planReset(request: ConsoleRequest): Promise<OffsetChange[]> {
   const { client, user, name, query } = request

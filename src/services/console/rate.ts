@@ -10,8 +10,8 @@ const MIN_STEPS = 5
 const MAX_LOOKUPS = 5_000
 
 /**
- * Returns the records per second of a topic in the last `minutes`. The logs have that history, in the
- * offsets at points in time, so nobody has to keep one.
+ * Returns the records per second of a topic in the last `minutes`. The logs have that history, in
+ * the offsets at points in time, so nobody has to keep one.
  */
 export async function rateData({ client, user, name, query }: ConsoleRequest): Promise<RateData> {
   authorize(user, 'DESCRIBE', 'TOPIC', name)

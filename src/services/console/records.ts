@@ -12,7 +12,9 @@ import { chosenPartitions } from './topics.ts'
 import { unfinished } from './transactions.ts'
 
 const PAGE = 50
-/** Of the fields of a page. A record may have thousands of headers, and each a long text as JSON. */
+/**
+ * Of the fields of a page. A record may have thousands of headers, and each a long text as JSON.
+ */
 const MAX_DECODED = 500
 const BACKWARDS: ReadonlySet<string> = new Set(['newest', 'before', 'since'])
 

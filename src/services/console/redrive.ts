@@ -34,7 +34,9 @@ const STEP_BYTES = 4 * 1024 * 1024
 const PLANNED_LETTERS = 10_000
 const SENT_LETTERS = 100
 
-/** Counts the next dead letters that the query chooses, as for an export, by their original topic. */
+/**
+ * Counts the next dead letters that the query chooses, as for an export, by their original topic.
+ */
 export async function planRedrive(request: ConsoleRequest): Promise<RedrivePlan> {
   const { letters, step } = await nextLetters(request, PLANNED_LETTERS)
   const byTopic = groupBy(letters, ({ origin }) => origin.topic)
@@ -42,9 +44,9 @@ export async function planRedrive(request: ConsoleRequest): Promise<RedrivePlan>
 }
 
 /**
- * Sends the records of the next dead letters to their original partitions. `topics` in the body names
- * those of the plan, since anybody who may write a letter can name any. A request that is refused has
- * sent nothing.
+ * Sends the records of the next dead letters to their original partitions. `topics` in the body
+ * names those of the plan, since anybody who may write a letter can name any. A request that is
+ * refused has sent nothing.
  */
 export async function redrive(request: ActionRequest): Promise<RedriveResult> {
   const confirmed = request.body.list('topics').map((each) => each.text('name'))

@@ -16,8 +16,8 @@ import {
 
 /**
  * Stores one record. The body may have `key`, `value`, `headers` with `name` and `value`, and
- * `partition`; and subjects in `keySchema` and `valueSchema`, with a Protobuf message in `keyMessage`
- * and `valueMessage`.
+ * `partition`; and subjects in `keySchema` and `valueSchema`, with a Protobuf message in
+ * `keyMessage` and `valueMessage`.
  */
 export async function produce(request: ActionRequest): Promise<Position> {
   const { name, body } = request

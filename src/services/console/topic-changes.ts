@@ -93,7 +93,9 @@ export async function addPartitions(request: ActionRequest): Promise<void> {
   await createPartitions(client, [{ name, partitionCount }])
 }
 
-/** Returns how a trim `to` the place in the query would move the start of a `partition`, or of all. */
+/**
+ * Returns how a trim `to` the place in the query would move the start of a `partition`, or of all.
+ */
 export async function planTrim(request: ConsoleRequest): Promise<OffsetChange[]> {
   const { client, user, name, query } = request
   authorize(user, 'DESCRIBE', 'TOPIC', name)

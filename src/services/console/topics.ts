@@ -41,7 +41,9 @@ export async function topicsData({ client, user, query }: ConsoleRequest): Promi
     .sort((left, right) => (left.name < right.name ? -1 : 1))
 }
 
-/** Measures those named by `topic` in the query: a long list asks only for the rows that it shows. */
+/**
+ * Measures those named by `topic` in the query: a long list asks only for the rows that it shows.
+ */
 export async function topicSizes({ client, user, query }: ConsoleRequest): Promise<TopicSize[]> {
   const names = [...new Set(query.getAll('topic'))]
   if (names.length > MAX_MEASURED_TOPICS) {

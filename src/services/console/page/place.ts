@@ -49,7 +49,9 @@ export function changed(
   return copy
 }
 
-/** Puts the query into the address. What is typed letter by letter takes no place in the history. */
+/**
+ * Puts the query into the address. What is typed letter by letter takes no place in the history.
+ */
 export function ask(query: URLSearchParams, how: 'pushState' | 'replaceState' = 'pushState'): void {
   const [path] = location.hash.split('?')
   history[how](null, '', `${path || '#/'}${query.size === 0 ? '' : `?${query}`}`)

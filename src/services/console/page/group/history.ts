@@ -10,7 +10,9 @@ const KEPT_MS = 30 * 60_000
 /** Consumers commit every five seconds, which a shorter time would show as peaks. */
 const RATE_MS = 10_000
 
-/** Adds a look at a group to its charts. A cluster keeps only the latest commits, so the page must. */
+/**
+ * Adds a look at a group to its charts. A cluster keeps only the latest commits, so the page must.
+ */
 export function extended(history: History, group: GroupDetails): History {
   const { timeMs, lagSeconds } = group
   const { last } = history
