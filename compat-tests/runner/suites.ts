@@ -11,6 +11,7 @@ import {
   containerJars,
   containerModules,
   goProgram,
+  helm,
   javaChecks,
   kafkaJars,
   kafkaTests,
@@ -18,10 +19,12 @@ import {
   kcat,
   node24,
   nodeOf,
+  prometheus,
   protoc,
   python,
   requireProgram,
   rustProgram,
+  shell,
   streamsJars,
   ToolchainMissing,
 } from './toolchains.ts'
@@ -70,6 +73,10 @@ const tsx = ['--import', 'tsx']
 
 function typescript(path: string): Program {
   return { command: process.execPath, parameters: [...tsx, join(compatFolder, path)] }
+}
+
+function requireOttla(): void {
+  if (target() !== 'ottla') throw new ToolchainMissing('it is about what only Ottla has')
 }
 
 /** Runs vitest, and the brokers that it starts, with the given Node. */
@@ -211,12 +218,61 @@ export const suites: readonly Suite[] = [
   {
     name: 'browser',
     what: 'the web console in Chromium',
-    limitMs: minutes(4),
+    limitMs: minutes(7),
     lane: 'busy',
     ownBroker: true,
     prepare() {
       chromium()
       return typescript('browser/browser.ts')
+    },
+  },
+  {
+    name: 'http',
+    what: 'the HTTP gateway with curl and Chromium, and the driver map',
+    limitMs: minutes(4),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      requireProgram('curl')
+      chromium()
+      return typescript('http/http.ts')
+    },
+  },
+  {
+    name: 'orders',
+    what: 'examples/orders with the packed package',
+    limitMs: minutes(5),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      return typescript('orders/orders.ts')
+    },
+  },
+  {
+    name: 'shells',
+    what: 'completion in bash, zsh and fish',
+    limitMs: minutes(4),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      for (const name of ['zsh', 'fish'] as const) shell(name)
+      return typescript('shells/shells.ts')
+    },
+  },
+  {
+    name: 'operations',
+    what: 'the Helm chart, the alerts and the dashboard',
+    limitMs: minutes(8),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      helm()
+      prometheus()
+      return typescript('operations/operations.ts')
     },
   },
   {
