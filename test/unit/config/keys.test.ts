@@ -138,8 +138,9 @@ describe('topic keys', () => {
     expect(chain ?? '').toBe(synonyms)
   })
 
-  it('are exactly these', () => {
-    expect([...topicKeyRows.keys()].sort()).toEqual(KAFKA_TOPIC_KEYS.map(([name]) => name))
+  it("are exactly these, besides Ottla's own", () => {
+    const ofKafka = [...topicKeyRows.keys()].filter((name) => !name.startsWith('ottla.'))
+    expect(ofKafka.sort()).toEqual(KAFKA_TOPIC_KEYS.map(([name]) => name))
   })
 })
 
