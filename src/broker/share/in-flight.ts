@@ -62,8 +62,9 @@ export interface Inspected {
 /** What becomes of the lease of one record. */
 export interface LeaseSettlement {
   readonly offset: number
-  /** That of the lease. */
+  /** Those of the lease. */
   readonly deliveryCount: number
+  readonly leaseEpoch: number
   readonly type: (typeof LEASE_SETTLEMENTS)[number]
   /** For `release` and `return`: a time in the future, or 0. Default: the group's backoff, none. */
   readonly notBeforeMs?: number | undefined
@@ -278,8 +279,9 @@ export class InFlight {
 
   /** Returns false, and changes nothing, if that lease has ended. */
   settleLease(settlement: LeaseSettlement): boolean {
-    const { offset, deliveryCount, type, notBeforeMs, lockedUntilMs } = settlement
-    const isThatLease = (run: Run) => isLease(run.holder) && run.deliveryCount === deliveryCount
+    const { offset, deliveryCount, leaseEpoch, type, notBeforeMs, lockedUntilMs } = settlement
+    const isThatLease = (run: Run) =>
+      run.holder === leaseEpoch && run.deliveryCount === deliveryCount
     if (this.#runs.find(offset, offset, isThatLease) === undefined) return false
     this.#change(offset, offset, (run) => {
       if (type === 'accept') this.#finish(run, Delivery.acknowledged)
@@ -303,9 +305,9 @@ export class InFlight {
   }
 
   /** Takes back the leases of a request whose response could not be sent. */
-  returnLeases(request: number): void {
+  returnLeases(leaseEpoch: number): void {
     this.#changeWhere(
-      ({ holder }) => holder === request,
+      ({ holder }) => holder === leaseEpoch,
       (run) => this.#undo(run),
     )
   }

@@ -42,6 +42,7 @@ const MAX_BYTES = 4 * 1024 * 1024
 const MAX_LEASE_MS = 12 * 3_600_000
 /** A partition is dropped after one to two such periods without requests and leases. */
 const IDLE_MS = 30_000
+const MAX_EPOCH = 2 ** 31 - 1
 
 /**
  * Leases the records of share groups to the services of any node. A lease is an acquisition lock
@@ -50,10 +51,8 @@ const IDLE_MS = 30_000
 export class LeaseManager {
   readonly #options: LeaseManagerOptions
   readonly #held = new Map<string, { readonly key: ShareKey; isUsed: boolean }>()
-  /** Tells the leases of a partition from those before its state was read again. */
-  readonly #epochs = new WeakMap<SharePartition, number>()
   readonly #waiting = new Set<ShareFetch>()
-  #requestCount = 0
+  #lastEpoch: number | undefined
   #sweep: Timer | undefined
 
   constructor(options: LeaseManagerOptions) {
@@ -94,10 +93,10 @@ export class LeaseManager {
       const loaded = await Promise.all(keys.map((key) => load(key, open)))
       return { acquireLeases: { partitions: loaded.filter(({ errorCode }) => errorCode) } }
     }
-    const memberId = ++this.#requestCount
+    const leaseEpoch = this.#nextEpoch()
     const fetch = new ShareFetch(connectionClock, open, {
       memory,
-      memberId,
+      memberId: leaseEpoch,
       lockedUntilMs: () => this.#deadlineAfter(request.leaseMs),
       maxWaitMs: request.maxWaitMs ?? 0,
       maxBytes: MAX_BYTES,
@@ -106,29 +105,17 @@ export class LeaseManager {
     })
     this.#waiting.add(fetch)
     const taken = await fetch.run(keys, caller).finally(() => this.#waiting.delete(fetch))
-    if (taken === undefined) for (const each of opened.values()) each.returnLeases(memberId)
-    const leased = (taken ?? []).map((each) => this.#toWire(each, opened.get(each.key)))
-    return { acquireLeases: { partitions: leased } }
+    if (taken === undefined) for (const each of opened.values()) each.returnLeases(leaseEpoch)
+    return { acquireLeases: { partitions: (taken ?? []).map((each) => toWire(each, leaseEpoch)) } }
   }
 
-  #toWire(taken: PartitionTaken, partition: SharePartition | undefined): WirePartition {
-    const { key, errorCode, errorMessage, records, acquired } = taken
-    const copy = Buffer.concat(records)
-    bigBuffers.releaseAll(records)
-    return {
-      partitionIndex: key.partition,
-      errorCode,
-      errorMessage,
-      leaseEpoch: partition === undefined ? 0 : this.#epochOf(partition),
-      records: copy,
-      acquired: [...acquired],
-    }
-  }
-
-  #epochOf(partition: SharePartition): number {
-    const epoch = this.#epochs.get(partition) ?? 1 + this.#options.random.below(2 ** 31 - 1)
-    this.#epochs.set(partition, epoch)
-    return epoch
+  /**
+   * Each request has its own, since a record that was returned is leased with the same delivery
+   * count again. The first is random, so that they differ from those of other leaders.
+   */
+  #nextEpoch(): number {
+    this.#lastEpoch = 1 + ((this.#lastEpoch ?? this.#options.random.below(MAX_EPOCH)) % MAX_EPOCH)
+    return this.#lastEpoch
   }
 
   async #settle(request: SettleRequest): Promise<ControlResponseBody> {
@@ -149,21 +136,19 @@ export class LeaseManager {
     partitions.requireLeader(key)
     const partition = partitions.known(key)
     if (partition === undefined || partition.isClosed) return settlements.map(() => false)
-    const epoch = this.#epochs.get(partition)
-    return partition.settleLeases(
-      settlements.map((each) => (each.leaseEpoch === epoch ? this.#fromWire(each) : undefined)),
-    )
+    return partition.settleLeases(settlements.map((each) => this.#fromWire(each)))
   }
 
-  #fromWire(wire: WireSettlement): LeaseSettlement | undefined {
+  #fromWire(wire: WireSettlement): LeaseSettlement {
     const type = LEASE_SETTLEMENTS[wire.type ?? 0]
-    if (type === undefined) return undefined
+    if (type === undefined) throw new KafkaError(ErrorCode.INVALID_REQUEST, 'unknown settlement')
     const notBeforeMs = toNumber(wire.notBeforeMs ?? 0)
     const isPast = notBeforeMs <= this.#options.clock.now()
     return {
       type,
       offset: toNumber(wire.offset ?? 0),
       deliveryCount: wire.deliveryCount ?? 0,
+      leaseEpoch: wire.leaseEpoch ?? 0,
       notBeforeMs: notBeforeMs === 0 ? undefined : isPast ? 0 : notBeforeMs,
       lockedUntilMs: this.#deadlineAfter(wire.leaseMs),
     }
@@ -201,6 +186,14 @@ export class LeaseManager {
 }
 
 const START_POINTS = ['earliest', 'latest'] as const
+
+function toWire(taken: PartitionTaken, leaseEpoch: number): WirePartition {
+  const { key, errorCode, errorMessage, acquired } = taken
+  const records = Buffer.concat(taken.records)
+  bigBuffers.releaseAll(taken.records)
+  const partitionIndex = key.partition
+  return { partitionIndex, errorCode, errorMessage, leaseEpoch, records, acquired: [...acquired] }
+}
 
 /** Reads the state, or checks it: the group may have been deleted and created again. */
 async function load(

@@ -1,6 +1,6 @@
 import { Delivery } from './delivery.ts'
 
-/** The id of a member, or the number of the request that has acquired leases. */
+/** The id of a member, or the epoch of leases: a number for the request that has acquired them. */
 export type Holder = string | number
 
 /** Adjacent records in the same state. */

@@ -1,16 +1,13 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import { bigBuffers } from '../../base/big-buffers.ts'
-import type { GroupConfig } from '../../config/group-config.ts'
 import { parseOffsetReset } from '../../config/offset-reset.ts'
-import type { Clock, Logger } from '../../env/env.ts'
-import { endOfTurn, pause } from '../../env/pause.ts'
-import { AbortedRanges } from '../../records/aborted-ranges.ts'
-import { baseOffsetOf, lastOffsetOf, sizeOf } from '../../records/batch.ts'
-import { AcquiredRecordsBuilder, type Taken } from './acquired-records-builder.ts'
+import type { Clock } from '../../env/env.ts'
+import { pause } from '../../env/pause.ts'
+import type { Taken } from './acquired-records-builder.ts'
+import { Acquirer, type AcquirerOptions } from './acquirer.ts'
 import { Alarm } from './alarm.ts'
 import { Burials } from './burials.ts'
 import type { DeadLetters } from './dead-letters.ts'
-import { backoffMs, inspected, maxDelayMs } from './delays.ts'
+import { backoffMs } from './delays.ts'
 import type { AcknowledgedBatch } from './delivery.ts'
 import {
   type Acquisition,
@@ -19,22 +16,14 @@ import {
   isLease,
   type LeaseSettlement,
 } from './in-flight.ts'
-import type { SharedLog } from './shared-log.ts'
 import { NOT_BEGUN, type ShareKey, type ShareState } from './state-records.ts'
 import { type StateStore, StateWriter } from './state-writer.ts'
-import { type WaitingRecords, Window } from './window.ts'
 
-export interface SharePartitionOptions {
-  readonly key: ShareKey
-  readonly source: SharedLog
+export interface SharePartitionOptions extends AcquirerOptions {
   readonly states: StateStore
   readonly deadLetters: DeadLetters
-  readonly config: () => GroupConfig
-  readonly waitingRecords: WaitingRecords
-  readonly clock: Clock
   /** For leases, and for pauses that a test must not stop. */
   readonly connectionClock: Clock
-  readonly logger: Logger
 }
 
 /** What those who acquire leases ask of a partition. */
@@ -43,11 +32,6 @@ export interface LeaseTerms {
   readonly isOrderedByKey: boolean
 }
 
-/**
- * Maximum size of one read: enough for a typical request, but little is wasted if other members
- * have the records already.
- */
-const READ_BYTES = 128 * 1024
 /**
  * After a pause this long, the group's state is checked: its members
  * may have left, and an administrator may have reset or deleted it.
@@ -59,9 +43,9 @@ const BATCHES_PER_MS = 100
 
 /**
  * One partition as read by one share group, on the broker that leads it (KIP-932). `InFlight`
- * tracks the records; this class reads the log, stores the state and handles timeouts. After a
- * failed write or a change of leader, the object is closed, and replaced by a new one that reads
- * the stored state.
+ * tracks the records, and `Acquirer` reads the log; this class stores the state, wakes requests and
+ * handles timeouts. After a failed write or a change of leader, the object is closed, and replaced
+ * by a new one that reads the stored state.
  */
 export class SharePartition {
   readonly key: ShareKey
@@ -72,15 +56,11 @@ export class SharePartition {
   readonly #waiting = new Set<() => void>()
   readonly #logMoved = () => this.wakeNext()
   readonly #burials = new Burials((ranges) => this.#bury(ranges))
-  readonly #window: Window
+  readonly #acquirer: Acquirer
   readonly #locks: Alarm
   readonly #leases: Alarm
   readonly #delays: Alarm
-  /** Undefined until leases are asked for. */
-  #terms: LeaseTerms | undefined
-  /** What the contents of records are read for. It never becomes less. */
-  #inspects: 'nothing' | 'headers' | 'keys too' = 'nothing'
-  #hasWarned = false
+  #startAt: LeaseTerms['startAt']
   #nextWriteMs = Number.NEGATIVE_INFINITY
   #state: ShareState | undefined
   /** When records were last acquired, or the stored state was last checked. */
@@ -99,7 +79,7 @@ export class SharePartition {
       (error) => this.#fail(error),
     )
     const { clock, connectionClock } = options
-    this.#window = new Window(options.waitingRecords, options.config)
+    this.#acquirer = new Acquirer(options, () => this.#requireOpen())
     this.#locks = this.#expiryAlarm(clock, false)
     this.#leases = this.#expiryAlarm(connectionClock, true)
     this.#delays = new Alarm(
@@ -135,64 +115,11 @@ export class SharePartition {
   ): Promise<Taken> {
     const records = await this.#ready()
     await this.#confirm()
-    const { source } = this.#options
-    records.beginAt(source.log.logStartOffset)
-    const builder = new AcquiredRecordsBuilder(acquisition)
-    let position = records.startOffset
-    for (let reads = 0; !acquisition.isOver && builder.sizeBytes < maxBytes; reads++) {
-      // Thousands of records that have to wait may come before the first that need not.
-      if (reads > 0 && this.#inspects !== 'nothing') await endOfTurn(this.#options.clock)
-      this.#requireOpen()
-      this.#chooseInspection(records)
-      position = records.nextToRead(position)
-      const upTo = source.readableUpTo(this.#readsCommitted)
-      if (position >= upTo || (position >= records.endOffset && this.#room(records) <= 0)) break
-      const readBytes = Math.min(READ_BYTES, maxBytes - builder.sizeBytes)
-      const slice = await this.#read(position, readBytes, upTo).catch((error: unknown) => {
-        // What the member has acquired so far is good. It gets the error with its next request.
-        if (error instanceof KafkaError && builder.acquired.length > 0) return undefined
-        throw error
-      })
-      this.#requireOpen()
-      if (slice === undefined) break
-      if (acquisition.count > 0 && slice.sizeBytes > maxBytes - builder.sizeBytes) {
-        bigBuffers.releaseAll(slice.chunks)
-        break
-      }
-      const bytesBefore = builder.sizeBytes
-      for (const chunk of slice.chunks) {
-        position = this.#takeFrom(chunk, slice.aborted, records, builder, position)
-      }
-      const mayReadOn = hold(builder.sizeBytes - bytesBefore)
-      if (slice.sizeBytes === 0 || acquisition.isOver) break
-      if (position < slice.nextOffset) records.skip(position, slice.nextOffset - 1)
-      position = slice.nextOffset
-      if (!mayReadOn && builder.sizeBytes > 0) break
-    }
+    const taken = await this.#acquirer.take(records, acquisition, maxBytes, hold)
     const alarm = isLease(acquisition.memberId) ? this.#leases : this.#locks
-    if (builder.acquired.length > 0) alarm.set(acquisition.lockedUntilMs)
-    source.consumedBytes += builder.sizeBytes
-    this.#warnIfStalled(records)
+    if (taken.acquired.length > 0) alarm.set(acquisition.lockedUntilMs)
     this.#afterChange(records)
-    return builder
-  }
-
-  #chooseInspection(records: InFlight): void {
-    const isOrdered = this.#terms?.isOrderedByKey === true
-    const isDelayed = this.#inspects === 'nothing' && maxDelayMs(this.#options.source.config) > 0
-    if (this.#inspects === 'keys too' || !(isOrdered || isDelayed)) return
-    this.#inspects = isOrdered ? 'keys too' : 'headers'
-    records.startInspecting(isOrdered)
-  }
-
-  #warnIfStalled(records: InFlight): void {
-    const { waitingCount, openCount } = records
-    if (waitingCount === 0) this.#hasWarned = false
-    if (this.#hasWarned || waitingCount < openCount || this.#room(records) > 0) return
-    this.#hasWarned = true
-    const { source, logger } = this.#options
-    const fields = { topic: source.topic, waitingCount, ...this.key }
-    logger.warn(fields, 'too many records wait for a share group; later ones wait behind them')
+    return taken
   }
 
   /**
@@ -221,66 +148,6 @@ export class SharePartition {
     this.#confirming = undefined
   }
 
-  get #readsCommitted(): boolean {
-    const isolation = this.#options.config()['share.isolation.level']
-    return isolation === 'read_committed' || this.#terms !== undefined
-  }
-
-  async #read(position: number, maxBytes: number, upTo: number) {
-    const { log } = this.#options.source
-    const slice = await log.read(position, maxBytes, upTo, true)
-    const aborted = this.#readsCommitted
-      ? await log.abortedTransactions(position, slice.nextOffset)
-      : []
-    return { aborted: new AbortedRanges(aborted), ...slice }
-  }
-
-  /**
-   * Acquires records from one slice of the log, in which `position` is the next expected offset.
-   * Returns the offset after it.
-   */
-  #takeFrom(
-    chunk: Buffer,
-    aborted: AbortedRanges,
-    records: InFlight,
-    builder: AcquiredRecordsBuilder,
-    position: number,
-  ): number {
-    const { clock, source } = this.#options
-    const { locks } = this.#window
-    const room = () => this.#window.room(records, locks)
-    const times = { nowMs: clock.now(), maxDelayMs: maxDelayMs(source.config) }
-    let nextOffset = position
-    builder.begin(chunk)
-    for (let start = 0; start < chunk.length && !builder.acquisition.isOver; ) {
-      const end = start + sizeOf(chunk, start)
-      const firstOffset = baseOffsetOf(chunk, start)
-      const lastOffset = lastOffsetOf(chunk, start)
-      // Compaction has removed the offsets in between.
-      if (firstOffset > nextOffset) records.skip(nextOffset, firstOffset - 1)
-      // Markers are skipped for read_uncommitted as well.
-      if (aborted.leavesOut(chunk, start)) records.skip(firstOffset, lastOffset)
-      else {
-        const batch = { firstOffset, lastOffset }
-        const mayAcquire =
-          this.#inspects === 'nothing' ||
-          records.inspect(batch, (from) => inspected(chunk, start, from, times), room)
-        // What is inspected is in flight already.
-        const more = this.#inspects === 'nothing' ? room() : 0
-        if (mayAcquire) builder.add(records.acquire(batch, builder.acquisition, more), start, end)
-      }
-      nextOffset = lastOffset + 1
-      start = end
-    }
-    builder.end()
-    return nextOffset
-  }
-
-  /** Returns how many more records may become in flight. */
-  #room(records: InFlight): number {
-    return this.#window.room(records)
-  }
-
   /**
    * Resolves when the acknowledgements are stored. Rejects with `KafkaError`,
    * without any change, if the member has not acquired the records.
@@ -296,12 +163,10 @@ export class SharePartition {
     return stored
   }
 
-  /** Called before leases are acquired. Once any request asks for order, all get it. */
+  /** Called before leases are acquired. */
   lease({ startAt, isOrderedByKey }: LeaseTerms): void {
-    this.#terms = {
-      startAt,
-      isOrderedByKey: isOrderedByKey || this.#terms?.isOrderedByKey === true,
-    }
+    this.#startAt = startAt
+    this.#acquirer.lease(isOrderedByKey)
   }
 
   get hasLeases(): boolean {
@@ -309,11 +174,11 @@ export class SharePartition {
   }
 
   /** Resolves, when they are stored, to whether each lease was still running. */
-  async settleLeases(settlements: readonly (LeaseSettlement | undefined)[]): Promise<boolean[]> {
+  async settleLeases(settlements: readonly LeaseSettlement[]): Promise<boolean[]> {
     const records = await this.#ready()
     let isToStore = false
     const applied = settlements.map((settlement) => {
-      if (settlement === undefined || !records.settleLease(settlement)) return false
+      if (!records.settleLease(settlement)) return false
       if (settlement.type === 'extend') this.#leases.set(settlement.lockedUntilMs)
       else if (settlement.type !== 'check') isToStore = true
       return true
@@ -325,8 +190,8 @@ export class SharePartition {
   }
 
   /** Takes back the leases of a request whose response could not be sent. */
-  returnLeases(request: number): void {
-    this.#records?.returnLeases(request)
+  returnLeases(leaseEpoch: number): void {
+    this.#records?.returnLeases(leaseEpoch)
     this.wakeNext()
   }
 
@@ -370,12 +235,7 @@ export class SharePartition {
 
   get #hasMore(): boolean {
     const records = this.#records
-    if (records === undefined || this.isClosed) return false
-    // Uses the same conditions as `take`. Otherwise a request that is
-    // woken in vain would wait again, and be woken in an endless loop.
-    const next = records.nextToRead(records.startOffset)
-    if (next >= this.#options.source.readableUpTo(this.#readsCommitted)) return false
-    return next < records.endOffset || this.#room(records) > 0
+    return records !== undefined && !this.isClosed && this.#acquirer.hasMore(records)
   }
 
   /** Resolves when the state is stored, and all dead letters are written. */
@@ -409,7 +269,7 @@ export class SharePartition {
   close(error: KafkaError): void {
     this.#failure ??= error
     for (const alarm of [this.#locks, this.#leases, this.#delays]) alarm.stop()
-    this.#window.close()
+    this.#acquirer.close()
     this.wakeNext()
   }
 
@@ -460,7 +320,7 @@ export class SharePartition {
   /** Returns the start offset of a new group. */
   async #firstOffset(): Promise<number> {
     const { source, config, clock } = this.#options
-    const reset = parseOffsetReset(this.#terms?.startAt ?? config()['share.auto.offset.reset'])
+    const reset = parseOffsetReset(this.#startAt ?? config()['share.auto.offset.reset'])
     const end = source.readableUpTo(false)
     if (reset?.at === 'earliest') return source.log.logStartOffset
     if (reset?.at !== 'ago') return end

@@ -19,6 +19,7 @@ export class Window {
   readonly #all: WaitingRecords
   readonly #config: () => GroupConfig
   #counted = 0
+  #isClosed = false
 
   constructor(all: WaitingRecords, config: () => GroupConfig) {
     this.#all = all
@@ -31,6 +32,7 @@ export class Window {
 
   /** Returns how many more records may become in flight. Those that wait need no lock. */
   room({ openCount, waitingCount }: InFlight, locks = this.locks): number {
+    if (this.#isClosed) return locks - openCount
     const others = this.#all.count - this.#counted
     this.#counted = Math.max(0, Math.min(waitingCount, MAX_WAITING, MAX_WAITING_OF_BROKER - others))
     this.#all.count = others + this.#counted
@@ -40,5 +42,6 @@ export class Window {
   close(): void {
     this.#all.count -= this.#counted
     this.#counted = 0
+    this.#isClosed = true
   }
 }

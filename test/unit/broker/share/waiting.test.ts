@@ -53,7 +53,7 @@ class Partition {
       expect(records.inspect(batch, from, () => this.room(records))).toBe(true)
       for (const { deliveryCount, ...range } of records.acquire(batch, acquisition, 0)) {
         for (let offset = range.firstOffset; offset <= range.lastOffset; offset++) {
-          leased.push({ offset, deliveryCount, lockedUntilMs: 0 })
+          leased.push({ offset, deliveryCount, leaseEpoch: 1, lockedUntilMs: 0 })
         }
       }
       at = records.nextToRead(batch.lastOffset + 1)
@@ -163,5 +163,7 @@ it('records that wait need no lock, up to a limit for the partition and one for 
   const rooms = windows.map((each) => each.room(waiting(MAX_WAITING)))
   expect(rooms.slice(-2)).toEqual([2_000, 2_000 - MAX_WAITING])
   windows[0]!.close()
+  // A request may still be at work on a closed partition.
+  windows[0]!.room(waiting(MAX_WAITING))
   expect(windows[50]!.room(waiting(MAX_WAITING))).toBe(2_000)
 })

@@ -1,0 +1,191 @@
+import { KafkaError } from '#protocol'
+import { bigBuffers } from '../../base/big-buffers.ts'
+import type { GroupConfig } from '../../config/group-config.ts'
+import type { Clock, Logger } from '../../env/env.ts'
+import { endOfTurn } from '../../env/pause.ts'
+import { AbortedRanges } from '../../records/aborted-ranges.ts'
+import { baseOffsetOf, lastOffsetOf, sizeOf } from '../../records/batch.ts'
+import { AcquiredRecordsBuilder, type Taken } from './acquired-records-builder.ts'
+import { inspected, maxDelayMs } from './delays.ts'
+import type { Acquisition, InFlight } from './in-flight.ts'
+import type { SharedLog } from './shared-log.ts'
+import type { ShareKey } from './state-records.ts'
+import { type WaitingRecords, Window } from './window.ts'
+
+export interface AcquirerOptions {
+  readonly key: ShareKey
+  readonly source: SharedLog
+  readonly config: () => GroupConfig
+  readonly waitingRecords: WaitingRecords
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/**
+ * Maximum size of one read: enough for a typical request, but little is wasted if other members
+ * have the records already.
+ */
+const READ_BYTES = 128 * 1024
+
+/** Reads the log of a share partition, takes its records into flight, and acquires them. */
+export class Acquirer {
+  readonly #options: AcquirerOptions
+  /** Throws `KafkaError` once the share partition is closed. */
+  readonly #requireOpen: () => void
+  readonly #window: Window
+  #isLeased = false
+  #isOrderedByKey = false
+  /** What the contents of records are read for. It never becomes less. */
+  #inspects: 'nothing' | 'headers' | 'keys too' = 'nothing'
+  #hasWarned = false
+
+  constructor(options: AcquirerOptions, requireOpen: () => void) {
+    this.#options = options
+    this.#requireOpen = requireOpen
+    this.#window = new Window(options.waitingRecords, options.config)
+  }
+
+  /** From now on, it reads committed records only. Once any request asks for order, all get it. */
+  lease(isOrderedByKey: boolean): void {
+    this.#isLeased = true
+    this.#isOrderedByKey ||= isOrderedByKey
+  }
+
+  /** See `SharePartition.take`. */
+  async take(
+    records: InFlight,
+    acquisition: Acquisition,
+    maxBytes: number,
+    hold: (bytes: number) => boolean,
+  ): Promise<Taken> {
+    const { source, clock } = this.#options
+    const builder = new AcquiredRecordsBuilder(acquisition)
+    let position = 0
+    for (let reads = 0; !acquisition.isOver && builder.sizeBytes < maxBytes; reads++) {
+      // Thousands of records that have to wait may come before the first that need not.
+      if (reads > 0 && this.#inspects !== 'nothing') await endOfTurn(clock)
+      this.#requireOpen()
+      records.beginAt(source.log.logStartOffset)
+      this.#chooseInspection(records)
+      const next = records.nextToRead(position)
+      // Other requests can make earlier records due for inspection. Clients would take those of a
+      // batch that is out of order in a response for gaps.
+      if (!this.#mayRead(records, next) || (next < position && builder.sizeBytes > 0)) break
+      position = next
+      const readBytes = Math.min(READ_BYTES, maxBytes - builder.sizeBytes)
+      const slice = await this.#read(position, readBytes).catch((error: unknown) => {
+        // What the member has acquired so far is good. It gets the error with its next request.
+        if (error instanceof KafkaError && builder.acquired.length > 0) return undefined
+        throw error
+      })
+      this.#requireOpen()
+      if (slice === undefined) break
+      if (acquisition.count > 0 && slice.sizeBytes > maxBytes - builder.sizeBytes) {
+        bigBuffers.releaseAll(slice.chunks)
+        break
+      }
+      const bytesBefore = builder.sizeBytes
+      for (const chunk of slice.chunks) {
+        position = this.#takeFrom(chunk, slice.aborted, records, builder, position)
+      }
+      const mayReadOn = hold(builder.sizeBytes - bytesBefore)
+      if (slice.sizeBytes === 0 || acquisition.isOver) break
+      if (position < slice.nextOffset) records.skip(position, slice.nextOffset - 1)
+      position = slice.nextOffset
+      if (!mayReadOn && builder.sizeBytes > 0) break
+    }
+    source.consumedBytes += builder.sizeBytes
+    this.#warnIfStalled(records)
+    return builder
+  }
+
+  /**
+   * Uses the same conditions as `take`. Otherwise a request that is woken in vain would wait again,
+   * and be woken in an endless loop.
+   */
+  hasMore(records: InFlight): boolean {
+    return this.#mayRead(records, records.nextToRead(records.startOffset))
+  }
+
+  close(): void {
+    this.#window.close()
+  }
+
+  #mayRead(records: InFlight, offset: number): boolean {
+    if (offset >= this.#options.source.readableUpTo(this.#readsCommitted)) return false
+    return offset < records.endOffset || this.#window.room(records) > 0
+  }
+
+  get #readsCommitted(): boolean {
+    return this.#isLeased || this.#options.config()['share.isolation.level'] === 'read_committed'
+  }
+
+  #chooseInspection(records: InFlight): void {
+    const isOrdered = this.#isOrderedByKey
+    const isDelayed = this.#inspects === 'nothing' && maxDelayMs(this.#options.source.config) > 0
+    if (this.#inspects === 'keys too' || !(isOrdered || isDelayed)) return
+    this.#inspects = isOrdered ? 'keys too' : 'headers'
+    records.startInspecting(isOrdered)
+  }
+
+  async #read(position: number, maxBytes: number) {
+    const { source } = this.#options
+    const readsCommitted = this.#readsCommitted
+    const upTo = source.readableUpTo(readsCommitted)
+    const slice = await source.log.read(position, maxBytes, upTo, true)
+    const aborted = readsCommitted
+      ? await source.log.abortedTransactions(position, slice.nextOffset)
+      : []
+    return { aborted: new AbortedRanges(aborted), ...slice }
+  }
+
+  /**
+   * Acquires records from one slice of the log, in which `position` is the next expected offset.
+   * Returns the offset after it.
+   */
+  #takeFrom(
+    chunk: Buffer,
+    aborted: AbortedRanges,
+    records: InFlight,
+    builder: AcquiredRecordsBuilder,
+    position: number,
+  ): number {
+    const { clock, source } = this.#options
+    const { acquisition } = builder
+    const { locks } = this.#window
+    const room = () => this.#window.room(records, locks)
+    const times = { nowMs: clock.now(), maxDelayMs: maxDelayMs(source.config) }
+    let nextOffset = position
+    builder.begin(chunk)
+    for (let start = 0; start < chunk.length && !acquisition.isOver; ) {
+      const end = start + sizeOf(chunk, start)
+      const firstOffset = baseOffsetOf(chunk, start)
+      const lastOffset = lastOffsetOf(chunk, start)
+      const batch = { firstOffset, lastOffset }
+      // Compaction has removed the offsets in between.
+      if (firstOffset > nextOffset) records.skip(nextOffset, firstOffset - 1)
+      // Markers are skipped for read_uncommitted as well.
+      if (aborted.leavesOut(chunk, start)) records.skip(firstOffset, lastOffset)
+      else if (this.#inspects === 'nothing') {
+        builder.add(records.acquire(batch, acquisition, room()), start, end)
+      } else if (records.inspect(batch, (from) => inspected(chunk, start, from, times), room)) {
+        // What is inspected is in flight already.
+        builder.add(records.acquire(batch, acquisition, 0), start, end)
+      }
+      nextOffset = lastOffset + 1
+      start = end
+    }
+    builder.end()
+    return nextOffset
+  }
+
+  #warnIfStalled(records: InFlight): void {
+    const { waitingCount, openCount } = records
+    if (waitingCount === 0) this.#hasWarned = false
+    if (this.#hasWarned || waitingCount < openCount || this.#window.room(records) > 0) return
+    this.#hasWarned = true
+    const { key, source, logger } = this.#options
+    const fields = { topic: source.topic, waitingCount, ...key }
+    logger.warn(fields, 'too many records wait for a share group; later ones wait behind them')
+  }
+}
