@@ -1,7 +1,7 @@
 import { ErrorCode, LEASE_SETTLEMENTS } from '#protocol'
 import { getOrMake } from '../base/get-or-make.ts'
 import { groupBy } from '../base/group-by.ts'
-import { endOfTurn } from '../env/pause.ts'
+import { endOfTurn, pause } from '../env/pause.ts'
 import { BrokerError, errorOfLeader } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { type LeaseRoutes, leaseRoutes, sendToLeader } from './lease-requests.ts'
@@ -15,7 +15,10 @@ export type Settlement =
   | { readonly type: 'reject' }
   /** A failed attempt. `notBeforeMs` is a time since 1970; default: after the group's backoff. */
   | { readonly type: 'release'; readonly notBeforeMs?: number | undefined }
-  /** Like `release`, for a record that was not tried: the attempt does not count. */
+  /**
+   * Like `release`, for a record that was not tried: the attempt does not count. Before the first
+   * attempt, a new leader does not know of the time.
+   */
   | { readonly type: 'return'; readonly notBeforeMs?: number | undefined }
   /** Moves the deadline to this long from now, on the machine's clock. At most 12 hours. */
   | { readonly type: 'extend'; readonly durationMs: number }
@@ -49,6 +52,17 @@ interface Pending {
 
 /** Topics whose leaders are remembered. */
 const MAX_TOPICS = 1_000
+/**
+ * Leaders are looked up again after this time. A request to one that has fallen silent fails only
+ * when the leases of its successor have ended.
+ */
+const ROUTES_MS = 1_000
+/**
+ * While so many requests wait for their answers, settlements are collected for longer than a turn.
+ * A broker works on 64 requests of a connection, and leases would end while others queue.
+ */
+const BUSY_REQUESTS = 8
+const BUSY_PAUSE_MS = 20
 const MAX_INT32 = 2 ** 31 - 1
 
 /**
@@ -57,9 +71,10 @@ const MAX_INT32 = 2 ** 31 - 1
  */
 export class Leases {
   readonly #client: KafkaClient
-  readonly #routes = new Map<string, LeaseRoutes>()
+  readonly #routes = new Map<string, { untilMs: number; routes: Promise<LeaseRoutes> }>()
   /** By group and topic. */
   #pending = new Map<string, Map<string, Pending[]>>()
+  #requestCount = 0
 
   constructor(client: KafkaClient) {
     this.#client = client.fork()
@@ -90,7 +105,8 @@ export class Leases {
   }
 
   async #sendPending(): Promise<void> {
-    await endOfTurn(this.#client.world.clock)
+    const { clock } = this.#client.world
+    await (this.#requestCount < BUSY_REQUESTS ? endOfTurn(clock) : pause(clock, BUSY_PAUSE_MS))
     const taken = this.#pending
     this.#pending = new Map()
     for (const [groupId, topics] of taken) {
@@ -115,6 +131,7 @@ export class Leases {
       this.#routes.delete(topic)
       throw failure.reason
     }
+    this.#requestCount++
     await this.#client.withRetries(attempt).catch((error: unknown) => {
       const isGone =
         error instanceof BrokerError && error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -123,14 +140,25 @@ export class Leases {
         else failed(error)
       }
     })
+    this.#requestCount--
   }
 
   async #routesOf(topic: string, partitions: readonly number[]): Promise<LeaseRoutes> {
+    const routes = await this.#recentRoutes(topic)
+    if (partitions.every((each) => routes.leaders.has(each))) return routes
+    this.#routes.delete(topic)
+    return this.#recentRoutes(topic)
+  }
+
+  /** Requests share a look-up, so that they keep their order. */
+  #recentRoutes(topic: string): Promise<LeaseRoutes> {
+    const { clock } = this.#client.world
     const known = this.#routes.get(topic)
-    if (known !== undefined && partitions.every((each) => known.leaders.has(each))) return known
-    const routes = await leaseRoutes(this.#client, topic)
+    if (known !== undefined && clock.monotonicMs() < known.untilMs) return known.routes
     if (this.#routes.size >= MAX_TOPICS) this.#routes.clear()
-    this.#routes.set(topic, routes)
+    const routes = leaseRoutes(this.#client, topic)
+    this.#routes.set(topic, { untilMs: clock.monotonicMs() + ROUTES_MS, routes })
+    routes.catch(() => this.#routes.delete(topic))
     return routes
   }
 

@@ -108,6 +108,36 @@ it('attempts are not limited, a returned record costs none, and a stale id does 
   expect(await leaser().next(1)).toMatchObject([{ deliveryCount: 30 }])
 })
 
+it('the id of a returned lease does not settle the next one', async () => {
+  const { send, leaser } = await queue()
+  await send('a')
+  const consumer = leaser()
+  const [returned] = await consumer.next(1)
+  await consumer.settle(returned!, { type: 'return' })
+  const [record] = await consumer.next(1)
+  expect(record).toMatchObject({ deliveryCount: 1 })
+  expect(await consumer.settle(returned!, { type: 'return' })).toBe(false)
+  expect(await consumer.settle(record!, ACCEPT)).toBe(true)
+})
+
+it('settlements share requests while their leader is slow', async () => {
+  const { send, leaser } = await queue()
+  await send(numbers(200))
+  const consumer = leaser()
+  const records = await consumer.next(200)
+  const slow = broker.faults.add({ api: 'OttlaControl', action: { delayMs: 100 } })
+  onTestFinished(() => slow.remove())
+  const startMs = performance.now()
+  const settled = []
+  for (const record of records) {
+    settled.push(consumer.settle(record, ACCEPT))
+    await new Promise(setImmediate)
+  }
+  expect(await Promise.all(settled)).not.toContain(false)
+  // Eight at a time, and one more in 20 ms.
+  expect(slow.fired).toBeLessThan(20 + 0.15 * (performance.now() - startMs))
+})
+
 it('a lease has its own deadline, and is settled through another connection', async () => {
   const { topic, send, leaser } = await queue()
   await send('short', 'long')
@@ -179,16 +209,20 @@ it('a share consumer gets a record at the time in its header, and others before'
   expect(await next(1)).toEqual(['too far'])
 })
 
-it.each([
-  ['that does not allow it', {}],
-  [
-    'whose retention would delete the record',
-    { 'ottla.delivery.max.delay.ms': '99999999', 'retention.ms': '1' },
-  ],
-])('the header delays nothing in a topic %s', async (_, configs) => {
-  const { send, leaser } = await queue(configs)
+it('the header delays nothing in a topic that does not allow it', async () => {
+  const { send, leaser } = await queue()
   await send({ value: 'a', at: broker.clock.now() + HOUR_MS })
   expect(valuesOf(await leaser().next(1))).toEqual(['a'])
+})
+
+it('a delay ends before retention would delete the record', async () => {
+  const configs = { 'ottla.delivery.max.delay.ms': '99999999', 'retention.ms': `${HOUR_MS}` }
+  const { send, leaser } = await queue(configs)
+  await send({ value: 'a', at: broker.clock.now() + 2 * HOUR_MS }, 'b')
+  const consumer = leaser()
+  expect(valuesOf(await consumer.next(2))).toEqual(['b'])
+  await broker.clock.advance('55m')
+  expect(valuesOf(await consumer.next(2))).toEqual(['a'])
 })
 
 it('the pause before a redelivery doubles up to its limit, and outlasts the member', async () => {
