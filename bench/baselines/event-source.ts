@@ -1,4 +1,6 @@
-/** Keeps each GET open as an event stream, and writes the body of a POST to all. It stores nothing. */
+/**
+ * Keeps each GET open as an event stream, and writes the body of a POST to all. It stores nothing.
+ */
 import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 

@@ -9,7 +9,9 @@ import type { Start, Starts } from './starts.ts'
 import { type Step, sharedAdvanceOver } from './step.ts'
 import { type Destination, Subscriber, type SubscriberSurroundings } from './subscriber.ts'
 
-/** More than the one step that a feed adds in a round, so that a subscriber can make up for a stall. */
+/**
+ * More than the one step that a feed adds in a round, so that a subscriber can make up for a stall.
+ */
 const STEPS_PER_TURN = 4
 const NOWHERE = new Cursor('', [])
 

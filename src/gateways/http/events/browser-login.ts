@@ -6,7 +6,8 @@ import { type Caller, callerOf } from './places.ts'
 
 /**
  * Like `logIn`, but the value of the header may be in the query: browsers set no headers for an
- * EventSource or a WebSocket. The query comes first, since they add remembered passwords themselves.
+ * EventSource or a WebSocket. The query comes first, since they add remembered passwords
+ * themselves.
  */
 export async function logInCaller(
   security: ListenerSecurity,

@@ -32,7 +32,9 @@ export class Events {
     this.jsonLength = list.reduce((length, { json }) => length + json.length, 0)
   }
 
-  /** Returns the messages for a WebSocket's subscription of this name; without one, a stream's text. */
+  /**
+   * Returns the messages for a WebSocket's subscription of this name; without one, a stream's text.
+   */
   chunks(name: string | undefined): readonly Buffer[] {
     if (name === undefined) {
       this.#ofStream ??= [Buffer.from(this.list.map(streamText).join(''))]

@@ -28,8 +28,8 @@ export interface FeedSurroundings {
 
 /**
  * Reads the new records of a topic once for all subscribers of this node, and keeps the latest as
- * numbered steps. It adds a step only when all subscribers have had their turn for the last one, and
- * never waits for one that cannot write.
+ * numbered steps. It adds a step only when all subscribers have had their turn for the last one,
+ * and never waits for one that cannot write.
  */
 export class Feed implements Task {
   readonly queue = 'live'

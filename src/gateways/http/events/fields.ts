@@ -31,8 +31,8 @@ function refuse(reason: string): never {
 }
 
 /**
- * Cuts a JSON object, or each object of an array, down to the fields, which keep their text. Returns
- * any other value as it is.
+ * Cuts a JSON object, or each object of an array, down to the fields, which keep their text.
+ * Returns any other value as it is.
  */
 export function withOnly(fields: Fields, value: Buffer | null): Buffer | null {
   if (value === null || !isUtf8(value)) return value

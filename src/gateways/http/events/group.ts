@@ -17,7 +17,9 @@ export interface Member {
   fail(error: unknown): void
 }
 
-/** The subscribers of a topic in one group on this node. They share one member of the share group. */
+/**
+ * The subscribers of a topic in one group on this node. They share one member of the share group.
+ */
 export class Group {
   readonly members = new Set<Member>()
   readonly consumer: LeaseConsumer

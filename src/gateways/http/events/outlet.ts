@@ -7,7 +7,9 @@ interface Surroundings {
   readonly scheduler: Scheduler
 }
 
-/** The sending side of a connection. It never queues: writers wait until the last write is taken. */
+/**
+ * The sending side of a connection. It never queues: writers wait until the last write is taken.
+ */
 export class Outlet implements HttpStreamListener {
   readonly #surroundings: Surroundings
   #stream: HttpStream | undefined

@@ -77,8 +77,8 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
   }
 
   /**
-   * Resolves when no later record is missed; `more` is added to the event `subscribed`. Rejects with
-   * `HttpError`, and must then be closed.
+   * Resolves when no later record is missed; `more` is added to the event `subscribed`. Rejects
+   * with `HttpError`, and must then be closed.
    */
   async open(more: object = {}): Promise<void> {
     try {
