@@ -9,6 +9,7 @@ import type { StoredSchema } from './schema.ts'
 import { STALE_MS } from './schema-cache.ts'
 import { SchemaLog } from './schema-log.ts'
 import { sourceOf } from './schema-source.ts'
+import { refusal } from './schema-work.ts'
 import { LimitExceeded, SchemaWorkers } from './schema-workers.ts'
 import { SCHEMAS_TOPIC } from './schemas-topic.ts'
 import { StoredSchemas } from './stored-schemas.ts'
@@ -21,8 +22,8 @@ const SKIPPED_MS = 60_000
 
 export interface DecoderOptions extends ConversionOptions {
   /**
-   * Rejects while the schemas cannot be read or the workers are busy, so that a good record is not
-   * taken for a bad one.
+   * Rejects while the schemas cannot be read, the workers are busy or the schema is skipped, so that
+   * a good record is not taken for a bad one.
    */
   readonly isStrict?: boolean
 }
@@ -47,7 +48,7 @@ export class RecordDecoder {
   readonly #log: SchemaLog
   readonly #workers: SchemaWorkers
   readonly #batches: RecordBatches<Buffer, string | undefined>
-  readonly #skippedUntilMs = new WeakMap<StoredSchema, number>()
+  readonly #skipped = new WeakMap<StoredSchema, { untilMs: number; cause: Error }>()
   /** When to read the schemas again for an id that is known, and for one that is not. */
   #staleAtMs = 0
   #retryAtMs = 0
@@ -91,7 +92,12 @@ export class RecordDecoder {
   /** Resolves to the texts of one or more of the first records. */
   async #decode(stored: StoredSchema, records: readonly Buffer[], client: string) {
     const none = records.map(() => undefined)
-    if (this.#clock.monotonicMs() < (this.#skippedUntilMs.get(stored) ?? 0)) return none
+    const skip = (cause: Error) => {
+      if (this.#isStrict) throw refusal(cause, `Decoding with the schema ${stored.id}`)
+      return none
+    }
+    const skipped = this.#skipped.get(stored)
+    if (skipped && this.#clock.monotonicMs() < skipped.untilMs) return skip(skipped.cause)
     try {
       const source = sourceOf(this.#stored, stored.subject, stored)
       const [data, lengths] = [Buffer.concat(records), records.map(({ length }) => length)]
@@ -99,8 +105,8 @@ export class RecordDecoder {
     } catch (error) {
       if (error instanceof RegistryError && !this.#isStrict) return none
       if (!(error instanceof LimitExceeded || error instanceof InvalidSchema)) throw error
-      this.#skippedUntilMs.set(stored, this.#clock.monotonicMs() + SKIPPED_MS)
-      return none
+      this.#skipped.set(stored, { untilMs: this.#clock.monotonicMs() + SKIPPED_MS, cause: error })
+      return skip(error)
     }
   }
 

@@ -1,8 +1,10 @@
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { startBroker } from '../../../../src/embed/index.ts'
 import { ControllableClock } from '../../../../src/env/controllable/clock.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
+import { startWorker } from '../../../../src/env/node/worker-process.ts'
 import { RecordDecoder } from '../../../../src/services/registry/record-decoder.ts'
+import { LimitExceeded, SchemaWorkers } from '../../../../src/services/registry/schema-workers.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 
 async function setUp() {
@@ -36,6 +38,20 @@ it('a strict decoder fails while the schemas cannot be read', async () => {
   await broker.close()
   await expect(decoder.toJson(withFirstSchema)).rejects.toMatchObject({ name: 'NetworkError' })
   expect(await decoder.toJson(Buffer.from('plain'))).toBeUndefined()
+})
+
+it('a strict decoder says that a schema has exceeded a limit, and tries again later', async () => {
+  const { clock, cluster, register } = await setUp()
+  await register('int')
+  const workers = new SchemaWorkers(clock, startWorker)
+  onTestFinished(() => workers.close())
+  vi.spyOn(workers, 'run').mockRejectedValueOnce(new LimitExceeded('the limit of 5000 ms'))
+  const decoder = new RecordDecoder(cluster, undefined, undefined, { isStrict: true, workers })
+  const cause = 'Decoding with the schema 1 takes more than the limit of 5000 ms'
+  await expect(decoder.toJson(withFirstSchema)).rejects.toThrow(cause)
+  await expect(decoder.toJson(withFirstSchema)).rejects.toThrow(cause)
+  await clock.advance(60_000)
+  expect(await decoder.toJson(withFirstSchema)).toBe('1')
 })
 
 it('records are left as they are while the schemas cannot be read', async () => {
