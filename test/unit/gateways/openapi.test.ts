@@ -130,6 +130,7 @@ describe('the OpenAPI file', () => {
     await visit('POST /topics/{topic}/partitions/{partition}', { records: [{ value: 2 }] })
     await visit('POST /v1/topics/{topic}/records', { id: 3 })
     await visit(`POST ${cluster}/topics/{topic}/records`, { value: { type: 'JSON', data: 4 } })
+    await visit(`POST ${cluster}/topics/{topic}/records:batch`, { entries: [{ id: 'a' }] })
     await visit('GET /topics/{topic}/partitions/{partition}/records?offset=0')
     for (const action of ['ack', 'release', 'reject', 'extend']) {
       await visit(`POST /v1/topics/{topic}/groups/{group}/${action}`, { leases: [] })

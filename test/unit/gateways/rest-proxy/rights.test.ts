@@ -38,6 +38,7 @@ it('shows and changes only what the user may', async () => {
     ['PUT', `${cluster}/broker-configs/num.io.threads`, { value: 9 }],
     ['GET', `${cluster}/consumer-groups/other/lags`],
     ['POST', `${cluster}/topics/${secret}/records`, {}],
+    ['POST', `${cluster}/topics/${secret}/records:batch`, {}],
   ] as const) {
     expect(refusal(await as(method, path, body)), path).toMatch(/^40301/)
   }

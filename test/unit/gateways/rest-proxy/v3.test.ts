@@ -78,6 +78,28 @@ it('shows lag, and every link leads to its resource or says that it is not serve
   )
 })
 
+it('stores a batch, and reports by id', async () => {
+  const path = `/topics/${await gateway.topic()}/records:batch`
+  const entry = (id: string, data: string) => ({ id, value: { type: 'BINARY', data } })
+  const entries = [entry('a', 'AP8='), entry('b', '$'), entry('c', '')]
+  for (const [body, cause] of [
+    [{ entries: [] }, /^400 entries must be a list of at least one/],
+    [{ entries: [{}] }, /^400 entries\[0\].id is missing/],
+    [{ entries: [...entries, entry('a', '')] }, /^400 entries\[3\].id is that of an earlier/],
+  ] as const) {
+    expect(refusal(await call('POST', path, body))).toMatch(cause)
+  }
+  const { status, json } = await call('POST', path, { entries })
+  expect(status).toBe(207)
+  expect(json).toMatchObject({
+    successes: [
+      { id: 'a', offset: 0, value: { type: 'BINARY', size: 2 } },
+      { id: 'c', offset: 1 },
+    ],
+    failures: [{ id: 'b', error_code: 400 }],
+  })
+})
+
 describe('a stream of records', () => {
   const reportsOf = async (topic: string, body: string) => {
     const response = await fetch(`${cluster}/topics/${topic}/records`, { method: 'POST', body })

@@ -35,7 +35,7 @@ function collection(path: string, member: string, kind: string): Row[] {
 
 function configs(path: string, kind: string): Row[] {
   const change = object({ name: TEXT, value: TEXT, operation: { enum: ['SET', 'DELETE'] } }, 'name')
-  const batch = json(object({ data: listOf(change), validate_only: BOOLEAN }, 'data'))
+  const changes = json(object({ data: listOf(change), validate_only: BOOLEAN }, 'data'))
   const value = json(object({ value: TEXT }, 'value'))
   return [
     ...collection(path, '{name}', kind),
@@ -44,7 +44,7 @@ function configs(path: string, kind: string): Row[] {
     [
       'POST',
       `${path}:alter`,
-      { id: `alter${kind}s`, summary: 'Change keys, all or none', body: batch },
+      { id: `alter${kind}s`, summary: 'Change keys, all or none', body: changes },
     ],
   ]
 }
@@ -74,6 +74,16 @@ const stream: Operation = {
   body: json(ref('ProxyStreamedRecord')),
   result: json(ref('ProxyReport')),
 }
+const entry = { allOf: [ref('ProxyStreamedRecord'), object({ id: TEXT }, 'id')] }
+const success = object({ id: TEXT, partition_id: INTEGER, offset: INTEGER }, 'id', 'offset')
+const failure = object({ id: TEXT, error_code: INTEGER, message: TEXT }, 'id', 'error_code')
+const batch: Operation = {
+  id: 'produceBatch',
+  summary: 'Store a list of records, and get their reports by id',
+  body: json(object({ entries: listOf(entry) }, 'entries')),
+  status: 207,
+  result: json(object({ successes: listOf(success), failures: listOf(failure) })),
+}
 
 const ofCluster: readonly Row[] = [
   one('', 'KafkaCluster'),
@@ -83,6 +93,7 @@ const ofCluster: readonly Row[] = [
   ['PATCH', TOPIC, grow],
   ['DELETE', TOPIC, { id: 'deleteKafkaTopic', summary: 'Delete a topic' }],
   ['POST', `${TOPIC}/records`, stream],
+  ['POST', `${TOPIC}/records:batch`, batch],
   ...collection(`${TOPIC}/partitions`, '{partition}', 'KafkaPartition'),
   one(`${PARTITION}/offset`, 'KafkaPartitionWithOffsets'),
   ...collection(`${PARTITION}/replicas`, '{broker}', 'KafkaReplica'),

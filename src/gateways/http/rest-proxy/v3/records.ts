@@ -15,7 +15,7 @@ import type { ClusterCall } from './resources.ts'
 
 const FIELDS = ['partition_id', 'headers', 'key', 'value', 'timestamp']
 /** Of those that are stored together. */
-const MAX_RECORDS = 1_000
+export const MAX_RECORDS = 1_000
 /** With this much in incomplete records, only small ones are taken. */
 const MAX_HELD_BYTES = 128 * 1024 * 1024
 const SMALL_BYTES = 64 * 1024
@@ -47,11 +47,11 @@ export class RecordStreams {
       for await (const chunk of call.request.body) {
         const pieces = this.#cut(stream, chunk)
         for (let at = 0; at < pieces.length; at += MAX_RECORDS) {
-          yield await stored(call, pieces.slice(at, at + MAX_RECORDS))
+          yield await reported(call, pieces.slice(at, at + MAX_RECORDS))
         }
         if (stream.isBroken) return
       }
-      for (const piece of stream.end()) yield await stored(call, [piece])
+      for (const piece of stream.end()) yield await reported(call, [piece])
     } catch (error) {
       // With this one, the client has left.
       if (!(error instanceof NetworkError)) throw error
@@ -72,33 +72,46 @@ export class RecordStreams {
 }
 
 /** Resolves to a line for each piece. */
-async function stored(call: ClusterCall, pieces: readonly Piece[]): Promise<string> {
-  const reader = new DataReader(call)
+async function reported(call: ClusterCall, pieces: readonly Piece[]): Promise<string> {
   const budget = new TimeBudget(call.gateway.client.world.clock)
-  const preparing: (Promise<Prepared | HttpError> | HttpError)[] = []
   const refused = (error: unknown) => refusal(call, error)
+  const given: (Fields | HttpError)[] = []
   for (const piece of pieces) {
-    const fields =
-      piece instanceof HttpError ? piece : await Fields.of(call, piece, 400).catch(refused)
-    // Without waiting, so that the records of a schema are encoded together.
-    preparing.push(
-      fields instanceof HttpError ? fields : prepared(call, reader, fields).catch(refused),
+    given.push(
+      piece instanceof HttpError ? piece : await Fields.of(call, piece, 400).catch(refused),
     )
     if (budget.isOver()) await budget.pause()
+  }
+  return (await stored(call, given)).map((report) => `${JSON.stringify(report)}\r\n`).join('')
+}
+
+/** Stores the records that are well-formed, and resolves to a report for each. */
+export async function stored(
+  call: ClusterCall,
+  given: readonly (Fields | HttpError)[],
+  otherFields: readonly string[] = [],
+): Promise<{ readonly error_code: number }[]> {
+  const reader = new DataReader(call)
+  const budget = new TimeBudget(call.gateway.client.world.clock)
+  const names = [...otherFields, ...FIELDS]
+  const prepare = async (fields: Fields) => prepared(call, reader, fields.only(names))
+  const refused = (error: unknown) => refusal(call, error)
+  const preparing: (Promise<Prepared | HttpError> | HttpError)[] = []
+  for (const fields of given) {
+    // Without waiting, so that the records of a schema are encoded together.
+    preparing.push(fields instanceof HttpError ? fields : prepare(fields).catch(refused))
+    if (budget.isOver(true)) await budget.pause()
   }
   const all = await Promise.all(preparing)
   const records = all.flatMap((each) => (each instanceof HttpError ? [] : each.record))
   const outcomes = (await published(call, records)).values()
-  const lines = all.map((each) => {
-    const report =
-      each instanceof HttpError ? errorBody(each) : reportOf(call, each, outcomes.next().value)
-    return `${JSON.stringify(report)}\r\n`
-  })
-  return lines.join('')
+  return all.map((each) =>
+    each instanceof HttpError ? errorBody(each) : reportOf(call, each, outcomes.next().value),
+  )
 }
 
 async function prepared(call: ClusterCall, reader: DataReader, fields: Fields): Promise<Prepared> {
-  const partition = fields.only(FIELDS).integer('partition_id')
+  const partition = fields.integer('partition_id')
   const headers = headersIn(fields, 'name')
   const timestampMs = fields.timeMs('timestamp') ?? call.gateway.context.env.clock.now()
   const [key, value] = await Promise.all([reader.read(fields, 'key'), reader.read(fields, 'value')])

@@ -1,6 +1,7 @@
 import { HttpError } from '../../../../http/http-error.ts'
 import { jsonResponse } from '../../../../http/responses.ts'
 import type { Call, ProxyRoute } from '../call.ts'
+import { produceBatch } from './batch.ts'
 import { brokerRoutes, clusterData } from './brokers.ts'
 import { configRoutes } from './configs.ts'
 import { asV3Error } from './errors.ts'
@@ -19,6 +20,7 @@ const ofCluster: readonly ClusterRoute[] = [
   ...partitionRoutes,
   ...configRoutes,
   ...groupRoutes,
+  ['POST', '/topics/:topic/records:batch', produceBatch],
 ]
 
 export function v3Routes(): readonly ProxyRoute[] {

@@ -14,5 +14,4 @@ export const UNSERVED: readonly (readonly [Method, path: string, instead: string
   ['GET', '/topics/-/configs', 'ask for one topic at a time'],
   // The dashes that stand for all topics and partitions match too.
   ['GET', '/topics/:topic/partitions/:partition/reassignment', REASSIGNMENTS],
-  ['POST', '/topics/:topic/records:batch', 'send the records one after the other to …/records'],
 ]
