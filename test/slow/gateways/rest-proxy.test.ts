@@ -1,8 +1,19 @@
+import { once } from 'node:events'
+import type { IncomingMessage } from 'node:http'
+import { request } from 'node:https'
+import { json } from 'node:stream/consumers'
 import { expect, it, onTestFinished } from 'vitest'
+import { committedOffsets } from '../../../src/client/committed-offsets.ts'
 import { createPartitions } from '../../../src/client/topics.ts'
-import { startCluster } from '../../../src/embed/index.ts'
+import { startBroker, startCluster } from '../../../src/embed/index.ts'
+import { clusterClient } from '../../cluster-client.ts'
 import { callAt, startGateway } from '../../unit/gateways/gateway.ts'
-import { instanceAt, kafkaOf, produce } from '../../unit/gateways/rest-proxy/proxy.ts'
+import {
+  instanceAt,
+  kafkaOf,
+  type ProxyRecord,
+  produce,
+} from '../../unit/gateways/rest-proxy/proxy.ts'
 
 const PATIENCE = { timeout: 30_000, interval: 20 }
 const numbers = (from: number, count: number) => Array.from({ length: count }, (_, at) => from + at)
@@ -41,23 +52,32 @@ it.each(['the instance', 'kafkajs'])('shares a group with kafkajs, led by %s', a
   await consumer.disconnect()
 })
 
-it('an instance reads from all nodes, also when one has stopped', async () => {
+it('an instance reads and commits all when its coordinator and a leader die', async () => {
   const cluster = await startCluster({ brokers: 3, http: true })
   onTestFinished(() => cluster.close())
   await cluster.createTopics([{ name: 'orders', partitions: 4, replicationFactor: 3 }])
-  const [first = '', second = ''] = cluster.nodes.map(({ httpUrl }) => httpUrl)
+  const client = await clusterClient(cluster.bootstrapServers, { timeoutMs: 30_000 })
+  onTestFinished(() => client.close())
+  const group = 'billing'
+  await committedOffsets(client, group)
+  const found = await client.send('FindCoordinator', { keyType: 0, coordinatorKeys: [group] })
+  const victim = cluster.nodes.find(({ id }) => id === found.coordinators[0]?.nodeId)!
+  const [first = '', second = ''] = cluster.nodes.flatMap((node) =>
+    node === victim ? [] : node.httpUrl,
+  )
   await produce(second, 'orders', 'json', spread(numbers(0, 2_000)))
-  const instance = await instanceAt(first)
+  const instance = await instanceAt(first, {}, { group })
   await instance.subscribe('orders')
   expect((await callAt(instance.uri.replace(first, second), 'GET', '/records')).status).toBe(404)
-  const seen = new Set(await instance.values('max_bytes=1000'))
-  await cluster.nodes[2]?.stop()
-  await produce(second, 'orders', 'json', spread(numbers(2_000, 100)))
-  const more = async () => {
-    for (const value of await instance.values('timeout=200')) seen.add(value)
-    return seen.size
+  const seen = new Set(await instance.values('timeout=30000&max_bytes=1000'))
+  await victim.kill()
+  const committedAfterPoll = async () => {
+    const { status, json: records } = await instance.call('GET', '/records?timeout=200')
+    if (status === 200) for (const { value } of records as ProxyRecord[]) seen.add(value)
+    return (await committedOffsets(client, group)).map(({ offset }) => offset)
   }
-  await expect.poll(more, PATIENCE).toBe(2_100)
+  await expect.poll(committedAfterPoll, PATIENCE).toEqual([500, 500, 500, 500])
+  expect(sorted(seen)).toEqual(numbers(0, 2_000))
 })
 
 it('an instance follows a pattern to new topics and partitions', async () => {
@@ -72,6 +92,16 @@ it('an instance follows a pattern to new topics and partitions', async () => {
   await createPartitions(client, [{ name: topic, partitionCount: 2 }])
   await produce(url, topic, 'json', spread([1]))
   expect(await instance.values()).toEqual([1])
+})
+
+it('base_uri has the scheme of the port', async () => {
+  const broker = await startBroker({ http: true, tls: true })
+  onTestFinished(() => broker.close())
+  const { httpUrl, ca } = broker
+  const sent = request(`${httpUrl}/consumers/g`, { method: 'POST', ca }).end('{"name":"i"}')
+  const [response] = (await once(sent, 'response')) as [IncomingMessage]
+  expect(httpUrl).toMatch(/^https:/)
+  expect(await json(response)).toMatchObject({ base_uri: `${httpUrl}/consumers/g/instances/i` })
 })
 
 it('base_uri can name another address', async () => {

@@ -44,9 +44,19 @@ export function bytesIn(fields: Fields, name: string, format: Format | 'string')
   if (format === 'binary') return fields.base64(name)
   const text = format === 'string' ? fields.text(name) : fields.json(name)
   if (text === undefined) return null
-  if (format !== 'string') return Buffer.from(withoutLayout(text))
+  if (format !== 'string') return Buffer.from(compact(fields, name, text))
   if (/\p{Surrogate}/u.test(text)) fields.refuse(name, 'has half of a surrogate pair')
   return Buffer.from(text)
+}
+
+function compact(fields: Fields, name: string, json: string): string {
+  try {
+    return withoutLayout(json)
+  } catch (error) {
+    // Some millions of them overflow the stack of its regular expression.
+    if (error instanceof RangeError) fields.refuse(name, 'has too many escapes in one string', 413)
+    throw error
+  }
 }
 
 /** `nameField` is what the version of the API calls the name of a header. */

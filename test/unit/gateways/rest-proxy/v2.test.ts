@@ -11,6 +11,7 @@ afterAll(() => gateway.close())
 const { url, call, client } = gateway
 const { kafka, send, read } = kafkaOf(gateway.broker.brokers)
 
+const PATIENCE = { interval: 5, timeout: 20_000 }
 const numbers = (count: number) => Array.from({ length: count }, (_, at) => at)
 const sendNumbers = (topic: string, values: readonly number[]) =>
   produce(url, topic, 'json', { records: values.map((value) => ({ value })) })
@@ -107,7 +108,7 @@ describe('between the proxy and kafkajs', () => {
     const topic = await gateway.topic()
     const producer = kafka.producer({ transactionalId: topic })
     await producer.connect()
-    for (const end of ['abort', 'commit'] as const) {
+    for (const end of ['abort', 'commit', 'abort', 'abort', 'commit'] as const) {
       const transaction = await producer.transaction()
       const messages = [{ value: `"${end}"`, headers: { h: ['a', 'b'] } }]
       await transaction.send({ topic, messages, compression: CompressionTypes.GZIP })
@@ -119,8 +120,12 @@ describe('between the proxy and kafkajs', () => {
     expect((await call('GET', `${path}0`, { headers: { accept: typeOf('json') } })).json).toEqual([
       { topic, key: null, value: 'commit', partition: 0, offset: 2, headers },
     ])
-    expect(refusal(await call('GET', `${path}9`))).toMatch(
-      /^40002 .* has no offset 9: it begins at 0/,
+    const all = () => call('GET', `/topics/${topic}/partitions/0/records?offset=0`)
+    await expect
+      .poll(async () => (await all()).json, PATIENCE)
+      .toMatchObject([{ offset: 2 }, { offset: 8 }])
+    expect(refusal(await call('GET', `${path}99`))).toMatch(
+      /^40002 .* has no offset 99: it begins at 0/,
     )
     expect(refusal(await call('GET', path))).toMatch(/^400 the query needs an offset/)
   })
@@ -160,6 +165,7 @@ describe('producing', () => {
     ['json', { records: [{ partition: -1 }] }, /^422 records\[0\].partition must be a whole/],
     ['json', { records: Array(50_001).fill(0) }, /^413 records has more than 50000/],
     ['binary', { records: [{ value: 'no base64' }] }, /^422 records\[0\].value .* Base64/],
+    ['json', `{"records":[{"value":"${'\\n'.repeat(6_000_000)}"}]}`, /^413 .* escapes/],
     ['xml', { records: [{}] }, /^415 .* binary, json, avro/],
     ['json', { records: [{}] }, /^40401/],
   ])('refuses a bad request in %s (%#)', async (format, body, expected) => {
@@ -225,6 +231,31 @@ describe('an instance', () => {
     expect(await waiting).toEqual([3])
   })
 
+  it('counts headers and empty records against max_bytes', async () => {
+    const { topic, poll } = await subscribed(0)
+    const large = { headers: [{ key: 'h', value: 'AAAA'.repeat(30) }] }
+    await produce(url, topic, 'json', { records: [large, large, ...Array(200).fill({})] })
+    expect(await poll('max_bytes=100')).toHaveLength(1)
+    expect(await poll('max_bytes=100')).toHaveLength(9)
+  })
+
+  it('does not wait for fetch.min.bytes while records are left behind', async () => {
+    const { topic, values } = await subscribed(1, { 'fetch.min.bytes': 1_000_000 })
+    await send(topic, [{ value: 'not JSON' }])
+    expect(await values('timeout=60000')).toEqual([0])
+    const large = await subscribed(0, { 'fetch.min.bytes': 3_000_000 })
+    for (const _ of numbers(2)) await send(large.topic, [{ value: `"${'x'.repeat(600_000)}"` }])
+    expect(await large.poll('timeout=60000')).toHaveLength(1)
+  })
+
+  it('replaces its subscription', async () => {
+    const instance = await subscribed(1)
+    const other = await gateway.topic()
+    await sendNumbers(other, [7])
+    await instance.subscribe(other)
+    expect(await instance.values()).toEqual([7])
+  })
+
   it('seeks in the partitions that it has chosen', async () => {
     const topic = await gateway.topic(2)
     const records = numbers(3).map((value) => ({ value, partition: 1, timestamp: 1_000 * value }))
@@ -273,7 +304,7 @@ describe('an instance', () => {
     await values()
     const abandoned = get(`${uri}/records?timeout=60000`).on('error', () => undefined)
     // The poll has begun once it has committed.
-    await expect.poll(() => committed(group), { interval: 5, timeout: 20_000 }).toEqual([1])
+    await expect.poll(() => committed(group), PATIENCE).toEqual([1])
     abandoned.destroy()
     await call('GET', '/brokers')
     await sendNumbers(topic, [1])
@@ -289,7 +320,8 @@ describe('an instance', () => {
     const seen = await first.values('max_bytes=1')
     const second = await instanceAt(url, {}, { group: first.group })
     await second.subscribe(topic)
-    expect([...(await first.assigned()), ...(await second.assigned())]).toHaveLength(2)
+    for (const { assigned } of [second, first])
+      await expect.poll(assigned, PATIENCE).toHaveLength(1)
     seen.push(...(await first.values()), ...(await second.values()))
     expect(seen.sort()).toEqual(numbers(4))
   })

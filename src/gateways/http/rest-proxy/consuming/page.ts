@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import { fetchedBatches } from '../../../../client/fetched-batches.ts'
 import {
   describeUnreadable,
   type ReceivedRecord,
@@ -14,15 +15,19 @@ import type { Cursor, Fetched } from './fetcher.ts'
 
 /** Of the JSON, which may be much longer than the keys and values. */
 const MAX_CHARACTERS = 16 * 1024 * 1024
+/** Of one partition; no further batch is unpacked for a response. */
+const ENOUGH_RECORDS = 100_000
 
 /** Undefined for bytes that are not in the format. */
 type Json = string | undefined
 
 /** The records of one response. The first is taken whatever its size. */
 export class Page {
-  /** Of keys and values. */
+  /** Of keys, values and headers. */
   bytes = 0
   isFull = false
+  /** A partition has further records, so waiting would not bring these. */
+  leavesRecords = false
   readonly #texts: string[] = []
   #characters = 0
   readonly #moves: { readonly cursor: Cursor; readonly from: number; readonly to: number }[] = []
@@ -59,19 +64,36 @@ export class Page {
    * Adds records up to the first that does not fit or cannot be shown. Rejects with `HttpError` if
    * one that cannot be shown would be the first of the page.
    */
-  async add({ cursor, from, data }: Fetched): Promise<void> {
-    let broken: UnreadableBatch | undefined
-    const all = recordsFrom(cursor.topic, data, from, (batch) => {
-      broken ??= batch
-    })
-    const records = all.records.filter(({ offset }) => offset <= (broken?.lastOffset ?? offset))
+  async add(fetched: Fetched): Promise<void> {
+    const { cursor, from, data } = fetched
+    const { records, end, broken } = await this.#unpack(fetched)
     const rest = await this.#take(records)
-    if (rest === undefined && broken !== undefined && this.isEmpty) {
+    if (broken !== undefined && this.isEmpty) {
       throw new CodedError(50002, `${describeUnreadable(broken)}; seek past it`)
     }
-    const end = broken === undefined ? all.nextOffset : (records.at(-1)?.offset ?? from - 1) + 1
-    this.#moves.push({ cursor, from, to: rest?.offset ?? end })
-    if (this.#budget.isOver(true)) await this.#budget.pause()
+    const to = rest?.offset ?? end
+    this.#moves.push({ cursor, from, to })
+    this.leavesRecords ||= to < data.lastStableOffset
+  }
+
+  /** Reads batches until they fill the page, or one is broken. */
+  async #unpack({ cursor, from, data }: Fetched) {
+    const records: ReceivedRecord[] = []
+    const unreadable: UnreadableBatch[] = []
+    let [end, bytes] = [from, this.bytes]
+    for (const batch of fetchedBatches(data)) {
+      const read = recordsFrom(cursor.topic, batch, end, (each) => unreadable.push(each))
+      for (const record of read.records) {
+        records.push(record)
+        bytes += sizeOf(record)
+        end = record.offset + 1
+      }
+      if (this.#budget.isOver(true)) await this.#budget.pause()
+      if (unreadable.length > 0) break
+      end = Math.max(end, read.nextOffset)
+      if (bytes > this.#maxBytes || records.length >= ENOUGH_RECORDS) break
+    }
+    return { records, end, broken: unreadable[0] }
   }
 
   /** Resolves to the first record that is left. */
@@ -127,8 +149,11 @@ export class Page {
   }
 }
 
-function sizeOf({ key, value }: ReceivedRecord): number {
-  return (key?.length ?? 0) + (value?.length ?? 0)
+/** No record and no header is free, or there would be no limit to those that are empty. */
+function sizeOf({ key, value, headers }: ReceivedRecord): number {
+  let bytes = (key?.length ?? 0) + (value?.length ?? 0)
+  for (const header of headers) bytes += 1 + header.key.length + (header.value?.length ?? 0)
+  return Math.max(1, bytes)
 }
 
 function headerJson({ key, value }: ReceivedRecord['headers'][number]): string {

@@ -26,7 +26,7 @@ export interface Poll {
   readonly maxBytes: number
 }
 
-/** Of the keys and values of a response. */
+/** Of the records of a response. */
 const MAX_BYTES = 4 * 1024 * 1024
 /** With this much in responses that are being made or sent, further ones are small. */
 const MAX_HELD_BYTES = 128 * 1024 * 1024
@@ -68,7 +68,8 @@ export class Polls {
     for (;;) {
       const { page, hasMoved } = await this.#page(call, source, poll, leftMs())
       const isUsable = !page.isEmpty && page.cursors.every((cursor) => source.isCurrent(cursor))
-      if (isUsable && (page.isFull || page.bytes >= poll.minBytes || leftMs() <= 0)) return page
+      const isEnough = page.leavesRecords || page.bytes >= poll.minBytes
+      if (isUsable && (isEnough || leftMs() <= 0)) return page
       // Markers of transactions and aborted records.
       if (page.isEmpty) page.pass()
       if (leftMs() <= 0) return undefined

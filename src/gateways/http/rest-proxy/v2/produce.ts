@@ -123,7 +123,8 @@ async function mapped<Item, Result>(
   const results: Result[] = []
   for (const item of items) {
     results.push(convert(item))
-    if (budget.isOver()) await budget.pause()
+    // One record may have thousands of headers.
+    if (budget.isOver(true)) await budget.pause()
   }
   return results
 }
