@@ -22,8 +22,8 @@ const SKIPPED_MS = 60_000
 
 export interface DecoderOptions extends ConversionOptions {
   /**
-   * Rejects while the schemas cannot be read, the workers are busy or the schema is skipped, so that
-   * a good record is not taken for a bad one.
+   * Rejects while the schemas cannot be read, the workers are busy or the schema is skipped, so
+   * that a good record is not taken for a bad one.
    */
   readonly isStrict?: boolean
 }
