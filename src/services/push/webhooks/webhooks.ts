@@ -22,6 +22,8 @@ import {
 import { invalid, SubscriptionError, unknownSubscription } from './subscription-error.ts'
 import type { Surroundings } from './surroundings.ts'
 
+type LimitKey = 'ottla.webhooks.max.subscriptions' | 'ottla.webhooks.max.concurrency'
+
 const ID_BYTES = 8
 const OVERLAP_MS = DAY_MS
 /** How long a deletion waits for that of the share group, and how often it looks. */
@@ -197,17 +199,16 @@ export class Webhooks {
   #checkLimits({ name, concurrency }: Subscription): void {
     const { config, store } = this.#surroundings
     const others = store.all.filter((other) => other.name !== name)
-    const check = (key: 'subscriptions' | 'concurrency', wanted: number, what: string) => {
-      const limit = config.get(`ottla.webhooks.max.${key}`)
+    const check = (key: LimitKey, wanted: number, what: string) => {
+      const limit = config.get(key)
       if (wanted <= limit) return
-      const message = `${what} at most ${limit}; see ottla.webhooks.max.${key}`
-      throw new SubscriptionError('conflict', message)
+      throw new SubscriptionError('conflict', `${what} at most ${limit}; see ${key}`)
     }
     if (store.get(name) === undefined) {
-      check('subscriptions', others.length + 1, 'the number of subscriptions is')
+      check('ottla.webhooks.max.subscriptions', others.length + 1, 'the number of subscriptions is')
     }
     const sum = others.reduce((sum, other) => sum + other.concurrency, concurrency)
-    check('concurrency', sum, 'the concurrency of all subscriptions together is')
+    check('ottla.webhooks.max.concurrency', sum, 'the concurrency of all subscriptions together is')
   }
 
   #withSecret(subscription: Subscription, secret: string, overlapMs: number): Subscription {
