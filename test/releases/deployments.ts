@@ -24,7 +24,7 @@ export interface Deployment {
 /** `main` is the dist/main.js of a build. */
 export type Deploy = (main: string, folder: string) => Promise<Deployment>
 
-const SETTINGS = {
+export const SETTINGS = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users': 'User:ANONYMOUS',
   'sasl.enabled.mechanisms': 'SCRAM-SHA-512',
@@ -88,10 +88,12 @@ export function nodes(count: number, signal: NodeJS.Signals): Deploy {
   }
 }
 
+export function libraryOf(main: string): { startBroker: StartBroker } {
+  return createRequire(main)(join(dirname(main), 'index.js'))
+}
+
 const embedded: Deploy = async (main, folder) => {
-  const { startBroker }: { startBroker: StartBroker } = createRequire(main)(
-    join(dirname(main), 'index.js'),
-  )
+  const { startBroker } = libraryOf(main)
   const [plain = 0, sasl = 0] = await portsFor(2)
   const file = join(folder, 'snapshot')
   const broker = await startBroker({
