@@ -55,7 +55,7 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
    * have clocks of their own. The nodes of a cluster share it, but watch each other by the
    * machine's.
    */
-  readonly clock: BrokerClock
+  readonly clock: ResettableClock
   /** Makes requests of clients fail on purpose. */
   readonly faults: Faults
   /** Records the latest requests and their answers. */
@@ -237,6 +237,9 @@ export interface BrokerClock {
    * periodic work runs at most once per step.
    */
   advance(duration: number | string): Promise<void>
+}
+
+export interface ResettableClock extends BrokerClock {
   /**
    * Sets the broker's time back to the machine's, and lets it run. Clients stamp their records with
    * the machine's time, so to a broker that is far ahead they arrive expired.
@@ -432,12 +435,10 @@ export interface StoredRecord {
   /** Returns the value as UTF-8 text, or null for a null value. */
   text(): string | null
   /**
-   * Returns the value parsed as JSON, or decoded by its registered schema: Avro, Protobuf or JSON
-   * Schema. Throws `SyntaxError` if it is neither.
+   * Returns the value, or the key, parsed as JSON or decoded by its registered schema: Avro,
+   * Protobuf or JSON Schema. Throws `SyntaxError` if it is neither.
    */
-  json(): unknown
-  /** The same for the key. */
-  keyJson(): unknown
+  json(part?: 'key' | 'value'): unknown
 }
 
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead'

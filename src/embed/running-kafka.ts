@@ -1,7 +1,6 @@
 import { endOfTurn } from '../env/pause.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type {
-  BrokerClock,
   BrokerEvents,
   EmbeddedKafka,
   FlightRecorder,
@@ -14,6 +13,7 @@ import type {
   ReadOptions,
   RecordPosition,
   ResetOptions,
+  ResettableClock,
   StoredRecord,
   WaitForRecordsOptions,
   WaitOptions,
@@ -35,7 +35,7 @@ export abstract class RunningKafka implements EmbeddedKafka {
   abstract readonly brokers: string[]
   abstract readonly clusterId: string
   readonly ca?: string
-  readonly clock: BrokerClock
+  readonly clock: ResettableClock
   readonly faults: FaultRules
   readonly recorder: FlightRecorder
   readonly subscriptions: Subscriptions

@@ -11,6 +11,9 @@ const tsc = join(root, 'node_modules/typescript/bin/tsc')
 const STRICT = '--noEmit --strict --module nodenext --target es2022'.split(' ')
 const vitest = join(root, 'node_modules/vitest/vitest.mjs')
 
+/** Only the package implements these, so they may gain members. */
+const GROWING = ['EmbeddedBroker', 'EmbeddedCluster', 'StartBroker', 'StartCluster']
+
 const USE = `
   const broker = await startBroker({ topics: ['a'] })
   await broker.close()
@@ -62,6 +65,10 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
         // Whatever took the value of the release takes today's.
         ...values.map((value) => `now${index}.${value} satisfies typeof then${index}.${value}`),
         ...types.map(([, type]) => `export type ${type}${index} = now${index}.${type}`),
+        // Whatever a program has built to a type of the release still has that type.
+        ...types
+          .filter(([, type = '']) => !GROWING.includes(type))
+          .map(([, type]) => `null! as then${index}.${type} satisfies now${index}.${type}`),
       ]
     })
     write('released.mts', lines.join('\n'))

@@ -36,6 +36,7 @@ export interface BrokerLifecycleOptions {
 
 const FIRST_RETRY_MS = 50
 const MAX_RETRY_MS = 1_000
+const POLLING_MS = 5_000
 /**
  * Minimum number of heartbeats per session, so that one or two may be lost, even if a longer
  * interval is configured.
@@ -138,9 +139,12 @@ export class BrokerLifecycle {
   async start(): Promise<void> {
     const { brokerId, clock, logger, registrationTimeoutMs, pollMs } = this.#options
     const deadlineMs = clock.monotonicMs() + registrationTimeoutMs
+    // A longer wait has a cause that the log should name.
+    const pollingEndMs = clock.monotonicMs() + POLLING_MS
     const registration = this.#options.registration()
     let reported = ''
     for (let retryMs = FIRST_RETRY_MS; ; retryMs = Math.min(2 * retryMs, MAX_RETRY_MS)) {
+      const isPolling = pollMs !== undefined && clock.monotonicMs() < pollingEndMs
       try {
         this.#brokerEpoch = await this.#options.channel.registerBroker(registration)
         break
@@ -149,12 +153,12 @@ export class BrokerLifecycle {
           throw error instanceof KafkaError ? new RegistrationRefused(brokerId, error) : error
         }
         const { message: reason } = error
-        if (pollMs === undefined && retryMs === MAX_RETRY_MS && reason !== reported) {
+        if (!isPolling && retryMs === MAX_RETRY_MS && reason !== reported) {
           reported = reason
           logger.warn({ reason }, 'waiting for the registration of this broker')
         }
       }
-      await pause(clock, pollMs ?? retryMs)
+      await pause(clock, isPolling ? pollMs : retryMs)
     }
     logger.info({ brokerEpoch: this.#brokerEpoch }, 'registered')
     this.#beat()

@@ -5,7 +5,7 @@ export type Part = 'key' | 'value'
 /** Returns a key or value as JSON or decoded by its schema; undefined if it is neither. */
 export function jsonOf(record: StoredRecord, part: Part): unknown {
   try {
-    return part === 'key' ? record.keyJson() : record.json()
+    return record.json(part)
   } catch {
     return undefined
   }

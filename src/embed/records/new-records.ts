@@ -91,7 +91,20 @@ function checkedRecord(given: NewRecord | string | Uint8Array, name: string): Ne
 function bytesOf(data: unknown): Buffer {
   if (typeof data === 'string') return Buffer.from(data)
   if (ArrayBuffer.isView(data)) return Buffer.from(data.buffer, data.byteOffset, data.byteLength)
-  const json: string | undefined = JSON.stringify(data)
+  if (kindOf(data) === 'ArrayBuffer') return Buffer.from(data as ArrayBuffer)
+  const json: string | undefined = JSON.stringify(data, refusingLosses)
   if (json === undefined) throw new TypeError(`a ${typeof data} cannot be written as JSON`)
   return Buffer.from(json)
+}
+
+/** JSON has `{}` for each of these, whatever it holds. */
+function refusingLosses(_name: string, data: unknown): unknown {
+  const kind = typeof data === 'object' ? kindOf(data) : ''
+  if (kind !== 'Map' && kind !== 'Set' && kind !== 'Promise') return data
+  throw new TypeError(`a ${kind} cannot be written as JSON`)
+}
+
+/** Not by the prototype: Jest runs tests in a realm of their own. */
+function kindOf(data: unknown): string {
+  return Object.prototype.toString.call(data).slice('[object '.length, -1)
 }

@@ -13,7 +13,7 @@ import { NotYet } from '../until.ts'
 const DEFAULT_LIMIT = 10_000
 const READ_BYTES = 4 * 1024 * 1024
 
-export type RecordFields = Omit<StoredRecord, 'text' | 'json' | 'keyJson'>
+export type RecordFields = Omit<StoredRecord, 'text' | 'json'>
 
 export interface ReadRecords<Record> {
   readonly records: Record[]

@@ -29,12 +29,8 @@ export class DecodedRecord implements StoredRecord {
     return this.value === null ? null : this.value.toString('utf8')
   }
 
-  json(): unknown {
-    return JSON.parse(this.#jsonText('value'))
-  }
-
-  keyJson(): unknown {
-    return JSON.parse(this.#jsonText('key'))
+  json(part?: 'key' | 'value'): unknown {
+    return JSON.parse(this.#jsonText(part === 'key' ? 'key' : 'value'))
   }
 
   #jsonText(part: 'key' | 'value'): string {

@@ -94,6 +94,13 @@ function isMatcher(value: unknown): value is AsymmetricMatcher {
   return typeof Object(value).asymmetricMatch === 'function'
 }
 
+/** Reports whether it is `expect.any(String)`, `expect.stringContaining` or one of their kind. */
+export function isTextMatcher(value: unknown): boolean {
+  if (!isMatcher(value)) return false
+  const { sample } = value
+  return typeof sample === 'function' ? sample.name === 'String' : /^String/.test(String(value))
+}
+
 /** Returns the argument of `expect.objectContaining`. */
 function containedSample(matcher: AsymmetricMatcher): Fields | undefined {
   const { sample } = matcher

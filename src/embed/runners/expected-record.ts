@@ -9,7 +9,7 @@ export interface ExpectedRecord {
   readonly value?: unknown
   /**
    * A part of the value: some of its fields, at any depth, as for `toMatchObject`; or a piece of
-   * its text, or a pattern for one.
+   * its bytes or its text, or a pattern for one.
    */
   readonly valueContaining?: unknown
   readonly headers?: Readonly<Record<string, string>>

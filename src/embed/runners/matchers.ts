@@ -70,6 +70,7 @@ const implementations: Implementations = {
     expected: ExpectedRecord = {},
     options: WaitOptions = {},
   ): Promise<Verdict> {
+    requireKafka('toReceiveRecord', broker)
     warnOfOtherFields('toReceiveRecord', expected, FIELDS)
     const equals: Equals = (actual, wanted) => this.equals(actual, wanted)
     const where = (record: StoredRecord) =>
@@ -96,6 +97,7 @@ const implementations: Implementations = {
     groupId: string,
     options: WaitOptions & { readonly topic?: string } = {},
   ): Promise<Verdict> {
+    requireKafka('toHaveCaughtUp', broker)
     const timeoutMs = this.isNot ? 0 : (options.timeoutMs ?? TIMEOUT_MS)
     const verdict = await verdictOf(broker.caughtUp(groupId, { ...options, timeoutMs }))
     return verdict.pass ? { pass: true, message: () => `group ${groupId} has caught up` } : verdict
@@ -113,6 +115,13 @@ export const matchers = implementations as Record<
   // `expect.extend` wants matchers that take anything.
   (received: unknown, ...expected: unknown[]) => Promise<{ pass: boolean; message(): string }>
 >
+
+/** The global setups provide only addresses, which are easily taken for a broker. */
+function requireKafka(matcher: string, received: unknown): void {
+  const { records, waitForRecords, caughtUp } = Object(received)
+  if ([records, waitForRecords, caughtUp].some((each) => typeof each === 'function')) return
+  throw new TypeError(`${matcher} needs what startBroker or startCluster resolves to in expect()`)
+}
 
 async function verdictOf(waiting: Promise<unknown>): Promise<Verdict> {
   try {

@@ -1,7 +1,13 @@
 import type { StoredRecord } from 'ottla'
 import { shortLine } from '../failure-text.ts'
 import { decodedOf, jsonOf, type Part } from '../records/decoded-part.ts'
-import { Comparison, type Difference, type Equals, valueText } from './differences.ts'
+import {
+  Comparison,
+  type Difference,
+  type Equals,
+  isTextMatcher,
+  valueText,
+} from './differences.ts'
 import type { ExpectedRecord } from './expected-record.ts'
 
 const SHOWN_DIFFERENCES = 12
@@ -18,6 +24,9 @@ export function compared(equals: Equals, record: StoredRecord, wanted: ExpectedR
     const actual = decoded === undefined ? record.text() : textOf(decoded)
     const isFound = typeof piece === 'string' ? actual?.includes(piece) : hasMatch(actual, piece)
     comparison.note(isFound === true, { path: 'value', actual, expected: piece })
+  } else if (Buffer.isBuffer(piece)) {
+    const { value: actual } = record
+    comparison.note(actual?.includes(piece) === true, { path: 'value', actual, expected: piece })
   } else if (piece !== undefined) {
     comparison.compare('value', partLike(record, 'value', piece), piece, 'everywhere')
   }
@@ -92,8 +101,10 @@ function partLike(record: StoredRecord, part: Part, expected: unknown): unknown 
     return decoded ?? text
   }
   const json = jsonOf(record, part)
-  // Of what is not JSON, `expect.stringContaining` may be expected.
-  return json === undefined ? text : json
+  if (json === undefined) return text
+  // `expect.stringContaining` means the text of a key such as 123, and of what has a schema.
+  const isText = (part === 'key' || bytes[0] === 0) && typeof json !== 'string'
+  return isText && isTextMatcher(expected) ? text : json
 }
 
 function textOf(decoded: unknown): string {

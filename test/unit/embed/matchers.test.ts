@@ -34,6 +34,7 @@ describe('toReceiveRecord', () => {
     },
     { valueContaining: 'Oslo', headers: { from: expect.stringMatching(/^sh/) } },
     { valueContaining: /"n":\d/g },
+    { valueContaining: Buffer.from('Oslo'), key: expect.stringMatching(/"id":\d/) },
   ])('finds %j', async (expected) => {
     await expect(broker).toReceiveRecord('orders', expected, AT_ONCE)
   })
@@ -47,6 +48,7 @@ describe('toReceiveRecord', () => {
     { valueContaining: { items: [] } },
     { valueContaining: { constructor: expect.anything() } },
     { valueContaining: 'Rome' },
+    { valueContaining: Buffer.from('Rome') },
     { headers: { to: 'shop' } },
   ])('does not find %j', async (expected) => {
     await expect(broker).not.toReceiveRecord('orders', expected)
@@ -76,6 +78,11 @@ describe('toReceiveRecord', () => {
     )
   })
 
+  it('says that addresses are not a broker', async () => {
+    const checking = expect({ brokers: broker.brokers }).toReceiveRecord('orders')
+    await expect(checking).rejects.toThrow('needs what startBroker or startCluster resolves to')
+  })
+
   it('decodes keys and values by their schemas', async () => {
     await broker.produce('typed', [{ key: 'ann', value: { sku: 'tea', n: 2 } }], {
       keySchema: { schema: '"string"' },
@@ -85,6 +92,10 @@ describe('toReceiveRecord', () => {
       },
     })
     await expect(broker).toReceiveRecord('typed', { key: 'ann', valueContaining: { n: 2 } })
+    await expect(broker).toReceiveRecord('typed', { value: expect.stringContaining('tea') })
+    await expect(broker).not.toReceiveRecord('typed', {
+      value: expect.not.objectContaining({ n: 2 }),
+    })
     expect(await failure('typed', { key: 'bob' })).toContain('0@0  "ann": {"sku":"tea","n":2}')
   })
 })

@@ -32,7 +32,11 @@ describe('produce', () => {
     expect(positions.map(({ offset }) => offset)).toEqual([0, 1, 2, 3])
     const [text, bytes, object, tombstone] = await broker.records('plain')
     expect([text?.text(), bytes?.value, tombstone?.value]).toEqual(['text', Buffer.of(1, 2), null])
-    expect([object?.keyJson(), object?.json(), object?.timestamp]).toEqual([{ id: 1 }, { n: 1 }, 5])
+    expect([object?.json('key'), object?.json(), object?.timestamp]).toEqual([
+      { id: 1 },
+      { n: 1 },
+      5,
+    ])
     expect(object?.headers).toEqual([
       { key: 'a', value: Buffer.from('x') },
       { key: 'a', value: null },
@@ -71,6 +75,7 @@ describe('produce', () => {
     [null, /records\[1\]: a record is/],
     [{ value: 1n }, /records\[1\]\.value: .*BigInt/],
     [{ value: () => 1 }, /a function cannot be written/],
+    [{ value: { tags: new Set(['a']) } }, /a Set cannot be written/],
     [{ partition: 1 }, /no partition 1 of topic refused/],
     [{ timestamp: '2024' }, /timestamp must be milliseconds/],
   ])('stores nothing if a record is %o', async (record, reason) => {
@@ -125,7 +130,7 @@ describe('schemas', () => {
       keySchema: { subject: 'items', messageName: 'B' },
     })
     const [record] = await broker.records('proto')
-    expect([record?.key, record?.keyJson(), record?.json()]).toEqual([bytes, item, item])
+    expect([record?.key, record?.json('key'), record?.json()]).toEqual([bytes, item, item])
     // As the usual library for kafkajs writes it: without the index of the message.
     await broker.produce('proto', [Buffer.of(0, 0, 0, 0, id, 8, 1)])
     expect((await broker.records('proto'))[1]?.json()).toEqual({ a: true })
