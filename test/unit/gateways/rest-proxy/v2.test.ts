@@ -2,6 +2,7 @@ import { get } from 'node:http'
 import { CompressionTypes } from 'kafkajs'
 import { afterAll, describe, expect, it } from 'vitest'
 import { committedOffsets } from '../../../../src/client/committed-offsets.ts'
+import { deleteTopics } from '../../../../src/client/topics.ts'
 import { startGateway } from '../gateway.ts'
 import { instanceAt, kafkaOf, produce, refusal, typeOf } from './proxy.ts'
 
@@ -229,6 +230,14 @@ describe('an instance', () => {
       await instance.values('timeout=20').then(() => sendNumbers(instance.topic, [3])),
     ).toMatchObject({ status: 200 })
     expect(await waiting).toEqual([3])
+  })
+
+  it('reads a topic that was created again from its beginning', async () => {
+    const { topic, values } = await subscribed(2, { 'auto.offset.reset': 'latest' })
+    await deleteTopics(client, [topic])
+    await gateway.broker.createTopics([topic])
+    await sendNumbers(topic, [7, 8, 9])
+    expect(await values()).toEqual([7, 8, 9])
   })
 
   it('counts headers and empty records against max_bytes', async () => {

@@ -26,7 +26,7 @@ export class Assignment {
   readonly #reset: Reset
   #assigned = new Map<string, Assigned>()
   /** What `latest` stands for. */
-  #ends: ReadonlyMap<string, number> = new Map()
+  #ends: ReadonlyMap<string, Readonly<Cursor>> = new Map()
   #turn = 0
 
   constructor(client: KafkaClient, groupId: string, reset: Reset) {
@@ -66,9 +66,13 @@ export class Assignment {
       partitions.map(({ partitionIndex: partition }) => ({ topic: name ?? '', partition })),
     )
     const ends = await this.offsetsAt(partitions, OffsetTime.latest)
+    const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]))
     const before = this.#ends
     this.#ends = new Map(
-      ends.map((end) => [partitionKey(end), before.get(partitionKey(end)) ?? end.offset]),
+      ends.map(({ topic, partition, offset }) => {
+        const end = { topic, partition, offset, topicId: ids.get(topic) }
+        return [partitionKey(end), before.get(partitionKey(end)) ?? end]
+      }),
     )
   }
 
@@ -136,14 +140,16 @@ export class Assignment {
     const beginnings = await this.offsetsAt(unread, OffsetTime.earliest)
     const starts = new Map(
       beginnings.map((each) => {
-        const key = partitionKey(each)
-        return [key, Math.max(each.offset, this.#ends.get(key) ?? 0)]
+        const end = this.#ends.get(partitionKey(each))
+        const offset = Math.max(each.offset, end?.offset ?? 0)
+        return [partitionKey(each), { offset, topicId: end?.topicId }]
       }),
     )
     for (const assigned of fresh) {
       const { topic, partition } = assigned
       const key = partitionKey(assigned)
-      assigned.cursor ??= { topic, partition, offset: committed.get(key) ?? starts.get(key) ?? 0 }
+      const start = starts.get(key) ?? { offset: committed.get(key) ?? 0 }
+      assigned.cursor ??= { topic, partition, ...start }
       assigned.committed ??= committed.get(key) ?? -1
     }
   }

@@ -10,7 +10,7 @@ import { pause, within } from '../../../../env/pause.ts'
 export interface Cursor extends TopicPartition {
   offset: number
   /** Of the topic that the offset was last read in. */
-  topicId?: string
+  topicId?: string | undefined
 }
 
 export interface Fetched {
