@@ -27,6 +27,8 @@ export interface LocalNode {
   readonly clock: Clock
   /** `Broker.connect`. */
   readonly connect: () => Socket
+  /** Undefined until the node is registered. */
+  readonly incarnationId: () => string | undefined
 }
 
 /** How long a service's client retries, while its own caller waits. */
@@ -39,13 +41,14 @@ const BOOTSTRAP = 'this-node:1'
  * as this node does, so that a service needs no credentials of its own. Rejects with `ConfigError`.
  */
 export async function nodeClientOptions(
-  { env, config, clock, connect }: LocalNode,
+  { env, config, clock, connect, incarnationId }: LocalNode,
   service: Service,
 ): Promise<KafkaClientOptions> {
   const world = { clock, network: env.network, random: env.random }
   const own =
     'propertiesKey' in service ? await settingsIn(config, service.propertiesKey) : undefined
-  const dialOther = own === undefined ? dialAsNode(world, config) : dialWith(world, own)
+  const dialOther =
+    own === undefined ? dialAsNode(world, config, incarnationId) : dialWith(world, own)
   const nodeId = config.get('node.id')
   return {
     world,
@@ -57,7 +60,11 @@ export async function nodeClientOptions(
   }
 }
 
-function dialAsNode({ clock, network, random }: ClientWorld, config: BrokerConfig): Dial {
+function dialAsNode(
+  { clock, network, random }: ClientWorld,
+  config: BrokerConfig,
+  incarnationId: LocalNode['incarnationId'],
+): Dial {
   // On first use, because a node that is alone need not have a login.
   const loginOf = once(() => {
     const { ofBrokers: listener } = nodeListeners(config)
@@ -68,7 +75,8 @@ function dialAsNode({ clock, network, random }: ClientWorld, config: BrokerConfi
   return async ({ host, port }) => {
     const login = loginOf()
     const socket = await network.connect(host, port, await login?.tlsFor(host))
-    return { socket, authenticate: login?.authenticate, softwareName: SOFTWARE_OF_SERVICES }
+    const softwareName = SOFTWARE_OF_SERVICES + (incarnationId() ?? '')
+    return { socket, authenticate: login?.authenticate, softwareName }
   }
 }
 

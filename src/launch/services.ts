@@ -36,6 +36,8 @@ export async function startServices(node: NodeOfServices): Promise<RunningServic
       config,
       clock,
       connect: () => broker().connect(),
+      incarnationId: () =>
+        broker().context.metadata.current.brokers.get(config.get('node.id'))?.incarnationId,
       security: (name) => security.of(name),
     },
   )

@@ -19,10 +19,11 @@ export const ANONYMOUS: Principal = { type: 'User', name: 'ANONYMOUS' }
 export const NODE: Principal = { type: 'Node', name: 'ottla' }
 
 /**
- * How a service names its software to other nodes, where it has the login of its own node. Like
- * `NODE` it has no quotas, since it charges those of its users.
+ * How the name of a service's software begins on other nodes, where it has the login of its own
+ * node. Like `NODE` it has no quotas, since it charges those of its users. The rest of the name is
+ * the incarnation id of its node, which clients are not told.
  */
-export const SOFTWARE_OF_SERVICES = 'ottla-service'
+export const SOFTWARE_OF_SERVICES = 'ottla-service-'
 
 export function user(name: string): Principal {
   return { type: 'User', name }

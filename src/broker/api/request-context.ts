@@ -108,8 +108,8 @@ export interface Caller {
    * Name and version of the client software (KIP-511). Kept only while client telemetry is enabled.
    */
   software?: { readonly name: string; readonly version: string }
-  /** True if it has called itself a service of another node, which anybody can. */
-  claimsToBeService?: boolean
+  /** Of the node whose service it claims to be. Not checked. */
+  claimedIncarnationId?: string
   /** Version of its ApiVersions request; undefined if it has sent none. */
   apiVersionsVersion?: number
   /** Version of its latest Metadata request; undefined if it has sent none. */

@@ -72,6 +72,8 @@ export interface ScramCredentialImage {
 export interface BrokerImage {
   readonly brokerId: number
   readonly brokerEpoch: number
+  /** Chosen at random by each start of its process. Clients are not told it. */
+  readonly incarnationId?: string
   readonly rack: string | null
   /** True while the broker is out of service: it leads no partition and is in no ISR. */
   readonly fenced: boolean

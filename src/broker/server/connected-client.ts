@@ -26,7 +26,7 @@ export class ConnectedClient implements Caller {
   readonly sendsFiles: boolean
   readonly sasl: SaslSession | undefined
   software?: NonNullable<Caller['software']>
-  claimsToBeService?: boolean
+  claimedIncarnationId?: string
   apiVersionsVersion?: number
   metadataVersion?: number
   endsBetweenRequests?: boolean

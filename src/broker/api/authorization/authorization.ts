@@ -39,10 +39,14 @@ export function accessOf({ broker, caller }: RequestContext): Access | undefined
 
 /** Reports whether a request comes from a service of this node or of another. */
 export function isOfService(context: RequestContext): boolean {
-  const { principal, claimsToBeService, mayBeNode } = context.caller
+  const { principal, claimedIncarnationId, mayBeNode } = context.caller
   if (principal.type === NODE.type) return true
-  if (claimsToBeService !== true || mayBeNode !== true) return false
-  return accessOf(context)?.mayOnCluster(Operation.CLUSTER_ACTION) !== false
+  if (claimedIncarnationId === undefined || mayBeNode !== true) return false
+  const brokers = [...context.broker.metadata.current.brokers.values()]
+  return (
+    brokers.some(({ incarnationId }) => incarnationId === claimedIncarnationId) &&
+    accessOf(context)?.mayOnCluster(Operation.CLUSTER_ACTION) !== false
+  )
 }
 
 /**

@@ -38,10 +38,11 @@ export function apiVersionsHandler(table: () => ApiTable): Handler<'ApiVersions'
       if (errorCode !== ErrorCode.NONE) return { errorCode, apiKeys: [] }
     }
     context.caller.apiVersionsVersion = context.apiVersion
-    if (request.clientSoftwareName === SOFTWARE_OF_SERVICES) context.caller.claimsToBeService = true
     const { config } = context.broker
-    if (config.get('ottla.client.telemetry.enable')) {
-      const { clientSoftwareName: name, clientSoftwareVersion: version } = request
+    const { clientSoftwareName: name, clientSoftwareVersion: version } = request
+    if (name.startsWith(SOFTWARE_OF_SERVICES)) {
+      context.caller.claimedIncarnationId = name.slice(SOFTWARE_OF_SERVICES.length)
+    } else if (config.get('ottla.client.telemetry.enable')) {
       context.caller.software = { name, version }
     }
     const apiKeys = getOrMake(kept, config, () =>

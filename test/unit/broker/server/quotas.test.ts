@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { NODE_CLIENT_ID } from '../../../../src/broker/peer/peer.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
+import { SOFTWARE_OF_SERVICES } from '../../../../src/security/principal.ts'
 import { BrokerClient } from '../../../broker-client.ts'
 import { startTestBroker, type TestBroker } from '../../../start-broker.ts'
 
@@ -55,6 +56,16 @@ test('Produce above the quota is stored and answered at once; then the connectio
   await client.send('ApiVersions', 0, {})
   expect(performance.now() - startMs).toBeGreaterThan(throttleTimeMs * 0.95)
 })
+
+test.each(['', 'AAAAAAAAAAAAAAAAAAAAAA'])(
+  'a client that calls itself a service is charged (%#)',
+  async (id) => {
+    await setQuota('producer_byte_rate', 1_000)
+    const software = { clientSoftwareName: SOFTWARE_OF_SERVICES + id, clientSoftwareVersion: '1' }
+    expect(await client.send('ApiVersions', 3, software)).toMatchObject({ errorCode: 0 })
+    expect((await produce(50_000)).throttleTimeMs).toBeGreaterThan(0)
+  },
+)
 
 test('batches that another node passes on are not charged again', async () => {
   await setQuota('producer_byte_rate', 1_000)
