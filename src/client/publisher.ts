@@ -17,6 +17,8 @@ export { UnknownOutcome } from './publishing/publication.ts'
 export type { Published, PublishOptions, RecordToPublish }
 
 const MAX_HELD_BYTES = 128 * 1024 * 1024
+/** Calls up to this size have a reserve, so that a few large ones do not lock them out. */
+const SMALL_CALL_BYTES = 32 * 1024
 /** With more topics, those that are idle are forgotten. */
 const KEPT_TOPICS = 1_000
 
@@ -32,9 +34,14 @@ export class Publisher {
   readonly #topics = new Map<string, TopicWriter>()
   #maxTopics = KEPT_TOPICS
   #heldBytes = 0
+  /** The part of that which small calls hold. */
+  #smallBytes = 0
   #closed: NetworkError | undefined
 
-  /** Records that are not acknowledged yet may take `maxHeldBytes`, plus those of one call. */
+  /**
+   * Records that are not acknowledged yet may take `maxHeldBytes`, plus those of one call, plus a
+   * quarter for small calls.
+   */
   constructor(client: KafkaClient, maxHeldBytes = MAX_HELD_BYTES) {
     const own = client.fork()
     const ofController = own.fork()
@@ -62,18 +69,19 @@ export class Publisher {
     { mayCreate, timestampMs }: PublishOptions = {},
   ): Promise<readonly Published[]> {
     return new Promise((resolve, reject) => {
-      const refusal = this.#closed ?? refusalOfName(topic) ?? this.#refusalForMemory()
+      const refusal = this.#closed ?? refusalOfName(topic)
       if (refusal !== undefined) throw refusal
       const { world, settings } = this.#client
       const nowMs = world.clock.monotonicMs()
       const deadlineMs = nowMs + settings.timeoutMs
       const terms = { mayCreate, timestampMs: timestampMs ?? world.clock.now(), deadlineMs }
       const publication: Publication = new Publication(records, terms, (result) => {
-        this.#heldBytes -= publication.heldBytes
+        this.#count(publication, -1)
         if (result instanceof Error) reject(result)
         else resolve(result)
       })
-      this.#heldBytes += publication.heldBytes
+      this.#checkRoom(publication)
+      this.#count(publication, 1)
       this.#writerOf(topic).add(publication, nowMs)
     })
   }
@@ -90,10 +98,16 @@ export class Publisher {
     this.#client.close()
   }
 
-  #refusalForMemory(): BrokerError | undefined {
-    if (this.#heldBytes < this.#maxHeldBytes) return undefined
+  #count({ heldBytes }: Publication, sign: 1 | -1): void {
+    this.#heldBytes += sign * heldBytes
+    if (heldBytes <= SMALL_CALL_BYTES) this.#smallBytes += sign * heldBytes
+  }
+
+  #checkRoom({ heldBytes }: Publication): void {
+    if (this.#heldBytes < this.#maxHeldBytes) return
+    if (heldBytes <= SMALL_CALL_BYTES && this.#smallBytes < this.#maxHeldBytes / 4) return
     const reason = 'too many records are waiting to be stored; try again later'
-    return new BrokerError(ErrorCode.REQUEST_TIMED_OUT, reason)
+    throw new BrokerError(ErrorCode.REQUEST_TIMED_OUT, reason)
   }
 
   #writerOf(topic: string): TopicWriter {

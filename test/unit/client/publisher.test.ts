@@ -153,7 +153,18 @@ describe('Publisher', () => {
       expect(await publisher.publish(topic, [keyless])).toMatchObject([{ partition: 1 }])
     }
     const filling = publisher.publish(topic, [record('x'.repeat(60_000), 1)])
-    await expect(publisher.publish(topic, [record('c', 1)])).rejects.toThrow('too many records')
+    const large = publisher.publish(topic, [record('x'.repeat(60_000), 1)])
+    const small = numbers(3).map((each) =>
+      publisher.publish(topic, [record(each.repeat(20_000), 1)]),
+    )
+    const refused = { status: 'rejected', reason: { message: expect.stringContaining('too many') } }
+    const stored = { status: 'fulfilled', value: [{ partition: 1 }] }
+    expect(await Promise.allSettled([large, ...small])).toMatchObject([
+      refused,
+      stored,
+      stored,
+      refused,
+    ])
     fault.remove()
     expect(brief([...(await waiting), ...(await filling)])).toEqual([0, 9])
   })
