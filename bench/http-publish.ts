@@ -67,6 +67,10 @@ async function startGateway(folder: string, { name, hasLogin }: Load) {
     const { msg, http } = JSON.parse(line)
     if (msg !== 'ready') continue
     child.stdout.resume()
+    if (new URL(http).hostname !== '127.0.0.1') {
+      await stopped(child)
+      throw new Error(`${http} is not on loopback`)
+    }
     return { url: String(http), pid: child.pid!, stop: () => stopped(child) }
   }
   throw new Error('the broker did not start')

@@ -6,7 +6,9 @@ export interface HttpLimits {
   readonly maxHeaderBytes: number
   /** For a whole request, with its body. */
   readonly receiveTimeoutMs: number
-  /** In its place with `receivesStream`: how long a client may send nothing of its body. */
+  /** For its headers, and for a TLS handshake. Default: `receiveTimeoutMs`. */
+  readonly headersTimeoutMs?: number
+  /** With `receivesStream`, a request has this limit instead: on silence in its body. */
   readonly receiveIdleMs: number
   /** How long a client may leave a response unread. */
   readonly sendTimeoutMs: number
@@ -29,6 +31,8 @@ export interface HttpRequest {
    * is left when the response is sent is discarded.
    */
   readonly body: AsyncIterable<Buffer>
+  /** True once all of the body has arrived. */
+  readonly isComplete: boolean
   /** Calls `run` once the response is complete or the client has left; at once if that is so. */
   onClose(run: () => void): void
 }

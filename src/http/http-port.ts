@@ -75,7 +75,7 @@ export async function openHttpPort(
   const respond = async (request: HttpRequest): Promise<HttpResponse> => {
     let headers: HttpResponse['headers'] = HEADERS
     try {
-      headers = { ...guard.check(request), ...HEADERS }
+      headers = Object.assign({}, guard.check(request), HEADERS)
       return withHeaders(preflightResponse(request) ?? (await route(request)), headers)
     } catch (error) {
       const isExpected = error instanceof HttpError

@@ -31,6 +31,8 @@ export class OriginGuard {
   readonly #hosts: ReadonlySet<string>
   /** Until the address is known, as the stricter choice. */
   #isLoopback = true
+  /** The last one that passed. Most requests have the same. */
+  #goodHost: string | undefined
 
   /** `host` is the name or address that the port was told to listen on. */
   constructor({ origins, hosts }: Allowed, host: string) {
@@ -40,6 +42,7 @@ export class OriginGuard {
 
   listensOn(address: string): void {
     this.#isLoopback = LOOPBACK_ADDRESS.test(address)
+    this.#goodHost = undefined
   }
 
   /**
@@ -48,7 +51,8 @@ export class OriginGuard {
    */
   check(request: HttpRequest): HttpResponse['headers'] {
     const host = request.header('host')
-    if (host !== undefined) this.#checkHost(host)
+    if (host !== undefined && host !== this.#goodHost) this.#checkHost(host)
+    this.#goodHost = host
     const origin = request.header('origin')
     if (origin === undefined || isSameOrigin(origin, host)) return {}
     const cors = { 'access-control-expose-headers': '*', vary: 'origin' }

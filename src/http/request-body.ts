@@ -15,21 +15,26 @@ export async function readBody(
   const tooLarge = () => new HttpError(413, `a body has at most ${maxBytes} bytes`)
   const announced = Number(request.header('content-length'))
   if (announced > maxBytes) throw tooLarge()
-  const chunks: Buffer[] = []
+  // Not a list of chunks, which may be of one byte and take hundreds.
+  let body = Buffer.alloc(0)
   let bytes = 0
   try {
     for await (const chunk of request.body) {
-      bytes += chunk.length
-      if (bytes > maxBytes) throw tooLarge()
-      arrived?.(bytes)
+      const end = bytes + chunk.length
+      if (end > maxBytes) throw tooLarge()
+      arrived?.(end)
       // Saves most requests a copy, and the wait for the end of the stream.
       if (chunk.length === announced) return chunk
-      chunks.push(chunk)
+      if (end > body.length) {
+        const size = Math.max(end, Math.min(2 * end, announced || maxBytes))
+        body = Buffer.concat([body], size)
+      }
+      bytes += chunk.copy(body, bytes)
     }
   } catch (error) {
     throw error instanceof NetworkError ? new HttpError(400, error.message) : error
   }
-  return Buffer.concat(chunks, bytes)
+  return body.subarray(0, bytes)
 }
 
 /**

@@ -18,5 +18,6 @@ export function jsonResponse(status: number, value: unknown): HttpResponse {
 
 /** Adds headers. Those that the response has already are kept. */
 export function withHeaders(response: HttpResponse, more: HttpResponse['headers']): HttpResponse {
-  return { ...response, headers: { ...more, ...response.headers } }
+  // A second spread takes several times as long.
+  return { ...response, headers: Object.assign({}, more, response.headers) }
 }

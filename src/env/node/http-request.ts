@@ -58,6 +58,10 @@ export class NodeHttpRequest implements HttpRequest {
     return new BodyChunks(this.#incoming)
   }
 
+  get isComplete(): boolean {
+    return this.#incoming.complete
+  }
+
   onClose(run: () => void): void {
     if (this.#outgoing.destroyed) run()
     else this.#outgoing.once('close', run)
@@ -98,8 +102,9 @@ class BodyChunks implements AsyncIterableIterator<Buffer> {
     for (;;) {
       const value: Buffer | null = incoming.read()
       if (value !== null) return { done: false, value }
-      if (incoming.complete && incoming.readableLength === 0)
+      if (incoming.complete && incoming.readableLength === 0) {
         return { done: true, value: undefined }
+      }
       if (incoming.destroyed) throw new NetworkError('ECONNRESET', 'the request is incomplete')
       await new Promise<void>((resolve) => {
         const changed = () => {

@@ -30,7 +30,7 @@ export async function sendResponse(
   { status, headers, body, stream }: HttpResponse,
   timeoutMs: number,
 ): Promise<void> {
-  outgoing.writeHead(status, headers)
+  outgoing.writeHead(status, headerList(status, headers, stream === undefined ? body : undefined))
   if (stream !== undefined && outgoing.req.method !== 'HEAD') {
     outgoing.flushHeaders()
     outgoing.req.resume()
@@ -47,6 +47,21 @@ export async function sendResponse(
   // A client that sends its whole body before it reads would wait in vain.
   outgoing.req.resume()
   if (!outgoing.writableFinished) closeIfUnread(outgoing, timeoutMs)
+}
+
+/** Returns names and values in turn. Without a length, Node would send a whole body in chunks. */
+function headerList(
+  status: number,
+  headers: HttpResponse['headers'],
+  body: HttpResponse['body'] | undefined,
+): string[] {
+  const list: string[] = []
+  for (const name in headers) list.push(name, headers[name] ?? '')
+  const isWhole = typeof body === 'string' || Buffer.isBuffer(body)
+  if (isWhole && status !== 204 && status !== 304 && headers['content-length'] === undefined) {
+    list.push('content-length', String(Buffer.byteLength(body)))
+  }
+  return list
 }
 
 async function sendChunks(

@@ -19,7 +19,7 @@ import { closeWithConnection, sendResponse } from './http-response.ts'
 import { exemptStreams, receiveStream } from './http-streamed-request.ts'
 import { UpgradableMessage, Upgrades } from './http-upgrades.ts'
 
-/** How often in `receiveTimeoutMs` Node looks for requests that take too long. */
+/** How often in the shortest time limit Node looks for requests that take too long. */
 const CHECKS_PER_TIMEOUT = 8
 
 const REASONS: ReadonlyMap<string | undefined, string> = new Map([
@@ -112,11 +112,12 @@ async function serverFor(
   { tls, limits }: HttpListenOptions,
   serve: (incoming: IncomingMessage, outgoing: ServerResponse, certificate?: Buffer) => void,
 ): Promise<{ server: Server; renewTls: HttpListener['renewTls'] }> {
+  const { headersTimeoutMs = limits.receiveTimeoutMs } = limits
   const options: ServerOptions = {
     IncomingMessage: UpgradableMessage,
     requestTimeout: limits.receiveTimeoutMs,
-    headersTimeout: limits.receiveTimeoutMs,
-    connectionsCheckingInterval: Math.ceil(limits.receiveTimeoutMs / CHECKS_PER_TIMEOUT),
+    headersTimeout: headersTimeoutMs,
+    connectionsCheckingInterval: Math.ceil(headersTimeoutMs / CHECKS_PER_TIMEOUT),
     maxHeaderSize: limits.maxHeaderBytes,
   }
   if (tls === undefined) {
@@ -130,7 +131,7 @@ async function serverFor(
     import('node:https'),
     import('./network-tls.ts'),
   ])
-  const secure = { ...options, ...serverOptions(tls), handshakeTimeout: limits.receiveTimeoutMs }
+  const secure = { ...options, ...serverOptions(tls), handshakeTimeout: headersTimeoutMs }
   const server = https.createServer(secure, (incoming, outgoing) =>
     serve(incoming, outgoing, certificateOf(incoming.socket)),
   )

@@ -9,6 +9,7 @@ import { eventRoutes } from './events/routes.ts'
 import type { Gateway } from './gateway.ts'
 import { nativeRoutes } from './native/routes.ts'
 import { restProxy } from './rest-proxy/routes.ts'
+import { SlowUploads } from './slow-uploads.ts'
 import { hidingSubscriptions } from './subscriptions/access.ts'
 import { subscriptionRoutes } from './subscriptions/routes.ts'
 
@@ -27,11 +28,15 @@ export const start: StartService = async (context) => {
     await Promise.all(parts.map((part) => part.close?.()))
     gateway.publisher.close()
   }
-  const routes = parts.flatMap((part) => part.routes).map(withClusterErrors)
+  const uploads = new SlowUploads(client.world.clock, config.get('ottla.http.max.body.bytes'))
+  const routes = parts.flatMap((part) => part.routes).map((route) => guarded(route, uploads))
   const subscribers = config.get('ottla.http.max.subscribers')
   const limits = {
     maxConnections: subscribers + MAX_OTHER_CONNECTIONS,
     maxConnectionsPerAddress: subscribers + MAX_OTHER_CONNECTIONS / 2,
+    // Only for the bodies that `SlowUploads` has room for.
+    receiveTimeoutMs: 60_000,
+    headersTimeoutMs: 8_000,
   }
   const place = { host: security.host, port: config.get('ottla.http.port') ?? 0 }
   const api = { name: 'the HTTP gateway', routes, errorResponse }
@@ -51,10 +56,11 @@ export const start: StartService = async (context) => {
   }
 }
 
-function withClusterErrors([method, path, handler]: Route<Handler>): Route<Handler> {
+/** Limits slow uploads, and gives errors of the cluster their status. */
+function guarded([method, path, handler]: Route<Handler>, uploads: SlowUploads): Route<Handler> {
   const converting: Handler = async (request, parameters) => {
     try {
-      return await handler(request, parameters)
+      return await uploads.watch(request, () => handler(request, parameters))
     } catch (error) {
       throw asHttpError(error)
     }

@@ -1,3 +1,4 @@
+import { atOnce, endsStep, STEP_LENGTH, type Steps } from '../../base/steps.ts'
 import { withoutLayout } from '../registry/json.ts'
 import { InputError } from './input-error.ts'
 
@@ -6,47 +7,83 @@ import { InputError } from './input-error.ts'
  * round numbers. Undefined for any other value.
  */
 export function membersOf(json: string): Map<string, string> | undefined {
-  const parts = partsOf(json, '{')
+  return atOnce(membersInSteps(json))
+}
+
+export function* membersInSteps(json: string): Steps<Map<string, string> | undefined> {
+  const parts = yield* partsOf(json, '{')
   if (parts === undefined) return undefined
   const members = new Map<string, string>()
   for (let at = 0; at < parts.length; at += 2) {
     members.set(textOf(parts[at] ?? ''), parts[at + 1] ?? '')
+    if (endsStep(at / 2)) yield
   }
   return members
 }
 
 /** The same for an array. */
 export function elementsOf(json: string): string[] | undefined {
+  return atOnce(elementsInSteps(json))
+}
+
+export function elementsInSteps(json: string): Steps<string[] | undefined> {
   return partsOf(json, '[')
 }
 
-function partsOf(json: string, opening: string): string[] | undefined {
+function* partsOf(json: string, opening: string): Steps<string[] | undefined> {
   if (!json.trimStart().startsWith(opening)) return undefined
-  const parts: string[] = []
-  let start = json.indexOf(opening) + 1
-  let depth = 1
-  for (let at = start; depth > 0 && at < json.length; at++) {
-    const character = json[at]
-    if (character === '"') {
-      at = endOfString(json, at)
-    } else if (character === '{' || character === '[') depth++
-    else if (character === '}' || character === ']') depth--
-    if (depth === 0 || (depth === 1 && (character === ',' || character === ':'))) {
-      parts.push(json.slice(start, at).trim())
-      start = at + 1
-    }
-  }
-  return parts[0] === '' ? [] : parts
+  const cutter = new Cutter(json, json.indexOf(opening) + 1)
+  while (!cutter.advance()) yield
+  return cutter.parts[0] === '' ? [] : cutter.parts
 }
 
-/** Returns the index of the quote that closes the one at `start`. */
-function endOfString(json: string, start: number): number {
-  for (let at = json.indexOf('"', start + 1); at >= 0; at = json.indexOf('"', at + 1)) {
-    let backslashes = 0
-    while (json[at - 1 - backslashes] === '\\') backslashes++
-    if (backslashes % 2 === 0) return at
+/** Cuts at the commas and colons of the object or array whose content begins at `start`. */
+class Cutter {
+  readonly parts: string[] = []
+  readonly #json: string
+  #start: number
+  #at: number
+  #depth = 1
+  #isInString = false
+
+  constructor(json: string, start: number) {
+    this.#json = json
+    this.#start = start
+    this.#at = start
   }
-  return json.length
+
+  /** Makes a step, and reports whether it was the last. */
+  advance(): boolean {
+    const json = this.#json
+    const limit = Math.min(json.length, this.#at + STEP_LENGTH)
+    for (; this.#depth > 0 && this.#at < limit; this.#at++) {
+      if (this.#isInString) this.#takeQuote()
+      else this.#take(json[this.#at])
+    }
+    return this.#depth === 0 || this.#at >= json.length
+  }
+
+  #takeQuote(): void {
+    const at = this.#json.indexOf('"', this.#at)
+    this.#at = at < 0 ? this.#json.length : at
+    this.#isInString = isEscaped(this.#json, at)
+  }
+
+  #take(character: string | undefined): void {
+    if (character === '"') this.#isInString = true
+    else if (character === '{' || character === '[') this.#depth++
+    else if (character === '}' || character === ']') this.#depth--
+    if (this.#depth === 0 || (this.#depth === 1 && (character === ',' || character === ':'))) {
+      this.parts.push(this.#json.slice(this.#start, this.#at).trim())
+      this.#start = this.#at + 1
+    }
+  }
+}
+
+function isEscaped(json: string, at: number): boolean {
+  let backslashes = 0
+  while (json[at - 1 - backslashes] === '\\') backslashes++
+  return backslashes % 2 === 1
 }
 
 function textOf(string: string): string {
@@ -55,17 +92,39 @@ function textOf(string: string): string {
 
 /** Returns a string as its UTF-8, and any other value as its JSON. Throws `InputError`. */
 export function bytesOfJson(json: string | undefined): Buffer | null {
+  return atOnce(bytesInSteps(json))
+}
+
+export function* bytesInSteps(json: string | undefined): Steps<Buffer | null> {
   if (json === undefined || json === 'null') return null
-  if (!json.startsWith('"')) return Buffer.from(compact(json))
+  if (!json.startsWith('"')) return Buffer.from(/[\s\\]/.test(json) ? yield* compact(json) : json)
   const text = textOf(json)
+  if (text.length > STEP_LENGTH) yield
   if (/\p{Surrogate}/u.test(text)) {
     throw new InputError('has half of a surrogate pair, which UTF-8 cannot encode')
   }
   return Buffer.from(text)
 }
 
-function compact(json: string): string {
-  if (!/[\s\\]/.test(json)) return json
+function* compact(json: string): Steps<string> {
+  let compacted = ''
+  let start = 0
+  let isInString = false
+  for (let at = 0; at < json.length; ) {
+    for (const limit = Math.min(json.length, at + STEP_LENGTH); at < limit; at++) {
+      if (json[at] === '\\') at++
+      else if (json[at] === '"') isInString = !isInString
+      if (isInString || at - start < STEP_LENGTH) continue
+      compacted += compactPart(json.slice(start, at + 1))
+      start = at + 1
+    }
+    if (at < json.length) yield
+  }
+  return compacted + compactPart(json.slice(start))
+}
+
+/** For a part that begins and ends outside of strings. */
+function compactPart(json: string): string {
   try {
     return withoutLayout(json)
   } catch (error) {

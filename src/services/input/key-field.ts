@@ -1,6 +1,6 @@
-import { parsedJson } from '../registry/json.ts'
+import { atOnce, endsStep, type Steps } from '../../base/steps.ts'
 import { InputError, shown } from './input-error.ts'
-import { bytesOfJson, membersOf } from './json-members.ts'
+import { bytesInSteps, membersInSteps } from './json-members.ts'
 
 export interface KeyInField {
   readonly key: Buffer | null
@@ -10,19 +10,29 @@ export interface KeyInField {
 
 /** Takes a key from a field of a value, which is valid JSON. Throws `InputError`. */
 export function keyInField(json: string, path: string): KeyInField {
-  const keyJson = fieldOf(json, path)
+  return atOnce(keyInSteps(json, path))
+}
+
+export function* keyInSteps(json: string, path: string): Steps<KeyInField> {
+  const keyJson = yield* fieldOf(json, path)
   // A table has no other way to say that a row has no key.
-  return { key: keyJson === '""' ? null : bytesOfJson(keyJson), keyJson }
+  return { key: keyJson === '""' ? null : yield* bytesInSteps(keyJson), keyJson }
 }
 
 /** Returns a key as JSON, for a schema. Nobody writes one such as `alice` in quotes. */
 export function keyAsJson(text: string): string {
-  return /^\s*[[{"]/.test(text) && parsedJson(text) !== undefined ? text : JSON.stringify(text)
+  try {
+    if (!/^\s*[[{"]/.test(text)) return JSON.stringify(text)
+    JSON.parse(text)
+    return text
+  } catch {
+    return JSON.stringify(text)
+  }
 }
 
 /** `customer.id` is the field of this name, or else `id` in the object `customer`. */
-function fieldOf(json: string, path: string): string {
-  const members = membersOf(json)
+function* fieldOf(json: string, path: string): Steps<string> {
+  const members = yield* membersInSteps(json)
   if (members === undefined) {
     throw new InputError(`has ${shown(json)}, not an object with ${shown(path)}`)
   }
@@ -30,17 +40,28 @@ function fieldOf(json: string, path: string): string {
   if (exact !== undefined) return exact
   const dot = path.indexOf('.')
   const outer = dot < 0 ? undefined : members.get(path.slice(0, dot))
-  if (outer !== undefined) return fieldOf(outer, path.slice(dot + 1))
-  return members.get(fieldNamed(path, [...members.keys()])) ?? 'null'
+  if (outer !== undefined) return yield* fieldOf(outer, path.slice(dot + 1))
+  return members.get(yield* inOtherCase(path, [...members.keys()])) ?? 'null'
 }
 
 const MAX_NAMES_SHOWN = 12
+/** No spelling is this many times as long as another. `normalize` takes quadratic time. */
+const MAX_GROWTH = 8
 
 /** Finds a field by its name, or else the only one in another letter case. Throws `InputError`. */
 export function fieldNamed(wanted: string, names: readonly string[]): string {
-  if (names.includes(wanted)) return wanted
-  const folded = (name: string) => name.normalize().toLowerCase()
-  const [only, second] = names.filter((name) => folded(name) === folded(wanted))
+  return names.includes(wanted) ? wanted : atOnce(inOtherCase(wanted, names))
+}
+
+function* inOtherCase(wanted: string, names: readonly string[]): Steps<string> {
+  const fold = (name: string) => name.normalize().toLowerCase()
+  const folded = fold(wanted)
+  const found: string[] = []
+  for (const [index, name] of names.entries()) {
+    if (name.length <= MAX_GROWTH * wanted.length && fold(name) === folded) found.push(name)
+    if (endsStep(index)) yield
+  }
+  const [only, second] = found
   if (only !== undefined && second === undefined) return only
   const some = names.slice(0, MAX_NAMES_SHOWN).map(shown).join(', ')
   const others =

@@ -1,6 +1,7 @@
+import { atOnce, endsStep, type Steps } from '../../base/steps.ts'
 import type { RecordToBuild } from '../../records/build.ts'
 import { InputError, shown } from './input-error.ts'
-import { bytesOfJson, elementsOf, membersOf } from './json-members.ts'
+import { bytesInSteps, elementsInSteps, membersInSteps, membersOf } from './json-members.ts'
 
 export interface RecordInPartition extends RecordToBuild {
   readonly partition?: number | undefined
@@ -8,16 +9,19 @@ export interface RecordInPartition extends RecordToBuild {
   readonly isCopy?: boolean
 }
 
-const FIELDS = new Set([
+const CONSUMED_FIELDS = new Set([
   ...['topic', 'partition', 'offset', 'timestamp', 'key', 'keyBase64', 'value', 'valueBase64'],
-  ...['valueType', 'headers', 'headerList'],
+  ...['headers', 'headerList'],
 ])
+const FIELDS = new Set([...CONSUMED_FIELDS, 'valueType'])
 
-/** Reports whether valid JSON has just the fields that consumers and subscribers are given. */
+/** Reports whether valid JSON has just the fields that `ottla consume -o json` prints. */
 export function isConsumedRecord(json: string): boolean {
   const names = [...(membersOf(json)?.keys() ?? [])]
   const always = ['topic', 'partition', 'offset', 'timestamp', 'key', 'value', 'headers']
-  return always.every((name) => names.includes(name)) && names.every((name) => FIELDS.has(name))
+  return (
+    always.every((name) => names.includes(name)) && names.every((name) => CONSUMED_FIELDS.has(name))
+  )
 }
 
 type Members = ReadonlyMap<string, string>
@@ -28,16 +32,20 @@ type Members = ReadonlyMap<string, string>
  * meant as a value, and `asValue` says how to send it as one.
  */
 export function recordOfJson(json: string, asValue: string): RecordInPartition {
-  const members = membersOf(json) ?? refuse('is not a JSON object')
+  return atOnce(recordInSteps(json, asValue))
+}
+
+export function* recordInSteps(json: string, asValue: string): Steps<RecordInPartition> {
+  const members = (yield* membersInSteps(json)) ?? refuse('is not a JSON object')
   for (const name of members.keys()) {
     if (!FIELDS.has(name)) refuse(`has the unknown field ${shown(name)}; ${asValue}`)
   }
   const partition = wholeIn(members, 'partition', 'is not a whole number')
   const timestampMs = wholeIn(members, 'timestamp', 'is not in milliseconds')
   return {
-    key: bytesIn(members, 'key'),
-    value: valueIn(members),
-    headers: headersIn(members),
+    key: yield* bytesIn(members, 'key'),
+    value: yield* valueIn(members),
+    headers: yield* headersIn(members),
     partition,
     isCopy: members.has('offset'),
     ...(timestampMs === undefined ? {} : { timestampMs }),
@@ -60,32 +68,46 @@ function wholeIn(members: Members, name: string, fault: string): number | undefi
 }
 
 /** With the type `json`, a string keeps its quotes, and null is four letters. */
-function valueIn(members: Members): Buffer | null {
+function* valueIn(members: Members): Steps<Buffer | null> {
   const type = given(members, 'valueType')
   if (type === '"json"') return Buffer.from(members.get('value') ?? refuse('has no value'))
-  if (type === undefined || /^"(text|binary|null)"$/.test(type)) return bytesIn(members, 'value')
+  if (type === undefined || /^"(text|binary|null)"$/.test(type)) {
+    return yield* bytesIn(members, 'value')
+  }
   return refuse('has a valueType that is not json, text, binary or null')
 }
 
-function headersIn(members: Members): NonNullable<RecordToBuild['headers']> {
+type Header = NonNullable<RecordToBuild['headers']>[number]
+
+function* headersIn(members: Members): Steps<Header[]> {
   const named =
-    membersOf(given(members, 'headers') ?? '{}') ?? refuse('has headers that are not an object')
+    (yield* membersInSteps(given(members, 'headers') ?? '{}')) ??
+    refuse('has headers that are not an object')
   const list = given(members, 'headerList')
-  if (list === undefined) {
-    return [...named].map(([key, value]) => ({ key, value: bytesOfJson(value) }))
+  if (list !== undefined) return yield* headersInList(list)
+  const headers: Header[] = []
+  for (const [key, value] of named) {
+    if (endsStep(headers.push({ key, value: yield* bytesInSteps(value) }))) yield
   }
+  return headers
+}
+
+function* headersInList(list: string): Steps<Header[]> {
   const wrongList = () => refuse('has a headerList that is not a list of keys and values')
-  return (elementsOf(list) ?? wrongList()).map((each) => {
-    const header = membersOf(each) ?? wrongList()
-    const key = bytesOfJson(header.get('key')) ?? wrongList()
-    return { key: key.toString(), value: bytesIn(header, 'value') }
-  })
+  const headers: Header[] = []
+  for (const each of (yield* elementsInSteps(list)) ?? wrongList()) {
+    const header = (yield* membersInSteps(each)) ?? wrongList()
+    const key = (yield* bytesInSteps(header.get('key'))) ?? wrongList()
+    const value = yield* bytesIn(header, 'value')
+    if (endsStep(headers.push({ key: key.toString(), value }))) yield
+  }
+  return headers
 }
 
 /** Prefers the Base64 field, which exists for bytes that are not valid UTF-8. */
-function bytesIn(members: Members, name: string): Buffer | null {
+function* bytesIn(members: Members, name: string): Steps<Buffer | null> {
   const json = given(members, `${name}Base64`)
-  if (json === undefined) return bytesOfJson(members.get(name))
+  if (json === undefined) return yield* bytesInSteps(members.get(name))
   return bytesOfBase64(json) ?? refuse(`has a ${name}Base64 that is not Base64`)
 }
 

@@ -93,6 +93,7 @@ describe('publishing in a cluster', () => {
     /** By value. Without an outcome, the gateway itself was killed. */
     const outcomes = new Map<string, Outcome | undefined>()
     const urls = list.split(',')
+    expect(urls.map((url) => new URL(url).hostname)).toEqual([HOST, HOST, HOST])
     const rounds = urls.map(() => 0)
     let isOver = false
     const writers = urls.map(async (url, node) => {

@@ -59,6 +59,7 @@ describe('publishing with users', () => {
     }
     expect((await post(topic, basic('ann'), '{}', '?schema=any')).status).toBe(403)
     expect((await post(topic, basic('ann'))).json).toMatchObject({ records: [{ offset: 1 }] })
+    expect(await gateway.broker.records(topic)).toHaveLength(2)
   })
 
   it('creates a topic only for a user who may', async () => {

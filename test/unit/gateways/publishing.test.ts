@@ -66,6 +66,12 @@ describe('the payload', () => {
     ['a byte order mark', FORM, '\ufeff["é"]', [E_ACUTE]],
     ['UTF-16', FORM, utf16('\ufeff["é"]'), [E_ACUTE]],
     ['UTF-16 without a mark', JSON_TYPE, utf16('["é"]').swap16(), [E_ACUTE]],
+    [
+      'long UTF-16',
+      JSON_TYPE,
+      utf16(`"${'😀'.repeat(20_000)}"`),
+      [`"${'\xf0\x9f\x98\x80'.repeat(20_000)}"`],
+    ],
     ['a charset', `${JSON_TYPE}; charset=ISO-8859-1`, Buffer.from('"é"', 'latin1'), [E_ACUTE]],
   ])('is stored from %s', async (_, type, body, expected, query) => {
     const topic = await gateway.topic()
@@ -119,6 +125,8 @@ describe('bad input', () => {
     ['1', JSON_TYPE, '?partition=-1', 400, 'partition must be a number'],
     ['1', JSON_TYPE, '?partition=1', 404, 'has no such partition'],
     ['{}', JSON_TYPE, `?key-field=${'a.'.repeat(10)}a`, 400, 'at most 10 levels'],
+    ['{}', JSON_TYPE, `?key-field=${'a'.repeat(256)}`, 400, 'at most 255 characters'],
+    ['[1,\r"ab', JSON_TYPE, '', 400, 'element 2 (line 2) is not JSON: a string has no end'],
     ['1', JSON_TYPE, '?header=a', 400, 'NAME=VALUE'],
     [
       '[{"id":1},{"no":2}]',
@@ -250,8 +258,9 @@ describe('a record', () => {
     const socket = connect(Number(port), hostname)
     const head = `POST /v1/topics/${topic}/records?key=J%C3%BCrgen HTTP/1.1\r\nHost: localhost\r\n`
     socket.write(`${head}Transfer-Encoding: chunked\r\n\r\n2\r\n[1\r\n1\r\n]\r\n0\r\n\r\n`)
-    await once(socket, 'data')
+    const [response] = await once(socket, 'data')
     socket.destroy()
+    expect(String(response)).toMatch(/\r\ncontent-length: \d+\r\n/)
     expect(await gateway.broker.records(topic)).toMatchObject([{ key: Buffer.from('Jürgen') }])
   })
 
@@ -268,7 +277,9 @@ describe('a record', () => {
     const register = async (subject: string, schema: unknown) => {
       const url = `${gateway.broker.schemaRegistryUrl}/subjects/${subject}/versions`
       const body = JSON.stringify({ schema: JSON.stringify(schema) })
-      return ((await (await fetch(url, { method: 'POST', body })).json()) as { id: number }).id
+      const answer = await (await fetch(url, { method: 'POST', body })).json()
+      expect(answer).toMatchObject({ id: expect.any(Number) })
+      return (answer as { id: number }).id
     }
     const ofKey = await register('ids', 'int')
     const fields = [{ name: 'id', type: 'int' }]

@@ -1,10 +1,11 @@
-import type { Clock, HttpRequest } from '../../../env/env.ts'
+import { endsStep, type Steps } from '../../../base/steps.ts'
+import type { HttpRequest } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
-import { keyInField } from '../../../services/input/key-field.ts'
-import { recordOfJson } from '../../../services/input/record-json.ts'
+import { keyInSteps } from '../../../services/input/key-field.ts'
+import { recordInSteps } from '../../../services/input/record-json.ts'
 import { binaryEvent, isBinaryEvent, opaqueEvent, structuredEvent } from './cloud-events.ts'
 import { type BodyRecord, type BodyRecords, type JsonReading, jsonRecords } from './json-body.ts'
-import { beginsLikeJson, inUtf8, mediaTypeOf } from './media-type.ts'
+import { beginsLikeJson, mediaTypeOf, utf8InSteps } from './media-type.ts'
 import type { Format, RecordOptions } from './record-options.ts'
 
 const JSON_LINES = /^(application|text)\/(x-)?(ndjson|jsonl|json-?lines)$/
@@ -13,39 +14,42 @@ const JSON_TYPE = /[/+]json$/
 const UNSAID: ReadonlySet<string> = new Set(['', 'application/x-www-form-urlencoded'])
 const AS_VALUE = 'without format=records, the object becomes the value'
 
-/** Finds the records in a body, by its content type and the options. Fails with `HttpError`. */
-export function recordsOfBody(
+/** Finds the records in a body, by its content type and the options. Throws `HttpError`. */
+export function* recordsOfBody(
   request: HttpRequest,
   body: Buffer,
   options: RecordOptions,
-  clock: Clock,
-): BodyRecords | Promise<BodyRecords> {
+): Steps<BodyRecords> {
   const { name, charset } = mediaTypeOf(request.header('content-type'))
-  const json = (reading: JsonReading) => jsonRecords(textOf(body, charset), reading, clock)
   const isStructured = name.startsWith('application/cloudevents')
   if (options.format === undefined && (isStructured || isBinaryEvent(request))) {
     checkOptionsOfEvents(options)
     if (!isStructured) return single(binaryEvent(request, body))
     if (/^application\/cloudevents(-batch)?\+json$/.test(name)) {
-      return json({ splitsArray: true, recordOf: structuredEvent })
+      return yield* recordsOfText(body, charset, { splitsArray: true, recordOf: structuredEvent })
     }
     if (!name.includes('-batch')) return single(opaqueEvent(request, body))
     throw new HttpError(415, 'a batch of CloudEvents must be application/cloudevents-batch+json')
   }
   const format = options.format ?? formatOf(name, body, options)
   if (format === 'binary') return single({ key: null, value: body })
-  return json({ splitsArray: format !== 'jsonl', recordOf: readerOf(format, options) })
+  const reading = { splitsArray: format !== 'jsonl', recordOf: readerOf(format, options) }
+  return yield* recordsOfText(body, charset, reading)
 }
 
 function single(record: BodyRecord): BodyRecords {
   return { records: [record], placeOf: () => 'the body' }
 }
 
-function textOf(body: Buffer, charset: string | undefined): Buffer {
+function* recordsOfText(
+  body: Buffer,
+  charset: string | undefined,
+  reading: JsonReading,
+): Steps<BodyRecords> {
   if (body[0] === 0x1f && body[1] === 0x8b) {
     throw new HttpError(400, 'the body is compressed; send it with Content-Encoding: gzip')
   }
-  return inUtf8(body, charset)
+  return yield* jsonRecords(yield* utf8InSteps(body, charset), reading)
 }
 
 function checkOptionsOfEvents({ keyField, valueSchema }: RecordOptions): void {
@@ -68,20 +72,23 @@ function formatOf(type: string, body: Buffer, options: RecordOptions): Format {
 }
 
 function readerOf(format: Format, { keyField }: RecordOptions): JsonReading['recordOf'] {
-  if (format === 'records') return (json) => recordOfJson(json, AS_VALUE)
+  if (format === 'records') return (json) => recordInSteps(json, AS_VALUE)
   if (keyField === undefined) return undefined
-  return (json, value) => ({ value, ...keyInField(json, keyField) })
+  return function* (json, value) {
+    const { key, keyJson } = yield* keyInSteps(json, keyField)
+    return { key, value, keyJson }
+  }
 }
 
 /** What a header costs besides its bytes, roughly. */
 const HEADER_BYTES = 32
 
 /** Adds what the options say of all records. Throws `HttpError` if that is over `maxBytes`. */
-export function completed(
+export function* completed(
   records: readonly BodyRecord[],
   { key, headers, partition, repartitions, hasTombstones }: RecordOptions,
   maxBytes: number,
-): readonly BodyRecord[] {
+): Steps<readonly BodyRecord[]> {
   const addedBytes = headers.reduce(
     (sum, header) => sum + HEADER_BYTES + header.key.length + (header.value?.length ?? 0),
     key?.length ?? 0,
@@ -90,13 +97,18 @@ export function completed(
     const reason = `the key and the headers of the query add more than ${maxBytes} bytes to these records`
     throw new HttpError(413, reason)
   }
-  return records.map((record) => ({
-    key: record.key ?? key,
-    value: hasTombstones && record.value?.length === 0 ? null : record.value,
-    headers: record.headers === undefined ? headers : [...record.headers, ...headers],
-    partition: (repartitions ? undefined : record.partition) ?? partition,
-    isCopy: !repartitions && record.partition !== undefined && record.isCopy === true,
-    keyJson: record.key === null ? undefined : record.keyJson,
-    ...(record.timestampMs === undefined ? {} : { timestampMs: record.timestampMs }),
-  }))
+  const all: BodyRecord[] = []
+  for (const [index, record] of records.entries()) {
+    all.push({
+      key: record.key ?? key,
+      value: hasTombstones && record.value?.length === 0 ? null : record.value,
+      headers: record.headers === undefined ? headers : [...record.headers, ...headers],
+      partition: (repartitions ? undefined : record.partition) ?? partition,
+      isCopy: !repartitions && record.partition !== undefined && record.isCopy === true,
+      keyJson: record.key === null ? undefined : record.keyJson,
+      ...(record.timestampMs === undefined ? {} : { timestampMs: record.timestampMs }),
+    })
+    if (endsStep(index)) yield
+  }
+  return all
 }

@@ -1,9 +1,10 @@
 import { isUtf8 } from 'node:buffer'
+import type { Steps } from '../../../base/steps.ts'
 import type { HttpRequest } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import type { RecordToBuild } from '../../../records/build.ts'
 import { InputError } from '../../../services/input/input-error.ts'
-import { bytesOfJson, membersOf } from '../../../services/input/json-members.ts'
+import { bytesInSteps, membersInSteps } from '../../../services/input/json-members.ts'
 
 // From the HTTP binding of CloudEvents 1.0 to its Kafka binding. An event keeps its mode.
 
@@ -35,14 +36,14 @@ export function binaryEvent(request: HttpRequest, body: Buffer): RecordToBuild {
 }
 
 /** For an event in the format JSON, alone or in a batch. Throws `InputError`. */
-export function structuredEvent(json: string, value: Buffer): RecordToBuild {
-  const members = membersOf(json)
+export function* structuredEvent(json: string, value: Buffer): Steps<RecordToBuild> {
+  const members = yield* membersInSteps(json)
   if (members === undefined) throw new InputError('is not a CloudEvent, which is a JSON object')
   const missing = REQUIRED.find((name) => !/^"[^"]/.test(members.get(name) ?? ''))
   if (missing !== undefined) {
     throw new InputError(`is not a CloudEvent: it needs the string "${missing}"`)
   }
-  return { key: bytesOfJson(members.get('partitionkey')), value, headers: STRUCTURED }
+  return { key: yield* bytesInSteps(members.get('partitionkey')), value, headers: STRUCTURED }
 }
 
 /** For an event in another format, such as Avro, which is not read here. */

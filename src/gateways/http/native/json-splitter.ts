@@ -2,6 +2,8 @@
 export interface Span {
   readonly start: number
   readonly end: number
+  /** The number of the line in which it begins. */
+  readonly line: number
   /** The number of values in it, which says how long it takes to take it apart. */
   readonly valueCount: number
 }
@@ -10,13 +12,15 @@ export interface Span {
 export class JsonFault extends Error {
   override readonly name = 'JsonFault'
   readonly at: number
+  readonly line: number
   /** Where the record with the fault begins. Undefined between records. */
-  readonly recordStart: number | undefined
+  readonly recordLine: number | undefined
 
-  constructor(cause: string, at: number, recordStart: number | undefined) {
+  constructor(cause: string, at: number, line: number, recordLine: number | undefined) {
     super(cause)
     this.at = at
-    this.recordStart = recordStart
+    this.line = line
+    this.recordLine = recordLine
   }
 }
 
@@ -49,26 +53,44 @@ const ESCAPES: ReadonlySet<number> = new Set(Buffer.from('"\\/bfnrt'))
 const WORDS = new Map(['true', 'false', 'null'].map((word) => [word.charCodeAt(0), word]))
 const BYTE_ORDER_MARK = '\xef\xbb\xbf'
 
-type Expected = 'value' | 'value or ]' | 'name' | 'name or }' | ':' | ', or end' | 'nothing'
+type Expected =
+  | 'rest of string'
+  | 'rest of name'
+  | 'value'
+  | 'value or ]'
+  | 'name'
+  | 'name or }'
+  | ':'
+  | ', or end'
+  | 'nothing'
 
 /**
  * Checks a sequence of JSON values in UTF-8, and finds where they are. Unlike `JSON.parse` it
- * builds nothing, and can stop at any token: a client decides how much there is.
+ * builds nothing, and can stop anywhere but in a number: a client decides how much there is.
  */
 export class JsonSplitter {
-  /** True if the input is one array, whose elements are the records. */
-  readonly isArray: boolean
   readonly #bytes: Buffer
   /** The bytes that close the open arrays and objects. */
   readonly #open: number[] = []
+  /** Whether it may be one array of records. Only until the first value begins. */
+  #splitsArray: boolean
+  #isArray = false
   #at = 0
+  #limit = 0
+  #line = 1
+  #recordLine = 1
   #expected: Expected = 'value'
   #recordStart: number | undefined
   #valueCount = 0
 
   constructor(bytes: Buffer, splitsArray: boolean) {
     this.#bytes = bytes
-    this.isArray = splitsArray && firstOf(bytes) === OPEN_ARRAY
+    this.#splitsArray = splitsArray
+  }
+
+  /** True if the input is one array, whose elements are the records. */
+  get isArray(): boolean {
+    return this.#isArray
   }
 
   get isDone(): boolean {
@@ -79,12 +101,23 @@ export class JsonSplitter {
   scan(count: number, spans: Span[]): void {
     const bytes = this.#bytes
     const limit = Math.min(bytes.length, this.#at + count)
+    this.#limit = limit
     while (this.#at < limit) {
       const byte = bytes[this.#at] ?? END
-      if (isLayout(byte)) this.#at++
+      if (byte <= SPACE && isLayout(byte) && !this.#isInString) this.#layout(byte)
       else if (this.#take(byte)) this.#valueEnded(spans)
     }
+    if (this.isDone && this.#isInString) this.#refuse('a string has no end')
     if (this.isDone && this.#open.length > 0) this.#refuse('it has no end; is it cut off?')
+  }
+
+  get #isInString(): boolean {
+    return this.#expected === 'rest of string' || this.#expected === 'rest of name'
+  }
+
+  #layout(byte: number): void {
+    this.#at++
+    if (byte === LF || (byte === CR && this.#next !== LF)) this.#line++
   }
 
   /** Takes the token that begins with this byte, and reports whether a value ends with it. */
@@ -102,6 +135,10 @@ export class JsonSplitter {
         return byte === COLON ? this.#sign('value') : this.#unexpected('a colon')
       case ', or end':
         return this.#afterValue(byte)
+      case 'rest of string':
+        return this.#restOfString()
+      case 'rest of name':
+        return this.#restOfName()
       default:
         return this.#refuse('more follows the array; if each line is a record, use format=jsonl')
     }
@@ -112,17 +149,20 @@ export class JsonSplitter {
   }
 
   #value(byte: number): boolean {
+    if (this.#splitsArray) this.#isArray = byte === OPEN_ARRAY
+    this.#splitsArray = false
     if (this.#isBetweenRecords) {
       // Of files that were joined.
       if (byte === 0xef && this.#skip(BYTE_ORDER_MARK)) return false
       this.#recordStart = this.#at
+      this.#recordLine = this.#line
       this.#valueCount = 0
     }
     this.#valueCount++
     if (byte === OPEN_OBJECT) return this.#begin(CLOSE_OBJECT, 'name or }')
     if (byte === OPEN_ARRAY) return this.#begin(CLOSE_ARRAY, 'value or ]')
-    if (byte === QUOTE) this.#string()
-    else if (byte === MINUS || isDigit(byte)) this.#number()
+    if (byte === QUOTE) return this.#sign('rest of string') || this.#restOfString()
+    if (byte === MINUS || isDigit(byte)) this.#number()
     else if (!this.#skip(WORDS.get(byte))) this.#unexpected('a value')
     if (this.#open.length === 0) this.#endOfLine()
     return true
@@ -130,9 +170,18 @@ export class JsonSplitter {
 
   #name(byte: number): boolean {
     if (byte !== QUOTE) this.#unexpected('a name in double quotes')
-    this.#string()
-    this.#expected = ':'
+    return this.#sign('rest of name') || this.#restOfName()
+  }
+
+  #restOfName(): boolean {
+    if (this.#string()) this.#expected = ':'
     return false
+  }
+
+  #restOfString(): boolean {
+    if (!this.#string()) return false
+    if (this.#open.length === 0) this.#endOfLine()
+    return true
   }
 
   #afterValue(byte: number): boolean {
@@ -164,16 +213,18 @@ export class JsonSplitter {
   #valueEnded(spans: Span[]): void {
     const start = this.#recordStart
     if (start !== undefined && this.#isBetweenRecords) {
-      spans.push({ start, end: this.#at, valueCount: this.#valueCount })
+      spans.push({ start, end: this.#at, line: this.#recordLine, valueCount: this.#valueCount })
       this.#recordStart = undefined
     }
     if (this.#open.length > 0) this.#expected = ', or end'
     else this.#expected = this.isArray ? 'nothing' : 'value'
   }
 
-  #string(): void {
+  /** Goes on in a string, and reports whether it has reached the end. */
+  #string(): boolean {
     const bytes = this.#bytes
-    let at = this.#at + 1
+    const limit = this.#limit
+    let at = this.#at
     for (let byte = bytes[at] ?? END; byte !== QUOTE; byte = bytes[at] ?? END) {
       if (byte < SPACE) {
         this.#at = at
@@ -181,8 +232,13 @@ export class JsonSplitter {
         this.#refuse(isOpen ? 'a string has no end' : 'a string has a control character')
       }
       at += byte === BACKSLASH ? this.#escapeLength(at) : 1
+      if (at >= limit) {
+        this.#at = at
+        return false
+      }
     }
     this.#at = at + 1
+    return true
   }
 
   #escapeLength(at: number): number {
@@ -246,14 +302,9 @@ export class JsonSplitter {
   }
 
   #refuse(cause: string): never {
-    throw new JsonFault(cause, this.#at, this.#recordStart)
+    const recordLine = this.#recordStart === undefined ? undefined : this.#recordLine
+    throw new JsonFault(cause, this.#at, this.#line, recordLine)
   }
-}
-
-function firstOf(bytes: Buffer): number {
-  let at = 0
-  while (isLayout(bytes[at] ?? END)) at++
-  return bytes[at] ?? END
 }
 
 function isLayout(byte: number): boolean {

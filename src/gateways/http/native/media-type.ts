@@ -1,3 +1,4 @@
+import { atOnce, STEP_LENGTH, type Steps } from '../../../base/steps.ts'
 import { HttpError } from '../../../http/http-error.ts'
 
 export interface MediaType {
@@ -17,13 +18,23 @@ export function mediaTypeOf(contentType = ''): MediaType {
  * Converts text to UTF-8 without a byte order mark. The mark, which files from Windows have, counts
  * for more than the charset. Throws `HttpError`.
  */
-export function inUtf8(bytes: Buffer, charset = 'utf-8'): Buffer {
+export function inUtf8(bytes: Buffer, charset?: string): Buffer {
+  return atOnce(utf8InSteps(bytes, charset))
+}
+
+export function* utf8InSteps(bytes: Buffer, charset = 'utf-8'): Steps<Buffer> {
   if (bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf) return bytes.subarray(3)
   const encoding = wideEncodingOf(bytes) ?? charset
   if (encoding === 'utf-8') return bytes
   const decoder = decoderOf(encoding)
+  const parts: Buffer[] = []
   try {
-    return Buffer.from(decoder.decode(bytes))
+    for (let at = 0; at < bytes.length; at += STEP_LENGTH) {
+      if (at > 0) yield
+      const part = bytes.subarray(at, at + STEP_LENGTH)
+      parts.push(Buffer.from(decoder.decode(part, { stream: true })))
+    }
+    return Buffer.concat([...parts, Buffer.from(decoder.decode())])
   } catch {
     throw new HttpError(400, `the body is not valid ${encoding.toUpperCase()}`)
   }

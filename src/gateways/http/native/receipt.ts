@@ -1,4 +1,5 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { endsStep, type Steps } from '../../../base/steps.ts'
 import type { Published } from '../../../client/publisher.ts'
 import type { HttpResponse } from '../../../env/env.ts'
 import type { HttpError } from '../../../http/http-error.ts'
@@ -12,11 +13,11 @@ const HEADERS = { 'content-type': 'application/json' }
  * Says of each record where it is stored, or why not. If any has failed, the response is also an
  * error, with the highest status among them: 504, the only one that leaves a doubt, comes first.
  */
-export function receipt(
+export function* receipt(
   topic: string,
   outcomes: readonly Published[],
   placeOf: BodyRecords['placeOf'],
-): HttpResponse {
+): Steps<HttpResponse> {
   const failures = new Map<Error, { refusal: HttpError; index: number; json: string }>()
   let stored = 0
   let list = ''
@@ -32,14 +33,10 @@ export function receipt(
       stored++
       list += `{"partition":${outcome.partition},"offset":${outcome.offset}}`
     }
+    if (endsStep(index)) yield
   }
   const members = `"topic":${JSON.stringify(topic)},"stored":${stored},"records":[${list}]`
-  if (failures.size === 0) {
-    // Without a length it would be sent in chunks, which takes longer.
-    const body = `{${members}}`
-    const headers = { 'content-length': String(Buffer.byteLength(body)), ...HEADERS }
-    return { status: 200, headers, body }
-  }
+  if (failures.size === 0) return { status: 200, headers: HEADERS, body: `{${members}}` }
   const { refusal, index } = [...failures.values()].reduce((worst, each) =>
     each.refusal.status > worst.refusal.status ? each : worst,
   )

@@ -41,6 +41,7 @@ export interface RecordOptions {
 
 /** Each level reads its part of the record again. */
 const MAX_KEY_LEVELS = 10
+const MAX_KEY_FIELD_LENGTH = 255
 
 export const NO_OPTIONS = optionsIn(new URLSearchParams())
 
@@ -61,6 +62,9 @@ export function recordOptionsOf(query: URLSearchParams): RecordOptions {
   }
   if ((options.keyField?.split('.').length ?? 0) > MAX_KEY_LEVELS) {
     refuse(`key-field has at most ${MAX_KEY_LEVELS} levels`)
+  }
+  if ((options.keyField?.length ?? 0) > MAX_KEY_FIELD_LENGTH) {
+    refuse(`key-field has at most ${MAX_KEY_FIELD_LENGTH} characters`)
   }
   return options
 }
@@ -94,8 +98,9 @@ function partitionOf(text: string | null): number | undefined {
 
 function isSet(query: URLSearchParams, name: string): boolean {
   const text = query.get(name) ?? 'false'
-  if (!/^(true|false|1|0|)$/i.test(text))
+  if (!/^(true|false|1|0|)$/i.test(text)) {
     refuse(`${name} must be true or false, not ${shown(text)}`)
+  }
   return !/^(false|0)$/i.test(text)
 }
 

@@ -2,23 +2,21 @@ import type { HttpRequest } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { clientName, type EndUser } from '../../../http/listener-security.ts'
 import { readBody } from '../../../http/request-body.ts'
+import { Shares } from '../shares.ts'
+import { SMALL_BODY_BYTES } from '../slow-uploads.ts'
 import { Gunzip } from './gunzip.ts'
 
-/** Up to this size a body is not counted: its connection has buffers of as much. */
-const SMALL_BYTES = 64 * 1024
 const MIN_TOTAL_BYTES = 256 * 1024 * 1024
 
 /** Reads bodies, with limits on each and on all that are in memory. One client may have half. */
 export class RequestBodies {
   readonly #maxBytes: number
-  readonly #maxTotalBytes: number
-  readonly #ofClients = new Map<string, number>()
+  readonly #shares: Shares
   readonly #gunzip: Gunzip
-  #totalBytes = 0
 
   constructor(maxBytes: number, maxTotalBytes = Math.max(MIN_TOTAL_BYTES, 4 * maxBytes)) {
     this.#maxBytes = maxBytes
-    this.#maxTotalBytes = maxTotalBytes
+    this.#shares = new Shares(maxTotalBytes)
     this.#gunzip = new Gunzip(maxBytes)
   }
 
@@ -32,10 +30,12 @@ export class RequestBodies {
     let client: string | undefined
     let heldBytes = 0
     const hold = (bytes: number) => {
-      if (bytes <= Math.max(SMALL_BYTES, heldBytes)) return
+      if (bytes <= Math.max(SMALL_BODY_BYTES, heldBytes)) return
       client ??= clientName(user, request)
-      this.#checkRoom(client, bytes - heldBytes)
-      this.#change(client, bytes - heldBytes)
+      if (!this.#shares.take(client, bytes - heldBytes)) {
+        const reason = 'too many large requests are in progress; try again later'
+        throw new HttpError(503, reason, { 'retry-after': '1' })
+      }
       heldBytes = bytes
     }
     try {
@@ -45,23 +45,8 @@ export class RequestBodies {
       hold(body.length + unpacked.length)
       return await use(unpacked)
     } finally {
-      if (client !== undefined) this.#change(client, -heldBytes)
+      if (client !== undefined) this.#shares.release(client, heldBytes)
     }
-  }
-
-  #checkRoom(client: string, bytes: number): void {
-    const isFull =
-      this.#totalBytes + bytes > this.#maxTotalBytes ||
-      (this.#ofClients.get(client) ?? 0) + bytes > this.#maxTotalBytes / 2
-    const reason = 'too many large requests are in progress; try again later'
-    if (isFull) throw new HttpError(503, reason, { 'retry-after': '1' })
-  }
-
-  #change(client: string, bytes: number): void {
-    this.#totalBytes += bytes
-    const own = (this.#ofClients.get(client) ?? 0) + bytes
-    if (own === 0) this.#ofClients.delete(client)
-    else this.#ofClients.set(client, own)
   }
 }
 

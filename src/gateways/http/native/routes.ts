@@ -7,6 +7,7 @@ import { SchemaEncoder } from '../../../services/registry/schema-encoder.ts'
 import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
 import { completed, recordsOfBody } from './body-records.ts'
 import { openApiDocument } from './document.ts'
+import { inTurns } from './in-turns.ts'
 import { checkMayPublish, publish } from './publish.ts'
 import { receipt } from './receipt.ts'
 import { NO_OPTIONS, recordOptionsOf } from './record-options.ts'
@@ -51,12 +52,20 @@ function postRecords(gateway: Gateway, encoder: SchemaEncoder): Handler {
     checkMayPublish(user, topic)
     const options = recordOptionsOf(request.query)
     return bodies.with(request, user, async (body) => {
-      let { records, placeOf } = await recordsOfBody(request, body, options, clock)
-      if (options !== NO_OPTIONS) records = completed(records, options, 4 * maxBytes)
-      if (options.keySchema !== undefined || options.valueSchema !== undefined) {
-        records = await encodedRecords(encoder, { request, user }, { records, placeOf }, options)
+      let { records, placeOf } = await inTurns(clock, recordsOfBody(request, body, options))
+      if (options !== NO_OPTIONS) {
+        records = await inTurns(clock, completed(records, options, 4 * maxBytes))
       }
-      return receipt(topic, await publish(gateway, user, topic, records), placeOf)
+      if (options.keySchema !== undefined || options.valueSchema !== undefined) {
+        records = await encodedRecords(
+          encoder,
+          { request, user, clock },
+          { records, placeOf },
+          options,
+        )
+      }
+      const outcomes = await publish(gateway, user, topic, records)
+      return inTurns(clock, receipt(topic, outcomes, placeOf))
     })
   }
 }

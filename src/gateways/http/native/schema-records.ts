@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer'
-import type { HttpRequest } from '../../../env/env.ts'
+import { STEP_LENGTH, type Steps } from '../../../base/steps.ts'
+import type { Clock, HttpRequest } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { clientName, type EndUser } from '../../../http/listener-security.ts'
 import { Operation, ResourceType } from '../../../security/acls/acl.ts'
@@ -8,13 +9,14 @@ import { RegistryError } from '../../../services/registry/registry-error.ts'
 import { UnknownSchema } from '../../../services/registry/schema-cache.ts'
 import { type SchemaEncoder, UnfitValue } from '../../../services/registry/schema-encoder.ts'
 import { CodedError } from '../errors.ts'
+import { inTurns } from './in-turns.ts'
 import type { BodyRecord, BodyRecords } from './json-body.ts'
 import type { RecordOptions, SchemaChoice } from './record-options.ts'
 
 /** Encodes keys and values as the options say. Null stays null. Rejects with `HttpError`. */
 export async function encodedRecords(
   encoder: SchemaEncoder,
-  { request, user }: { readonly request: HttpRequest; readonly user: EndUser },
+  { request, user, clock }: { request: HttpRequest; user: EndUser; clock: Clock },
   body: BodyRecords,
   { keySchema, valueSchema }: RecordOptions,
 ): Promise<readonly BodyRecord[]> {
@@ -22,9 +24,9 @@ export async function encodedRecords(
     const reason = `you may not use schemas; that takes READ on the topic ${encoder.schemasTopic}`
     throw new CodedError(40301, reason)
   }
-  const client = clientName(user, request)
-  const keys = keySchema && (await encodedParts(encoder, client, body, 'key', keySchema))
-  const values = valueSchema && (await encodedParts(encoder, client, body, 'value', valueSchema))
+  const caller = { client: clientName(user, request), clock }
+  const keys = keySchema && (await encodedParts(encoder, caller, body, 'key', keySchema))
+  const values = valueSchema && (await encodedParts(encoder, caller, body, 'value', valueSchema))
   return body.records.map((record, index) => ({
     ...record,
     key: keys?.get(index) ?? record.key,
@@ -35,21 +37,14 @@ export async function encodedRecords(
 /** Resolves to the bytes by the index of their record. */
 async function encodedParts(
   encoder: SchemaEncoder,
-  client: string,
+  { client, clock }: { client: string; clock: Clock },
   { records, placeOf }: BodyRecords,
   part: 'key' | 'value',
   { subject, messageName }: SchemaChoice,
 ): Promise<ReadonlyMap<number, Buffer | undefined>> {
   const unfit = (index: number, cause: string) =>
     new HttpError(422, `the ${part} in ${placeOf(index)} does not fit ${subject}: ${cause}`)
-  const indexes: number[] = []
-  const texts: string[] = []
-  for (const [index, { [part]: bytes, keyJson }] of records.entries()) {
-    if (bytes === null) continue
-    if (!isUtf8(bytes)) throw unfit(index, 'it is not text in the encoding UTF-8')
-    indexes.push(index)
-    texts.push(part === 'key' ? (keyJson ?? keyAsJson(bytes.toString())) : bytes.toString())
-  }
+  const { indexes, texts } = await inTurns(clock, textsOf(records, part, unfit))
   try {
     const schema = await encoder.schemaOf({ subject })
     const encoded = await encoder.encode(schema, texts, { client, messageName })
@@ -61,4 +56,26 @@ async function encodedParts(
     }
     throw error instanceof RegistryError ? new HttpError(error.status, error.message) : error
   }
+}
+
+/** Returns the JSON of the keys or values that are not null, and the indexes of their records. */
+function* textsOf(
+  records: readonly BodyRecord[],
+  part: 'key' | 'value',
+  unfit: (index: number, cause: string) => HttpError,
+): Steps<{ indexes: number[]; texts: string[] }> {
+  const indexes: number[] = []
+  const texts: string[] = []
+  let length = 0
+  for (const [index, { [part]: bytes, keyJson }] of records.entries()) {
+    if (bytes === null) continue
+    if (!isUtf8(bytes)) throw unfit(index, 'it is not text in the encoding UTF-8')
+    indexes.push(index)
+    texts.push(part === 'key' ? (keyJson ?? keyAsJson(bytes.toString())) : bytes.toString())
+    length += bytes.length
+    if (length < STEP_LENGTH) continue
+    length = 0
+    yield
+  }
+  return { indexes, texts }
 }
