@@ -1,6 +1,11 @@
 import { deepEqual, equal, match, notDeepEqual, ok, rejects } from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { mkdtempSync } from 'node:fs'
+import { join } from 'node:path'
 import { check } from '../runner/check.ts'
 import { helm, type Manifests, render } from './helm.ts'
+import { type Files, project } from './pod.ts'
+import { workFolder } from './stateful-set.ts'
 
 const on = { enabled: true }
 
@@ -28,6 +33,7 @@ const VARIANTS: Record<string, object> = {
     podLabels: { team: 'data', 'app.kubernetes.io/name': 'other' },
     podAnnotations: { note: 'a: b' },
     podSecurityContext: null,
+    resources: null,
     storage: { className: 'fast', size: '1Ti' },
     extraEnv: [{ name: 'TZ', value: 'UTC' }],
   },
@@ -48,7 +54,18 @@ const REFUSED: readonly (readonly [object, RegExp])[] = [
   [{ config: { listeners: 'PLAINTEXT://:1' } }, /which the chart sets/],
   [{ config: { 'ssl.key.password': 'secret' } }, /goes into a ConfigMap/],
   [{ config: { 'ottla.sasl.users': 'ann:secret' } }, /goes into a ConfigMap/],
+  [{ config: { 'ottla.webhooks.subscriptions': '[]' } }, /goes into a ConfigMap/],
   [{ config: { log: { retention: 1 } } }, /log/],
+]
+
+const SASL = { users: 'admin:a:,\r\nann:b\r\n\r\n', 'node-password': "it's $(a)=;\n" }
+const BAD_SECRETS: readonly (readonly [Files, RegExp])[] = [
+  [{ users: SASL.users }, /node-password is missing or empty/],
+  [{ ...SASL, 'node-password': '\n' }, /node-password is missing or empty/],
+  ...[...',"\\'].map((bad) => [{ ...SASL, 'node-password': `a${bad}b` }, /has a comma/] as const),
+  [{ 'node-password': 'a' }, /users is missing/],
+  [{ ...SASL, users: 'admin:a\nann:b\n' }, /without commas/],
+  [{ ...SASL, users: 'ann:b,admin:\n' }, /empty password/],
 ]
 
 /** What helm alone can tell. */
@@ -95,6 +112,22 @@ export async function checkChart(): Promise<void> {
       }
     },
   )
+
+  await check('security', 'a pod starts only with a secret that holds what it should', async () => {
+    const { spec } = (await render(EVERYTHING)).one('StatefulSet').spec.template
+    const [program = '', ...words] = spec.initContainers?.[0].command ?? []
+    const startWith = (files: Files) => {
+      const cwd = mkdtempSync(join(workFolder, 'secret-'))
+      project(cwd, files)
+      return spawnSync(program, words, { cwd, encoding: 'utf8' })
+    }
+    equal(startWith(SASL).status, 0)
+    for (const [files, reason] of BAD_SECRETS) {
+      const { status, stderr } = startWith(files)
+      equal(status, 1)
+      match(stderr, reason)
+    }
+  })
 
   await check('admin', 'a new setting restarts the pods, and a further node does not', async () => {
     const podOf = async (values: object) => (await render(values)).one('StatefulSet').spec.template

@@ -34,6 +34,7 @@ export interface Container {
 }
 
 export interface PodSpec {
+  readonly initContainers?: readonly [{ readonly command: readonly string[] }]
   readonly containers: readonly [Container]
   readonly terminationGracePeriodSeconds: number
   readonly volumes: readonly {

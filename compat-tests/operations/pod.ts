@@ -1,5 +1,5 @@
 import { equal, ok } from 'node:assert/strict'
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Command, run } from '../runner/command.ts'
 import { ottlaMain } from '../servers/ottla.ts'
@@ -114,12 +114,11 @@ export class Pod {
       // Only a claim keeps its content.
       if (volume !== undefined) rmSync(folder, { recursive: true, force: true })
       mkdirSync(folder, { recursive: true })
-      const { configMap, secret } = volume ?? {}
-      for (const [file, text] of Object.entries(configMaps[configMap?.name ?? ''] ?? {})) {
-        writeFileSync(join(folder, file), this.#mapped(text))
-      }
-      for (const [file, text] of Object.entries(secrets[secret?.secretName ?? ''] ?? {})) {
-        writeFileSync(join(folder, file), text)
+      if (volume === undefined) mkdirSync(join(folder, 'lost+found'), { recursive: true })
+      if (volume?.secret) project(folder, secrets[volume.secret.secretName] ?? {})
+      if (volume?.configMap) {
+        const files = Object.entries(configMaps[volume.configMap.name] ?? {})
+        project(folder, Object.fromEntries(files.map(([file, text]) => [file, this.#mapped(text)])))
       }
     }
   }
@@ -128,5 +127,15 @@ export class Pod {
     return text
       .replaceAll('0.0.0.0', this.address)
       .replace(/\/etc\/ottla|\/var\/lib\/kafka/g, (path) => join(this.#options.root, path))
+  }
+}
+
+/** Writes the entries of a secret or ConfigMap as the kubelet does, behind two links. */
+export function project(folder: string, files: Files): void {
+  mkdirSync(join(folder, '..1'))
+  symlinkSync('..1', join(folder, '..data'))
+  for (const [file, text] of Object.entries(files)) {
+    writeFileSync(join(folder, '..1', file), text, { mode: 0o440 })
+    symlinkSync(join('..data', file), join(folder, file))
   }
 }

@@ -104,8 +104,6 @@ securityContext:
 terminationGracePeriodSeconds: 120
 # With services, a node goes on for this long, until no new HTTP connections are sent to it.
 shutdownDelaySeconds: 5
-# Time for clients to find a node that has caught up, before the next one stops.
-minReadySeconds: 10
 
 podDisruptionBudget:
   enabled: true

@@ -42,6 +42,13 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 {{- end }}
 
+{{/* Those entries of a dict that are not empty, as YAML. */}}
+{{- define "ottla.setValues" -}}
+{{- $set := dict }}
+{{- range $name, $value := . }}{{ if $value }}{{ $_ := set $set $name $value }}{{ end }}{{ end }}
+{{- if $set }}{{ toYaml $set }}{{ end }}
+{{- end }}
+
 {{/* Refuses what values.schema.json cannot express. */}}
 {{- define "ottla.check" -}}
 {{- if not .Values.image.repository }}

@@ -14,7 +14,6 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
-  minReadySeconds: {{ .Values.minReadySeconds }}
   selector:
     matchLabels: {{- include "ottla.selector" . | nindent 6 }}
   template:
@@ -38,9 +37,7 @@ spec:
       {{- with .Values.podSecurityContext }}
       securityContext: {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- range list "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" }}
-      {{- if get $.Values . }}{{ pick $.Values . | toYaml | nindent 6 }}{{ end }}
-      {{- end }}
+      {{- pick .Values "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" | include "ottla.setValues" | nindent 6 }}
       {{- if or .Values.nodeAffinity (ne .Values.podAntiAffinity "none") }}
       affinity:
         {{- with .Values.nodeAffinity }}
@@ -62,10 +59,25 @@ spec:
                   matchLabels: {{- include "ottla.selector" . | nindent 20 }}
         {{- end }}
       {{- end }}
+      {{- $tag := .Values.image.tag | default .Chart.AppVersion | include "ottla.propertyValue" }}
+      {{- $image := printf "%s:%s" .Values.image.repository $tag | quote }}
+      {{- if .Values.sasl.secretName }}
+      initContainers:
+        - name: check-sasl
+          image: {{ $image }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command: [sh, -c, {{ .Files.Get "files/check-sasl.sh" | replace "\r" "" | toJson }}]
+          workingDir: /etc/ottla/sasl
+          terminationMessagePolicy: FallbackToLogsOnError
+          {{- pick .Values "resources" "securityContext" | include "ottla.setValues" | nindent 10 }}
+          volumeMounts:
+            - name: sasl
+              mountPath: /etc/ottla/sasl
+              readOnly: true
+      {{- end }}
       containers:
         - name: ottla
-          {{- $tag := .Values.image.tag | default .Chart.AppVersion | include "ottla.propertyValue" }}
-          image: {{ printf "%s:%s" .Values.image.repository $tag | quote }}
+          image: {{ $image }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [ottla, serve]
           args:
@@ -98,8 +110,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
-          # The next node stops only when this one is in sync again. The threshold outlasts the
-          # election of a controller.
+          # The next node stops only when this one is in sync again. The failures outlast the
+          # election of a controller. The successes give clients time to find it: evictions ignore
+          # minReadySeconds, and many releases of Kubernetes do so for parallel pods.
           readinessProbe:
             httpGet:
               path: /readyz/caught-up
@@ -107,18 +120,14 @@ spec:
             periodSeconds: 3
             timeoutSeconds: 3
             failureThreshold: 5
+            successThreshold: 4
           {{- if and $services .Values.shutdownDelaySeconds }}
           lifecycle:
             preStop:
               exec:
                 command: [sleep, {{ .Values.shutdownDelaySeconds | quote }}]
           {{- end }}
-          {{- with .Values.resources }}
-          resources: {{- toYaml . | nindent 12 }}
-          {{- end }}
-          {{- with .Values.securityContext }}
-          securityContext: {{- toYaml . | nindent 12 }}
-          {{- end }}
+          {{- pick .Values "resources" "securityContext" | include "ottla.setValues" | nindent 10 }}
           volumeMounts:
             # The logs are one level down, away from the volume's lost+found.
             - name: data
