@@ -108,6 +108,7 @@ export async function checkActing(browser: Browser, shop: Shop): Promise<void> {
     async (page) => {
       await press(page, 'Redrive all')
       await page.getByText('all readers of that topic').waitFor()
+      await page.getByText('ottla subscription redrive to-crm', { exact: true }).waitFor()
       await press(page, 'Redrive 3 records')
       await page.getByText('Sent 2 of 3 records; 1 failed.').waitFor()
       await rowOf(page, 'offset 2 of partition 0').getByText('has it no more').waitFor()

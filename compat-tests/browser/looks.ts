@@ -38,6 +38,16 @@ const SCENES: readonly (readonly [string, string, string, ...string[]])[] = [
   ['missing', 'topics/nothing', 'there is no topic'],
 ]
 
+/** What some scenes show only after a further request. */
+const LATE: ReadonlyMap<string, string | RegExp> = new Map<string, string | RegExp>([
+  ['export', 'Up to 600 records'],
+  ['trim', 'cannot be undone'],
+  ['produce', 'for version 2'],
+  ['redrive', 'letters of webhooks'],
+  ['group', /^at \d/],
+  ['reset', 'The group will read'],
+])
+
 /** Every page and dialog, wide and narrow, in light and dark. */
 export async function checkLooks(browser: Browser, shop: Shop): Promise<void> {
   const look = async (page: Page) => {
@@ -49,14 +59,16 @@ export async function checkLooks(browser: Browser, shop: Shop): Promise<void> {
       await page.getByRole('main').getByText(text).first().waitFor()
       for (const button of buttons) await press(page, button)
       await page.locator('[aria-busy=true]').waitFor({ state: 'detached' })
+      const late = LATE.get(name)
+      if (late !== undefined) await page.getByText(late).filter({ visible: true }).first().waitFor()
       if (name === 'letters') await rowOf(page, 'from jobs').first().click()
-      if (PICTURES !== undefined) await page.waitForTimeout(name === 'group' ? 14_000 : 700)
       for (const [width, colorScheme] of VIEWS) {
         await page.setViewportSize({ width, height: 800 })
         await page.emulateMedia({ colorScheme })
         const scene = `${name}-${width}-${colorScheme}`
         flaws.push(...(await page.evaluate<string[]>(FLAWS)).map((flaw) => `${scene}: ${flaw}`))
-        if (PICTURES !== undefined) await page.screenshot({ path: join(PICTURES, `${scene}.png`) })
+        if (PICTURES !== undefined)
+          await page.screenshot({ path: join(PICTURES, `${scene}.png`), animations: 'disabled' })
       }
     }
     deepEqual(flaws, [])

@@ -115,7 +115,8 @@ function order(id: number) {
 
 /** As a share group writes it by default: without the record. */
 function deadLetter(offset: number) {
-  const about = { topic: 'jobs', partition: 0, offset, group: 'workers', 'delivery.count': 5 }
+  const group = offset === 0 ? 'ottla-webhook-to-crm-0a1b2c3d' : 'workers'
+  const about = { topic: 'jobs', partition: 0, offset, group, 'delivery.count': 5 }
   const headers = Object.entries(about).map(([name, value]) => [
     `__dlq.errors.${name}`,
     String(value),

@@ -14,11 +14,13 @@ const PLAIN_NUMBER = /^(0|[1-9]\d{0,10})$/
 /** The letters that numbers, dates and times may have. */
 const NUMBER_WORDS = /(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]{0,6}|[ap]m?|[etz]/gi
 const NUMBER_SIGNS = /^[\p{Nd}\p{Sc}\s.,:/()%+-]*$/u
+/** Begins the cell of bytes that are no text, or of a text that begins like it. */
+const BINARY = 'base64:'
 const LONGEST_NUMBER = 400
 /** The end of the year 9999. */
 const LATEST_MS = 253_402_300_799_999
 
-/** Null is an empty cell without quotes. Bytes that are no text are `base64:…`. */
+/** Null is an empty cell without quotes. */
 export function csvRow(record: ReceivedRecord, decoded: Decoded = {}): string {
   const { partition, offset, timestampMs, key, value, headers } = record
   const isTime = timestampMs >= 0 && timestampMs <= LATEST_MS
@@ -52,5 +54,6 @@ function isConverted(text: string): boolean {
 function textOf(bytes: Buffer | null): string | null {
   if (bytes === null) return null
   const text = isUtf8(bytes) ? bytes.toString() : undefined
-  return text === undefined || CONTROL.test(text) ? `base64:${bytes.toString('base64')}` : text
+  const isText = text !== undefined && !CONTROL.test(text) && !text.startsWith(BINARY)
+  return isText ? text : BINARY + bytes.toString('base64')
 }

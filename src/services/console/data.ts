@@ -158,6 +158,8 @@ export interface RedriveStep {
 
 export interface RedrivePlan extends RedriveStep {
   readonly topics: readonly { readonly name: string; readonly letters: number }[]
+  /** The webhook subscriptions that some of the letters are from. */
+  readonly subscriptions: readonly string[]
 }
 
 export interface RedriveResult extends RedriveStep {

@@ -8,6 +8,8 @@ type DecodedRecord = readonly [ReceivedRecord, Decoded?]
 
 /** A few bytes can stand for a long text, so only so many are in memory at a time. */
 const RECORDS = 200
+/** A filter parses them in one turn, and a small compressed batch may hold many large values. */
+const BYTES = 256 * 1024
 
 /**
  * Yields the records, some at a time, with the JSON of the keys and values that have a schema. Lets
@@ -26,10 +28,21 @@ export async function* decodedInTurns(
     return [record, { key, value }]
   }
   const budget = new TimeBudget(clock)
-  for (let at = 0; at < records.length; at += RECORDS) {
-    const some = records.slice(at, at + RECORDS)
+  for (const some of inTurns(records)) {
     const hasTyped = some.some(({ key, value }) => isTyped(key) || isTyped(value))
     yield hasTyped ? await Promise.all(some.map(decode)) : some.map((record) => [record])
     if (budget.isOver(true)) await budget.pause()
+  }
+}
+
+function* inTurns(records: readonly ReceivedRecord[]): Generator<readonly ReceivedRecord[]> {
+  let [start, bytes] = [0, 0]
+  for (const [at, { key, value }] of records.entries()) {
+    bytes += (key?.length ?? 0) + (value?.length ?? 0)
+    const end = at + 1
+    if (end < records.length && end - start < RECORDS && bytes < BYTES) continue
+    yield records.slice(start, end)
+    start = end
+    bytes = 0
   }
 }

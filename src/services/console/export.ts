@@ -9,7 +9,7 @@ import { committedRanges, offsetsIn } from './ranges.ts'
 import { isEmpty, type OffsetRange } from './record-pages.ts'
 import { recordsAt, scan } from './record-scan.ts'
 import { type Selection, selectionOf } from './record-search.ts'
-import { authorize, type ConsoleRequest, Download, decodingFor, quotaOf } from './request.ts'
+import { authorize, type ConsoleRequest, Download, quotaOf, strictDecodingFor } from './request.ts'
 import { sizeOf } from './sending.ts'
 
 interface Format {
@@ -55,7 +55,7 @@ async function planOf(request: ConsoleRequest) {
   const { client, user, name, query } = request
   authorize(user, 'READ', 'TOPIC', name)
   request.exportSlots.mustHaveRoom(request.asker)
-  const select = selectionOf(query, decodingFor(request, name), client.world.clock)
+  const select = selectionOf(query, strictDecodingFor(request, name), client.world.clock)
   const ranges = await committedRanges(client, name, query)
   if (offsetsIn(ranges) > MAX_OFFSETS) {
     const limit = `an export reads at most ${MAX_OFFSETS.toLocaleString('en')} records`
@@ -78,14 +78,20 @@ async function* partsOf(
 ): AsyncGenerator<string> {
   const { client, user, name } = request
   const { clock } = client.world
-  const toJson = decodingFor(request, name)
+  const toJson = strictDecodingFor(request, name)
   let hasLeft = false
   request.onClose(() => {
     hasLeft = true
   })
   let part = head
+  let begun: number | undefined
   try {
-    for await (const { records } of scan(client, name, ranges)) {
+    for await (const { records, rest, isGap } of scan(client, name, ranges)) {
+      // Retention may move the start of a partition whose turn has not come, which leaves no hole.
+      if (isGap && rest.partition === begun) {
+        throw new HttpError(409, `records of ${name} were deleted during its export`)
+      }
+      if (records.length > 0) begun = rest.partition
       authorize(user, 'READ', 'TOPIC', name)
       for (let quota = quotaOf(request); !hasLeft && quota?.fetched(sizeOf(records)) === false; ) {
         await pause(clock, Math.max(MIN_PAUSE_MS, Math.min(quota.throttleMs, 1_000)))

@@ -120,7 +120,10 @@ function jsonIn(text: string | undefined): ExactJson {
 /** A name may have dots in it. A list without an index stands for each of its elements. */
 function textsAt(json: ExactJson | undefined, path: string): readonly string[] {
   if (json === undefined || json === null) return []
-  const [, first = '', rest = ''] = /^([^.]*)\.?(.*)$/s.exec(path) ?? []
+  // At once, since a list may have many of them.
+  if (path !== '' && !isList(json) && !isExactObject(json)) return []
+  const dot = path.indexOf('.')
+  const [first, rest] = dot < 0 ? [path, ''] : [path.slice(0, dot), path.slice(dot + 1)]
   if (isList(json)) {
     if (/^\d+$/.test(first)) return textsAt(json[Number(first)], rest)
     return json.flatMap((each) => textsAt(each, path))
@@ -134,7 +137,9 @@ function textsAt(json: ExactJson | undefined, path: string): readonly string[] {
 /** Compares numbers as numbers, whole ones with all digits; a number and a text give NaN. */
 function compare(text: string, wanted: string): number {
   const isNumber = (each: string) => each.length <= MAX_NUMBER_LENGTH && NUMBER.test(each)
-  if (!isNumber(wanted)) return text === wanted ? 0 : text < wanted ? -1 : 1
+  // Also for a hash such as 123e456, which as a number is infinite.
+  if (text === wanted) return 0
+  if (!isNumber(wanted)) return text < wanted ? -1 : 1
   if (!isNumber(text)) return Number.NaN
   const isWhole = INTEGER.test(text) && INTEGER.test(wanted)
   return isWhole ? Number(BigInt(text) - BigInt(wanted)) : Number(text) - Number(wanted)

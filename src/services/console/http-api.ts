@@ -23,6 +23,7 @@ export interface ConsoleOptions {
   readonly writes: boolean
   readonly visitors: Visitors
   readonly decoder: RecordDecoder
+  readonly strictDecoder: RecordDecoder
   readonly encoder: SchemaEncoder
   readonly logger: Pick<Logger, 'info'>
 }
@@ -40,7 +41,7 @@ export const routes: readonly Route<View[1]>[] = PAGES.flatMap(({ views }) =>
 
 /** Serves the page, and the routes of its table. */
 export function consoleApi(options: ConsoleOptions): HttpApi {
-  const { page, writes, visitors, decoder, encoder } = options
+  const { page, writes, visitors, decoder, strictDecoder, encoder } = options
   const exportSlots = new ExportSlots()
   const requestOf = async (request: HttpRequest, parameters: PathParameters) => {
     const visitor = await visitors.of(request)
@@ -52,6 +53,7 @@ export function consoleApi(options: ConsoleOptions): HttpApi {
     }
     return {
       decoder,
+      strictDecoder,
       encoder,
       exportSlots,
       parameters,

@@ -22,6 +22,8 @@ export interface Scanned {
   readonly records: readonly ReceivedRecord[]
   /** What is left of their range. */
   readonly rest: OffsetRange
+  /** Whether records were deleted before the scan got to them. */
+  readonly isGap: boolean
 }
 
 /**
@@ -38,17 +40,17 @@ export async function* scan(
     const { partition, end } = rest
     const onUnreadable = (batch: UnreadableBatch) => batch.offset >= end || refuseUnreadable(batch)
     while (!isEmpty(rest)) {
-      let records: readonly ReceivedRecord[] = []
+      let records: readonly ReceivedRecord[] | undefined
       const [moved] = await fetcher.next(
         [{ topic, partition, offset: rest.start }],
         (fetched, { offset }) => {
           const read = recordsFrom(topic, fetched, offset, onUnreadable, (each) => each < end)
-          records = read.records
+          if (read.nextOffset > offset) records = read.records
           return read.nextOffset
         },
       )
       rest = { partition, start: Math.min(end, moved?.offset ?? rest.start), end }
-      yield { records, rest }
+      yield { records: records ?? [], rest, isGap: moved !== undefined && records === undefined }
       await othersTurn(client.world.clock)
     }
   }

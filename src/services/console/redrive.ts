@@ -6,7 +6,7 @@ import type { Position } from '../../client/topic-partition.ts'
 import { describeTopics } from '../../client/topics.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { RedrivePlan, RedriveResult, RedriveStep } from './data.ts'
-import { hasCopy, originOf, ownHeadersOf } from './dead-letters.ts'
+import { hasCopy, originOf, ownHeadersOf, subscriptionOf } from './dead-letters.ts'
 import { committedRanges, cursorAt, offsetsIn } from './ranges.ts'
 import { recordsAt, scan } from './record-scan.ts'
 import { selectionOf } from './record-search.ts'
@@ -16,7 +16,7 @@ import {
   authorize,
   type ConsoleRequest,
   chargeReading,
-  decodingFor,
+  strictDecodingFor,
 } from './request.ts'
 import { authorizeWriting, chargeWriting, publish, sizeOf } from './sending.ts'
 
@@ -40,7 +40,11 @@ const SENT_LETTERS = 100
 export async function planRedrive(request: ConsoleRequest): Promise<RedrivePlan> {
   const { letters, step } = await nextLetters(request, PLANNED_LETTERS)
   const byTopic = groupBy(letters, ({ origin }) => origin.topic)
-  return { ...step, topics: [...byTopic].map(([name, own]) => ({ name, letters: own.length })) }
+  return {
+    ...step,
+    topics: [...byTopic].map(([name, own]) => ({ name, letters: own.length })),
+    subscriptions: [...new Set(letters.flatMap(({ record }) => subscriptionOf(record) ?? []))],
+  }
 }
 
 /**
@@ -49,14 +53,15 @@ export async function planRedrive(request: ConsoleRequest): Promise<RedrivePlan>
  * refused has sent nothing.
  */
 export async function redrive(request: ActionRequest): Promise<RedriveResult> {
-  const confirmed = request.body.list('topics').map((each) => each.text('name'))
+  const confirmed = new Set(request.body.list('topics').map((each) => each.text('name')))
+  // Not only at the step that comes to them, when a part has been sent.
+  for (const topic of confirmed) authorizeWriting(request, topic)
   const { letters, step } = await nextLetters(request, SENT_LETTERS)
   const byTopic = [...groupBy(letters, ({ origin }) => origin.topic)]
   request.note({ topics: byTopic.map(([topic]) => topic) })
   const prepared = new Map<Letter, Prepared>()
   for (const [topic, own] of byTopic) {
-    if (!confirmed.includes(topic)) throw new HttpError(409, `the topic ${topic} was not confirmed`)
-    authorizeWriting(request, topic)
+    if (!confirmed.has(topic)) throw new HttpError(409, `the topic ${topic} was not confirmed`)
     const records = await prepare(request, topic, own)
     for (const [index, letter] of own.entries()) prepared.set(letter, records[index] ?? '')
   }
@@ -86,7 +91,7 @@ async function nextLetters(request: ConsoleRequest, maxCount: number) {
   const { client, user, name, query } = request
   authorize(user, 'READ', 'TOPIC', name)
   const { clock } = client.world
-  const select = selectionOf(query, decodingFor(request, name), clock)
+  const select = selectionOf(query, strictDecodingFor(request, name), clock)
   const ranges = await committedRanges(client, name, query)
   const rests = new Map(ranges.map((range) => [range.partition, range]))
   const endMs = clock.monotonicMs() + STEP_MS

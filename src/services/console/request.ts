@@ -5,16 +5,20 @@ import { HttpError } from '../../http/http-error.ts'
 import type { EndUser, Quota } from '../../http/listener-security.ts'
 import type { Method, PathParameters } from '../../http/router.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
+import { SUBSCRIPTIONS_TOPIC } from '../push/webhooks/settings.ts'
 import type { RecordDecoder } from '../registry/record-decoder.ts'
 import type { SchemaEncoder } from '../registry/schema-encoder.ts'
 import type { Body } from './body.ts'
 import type { ExportSlots } from './export-slots.ts'
 import type { ToJson } from './fields.ts'
+import { refusalFor } from './refusals.ts'
 import type { Visitor } from './visitors.ts'
 
 /** What the routes of all pages get. */
 export interface ConsoleRequest extends Visitor {
   readonly decoder: RecordDecoder
+  /** Rejects where `decoder` would leave a record undecoded for the moment. */
+  readonly strictDecoder: RecordDecoder
   readonly encoder: SchemaEncoder
   readonly exportSlots: ExportSlots
   /** Tells the clients of the console apart. */
@@ -64,19 +68,28 @@ const VERBS = {
   ALTER_CONFIGS: 'configure',
 } as const
 
-/** Throws `HttpError` unless the ACLs allow it. */
+/** Throws `HttpError` unless the ACLs allow it. The topic with secrets can only be described. */
 export function authorize(
   user: EndUser,
   operation: keyof typeof VERBS,
   type: 'TOPIC' | 'GROUP',
   name: string,
 ): void {
+  if (type === 'TOPIC' && operation !== 'DESCRIBE') refuseSecret(name)
   if (user.may(Operation[operation], ResourceType[type], name)) return
   throw new HttpError(403, `you may not ${VERBS[operation]} the ${type.toLowerCase()} ${name}`)
 }
 
 export function refuseInternal(topic: string): void {
+  refuseSecret(topic)
   if (isInternalTopic(topic)) throw new HttpError(403, `only brokers change the topic ${topic}`)
+}
+
+/** Without an authorizer, every visitor could read it. */
+function refuseSecret(topic: string): void {
+  if (topic !== SUBSCRIPTIONS_TOPIC) return
+  const reason = `${topic} has the secrets of webhooks, so the console neither reads nor changes it`
+  throw new HttpError(403, `${reason}; use ottla subscription`)
 }
 
 export function quotaOf({ user, client }: Visitor): Quota | undefined {
@@ -96,13 +109,31 @@ export function chargeReading(visitor: Visitor, bytes: number): void {
 }
 
 /** Decodes the records of a topic, if the visitor may see schemas. */
-export function decodingFor(request: ConsoleRequest, topic: string): ToJson {
+export function decodingFor(
+  request: ConsoleRequest,
+  topic: string,
+  decoder = request.decoder,
+): ToJson {
   let maySee: Promise<boolean> | undefined
   return async (bytes) => {
     maySee ??= request.maySeeSchemas()
     const decoding = { topic, client: request.asker }
-    return (await maySee) ? request.decoder.toJson(bytes, decoding) : undefined
+    return (await maySee) ? decoder.toJson(bytes, decoding) : undefined
   }
+}
+
+/**
+ * The same for an export or a redrive. Its filter would choose other records if some stayed
+ * undecoded because the workers are busy or the schemas have no leader, so it rejects then.
+ */
+export function strictDecodingFor(request: ConsoleRequest, topic: string): ToJson {
+  const toJson = decodingFor(request, topic, request.strictDecoder)
+  return (bytes) =>
+    toJson(bytes).catch((error: unknown) => {
+      // A console whose own client may not read schemas never decodes.
+      if (refusalFor(error)?.status === 403) return undefined
+      throw error
+    })
 }
 
 export async function authorizeSchemas(request: ConsoleRequest): Promise<void> {

@@ -2,6 +2,7 @@ import { openHttpPort } from '../../http/http-port.ts'
 import { allowedBy } from '../../http/origin-guard.ts'
 import { RecordDecoder } from '../registry/record-decoder.ts'
 import { SchemaEncoder } from '../registry/schema-encoder.ts'
+import { SchemaWorkers } from '../registry/schema-workers.ts'
 import type { StartService } from '../service.ts'
 import { listenerForUsers } from '../user-listener.ts'
 import { consoleApi } from './http-api.ts'
@@ -16,10 +17,13 @@ export const start: StartService = async (context) => {
   const client = context.client('ottla-console')
   const schemasTopic = config.get('ottla.schema.registry.topic')
   const writes = config.get('ottla.console.write')
-  const decoder = new RecordDecoder(client, schemasTopic, startWorker)
+  const workers = new SchemaWorkers(client.world.clock, startWorker)
+  const decoderThat = (isStrict: boolean) =>
+    new RecordDecoder(client, schemasTopic, startWorker, { workers, isStrict })
+  const decoders = { decoder: decoderThat(false), strictDecoder: decoderThat(true) }
   const encoder = new SchemaEncoder(client, schemasTopic, startWorker)
   const visitors = new Visitors({ client, security, schemasTopic, writes, isStandalone })
-  const api = consoleApi({ page, writes, visitors, decoder, encoder, logger: env.logger })
+  const api = consoleApi({ page, writes, visitors, encoder, logger: env.logger, ...decoders })
   const { url, close } = await security.open((tls) =>
     openHttpPort(env, api, {
       host: security.host,
@@ -35,7 +39,7 @@ export const start: StartService = async (context) => {
     },
     close: () =>
       close().finally(() => {
-        for (const part of [visitors, decoder, encoder]) part.close()
+        for (const part of [visitors, workers, encoder]) part.close()
       }),
   }
 }

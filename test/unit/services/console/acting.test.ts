@@ -4,6 +4,7 @@ import { commitOffsets, committedOffsets } from '../../../../src/client/committe
 import { alterConfigs, ResourceType } from '../../../../src/client/configs.ts'
 import type { KafkaClient } from '../../../../src/client/kafka-client.ts'
 import { Publisher, type RecordToPublish } from '../../../../src/client/publisher.ts'
+import { deleteRecords } from '../../../../src/client/records-deletion.ts'
 import { ShareConsumer } from '../../../../src/client/share-consumer.ts'
 import { moveShareGroup, shareOffsets } from '../../../../src/client/share-offsets.ts'
 import { TransactionalProducer } from '../../../../src/client/transactional-producer.ts'
@@ -12,6 +13,7 @@ import { startBroker } from '../../../../src/embed/index.ts'
 import type { Point, RecordData } from '../../../../src/services/console/data.ts'
 import { ExportSlots } from '../../../../src/services/console/export-slots.ts'
 import { recordsAt, scan } from '../../../../src/services/console/record-scan.ts'
+import { groupOf } from '../../../../src/services/push/webhooks/subscription.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { letterHeaders, visitorOf } from './visitor.ts'
 
@@ -165,7 +167,7 @@ describe('records', () => {
   it('are filtered by fields', async () => {
     await filled('filtered', [
       '{"n":9,"items":[{"sku":"a"},{"sku":"b"}],"a.b":true}',
-      '{"n":"10","items":[{"sku":"b"}],"zip":"007","note":null}',
+      '{"n":"10","items":[{"sku":"b"}],"zip":"007","hash":"123e456","note":null}',
       {
         key: Buffer.from('k'),
         value: Buffer.from('{no json'),
@@ -181,6 +183,7 @@ describe('records', () => {
       ['field=a.b&value=true', [0]],
       ['field=zip&value=7', []],
       ['field=zip&value=007', [1]],
+      ['field=hash&value=123e456', [1]],
       ['field=note&is=unset', [0, 1, 2]],
       ['field=constructor&is=set', []],
       ['field=key&value=k', [2]],
@@ -210,7 +213,12 @@ describe('records', () => {
       "'x",
     ]
     const plain = ['42', 'Grüße, "x"\r\ny', '{"e":1}', '3f2a-77c1', '']
-    await filled('sheet', [...marked, ...plain, { value: Buffer.of(0xff), timestampMs: 0 }])
+    await filled('sheet', [
+      ...marked,
+      ...plain,
+      'base64:',
+      { value: Buffer.of(0xff), timestampMs: 0 },
+    ])
     const response = await web.open('topics/sheet/export?format=csv')
     const bytes = Buffer.from(await response.arrayBuffer())
     expect(bytes.toString('hex', 0, 3)).toBe('efbbbf')
@@ -218,6 +226,7 @@ describe('records', () => {
     expect(rows.map(({ value }) => value)).toEqual([
       ...marked.map((text) => `'${text}`),
       ...plain,
+      'base64:YmFzZTY0Og==',
       'base64:/w==',
     ])
     expect(rows.at(-1)).toMatchObject({ partition: '0', timestamp: '1970-01-01T00:00:00.000Z' })
@@ -242,6 +251,71 @@ describe('records', () => {
     expect(await exported('search=OTHER')).toEqual(['other'])
     expect(await web.get('topics/long/export?format=xls')).toMatch(/^400 /)
   })
+})
+
+describe('an export', () => {
+  /** Trims a partition to its end while the `nth` fetch of an export waits. */
+  async function trimmedDuring(topic: string, nth: number, partition: number) {
+    await filled(topic)
+    for (const each of [0, 0, 1])
+      await add(topic, [{ partition: each, value: Buffer.alloc(200_000, 'x') }])
+    const held = broker.faults.add({ api: 'Fetch', topic, nth, action: { hang: true } })
+    const text = (await web.open(`topics/${topic}/export`)).text()
+    text.catch(() => undefined)
+    await expect.poll(() => held.fired, { interval: 5 }).toBe(1)
+    await deleteRecords(cluster, [{ topic, partition, offset: -1 }])
+    broker.faults.clear()
+    return (await text).trim().split('\n')
+  }
+
+  it('fails if a partition would have a hole, but not if its start has moved', async () => {
+    await expect(trimmedDuring('holed', 3, 0)).rejects.toThrow('terminated')
+    expect(await trimmedDuring('shortened', 3, 1)).toHaveLength(2)
+  })
+})
+
+it('without the schemas, neither an export nor a redrive chooses other records', async () => {
+  const own = await startBroker({ console: true, topics: ['_schemas', 'dlq'] })
+  const client = await clusterClient(own.bootstrapServers)
+  onTestFinished(async () => {
+    client.close()
+    await own.close()
+  })
+  const typed = { key: null, value: Buffer.of(0, 0, 0, 0, 1, 2) }
+  for (const topic of ['_schemas', 'dlq']) await new Publisher(client).publish(topic, [typed])
+  own.faults.add({ api: 'Fetch', topic: '_schemas', action: { error: 'UNKNOWN_SERVER_ERROR' } })
+  const visitor = visitorOf(`${own.consoleUrl}`)
+  expect((await visitor.get('topics/dlq/records')).records).toHaveLength(1)
+  expect(await visitor.get('topics/dlq/redrive?field=id&is=ne&value=1')).toMatch(/^503 /)
+  await expect((await visitor.open('topics/dlq/export')).text()).rejects.toThrow('terminated')
+})
+
+it('the topic with the secrets of webhooks is neither read nor changed', async () => {
+  const secret = '_ottla_subscriptions'
+  await add(secret, ['whsec_'])
+  await filled('forged')
+  await web.post('topics/forged/records', { headers: letterHeaders(secret, 0, 0) })
+  const answers = [
+    ...['records', 'records?search=whsec', 'records/0/0', 'export', 'export-size', 'redrive'].map(
+      (view) => web.get(`topics/${secret}/${view}`),
+    ),
+    web.post('topics', { name: secret }),
+    web.post(`topics/${secret}/records`),
+    web.post(`topics/${secret}/records/0/0/resend`, { topic: 'forged' }),
+    web.post(`topics/${secret}/settings`, { settings: [{ name: 'retention.ms', value: '1' }] }),
+    web.post(`topics/${secret}/partitions`, { partitions: 2 }),
+    web.post(`topics/${secret}/trim`, { offsets: [{ partition: 0, offset: 1 }] }),
+    web.delete(`topics/${secret}`),
+    web.post('topics/forged/records/0/0/resend', { topic: secret }),
+    web.post('topics/forged/redrive', { topics: [{ name: secret }] }),
+    // Also a step before that letter.
+    web.post('topics/forged/redrive?until=0:0', { topics: [{ name: secret }] }),
+  ]
+  expect(await Promise.all(answers)).toEqual(
+    answers.map(() => expect.stringMatching(/^403 .*secrets/)),
+  )
+  expect(await web.get(`topics/${secret}`)).toMatchObject({ isInternal: true })
+  expect(await valuesOf(secret)).toEqual(['whsec_'])
 })
 
 it('a visitor has two exports at a time', () => {
@@ -353,6 +427,15 @@ describe('dead letters', () => {
     await expect.poll(plan).toMatchObject({ topics: [{ name: 'work', letters: 1 }] })
     await web.post('topics/work.dead/redrive', await plan())
     expect(await valuesOf('work')).toEqual(['too hard', 'too hard'])
+  })
+
+  it('name the webhook subscriptions that they are from', async () => {
+    await filled('dlq.hooks')
+    const groups = ['to-crm', 'to-crm', 'a; reboot'].map((name) => groupOf({ name, id: '0a1b' }))
+    for (const group of [...groups, 'all-other-workers-1']) {
+      await web.post('topics/dlq.hooks/records', { headers: letterHeaders('jobs', 0, 0, group) })
+    }
+    expect(await web.get('topics/dlq.hooks/redrive')).toMatchObject({ subscriptions: ['to-crm'] })
   })
 
   it('go step by step, each once and in order', async () => {

@@ -76,7 +76,15 @@ function open(of: KafkaClient): Promise<HttpPort> {
     writes: false,
     isStandalone: true,
   })
-  const api = consoleApi({ page: '<p>page</p>', writes: false, visitors, decoder, encoder, logger })
+  const api = consoleApi({
+    page: '<p>page</p>',
+    writes: false,
+    visitors,
+    decoder,
+    strictDecoder: decoder,
+    encoder,
+    logger,
+  })
   return openHttpPort({ http: nodeHttp, logger }, api, {
     host,
     port: 0,

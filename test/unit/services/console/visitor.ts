@@ -16,8 +16,8 @@ export function visitorOf(url: string, headers: Readonly<Record<string, string>>
   }
 }
 
-export function letterHeaders(topic: string, partition: number, offset: number) {
-  return Object.entries({ topic, partition, offset, group: 'workers' }).map(([name, value]) => ({
+export function letterHeaders(topic: string, partition: number, offset: number, group = 'workers') {
+  return Object.entries({ topic, partition, offset, group }).map(([name, value]) => ({
     name: `__dlq.errors.${name}`,
     value: String(value),
   }))

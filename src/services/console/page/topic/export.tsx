@@ -13,7 +13,7 @@ const FORMATS: Options = [
 ]
 const HINTS: Readonly<Record<string, string>> = {
   jsonl: 'Exact to the byte. ottla produce -J reads it back.',
-  csv: 'For a spreadsheet. An apostrophe marks text that it would take for a formula, a number or a date.',
+  csv: 'For a spreadsheet, with commas between the cells. An apostrophe marks text that it would take for a formula, a number or a date.',
 }
 
 interface ExportProps extends Closing {

@@ -54,7 +54,7 @@ export function Records({ topic, partitionCount, query }: RecordsProps) {
         <div class="aside buttons">
           {records.some(({ origin }) => origin !== undefined) && (
             <Opener label="Redrive all">
-              {(close) => <Redrive topic={topic} query={query} close={close} />}
+              {(close) => <Redrive key={`${query}`} topic={topic} query={query} close={close} />}
             </Opener>
           )}
           <Opener label="Export" onlyReads>

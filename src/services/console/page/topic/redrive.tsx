@@ -79,15 +79,17 @@ function usePlan(path: string, query: URLSearchParams) {
   useEffect(() => {
     const left = new AbortController()
     const counts = new Map<string, number>()
+    const subscriptions = new Set<string>()
     const countFrom = async (step?: RedriveStep): Promise<void> => {
       const next = goingOn(new URLSearchParams(question), step)
       const { data, problem } = await get<RedrivePlan>(`${path}?${next}`, left.signal)
+      if (left.signal.aborted) return
       if (data === undefined) return setState({ problem })
       for (const { name, letters } of data.topics)
         counts.set(name, (counts.get(name) ?? 0) + letters)
-      setState({
-        plan: { ...data, topics: [...counts].map(([name, letters]) => ({ name, letters })) },
-      })
+      for (const name of data.subscriptions) subscriptions.add(name)
+      const topics = [...counts].map(([name, letters]) => ({ name, letters }))
+      setState({ plan: { ...data, topics, subscriptions: [...subscriptions] } })
       if (data.left > 0) void countFrom(data)
     }
     void countFrom()
@@ -104,6 +106,18 @@ function Confirmation({ topic, plan }: { readonly topic: string; readonly plan: 
         Each record goes to its original topic again, for <strong>all readers of that topic</strong>
         , not only for the group that gave it up.
       </p>
+      {plan.subscriptions.length > 0 && (
+        <p class="warning">
+          There are <strong>letters of webhooks</strong> among them. To send those only to their
+          URL, cancel and run:
+          {plan.subscriptions.map((name) => (
+            <>
+              <br />
+              <code>ottla subscription redrive {name}</code>
+            </>
+          ))}
+        </p>
+      )}
       <Table
         rows={plan.topics}
         keyOf={({ name }) => name}
