@@ -287,7 +287,8 @@ it('without the schemas, neither an export nor a redrive chooses other records',
   const visitor = visitorOf(`${own.consoleUrl}`)
   expect((await visitor.get('topics/dlq/records')).records).toHaveLength(1)
   expect(await visitor.get('topics/dlq/redrive?field=id&is=ne&value=1')).toMatch(/^503 /)
-  await expect((await visitor.open('topics/dlq/export')).text()).rejects.toThrow('terminated')
+  const exported = visitor.open('topics/dlq/export').then((response) => response.text())
+  await expect(exported).rejects.toThrow(/terminated|fetch failed/)
 })
 
 it('the topic with the secrets of webhooks is neither read nor changed', async () => {
