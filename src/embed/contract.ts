@@ -69,6 +69,8 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
    * connections stay open. Group members rejoin, and clients find recreated topics with their next
    * metadata refresh.
    */
+  reset(): Promise<void>
+  /** Also resets what the options name. */
   reset(options?: ResetOptions): Promise<void>
   /**
    * Stores records without a client, and resolves to their positions when consumers can read them.

@@ -108,6 +108,7 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
        const records: StoredRecord[] = await broker.waitForRecords('a', { count: 2 })
        const servers: string = (await new OttlaContainer('ottla', { schemaRegistry: true }).start()).schemaRegistryUrl
        const text: string | null | undefined = records[0]?.text()
+       await broker.createTopics([]).then(broker.reset.bind(broker))
        const off: () => void = broker.on('topicCreated', ({ topic }) => topic.length)
        clusterTest('typed', async ({ cluster }) => {
          await (await cluster.moveLeader('a', 0, await cluster.leaderOf('a'))).kill()
