@@ -55,7 +55,7 @@ export class NodeHttpRequest implements HttpRequest {
   }
 
   get body(): AsyncIterable<Buffer> {
-    return new BodyChunks(this.#incoming)
+    return new BodyChunks(this.#incoming, this.#outgoing)
   }
 
   get isComplete(): boolean {
@@ -88,9 +88,11 @@ function targetOf(url: string): Target | null {
  */
 class BodyChunks implements AsyncIterableIterator<Buffer> {
   readonly #incoming: IncomingMessage
+  readonly #outgoing: ServerResponse
 
-  constructor(incoming: IncomingMessage) {
+  constructor(incoming: IncomingMessage, outgoing: ServerResponse) {
     this.#incoming = incoming
+    this.#outgoing = outgoing
   }
 
   [Symbol.asyncIterator](): this {
@@ -100,6 +102,8 @@ class BodyChunks implements AsyncIterableIterator<Buffer> {
   async next(): Promise<IteratorResult<Buffer, undefined>> {
     const incoming = this.#incoming
     for (;;) {
+      // From then on the body is discarded, so a reader would get it with gaps.
+      if (this.#outgoing.writableEnded) throw new NetworkError('ECANCELED', 'the response is sent')
       const value: Buffer | null = incoming.read()
       if (value !== null) return { done: false, value }
       if (incoming.complete && incoming.readableLength === 0) {

@@ -3,6 +3,7 @@ import net from 'node:net'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { HttpLimits, HttpRequest, HttpResponse } from '../../../src/env/env.ts'
 import { nodeHttp } from '../../../src/env/node/http.ts'
+import { readBody } from '../../../src/http/request-body.ts'
 import { httpRequest } from '../../raw-http.ts'
 
 const LIMITS: HttpLimits = {
@@ -115,6 +116,26 @@ describe('the HTTP server', () => {
       return Buffer.concat(await socket.toArray()).toString()
     })
     for (const text of await Promise.all(responses)) expect(text).toMatch(/^HTTP\/1\.1 408 /)
+  })
+
+  it('may have a shorter time for headers', async () => {
+    const { connect } = await echo('127.0.0.1', { receiveTimeoutMs: 600_000, headersTimeoutMs: 50 })
+    const socket = await connect()
+    socket.write('GET / HTTP/1.1\r\n')
+    expect(Buffer.concat(await socket.toArray()).toString()).toMatch(/^HTTP\/1\.1 408 /)
+  })
+
+  it('does not give the rest of a body to a reader that outlasts the response', async () => {
+    let reading: Promise<unknown> | undefined
+    const { connect } = await echo('127.0.0.1', {}, (request) => {
+      reading = readBody(request).catch(String)
+      return 'enough'
+    })
+    const socket = await connect()
+    socket.write(chunkedPost('/'))
+    await once(socket, 'data')
+    socket.write('1\r\na\r\n0\r\n\r\n')
+    expect(await reading).toContain('the response is sent')
   })
 
   it('refuses headers beyond their limit, and a target that is no URL', async () => {

@@ -127,6 +127,7 @@ describe('bad input', () => {
     ['{}', JSON_TYPE, `?key-field=${'a.'.repeat(10)}a`, 400, 'at most 10 levels'],
     ['{}', JSON_TYPE, `?key-field=${'a'.repeat(256)}`, 400, 'at most 255 characters'],
     ['[1,\r"ab', JSON_TYPE, '', 400, 'element 2 (line 2) is not JSON: a string has no end'],
+    ['1', JSON_TYPE, '?key=J%FCrgen', 400, 'key is not valid UTF-8'],
     ['1', JSON_TYPE, '?header=a', 400, 'NAME=VALUE'],
     [
       '[{"id":1},{"no":2}]',

@@ -56,6 +56,10 @@ export function recordOptionsOf(query: URLSearchParams): RecordOptions {
     }
     if (name !== 'header' && query.getAll(name).length > 1) refuse(`${name} is given twice`)
   }
+  for (const [name, value] of query) {
+    // Invalid bytes have become this character, and different keys would be the same.
+    if (value.includes('\ufffd')) refuse(`${name} is not valid UTF-8; encode ü as %C3%BC`)
+  }
   const options = optionsIn(query)
   if (options.keyField !== undefined && /^(records|binary)$/.test(options.format ?? '')) {
     refuse(`key-field cannot be used with format=${options.format}`)
