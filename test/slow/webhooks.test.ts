@@ -14,6 +14,7 @@ import { freePorts } from '../../src/env/free-ports.ts'
 import { NodeNetwork } from '../../src/env/node/network.ts'
 import { NodeRandom } from '../../src/env/node/random.ts'
 import { quietLogger } from '../../src/env/quiet-logger.ts'
+import { ownerOf } from '../../src/services/push/webhooks/roster.ts'
 import { BrokerClient } from '../broker-client.ts'
 import { clusterClient } from '../cluster-client.ts'
 import { batchOf, recordOf } from '../hostile/batches.ts'
@@ -124,11 +125,13 @@ describe('webhooks in a cluster of three processes', () => {
     // The command finds a gateway behind a broker without one.
     expect((await tool(['subscription', 'list', '-b', brokers[0]!])).stdout).toContain('billing')
 
-    const delivering = nodes.findLastIndex(({ stdout }) => stdout.includes('a webhook failed'))
+    // The other node may have delivered too, while it was the only member.
+    const delivering = Number(ownerOf(['1', '2'], (await at(1).describe('billing')).group))
     const other = 3 - delivering
+    await nodes[delivering]!.prints(/a webhook failed/)
     await soon(() => at(other).describe('billing')).toMatchObject({ lastFailure: { offset: 0 } })
     await kill(delivering)
-    const before = { numbers: numbers.length, attempt: attempts.at(-1)! }
+    const before = { numbers: numbers.length, attempts: [...attempts] }
     await soon(() => numbers.length).toBeGreaterThan(before.numbers + 100)
     await restart(delivering)
     await nodes[delivering]!.prints(/a webhook failed/)
@@ -138,8 +141,9 @@ describe('webhooks in a cluster of three processes', () => {
     for (const ofKey of groupBy(new Set(numbers), (number) => number % KEYS).values()) {
       expect(ofKey).toEqual(ofKey.toSorted((left, right) => left - right))
     }
-    await soon(() => attempts.at(-1)).toBeGreaterThan(before.attempt)
-    expect(attempts).toEqual(attempts.toSorted((left, right) => left - right))
+    await soon(() => attempts.at(-1)).toBeGreaterThan(Math.max(...before.attempts))
+    // The last counts may not have been stored when the node died.
+    expect(Math.min(...attempts.slice(before.attempts.length))).toBeGreaterThan(2)
     await at(other).change('billing', { maxAttempts: 1 })
     await soon(() => at(delivering).describe('billing')).toMatchObject({ lag: 0, deadLetters: 1 })
   }, 180_000)

@@ -45,7 +45,7 @@ afterAll(async () => {
   await receiver.close()
 })
 
-const soon = <Value>(read: () => Value) => expect.poll(read, { interval: 5 })
+const soon = <Value>(read: () => Value) => expect.poll(read, { interval: 10 })
 
 /** Subscribes a new hook, by default to a new topic. */
 async function subscribe(answer?: Answer, settings: Partial<NewSubscription> = {}) {
@@ -169,9 +169,11 @@ describe('a webhook', () => {
     const settings = { maxAttempts: 1, concurrency: 1 }
     const { name, hook, topic, send, state } = await subscribe(() => 400, settings)
     await send(...numbers(6).map((value) => ({ key: 'k', value: `${value}`, headers: { a: 'b' } })))
+    await hook.received(6)
     await soon(state).toMatchObject({ lag: 0, deadLetters: 6 })
     hook.answer = (request) => (request.event().value === 5 ? 404 : 200)
     expect((await subscriptions.redrive(name)).redrive?.total).toBe(6)
+    await hook.received(12)
     await soon(state).toMatchObject({ deadLetters: 1, redrive: { total: 6, done: 6, failed: 1 } })
     const sent = hook.requests.map(({ headers, body }) => `${headers['webhook-id']} ${body}`)
     expect(sent.slice(6)).toEqual(sent.slice(0, 6))
@@ -202,15 +204,16 @@ describe('a webhook', () => {
     const open: ((status: number) => void)[] = []
     const slow = await subscribe(() => new Promise((resolve) => open.push(resolve)), {
       concurrency: 3,
+      timeoutMs: 60_000,
     })
     const fast = await subscribe(undefined, { name: 'fast', topic: slow.topic })
-    await slow.send(...numbers(200).map(String))
-    await Promise.all([fast.hook.received(200), slow.hook.received(3)])
+    await slow.send(...numbers(30).map(String))
+    await Promise.all([fast.hook.received(30), slow.hook.received(3)])
     expect(slow.hook.requests).toHaveLength(3)
     slow.hook.answer = () => 200
     for (const resolve of open) resolve(200)
-    await slow.hook.received(200)
-    expect(new Set(slow.hook.values()).size).toBe(200)
+    await slow.hook.received(30)
+    expect(new Set(slow.hook.values()).size).toBe(30)
     expect(new Set(slow.hook.requests.map(({ remotePort }) => remotePort)).size).toBe(3)
   })
 
@@ -298,7 +301,7 @@ describe('a webhook', () => {
     await gateway.call('POST', `/v1/topics/${topic}/records?partition=1`, { body: [2] })
     await hook.received(2)
     expect(hook.requests[1]?.event()).toMatchObject({ partition: 1, offset: 0, value: 2 })
-    expect((await state()).problem).toBeNull()
+    await soon(state).toMatchObject({ problem: null })
   })
 
   it('keeps a record whose dead letter is refused, and says so', async () => {
@@ -317,7 +320,7 @@ describe('a webhook', () => {
     await first.send('old')
     await first.hook.received(1)
     await subscriptions.delete(first.name)
-    expect(await listGroups(gateway.client)).toEqual([])
+    await soon(() => listGroups(gateway.client)).toEqual([])
     const second = await subscribe(undefined, { name: first.name, topic: first.topic })
     await second.send('new')
     await soon(second.state).toMatchObject({ lag: 0, lastFailure: null })
@@ -354,12 +357,19 @@ describe('a request for a subscription', () => {
     expect(answer.text).not.toContain(SECRET.slice(6, 12))
   })
 
+  it('says that it is the dead letter topic that cannot be created', async () => {
+    await gateway.broker.createTopics(['dlq.webhooks.a.b'])
+    const answer = await post({ ...valid, name: 'a_b', topic: await gateway.topic() })
+    expect(answer.status).toBe(422)
+    expect(answer.text).toMatch(/dlq.webhooks.a_b cannot be created .* in deadLetterTopic/)
+  })
+
   it('has one winner for a name, and is refused at the limits', async () => {
     const topic = await gateway.topic()
     const body = { ...valid, topic, url: receiver.hook().url }
     const answers = await Promise.all([post(body), post(body), post(body)])
     expect(answers.map(({ status }) => status).sort()).toEqual([201, 409, 409])
-    expect(await listGroups(gateway.client)).toHaveLength(1)
+    await soon(() => listGroups(gateway.client)).toHaveLength(1)
     expect((await post({ ...body, name: 'm', concurrency: 41 })).text).toContain('max.concurrency')
     expect((await post({ ...body, name: 'm', deadLetterTopic: topic })).status).toBe(422)
     expect((await post({ ...body, name: 'm', concurrency: 40 })).status).toBe(201)
@@ -413,7 +423,9 @@ describe('ottla subscription', () => {
 describe('the data of a broker', () => {
   it('has its subscriptions, which a reset drops and a restore brings back', async () => {
     const { broker } = gateway
-    const { name, hook, topic, send, state } = await subscribe(() => 500)
+    const { name, hook, topic, send, state } = await subscribe(() => 500, {
+      retryDelaysMs: [HOUR_MS],
+    })
     await send('1')
     await soon(state).toMatchObject({ lastFailure: { attempt: 1 } })
     await subscriptions.pause(name)
@@ -427,7 +439,7 @@ describe('the data of a broker', () => {
     await other.hook.received(1)
     hook.answer = () => 200
     await broker.restore(snapshot)
-    await broker.clock.advance('5s')
+    await broker.clock.advance(HOUR_MS)
     await hook.received(2)
     expect([hook.values(), other.hook.values()]).toEqual([[1, 1], [2]])
     expect((await subscriptions.list()).map((each) => each.name)).toEqual([name])

@@ -19,9 +19,15 @@ const REQUEST_TIMEOUT_MS = 3_000
 const MAX_SILENCE_MS = 30_000
 const NOTHING = Buffer.alloc(0)
 
+/** Returns the one of these nodes that delivers for a share group (rendezvous hashing). */
+export function ownerOf(nodes: readonly string[], groupId: string): string | undefined {
+  const scores = nodes.map((node) => murmur2(Buffer.from(`${node} ${groupId}`)))
+  return nodes[scores.indexOf(Math.max(...scores))]
+}
+
 /**
  * The nodes that deliver webhooks, which are the members of a group. Each works out for itself
- * which subscriptions are its own, so that a new one needs no rebalance (rendezvous hashing).
+ * which subscriptions are its own, so that a new one needs no rebalance.
  */
 export class Roster {
   readonly #surroundings: Surroundings
@@ -74,9 +80,7 @@ export class Roster {
   }
 
   #wins(nodes: readonly string[], groupId: string): boolean {
-    const score = (node: string) => murmur2(Buffer.from(`${node} ${groupId}`))
-    const own = score(this.#nodeId)
-    return nodes.includes(this.#nodeId) && nodes.every((node) => score(node) <= own)
+    return ownerOf(nodes, groupId) === this.#nodeId
   }
 
   async #stay(): Promise<void> {

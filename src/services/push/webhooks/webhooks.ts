@@ -188,7 +188,11 @@ export class Webhooks {
   /** What the topic has by now is of other subscriptions. */
   async #endOfDeadLetters(topic: string): Promise<TopicOffsets> {
     const { client } = this.#surroundings
-    await createDeadLetterTopic(client, topic)
+    await createDeadLetterTopic(client, topic).catch((error: unknown) => {
+      if (!(error instanceof BrokerError) || error.isRetriable) throw error
+      const what = `the dead letter topic ${topic} cannot be created`
+      throw invalid(`${what} (${error.message}); name another in deadLetterTopic`)
+    })
     return whenTopicIsKnown(client, async () => {
       const waiting = await waitingLetters(client, topic)
       if (waiting !== undefined) return { topicId: waiting.from.topicId, offsets: waiting.until }
