@@ -288,6 +288,7 @@ export interface OutgoingHttp {
 export interface OutgoingRequest {
   readonly method: string
   readonly url: URL
+  /** Without `host` and `content-length`. */
   readonly headers: Readonly<Record<string, string>>
   readonly body: Buffer
   /** For all of it, from the name lookup to the end of the response, by the machine's clock. */

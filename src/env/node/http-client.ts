@@ -65,13 +65,16 @@ export class NodeHttpClient implements OutgoingHttp {
   #open(host: string, { method, url, headers, body }: OutgoingRequest): http.ClientRequest {
     if (this.#isClosed) throw cancelled()
     const { protocol, port } = url
+    // Node writes a list as it is, and would copy an object twice.
+    const list = ['host', url.host, 'content-length', String(body.length)]
+    for (const name in headers) list.push(name, headers[name] ?? '')
     return (protocol === 'https:' ? https : http).request({
       agent: getOrMake(this.#agents, protocol, () => this.#newAgent(protocol)),
       method,
       host,
       port,
       path: url.pathname + url.search,
-      headers: { 'content-length': body.length, ...headers },
+      headers: list,
     })
   }
 

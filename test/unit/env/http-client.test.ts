@@ -52,6 +52,13 @@ describe('outgoing HTTP', () => {
     expect([second === first, third === first]).toEqual([true, false])
   })
 
+  it('names the host of the URL, and the length of the body', async () => {
+    const hook = receiver.hook()
+    await clientWith().post(named(hook.url))
+    const host = `receiver.test:${receiver.port}`
+    expect(hook.requests[0]?.headers).toMatchObject({ host, 'content-length': '2' })
+  })
+
   it('dials no refused address, whether it is in the URL or behind a name', async () => {
     const { post } = clientWith({ refuseAddress: () => 'is refused' })
     const hook = receiver.hook()

@@ -2,7 +2,7 @@ import type { LeaseConsumer, LeasedRecord } from '../../../client/lease-consumer
 import type { Settlement } from '../../../client/leases.ts'
 import type { Clock, Timer } from '../../../env/env.ts'
 
-const LINGER_MS = 20
+const LINGER_MS = 100
 
 /**
  * Collects settlements. Each request for them is a write to the broker's disk, which costs more
