@@ -33,4 +33,6 @@ export interface Terminal {
    * once.
    */
   onStop(run: () => void): void
+  /** From now on the command runs to its end, even if nobody reads its output any more. */
+  outliveReaders(): void
 }

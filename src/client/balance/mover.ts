@@ -2,6 +2,7 @@ import { ErrorCode } from '#protocol'
 import { inChunks } from '../../base/in-chunks.ts'
 import { pause } from '../../env/pause.ts'
 import { BrokerError } from '../broker-error.ts'
+import { activeController } from '../cluster-info.ts'
 import { electLeaders } from '../elections.ts'
 import { isRetriable, type KafkaClient } from '../kafka-client.ts'
 import { describeLogDirs } from '../log-dirs.ts'
@@ -69,9 +70,10 @@ export class Mover {
   async move(moves: readonly PlannedMove[]): Promise<void> {
     this.#moving = moves.filter(({ hasStarted }) => hasStarted)
     for (const wave of wavesOf(moves)) {
+      this.#report(undefined)
+      await this.#patiently(() => this.#requireUnchanged(wave))
       if (this.#isStopped) return
       this.#moving = wave
-      this.#report(undefined)
       await this.#patiently(() => this.#start(wave))
       await this.#awaitWave()
     }
@@ -109,6 +111,24 @@ export class Mover {
     }
   }
 
+  /** A plan may be hours old, and must not take away a replica that was added since. */
+  async #requireUnchanged(wave: readonly PlannedMove[]): Promise<void> {
+    const replicasOf = await this.#replicasOf(wave)
+    const changed = wave.find(
+      (move) =>
+        !move.hasStarted &&
+        !isSameList(replicasOf.get(partitionKey(move)) ?? move.replicas, move.replicas),
+    )
+    if (changed === undefined) return
+    const reason = `${partitionKey(changed)} has got other replicas since the plan was made`
+    throw new BrokerError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, reason)
+  }
+
+  async #replicasOf(moves: readonly PlannedMove[]): Promise<Map<string, readonly number[]>> {
+    const current = await ledPartitions(this.#client, topicsOf(moves))
+    return new Map(current.map((each) => [partitionKey(each), each.replicas]))
+  }
+
   async #start(wave: readonly PlannedMove[]): Promise<void> {
     const { throttle, bytesPerSecond } = this.#options
     const liveIds = (await this.#client.nodes()).map(({ id }) => id)
@@ -119,7 +139,11 @@ export class Mover {
       partition,
       replicas: target,
     }))
-    for (const { refusal, ...each } of await reassignPartitions(this.#client, wanted)) {
+    // From version 1 on, the controller itself refuses to change the number of replicas (KIP-860).
+    const isUnguarded =
+      (await activeController(this.#client)).versionOf('AlterPartitionReassignments') === 0
+    const results = await reassignPartitions(this.#client, wanted, isUnguarded)
+    for (const { refusal, ...each } of results) {
       if (refusal === undefined || isDeleted(refusal)) continue
       throw new BrokerError(refusal.code, `${partitionKey(each)} cannot move: ${refusal.message}`)
     }
@@ -142,10 +166,10 @@ export class Mover {
 
   /** Takes note of what is done. Resolves to a partition that is neither done nor moving. */
   async #look(): Promise<TopicPartition | undefined> {
-    const client = this.#client
-    const current = await ledPartitions(client, topicsOf(this.#moving))
-    const replicasOf = new Map(current.map((each) => [partitionKey(each), each.replicas]))
+    const listed = new Set((await listReassignments(this.#client)).map(partitionKey))
+    const replicasOf = await this.#replicasOf(this.#moving)
     this.#moving = this.#moving.filter((move) => {
+      if (listed.has(partitionKey(move))) return true
       // A topic that was deleted has nothing left to move.
       if (!isSameList(replicasOf.get(partitionKey(move)) ?? move.target, move.target)) return true
       this.#doneCount++
@@ -154,7 +178,6 @@ export class Mover {
     })
     this.#partialBytes = await this.#copiedSoFar()
     this.#report(undefined)
-    const listed = new Set((await listReassignments(client)).map(partitionKey))
     return this.#moving.find((move) => !listed.has(partitionKey(move)))
   }
 

@@ -28,7 +28,7 @@ export interface Survey {
   /** Those in service. */
   readonly nodes: readonly SurveyedNode[]
   readonly partitions: readonly SurveyedPartition[]
-  /** Topics with files on a node that the user may not describe, or that are being deleted. */
+  /** Topics with files on a node that the user may not describe. */
   readonly hiddenTopicCount: number
 }
 
@@ -69,8 +69,18 @@ export async function surveyCluster(client: KafkaClient): Promise<Survey> {
     }
   })
   const visible = new Set(partitions.map(({ topic }) => topic))
-  const hidden = new Set(stored.map(({ topic }) => topic).filter((topic) => !visible.has(topic)))
-  return { nodes: await Promise.all(nodes), partitions, hiddenTopicCount: hidden.size }
+  const unlisted = new Set(stored.map(({ topic }) => topic).filter((topic) => !visible.has(topic)))
+  return {
+    nodes: await Promise.all(nodes),
+    partitions,
+    hiddenTopicCount: await countForbidden(client, [...unlisted]),
+  }
+}
+
+/** The files of a topic that was just deleted are no reason to worry. */
+async function countForbidden(client: KafkaClient, names: readonly string[]): Promise<number> {
+  const { topics } = await client.withRetries(() => client.metadata(names))
+  return topics.filter(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED).length
 }
 
 /** Returns the partitions of these topics, as far as they exist, or of all. */

@@ -13,56 +13,56 @@ import type { Assigned } from '../reassignments.ts'
 import { byTopic, type TopicPartition } from '../topic-partition.ts'
 import { addedBy, type Change } from './planner.ts'
 
-export const RATE_KEYS = [
-  'leader.replication.throttled.rate',
-  'follower.replication.throttled.rate',
-] as const
 const LEADERS = 'leader.replication.throttled.replicas'
 const FOLLOWERS = 'follower.replication.throttled.replicas'
 
 /**
- * No node and no partition has this number. A list of throttled replicas with `MARK:MARK` is ours,
- * and `NODE:MARK` in it says that the rate of that node is ours too. So any Kafka remembers for us
- * what a later run has to take over and remove.
+ * No node and no partition has this number. In a list of throttled replicas, what comes before
+ * `END` is ours, and the rest an operator's. `NODE:NUMBER` there, with the number of one of the
+ * `RATES`, says that this rate of the node is ours too. So any Kafka remembers for us what a later
+ * run has to take over and remove.
  */
 const MARK = 2 ** 31 - 1
-const TOPICS_PER_REQUEST = 1_000
+const END = `${MARK}:${MARK}`
+const RATES: ReadonlyMap<string, number> = new Map([
+  ['leader.replication.throttled.rate', MARK],
+  ['follower.replication.throttled.rate', MARK - 1],
+])
+/** Each topic repeats the marks, and a request has a limit. */
+const TOPICS_PER_WRITE = 100
+const TOPICS_PER_READ = 1_000
 const [SET, DELETE] = [0, 1]
 
-/** The lists of a topic by their keys. Null deletes one. */
-type Lists = ReadonlyMap<string, string | null>
+/** Pairs of partition and node, by the keys of a topic's lists. */
+type Lists = ReadonlyMap<string, readonly string[]>
+
+export interface Rate {
+  readonly node: number
+  readonly key: string
+}
 
 /** The limit on copying replicas (KIP-73), as far as a rebalance or a drain has set it. */
 export class Throttle {
   readonly #client: KafkaClient
-  /** The pairs in our list of leaders, by topic. */
-  readonly #topics = new Map<string, readonly string[]>()
-  /** `TOPIC KEY` of the lists in which an operator has named all replicas. They stay. */
-  readonly #wildcards = new Set<string>()
-  /** The nodes whose rates are ours. */
-  readonly #nodes = new Set<number>()
-  /** The rates that an operator has given nodes. They stay too. */
-  readonly foreignRates = new Map<number, number>()
+  /** The topics with lists of ours. */
+  readonly #topics = new Set<string>()
+  /** `TOPIC PARTITION` of what was in these lists when they were found. */
+  readonly #found = new Set<string>()
+  /** Our rates, by their marks. */
+  readonly #rates = new Map<string, Rate>()
 
   private constructor(client: KafkaClient) {
     this.#client = client
   }
 
-  /** Finds what earlier runs have left on these topics and nodes. */
-  static async find(
-    client: KafkaClient,
-    topics: readonly string[],
-    nodeIds: readonly number[],
-  ): Promise<Throttle> {
+  /** Finds what earlier runs have left on these topics. */
+  static async find(client: KafkaClient, topics: readonly string[]): Promise<Throttle> {
     const throttle = new Throttle(client)
-    for (const some of inChunks(topics, TOPICS_PER_REQUEST)) await throttle.#readLists(some)
-    for (const id of nodeIds.filter((each) => !throttle.#nodes.has(each))) {
-      const [entries = []] = await describeConfigs(client, [nodeResource(id)])
-      const own = entries.find(
-        ({ name, configSource }) =>
-          RATE_KEYS.some((key) => key === name) && configSource === ConfigSource.dynamicBroker,
-      )
-      if (own !== undefined) throttle.foreignRates.set(id, Number(own.value))
+    for (const some of inChunks(topics, TOPICS_PER_READ)) {
+      for (const [topic, lists] of await throttle.#read(some)) {
+        const marked = [...lists.values()].filter((pairs) => pairs.includes(END))
+        for (const pair of marked.flat()) throttle.#takeOver(topic, pair)
+      }
     }
     return throttle
   }
@@ -73,7 +73,17 @@ export class Throttle {
 
   /** Whether an earlier run has started to move this partition. */
   covers({ topic, partition }: TopicPartition): boolean {
-    return this.#topics.get(topic)?.some((pair) => pair.startsWith(`${partition}:`)) === true
+    return this.#found.has(`${topic} ${partition}`)
+  }
+
+  /** Resolves to the rates that an operator has given these nodes. They stay as they are. */
+  async foreignRates(nodeIds: readonly number[]): Promise<(Rate & { bytesPerSecond: number })[]> {
+    const entries = await describeConfigs(this.#client, nodeIds.map(nodeResource))
+    return nodeIds.flatMap((node, at) =>
+      entries[at]!.filter(({ configSource }) => configSource === ConfigSource.dynamicBroker)
+        .map(({ name: key, value }) => ({ node, key, bytesPerSecond: Number(value) }))
+        .filter((rate) => RATES.has(rate.key) && !this.#rates.has(markOf(rate))),
+    )
   }
 
   /** Throttles these moves in place of the earlier ones. `liveIds` are the nodes in service. */
@@ -82,38 +92,50 @@ export class Throttle {
     liveIds: readonly number[],
     bytesPerSecond: number,
   ): Promise<void> {
-    const nodeIds = liveIds.filter((id) => !this.foreignRates.has(id))
-    for (const id of nodeIds) this.#nodes.add(id)
-    const marks = [MARK, ...this.#nodes].map((id) => `${id}:${MARK}`)
-    const lists = new Map<string, Lists>()
-    for (const [topic, own] of byTopic(moves)) {
-      const pairs = (nodesOf: (move: Change<Assigned>) => readonly number[]) =>
-        own.flatMap((move) => nodesOf(move).map((id) => `${move.partition}:${id}`))
-      const leaders = [...pairs(({ replicas }) => replicas), ...marks]
-      lists.set(topic, listsOf(leaders.join(), pairs(addedBy).join() || null))
-      this.#topics.set(topic, leaders)
+    const foreign = new Set((await this.foreignRates(liveIds)).map(markOf))
+    for (const rate of liveIds.flatMap(ratesOf)) {
+      if (!foreign.has(markOf(rate))) this.#rates.set(markOf(rate), rate)
     }
+    const wanted = new Map(byTopic(moves).map(([topic, own]) => [topic, listsFor(own)]))
+    for (const topic of wanted.keys()) this.#topics.add(topic)
     // In this order, no rate is ever without its mark.
-    await this.#writeLists(lists)
-    await this.#removeLists([...this.#topics.keys()].filter((topic) => !lists.has(topic)))
+    await this.#write([...wanted.keys()], wanted)
+    await this.#removeLists([...this.#topics].filter((topic) => !wanted.has(topic)))
     const value = String(bytesPerSecond)
-    const changes = RATE_KEYS.map((name): ConfigChange => ({ name, operation: 'set', value }))
-    await Promise.all(nodeIds.map((id) => alterConfigs(this.#client, nodeResource(id), changes)))
+    for (const id of liveIds) await this.#alterRates(id, { operation: 'set', value })
   }
 
-  /** Resolves to the nodes that keep their rates because they are down. These limit nothing. */
-  async remove(): Promise<number[]> {
-    const live = await this.#client.withRetries(() => this.#client.nodes())
-    const changes = RATE_KEYS.map((name): ConfigChange => ({ name, operation: 'delete' }))
-    for (const { id } of live.filter((each) => this.#nodes.has(each.id))) {
-      await alterConfigs(this.#client, nodeResource(id), changes)
-      this.#nodes.delete(id)
+  /** Resolves to the rates that stay because their nodes are down. */
+  async remove(): Promise<Rate[]> {
+    for (const { id } of await this.#client.withRetries(() => this.#client.nodes())) {
+      await this.#alterRates(id, { operation: 'delete' })
+      for (const rate of ratesOf(id)) this.#rates.delete(markOf(rate))
     }
-    await this.#removeLists([...this.#topics.keys()])
-    return [...this.#nodes]
+    await this.#removeLists([...this.#topics])
+    return [...this.#rates.values()]
   }
 
-  async #readLists(topics: readonly string[]): Promise<void> {
+  #takeOver(topic: string, pair: string): void {
+    this.#topics.add(topic)
+    if (pair === END) return
+    const first = Number.parseInt(pair, 10)
+    const rate = ratesOf(first).find((each) => markOf(each) === pair)
+    if (rate === undefined) this.#found.add(`${topic} ${first}`)
+    else this.#rates.set(pair, rate)
+  }
+
+  async #alterRates(
+    id: number,
+    change: { operation: 'set'; value: string } | { operation: 'delete' },
+  ): Promise<void> {
+    const changes = ratesOf(id)
+      .filter((rate) => this.#rates.has(markOf(rate)))
+      .map(({ key }): ConfigChange => ({ name: key, ...change }))
+    if (changes.length > 0) await alterConfigs(this.#client, nodeResource(id), changes)
+  }
+
+  /** Leaves out the topics that are gone, or whose configuration the user may not see. */
+  async #read(topics: readonly string[]): Promise<Map<string, Lists>> {
     const resources = topics.map((resourceName) => ({
       resourceType: ResourceType.topic,
       resourceName,
@@ -122,34 +144,30 @@ export class Throttle {
     const { results } = await this.#client.withRetries(() =>
       this.#client.send('DescribeConfigs', { resources }),
     )
-    for (const { resourceName: topic, configs } of results) {
-      for (const { name, value } of configs) {
-        const pairs = value?.split(',').map((pair) => pair.trim()) ?? []
-        if (pairs.includes('*')) this.#wildcards.add(`${topic} ${name}`)
-        if (!pairs.includes(`${MARK}:${MARK}`)) continue
-        this.#topics.set(topic, pairs)
-        const marked = pairs.filter((pair) => pair.endsWith(`:${MARK}`))
-        for (const pair of marked) this.#nodes.add(Number.parseInt(pair, 10))
-      }
-    }
-    this.#nodes.delete(MARK)
+    return new Map(
+      results
+        .filter(({ errorCode }) => errorCode === ErrorCode.NONE)
+        .map(({ resourceName, configs }) => [
+          resourceName,
+          new Map(configs.map(({ name, value }) => [name, value?.match(/[^,\s]+/g) ?? []])),
+        ]),
+    )
   }
 
   async #removeLists(topics: readonly string[]): Promise<void> {
-    await this.#writeLists(new Map(topics.map((topic) => [topic, listsOf(null, null)])))
+    await this.#write(topics, new Map())
     for (const topic of topics) this.#topics.delete(topic)
   }
 
-  async #writeLists(lists: ReadonlyMap<string, Lists>): Promise<void> {
-    const all = [...lists].map(([resourceName, values]) => ({
-      resourceType: ResourceType.topic,
-      resourceName,
-      configs: [...values]
-        .filter(([name]) => !this.#wildcards.has(`${resourceName} ${name}`))
-        .map(([name, value]) => ({ name, value, configOperation: value === null ? DELETE : SET })),
-    }))
-    // Each list repeats the marks, and a request has a limit.
-    for (const resources of inChunks(all, TOPICS_PER_REQUEST / 10)) {
+  /** Replaces our part of the lists. They are read anew, since a run may take hours. */
+  async #write(topics: readonly string[], wanted: ReadonlyMap<string, Lists>): Promise<void> {
+    for (const some of inChunks(topics, TOPICS_PER_WRITE)) {
+      const current = await this.#read(some)
+      const resources = some.map((topic) => ({
+        resourceType: ResourceType.topic,
+        resourceName: topic,
+        configs: changesOf(current.get(topic), wanted.get(topic), [...this.#rates.keys()]),
+      }))
       await this.#client.withRetries(async () => {
         const request = { resources, validateOnly: false }
         const { responses } = await this.#client.send('IncrementalAlterConfigs', request)
@@ -161,11 +179,33 @@ export class Throttle {
   }
 }
 
-function listsOf(leaders: string | null, followers: string | null): Lists {
+function ratesOf(node: number): Rate[] {
+  return [...RATES.keys()].map((key) => ({ node, key }))
+}
+
+function markOf({ node, key }: Rate): string {
+  return `${node}:${RATES.get(key)}`
+}
+
+function listsFor(moves: readonly Change<Assigned>[]): Lists {
+  const pairs = (nodesOf: (move: Change<Assigned>) => readonly number[]) =>
+    moves.flatMap((move) => nodesOf(move).map((id) => `${move.partition}:${id}`))
   return new Map([
-    [LEADERS, leaders],
-    [FOLLOWERS, followers],
+    [LEADERS, pairs(({ replicas }) => replicas)],
+    [FOLLOWERS, pairs(addedBy)],
   ])
+}
+
+/** An operator's `*` covers our replicas, and cannot be joined with anything. */
+function changesOf(current: Lists | undefined, ours: Lists | undefined, marks: readonly string[]) {
+  const keys = [LEADERS, FOLLOWERS].filter((key) => !current?.get(key)?.includes('*'))
+  return keys.map((name, at) => {
+    const pairs = current?.get(name) ?? []
+    const theirs = new Set(pairs.slice(pairs.indexOf(END) + 1))
+    const added = ours === undefined ? [] : [...ours.get(name)!, ...(at === 0 ? marks : []), END]
+    const value = [...added.filter((pair) => !theirs.has(pair)), ...theirs].join() || null
+    return { name, value, configOperation: value === null ? DELETE : SET }
+  })
 }
 
 export function nodeResource(id: number) {

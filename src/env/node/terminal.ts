@@ -17,11 +17,13 @@ const INTERRUPTED = 130
  * output is lost, as on a full disk.
  */
 export function endWithReader(): void {
-  process.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
-    if (code === 'EPIPE') process.exit(0)
-    process.stderr.write(`ottla: cannot write the output: ${message}\n`)
-    process.exit(1)
-  })
+  process.stdout.on('error', endAtOutputError)
+}
+
+function endAtOutputError({ code, message }: NodeJS.ErrnoException): void {
+  if (code === 'EPIPE') process.exit(0)
+  process.stderr.write(`ottla: cannot write the output: ${message}\n`)
+  process.exit(1)
 }
 
 /** The terminal and environment of this process. */
@@ -32,6 +34,8 @@ export class NodeTerminal implements Terminal {
   readonly width = process.stdout.columns
   readonly isTyped = isatty(STDIN)
   readonly isWatched = isatty(STDERR)
+  #outlivesReaders = false
+  #outputError: NodeJS.ErrnoException | undefined
 
   constructor() {
     endWithReader()
@@ -40,7 +44,7 @@ export class NodeTerminal implements Terminal {
     // for nothing else.
     setInterval(() => {
       isUnread ??= brokenPipeCheck(STDOUT)
-      if (isUnread()) process.exit(0)
+      if (!this.#outlivesReaders && isUnread()) process.exit(0)
     }, READER_CHECK_MS)
   }
 
@@ -80,13 +84,24 @@ export class NodeTerminal implements Terminal {
     })
   }
 
+  outliveReaders(): void {
+    this.#outlivesReaders = true
+    process.stderr.on('error', () => undefined)
+    process.stdout.off('error', endAtOutputError).on('error', (error) => {
+      this.#outputError = error
+    })
+  }
+
   /**
    * Exits after all output has been written. If it could not be written, `endWithReader` sets the
    * exit code.
    */
   exit(code: number): void {
     process.stdout.write('', (error) => {
-      if (!error) process.exit(code)
+      if (error && !this.#outlivesReaders) return
+      const lost = this.#outputError ?? error
+      if (lost && code === 0) endAtOutputError(lost)
+      process.exit(code)
     })
   }
 }

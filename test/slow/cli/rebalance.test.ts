@@ -1,9 +1,16 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { type EmbeddedCluster, startCluster } from '../../../src/embed/index.ts'
+import { type EmbeddedCluster, startBroker, startCluster } from '../../../src/embed/index.ts'
 import { connected } from '../../connected.ts'
 import { OttlaProcess } from '../../unit/cli/process.ts'
 import { type ToolInput, tool } from '../../unit/cli/tools/tool-run.ts'
+
+const LEADERS = 'leader.replication.throttled.replicas'
+const FOLLOWERS = 'follower.replication.throttled.replicas'
+const LEADER_RATE = 'leader.replication.throttled.rate'
 
 let cluster: EmbeddedCluster
 let kafka: Kafka
@@ -34,9 +41,9 @@ const told = async (line: string, given?: ToolInput) => {
 
 /** On three of the four nodes, all led by the first. A fetch gets two batches of each partition. */
 async function createSkewed(topic: string, batches: number): Promise<void> {
-  await told(
-    `kafka-topics --create --topic ${topic} --replica-assignment ${Array(8).fill('0:1:2')}`,
-  )
+  const line = `kafka-topics --create --topic ${topic} --replica-assignment ${Array(8).fill('0:1:2')}`
+  // The controller hears of the end of a cordon only from the node.
+  await expect.poll(() => ottla(`${line} --if-not-exists`)).toMatchObject({ code: 0 })
   onTestFinished(async () => void (await told(`topic delete ${topic}`)))
   const producer = await connected(kafka.producer())
   const messages = Array.from({ length: 8 }, (_, partition) => ({
@@ -60,7 +67,8 @@ async function layoutOf(topic: string) {
 async function throttles(topic: string): Promise<string[]> {
   const places = [`-t ${topic}`, ...[0, 1, 2, 3].map((id) => `--broker ${id}`)]
   const texts = await Promise.all(places.map((place) => told(`config get ${place}`)))
-  return texts.flatMap((text) => text.match(/^\S*throttled\S* +\S+/gm) ?? [])
+  const lines = texts.flatMap((text) => text.match(/^\S*throttled\S* +\S+/gm) ?? [])
+  return lines.map((line) => line.replace(/ +/, ' ')).sort()
 }
 
 const moving = () => told('kafka-reassign-partitions --list')
@@ -123,7 +131,7 @@ describe('ottla cluster rebalance and drain', () => {
       80,
       count,
     ])
-    expect(await throttles('orders')).toEqual([])
+    await expect.poll(() => throttles('orders')).toEqual([])
   })
 
   it('change nothing unless they are told to, and say what they cannot do', async () => {
@@ -148,15 +156,51 @@ describe('ottla cluster rebalance and drain', () => {
     expect(await layoutOf('plans')).toEqual(before)
   })
 
+  it('do not take away a replica that was added after the plan', async () => {
+    await createSkewed('grown', 1)
+    const directory = mkdtempSync(join(tmpdir(), 'ottla-rebalance-'))
+    onTestFinished(() => rmSync(directory, { recursive: true }))
+    const file = join(directory, 'moves.json')
+    const partitions = Array.from({ length: 8 }, (_, partition) => {
+      return { topic: 'grown', partition, replicas: [0, 1, 2, 3] }
+    })
+    writeFileSync(file, JSON.stringify({ version: 1, partitions }))
+    const everywhere = { replicas: [8, 8, 8, 8] }
+    async function* answer() {
+      await told(`kafka-reassign-partitions --execute --reassignment-json-file ${file}`)
+      await expect.poll(moving).toBe(NONE_MOVING)
+      await expect.poll(() => layoutOf('grown')).toMatchObject(everywhere)
+      yield Buffer.from('y\n')
+    }
+    expect(await ottla('cluster drain 0', { isTerminal: true, input: answer() })).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/has got other replicas|would change the number/),
+    })
+    expect(await layoutOf('grown')).toMatchObject(everywhere)
+    await expect.poll(() => told('config get --broker 0')).not.toContain('cordoned')
+  })
+
+  it('go on to the end when nobody reads their output any more', async () => {
+    await createSkewed('unread', 1)
+    const child = new OttlaProcess(argsOf('cluster rebalance --yes'), '.', variables())
+    onTestFinished(() => void child.process.kill('SIGKILL'))
+    child.process.stdout?.destroy()
+    child.process.stderr?.destroy()
+    expect((await child.end()).code).toBe(0)
+    await expect.poll(() => layoutOf('unread')).toEqual(EVEN)
+    await expect.poll(() => throttles('unread')).toEqual([])
+  })
+
   it('cancel at Ctrl-C, and take over after a crash, but keep what an operator has set', async () => {
     await createSkewed('large', 100)
-    await told('config set --broker 1 leader.replication.throttled.rate=999999999')
-    onTestFinished(
-      async () => void (await told('config unset --broker 1 leader.replication.throttled.rate')),
-    )
-    const own = [expect.stringMatching(/^leader\S+rate +999999999$/)]
+    await told(`config set --broker 1 ${LEADER_RATE}=999999999`)
+    onTestFinished(async () => void (await told(`config unset --broker 1 ${LEADER_RATE}`)))
+    await told(`config set -t large ${LEADERS}=* ${FOLLOWERS}=0:3,7:9`)
+    const own = [`${FOLLOWERS} 0:3,7:9`, `${LEADER_RATE} 999999999`, `${LEADERS} *`]
+    await expect.poll(() => throttles('large')).toEqual(own)
 
     const stopped = await startSlowly('cluster drain 2')
+    await expect.poll(() => told('config get --broker 1')).toMatch(/^follower\S+rate +1000 /m)
     stopped.process.kill('SIGINT')
     expect(await stopped.end()).toMatchObject({
       code: 1,
@@ -169,7 +213,9 @@ describe('ottla cluster rebalance and drain', () => {
     const crashed = await startSlowly('cluster rebalance')
     crashed.process.kill('SIGKILL')
     await crashed.end()
-    expect(await told('cluster rebalance --yes')).toMatch(/takes\sover\s\d\smove.*Node\s1\skeeps/s)
+    expect(await told('cluster rebalance --yes')).toMatch(
+      /takes\sover\s\d\smove.*Node\s1\skeeps\sits\sleader/s,
+    )
     await expect.poll(() => layoutOf('large')).toEqual(EVEN)
     await expect.poll(() => throttles('large')).toEqual(own)
   })
@@ -179,20 +225,59 @@ describe('ottla cluster rebalance and drain', () => {
     const crashed = await startSlowly('cluster rebalance')
     crashed.process.kill('SIGKILL')
     await crashed.end()
-    const key = 'leader.replication.throttled.replicas'
-    const [{ value: marked }] = JSON.parse(await told(`config get -t left ${key} -o json`))
-    await told(`config unset -t left ${key}`)
+    const listOf = async (key: string) =>
+      `${key}=${JSON.parse(await told(`config get -t left ${key} -o json`))[0].value}`
+    await expect.poll(() => listOf(LEADERS)).toContain('2147483647')
+    const marked = `${await listOf(LEADERS)} ${await listOf(FOLLOWERS)}`
+    await told(`config unset -t left ${LEADERS} ${FOLLOWERS}`)
     await expect
       .poll(async () => (await ottla('cluster rebalance')).stderr)
       .toContain('another tool is moving')
-    await told(`config set -t left ${key}=${marked}`)
+    await told(`config set -t left ${marked}`)
     await expect.poll(async () => (await ottla('cluster rebalance --yes')).code).toBe(0)
+    await expect.poll(() => throttles('left')).toEqual([])
 
+    const stopped = await startSlowly('cluster drain 2')
     await cluster.nodes[3]?.stop()
     await expect
       .poll(async () => (await ottla('cluster rebalance')).stderr)
       .toContain('node 3 is down: start it')
-    await told('cluster drain 3 --yes')
+    stopped.process.kill('SIGINT')
+    expect((await stopped.end()).stderr).toContain('Node 3 is down, and keeps its throttle')
+    await expect.poll(() => told('config get --broker 2')).not.toContain('cordoned')
+    await expect.poll(async () => (await ottla('cluster drain 3 --yes')).stdout).toContain('Done')
     await expect.poll(() => layoutOf('left')).toMatchObject({ replicas: [8, 8, 8, 0] })
   })
+})
+
+it('a drain refuses a user who does not see all topics', async () => {
+  await using broker = await startBroker({
+    users: ['admin', 'ada'].map((username) => ({ username, password: 'secret' })),
+    properties: {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users': 'User:admin',
+    },
+  })
+  const as = (user: string, line: string) => {
+    const login = [
+      'security.protocol=SASL_PLAINTEXT',
+      'sasl.mechanism=PLAIN',
+      `sasl.username=${user}`,
+      'sasl.password=secret',
+    ]
+    return tool([
+      ...line.split(' '),
+      '-b',
+      broker.bootstrapServers,
+      ...login.flatMap((it) => ['-X', it]),
+    ])
+  }
+  for (const line of [
+    'topic create secret',
+    'produce secret -v 1',
+    'acl create --allow ada --cluster',
+  ]) {
+    expect(await as('admin', line)).toMatchObject({ code: 0 })
+  }
+  expect((await as('ada', 'cluster drain 1 --yes')).stderr).toContain('a drain must see all topics')
 })

@@ -36,6 +36,8 @@ export interface MovePlan {
   readonly elections: readonly TopicPartition[]
   /** The drained nodes that would still get new partitions. */
   readonly toCordon: readonly number[]
+  /** Those that get none already, as after a drain that was killed. */
+  readonly cordoned: readonly number[]
 }
 
 /** Throws `ToolFailure` if the goal cannot be reached now. */
@@ -43,6 +45,7 @@ export function movePlan(survey: Survey, throttle: Throttle, goal: Goal): MovePl
   const { drained } = goal
   requireNoOtherMoves(survey, throttle)
   requireNodes(survey, drained)
+  if (drained.length > 0) requireAllTopics(survey)
   const targets = targetsOf(survey, goal)
   const moves: PlannedMove[] = []
   const elections: TopicPartition[] = []
@@ -59,12 +62,12 @@ export function movePlan(survey: Survey, throttle: Throttle, goal: Goal): MovePl
     tally.add({ ...each, replicas }, target, isElected ? target[0]! : leader)
   }
   requireRoom(survey, tally.nodes)
-  const toCordon = survey.nodes
-    .filter(
-      ({ id, canBeCordoned, isCordoned }) => drained.includes(id) && canBeCordoned && !isCordoned,
-    )
-    .map(({ id }) => id)
-  return { nodes: tally.nodes, moves, elections, toCordon }
+  const leaving = survey.nodes.filter(
+    ({ id, canBeCordoned }) => drained.includes(id) && canBeCordoned,
+  )
+  const toCordon = leaving.filter(({ isCordoned }) => !isCordoned).map(({ id }) => id)
+  const cordoned = leaving.filter(({ isCordoned }) => isCordoned).map(({ id }) => id)
+  return { nodes: tally.nodes, moves, elections, toCordon, cordoned }
 }
 
 function targetsOf({ nodes, partitions }: Survey, { drained, ignoresRacks }: Goal) {
@@ -120,6 +123,14 @@ function requireNodes({ nodes, partitions }: Survey, drained: readonly number[])
       `${partitionKey(leaderless)} has no leader to copy from: start one of its nodes (${leaderless.replicas.join(', ')})`,
     )
   }
+}
+
+/** Else a node would be called empty, and be retired with the only copy of a topic. */
+function requireAllTopics({ hiddenTopicCount }: Survey): void {
+  if (hiddenTopicCount === 0) return
+  throw new ToolFailure(
+    `a drain must see all topics, and you may not describe ${counted(hiddenTopicCount, 'topic')}`,
+  )
 }
 
 function requireRoom({ nodes }: Survey, changes: readonly NodeChange[]): void {

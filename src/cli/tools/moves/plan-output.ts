@@ -9,7 +9,7 @@ import type { MovePlan } from './move-plan.ts'
 
 const MAX_LISTED = 20
 
-export function planJson({ nodes, moves, elections }: MovePlan) {
+export function planJson({ nodes, moves, elections, toCordon }: MovePlan) {
   const both = ([before, after]: readonly number[]) => ({ before, after })
   return {
     nodes: nodes.map(({ id, rack, replicas, leaders, bytes }) => {
@@ -19,6 +19,7 @@ export function planJson({ nodes, moves, elections }: MovePlan) {
       return { topic, partition, from: replicas, to: target, bytes: sizeBytes }
     }),
     elections: inOrder(elections),
+    cordons: toCordon,
     bytes: bytesOf(moves),
   }
 }

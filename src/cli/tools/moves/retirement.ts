@@ -1,4 +1,5 @@
 import { ZERO_UUID } from '#protocol'
+import { CORDON_KEY } from '../../../client/balance/cordon.ts'
 import { surveyCluster } from '../../../client/balance/survey.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -6,8 +7,6 @@ import { describeQuorum, type QuorumReplica } from '../../../client/quorum.ts'
 import { partitionKey } from '../../../client/topic-partition.ts'
 import type { Output } from '../ottla/output.ts'
 import { ToolFailure } from '../tool-failure.ts'
-
-export const CORDON_KEY = 'cordoned.log.dirs'
 
 interface Step {
   readonly what: string
@@ -47,7 +46,7 @@ export async function retirementOf(
     ...(isCordoned === false ? ['While it runs, new topics may put replicas on it.'] : []),
   ]
   return {
-    json: { retirement: retired.map(({ node, steps }) => ({ node, steps })) },
+    json: { retirement: retired },
     text: ({ shown }) => `${retired.flatMap(linesOf).map(shown).join('\n')}\n`,
   }
 }

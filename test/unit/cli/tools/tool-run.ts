@@ -77,6 +77,8 @@ class RecordingTerminal implements Terminal {
   onStop(run: () => void): void {
     this.#stop = run
   }
+
+  outliveReaders(): void {}
 }
 
 /** Runs a command in this process like `ottla ARGS…`. */

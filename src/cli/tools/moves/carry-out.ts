@@ -1,0 +1,101 @@
+import { groupBy } from '../../../base/group-by.ts'
+import { CORDON_KEY, Cordon } from '../../../client/balance/cordon.ts'
+import { bytesOf, Mover } from '../../../client/balance/mover.ts'
+import type { Throttle } from '../../../client/balance/throttle.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { ToolContext } from '../context.ts'
+import { counted } from '../input/text.ts'
+import { reasonOf } from '../ottla/run-command.ts'
+import { ToolFailure } from '../tool-failure.ts'
+import { bytesText } from './amounts.ts'
+import type { MovePlan } from './move-plan.ts'
+import { ProgressLine } from './progress-line.ts'
+
+interface Work {
+  readonly plan: MovePlan
+  readonly throttle: Throttle
+  readonly bytesPerSecond: number
+}
+
+/**
+ * Resolves to sentences about the result. Standard error tells of a throttle that is left behind,
+ * and after a failure of a cordon.
+ */
+export async function carryOut(
+  client: KafkaClient,
+  context: ToolContext,
+  { plan, throttle, bytesPerSecond }: Work,
+): Promise<string[]> {
+  const { moves, elections, toCordon } = plan
+  const line = new ProgressLine(context, moves)
+  const mover = new Mover(client, { throttle, bytesPerSecond, progressed: (now) => line.show(now) })
+  const cordon = new Cordon(client)
+  const isLeftOver = throttle.isSet && moves.length === 0
+  // Else `| head`, or the Ctrl-C that also ends `| tee`, would leave the throttle behind.
+  context.terminal.outliveReaders()
+  context.terminal.onStop(() => {
+    mover.stop()
+    line.clear()
+    context.complain('stopping; if this is cut short, run the command again to clean up')
+  })
+  try {
+    for (const id of toCordon) await cordon.add(id)
+    await mover.move(moves).finally(() => line.clear())
+    if (mover.isStopped) throw new ToolFailure('stopped')
+  } catch (error) {
+    const state = await undo(context, mover, throttle, cordon)
+    for (const id of [...plan.cordoned, ...cordon.nodeIds]) {
+      context.complain(`Node ${id} stays cordoned. To end that: ${unsetting(id, [CORDON_KEY])}`)
+    }
+    const done = `${mover.doneCount} of ${counted(moves.length, 'partition')} done`
+    throw new ToolFailure(`${explained(error)}: ${done}; ${state}`)
+  }
+  await removeThrottle(context, throttle).catch((error: unknown) => {
+    throw new ToolFailure(
+      `all is moved, but the throttle is still set (${explained(error)}), so run this again`,
+    )
+  })
+  // The leader of a partition that moves may have changed since the plan.
+  const unelected = await mover.elect([...elections, ...moves])
+  if (unelected > 0) {
+    context.complain(
+      `The preferred leader of ${counted(unelected, 'partition')} does not lead yet; ottla kafka-leader-election elects it once it is in sync.`,
+    )
+  }
+  const done = `Done: ${counted(moves.length, 'partition')} changed, ${bytesText(bytesOf(moves))} copied.`
+  return [
+    ...(moves.length + elections.length === 0 ? [] : [moves.length === 0 ? 'Done.' : done]),
+    ...(isLeftOver ? ['The throttle of an earlier run is removed.'] : []),
+  ]
+}
+
+/** Resolves to the state in which it leaves the cluster. */
+async function undo(context: ToolContext, mover: Mover, throttle: Throttle, cordon: Cordon) {
+  try {
+    // First, since without their throttle the moves would take all of the network.
+    await mover.cancel()
+    await removeThrottle(context, throttle)
+    await cordon.undo()
+    return 'the other moves are cancelled, and the throttle is removed'
+  } catch (error) {
+    return `cleaning up failed too (${explained(error)}), so moves and throttle may be left: run this again`
+  }
+}
+
+async function removeThrottle({ complain }: ToolContext, throttle: Throttle): Promise<void> {
+  for (const [id, rates] of groupBy(await throttle.remove(), ({ node }) => node)) {
+    const keys = rates.map(({ key }) => key)
+    complain(`Node ${id} is down, and keeps its throttle. If it returns: ${unsetting(id, keys)}`)
+  }
+}
+
+function unsetting(nodeId: number, keys: readonly string[]): string {
+  return `ottla config unset --broker ${nodeId} ${keys.join(' ')}`
+}
+
+/** Throws a bug again. */
+function explained(error: unknown): string {
+  const reason = reasonOf(error)
+  if (reason === undefined) throw error
+  return reason
+}
