@@ -52,13 +52,19 @@ export function timeOf(word: string, nowMs: number): number | undefined {
   return ms === undefined ? undefined : Math.max(0, Math.round(ms))
 }
 
-function signedTimeOf(word: string, nowMs: number): number | undefined {
+/** Parses an age to ms. Returns undefined if the word is not meant as one. Throws `UsageError`. */
+export function ageOf(word: string): number | undefined {
   // rpk writes an age as @-10m.
   const age = word.replace(/^@?-/, '')
-  if (AGE.test(age)) return nowMs - durationMs(age)
-  if (word === 'now') return nowMs
+  if (AGE.test(age)) return durationMs(age)
+  if (word === 'now') return 0
+  return /^[+-]?P[+\-\dT]/i.test(word) ? durationOf(word) : undefined
+}
+
+function signedTimeOf(word: string, nowMs: number): number | undefined {
+  const ageMs = ageOf(word)
+  if (ageMs !== undefined) return nowMs - ageMs
   if (/^@\d{1,15}$/.test(word)) return Number(word.slice(1))
-  if (/^[+-]?P[+\-\dT]/i.test(word)) return nowMs - durationOf(word)
   return /^\d{4}-/.test(word) ? momentOf(word) : undefined
 }
 

@@ -12,7 +12,7 @@ import { listTopics } from '../../../client/topics.ts'
 import { RecordDecoder } from '../../../services/registry/record-decoder.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
-import { TIME_FORMS, timeOf } from '../moments.ts'
+import { ageOf, TIME_FORMS, timeOf } from '../moments.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { Noun } from './command.ts'
 import { type Printer, recordPrinter } from './record-format.ts'
@@ -49,7 +49,10 @@ export const command: Noun = {
           doc: 'stop after N records',
         },
         exit: { short: 'e', doc: 'stop at the end of the topic' },
-        until: { argument: 'WHERE', doc: 'like --exit, and stop before this offset or time' },
+        until: {
+          argument: 'WHERE',
+          doc: 'like --exit, and stop before this offset or time; with an age and no --group, --from defaults to start',
+        },
         regex: { doc: 'the topics are regular expressions' },
         group: { short: 'g', argument: 'GROUP', doc: 'read as a member of this group' },
         committed: { doc: 'omit records of open and aborted transactions' },
@@ -181,8 +184,10 @@ function partitionsOf(text: string | undefined): number[] | undefined {
 function startOf(options: ParsedOptions, nowMs: number): Start {
   const last = options.number('tail', 1)
   if (last !== undefined) return { last }
-  const word = options.has('from-beginning') ? 'start' : (options.one('from') ?? 'end')
-  return placeOf(word, 'from', nowMs)
+  const word = options.has('from-beginning') ? 'start' : options.one('from')
+  if (word !== undefined) return placeOf(word, 'from', nowMs)
+  const endsInThePast = ageOf(options.one('until') ?? '') !== undefined
+  return endsInThePast && !options.has('group') ? 'earliest' : 'latest'
 }
 
 function placeOf(word: string, option: string, nowMs: number): Start {
