@@ -7,10 +7,10 @@ import type { ToolContext } from '../context.ts'
 import { reasonOf } from '../ottla/run-command.ts'
 import type { NameKind } from './suggestions.ts'
 
-/** The shell takes no keys meanwhile. */
-const TIMEOUT_MS = 1_500
+/** The shell takes no keys meanwhile, but a login far away or a busy machine needs seconds. */
+const TIMEOUT_MS = 5_000
 
-/** Resolves to none if the cluster does not answer at once. */
+/** Resolves to none if the cluster refuses, or does not answer in time. */
 export async function namesInCluster(
   kind: NameKind,
   options: ParsedOptions,
