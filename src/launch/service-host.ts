@@ -31,12 +31,13 @@ type Surroundings = Omit<ServiceContext, 'client' | 'startWorker'> & {
 /** Rejects with `ConfigError`. */
 export function startBesideBroker(
   names: readonly Service['name'][],
-  node: LocalNode & Pick<ServiceContext, 'security'>,
+  node: LocalNode & Required<Pick<ServiceContext, 'security' | 'whyNotReady'>>,
 ): Promise<RunningServices> {
-  const { env, config, security } = node
+  const { env, config, security, whyNotReady } = node
   return startAll(names, async (service) => {
     const clients = await nodeClientOptions(node, service)
-    return startOne(service, { env, config, security, clients }).catch((error: unknown) => {
+    const surroundings = { env, config, security, whyNotReady, clients }
+    return startOne(service, surroundings).catch((error: unknown) => {
       if (!(error instanceof NetworkError)) throw error
       const key = service.portKey
       const reason = `cannot be used: ${errorText(error)}`

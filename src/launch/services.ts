@@ -33,6 +33,7 @@ export async function startServices(node: NodeOfServices): Promise<RunningServic
     services.map(({ name }) => name),
     {
       env,
+      whyNotReady: () => broker().whyNotReady(),
       config,
       clock,
       connect: () => broker().connect(),

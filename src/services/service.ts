@@ -12,6 +12,8 @@ export interface ServiceContext {
   readonly config: BrokerConfig
   /** Without a broker in the process: `client` has the login of the command, and no more rights. */
   readonly isStandalone?: boolean
+  /** Like the node's readiness probe: nothing if it is ready. Absent without a broker. */
+  readonly whyNotReady?: () => readonly string[]
   /** For work whose cost a client decides. The service ends those that it has started. */
   readonly startWorker: StartWorker
   /** Returns a new client with the rights of the node. It is closed after the service. */

@@ -102,10 +102,32 @@ function publish(urls: readonly string[]) {
 
 const placeOf = ({ partition, offset }: RecordEvent) => `${partition}-${offset}`
 
+/** Returns the check of what comes every 15 s, so that the test does other things meanwhile. */
+async function watchHeartbeats(url: string) {
+  const filtered = await openStream(`${url}${PATH}/events?key=rare`)
+  const { socket } = await openSocket(url)
+  const pinged = new Promise((resolve) => socket.once('ping', resolve))
+  const hasComment = async () => {
+    const { body } = await fetch(`${url}${PATH}/events?key=rare`)
+    for await (const text of body!.pipeThrough(new TextDecoderStream())) {
+      if (/^:$/m.test(text)) return true
+    }
+    return false
+  }
+  const commented = hasComment().catch(() => false)
+  return async () => {
+    await pinged
+    await eventually(() => filtered.noticed('position').length).toBeGreaterThan(0)
+    // On a busy machine, the node may have been cut off for a while.
+    if (!(await commented)) await eventually(hasComment).toBe(true)
+  }
+}
+
 describe('subscribers', { timeout: 240_000 }, () => {
   it('miss and repeat nothing, and a group keeps its order, when nodes are killed', async () => {
     const { urls, start, kill } = await startNodes()
     const steady = await openStream(`${urls[2]}${PATH}/events`)
+    const checkHeartbeats = await watchHeartbeats(urls[2]!)
     const moving = [await openStream(`${urls[0]}${PATH}/events`)]
     const worked: RecordEvent[] = []
     const acks: Promise<unknown>[] = []
@@ -120,11 +142,17 @@ describe('subscribers', { timeout: 240_000 }, () => {
         acks.push(postAnywhere(urls, id + 1, `${PATH}/groups/workers/ack`, { leases }))
       }
     }
+    const filtered = (id: number, key: string) => `${urls[id]}${PATH}/events?group=picky&key=${key}`
+    const picky = [await openStream(filtered(0, 'a'))]
+    await expect(openStream(filtered(1, 'b'))).rejects.toThrow('409')
+    picky.push(await openStream(filtered(2, 'a')))
+    for (const { source } of picky) source.close()
     const publisher = publish(urls)
     for (const id of [0, 1]) {
       await publisher.goesOn()
+      const { source, records, has } = moving.at(-1)!
+      await has(1)
       await kill(id)
-      const { source, records } = moving.at(-1)!
       source.close()
       const headers = { 'last-event-id': records.at(-1)!.id }
       await publisher.goesOn()
@@ -145,7 +173,7 @@ describe('subscribers', { timeout: 240_000 }, () => {
         expect(offsets).toEqual([...new Set(offsets)].sort((a, b) => a - b))
       }
     }
-    expect(steady.notices.filter(({ type }) => type !== 'position')).toHaveLength(1)
+    expect(steady.noticed('gap')).toEqual([])
     await eventually(() => lacks(worked.map(placeOf))).toEqual([])
     // A record may come again, but never after a later one of its key.
     for (const records of groupBy(worked, ({ key }) => key).values()) {
@@ -153,25 +181,22 @@ describe('subscribers', { timeout: 240_000 }, () => {
       expect(offsets).toEqual(offsets.toSorted((a, b) => a - b))
     }
     await Promise.all(acks)
+
+    await checkHeartbeats()
+    steady.notices.length = 0
+    await Promise.all([kill(0), kill(1)])
+    await eventually(() => steady.noticed('failure')[0]).toMatchObject({
+      error_code: 503,
+      message: expect.stringContaining('cut off'),
+    })
   })
 
-  it('get comments, pings, the position of their filter, and new partitions', async () => {
+  it('get the records of new partitions', async () => {
     const gateway = await startGateway({ topics: ['orders'] })
     onTestFinished(gateway.close)
-    const url = `${gateway.url}${PATH}/events`
-    const filtered = await openStream(`${url}?key=rare`)
-    const all = await openStream(url)
-    const { socket } = await openSocket(gateway.url)
-    const pinged = new Promise((resolve) => socket.once('ping', resolve))
-    const raw = (await fetch(url)).body!.pipeThrough(new TextDecoderStream())
+    const all = await openStream(`${gateway.url}${PATH}/events`)
     await createPartitions(gateway.client, [{ name: 'orders', partitionCount: 2 }])
     await gateway.call('POST', `${PATH}/records?partition=1`, { body: [1] })
     await eventually(all.values).toEqual([1])
-    await eventually(() => filtered.notices.at(-1)).toMatchObject({
-      type: 'position',
-      id: all.records[0]!.id,
-    })
-    await pinged
-    for await (const text of raw) if (/^:$/m.test(text)) break
   })
 })

@@ -5,9 +5,10 @@ import { LeaseConsumer, type LeasedRecord } from '../../../client/lease-consumer
 import { within } from '../../../env/pause.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { CodedError } from '../errors.ts'
+import { checkOtherMembers, disagreement, memberClientId } from './group-filter.ts'
 import type { GroupOptions } from './options.ts'
+import { MAX_RECORDS_PER_REQUEST, Stock } from './stock.ts'
 
-const MAX_RECORDS_PER_CALL = 500
 const START_AT = { start: 'earliest', end: 'latest' } as const
 
 export interface Member {
@@ -29,16 +30,20 @@ export class Group {
   readonly #options: GroupOptions
   /** Members that have room, in the order of their turns. */
   readonly #ready = new Set<Member>()
+  readonly #stock: Stock
+  #checked: Promise<void> | undefined
   #lastError: Error | undefined
   #isLeasing = false
 
-  constructor(client: KafkaClient, options: GroupOptions) {
+  constructor(parent: KafkaClient, options: GroupOptions) {
     const { groupId, topic, from, isOrderedByKey } = options
     const startAt = from && START_AT[from]
     const onError = (error: Error) => this.#noteError(error)
+    const client = parent.fork(memberClientId(parent.settings.clientId, options))
     this.#client = client
     this.#options = options
     this.consumer = new LeaseConsumer(client, { groupId, topic, startAt, isOrderedByKey, onError })
+    this.#stock = new Stock(this.consumer, client.world.clock)
   }
 
   /** Throws `HttpError` if a subscriber with these options would disturb the others. */
@@ -46,14 +51,16 @@ export class Group {
     const own = this.#options
     const isSame = selection.recordsName === own.selection.recordsName
     if (isSame && isOrderedByKey === own.isOrderedByKey) return
-    const other = isSame ? 'order' : 'filter or key'
-    throw new HttpError(409, `the subscribers in the group ${groupId} have another ${other}`)
+    throw disagreement(groupId, isSame ? 'order' : 'filter or key')
   }
 
-  /** Resolves when the group has its start. Rejects with `HttpError`. */
+  /** Resolves when the group has its start, and no other filter. Rejects like the client too. */
   ready(): Promise<void> {
     const { world, settings } = this.#client
-    return within(world.clock, settings.timeoutMs, this.consumer.ready(), () => {
+    this.#checked ??= this.consumer
+      .ready()
+      .then(() => checkOtherMembers(this.#client, this.#options))
+    return within(world.clock, settings.timeoutMs, this.#checked, () => {
       const cause = this.#lastError?.message ?? 'its coordinator does not answer'
       const reason = `the group ${this.#options.groupId} is not available: ${cause}`
       return Promise.reject(new HttpError(503, reason, { 'retry-after': '1' }))
@@ -70,10 +77,15 @@ export class Group {
     this.#ready.delete(member)
   }
 
+  async close(): Promise<void> {
+    this.#stock.giveBack()
+    await this.consumer.close().finally(() => this.#client.close())
+  }
+
   async #lease(): Promise<void> {
     this.#isLeasing = true
     for (let room = this.#room(); room > 0; room = this.#room()) {
-      const records = await this.consumer.next(room)
+      const records = await this.#stock.next(room)
       if (records.length === 0) return
       for (const record of records) this.#handOut(record)
     }
@@ -84,7 +96,7 @@ export class Group {
     let room = 0
     for (const member of this.#ready) {
       room += member.room
-      if (room >= MAX_RECORDS_PER_CALL) return MAX_RECORDS_PER_CALL
+      if (room >= MAX_RECORDS_PER_REQUEST) return MAX_RECORDS_PER_REQUEST
     }
     return room
   }

@@ -7,6 +7,7 @@ import { asHttpError } from '../errors.ts'
 import type { Gateway } from '../gateway.ts'
 import { Backlog } from './backlog.ts'
 import { BroadcastSubscriber, type BroadcastSurroundings } from './broadcast-subscriber.ts'
+import { CutOffWatch } from './cut-off-watch.ts'
 import { Feed, type FeedSurroundings } from './feed.ts'
 import { Group, type Member } from './group.ts'
 import { GroupSubscriber, type GroupSurroundings } from './group-subscriber.ts'
@@ -45,6 +46,7 @@ export class Hub implements BroadcastSurroundings, GroupSurroundings, FeedSurrou
   readonly #groups = new Map<string, { readonly group: Group; readonly free: () => void }>()
   readonly #leaving = new Set<Promise<void>>()
   readonly #ticks = new Set<Task>()
+  readonly #watch: CutOffWatch
   #timer: Timer | undefined
 
   constructor(gateway: Gateway) {
@@ -61,6 +63,12 @@ export class Hub implements BroadcastSurroundings, GroupSurroundings, FeedSurrou
     this.history = new History(client, this.scheduler)
     this.leases = new Leases(client)
     this.places = new Places(maxSubscribers, 'subscribers (ottla.http.max.subscribers)')
+    this.#watch = new CutOffWatch({
+      clock: this.clock,
+      whyNotReady: () => gateway.context.whyNotReady?.() ?? [],
+      hasSubscribers: () => this.#feeds.size + this.#groups.size > 0,
+      cutOff: (reason) => this.failAll(`this node is cut off, so try another: ${reason}`),
+    })
   }
 
   subscriber(options: SubscriptionOptions, destination: Destination): Subscriber {
@@ -94,6 +102,7 @@ export class Hub implements BroadcastSurroundings, GroupSurroundings, FeedSurrou
       feed: new Feed(this, layout, end),
     }))
     feed.subscribers.add(subscriber)
+    this.#watch.start()
     return feed
   }
 
@@ -112,6 +121,7 @@ export class Hub implements BroadcastSurroundings, GroupSurroundings, FeedSurrou
     }))
     group.checkAgrees(options)
     group.members.add(member)
+    this.#watch.start()
     return group
   }
 
@@ -120,7 +130,7 @@ export class Hub implements BroadcastSurroundings, GroupSurroundings, FeedSurrou
     entry?.group.members.delete(member)
     if (entry === undefined || entry.group.members.size > 0) return
     this.#groups.delete(keyOf(options))
-    const leaving = entry.group.consumer.close().finally(() => {
+    const leaving = entry.group.close().finally(() => {
       entry.free()
       this.#leaving.delete(leaving)
     })
@@ -147,6 +157,7 @@ export class Hub implements BroadcastSurroundings, GroupSurroundings, FeedSurrou
   async close(): Promise<void> {
     this.failAll('the node stops')
     this.#timer?.cancel()
+    this.#watch.stop()
     this.history.close()
     await Promise.all(this.#leaving)
     this.client.close()

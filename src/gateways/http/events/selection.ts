@@ -31,6 +31,10 @@ export class Selection {
     this.name = this.recordsName + fields
   }
 
+  get hasAllRecords(): boolean {
+    return this.#filter === undefined && this.keys.length === 0
+  }
+
   /** Whether records keep all their fields. */
   get isWhole(): boolean {
     return this.#fields === undefined

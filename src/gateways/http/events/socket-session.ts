@@ -14,6 +14,8 @@ import { SocketCommands } from './socket-commands.ts'
 const MAX_PENDING_MESSAGES = 2_000
 const MAX_PENDING_BYTES = 2 * 1024 * 1024
 const MESSAGES_PER_TURN = 64
+/** One message can settle a thousand leases. */
+const BYTES_PER_TURN = 16 * 1024
 const MAX_REF_LENGTH = 256
 
 interface Answer {
@@ -74,9 +76,12 @@ export class SocketSession implements WebSocketListener, Task {
   run(): void {
     this.#sendAnswers()
     let count = 0
+    let size = 0
     for (const bytes of this.#inbox) {
       if (this.#isSubscribing || count === MESSAGES_PER_TURN || !this.#carryOut(bytes)) break
       count++
+      size += bytes.length
+      if (size >= BYTES_PER_TURN) break
     }
     this.#inbox = this.#inbox.slice(count)
     if (count > 0) this.#hub.scheduler.add(this)

@@ -1,9 +1,13 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
+import { pause } from '../../../env/pause.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { Cursor, MAX_PARTITIONS, tagOf } from './cursor.ts'
 import { type Layout, layoutOf } from './layout.ts'
 import type { BroadcastOptions } from './options.ts'
+
+/** Another node may have known of new partitions this much earlier. */
+const METADATA_LAG_MS = 1_000
 
 /** Records that a subscriber does not get, or that are not what they were. */
 export interface Gap {
@@ -37,7 +41,12 @@ export class Starts {
 
   /** Rejects with `HttpError`, or like the client. */
   async of({ topic, from }: BroadcastOptions): Promise<Start> {
-    const ends = await this.#ends.run(topic, () => this.#endsOf(topic))
+    const lookUp = () => this.#ends.run(topic, () => this.#endsOf(topic))
+    let ends = await lookUp()
+    if (from instanceof Cursor && isInMorePartitions(from, ends.end)) {
+      await pause(this.#client.world.clock, METADATA_LAG_MS)
+      ends = await lookUp()
+    }
     const { layout, end } = ends
     const at = (time: number) =>
       this.#times.run(`${layout.topicId} ${time}`, () => this.#cursorAt(layout, time, end))
@@ -72,17 +81,30 @@ export class Starts {
   }
 }
 
-/** A log gets shorter only in an unclean election, or when a backup replaces it. */
+function isInMorePartitions({ tag, offsets }: Cursor, end: Cursor): boolean {
+  return tag === end.tag && offsets.findLastIndex((offset) => offset > 0) >= end.offsets.length
+}
+
+/**
+ * A log gets shorter only in an unclean election, or when a backup replaces it. Partitions that the
+ * topic lacks are dropped: they would be in the id of each event, and lose their first records if
+ * they are added later.
+ */
 function withinEnd(cursor: Cursor, end: Cursor): Pick<Start, 'cursor' | 'gaps'> {
   const gaps: Gap[] = []
-  const offsets = cursor.offsets.map((from, partition) => {
-    const to = end.offsets[partition] ?? from
+  const count = end.offsets.length
+  const offsets = cursor.offsets.slice(0, count).map((from, partition) => {
+    const to = end.at(partition)
     if (from <= to) return from
     const message = `partition ${partition} ends at offset ${to}, before the position ${from}`
     gaps.push({ reason: 'truncated', message, partition, from, to })
     return to
   })
-  return { cursor: gaps.length === 0 ? cursor : new Cursor(cursor.tag, offsets), gaps }
+  if (isInMorePartitions(cursor, end)) {
+    const message = `the last event id has positions in more partitions than the topic's ${count}`
+    gaps.push({ reason: 'truncated', message })
+  }
+  return { cursor: new Cursor(cursor.tag, offsets), gaps }
 }
 
 /** Those who ask during a lookup share the next one, so no answer is older than its question. */

@@ -1,5 +1,5 @@
 import { BrokerError } from '../../../client/broker-error.ts'
-import { type Clock, NetworkError } from '../../../env/env.ts'
+import { type Clock, NetworkError, type Timer } from '../../../env/env.ts'
 import type { HttpError } from '../../../http/http-error.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
 import { Operation, ResourceType } from '../../../security/acls/acl.ts'
@@ -63,6 +63,7 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
   #greeting: readonly Event[] | undefined
   #state: 'opening' | 'greeting' | 'sending' | 'throttled' = 'opening'
   #failure: HttpError | undefined
+  #throttle: Timer | undefined
   #isSlow = false
 
   constructor(surroundings: SubscriberSurroundings, options: Options, destination: Destination) {
@@ -85,7 +86,7 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
       this.#checkRights()
       this.#greeting = await this.join(more)
     } catch (error) {
-      throw this.#surroundings.refusalOf(error)
+      throw this.#failure ?? this.#surroundings.refusalOf(error)
     }
     if (this.#failure !== undefined) throw this.#failure
     this.#state = 'greeting'
@@ -133,6 +134,7 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
     this.destination.outlet.forget(this)
     if (this.isClosed) return
     this.isClosed = true
+    this.#throttle?.cancel()
     this.leave()
   }
 
@@ -162,7 +164,7 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
       return true
     }
     this.#state = 'throttled'
-    clock.after(Math.max(MIN_THROTTLE_MS, quota.throttleMs), () => {
+    this.#throttle = clock.after(Math.max(MIN_THROTTLE_MS, quota.throttleMs), () => {
       this.#state = 'sending'
       scheduler.add(this)
     })

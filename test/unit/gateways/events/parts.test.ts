@@ -1,10 +1,13 @@
 import { describe, expect, it } from 'vitest'
+import type { LeasedRecord } from '../../../../src/client/lease-consumer.ts'
 import type { Clock } from '../../../../src/env/env.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { Backlog } from '../../../../src/gateways/http/events/backlog.ts'
 import { Cursor } from '../../../../src/gateways/http/events/cursor.ts'
+import { CutOffWatch } from '../../../../src/gateways/http/events/cut-off-watch.ts'
 import { parseFields, withOnly } from '../../../../src/gateways/http/events/fields.ts'
 import { Scheduler, type Task } from '../../../../src/gateways/http/events/scheduler.ts'
+import { Stock } from '../../../../src/gateways/http/events/stock.ts'
 import { numbers, soon } from './clients.ts'
 
 describe('the id of an event', () => {
@@ -71,28 +74,81 @@ describe('the scheduler', () => {
   })
 })
 
+/** All timers are due when any time passes. */
+function steppedClock() {
+  let nowMs = 0
+  const timers: (() => void)[] = []
+  const clock: Clock = {
+    now: () => nowMs,
+    monotonicMs: () => nowMs,
+    endOfTick: (run) => run(),
+    after: (_, run) => {
+      timers.push(run)
+      return { cancel: () => timers.splice(0) }
+    },
+  }
+  const pass = (ms: number) => {
+    nowMs += ms
+    for (const run of timers.splice(0)) run()
+  }
+  return { clock, pass }
+}
+
+describe('the watch on the node', () => {
+  it('reports a cut only when it lasts', () => {
+    const { clock, pass } = steppedClock()
+    const reported: string[] = []
+    let reasons: string[] = []
+    const cutOff = (reason: string) => reported.push(reason)
+    new CutOffWatch({
+      clock,
+      whyNotReady: () => reasons,
+      hasSubscribers: () => true,
+      cutOff,
+    }).start()
+    const last = (seconds: number, ...now: string[]) => {
+      reasons = now
+      for (const _ of numbers(seconds)) pass(1_000)
+    }
+    last(4, 'election')
+    last(1)
+    last(4, 'fenced')
+    expect(reported).toEqual([])
+    last(1, 'fenced')
+    expect(reported).toEqual(['fenced'])
+  })
+})
+
+describe('the stock of a group', () => {
+  it('grows while it is taken quickly, and goes back when it is not', async () => {
+    const { clock, pass } = steppedClock()
+    const asked: number[] = []
+    const settled: string[] = []
+    const stock = new Stock(
+      {
+        next: async (count) => {
+          asked.push(count)
+          return numbers(count).map((offset) => ({ offset }) as LeasedRecord)
+        },
+        settle: async (_, { type }) => settled.push(type) > 0,
+      },
+      clock,
+    )
+    for (const _ of numbers(4)) expect(await stock.next(2)).toHaveLength(2)
+    pass(200)
+    await stock.next(2)
+    expect([asked, settled]).toEqual([[2, 4, 8, 2], numbers(6).map(() => 'return')])
+  })
+})
+
 describe('the backlog', () => {
   function backlogOf(maxBytes: number) {
-    let nowMs = 0
-    const timers: (() => void)[] = []
-    const clock: Clock = {
-      now: () => nowMs,
-      monotonicMs: () => nowMs,
-      endOfTick: (run) => run(),
-      after: (_, run) => {
-        timers.push(run)
-        return { cancel: () => timers.splice(0) }
-      },
-    }
+    const { clock, pass } = steppedClock()
     const woken: Task[] = []
     const backlog = new Backlog(clock, { add: (task) => void woken.push(task) }, maxBytes)
     const aborted: string[] = []
     const hold = (name: string, chunks: readonly Buffer[]) =>
       backlog.hold({ abort: () => aborted.push(name) }, chunks)
-    const pass = (ms: number) => {
-      nowMs += ms
-      for (const run of timers.splice(0)) run()
-    }
     return { backlog, woken, aborted, hold, pass }
   }
   const task: Task = { queue: 'behind', run: () => undefined }

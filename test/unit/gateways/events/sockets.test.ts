@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { deleteTopics } from '../../../../src/client/topics.ts'
 import { connected } from '../../../connected.ts'
 import { httpRequest } from '../../../raw-http.ts'
 import { startGateway, type TestGateway } from '../gateway.ts'
@@ -228,6 +229,24 @@ describe('a group', () => {
       `/v1/topics/${topic}/events?group=of-${topic}&order=key`,
     )
     expect(other).toMatchObject({ status: 409, text: expect.stringContaining('another filter') })
+  })
+
+  it('takes another filter when the last subscriber has left', async () => {
+    const topic = await gateway.topic()
+    const { ask } = await openSocket(gateway.url)
+    for (const key of ['a', 'b']) {
+      const subscribe = async () =>
+        (await ask({ type: 'subscribe', topic, group: topic, key })).type
+      await soon(subscribe).toBe('subscribed')
+      await ask({ type: 'unsubscribe' })
+    }
+  })
+
+  it('ends when its topic is deleted', async () => {
+    const topic = await gateway.topic()
+    const stream = await join(topic)
+    await deleteTopics(gateway.client, [topic])
+    await soon(() => stream.noticed('failure')).toMatchObject([{ error_code: 40401 }])
   })
 
   it('is not read for an image on a page of another site', async () => {

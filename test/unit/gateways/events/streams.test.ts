@@ -201,6 +201,21 @@ describe('an event stream', () => {
     expect(resumed.noticed('gap')).toMatchObject([{ reason: 'truncated', from: 50, to: 0 }])
   })
 
+  it('drops the partitions of an id that the topic does not have', async () => {
+    const topic = await gateway.topic()
+    const honest = await follow(topic)
+    const { tag } = Cursor.parse(honest.notices[0]!.id)
+    const forged = [numbers(20_000).fill(0), numbers(2_000)]
+    const streams = await Promise.all(forged.map((each) => resume(topic, new Cursor(tag, each).id)))
+    await send(topic, [1])
+    await Promise.all([honest, ...streams].map(({ has }) => has(1)))
+    for (const { records } of streams) expect(records[0]!.id).toBe(honest.records[0]!.id)
+    expect(streams.map(({ noticed }) => noticed('gap'))).toMatchObject([
+      [],
+      [{ reason: 'truncated' }],
+    ])
+  })
+
   it('ends when its topic is deleted, and tells a new one of that name from it', async () => {
     const topic = await gateway.topic()
     const first = await follow(topic)

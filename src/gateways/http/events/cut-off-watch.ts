@@ -1,0 +1,47 @@
+import type { Clock, Timer } from '../../../env/env.ts'
+
+const LOOK_MS = 1_000
+/** Outlasts the election of a controller. */
+const LOOKS = 5
+
+interface Surroundings {
+  readonly clock: Pick<Clock, 'after'>
+  whyNotReady(): readonly string[]
+  hasSubscribers(): boolean
+  cutOff(reason: string): void
+}
+
+/**
+ * Notices that this node has lost the cluster. Its metadata then stands still, so its subscribers
+ * would wait for ever, while other nodes have new records.
+ */
+export class CutOffWatch {
+  readonly #surroundings: Surroundings
+  #timer: Timer | undefined
+
+  constructor(surroundings: Surroundings) {
+    this.#surroundings = surroundings
+  }
+
+  /** Idempotent. The watch stops by itself without subscribers. */
+  start(): void {
+    if (this.#timer === undefined) this.#lookLater(1)
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+  }
+
+  #lookLater(look: number): void {
+    const { clock, whyNotReady, hasSubscribers, cutOff } = this.#surroundings
+    this.#timer = clock.after(LOOK_MS, () => {
+      this.#timer = undefined
+      if (!hasSubscribers()) return
+      const [reason] = whyNotReady()
+      if (reason === undefined) this.#lookLater(1)
+      else if (look < LOOKS) this.#lookLater(look + 1)
+      else cutOff(reason)
+    })
+  }
+}
