@@ -157,7 +157,7 @@ export const schemas = {
       keyBase64: { description: 'For a key that is not UTF-8.', ...text },
       headers: { type: 'object', additionalProperties: textOrNull },
       headerList: { type: 'array', description: 'All headers, if some are repeated or not UTF-8.' },
-      valueType: words('json', 'text', 'binary', 'null'),
+      valueType: words('json', 'text', 'binary', 'null', 'oversized'),
       value: {},
       valueBase64: { description: 'For a binary value.', ...text },
     },

@@ -158,7 +158,8 @@ function* batchesOf(fetched: Fetched): Generator<Parameters<typeof recordsFrom>[
   }
 }
 
-function bytesOf({ key, value, headers }: ReceivedRecord): number {
+/** About what a record takes, in memory or as an event. */
+export function bytesOf({ key, value, headers }: ReceivedRecord): number {
   let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
   for (const header of headers) {
     bytes += HEADER_OVERHEAD_BYTES + header.key.length + (header.value?.length ?? 0)

@@ -3,7 +3,13 @@ import { HttpError } from '../../../http/http-error.ts'
 import { eventJson } from '../../../services/push/event-json.ts'
 import { type Filter, FilterError, parseFilter } from '../../../services/push/filter.ts'
 import { type Fields, parseFields, withOnly } from './fields.ts'
+import { bytesOf } from './pages.ts'
 
+/**
+ * A small batch can decompress to much more. Escapes make an event up to six times its record, and
+ * one beyond the backlog would get each connection closed that resumes before it.
+ */
+const MAX_RECORD_BYTES = 10 * 1024 * 1024
 const MAX_KEYS = 100
 const MAX_KEY_CHARACTERS = 8_192
 
@@ -47,9 +53,15 @@ export class Selection {
   }
 
   jsonOf(record: ReceivedRecord): string {
+    if (bytesOf(record) > MAX_RECORD_BYTES) return oversizedJson(record)
     if (this.#fields === undefined) return eventJson(record)
     return eventJson({ ...record, value: withOnly(this.#fields, record.value) })
   }
+}
+
+function oversizedJson({ topic, partition, offset, timestampMs }: ReceivedRecord): string {
+  const nothing = { key: null, headers: {}, valueType: 'oversized', value: null }
+  return JSON.stringify({ topic, partition, offset, timestamp: timestampMs, ...nothing })
 }
 
 /** A character for each byte, so that keys which are not UTF-8 stay different. */

@@ -75,6 +75,18 @@ describe('an event stream', () => {
     expect(stream.notices).toMatchObject([{ type: 'subscribed', data: { topic, partitions: 1 } }])
   })
 
+  it('has only the place of a record that is too large, and goes on', async () => {
+    const topic = await gateway.topic()
+    const messages = [{ value: Buffer.alloc(11 * 1024 * 1024) }, { value: '1' }]
+    await producer.send({ topic, messages, compression: CompressionTypes.GZIP })
+    const { records, has } = await follow(topic, 'from=start')
+    await has(2)
+    expect(records.map(({ data }) => data)).toMatchObject([
+      { offset: 0, valueType: 'oversized', value: null },
+      { offset: 1, value: 1 },
+    ])
+  })
+
   it('begins at the start, at the end, or at a time', async () => {
     const topic = await gateway.topic(2)
     const nowMs = Date.now()
