@@ -9,6 +9,16 @@ export interface Event {
   readonly json: string
 }
 
+/** Records that a subscriber does not get, or that are not what they were. */
+export interface Gap {
+  readonly reason: 'removed' | 'unreadable' | 'truncated' | 'recreated'
+  readonly message: string
+  readonly partition?: number
+  /** Where the subscriber was, and where it continues. */
+  readonly from?: number
+  readonly to?: number
+}
+
 export function notice(type: Event['type'], id: string | undefined, fields: object): Event {
   return { type, id, json: JSON.stringify(fields) }
 }

@@ -17,8 +17,8 @@ import {
   producerIdOf,
   sizeOf,
 } from '../../../records/batch.ts'
+import type { Gap } from './events.ts'
 import type { Layout } from './layout.ts'
-import type { Gap } from './starts.ts'
 
 /** The committed records of a partition from the offset `from` up to, but not including, `to`. */
 export interface Page {

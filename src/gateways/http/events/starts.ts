@@ -3,21 +3,12 @@ import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import { pause } from '../../../env/pause.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { Cursor, MAX_PARTITIONS, tagOf } from './cursor.ts'
+import type { Gap } from './events.ts'
 import { type Layout, layoutOf } from './layout.ts'
 import type { BroadcastOptions } from './options.ts'
 
 /** Another node may have known of new partitions this much earlier. */
 const METADATA_LAG_MS = 1_000
-
-/** Records that a subscriber does not get, or that are not what they were. */
-export interface Gap {
-  readonly reason: 'removed' | 'unreadable' | 'truncated' | 'recreated'
-  readonly message: string
-  readonly partition?: number
-  /** Where the subscriber was, and where it continues. */
-  readonly from?: number
-  readonly to?: number
-}
 
 interface Ends {
   readonly layout: Layout
