@@ -47,7 +47,7 @@ export class SlowUploads {
 
 /** The end of the connection also ends the reading. */
 function tooSlow(): HttpError {
-  const reason = `the body took more than ${USUAL_MS / 1_000} s, and too many others are slow as well`
+  const reason = `the body takes more than ${USUAL_MS / 1_000} s, and so do too many others`
   return new HttpError(408, `${reason}; try again later, or in smaller parts`, {
     connection: 'close',
   })

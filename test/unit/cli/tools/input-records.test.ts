@@ -305,6 +305,12 @@ describe('JSON', () => {
     expect([values.length, failure]).toEqual([count, expect.stringContaining(cause)])
   })
 
+  it('takes what a subscriber was sent as a value', async () => {
+    const fields = '"topic":"t","partition":0,"offset":0,"timestamp":1,"key":null,"headers":{}'
+    const event = `{${fields},"valueType":"text","value":"v"}`
+    expect((await read('t.json', event)).values).toEqual([event])
+  })
+
   it('takes lines that are arrays as records, if the name says so', async () => {
     expect((await read('t.jsonl', '[1, 2]\n[3]\n')).values).toEqual(['[1, 2]', '[3]'])
   })
