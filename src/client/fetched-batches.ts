@@ -2,11 +2,20 @@ import { groupBy } from '../base/group-by.ts'
 import {
   baseOffsetOf,
   isControl,
+  isTransactional,
   LENGTH_PREFIX_BYTES,
+  lastOffsetOf,
   producerIdOf,
   sizeOf,
 } from '../records/batch.ts'
-import type { recordsFrom } from './received-records.ts'
+import { DEFAULT_DECOMPRESSION_LIMITS } from '../records/codecs/codec.ts'
+import { recordsOrDefect } from '../records/decompress.ts'
+import {
+  type ReceivedRecord,
+  recordAt,
+  type recordsFrom,
+  type UnreadableBatch,
+} from './received-records.ts'
 
 type FetchedPartition = Parameters<typeof recordsFrom>[1]
 
@@ -29,4 +38,30 @@ export function* fetchedBatches(fetched: FetchedPartition): Generator<FetchedPar
     const hasBegun = (own[0]?.firstOffset ?? Infinity) <= baseOffsetOf(batch, 0)
     if (hasBegun && isControl(batch, 0)) own.shift()
   }
+}
+
+/**
+ * Like `recordsFrom`, for one of `fetchedBatches`, a record at a time: it may have a million.
+ * Returns the offset after the batch.
+ */
+export function* recordsOfBatch(
+  topic: string,
+  { partitionIndex: partition, records, abortedTransactions }: FetchedPartition,
+  position: number,
+  onUnreadable: (batch: UnreadableBatch) => void,
+): Generator<ReceivedRecord, number> {
+  const batch = records?.[0]
+  if (batch === undefined) return position
+  const offset = baseOffsetOf(batch, 0)
+  const lastOffset = lastOffsetOf(batch, 0)
+  const isAborted =
+    isTransactional(batch, 0) && (abortedTransactions?.[0]?.firstOffset ?? Infinity) <= lastOffset
+  if (isControl(batch, 0) || isAborted) return lastOffset + 1
+  const cursor = recordsOrDefect(batch, 0, DEFAULT_DECOMPRESSION_LIMITS)
+  while (cursor.next()) {
+    if (offset + cursor.offsetDelta >= position) yield recordAt(cursor, topic, partition, batch, 0)
+  }
+  const { defect: reason } = cursor
+  if (reason !== undefined) onUnreadable({ topic, partition, offset, lastOffset, reason })
+  return lastOffset + 1
 }

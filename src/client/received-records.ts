@@ -13,6 +13,7 @@ import {
 } from '../records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../records/codecs/codec.ts'
 import { recordsOf, recordsOrDefect } from '../records/decompress.ts'
+import type { RecordCursor } from '../records/record-cursor.ts'
 import { BrokerError } from './broker-error.ts'
 
 export interface ReceivedRecord {
@@ -91,23 +92,11 @@ export function recordsFrom(
     if (isControl(bytes, at)) {
       if (markerOf(bytes, at) === ABORT) aborted.delete(producerId)
     } else if (!isHidden) {
-      const appendTime = isLogAppendTime(bytes, at)
       const cursor = recordsOrDefect(bytes, at, DEFAULT_DECOMPRESSION_LIMITS)
       while (cursor.next()) {
         const offset = baseOffset + cursor.offsetDelta
         if (offset < position || isWanted?.(offset) === false) continue
-        records.push({
-          topic,
-          partition,
-          offset,
-          timestampMs: recordTimestampOf(bytes, at, cursor.timestampDelta),
-          isLogAppendTime: appendTime,
-          isTransactional: ofTransaction,
-          leaderEpoch: leaderEpochOf(bytes, at),
-          key: cursor.key(),
-          value: cursor.value(),
-          headers: cursor.headerCount === 0 ? NO_HEADERS : cursor.headers(),
-        })
+        records.push(recordAt(cursor, topic, partition, bytes, at))
       }
       const { defect: reason } = cursor
       if (reason !== undefined)
@@ -117,6 +106,28 @@ export function recordsFrom(
     at = end
   }
   return { records, nextOffset }
+}
+
+/** Returns the current record of a cursor in the batch at `at`. */
+export function recordAt(
+  cursor: RecordCursor,
+  topic: string,
+  partition: number,
+  bytes: Buffer,
+  at: number,
+): ReceivedRecord {
+  return {
+    topic,
+    partition,
+    offset: baseOffsetOf(bytes, at) + cursor.offsetDelta,
+    timestampMs: recordTimestampOf(bytes, at, cursor.timestampDelta),
+    isLogAppendTime: isLogAppendTime(bytes, at),
+    isTransactional: isTransactional(bytes, at),
+    leaderEpoch: leaderEpochOf(bytes, at),
+    key: cursor.key(),
+    value: cursor.value(),
+    headers: cursor.headerCount === 0 ? NO_HEADERS : cursor.headers(),
+  }
 }
 
 function joined(chunks: readonly Buffer[] | null): Buffer {

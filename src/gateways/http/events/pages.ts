@@ -1,22 +1,14 @@
 import { ErrorCode, type FetchResponse } from '#protocol'
 import { accepted } from '../../../client/broker-error.ts'
+import { fetchedBatches, recordsOfBatch } from '../../../client/fetched-batches.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { connectToLeader } from '../../../client/leaders.ts'
 import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import {
   describeUnreadable,
   type ReceivedRecord,
-  recordsFrom,
   type UnreadableBatch,
 } from '../../../client/received-records.ts'
-import {
-  baseOffsetOf,
-  isControl,
-  isTransactional,
-  LENGTH_PREFIX_BYTES,
-  producerIdOf,
-  sizeOf,
-} from '../../../records/batch.ts'
 import type { Gap } from './events.ts'
 import type { Layout } from './layout.ts'
 
@@ -121,10 +113,12 @@ function* pagesOf({ topic, leaders }: Layout, fetched: Fetched, start: number): 
     return whole
   }
   let position = start
-  for (const batch of batchesOf(fetched)) {
+  for (const batch of fetchedBatches(fetched)) {
     const unreadable: UnreadableBatch[] = []
-    const read = recordsFrom(topic, batch, position, (each) => unreadable.push(each))
-    for (const record of read.records) {
+    const records = recordsOfBatch(topic, batch, position, (each) => unreadable.push(each))
+    let next = records.next()
+    for (; !next.done; next = records.next()) {
+      const record = next.value
       const bytes = bytesOf(record) + leaders.length * ID_BYTES_PER_PARTITION
       if (page.bytes > 0 && page.bytes + bytes > PAGE_BYTES) yield cut(record.offset)
       page.records.push(record)
@@ -133,29 +127,11 @@ function* pagesOf({ topic, leaders }: Layout, fetched: Fetched, start: number): 
     }
     for (const message of unreadable.map(describeUnreadable)) {
       if (position > page.from) yield cut(position)
-      yield { loss: { reason: 'unreadable', message }, ...cut(Math.max(position, read.nextOffset)) }
+      yield { loss: { reason: 'unreadable', message }, ...cut(Math.max(position, next.value)) }
     }
-    position = Math.max(position, read.nextOffset)
+    position = Math.max(position, next.value)
   }
   if (position > page.from) yield cut(position)
-}
-
-/** Splits a response, since a small one may hold many batches that are huge when decompressed. */
-function* batchesOf(fetched: Fetched): Generator<Parameters<typeof recordsFrom>[1]> {
-  const { partitionIndex, records: chunks } = fetched
-  const bytes = Buffer.concat(chunks ?? [])
-  let aborted = fetched.abortedTransactions ?? []
-  for (let at = 0; at + LENGTH_PREFIX_BYTES <= bytes.length; at += sizeOf(bytes, at)) {
-    const batch = bytes.subarray(at, at + sizeOf(bytes, at))
-    if (batch.length < sizeOf(bytes, at)) return
-    const own = isTransactional(batch, 0)
-      ? aborted.filter(({ producerId }) => producerId === producerIdOf(batch, 0))
-      : []
-    yield { partitionIndex, records: [batch], abortedTransactions: own }
-    if (!isControl(batch, 0)) continue
-    const ended = new Set(own.filter(({ firstOffset }) => firstOffset <= baseOffsetOf(batch, 0)))
-    aborted = aborted.filter((transaction) => !ended.has(transaction))
-  }
 }
 
 /** About what a record takes, in memory or as an event. */

@@ -1,5 +1,7 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { recordsOfBatch } from '../../../../src/client/fetched-batches.ts'
 import type { LeasedRecord } from '../../../../src/client/lease-consumer.ts'
+import { refuseUnreadable } from '../../../../src/client/received-records.ts'
 import type { Clock } from '../../../../src/env/env.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { Backlog } from '../../../../src/gateways/http/events/backlog.ts'
@@ -8,6 +10,8 @@ import { CutOffWatch } from '../../../../src/gateways/http/events/cut-off-watch.
 import { parseFields, withOnly } from '../../../../src/gateways/http/events/fields.ts'
 import { Scheduler, type Task } from '../../../../src/gateways/http/events/scheduler.ts'
 import { Stock } from '../../../../src/gateways/http/events/stock.ts'
+import { buildBatch } from '../../../../src/records/build.ts'
+import { RecordCursor } from '../../../../src/records/record-cursor.ts'
 import { numbers, soon } from './clients.ts'
 
 describe('the id of an event', () => {
@@ -175,4 +179,15 @@ describe('the backlog', () => {
     for (const name of ['a', 'b', 'c']) hold(name, [Buffer.alloc(150)])
     expect(aborted).toEqual(['a'])
   })
+})
+
+it('a batch of many records is decoded as it is read', () => {
+  const records = Array.from({ length: 1_000 }, () => ({ key: null, value: Buffer.from('a') }))
+  const fetched = { partitionIndex: 0, records: [buildBatch({ records, timestampMs: 1 })] }
+  const decoded = vi.spyOn(RecordCursor.prototype, 'value')
+  onTestFinished(() => decoded.mockRestore())
+  const read = recordsOfBatch('t', { abortedTransactions: [], ...fetched }, 500, refuseUnreadable)
+  expect(read.next().value).toMatchObject({ offset: 500 })
+  expect(decoded).toHaveBeenCalledTimes(1)
+  expect([...read]).toHaveLength(499)
 })
