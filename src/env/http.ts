@@ -90,4 +90,6 @@ export interface HttpWebSocket extends HttpStream {
 
 export interface WebSocketListener extends HttpStreamListener {
   received(message: Buffer): void
+  /** Told after each read about how many bytes of an incomplete message have arrived. */
+  receiving(bytes: number): void
 }

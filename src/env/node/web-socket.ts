@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { WebSocket } from 'ws'
-import type { HttpWebSocket, WebSocketAcceptor } from '../env.ts'
+import type { HttpWebSocket, WebSocketAcceptor, WebSocketListener } from '../env.ts'
 import { NodeStream } from './http-stream.ts'
 
 const MAX_SILENT_PINGS = 4
@@ -32,6 +32,11 @@ export async function acceptWebSocket(
   return accepted
 }
 
+/** Of a client's frame, with its mask. */
+function frameHeaderBytes(payloadBytes: number): number {
+  return payloadBytes < 126 ? 6 : payloadBytes < 65_536 ? 8 : 14
+}
+
 export class NodeWebSocket extends NodeStream implements HttpWebSocket {
   readonly #webSocket: WebSocket
   readonly #socket: Socket
@@ -48,12 +53,33 @@ export class NodeWebSocket extends NodeStream implements HttpWebSocket {
     const webSocket = this.#webSocket
     const listener = acceptor.open(this)
     this.listener = listener
+    this.#countIncomplete(listener)
     webSocket.on('message', (message: Buffer) => listener.received(message))
     webSocket.on('ping', (data) => {
       if (!this.#socket.writableNeedDrain) webSocket.pong(data, false, this.taken)
     })
     // The peer's fault, of which `ws` has told it with a close frame.
     webSocket.on('error', () => this.closeIfUnread())
+  }
+
+  /** `ws` does not tell what it holds. It takes each chunk apart at once, between our listeners. */
+  #countIncomplete(listener: WebSocketListener): void {
+    let bytes = 0
+    let chunkBytes = 0
+    const ended = ({ length }: Buffer) => {
+      bytes = Math.max(0, bytes - length - frameHeaderBytes(length))
+    }
+    this.#socket.prependListener('data', ({ length }: Buffer) => {
+      chunkBytes = length
+      bytes += length
+    })
+    this.#webSocket.on('ping', ended).on('pong', ended)
+    this.#webSocket.on('message', (message: Buffer) => {
+      ended(message)
+      // It may have had many frames.
+      bytes = Math.min(bytes, chunkBytes)
+    })
+    this.#socket.on('data', () => listener.receiving(bytes))
   }
 
   ping(): void {

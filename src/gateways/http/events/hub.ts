@@ -12,6 +12,7 @@ import { Feed, type FeedSurroundings } from './feed.ts'
 import { Group, type Member } from './group.ts'
 import { GroupSubscriber, type GroupSurroundings } from './group-subscriber.ts'
 import { History } from './history.ts'
+import { Intake } from './intake.ts'
 import type { GroupOptions, SubscriptionOptions } from './options.ts'
 import { type Caller, Places } from './places.ts'
 import { Scheduler, type Task } from './scheduler.ts'
@@ -35,6 +36,7 @@ export class Hub implements BroadcastSurroundings, GroupSurroundings, FeedSurrou
   readonly clock: Clock
   readonly scheduler: Scheduler
   readonly backlog: Backlog
+  readonly intake = new Intake()
   readonly starts: Starts
   readonly history: History
   readonly leases: Leases

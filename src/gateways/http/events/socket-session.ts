@@ -36,6 +36,9 @@ export class SocketSession implements WebSocketListener, Task {
   #inbox: Buffer[] = []
   readonly #answers: Answer[] = []
   #pendingBytes = 0
+  #inboxBytes = 0
+  #incompleteBytes = 0
+  #isDropped = false
   #isPaused = false
   /** Later messages may be about the subscription, or rely on it. */
   #isSubscribing = false
@@ -54,10 +57,28 @@ export class SocketSession implements WebSocketListener, Task {
   }
 
   received(message: Buffer): void {
+    if (this.#isDropped) return
     this.#inbox.push(message)
+    this.#inboxBytes += message.length
     this.#pendingBytes += message.length
     this.#regulate()
     this.#hub.scheduler.add(this)
+  }
+
+  receiving(bytes: number): void {
+    this.#incompleteBytes = bytes
+    this.#countIntake()
+  }
+
+  drop(): void {
+    this.#isDropped = true
+    this.#inbox = []
+    this.#socket.abort()
+  }
+
+  #countIntake(): void {
+    const bytes = this.#inboxBytes + (this.#isClosed ? 0 : this.#incompleteBytes)
+    this.#hub.intake.set(this, this.#isDropped ? 0 : bytes)
   }
 
   drained(): void {
@@ -84,6 +105,8 @@ export class SocketSession implements WebSocketListener, Task {
       if (size >= BYTES_PER_TURN) break
     }
     this.#inbox = this.#inbox.slice(count)
+    this.#inboxBytes -= size
+    this.#countIntake()
     if (count > 0) this.#hub.scheduler.add(this)
     this.#regulate()
   }
