@@ -8,7 +8,7 @@ export interface WaitingRecords {
 
 /**
  * Of one share partition, besides its locks. The state is stored whole, in one batch of at most
- * 1 MiB: a waiting record and the finished ones after it take 50 bytes, and 10,000 locks as much.
+ * 1 MiB: a waiting record and the finished ones after it take 51 bytes, and 10,000 locks as much.
  */
 export const MAX_WAITING = 10_000
 /** Each takes up to 300 bytes of memory. */

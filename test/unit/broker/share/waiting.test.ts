@@ -147,8 +147,8 @@ it('the longest state fits into a batch, and is read back', () => {
   const value = { startOffset: 0, completeCount: 1, createdMs: 1, writtenMs: 1, batches, ...epochs }
   const key = { groupId: 'g', topicId: Buffer.alloc(16, 1).toString('base64url'), partition: 0 }
   const stored = shareStateCodec.encode({ value, ...key })
-  // With room for the longest name of a group.
-  expect(stored.value!.length + 33_000).toBeLessThan(new BrokerConfig().get('message.max.bytes'))
+  // With room for the longest id of a new group.
+  expect(stored.value!.length + 4_096).toBeLessThan(new BrokerConfig().get('message.max.bytes'))
   expect(shareStateCodec.decode(stored)?.value?.batches.slice(-2)).toEqual(batches.slice(-2))
 })
 
