@@ -54,7 +54,8 @@ export function bodiesOf(definition: DefinitionJson): [string, BodyJson][] {
   return bodies
 }
 
-const OWN_TAGS = 10_000
+/** The first tag of fields that Kafka does not have. */
+export const OWN_TAGS = 10_000
 
 class BodyCheck {
   readonly #name: string

@@ -2,7 +2,13 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
-import { bodiesOf, checkDefinition, checkTogether, wireItems } from '../../../protocol/check.ts'
+import {
+  bodiesOf,
+  checkDefinition,
+  checkTogether,
+  OWN_TAGS,
+  wireItems,
+} from '../../../protocol/check.ts'
 import {
   type BodyJson,
   type DefinitionJson,
@@ -128,7 +134,8 @@ if (upstream !== undefined) {
       for (let version = ours.first; version <= ours.last; version++) {
         if (version < first || version > last) continue
         const expected = wireItems({ ...theirs, fields: theirs.fields }, version)
-        expect(wireItems(body, version), `version ${version}`).toEqual(expected)
+        const items = wireItems(body, version).filter(({ tag = 0 }) => tag < OWN_TAGS)
+        expect(items, `version ${version}`).toEqual(expected)
       }
     })
   })
