@@ -36,6 +36,7 @@ export function makeCoordinators(
     brokerId,
     internalTopics: controller.topics,
     persister: (id) => persisters.to(id),
+    retryClock: clusterClock,
   })
   const groups = new GroupCoordinator({
     clock,

@@ -117,3 +117,21 @@ it('added partitions, and a topic that is created again, are read from their sta
   expect(valuesOf(await settle(consumer, 1))).toEqual(['again'])
   expect(await consumer.settle(added!, { type: 'accept' })).toBe(false)
 })
+
+it('a settlement is stored when the coordinator has died while the clock stands still', async () => {
+  await cluster.createTopics([{ name: 'frozen', partitions: 1 }])
+  await cluster.produce('frozen', ['a'])
+  await leaser('frozen').ready()
+  const coordinator = await cluster.leaderOf('__share_group_state')
+  const other = cluster.nodes.find(({ id }) => id !== coordinator.id)!
+  await cluster.moveLeader('frozen', 0, other)
+  const consumer = leaser('frozen', { leaseMs: 60_000 })
+  const [record] = await consumer.next(1)
+  cluster.clock.freeze()
+  await coordinator.kill()
+  onTestFinished(async () => {
+    cluster.clock.resume()
+    await coordinator.start()
+  })
+  expect(await consumer.settle(record!, { type: 'accept' })).toBe(true)
+})

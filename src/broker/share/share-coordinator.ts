@@ -7,7 +7,7 @@ import {
   requireAccepted,
 } from '#protocol'
 import { SHARE_STATE_TOPIC } from '../../config/internal-topics.ts'
-import { NetworkError } from '../../env/env.ts'
+import { type Clock, NetworkError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { type CoordinatorOptions, CoordinatorTopic } from '../coordinator/coordinator-topic.ts'
 import { keyText, ShareCoordinatorShard, type StateAction } from './share-coordinator-shard.ts'
@@ -21,6 +21,8 @@ import {
 
 export interface ShareCoordinatorOptions extends CoordinatorOptions {
   readonly persister: (brokerId: number) => ControlPeer
+  /** For retries, which go on while a test has stopped `clock`. Default: that one. */
+  readonly retryClock?: Clock
 }
 
 /**
@@ -97,7 +99,7 @@ export class ShareCoordinator {
   }
 
   async #carryOut(key: ShareKey, action: StateAction): Promise<ShareState> {
-    const { clock } = this.#options
+    const clock = this.#options.retryClock ?? this.#options.clock
     const giveUpMs = clock.monotonicMs() + RETRY_FOR_MS
     for (let pauseMs = FIRST_RETRY_PAUSE_MS; ; pauseMs *= 2) {
       try {
