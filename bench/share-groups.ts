@@ -1,5 +1,6 @@
 import { parseArgs } from 'node:util'
 import { startOttla } from '../compat-tests/servers/ottla.ts'
+import { until } from '../compat-tests/servers/until.ts'
 import { BrokerClient } from '../test/broker-client.ts'
 import { batchOf } from '../test/hostile/batches.ts'
 
@@ -93,6 +94,13 @@ async function prepare(admin: BrokerClient): Promise<string> {
     const topicData = [{ name: TOPIC, partitionData }]
     await admin.send('Produce', 9, { transactionalId: null, acks: 1, timeoutMs: 30_000, topicData })
   }
+  // Creates the coordinator's topic, and waits until both groups can be served.
+  await until('the coordinator', async () => {
+    const groupIds = [GROUP, 'plain']
+    await admin.send('FindCoordinator', 4, { keyType: 0, coordinatorKeys: groupIds })
+    const { groups } = await admin.send('DescribeGroups', 5, { groups: groupIds })
+    return groups.every(({ errorCode }) => errorCode === 0)
+  })
   const { topics } = await admin.send('Metadata', 12, { topics: [{ name: TOPIC }] })
   return topics[0]!.topicId!
 }
@@ -153,12 +161,13 @@ async function work(
   while (count.acknowledged < records) {
     const client = await BrokerClient.connect(port)
     const memberId = Buffer.from(crypto.getRandomValues(new Uint8Array(16))).toString('base64url')
-    await client.send('ShareGroupHeartbeat', 1, {
+    const joined = await client.send('ShareGroupHeartbeat', 1, {
       groupId: GROUP,
       memberId,
       memberEpoch: 0,
       subscribedTopicNames: [TOPIC],
     })
+    if (joined.errorCode !== 0) throw new Error(`a member cannot join: error ${joined.errorCode}`)
     await serve(client, memberId, topicId, done, count)
     client.close()
   }
