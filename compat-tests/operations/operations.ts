@@ -11,7 +11,10 @@ import { StatefulSet } from './stateful-set.ts'
 // The Helm chart, the rules and the dashboard of deploy/, as far as they run without Kubernetes.
 
 const { stdout: version } = await run(helm(), ['version', '--template={{.Version}}'])
-print({ client: 'Helm', version: version.toString().replace(/^v/, '') })
+print({
+  client: 'the chart, alerts and dashboard, with Helm',
+  version: version.toString().replace(/^v/, ''),
+})
 
 await checkChart()
 

@@ -30,7 +30,10 @@ cpSync(join(compatFolder, '../examples/orders'), folder, {
 })
 const quiet = ['--prefer-offline', '--ignore-scripts', '--no-audit', '--no-fund']
 execFileSync('npm', ['install', '--no-save', await pack(folder), ...quiet], inFolder)
-print({ client: 'kafkajs', version: jsonIn('node_modules/kafkajs/package.json').version })
+print({
+  client: 'examples/orders on kafkajs',
+  version: jsonIn('node_modules/kafkajs/package.json').version,
+})
 
 const reporters = ['--reporter=default', '--reporter=json', '--outputFile=report.json']
 const tested = spawnSync('npm', ['test', '--', ...reporters], inFolder)
