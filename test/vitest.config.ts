@@ -14,8 +14,10 @@ const SLOW = [
   'test/docs/{examples,getting-started}.test.ts',
   'test/hostile/fuzz.test.ts',
   'test/unit/broker/group/{properties,consumer-properties}.test.ts',
-  'test/unit/broker/quorum/raft-simulation.test.ts',
+  'test/unit/broker/log/crash.test.ts',
+  'test/unit/broker/quorum/{raft-simulation,three-nodes}.test.ts',
   'test/unit/broker/replica/random-run.test.ts',
+  'test/unit/cli/local-cluster/{health,ottla-cluster}.test.ts',
 ]
 
 export default defineConfig(({ mode }) => ({
