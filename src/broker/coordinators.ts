@@ -48,6 +48,7 @@ export function makeCoordinators(
     brokerId,
     internalTopics: controller.topics,
     shareCoordinator,
+    retryClock: clusterClock,
   })
   const partitionLeaders = new PartitionLeaders({
     clock: clusterClock,

@@ -6,23 +6,24 @@ import { type EmbeddedCluster, startCluster } from '../../src/embed/index.ts'
 import { clusterClient } from '../cluster-client.ts'
 import { connected } from '../connected.ts'
 import { HOST } from '../host.ts'
-import { numbers, valuesOf } from '../unit/client/with-client.ts'
+import { clientOf, numbers, valuesOf } from '../unit/client/with-client.ts'
 
 const HOUR_MS = 3_600_000
 /** The locks of a group, and the records that may wait besides. */
 const WINDOW = 12_000
 
+const properties = {
+  'share.coordinator.state.topic.num.partitions': 1,
+  'auto.leader.rebalance.enable': false,
+  'offsets.topic.num.partitions': 1,
+  'group.share.min.heartbeat.interval.ms': 200,
+  'group.share.heartbeat.interval.ms': 200,
+}
+
 let cluster: EmbeddedCluster
 let client: KafkaClient
 
 beforeAll(async () => {
-  const properties = {
-    'share.coordinator.state.topic.num.partitions': 1,
-    'auto.leader.rebalance.enable': false,
-    'offsets.topic.num.partitions': 1,
-    'group.share.min.heartbeat.interval.ms': 200,
-    'group.share.heartbeat.interval.ms': 200,
-  }
   cluster = await startCluster({ host: HOST, properties })
   client = await clusterClient(cluster.bootstrapServers, { timeoutMs: 30_000 })
 })
@@ -119,19 +120,20 @@ it('added partitions, and a topic that is created again, are read from their sta
 })
 
 it('a settlement is stored when the coordinator has died while the clock stands still', async () => {
-  await cluster.createTopics([{ name: 'frozen', partitions: 1 }])
-  await cluster.produce('frozen', ['a'])
-  await leaser('frozen').ready()
-  const coordinator = await cluster.leaderOf('__share_group_state')
-  const other = cluster.nodes.find(({ id }) => id !== coordinator.id)!
-  await cluster.moveLeader('frozen', 0, other)
-  const consumer = leaser('frozen', { leaseMs: 60_000 })
+  // A cluster of its own, whose clock and nodes it need not restore.
+  const own = await startCluster({ host: HOST, properties, topics: ['frozen'] })
+  const ownClient = await clientOf(own)
+  const options = { groupId: 'frozen', topic: 'frozen', startAt: 'earliest' as const }
+  const first = new LeaseConsumer(ownClient, options)
+  await own.produce('frozen', ['a'])
+  await first.ready()
+  await first.close()
+  const coordinator = await own.leaderOf('__share_group_state')
+  await own.moveLeader('frozen', 0, own.nodes.find(({ id }) => id !== coordinator.id)!)
+  const consumer = new LeaseConsumer(ownClient, { leaseMs: 60_000, ...options })
+  onTestFinished(() => consumer.close())
   const [record] = await consumer.next(1)
-  cluster.clock.freeze()
+  own.clock.freeze()
   await coordinator.kill()
-  onTestFinished(async () => {
-    cluster.clock.resume()
-    await coordinator.start()
-  })
   expect(await consumer.settle(record!, { type: 'accept' })).toBe(true)
 })

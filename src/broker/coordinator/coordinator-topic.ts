@@ -11,6 +11,8 @@ import { CoordinatorRuntime } from './runtime.ts'
 
 export interface CoordinatorOptions {
   readonly clock: Clock
+  /** For retries and waits, which go on while a test has stopped `clock`. Default: that one. */
+  readonly retryClock?: Clock | undefined
   readonly logger: Logger
   readonly config: BrokerConfig
   readonly metadata: MetadataView
@@ -51,9 +53,9 @@ export class CoordinatorTopic<M extends CoordinatorShard<R>, R> {
   ) {
     this.#name = name
     this.#options = options
-    const { store, clock, logger, metadata, brokerId } = options
+    const { store, clock, retryClock, logger, metadata, brokerId } = options
     const maxBatchBytes = () => this.maxBatchBytes
-    const parts = { store, clock, logger, codec, createShard, maxBatchBytes }
+    const parts = { store, clock, retryClock, logger, codec, createShard, maxBatchBytes }
     this.runtime = new CoordinatorRuntime(parts)
     followLeadership(metadata, name, brokerId, this.runtime)
   }

@@ -1,5 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import type { Logger, Timer } from '../../env/env.ts'
+import type { Clock, Logger, Timer } from '../../env/env.ts'
 import { responseForFailedAppend } from './append-error.ts'
 import { CoordinatorContext, type ShardOptions } from './coordinator-context.ts'
 import type { CoordinatorShard, Decision } from './coordinator-shard.ts'
@@ -12,6 +12,8 @@ const MAX_RELOAD_DELAY_MS = 1_000
 
 export interface RuntimeOptions<M extends CoordinatorShard<R>, R> extends ShardOptions<M, R> {
   readonly logger: Logger
+  /** See `CoordinatorOptions`. */
+  readonly retryClock?: Clock | undefined
 }
 
 /** State of one partition of the internal topic. */
@@ -153,7 +155,7 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
       const waiter: Waiter = {
         partition,
         resolve,
-        timer: this.#options.clock.after(timeoutMs, () => this.#wake(waiter, false)),
+        timer: this.#retryClock.after(timeoutMs, () => this.#wake(waiter, false)),
       }
       this.#waiters.add(waiter)
     })
@@ -168,6 +170,10 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
     this.#reloads.stop()
     for (const seat of this.#seats.values()) this.#vacate(seat, ErrorCode.COORDINATOR_NOT_AVAILABLE)
     for (const waiter of this.#waiters) this.#wake(waiter, false)
+  }
+
+  get #retryClock(): Clock {
+    return this.#options.retryClock ?? this.#options.clock
   }
 
   #newerEvent(partition: number, leaderEpoch: number): Seat<M, R> | undefined {
@@ -237,7 +243,9 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
         const delayMs = seat.retryDelayMs
         seat.retryDelayMs = Math.min(2 * delayMs, MAX_RELOAD_DELAY_MS)
         this.#reloads.failed(partition, error)
-        seat.retry = clock.after(delayMs, () => this.#replace(partition, seat, context, error))
+        seat.retry = this.#retryClock.after(delayMs, () =>
+          this.#replace(partition, seat, context, error),
+        )
       },
     )
   }

@@ -7,7 +7,7 @@ import {
   requireAccepted,
 } from '#protocol'
 import { SHARE_STATE_TOPIC } from '../../config/internal-topics.ts'
-import { type Clock, NetworkError } from '../../env/env.ts'
+import { NetworkError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { type CoordinatorOptions, CoordinatorTopic } from '../coordinator/coordinator-topic.ts'
 import { keyText, ShareCoordinatorShard, type StateAction } from './share-coordinator-shard.ts'
@@ -21,8 +21,6 @@ import {
 
 export interface ShareCoordinatorOptions extends CoordinatorOptions {
   readonly persister: (brokerId: number) => ControlPeer
-  /** For retries, which go on while a test has stopped `clock`. Default: that one. */
-  readonly retryClock?: Clock
 }
 
 /**

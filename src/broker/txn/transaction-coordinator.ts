@@ -30,8 +30,6 @@ export interface ProducerIdSource {
 }
 
 export interface TransactionCoordinatorOptions extends CoordinatorOptions {
-  /** For the pauses between attempts to send markers, if `clock` can be stopped. */
-  readonly retryClock?: CoordinatorOptions['clock']
   readonly producerIds: ProducerIdSource
   readonly destination: MarkerDestination
   /** Returns the finalized level of the feature `transaction.version`. */

@@ -69,12 +69,13 @@ class Counters implements CoordinatorShard<Added> {
   }
 }
 
-function setUp({ maxBatchBytes = 1_000_000 } = {}) {
+function setUp({ maxBatchBytes = 1_000_000, retryClock = undefined } = {}) {
   const clock = new SettlingClock()
   const store = new MemoryPartitionStore(clock)
   const lines: LogLine[] = []
   const machines: Counters[] = []
   const runtime = new CoordinatorRuntime<Counters, Added>({
+    retryClock,
     store,
     codec,
     clock,
@@ -238,6 +239,22 @@ describe('CoordinatorRuntime: leadership', () => {
       'coordinator state is out of date and is loaded again',
     ])
     expect(clock.timerCount).toBe(0)
+  })
+
+  it('retries a load, and ends a wait for one, while the clock stands still', async () => {
+    const retryClock = new SettlingClock()
+    const { runtime, store, clock } = setUp({ retryClock })
+    store.loadFailures.push(ErrorCode.KAFKA_STORAGE_ERROR)
+    runtime.lead(0, 1)
+    const outcomes: boolean[] = []
+    for (const partition of [0, 1]) {
+      void runtime.whenActive(partition, 100).then((isActive) => outcomes.push(isActive))
+    }
+    await clock.settle()
+    await retryClock.advance(10)
+    await clock.settle()
+    await retryClock.advance(90)
+    expect(outcomes).toEqual([true, false])
   })
 
   it('logs one line a minute for all partitions that cannot be loaded, and one when they recover', async () => {
