@@ -104,12 +104,22 @@ const schemasApart = {
       kind === 'entry-point' ? undefined : { path: './record-schemas.js', external: true },
     ),
 }
+/** The stores, of which one has the AWS SDK, are loaded only if a URL names them. */
+const STORES = ['file-store', 's3-store']
+const storesApart = {
+  name: 'stores beside this file',
+  setup: ({ onResolve }) =>
+    onResolve({ filter: new RegExp(`^\\./(${STORES.join('|')})\\.ts$`) }, ({ path }) => ({
+      path: path.replace(/ts$/, 'js'),
+      external: true,
+    })),
+}
 /** Errors that one bundle throws and another catches. `instanceof` needs a single class of each. */
-const SHARED_ERRORS = ['src/env/env.ts', 'src/config/config-error.ts']
+const SHARED_ERRORS = ['src/env/env.ts', 'src/env/object-store.ts', 'src/config/config-error.ts']
 const errorsApart = {
   name: 'errors beside this file',
   setup: ({ onResolve }) =>
-    onResolve({ filter: /\/(env|config-error)\.ts$/ }, ({ path, resolveDir }) =>
+    onResolve({ filter: /\/(env|object-store|config-error)\.ts$/ }, ({ path, resolveDir }) =>
       SHARED_ERRORS.some((shared) => join(root, shared) === join(resolveDir, path))
         ? { path: './errors.js', external: true }
         : undefined,
@@ -168,7 +178,15 @@ const shortLocals = {
   },
 }
 const options = {
-  plugins: [withoutLong, librariesApart, servicesApart, schemasApart, errorsApart, shortLocals],
+  plugins: [
+    withoutLong,
+    librariesApart,
+    servicesApart,
+    schemasApart,
+    storesApart,
+    errorsApart,
+    shortLocals,
+  ],
   absWorkingDir: root,
   bundle: true,
   platform: 'node',
@@ -251,6 +269,15 @@ const bundles = await Promise.all([
     entryPoints: ['src/launch/service-host.ts'],
     outfile: 'dist/services.js',
   }),
+  ...STORES.map((name) =>
+    build({
+      ...options,
+      // Only the ES modules of the SDK can be cut down to the commands in use.
+      mainFields: ['module', 'main'],
+      entryPoints: [`src/env/node/stores/${name}.ts`],
+      outfile: `dist/${name}.js`,
+    }),
+  ),
   ...['cleaner', 'checker'].map((name) =>
     build({
       ...options,

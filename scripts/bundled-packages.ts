@@ -36,13 +36,18 @@ export function packagesOf(root: string, files: readonly string[]): BundledPacka
  */
 export function licensesOf(packages: readonly BundledPackage[], notices: string): string {
   const texts = packages.map(({ name, version, folder }) => {
-    const own = readdirSync(folder).find((file) => /^licen[cs]e/i.test(file))
-    const path =
-      own === undefined ? join(notices, `${name.split('/').at(-1)}.txt`) : join(folder, own)
+    // Some parts of the AWS SDK lack the file that the others have.
+    const shared = name.startsWith('@aws-sdk/') ? licenseIn(join(folder, '../core')) : undefined
+    const path = licenseIn(folder) ?? shared ?? join(notices, `${name.split('/').at(-1)}.txt`)
     if (!existsSync(path)) throw new Error(`${name} has no license file: write ${path}`)
     return `${name} ${version}\n\n${readFileSync(path, 'utf8').trim()}\n`
   })
   return texts.join(`\n${'-'.repeat(80)}\n\n`)
+}
+
+function licenseIn(folder: string): string | undefined {
+  const file = readdirSync(folder).find((each) => /^licen[cs]e/i.test(each))
+  return file === undefined ? undefined : join(folder, file)
 }
 
 /**

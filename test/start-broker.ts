@@ -9,6 +9,7 @@ import { readConfigFile } from '../src/env/node/config-file.ts'
 import { httpGet } from '../src/env/node/http-get.ts'
 import { NodeNetwork } from '../src/env/node/network.ts'
 import { NodeRandom } from '../src/env/node/random.ts'
+import { openObjectStore } from '../src/env/node/stores/open-store.ts'
 import { noHttp } from './no-http.ts'
 
 export interface TestBroker {
@@ -36,6 +37,7 @@ export async function startTestBroker(
     Object.entries(settings).map(([key, value]) => ({ key, value, source: 'test' })),
   )
   const broker = await Broker.start({
+    openObjectStore,
     env: {
       clock,
       random: new NodeRandom(),

@@ -7,6 +7,7 @@ import { MemoryDisk } from '../src/env/memory/memory-disk.ts'
 import { NodeClock } from '../src/env/node/clock.ts'
 import { NodeNetwork } from '../src/env/node/network.ts'
 import { NodeRandom } from '../src/env/node/random.ts'
+import { openObjectStore } from '../src/env/node/stores/open-store.ts'
 import { PauseAwareClock } from '../src/env/pause-aware-clock.ts'
 import { quietLogger } from '../src/env/quiet-logger.ts'
 import { HOST } from './host.ts'
@@ -30,6 +31,7 @@ export async function startNode(
   env: Partial<Env> = {},
 ): Promise<Broker> {
   const broker = await Broker.start({
+    openObjectStore,
     env: {
       clock: new PauseAwareClock(new NodeClock()),
       random: new NodeRandom(),

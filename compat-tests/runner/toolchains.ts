@@ -32,7 +32,7 @@ export class ToolchainMissing extends Error {}
  * Installs into a temporary folder first, so that an interrupted download is never taken for a
  * complete one.
  */
-function installOnce(name: string, install: (folder: string) => void): string {
+export function installOnce(name: string, install: (folder: string) => void): string {
   const folder = join(toolsFolder, name)
   if (existsSync(folder)) return folder
   const unfinished = `${folder}.unfinished`
@@ -51,7 +51,7 @@ function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error)
 }
 
-function copyJars(pom: string, folder: string, define: readonly string[] = []): void {
+export function copyJars(pom: string, folder: string, define: readonly string[] = []): void {
   requireProgram('mvn')
   const goal = ['dependency:copy-dependencies', `-DoutputDirectory=${folder}`]
   const project = ['-f', join(compatFolder, 'java', pom), ...define]

@@ -1,6 +1,7 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Clock, Env, StartThread, Whereabouts } from '../env/env.ts'
 import type { LogLevels } from '../env/log-levels.ts'
+import type { OpenObjectStore } from '../env/object-store.ts'
 import type { HttpGet } from '../security/sasl/key-set.ts'
 import type { ApiTable } from './api/api-row.ts'
 import type { OnWaiting } from './quorum/start-watch.ts'
@@ -49,6 +50,8 @@ export interface BrokerOptions {
   readonly readFile?: (path: string) => Buffer
   /** Fetches the keys that verify tokens, if the configuration names a URL. */
   readonly httpGet?: HttpGet
+  /** Opens the bucket, if the configuration names one. */
+  readonly openObjectStore?: OpenObjectStore
   /** Starts threads that compact logs. Without it, compaction runs between requests. */
   readonly startCleaner?: StartThread | undefined
   /** Starts threads that check large compressed batches. Without it, the event loop does. */

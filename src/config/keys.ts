@@ -4,6 +4,7 @@ import { groupKeys, groupOnlyKeys } from './keys/group.ts'
 import { httpKeys } from './keys/http.ts'
 import { logKeys, topicOnlyKeys } from './keys/log.ts'
 import { networkKeys } from './keys/network.ts'
+import { remoteStoreKeys } from './keys/remote-store.ts'
 import { replicationKeys } from './keys/replication.ts'
 import { restProxyKeys } from './keys/rest-proxy.ts'
 import type { KeyRow, Value, ValueOf } from './keys/row.ts'
@@ -15,6 +16,7 @@ const brokerParts = [
   brokerOnlyKeys,
   networkKeys,
   logKeys,
+  remoteStoreKeys,
   replicationKeys,
   groupKeys,
   securityKeys,
@@ -30,6 +32,7 @@ const brokerParts = [
 type BrokerRows = typeof brokerOnlyKeys &
   typeof networkKeys &
   typeof logKeys &
+  typeof remoteStoreKeys &
   typeof replicationKeys &
   typeof groupKeys &
   typeof securityKeys &

@@ -9,6 +9,7 @@ import { nodeHttp } from '../env/node/http.ts'
 import { keptAlive } from '../env/node/kept-alive.ts'
 import { NodeNetwork } from '../env/node/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
+import { openObjectStore } from '../env/node/stores/open-store.ts'
 import type { RunningServices } from '../launch/service-host.ts'
 import { startServices } from '../launch/services.ts'
 import type { StartBrokerOptions } from './contract.ts'
@@ -96,6 +97,7 @@ export class OwnLaunch implements Launch {
       connectionClock: this.#instruments.machineClock,
       config,
       dataDirs: [this.#directory],
+      openObjectStore,
     })
     const broker = await keptAlive(starting)
     const [listener] = broker.listeners

@@ -7,6 +7,7 @@ import type { Clock, Listener, Network, Timer } from '../../src/env/env.ts'
 import { NodeClock } from '../../src/env/node/clock.ts'
 import { NodeNetwork } from '../../src/env/node/network.ts'
 import { NodeRandom } from '../../src/env/node/random.ts'
+import { openObjectStore } from '../../src/env/node/stores/open-store.ts'
 import { PauseAwareClock } from '../../src/env/pause-aware-clock.ts'
 import { noHttp } from '../no-http.ts'
 import { SimulatedDisk } from '../sim/disk.ts'
@@ -109,6 +110,7 @@ export class Machine {
     this.#clock = clock
     this.#network = network
     const broker = await Broker.start({
+      openObjectStore,
       env: {
         clock,
         random: new NodeRandom(),

@@ -24,7 +24,7 @@ const layersIn = {
     ['server', 'metrics'],
     ['api'],
     ['replica', 'controller', 'group', 'share', 'txn', 'telemetry'],
-    ['quorum', 'coordinator', 'quota'],
+    ['quorum', 'coordinator', 'quota', 'tiered'],
     ['log', 'metadata', 'peer'],
   ],
 }

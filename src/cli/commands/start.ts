@@ -26,6 +26,7 @@ import { ProcessLog } from '../../env/node/logger.ts'
 import { NodeNetwork } from '../../env/node/network.ts'
 import { hostname, openFileLimit, whereaboutsOf } from '../../env/node/network-host.ts'
 import { NodeRandom } from '../../env/node/random.ts'
+import { openObjectStore } from '../../env/node/stores/open-store.ts'
 import { threadsOf } from '../../env/node/thread.ts'
 import { checkPorts } from '../../launch/check-ports.ts'
 import { ProbePorts } from '../../launch/probe-ports.ts'
@@ -194,6 +195,7 @@ function machineFor(config: BrokerConfig) {
     startChecker: hasThreads ? bundledThreads('checker-thread.js') : undefined,
     cores: availableParallelism(),
     httpGet: nodeHttp.get,
+    openObjectStore,
   } satisfies Partial<BrokerOptions>
 }
 

@@ -6,6 +6,7 @@ import { nodeHttp } from '../../env/node/http.ts'
 import { keptAlive } from '../../env/node/kept-alive.ts'
 import { NodeNetwork } from '../../env/node/network.ts'
 import { NodeRandom } from '../../env/node/random.ts'
+import { openObjectStore } from '../../env/node/stores/open-store.ts'
 import type { RunningServices } from '../../launch/service-host.ts'
 import { startServices } from '../../launch/services.ts'
 import type { EmbeddedNode } from '../contract.ts'
@@ -75,6 +76,7 @@ export class RunningNode implements EmbeddedNode {
       const env = { clock, random: new NodeRandom(), disk, network, http: nodeHttp, logger }
       const broker = await keptAlive(
         Broker.start({
+          openObjectStore,
           env,
           config,
           dataDirs: [dataDir],

@@ -1,0 +1,41 @@
+import { parseStoreUrl, STORE_URL_FORMS } from '../../base/store-url.ts'
+import type { KeyRows } from './row.ts'
+
+/** Keys that say where the bucket is. */
+export const remoteStoreKeys = {
+  'ottla.remote.storage.url': {
+    type: 'string',
+    default: null,
+    check: (value) => (parseStoreUrl(value.trim()) ? undefined : `must be ${STORE_URL_FORMS}`),
+    doc: 'Where tiered topics and the backup of the cluster are stored: s3://BUCKET/PREFIX, or file:PATH for a folder that all nodes share.',
+  },
+  'ottla.remote.storage.endpoint': {
+    type: 'string',
+    default: null,
+    check: (value) =>
+      /^https?:\/\/[^\s@?#/][^\s@?#]*$/i.test(value.trim()) && URL.canParse(value.trim())
+        ? undefined
+        : 'must be like https://HOST:PORT, without a user or a query',
+    doc: "Address of a store other than Amazon's, such as http://127.0.0.1:8333. Default: AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL.",
+  },
+  'ottla.remote.storage.region': {
+    type: 'string',
+    default: null,
+    doc: 'Region of the bucket. Default: AWS_REGION, else us-east-1, from where Amazon redirects.',
+  },
+  'ottla.remote.storage.path.style': {
+    type: 'boolean',
+    default: null,
+    doc: 'Whether the bucket is named in the path of a request, not in the host name. Default: true with an endpoint.',
+  },
+  'ottla.remote.storage.access.key.id': {
+    type: 'password',
+    default: null,
+    doc: 'Access key for the bucket. Default: the credentials that the AWS SDK finds, in its variables, its files, or the role of the pod or the machine.',
+  },
+  'ottla.remote.storage.secret.access.key': {
+    type: 'password',
+    default: null,
+    doc: 'Secret of that access key.',
+  },
+} as const satisfies KeyRows

@@ -1,0 +1,61 @@
+import { readdir, rm, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { ListedObject, ListOptions, ObjectPage } from '../../object-store.ts'
+import { unlessMissing } from './file-calls.ts'
+
+/** Starts the names of the folders in which objects are written. They are never listed. */
+export const UNFINISHED = '.ottla-unfinished-'
+/** Each page reads the folder again, so they are larger than those of S3. */
+const PAGE_ENTRIES = 10_000
+const ABANDONED_MS = 24 * 3_600_000
+
+/** Lists files as a bucket lists objects, and removes what killed writers have left long ago. */
+export async function listFiles(
+  root: string,
+  prefix: string,
+  { page: after = '', isShallow = false }: ListOptions,
+): Promise<ObjectPage> {
+  const objects: ListedObject[] = []
+  const folders: string[] = []
+  let last = ''
+  const isFull = () => objects.length + folders.length >= PAGE_ENTRIES
+
+  async function visit(folder: string): Promise<void> {
+    for (const key of await keysIn(root, folder)) {
+      if (isFull()) return
+      if (!key.startsWith(prefix)) continue
+      if (key.endsWith('/') && !isShallow) {
+        if (key > after || after.startsWith(key)) await visit(key)
+        continue
+      }
+      if (key <= after) continue
+      last = key
+      if (key.endsWith('/')) folders.push(key)
+      else {
+        const file = await unlessMissing(stat(join(root, key)))
+        if (file) objects.push({ key, sizeBytes: file.size, modifiedMs: Math.floor(file.mtimeMs) })
+      }
+    }
+  }
+
+  await visit(prefix.slice(0, prefix.lastIndexOf('/') + 1))
+  return { objects, folders, next: isFull() ? last : undefined }
+}
+
+/** Returns the sorted keys of a folder's entries. Those of folders end with a slash. */
+async function keysIn(root: string, folder: string): Promise<string[]> {
+  const entries = await unlessMissing(readdir(join(root, folder), { withFileTypes: true }))
+  const keys: string[] = []
+  for (const entry of entries ?? []) {
+    if (entry.name.startsWith(UNFINISHED)) await removeAbandoned(join(root, folder, entry.name))
+    else keys.push(`${folder}${entry.name}${entry.isDirectory() ? '/' : ''}`)
+  }
+  return keys.sort()
+}
+
+async function removeAbandoned(path: string): Promise<void> {
+  const found = await unlessMissing(stat(path))
+  if (found === undefined || found.mtimeMs > Date.now() - ABANDONED_MS) return
+  // Whoever only reads the store may lack the right.
+  await Promise.allSettled([rm(path, { recursive: true, force: true })])
+}

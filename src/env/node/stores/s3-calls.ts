@@ -1,0 +1,89 @@
+import { S3Client } from '@aws-sdk/client-s3'
+import { ObjectStoreError, type ObjectStoreSettings } from '../../object-store.ts'
+import { type S3Call, storeErrorOf } from './s3-errors.ts'
+
+export interface S3Timeouts {
+  /** For a response, and between the chunks of its body. */
+  readonly silenceMs: number
+  /** More time for each MiB that is sent, whose progress the SDK does not show. */
+  readonly perMibMs: number
+}
+
+const TIMEOUTS: S3Timeouts = { silenceMs: 15_000, perMibMs: 10_000 }
+const CONNECT_MS = 5_000
+const MAX_SOCKETS = 128
+
+type Work<T> = (
+  client: S3Client,
+  options: { readonly abortSignal: AbortSignal },
+  progressed: () => void,
+) => Promise<T>
+
+/** The client of the AWS SDK. Gives each call a deadline, and translates its errors. */
+export class S3Calls {
+  readonly #settings: ObjectStoreSettings
+  readonly #timeouts: S3Timeouts
+  readonly #client: S3Client
+  readonly #running = new Set<(reason: string) => void>()
+  #isClosed = false
+
+  constructor(settings: ObjectStoreSettings, timeouts = TIMEOUTS) {
+    this.#settings = settings
+    this.#timeouts = timeouts
+    this.#client = clientOf(settings)
+  }
+
+  run<T>(call: S3Call, work: Work<T>): Promise<T> {
+    const { url } = this.#settings
+    const unavailable = (reason: string) =>
+      new ObjectStoreError('unavailable', `cannot ${call.action} in ${url}: ${reason}`)
+    if (this.#isClosed) return Promise.reject(unavailable('the store is closed'))
+    const { silenceMs, perMibMs } = this.#timeouts
+    const limitMs = silenceMs + Math.ceil((perMibMs * (call.sizeBytes ?? 0)) / 2 ** 20)
+    return new Promise((resolve, reject) => {
+      const controller = new AbortController()
+      const end = () => {
+        clearTimeout(timer)
+        this.#running.delete(abort)
+      }
+      // The SDK does not look at the signal while it waits for credentials, or to retry.
+      const abort = (reason: string) => {
+        end()
+        reject(unavailable(reason))
+        controller.abort()
+      }
+      const timer = setTimeout(abort, limitMs, `no response for ${Math.ceil(limitMs / 1000)} s`)
+      this.#running.add(abort)
+      work(this.#client, { abortSignal: controller.signal }, () => timer.refresh())
+        .then(resolve, (error: unknown) => reject(storeErrorOf(error, call, this.#settings)))
+        .finally(end)
+    })
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const abort of this.#running) abort('the store is closed')
+    this.#client.destroy()
+  }
+}
+
+function clientOf({ endpoint, region, isPathStyle, credentials }: ObjectStoreSettings): S3Client {
+  const { env } = process
+  // The version of the SDK is pinned to one that supports Node 20.
+  env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true'
+  const ownEndpoint =
+    endpoint ?? (env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL'] || undefined)
+  const agent = { keepAlive: true, maxSockets: MAX_SOCKETS }
+  return new S3Client({
+    // Amazon names the region of a bucket in a redirect, and other stores do not care.
+    region: region ?? (env['AWS_REGION'] || env['AWS_DEFAULT_REGION'] || 'us-east-1'),
+    followRegionRedirects: ownEndpoint === undefined,
+    forcePathStyle: isPathStyle ?? ownEndpoint !== undefined,
+    // The default checksums break other stores. Writes have an MD5, and objects their own sums.
+    requestChecksumCalculation: 'WHEN_REQUIRED',
+    responseChecksumValidation: 'WHEN_REQUIRED',
+    requestHandler: { connectionTimeout: CONNECT_MS, httpAgent: agent, httpsAgent: agent },
+    ...(ownEndpoint !== undefined && { endpoint: ownEndpoint }),
+    ...(credentials && { credentials: { ...credentials } }),
+  })
+}

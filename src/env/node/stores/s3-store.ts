@@ -1,0 +1,261 @@
+import { createHash } from 'node:crypto'
+import { Readable } from 'node:stream'
+import {
+  AbortMultipartUploadCommand,
+  type CompletedPart,
+  CompleteMultipartUploadCommand,
+  CreateMultipartUploadCommand,
+  DeleteObjectCommand,
+  DeleteObjectsCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  UploadPartCommand,
+} from '@aws-sdk/client-s3'
+import { inChunks } from '../../../base/in-chunks.ts'
+import {
+  type ListOptions,
+  type ObjectPage,
+  type ObjectSource,
+  type ObjectStore,
+  ObjectStoreError,
+  type ObjectStoreSettings,
+  type StoredObject,
+  type WriteCondition,
+} from '../../object-store.ts'
+import { S3Calls, type S3Timeouts } from './s3-calls.ts'
+import { answerOf } from './s3-errors.ts'
+
+const MIB = 1024 * 1024
+const PART_BYTES = 8 * MIB
+const MAX_PARTS = 10_000
+const PARTS_AT_ONCE = 2
+const MAX_KEYS = 1_000
+/** For `read`, and far above all that is read whole. */
+const MAX_WHOLE_BYTES = 1024 * MIB
+const HASHED_PER_TURN = MIB / 2
+
+/** A bucket of Amazon S3, or of a store with its API. */
+export class S3Store implements ObjectStore {
+  readonly url: string
+  readonly #bucket: string
+  readonly #prefix: string
+  readonly #calls: S3Calls
+  #deletesMany = true
+
+  constructor(
+    settings: ObjectStoreSettings,
+    { bucket, prefix }: { readonly bucket: string; readonly prefix: string },
+    timeouts?: S3Timeouts,
+  ) {
+    this.url = settings.url
+    this.#bucket = bucket
+    this.#prefix = prefix
+    this.#calls = new S3Calls(settings, timeouts)
+  }
+
+  read(key: string): Promise<StoredObject | undefined> {
+    return this.#get(key, undefined, MAX_WHOLE_BYTES)
+  }
+
+  async readRange(key: string, position: number, length: number): Promise<Buffer | undefined> {
+    // An empty range cannot be written down.
+    const asked = Math.max(1, length)
+    const found = await this.#get(key, { position, last: position + asked - 1 }, asked)
+    return found?.body.subarray(0, length)
+  }
+
+  async write(key: string, body: Buffer, condition?: WriteCondition): Promise<string> {
+    const command = new PutObjectCommand({
+      ...this.#placeOf(key),
+      Body: body,
+      ContentMD5: await md5Of(body),
+      ...(condition &&
+        ('ifAbsent' in condition ? { IfNoneMatch: '*' } : { IfMatch: condition.ifMatch })),
+    })
+    const { ETag } = await this.#calls.run(
+      { action: `write ${key}`, sizeBytes: body.length, isConditional: condition !== undefined },
+      (client, options) => client.send(command, options),
+    )
+    return ETag ?? ''
+  }
+
+  async upload(key: string, source: ObjectSource): Promise<void> {
+    if (source.sizeBytes <= PART_BYTES) {
+      await this.write(key, await source.read(0, source.sizeBytes))
+      return
+    }
+    const call = { action: `write ${key}` }
+    const { UploadId } = await this.#calls.run(call, (client, options) =>
+      client.send(new CreateMultipartUploadCommand(this.#placeOf(key)), options),
+    )
+    const upload = { ...this.#placeOf(key), UploadId }
+    try {
+      const MultipartUpload = { Parts: await this.#uploadParts(upload, key, source) }
+      const complete = new CompleteMultipartUploadCommand({ ...upload, MultipartUpload })
+      await this.#calls.run({ ...call, sizeBytes: source.sizeBytes / 10 }, (client, options) =>
+        client.send(complete, options),
+      )
+    } catch (error) {
+      // Parts are paid for until then. The caller need not wait for a store that hangs.
+      void Promise.allSettled([
+        this.#calls.run(call, (client, options) =>
+          client.send(new AbortMultipartUploadCommand(upload), options),
+        ),
+      ])
+      throw error
+    }
+  }
+
+  async list(prefix: string, { page, isShallow }: ListOptions = {}): Promise<ObjectPage> {
+    const command = new ListObjectsV2Command({
+      Bucket: this.#bucket,
+      Prefix: this.#prefix + prefix,
+      ContinuationToken: page,
+      Delimiter: isShallow === true ? '/' : undefined,
+    })
+    const listed = await this.#calls.run({ action: 'list the objects' }, (client, options) =>
+      client.send(command, options),
+    )
+    const { Contents = [], CommonPrefixes = [], IsTruncated, NextContinuationToken } = listed
+    if (IsTruncated === undefined || (IsTruncated && !NextContinuationToken)) {
+      throw new ObjectStoreError('settings', `${this.url} does not list its objects as S3 does`)
+    }
+    const keyOf = (name = '') => name.slice(this.#prefix.length)
+    return {
+      // Consoles and some stores keep an empty object for each folder.
+      objects: Contents.filter(({ Key }) => !Key?.endsWith('/')).map((object) => ({
+        key: keyOf(object.Key),
+        sizeBytes: object.Size ?? 0,
+        modifiedMs: object.LastModified?.getTime() ?? Date.now(),
+      })),
+      folders: CommonPrefixes.map(({ Prefix }) => keyOf(Prefix)),
+      next: IsTruncated ? NextContinuationToken : undefined,
+    }
+  }
+
+  async delete(keys: readonly string[]): Promise<void> {
+    for (const some of inChunks(keys, MAX_KEYS)) {
+      for (const key of await this.#deleteMany(some)) {
+        await this.#calls.run({ action: `delete ${key}` }, async (client, options) => {
+          try {
+            await client.send(new DeleteObjectCommand(this.#placeOf(key)), options)
+          } catch (error) {
+            if (answerOf(error).code !== 'NoSuchKey') throw error
+          }
+        })
+      }
+    }
+  }
+
+  close(): void {
+    this.#calls.close()
+  }
+
+  #placeOf(key: string): { Bucket: string; Key: string } {
+    return { Bucket: this.#bucket, Key: this.#prefix + key }
+  }
+
+  #get(
+    key: string,
+    range: { readonly position: number; readonly last: number } | undefined,
+    maxBytes: number,
+  ): Promise<StoredObject | undefined> {
+    const Range = range && `bytes=${range.position}-${range.last}`
+    const command = new GetObjectCommand({ ...this.#placeOf(key), Range })
+    return this.#calls.run({ action: `read ${key}` }, async (client, options, progressed) => {
+      try {
+        const { Body, ETag = '', ContentLength, ContentRange } = await client.send(command, options)
+        if (!(Body instanceof Readable)) throw new Error('the response has no body')
+        const first = Number(/^bytes (\d+)-/.exec(ContentRange ?? '')?.[1] ?? 0)
+        if (first !== (range?.position ?? 0) || (ContentLength ?? 0) > maxBytes) {
+          Body.destroy()
+          const problem = range ? 'ignores the range of a read' : `has too large an object, ${key}`
+          throw new ObjectStoreError('settings', `${this.url} ${problem}`)
+        }
+        return { body: await collect(Body, ContentLength, maxBytes, progressed), etag: ETag }
+      } catch (error) {
+        const { code, status } = answerOf(error)
+        if (code === 'NoSuchKey') return undefined
+        if (status === 416) return { body: Buffer.alloc(0), etag: '' }
+        throw error
+      }
+    })
+  }
+
+  async #uploadParts(
+    upload: { Bucket: string; Key: string; UploadId: string | undefined },
+    key: string,
+    source: ObjectSource,
+  ): Promise<CompletedPart[]> {
+    const partBytes = Math.max(PART_BYTES, Math.ceil(source.sizeBytes / MAX_PARTS))
+    const send = async (Body: Buffer, PartNumber: number): Promise<CompletedPart> => {
+      const ContentMD5 = await md5Of(Body)
+      const command = new UploadPartCommand({ ...upload, PartNumber, Body, ContentMD5 })
+      const call = { action: `write ${key}`, sizeBytes: Body.length }
+      const { ETag } = await this.#calls.run(call, (client, options) =>
+        client.send(command, options),
+      )
+      return { PartNumber, ETag }
+    }
+    const parts: Promise<CompletedPart>[] = []
+    for (let at = 0; at < source.sizeBytes; at += partBytes) {
+      await parts.at(-PARTS_AT_ONCE)
+      const body = await source.read(at, Math.min(partBytes, source.sizeBytes - at))
+      const part = send(body, parts.length + 1)
+      // It may fail before it is awaited.
+      void Promise.allSettled([part])
+      parts.push(part)
+    }
+    return Promise.all(parts)
+  }
+
+  /** Resolves to the keys that must be deleted one by one. */
+  async #deleteMany(keys: readonly string[]): Promise<readonly string[]> {
+    if (!this.#deletesMany || keys.length === 1) return keys
+    const Objects = keys.map((key) => ({ Key: this.#prefix + key }))
+    const Delete = { Objects, Quiet: true }
+    const command = new DeleteObjectsCommand({ Bucket: this.#bucket, Delete })
+    return this.#calls.run({ action: 'delete objects' }, async (client, options) => {
+      try {
+        const { Errors = [] } = await client.send(command, options)
+        return Errors.map(({ Key = '' }) => Key.slice(this.#prefix.length))
+      } catch (error) {
+        // The SDK sends a CRC32 with this request, where older stores demand an MD5.
+        if (![400, 405, 501].includes(answerOf(error).status ?? 0)) throw error
+        this.#deletesMany = false
+        return keys
+      }
+    })
+  }
+}
+
+/** Lets other work run in between: a whole part would take 15 ms. */
+async function md5Of(body: Buffer): Promise<string> {
+  const hash = createHash('md5')
+  for (let at = 0; at < body.length; at += HASHED_PER_TURN) {
+    if (at > 0) await new Promise((resolve) => setImmediate(resolve))
+    hash.update(body.subarray(at, at + HASHED_PER_TURN))
+  }
+  return hash.digest('base64')
+}
+
+/** Copies each chunk as it comes, so that no turn of the event loop copies all. */
+async function collect(
+  body: Readable,
+  sizeBytes: number | undefined,
+  maxBytes: number,
+  progressed: () => void,
+): Promise<Buffer> {
+  let target = Buffer.allocUnsafeSlow(sizeBytes ?? 0)
+  let length = 0
+  for await (const chunk of body as AsyncIterable<Buffer>) {
+    const needed = length + chunk.length
+    if (needed > maxBytes) throw new Error('the response is too long')
+    if (needed > target.length) target = Buffer.concat([target], Math.min(maxBytes, 2 * needed))
+    length += chunk.copy(target, length)
+    progressed()
+  }
+  if (length < (sizeBytes ?? 0)) throw new Error('the response is incomplete')
+  return target.subarray(0, length)
+}

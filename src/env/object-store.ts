@@ -1,0 +1,119 @@
+/**
+ * A bucket, or a folder that stands for one. Keys are relative to the prefix in its URL, and have
+ * `/` between their parts. Reads and listings see every write that has completed.
+ *
+ * All calls reject with `ObjectStoreError`. A write that has failed may still have taken effect, or
+ * may do so later.
+ */
+export interface ObjectStore {
+  /** For messages. It has no secret. */
+  readonly url: string
+  /** Resolves to undefined if there is no such object. For objects that fit into memory. */
+  read(key: string): Promise<StoredObject | undefined>
+  /**
+   * Resolves to undefined if there is no such object, and to fewer than `length` bytes only at the
+   * end of the object.
+   */
+  readRange(key: string, position: number, length: number): Promise<Buffer | undefined>
+  /** Replaces an object atomically and durably. Resolves to its new tag. */
+  write(key: string, body: Buffer, condition?: WriteCondition): Promise<string>
+  /**
+   * Like `write`, for an object of any size, of which only a few MiB are in memory at a time.
+   * Rejects with the error of `source` if that fails.
+   */
+  upload(key: string, source: ObjectSource): Promise<void>
+  /** Lists a page of the objects whose keys start with `prefix`, ordered by key. */
+  list(prefix: string, options?: ListOptions): Promise<ObjectPage>
+  /** Objects that do not exist are no error. */
+  delete(keys: readonly string[]): Promise<void>
+  /** Calls in progress and later ones fail. */
+  close(): void
+}
+
+export interface StoredObject {
+  readonly body: Buffer
+  /** Changes with the content. */
+  readonly etag: string
+}
+
+/** The object must not exist, or must have this tag. */
+export type WriteCondition = { readonly ifAbsent: true } | { readonly ifMatch: string }
+
+export interface ObjectSource {
+  readonly sizeBytes: number
+  /**
+   * Resolves to exactly these bytes, which must not change afterwards. It is called once for each
+   * part of the object, in order, and never before the previous call has resolved.
+   */
+  read(position: number, length: number): Promise<Buffer>
+}
+
+export interface ListOptions {
+  /** `next` of the previous page. */
+  readonly page?: string | undefined
+  /** Leaves out the keys with a `/` after the prefix, and lists their `folders` instead. */
+  readonly isShallow?: boolean
+}
+
+export interface ObjectPage {
+  readonly objects: readonly ListedObject[]
+  /** Keys up to and including their first `/` after the prefix. */
+  readonly folders: readonly string[]
+  /** Undefined on the last page. */
+  readonly next: string | undefined
+}
+
+export interface ListedObject {
+  readonly key: string
+  readonly sizeBytes: number
+  /** By the clock of the store. */
+  readonly modifiedMs: number
+}
+
+/**
+ * - `condition`: the condition of a write does not hold. After a retry within the store, that may
+ *   be the result of the write itself.
+ * - `unavailable`: may pass by itself.
+ * - `settings`: needs the operator, such as an unknown bucket or wrong credentials.
+ */
+export type ObjectStoreFailure = 'condition' | 'unavailable' | 'settings'
+
+/** Its message is written for operators, and has no secret. */
+export class ObjectStoreError extends Error {
+  override readonly name = 'ObjectStoreError'
+  readonly failure: ObjectStoreFailure
+
+  constructor(failure: ObjectStoreFailure, message: string, options?: ErrorOptions) {
+    super(message, options)
+    this.failure = failure
+  }
+}
+
+export interface ObjectStoreSettings {
+  /** `s3://BUCKET/PREFIX` or `file:PATH`. */
+  readonly url: string
+  /** Of a store other than Amazon's. */
+  readonly endpoint?: string | undefined
+  readonly region?: string | undefined
+  /** Whether the bucket is named in the path, not in the host. Default: if there is an endpoint. */
+  readonly isPathStyle?: boolean | undefined
+  /** Default: those that the AWS SDK finds. */
+  readonly credentials?: { readonly accessKeyId: string; readonly secretAccessKey: string }
+}
+
+/** Sends no request. Rejects with `ObjectStoreError` if the settings are invalid. */
+export type OpenObjectStore = (settings: ObjectStoreSettings) => Promise<ObjectStore>
+
+/** Goes through all pages of a listing. */
+export async function* pagesOf(
+  store: ObjectStore,
+  prefix: string,
+  isShallow = false,
+): AsyncGenerator<ObjectPage> {
+  let page: string | undefined
+  do {
+    const listed = await store.list(prefix, { page, isShallow })
+    yield listed
+    page = listed.next
+  } while (page !== undefined)
+}
