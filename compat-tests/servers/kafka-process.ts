@@ -22,6 +22,8 @@ export interface KafkaProcessOptions {
   readonly clusterId: string
   /** Maximum heap size, such as `1G`. */
   readonly heap: string
+  /** Added to the class path. */
+  readonly moreJars?: string | undefined
 }
 
 /**
@@ -34,6 +36,7 @@ export function kafkaProcess({
   folder,
   clusterId,
   heap,
+  moreJars,
 }: KafkaProcessOptions): BrokerProcess {
   const configFile = join(folder, 'server.properties')
   writeFileSync(configFile, propertiesText(properties))
@@ -50,7 +53,8 @@ export function kafkaProcess({
       'appender.console.layout.pattern': '%d %p %m (%c)%n',
     }),
   )
-  const java = ['-cp', kafkaClasspath(), `-Dlog4j2.configurationFile=${logging}`]
+  const classpath = [kafkaClasspath(), ...(moreJars === undefined ? [] : [moreJars])].join(':')
+  const java = ['-cp', classpath, `-Dlog4j2.configurationFile=${logging}`]
   const format = ['kafka.tools.StorageTool', 'format', '-t', clusterId, '-c', configFile]
   execFileSync('java', [...java, ...format], { stdio: ['ignore', 'pipe', 'pipe'] })
   return new BrokerProcess({

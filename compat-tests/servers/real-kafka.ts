@@ -8,7 +8,10 @@ import { freePort } from './readiness.ts'
 import type { Settings } from './server.ts'
 
 /** Starts Apache Kafka, the reference, as a combined KRaft node. */
-export async function startRealKafka(settings: Settings = {}): Promise<BrokerProcess> {
+export async function startRealKafka(
+  settings: Settings = {},
+  moreJars?: string,
+): Promise<BrokerProcess> {
   const folder = mkdtempSync(join(tmpdir(), 'kafka-compat-'))
   const [port, controllerPort] = [await freePort(), await freePort()]
   const server = kafkaProcess({
@@ -16,6 +19,7 @@ export async function startRealKafka(settings: Settings = {}): Promise<BrokerPro
     folder,
     clusterId: 'T3R0bGFDb21wYXRUZXN0cw',
     heap: '1G',
+    moreJars,
     properties: {
       'process.roles': 'broker,controller',
       'node.id': '1',
