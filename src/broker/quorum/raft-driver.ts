@@ -147,6 +147,11 @@ export class RaftDriver implements MetadataLog {
     return this.#raft?.epoch ?? 0
   }
 
+  /** See `LogOrigin`. */
+  get origin(): string | undefined {
+    return this.#storage.origin.id
+  }
+
   get leaderEndpoint(): NodeEndpoint | undefined {
     return this.#announcedLeaderId === -1 ? undefined : this.#raft?.leader.endpoint
   }
