@@ -89,6 +89,10 @@ export class LogTrimmer {
     this.#parts = parts
   }
 
+  get totalStartOffset(): number {
+    return this.startOffset
+  }
+
   /** Resolves when no segments are being removed or replaced. */
   idle(): Promise<void> {
     return this.#turns.idle()

@@ -21,7 +21,7 @@ import { type AppendResult, accepted, duplicate, refused, refusedFor } from './a
 import type { LogSlice, ReadRequest, SendableSlice } from './batch-reader.ts'
 import type { DamagedOffsets } from './damaged-offsets.ts'
 import { RETRY_MS, storageError } from './disk-errors.ts'
-import type { EpochEnd, LeaderEpochs } from './leader-epochs.ts'
+import type { EpochEnd, EpochStart, LeaderEpochs } from './leader-epochs.ts'
 import type { LogContext } from './log-context.ts'
 import { LogFiles } from './log-files.ts'
 import type { LogHome } from './log-home.ts'
@@ -252,7 +252,13 @@ export class Log {
     this.#owner = owner
   }
 
+  /** The first offset of the partition, which may be in the bucket. */
   get logStartOffset(): number {
+    return this.#trimmer.totalStartOffset
+  }
+
+  /** The first offset on this disk. Nothing below it can be read here. */
+  get localLogStartOffset(): number {
     return this.#trimmer.startOffset
   }
 
@@ -579,6 +585,11 @@ export class Log {
    */
   endOffsetForEpoch(epoch: number): EpochEnd {
     return this.#epochs.endOffsetFor(epoch, this.#writer.endOffset)
+  }
+
+  /** The leader epochs from the log start on. */
+  get epochs(): readonly EpochStart[] {
+    return this.#epochs.entries
   }
 
   epochAt(offset: number): number {

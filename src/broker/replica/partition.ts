@@ -16,6 +16,7 @@ import type { Admission } from '../log/append-check.ts'
 import { type AppendResult, refused } from '../log/append-result.ts'
 import type { EpochEnd, FlushPolicy, Log, ProducerSnapshot } from '../log/log.ts'
 import type { PartitionImage } from '../metadata/image.ts'
+import type { RemoteLog } from '../tiered/remote-log.ts'
 import type { FollowerState } from './follower-state.ts'
 import { type PendingAppend, PendingAppends } from './pending-appends.ts'
 import { RemoteReplicas } from './remote-replicas.ts'
@@ -70,6 +71,8 @@ export class Partition {
   /** Replaced when the replica moves to another log directory. */
   log: Log
   reads: SharedReads
+  /** Undefined unless this broker has a bucket, and the topic is or was tiered. */
+  remoteLog: RemoteLog | undefined = undefined
   readonly verifications = new Verifications()
   /** Fetches parked on this partition. */
   readonly waiting = new WaitingFetches()

@@ -1,0 +1,39 @@
+import { formatCheckpoint, parsePairs } from './checkpoint-files.ts'
+import type { EpochStart } from './leader-epochs.ts'
+
+/**
+ * In the folder of a log that begins in the bucket. The first entry has the log start offset and
+ * `newestMs`; each further one a leader epoch and its start offset.
+ */
+export const REMOTE_PART = 'remote-part-checkpoint'
+
+/** What a log knows of its records below the local log start, which only the bucket has. */
+export interface RemotePart {
+  readonly startOffset: number
+  /** No record of it is newer, so that retention can do without the bucket. */
+  readonly newestMs: number
+  /** Those that begin at or above the local log start have no meaning. */
+  readonly epochs: readonly EpochStart[]
+}
+
+/** Stands in for a damaged file: nothing counts as deleted or expired until the manifest says so. */
+export const UNKNOWN_REMOTE_PART: RemotePart = {
+  startOffset: 0,
+  newestMs: Number.MAX_SAFE_INTEGER,
+  epochs: [],
+}
+
+export function formatRemotePart({ startOffset, newestMs, epochs }: RemotePart): Buffer {
+  const timeMs = Math.min(Math.max(0, Math.ceil(newestMs)), Number.MAX_SAFE_INTEGER)
+  const lines = epochs.map((start) => `${start.epoch} ${start.startOffset}`)
+  return formatCheckpoint([`${startOffset} ${timeMs}`, ...lines])
+}
+
+/** Returns undefined if there is no file, and `UNKNOWN_REMOTE_PART` if it is damaged. */
+export function parseRemotePart(content: Buffer | undefined): RemotePart | undefined {
+  if (content === undefined) return undefined
+  const [first, ...others] = parsePairs(content) ?? []
+  if (first === undefined) return UNKNOWN_REMOTE_PART
+  const epochs = others.map(([epoch, startOffset]) => ({ epoch, startOffset }))
+  return { startOffset: first[0], newestMs: first[1], epochs }
+}

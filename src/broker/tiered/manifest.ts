@@ -1,0 +1,233 @@
+/** The manifest of a partition and its pages: docs/reference/manifest-format.md. */
+import type { ObjectStore } from '../../env/object-store.ts'
+import { crc32c } from '../../records/crc32c.ts'
+import type { EpochStart } from '../log/leader-epochs.ts'
+import { manifestKey, OBJECT_ID, type PartitionPlace } from './object-keys.ts'
+import { UnreadableObject } from './owner.ts'
+
+/** The offsets [baseOffset, endOffset): a segment, or a page that lists entries. */
+export interface Entry {
+  /** Part of the keys of its objects. */
+  readonly id: string
+  /** 0 for a segment. The entries of a page are one level lower. */
+  readonly level: number
+  readonly baseOffset: number
+  readonly endOffset: number
+  /** Of the batches. */
+  readonly sizeBytes: number
+  readonly segmentCount: number
+  /** -1 if no record has a timestamp. */
+  readonly maxTimestampMs: number
+  /** What retention goes by: the largest timestamp, else the time of the last append. */
+  readonly newestMs: number
+  /** Length of the index object without the producer snapshot; 0 for a page. */
+  readonly indexBytes: number
+}
+
+/** An entry of level 0. */
+export type RemoteSegment = Entry
+
+/** A transaction that was open where a restored log ended. No index object knows of its abort. */
+export interface RestoreAbort {
+  readonly producerId: number
+  readonly firstOffset: number
+  /** Of the marker. */
+  readonly lastOffset: number
+}
+
+/** What it takes to create the topic again. */
+export interface TopicDescription {
+  readonly name: string
+  readonly partitionCount: number
+  readonly replicationFactor: number
+  /** Overrides, as pairs of key and value. */
+  readonly configs: readonly (readonly [string, string])[]
+}
+
+export interface Manifest extends PartitionPlace {
+  /** Counts the writes, so that no two versions have the same tag. */
+  readonly sequence: number
+  /** Of the writer. A lower one must not replace the manifest. */
+  readonly leaderEpoch: number
+  /** End of the writer's metadata log. */
+  readonly metadataOffset: number
+  /** True while the objects of a deleted topic are being deleted. */
+  readonly isDeleted: boolean
+  readonly topic: TopicDescription
+  readonly logStartOffset: number
+  /** The bucket has [logStartOffset, endOffset). */
+  readonly endOffset: number
+  /** All that was acknowledged before this time is below `endOffset`. -1 if unknown. */
+  readonly completeMs: number
+  /** All that the writer knew, also those beyond `endOffset`. */
+  readonly epochs: readonly EpochStart[]
+  readonly aborts: readonly RestoreAbort[]
+  /** In order and without gaps. The first may begin below the log start. */
+  readonly entries: readonly Entry[]
+}
+
+export interface StoredManifest {
+  readonly manifest: Manifest
+  readonly etag: string
+}
+
+const VERSION = 1
+const MAX_HEADER_BYTES = 64
+
+export function encodeManifest(manifest: Manifest): Buffer {
+  return seal('manifest', manifest)
+}
+
+export function encodePage(entries: readonly Entry[]): Buffer {
+  return seal('page', { entries })
+}
+
+/** Throws `UnreadableObject`. */
+export function decodeManifest(place: PartitionPlace, bytes: Buffer): Manifest {
+  const key = manifestKey(place)
+  const fields = unseal('manifest', key, bytes)
+  if (!isManifest(fields)) throw new UnreadableObject(key, 'fields are missing or invalid')
+  const { clusterId, topicId, partition, logStartOffset, endOffset, entries } = fields
+  if (manifestKey({ clusterId, topicId, partition }) !== key) {
+    throw new UnreadableObject(key, 'it belongs to another partition')
+  }
+  const baseOffset = Math.min(entries[0]?.baseOffset ?? logStartOffset, logStartOffset)
+  requireCover(key, entries, baseOffset, endOffset)
+  return fields
+}
+
+/** Returns the entries of `page`. Throws `UnreadableObject`. */
+export function decodePage(key: string, bytes: Buffer, page: Entry): readonly Entry[] {
+  const fields = unseal('page', key, bytes)
+  const entries = isObject(fields) ? fields['entries'] : undefined
+  if (!isListOf(entries, isEntry) || entries.some(({ level }) => level !== page.level - 1)) {
+    throw new UnreadableObject(key, 'fields are missing or invalid')
+  }
+  requireCover(key, entries, page.baseOffset, page.endOffset)
+  return entries
+}
+
+/** Resolves to undefined if there is none. Rejects with `ObjectStoreError`, `UnreadableObject`. */
+export async function readManifest(
+  store: ObjectStore,
+  place: PartitionPlace,
+): Promise<StoredManifest | undefined> {
+  const stored = await store.read(manifestKey(place))
+  return stored && { manifest: decodeManifest(place, stored.body), etag: stored.etag }
+}
+
+/** Replaces `previous`, or creates the manifest. Rejects with `ObjectStoreError`. */
+export async function writeManifest(
+  store: ObjectStore,
+  next: Omit<Manifest, 'sequence'>,
+  previous: StoredManifest | undefined,
+): Promise<StoredManifest> {
+  const manifest = { ...next, sequence: (previous?.manifest.sequence ?? 0) + 1 }
+  const body = encodeManifest(manifest)
+  const condition = previous ? { ifMatch: previous.etag } : ({ ifAbsent: true } as const)
+  try {
+    return { manifest, etag: await store.write(manifestKey(next), body, condition) }
+  } catch (error) {
+    // Only the answer may have been lost.
+    const stored = await store.read(manifestKey(next)).catch(() => undefined)
+    if (stored?.body.equals(body)) return { manifest, etag: stored.etag }
+    throw error
+  }
+}
+
+function requireCover(key: string, entries: readonly Entry[], from: number, to: number): void {
+  let offset = from
+  for (const { baseOffset, endOffset } of entries) {
+    if (baseOffset !== offset || endOffset <= baseOffset) break
+    offset = endOffset
+  }
+  const isCovered = offset === to && (entries.at(-1)?.endOffset ?? to) === to
+  if (!isCovered) throw new UnreadableObject(key, `it lists nothing at offset ${offset}`)
+}
+
+function checksumOf(body: Buffer): string {
+  return crc32c(body, 0, body.length).toString(16).padStart(8, '0')
+}
+
+function seal(kind: string, fields: object): Buffer {
+  const body = Buffer.from(`${JSON.stringify(fields)}\n`)
+  return Buffer.concat([Buffer.from(`ottla-${kind} ${VERSION} ${checksumOf(body)}\n`), body])
+}
+
+function unseal(kind: string, key: string, bytes: Buffer): unknown {
+  const start = bytes.toString('latin1', 0, MAX_HEADER_BYTES)
+  const [header, found, version, checksum] = /^ottla-(\w+) (\d+) (.*)\n/.exec(start) ?? []
+  if (header === undefined || found !== kind) throw new UnreadableObject(key, `it is no ${kind}`)
+  if (Number(version) > VERSION) throw new UnreadableObject(key, { version: Number(version) })
+  const body = bytes.subarray(header.length)
+  if (version !== String(VERSION) || checksum !== checksumOf(body)) {
+    throw new UnreadableObject(key, 'its checksum is wrong')
+  }
+  try {
+    return JSON.parse(body.toString())
+  } catch {
+    throw new UnreadableObject(key, 'it is not JSON')
+  }
+}
+
+type Fields = Readonly<Record<string, unknown>>
+
+function isObject(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null
+}
+
+function hasNumbers(value: unknown, names: readonly string[]): value is Fields {
+  return isObject(value) && names.every((name) => Number.isFinite(value[name]))
+}
+
+function isListOf<Item>(value: unknown, is: (item: unknown) => item is Item): value is Item[] {
+  return Array.isArray(value) && value.every(is)
+}
+
+function isText(value: unknown): value is string {
+  return typeof value === 'string'
+}
+
+const ENTRY_NUMBERS = [
+  ...['level', 'baseOffset', 'endOffset', 'sizeBytes', 'segmentCount'],
+  ...['maxTimestampMs', 'newestMs', 'indexBytes'],
+]
+
+function isEntry(value: unknown): value is Entry {
+  return hasNumbers(value, ENTRY_NUMBERS) && isText(value['id']) && OBJECT_ID.test(value['id'])
+}
+
+function isEpochStart(value: unknown): value is EpochStart {
+  return hasNumbers(value, ['epoch', 'startOffset'])
+}
+
+function isAbort(value: unknown): value is RestoreAbort {
+  return hasNumbers(value, ['producerId', 'firstOffset', 'lastOffset'])
+}
+
+function isTopic(value: unknown): value is TopicDescription {
+  const isPair = (pair: unknown): pair is string[] => isListOf(pair, isText) && pair.length === 2
+  return (
+    hasNumbers(value, ['partitionCount', 'replicationFactor']) &&
+    isText(value['name']) &&
+    isListOf(value['configs'], isPair)
+  )
+}
+
+const MANIFEST_NUMBERS = [
+  ...['partition', 'sequence', 'leaderEpoch', 'metadataOffset'],
+  ...['logStartOffset', 'endOffset', 'completeMs'],
+]
+
+function isManifest(value: unknown): value is Manifest {
+  return (
+    hasNumbers(value, MANIFEST_NUMBERS) &&
+    isText(value['clusterId']) &&
+    isText(value['topicId']) &&
+    typeof value['isDeleted'] === 'boolean' &&
+    isTopic(value['topic']) &&
+    isListOf(value['epochs'], isEpochStart) &&
+    isListOf(value['aborts'], isAbort) &&
+    isListOf(value['entries'], isEntry)
+  )
+}

@@ -1,0 +1,200 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import type { TopicConfig } from '../../config/topic-config.ts'
+import type { Clock } from '../../env/env.ts'
+import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
+import type { Log } from '../log/log.ts'
+import type { MetadataView } from '../metadata/image.ts'
+import { divergenceOf } from './divergence.ts'
+import {
+  type Entry,
+  type RemoteSegment,
+  type RestoreAbort,
+  readManifest,
+  type StoredManifest,
+} from './manifest.ts'
+import { manifestKey, type PartitionPlace } from './object-keys.ts'
+import { generationOf, UnreadableObject } from './owner.ts'
+import type { Pages } from './pages.ts'
+
+/** A replica as tiered storage sees it. */
+export interface TieredPartition {
+  readonly topic: string
+  readonly index: number
+  readonly topicId: string
+  readonly internal: boolean
+  /** Replaced when the replica moves to another log directory. */
+  readonly log: Log
+  readonly config: TopicConfig
+  readonly isLeader: boolean
+  readonly leaderEpoch: number
+  readonly leaderEpochStartOffset: number
+  readonly closed: boolean
+}
+
+/** What all partitions of a broker share. */
+export interface Bucket {
+  readonly store: ObjectStore
+  readonly pages: Pages
+  readonly clock: Clock
+  readonly metadata: MetadataView
+}
+
+/** Reports whether the bucket, and not this program, is at fault. The message is for operators. */
+export function isBucketError(error: unknown): error is ObjectStoreError | UnreadableObject {
+  return error instanceof ObjectStoreError || error instanceof UnreadableObject
+}
+
+/**
+ * What the bucket has of one partition, according to the manifest that this broker saw last. Only
+ * the part that has the same history as the local log counts. Asynchronous calls read the manifest
+ * if they need to, and reject with errors for which `isBucketError` holds.
+ */
+export class RemoteLog {
+  readonly place: PartitionPlace
+  readonly partition: TieredPartition
+  readonly bucket: Bucket
+  /** Null if the bucket has none; undefined before the first answer. */
+  #stored: StoredManifest | null | undefined
+  #reading: Promise<void> | undefined
+  /** Counts `adopt`, so that the answer to an older read does not undo it. */
+  #adoptions = 0
+
+  constructor(bucket: Bucket, partition: TieredPartition) {
+    const { clusterId } = bucket.metadata.current
+    this.place = { clusterId, topicId: partition.topicId, partition: partition.index }
+    this.partition = partition
+    this.bucket = bucket
+  }
+
+  get store(): ObjectStore {
+    return this.bucket.store
+  }
+
+  /** Undefined if the bucket has none, or has not been asked. */
+  get stored(): StoredManifest | undefined {
+    return this.#stored ?? undefined
+  }
+
+  /**
+   * The tiered end: the bucket has all records from the log start up to this offset. It is the log
+   * start if the bucket has none, and undefined until the manifest is loaded.
+   */
+  get endOffset(): number | undefined {
+    if (this.#stored === undefined) return undefined
+    const { log } = this.partition
+    const manifest = this.#stored?.manifest
+    if (manifest === undefined || manifest.logStartOffset > log.logStartOffset) {
+      return log.logStartOffset
+    }
+    const sharedEnd = Math.min(manifest.endOffset, log.logEndOffset, divergenceOf(manifest, log))
+    return Math.max(log.logStartOffset, sharedEnd)
+  }
+
+  /** Aborted transactions that the index objects do not list. */
+  get aborts(): readonly RestoreAbort[] {
+    return this.#stored?.manifest.aborts ?? []
+  }
+
+  /** Reads the manifest unless it is loaded. */
+  async load(): Promise<void> {
+    if (this.#stored === undefined) await this.refresh()
+  }
+
+  /** Reads the manifest again. Calls during a read share it. */
+  refresh(): Promise<void> {
+    this.#reading ??= this.#read().finally(() => {
+      this.#reading = undefined
+    })
+    return this.#reading
+  }
+
+  async #read(): Promise<void> {
+    const adoptions = this.#adoptions
+    const stored = await readManifest(this.store, this.place)
+    if (adoptions === this.#adoptions) this.#stored = stored ?? null
+  }
+
+  /** Notes a manifest that this broker has just read or written. */
+  adopt(stored: StoredManifest | undefined): void {
+    this.#adoptions++
+    this.#stored = stored ?? null
+  }
+
+  /** True if a cluster that was restored from this one has written the manifest. */
+  get isTakenOver(): boolean {
+    const written = this.#stored?.manifest.metadataOffset ?? 0
+    return generationOf(written) > generationOf(this.bucket.metadata.current.offset)
+  }
+
+  /**
+   * Returns the segment with `offset`, which must be below the local log start. Records of it from
+   * the local log start on must be read locally. It may have no batch at or after the offset, if
+   * the topic was once compacted. Also rejects with OFFSET_OUT_OF_RANGE, below the log start.
+   */
+  async segmentAt(offset: number): Promise<RemoteSegment> {
+    for await (const segment of this.segments(offset)) return segment
+    throw this.#lack(offset)
+  }
+
+  /**
+   * Yields the segments with records from `fromOffset` up to the local log start at least, or
+   * rejects. `isWanted` is asked about pages too, which are skipped unless it agrees.
+   */
+  async *segments(
+    fromOffset: number,
+    isWanted: (entry: Entry) => boolean = () => true,
+  ): AsyncGenerator<RemoteSegment> {
+    let offset = fromOffset
+    let hasRefreshed = false
+    for (;;) {
+      const endOffset = await this.#reach(offset)
+      const entries = this.#stored?.manifest.entries ?? []
+      const isNext = (entry: Entry) =>
+        entry.endOffset > offset && entry.baseOffset < endOffset && isWanted(entry)
+      try {
+        for await (const segment of this.bucket.pages.segments(this.place, entries, isNext)) {
+          yield segment
+          offset = segment.endOffset
+        }
+        offset = Math.max(offset, endOffset)
+        if (offset >= this.partition.log.localLogStartOffset) return
+      } catch (error) {
+        // Retention may have replaced the page.
+        if (hasRefreshed || !(error instanceof UnreadableObject)) throw error
+        hasRefreshed = true
+        await this.refresh()
+      }
+    }
+  }
+
+  /** Returns the tiered end, which is above `offset` unless the local log has that. */
+  async #reach(offset: number): Promise<number> {
+    const reaches = () => (this.endOffset ?? -1) > offset
+    if (!reaches()) await this.refresh()
+    const { logStartOffset, localLogStartOffset } = this.partition.log
+    if (offset < logStartOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
+    if (!reaches() && offset < localLogStartOffset) throw this.#lack(offset)
+    return this.endOffset ?? offset
+  }
+
+  #lack(offset: number): ObjectStoreError {
+    const { topic, index, log } = this.partition
+    if ((this.#stored?.manifest.logStartOffset ?? 0) > offset) {
+      return new ObjectStoreError('unavailable', `${topic}-${index} is deleting offset ${offset}`)
+    }
+    const key = manifestKey(this.place)
+    const why = this.#stored ? `${key} does not list them` : `${key} is missing`
+    const from = Math.max(this.endOffset ?? 0, log.logStartOffset)
+    return new ObjectStoreError(
+      'settings',
+      `${this.store.url} lacks the offsets ${from} to ${log.localLogStartOffset - 1} of ${topic}-${index}, which are not on this disk: ${why}. Is it the right bucket?`,
+    )
+  }
+
+  /** Throws if records are neither in the bucket nor on the disk, by the loaded manifest. */
+  requireWhole(): void {
+    const { endOffset } = this
+    if (endOffset === undefined || endOffset >= this.partition.log.localLogStartOffset) return
+    throw this.#lack(endOffset)
+  }
+}

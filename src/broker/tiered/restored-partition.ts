@@ -1,0 +1,83 @@
+import type { Disk } from '../../env/env.ts'
+import type { ObjectStore } from '../../env/object-store.ts'
+import { stampOffset } from '../../records/batch.ts'
+import { buildMarker } from '../../records/transaction-marker.ts'
+import { fileName } from '../log/file-names.ts'
+import { formatPartitionMetadata, PARTITION_METADATA } from '../log/partition-metadata.ts'
+import { decodeProducers } from '../log/producer-snapshot.ts'
+import type { ProducerSnapshot } from '../log/producer-state.ts'
+import { formatRemotePart, REMOTE_PART } from '../log/remote-part.ts'
+import type { Manifest, RestoreAbort } from './manifest.ts'
+import { Pages } from './pages.ts'
+import { readProducerSnapshot } from './segment-index.ts'
+
+/** A partition that continues where its manifest ends. */
+export interface RestoredPartition {
+  /**
+   * Must replace the stored manifest, with the `metadataOffset` of the new cluster. It has the new
+   * epoch, and tells readers of the aborted transactions.
+   */
+  readonly manifest: Manifest
+  /** The transactions that were open at the tiered end. The log has an abort marker for each. */
+  readonly aborted: readonly RestoreAbort[]
+  /** Content of its folder, by file name. */
+  readonly files: ReadonlyMap<string, Buffer>
+}
+
+/**
+ * Changes nothing. The partition's leader epoch in the metadata must be at least `leaderEpoch`.
+ * Rejects with `ObjectStoreError` or `UnreadableObject`.
+ */
+export async function planRestoredPartition(
+  store: ObjectStore,
+  manifest: Manifest,
+  leaderEpoch: number,
+  nowMs: number,
+): Promise<RestoredPartition> {
+  const { logStartOffset, endOffset, entries } = manifest
+  const last = await new Pages(store).first(manifest, entries, (it) => it.endOffset === endOffset)
+  const snapshot = last && (await readProducerSnapshot(store, manifest, last))
+  const producers = (snapshot && decodeProducers(snapshot)?.snapshots()) ?? []
+  const open = producers.filter(({ transactionStartOffset }) => transactionStartOffset >= 0)
+  const markers = open.map((producer, index) => {
+    const marker = abortMarkerOf(producer, nowMs)
+    stampOffset(marker, endOffset + index, leaderEpoch)
+    return marker
+  })
+  const aborted = open.map(({ producerId, transactionStartOffset }, index) => {
+    return { producerId, firstOffset: transactionStartOffset, lastOffset: endOffset + index }
+  })
+  const earlier = manifest.epochs.filter(({ startOffset }) => startOffset < endOffset)
+  const files = new Map([
+    [PARTITION_METADATA, formatPartitionMetadata(manifest.topicId)],
+    // Even if it is empty, its name gives the log its end.
+    [fileName(endOffset, '.log'), Buffer.concat(markers)],
+  ])
+  if (snapshot !== undefined) {
+    const newestMs = Math.max(...entries.map((entry) => entry.newestMs))
+    files.set(fileName(endOffset, '.snapshot'), snapshot)
+    files.set(
+      REMOTE_PART,
+      formatRemotePart({ startOffset: logStartOffset, newestMs, epochs: earlier }),
+    )
+  }
+  const epochs = [...earlier, { epoch: leaderEpoch, startOffset: endOffset }]
+  // An earlier restore may have ended here too, and lost its markers.
+  const kept = manifest.aborts.filter(({ lastOffset }) => lastOffset < endOffset)
+  const aborts = [...kept, ...aborted]
+  return { manifest: { ...manifest, leaderEpoch, epochs, aborts }, aborted, files }
+}
+
+function abortMarkerOf({ producerId, producerEpoch }: ProducerSnapshot, nowMs: number): Buffer {
+  return buildMarker({ producerId, producerEpoch, committed: false, coordinatorEpoch: 0 }, nowMs)
+}
+
+/** Writes the folder of one replica, durably but for its entry in the log directory. */
+export async function writeRestoredPartition(
+  disk: Disk,
+  directory: string,
+  { files }: RestoredPartition,
+): Promise<void> {
+  disk.makeDirectory(directory)
+  for (const [name, content] of files) await disk.replaceWhole(`${directory}/${name}`, content)
+}
