@@ -48,3 +48,26 @@ export function requireOptionalPackage(name: string): unknown {
     return undefined
   }
 }
+
+/** An optional peer dependency that is installed. */
+export interface PeerPackage {
+  readonly version: string
+  load(): unknown
+}
+
+/**
+ * Finds an optional peer dependency without loading it: beside this package, and in the project of
+ * the working directory, which is elsewhere if Ottla is global or runs through npx.
+ */
+export function findPeerPackages(name: string): PeerPackage[] {
+  const { resolve }: { resolve(path: string): string } = load('node:path')
+  return [load, createRequire(resolve('package.json'))].flatMap((from) => {
+    try {
+      const { version }: { version: string } = from(`${name}/package.json`)
+      return [{ version, load: () => from(name) }]
+    } catch {
+      // It is not installed there.
+      return []
+    }
+  })
+}
