@@ -14,7 +14,8 @@ export class ConfigError extends Error {
   readonly source: string
 
   constructor(key: string, value: string, reason: string, source: string) {
-    super(`${source}: ${value === '' ? key : `${key}=${value}`} ${reason}`)
+    const shown = value.replace(/:\/\/[^/]*:.*@/s, '://[hidden]@')
+    super(`${source}: ${value === '' ? key : `${key}=${shown}`} ${reason}`)
     this.key = key
     this.value = value
     this.reason = reason

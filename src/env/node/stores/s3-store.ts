@@ -90,19 +90,22 @@ export class S3Store implements ObjectStore {
       client.send(new CreateMultipartUploadCommand(this.#placeOf(key)), options),
     )
     const upload = { ...this.#placeOf(key), UploadId }
+    const parts: Promise<CompletedPart>[] = []
     try {
-      const MultipartUpload = { Parts: await this.#uploadParts(upload, key, source) }
+      await this.#sendParts(upload, key, source, parts)
+      const MultipartUpload = { Parts: await Promise.all(parts) }
       const complete = new CompleteMultipartUploadCommand({ ...upload, MultipartUpload })
       await this.#calls.run({ ...call, sizeBytes: source.sizeBytes / 10 }, (client, options) =>
         client.send(complete, options),
       )
     } catch (error) {
-      // Parts are paid for until then. The caller need not wait for a store that hangs.
-      void Promise.allSettled([
+      // Parts are paid for until the abort, and one on its way would outlive that. The caller need
+      // not wait for a store that hangs.
+      const abort = () =>
         this.#calls.run(call, (client, options) =>
           client.send(new AbortMultipartUploadCommand(upload), options),
-        ),
-      ])
+        )
+      void Promise.allSettled([Promise.allSettled(parts).then(abort)])
       throw error
     }
   }
@@ -183,11 +186,13 @@ export class S3Store implements ObjectStore {
     })
   }
 
-  async #uploadParts(
+  /** Adds to `parts`, and resolves when the last one is on its way. */
+  async #sendParts(
     upload: { Bucket: string; Key: string; UploadId: string | undefined },
     key: string,
     source: ObjectSource,
-  ): Promise<CompletedPart[]> {
+    parts: Promise<CompletedPart>[],
+  ): Promise<void> {
     const partBytes = Math.max(PART_BYTES, Math.ceil(source.sizeBytes / MAX_PARTS))
     const send = async (Body: Buffer, PartNumber: number): Promise<CompletedPart> => {
       const ContentMD5 = await md5Of(Body)
@@ -198,7 +203,6 @@ export class S3Store implements ObjectStore {
       )
       return { PartNumber, ETag }
     }
-    const parts: Promise<CompletedPart>[] = []
     for (let at = 0; at < source.sizeBytes; at += partBytes) {
       await parts.at(-PARTS_AT_ONCE)
       const body = await source.read(at, Math.min(partBytes, source.sizeBytes - at))
@@ -207,7 +211,6 @@ export class S3Store implements ObjectStore {
       void Promise.allSettled([part])
       parts.push(part)
     }
-    return Promise.all(parts)
   }
 
   /** Resolves to the keys that must be deleted one by one. */

@@ -1,0 +1,228 @@
+import { randomBytes } from 'node:crypto'
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { parseStoreUrl } from '../../../src/base/store-url.ts'
+import { ConfigError } from '../../../src/config/config-error.ts'
+import { FileCalls } from '../../../src/env/node/stores/file-calls.ts'
+import { UNFINISHED } from '../../../src/env/node/stores/file-listing.ts'
+import { replaceIf } from '../../../src/env/node/stores/file-replacement.ts'
+import { openObjectStore } from '../../../src/env/node/stores/open-store.ts'
+import { S3Store } from '../../../src/env/node/stores/s3-store.ts'
+import { type ObjectStore, pagesOf } from '../../../src/env/object-store.ts'
+import { refuse, S3Server } from '../../s3-server.ts'
+
+const credentials = { accessKeyId: 'key', secretAccessKey: 's3cret' }
+const text = (content: string) => Buffer.from(content)
+const sourceOf = (body: Buffer) => ({
+  sizeBytes: body.length,
+  read: async (at: number, length: number) => body.subarray(at, at + length),
+})
+
+function newFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-store-'))
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
+  return folder
+}
+
+function closing<Store extends ObjectStore>(store: Store): Store {
+  onTestFinished(() => store.close())
+  return store
+}
+
+const inFolder = async (folder = newFolder()) =>
+  closing(await openObjectStore({ url: `file:${folder}` }))
+const inS3 = async ({ endpoint }: S3Server) =>
+  closing(await openObjectStore({ url: 's3://bucket/a b/', endpoint, credentials }))
+
+async function listed(store: ObjectStore, prefix: string, isShallow = false) {
+  const names: string[] = []
+  for await (const { objects, folders } of pagesOf(store, prefix, isShallow)) {
+    names.push(...objects.map(({ key, sizeBytes }) => `${key} ${sizeBytes}`), ...folders)
+  }
+  return names.sort()
+}
+
+describe.each([
+  ['a folder', () => inFolder()],
+  ['S3', async () => inS3(await S3Server.start())],
+])('a store in %s', (_, open) => {
+  it('reads objects whole and by range', async () => {
+    const store = await open()
+    const etag = await store.write('a/b', text('hello'))
+    expect(await store.read('a/b')).toEqual({ body: text('hello'), etag })
+    expect(await store.readRange('a/b', 1, 2)).toEqual(text('el'))
+    expect(await store.readRange('a/b', 3, 9)).toEqual(text('lo'))
+    expect(await store.readRange('a/b', 5, 1)).toEqual(text(''))
+    expect(await store.readRange('a/b', 1, 0)).toEqual(text(''))
+    expect([await store.read('a/c'), await store.readRange('x/y', 0, 1)]).toEqual([
+      undefined,
+      undefined,
+    ])
+  })
+
+  it('lets one of several conditional writes win', async () => {
+    const store = await open()
+    const race = async (round: string, condition: Parameters<ObjectStore['write']>[2]) => {
+      const writes = [...'abcdef'].map((each) => store.write('m', text(round + each), condition))
+      const results = await Promise.allSettled(writes)
+      const lost = results.flatMap((each) => ('reason' in each ? each.reason.failure : []))
+      expect(lost).toEqual(Array(5).fill('condition'))
+      const etag = await Promise.any(writes)
+      expect((await store.read('m'))?.etag).toBe(etag)
+      return etag
+    }
+    const ifMatch = await race('1', { ifAbsent: true })
+    await race('2', { ifMatch })
+    await expect(store.write('n', text(''), { ifMatch })).rejects.toHaveProperty(
+      'failure',
+      'condition',
+    )
+  })
+
+  it('uploads in parts, and leaves nothing if the source fails', async () => {
+    const store = await open()
+    const body = randomBytes(9_000_000)
+    await store.upload('big', sourceOf(body))
+    expect((await store.read('big'))?.body.equals(body)).toBe(true)
+    const read = (at: number, length: number) =>
+      at === 0 ? sourceOf(body).read(at, length) : Promise.reject(new RangeError('truncated'))
+    await expect(store.upload('cut', { ...sourceOf(body), read })).rejects.toThrow(RangeError)
+    await store.upload('empty', sourceOf(text('')))
+    expect(await listed(store, '')).toEqual(['big 9000000', 'empty 0'])
+  })
+
+  it('lists and deletes', async () => {
+    const store = await open()
+    for (const key of ['t/1/a', 't/1/b', 't/10/a', 't/2/x/y', 't/m', 'u'])
+      await store.write(key, text('.'))
+    expect(await listed(store, 't/1')).toEqual(['t/1/a 1', 't/1/b 1', 't/10/a 1'])
+    expect(await listed(store, 't/', true)).toEqual(['t/1/', 't/10/', 't/2/', 't/m 1'])
+    await store.delete(['t/2/x/y', 't/1/a', 'never'])
+    await store.delete(['never'])
+    expect(await listed(store, 't/', true)).toEqual(['t/1/', 't/10/', 't/m 1'])
+    expect(await listed(store, 'nothing/')).toEqual([])
+    store.close()
+    await expect(store.read('u')).rejects.toHaveProperty('failure', 'unavailable')
+  })
+})
+
+describe('a store in a folder', () => {
+  it('breaks the lock of a suspended writer, which then cannot write', async () => {
+    const folder = newFolder()
+    const draft = join(folder, `${UNFINISHED}1`)
+    mkdirSync(draft)
+    writeFileSync(join(draft, '1'), 'late')
+    const store = await inFolder(folder)
+    const holds = async () => Boolean(await store.write('m', text('first'), { ifAbsent: true }))
+    const late = replaceIf(new FileCalls('f'), { path: join(folder, 'm'), draft, name: '1', holds })
+    await expect(late).rejects.toHaveProperty('failure', 'unavailable')
+    expect((await store.read('m'))?.body).toEqual(text('first'))
+    expect(readdirSync(folder)).toEqual(['m'])
+  })
+
+  it('hides what killed writers have left, and removes it after a day', async () => {
+    const folder = newFolder()
+    for (const name of ['new', 'old']) mkdirSync(join(folder, UNFINISHED + name))
+    utimesSync(join(folder, `${UNFINISHED}old`), 1, 1)
+    expect(await listed(await inFolder(folder), '', true)).toEqual([])
+    expect(readdirSync(folder)).toEqual([`${UNFINISHED}new`])
+  })
+
+  it('continues a listing inside a folder', async () => {
+    const store = await inFolder()
+    for (const key of ['a/1', 'a/2', 'a.b', 'b/1']) await store.write(key, text(''))
+    const { objects } = await store.list('', { page: 'a/1' })
+    expect(objects.map(({ key }) => key)).toEqual(['a/2', 'b/1'])
+  })
+
+  it('refuses keys outside of it, and a path that is a file', async () => {
+    const folder = newFolder()
+    const store = await inFolder(folder)
+    for (const key of ['../x', 'a//b', '/a', 'a\\b']) {
+      await expect(store.read(key)).rejects.toThrow('cannot have the key')
+    }
+    await store.write('file', text(''))
+    const wrong = await inFolder(join(folder, 'file'))
+    await expect(wrong.write('a', text(''))).rejects.toHaveProperty('failure', 'settings')
+  })
+})
+
+describe('a store in S3', () => {
+  it.each([
+    [404, 'NoSuchBucket', 'settings', 'the bucket does not exist'],
+    [403, 'SignatureDoesNotMatch', 'settings', 'the secret key is wrong'],
+    [501, 'NotImplemented', 'settings', 'no conditional writes'],
+    [409, 'ConditionalRequestConflict', 'unavailable', 'status 409'],
+    [500, 'InternalError', 'unavailable', 'status 500'],
+  ])('explains %i %s without the words of the server', async (status, code, failure, reason) => {
+    const server = await S3Server.start()
+    server.intercept = (_, response) => refuse(response, status, code)
+    const error = await (await inS3(server))
+      .write('m', text(''), { ifAbsent: true })
+      .catch((e) => e)
+    expect(error).toMatchObject({ failure, message: expect.stringContaining(reason) })
+    expect(error.message).not.toContain('s3cret')
+  })
+
+  it('takes no other web server for an empty bucket', async () => {
+    const server = await S3Server.start()
+    const store = await inS3(server)
+    server.intercept = (_, response) => Boolean(response.writeHead(404).end('no such page'))
+    await expect(store.read('m')).rejects.toThrow('status 404')
+    server.intercept = (_, response) => Boolean(response.end('<html>welcome</html>'))
+    await expect(store.list('')).rejects.toThrow('does not list its objects as S3 does')
+    await expect(store.readRange('m', 5, 99)).rejects.toThrow('ignores the range')
+  })
+
+  it('gives up on a response that does not come, or does not end', async () => {
+    const server = await S3Server.start()
+    const settings = { url: 's3://b', endpoint: server.endpoint, credentials }
+    const timeouts = { silenceMs: 50, perMibMs: 0 }
+    const store = closing(new S3Store(settings, { bucket: 'b', prefix: '' }, timeouts))
+    server.intercept = () => true
+    await expect(store.write('m', text(''))).rejects.toThrow('no response')
+    server.intercept = (_, response) => response.writeHead(200, { 'content-length': 9 }).write('a')
+    await expect(store.read('m')).rejects.toThrow('no response')
+  })
+
+  it('aborts an upload of which a part is refused', async () => {
+    const server = await S3Server.start()
+    server.intercept = ({ url }, response) =>
+      Boolean(url?.includes('partNumber=2')) && refuse(response, 403, 'AccessDenied')
+    const upload = (await inS3(server)).upload('big', sourceOf(Buffer.alloc(9_000_000)))
+    await expect(upload).rejects.toThrow('access is denied')
+    await expect.poll(() => server.uploads.size).toBe(0)
+  })
+
+  it('deletes one by one where the checksum of DeleteObjects is refused', async () => {
+    const server = await S3Server.start()
+    const store = await inS3(server)
+    for (const key of 'abc') await store.write(key, text(''))
+    server.intercept = ({ method }, response) =>
+      method === 'POST' && refuse(response, 400, 'InvalidRequest')
+    await store.delete(['a', 'b'])
+    expect([...server.objects.keys()]).toEqual(['a b/c'])
+  })
+})
+
+describe('the URL of a store', () => {
+  it.each([
+    ['s3://b', { bucket: 'b', prefix: '' }],
+    ['S3://b//x/y', { bucket: 'b', prefix: 'x/y/' }],
+    ['file:a%20b', { folder: 'a%20b' }],
+    ['file:///a%20%C3%A4', { folder: '/a ä' }],
+    ['file:///C:/a', { folder: 'C:/a' }],
+    ...['s3://', 's3://k:s@b', 's3://b/..', 's3://b?region=x', 'file:', 'file://a/b', '/a'].map(
+      (url) => [url, undefined] as const,
+    ),
+  ])('%s', (url, location) => {
+    expect(parseStoreUrl(url)).toEqual(location)
+  })
+
+  it('is refused without its credentials in the message', () => {
+    const { message } = new ConfigError('url', 's3://key:se/cr@et@bucket', 'is wrong', '--set')
+    expect(message).toBe('--set: url=s3://[hidden]@bucket is wrong')
+  })
+})
