@@ -1,4 +1,5 @@
 import type { Clock, Logger } from '../../env/env.ts'
+import { dateAt } from '../../env/node/date-at.ts'
 import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import {
@@ -78,7 +79,7 @@ export class Fence {
     if (owner.generation === generationOf(offset) && (owner.origin ?? origin) === origin) {
       return undefined
     }
-    const since = new Date(owner.sinceMs).toISOString()
+    const since = dateAt(owner.sinceMs).toISOString()
     return owner.generation > generationOf(offset)
       ? `ottla restore gave the bucket to another cluster at ${since}`
       : `since ${since} the bucket belongs to another cluster with the id ${clusterId}. If its disks are lost, use ottla restore; for a new cluster, use another prefix or cluster id`
