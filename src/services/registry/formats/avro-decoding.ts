@@ -15,13 +15,24 @@ const MAX_CHARACTERS = 64 * 1024 * 1024
 /** Longer decimals are shown as bytes: their digits take more than linear time. */
 const MAX_DECIMAL_BYTES = 512
 
+/** Writes the JSON of the types that may have a logical type. */
+export interface AvroScalars {
+  integer(value: bigint | number, type: AvroType): string
+  binary(bytes: Buffer, type: AvroType): string
+}
+
 /**
  * Converts data in Avro's binary encoding to JSON. Longs and decimals keep all digits. Only in
  * the standard form does the value of a union name its type, and is a decimal shown as its bytes.
  * Throws `RangeError` if the data does not fit the type.
  */
-export function avroToJson(type: AvroType, bytes: Buffer, form: JsonForm = 'plain'): string {
-  const decoding = new Decoding(bytes, form)
+export function avroToJson(
+  type: AvroType,
+  bytes: Buffer,
+  form: JsonForm = 'plain',
+  scalars = SCALARS[form],
+): string {
+  const decoding = new Decoding(bytes, form, scalars)
   const text = decoding.value(type)
   if (decoding.rest > 0) throw new RangeError(`${decoding.rest} bytes are left over`)
   return text
@@ -30,14 +41,16 @@ export function avroToJson(type: AvroType, bytes: Buffer, form: JsonForm = 'plai
 class Decoding {
   readonly #bytes: Buffer
   readonly #form: JsonForm
+  readonly #scalars: AvroScalars
   #at = 0
   #depth = 0
   #values = 0
   #characters = 0
   readonly #maxValues: number
 
-  constructor(bytes: Buffer, form: JsonForm) {
+  constructor(bytes: Buffer, form: JsonForm, scalars: AvroScalars) {
     this.#form = form
+    this.#scalars = scalars
     this.#bytes = bytes
     this.#maxValues = Math.min(MAX_VALUES, FREE_VALUES + VALUES_PER_BYTE * bytes.length)
   }
@@ -56,15 +69,15 @@ class Decoding {
         return String(this.#take(1)[0] === 1)
       case 'int':
       case 'long':
-        return String(this.#long())
+        return this.#scalars.integer(this.#long(), type)
       case 'float':
         return numberText(this.#take(4).readFloatLE())
       case 'double':
         return numberText(this.#take(8).readDoubleLE())
       case 'bytes':
-        return this.#counted(binaryText(this.#sized(), type, this.#form))
+        return this.#counted(this.#scalars.binary(this.#sized(), type))
       case 'fixed':
-        return this.#counted(binaryText(this.#take(type.sizeBytes), type, this.#form))
+        return this.#counted(this.#scalars.binary(this.#take(type.sizeBytes), type))
       case 'string':
         return JSON.stringify(this.#sized().toString('utf8'))
       case 'enum':
@@ -96,9 +109,9 @@ class Decoding {
   #blocks(item: () => string): string {
     return this.#inside(() => {
       const items: string[] = []
-      for (let count = this.#long(); count !== 0n; count = this.#long()) {
-        if (count < 0n) this.#long()
-        for (let left = count < 0n ? -count : count; left > 0n; left--) {
+      for (let count = Number(this.#long()); count !== 0; count = Number(this.#long())) {
+        if (count < 0) this.#long()
+        for (let left = Math.abs(count); left > 0; left--) {
           items.push(item())
         }
       }
@@ -122,7 +135,16 @@ class Decoding {
   }
 
   /** Variable length, least significant bits first, with the sign in the last bit. */
-  #long(): bigint {
+  #long(): bigint | number {
+    // Seven bytes fit a number, which is many times faster.
+    for (let at = this.#at, bits = 0, factor = 1; at < this.#at + 7; factor *= 128) {
+      const byte = this.#bytes[at++]
+      if (byte === undefined) break
+      bits += (byte & 0x7f) * factor
+      if (byte >= 0x80) continue
+      this.#at = at
+      return bits % 2 === 0 ? bits / 2 : -(bits + 1) / 2
+    }
     let bits = 0n
     for (let shift = 0n; shift < 70n; shift += 7n) {
       const byte = this.#take(1)[0] ?? 0
@@ -145,7 +167,7 @@ class Decoding {
 
 const KEY: AvroType = { kind: 'string', properties: [] }
 
-function chosen<Each>(list: readonly Each[], index: bigint): Each {
+function chosen<Each>(list: readonly Each[], index: bigint | number): Each {
   const found = list[Number(index)]
   if (found === undefined) throw new RangeError(`there is no choice ${index}`)
   return found
@@ -156,13 +178,23 @@ function numberText(value: number): string {
   return Number.isFinite(value) ? String(value) : JSON.stringify(String(value))
 }
 
-/**
- * A decimal number, or else a text with one character for each byte, as in Avro's JSON encoding.
- */
-function binaryText(bytes: Buffer, type: AvroType, form: JsonForm): string {
-  const isBytes = form === 'standard' || bytes.length > MAX_DECIMAL_BYTES
-  const scale = isBytes ? undefined : decimalTypeOf(type)?.scale
-  if (scale === undefined) return JSON.stringify(bytes.toString('latin1'))
+const SCALARS: Readonly<Record<JsonForm, AvroScalars>> = {
+  plain: {
+    integer: (value) => String(value),
+    binary: (bytes, type) => decimalText(bytes, type) ?? bytesText(bytes),
+  },
+  standard: { integer: (value) => String(value), binary: bytesText },
+}
+
+/** One character for each byte, as in Avro's JSON encoding. */
+function bytesText(bytes: Buffer): string {
+  return JSON.stringify(bytes.toString('latin1'))
+}
+
+/** Undefined if the type is no decimal. */
+export function decimalText(bytes: Buffer, type: AvroType): string | undefined {
+  const scale = bytes.length > MAX_DECIMAL_BYTES ? undefined : decimalTypeOf(type)?.scale
+  if (scale === undefined) return undefined
   const unscaled = BigInt.asIntN(bytes.length * 8, BigInt(`0x0${bytes.toString('hex')}`))
   if (scale === 0) return String(unscaled)
   const digits = String(unscaled < 0n ? -unscaled : unscaled).padStart(scale + 1, '0')

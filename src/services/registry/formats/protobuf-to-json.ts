@@ -111,7 +111,7 @@ class JsonWriter {
   }
 }
 
-function scalarJson({ type, typeName }: Field, value: Scalar): string {
+export function scalarJson({ type, typeName }: Field, value: Scalar): string {
   if (value instanceof Uint8Array) {
     return JSON.stringify(textOf(value, typeName === 'bytes' ? 'base64' : 'utf8'))
   }
@@ -124,7 +124,7 @@ function scalarJson({ type, typeName }: Field, value: Scalar): string {
 }
 
 /** What an entry of a map has for a key or a value that it leaves out. */
-function zeroOf({ type, typeName }: Field): Value {
+export function zeroOf({ type, typeName }: Field): Value {
   if (type !== undefined)
     return type.kind === 'enum' ? BigInt(type.values[0]?.number ?? 0) : new Map()
   if (typeName === 'string' || typeName === 'bytes') return new Uint8Array()

@@ -1,0 +1,120 @@
+import type { DuckDBConnection, DuckDBInstance, DuckDBValue } from '@duckdb/node-api'
+import { type PrivateFolder, privateFolder } from '../../../env/node/private-folder.ts'
+import { type DuckDb, loadDuckDb } from './duckdb.ts'
+import { quoteText } from './quoting.ts'
+
+export interface DatabaseOptions {
+  /** Beyond it, tables, sorts, joins and aggregates spill to disk. Default: 512 MiB. */
+  readonly memoryBytes?: number | undefined
+  /** Default: 1. */
+  readonly threads?: number | undefined
+  /** Where the private folder for spilled data is made. Default: the temporary directory. */
+  readonly spillDirectory?: string | undefined
+  /** Default: 90 % of the free space there. */
+  readonly spillBytes?: number | undefined
+  /**
+   * For SQL from the network: no network, no changes of settings, and no files outside the private
+   * folder. DuckDB lets SQL use that folder, so such SQL must also pass `refuseFileAccess`.
+   */
+  readonly isSandboxed?: boolean | undefined
+  /** Further settings of DuckDB, such as `integer_division`. */
+  readonly settings?: Readonly<Record<string, string>> | undefined
+}
+
+export const DEFAULT_MEMORY_BYTES = 512 * 1024 * 1024
+
+/** Nothing is downloaded, and no code is loaded but what is built in. */
+const WITHOUT_EXTENSIONS = {
+  autoinstall_known_extensions: 'false',
+  autoload_known_extensions: 'false',
+  allow_community_extensions: 'false',
+  allow_persistent_secrets: 'false',
+}
+
+/**
+ * A database of DuckDB in memory, in UTC. Its errors are JSON: `SqlText.explain` converts them. It
+ * must be closed.
+ */
+export class Database {
+  readonly duckdb: DuckDb
+  /** For more connections, which have the same settings. */
+  readonly instance: DuckDBInstance
+  readonly connection: DuckDBConnection
+  readonly #spill: PrivateFolder | undefined
+
+  private constructor(
+    instance: DuckDBInstance,
+    connection: DuckDBConnection,
+    spill: PrivateFolder | undefined,
+  ) {
+    this.duckdb = loadDuckDb()
+    this.instance = instance
+    this.connection = connection
+    this.#spill = spill
+  }
+
+  /** Rejects with `DuckDbUnavailable`. */
+  static async open(options: DatabaseOptions = {}): Promise<Database> {
+    const { DuckDBInstance } = loadDuckDb()
+    const { memoryBytes = DEFAULT_MEMORY_BYTES, threads = 1, spillBytes } = options
+    const spill = spillFolder(options.spillDirectory)
+    let database: Database | undefined
+    try {
+      const instance = await DuckDBInstance.create(':memory:', {
+        memory_limit: `${Math.floor(memoryBytes)}B`,
+        threads: String(threads),
+        temp_directory: spill?.path ?? '',
+        ...(spillBytes === undefined ? {} : { max_temp_directory_size: `${spillBytes}B` }),
+        ...WITHOUT_EXTENSIONS,
+      })
+      database = new Database(instance, await instance.connect(), spill)
+      const settings = {
+        TimeZone: 'UTC',
+        Calendar: 'gregorian',
+        errors_as_json: 'true',
+        ...options.settings,
+        ...(options.isSandboxed && { enable_external_access: 'false', lock_configuration: 'true' }),
+      }
+      const set = Object.entries(settings).map(([key, to]) => `SET GLOBAL ${key}=${quoteText(to)}`)
+      await database.run(set.join(';'))
+      return database
+    } catch (error) {
+      database?.close()
+      spill?.remove()
+      throw error
+    }
+  }
+
+  /** `values` are those of `$1`, `$2` and so on. */
+  async run(sql: string, values?: DuckDBValue[]): Promise<void> {
+    const result = await this.connection.run(sql, values)
+    result.closeSync()
+  }
+
+  /** For small results. */
+  async rows(sql: string, values?: DuckDBValue[]): Promise<DuckDBValue[][]> {
+    const result = await this.connection.run(sql, values)
+    try {
+      return await result.getRows()
+    } finally {
+      result.closeSync()
+    }
+  }
+
+  /** No statement may be running: `connection.interrupt()` ends one. Idempotent. */
+  close(): void {
+    this.connection.closeSync()
+    this.instance.closeSync()
+    this.#spill?.remove()
+  }
+}
+
+function spillFolder(parent: string | undefined): PrivateFolder | undefined {
+  try {
+    return privateFolder('ottla-sql-', parent)
+  } catch (error) {
+    // A container may have no place to write. What fits in memory works without one.
+    if (parent === undefined) return undefined
+    throw error
+  }
+}

@@ -1,0 +1,69 @@
+import { errorText } from '../../../base/error-text.ts'
+import { isObject, parsedJson } from '../../registry/json.ts'
+
+/** Both count from 1, the column in characters. */
+export interface Place {
+  readonly line: number
+  readonly column: number
+}
+
+/** A statement is wrong, or has failed. The message begins with its place, if there is one. */
+export class SqlError extends Error {
+  override readonly name = 'SqlError'
+  /** The message without the place. */
+  readonly reason: string
+  readonly line: number | undefined
+  readonly column: number | undefined
+
+  constructor(reason: string, place?: Place, options?: ErrorOptions) {
+    super(place ? `line ${place.line}, column ${place.column}: ${reason}` : reason, options)
+    this.reason = reason
+    this.line = place?.line
+    this.column = place?.column
+  }
+}
+
+/** `at` is an index of the string. */
+export function placeIn(text: string, at: number): Place {
+  const lines = text.slice(0, at).split(/\r\n?|\n/)
+  return { line: lines.length, column: [...(lines.at(-1) ?? '')].length + 1 }
+}
+
+/** What an error of DuckDB says. */
+export interface DuckDbFailure {
+  /** Such as `Parser`, `Binder`, `Catalog`, `Conversion`, `Permission` or `Out of Memory`. */
+  readonly kind: string
+  readonly reason: string
+  /** In bytes of UTF-8, from the start of the text that DuckDB was given. */
+  readonly position: number | undefined
+  /** Of the entry that is missing in the catalog. */
+  readonly name: string | undefined
+}
+
+const MAX_REASON_CHARACTERS = 2_000
+
+/** For an error of a `Database`, which has them as JSON. Undefined for any other error. */
+export function duckDbFailure(error: unknown): DuckDbFailure | undefined {
+  const text = errorText(error)
+  const start = text.indexOf('{"exception_type"')
+  const json = start < 0 ? undefined : parsedJson(text.slice(start))
+  if (isObject(json)) {
+    const { exception_type: kind, exception_message: reason, position, name } = json
+    return {
+      kind: String(kind),
+      reason: cut(String(reason)),
+      position: typeof position === 'string' ? Number(position) : undefined,
+      name: typeof name === 'string' ? name : undefined,
+    }
+  }
+  const [, kind, reason = ''] =
+    /^(?:Failed to [\w ]+: )?([A-Z][\w ]+) Error: (.*)/s.exec(text) ?? []
+  if (kind === undefined) return undefined
+  return { kind, reason: cut(reason), position: undefined, name: undefined }
+}
+
+/** It may quote a value of any size. */
+function cut(reason: string): string {
+  const isLong = reason.length > MAX_REASON_CHARACTERS
+  return isLong ? `${reason.slice(0, MAX_REASON_CHARACTERS)}…` : reason.trimEnd()
+}

@@ -1,0 +1,105 @@
+import type { DuckDBType, DuckDBValue } from '@duckdb/node-api'
+import {
+  type ExactJson,
+  exactText,
+  isExactObject,
+  isList,
+  JsonNumber,
+  parseExactJson,
+} from '../../registry/formats/exact-json.ts'
+import { shortestFloat } from '../../registry/formats/proto-literals.ts'
+import { loadDuckDb } from './duckdb.ts'
+
+/** What `JSON.stringify` and `JSON.parse` leave as it is. */
+export type PlainJson =
+  | null
+  | boolean
+  | number
+  | string
+  | PlainJson[]
+  | { [name: string]: PlainJson }
+
+/**
+ * Converts a value of a result without loss. Numbers keep their digits, which `exactText` writes.
+ * Times are ISO 8601, with `Z` if they have a zone. Structs and maps are objects. Blobs, intervals,
+ * NaN and the like are the texts of DuckDB.
+ */
+export function exactValue(value: DuckDBValue, type: DuckDBType | undefined): ExactJson {
+  if (value === null || typeof value === 'boolean') return value
+  if (typeof value === 'string') return type?.alias === 'JSON' ? parsedOrText(value) : value
+  if (typeof value === 'bigint') return new JsonNumber(String(value))
+  const duckdb = loadDuckDb()
+  if (typeof value === 'number') {
+    if (!Number.isFinite(value)) return String(value)
+    const isFloat = type?.typeId === duckdb.DuckDBTypeId.FLOAT
+    return new JsonNumber(String(isFloat ? shortestFloat(value) : value))
+  }
+  if (value instanceof duckdb.DuckDBDecimalValue) return new JsonNumber(String(value))
+  if (value instanceof duckdb.DuckDBTimestampTZValue) {
+    return isoText(String(new duckdb.DuckDBTimestampValue(value.micros)), 'Z')
+  }
+  if (value instanceof duckdb.DuckDBTimestampTZNanosecondsValue) {
+    return isoText(String(new duckdb.DuckDBTimestampNanosecondsValue(value.nanos)), 'Z')
+  }
+  if (value instanceof duckdb.DuckDBVariantValue) return exactValue(value.value, value.type)
+  const itemType = type !== undefined && 'valueType' in type ? type.valueType : undefined
+  const struct = type !== undefined && 'entryTypes' in type ? type : undefined
+  if ('items' in value) {
+    return value.items.map((item, at) => exactValue(item, itemType ?? struct?.entryTypes[at]))
+  }
+  if (value instanceof duckdb.DuckDBMapValue) {
+    const keyType = type !== undefined && 'keyType' in type ? type.keyType : undefined
+    const entries = value.entries.map(
+      (each) => [exactValue(each.key, keyType), exactValue(each.value, itemType)] as const,
+    )
+    return Object.fromEntries(entries.map(([key, item]) => [cellText(key), item]))
+  }
+  if (value instanceof duckdb.DuckDBStructValue) {
+    const entries = Object.entries(value.entries)
+    return Object.fromEntries(
+      entries.map(([name, item]) => [name, exactValue(item, struct?.typeForEntry(name))]),
+    )
+  }
+  if (value instanceof duckdb.DuckDBUnionValue) {
+    const union = type instanceof duckdb.DuckDBUnionType ? type : undefined
+    return exactValue(value.value, union?.memberTypeForTag(value.tag))
+  }
+  return String(type).startsWith('TIMESTAMP') ? isoText(String(value), '') : String(value)
+}
+
+/** A number that JavaScript would round becomes a string. */
+export function plainValue(json: ExactJson): PlainJson {
+  if (json instanceof JsonNumber) return isExactAsDouble(json.text) ? Number(json.text) : json.text
+  if (isList(json)) return json.map(plainValue)
+  if (!isExactObject(json)) return json
+  return Object.fromEntries(Object.entries(json).map(([name, item]) => [name, plainValue(item)]))
+}
+
+/** A text as it is, and anything else as JSON. */
+export function cellText(json: ExactJson): string {
+  return typeof json === 'string' ? json : exactText(json)
+}
+
+/** As SQL writes it. */
+export function typeText(type: DuckDBType): string {
+  return type.alias ?? String(type)
+}
+
+function isExactAsDouble(text: string): boolean {
+  if (/^-?\d+$/.test(text)) return Number.isSafeInteger(Number(text))
+  const digitsOf = (number: string) => number.replace(/e.*|\D/gi, '').replace(/^0+|0+$/g, '')
+  return digitsOf(text) === digitsOf(String(Number(text)))
+}
+
+function isoText(text: string, zone: string): string {
+  return text.replace(/^(\d+-\d\d-\d\d) (\d\S+)$/, `$1T$2${zone}`)
+}
+
+function parsedOrText(json: string): ExactJson {
+  try {
+    return parseExactJson(json)
+  } catch {
+    // DuckDB also takes NaN, and any depth.
+    return json
+  }
+}

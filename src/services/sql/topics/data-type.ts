@@ -1,0 +1,42 @@
+/** What a schema says of its values, in the terms of DuckDB. A scalar is the name of its type. */
+export type DataType =
+  | string
+  | { readonly kind: 'list' | 'map'; readonly items: DataType }
+  | { readonly kind: 'struct'; readonly fields: readonly (readonly [string, DataType])[] }
+
+/** A schema that can read its records. */
+export interface ValueSchema {
+  /** Of Protobuf, that of the first message. */
+  readonly type: DataType | undefined
+  /**
+   * Takes the bytes behind the schema's id. DuckDB can cast each value of the JSON to its type.
+   * Throws if they do not fit.
+   */
+  decode(data: Buffer): Decoded
+}
+
+export interface Decoded {
+  readonly json: string
+  /** The same object for all records of that type. Undefined if the JSON is unchecked. */
+  readonly type: DataType | undefined
+}
+
+const MAX_DEPTH = 32
+const MAX_PARTS = 10_000
+
+/** Converts the named types of one schema, which may contain themselves, or each other twice. */
+export class TypeBudget {
+  readonly #open = new Set<object>()
+  #parts = 0
+
+  /** What has no end, or is too large, stays JSON. */
+  nested(type: object, size: number, convert: () => DataType): DataType {
+    this.#parts += size
+    const isTooMuch = this.#open.size >= MAX_DEPTH || this.#parts > MAX_PARTS
+    if (this.#open.has(type) || (isTooMuch && this.#open.size > 0)) return 'JSON'
+    this.#open.add(type)
+    const converted = convert()
+    this.#open.delete(type)
+    return converted
+  }
+}

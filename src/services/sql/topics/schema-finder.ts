@@ -1,0 +1,32 @@
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { SchemaCache } from '../../registry/schema-cache.ts'
+import { type SchemaSource, sourceOf } from '../../registry/schema-source.ts'
+import { SCHEMAS_TOPIC } from '../../registry/schemas-topic.ts'
+
+export type FoundSchema = Omit<SchemaSource, 'key'>
+
+/** Where the schemas of records come from. The lookups may reject with `InvalidSchema`. */
+export interface SchemaFinder {
+  /** Called before lookups that must see all that is registered by now. */
+  refresh(): Promise<void>
+  /** The subjects of `topic` tell the context of the id. */
+  withId(id: number, topic: string): Promise<FoundSchema | undefined>
+  latest(subject: string): Promise<FoundSchema | undefined>
+}
+
+/** Reads the topic in which a registry keeps its schemas. The registry need not run. */
+export function schemasInCluster(client: KafkaClient, schemasTopic = SCHEMAS_TOPIC): SchemaFinder {
+  const { stored, log } = new SchemaCache(client, schemasTopic)
+  return {
+    refresh: () => log.catchUp(),
+    async withId(id, topic) {
+      const context = stored.contextWithId(id, `${topic}-value`)
+      const schema = stored.firstWithId(id, context ?? stored.contextWithId(id, `${topic}-key`))
+      return schema && sourceOf(stored, schema.subject, schema)
+    },
+    async latest(subject) {
+      const schema = stored.versionsOf(stored.aliased(subject), false).at(-1)
+      return schema && sourceOf(stored, schema.subject, schema)
+    },
+  }
+}
