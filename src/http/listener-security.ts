@@ -41,10 +41,12 @@ export interface Quota {
   readonly throttleMs: number
 }
 
+/** May do everything. */
+export const ANYBODY: EndUser = { principal: ANONYMOUS, may: () => true, quota: () => undefined }
+
 /** For a port without TLS, on which everybody may do everything. */
 export function withoutSecurity(host: string): ListenerSecurity {
-  const anybody: EndUser = { principal: ANONYMOUS, may: () => true, quota: () => undefined }
-  return { host, open: (listen) => listen(undefined), logIn: async () => anybody }
+  return { host, open: (listen) => listen(undefined), logIn: async () => ANYBODY }
 }
 
 /** Tells apart the clients of a port, for a fair share of something. */

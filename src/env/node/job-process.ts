@@ -1,0 +1,123 @@
+import { bundledScript } from '../../base/packages.ts'
+
+// Node's modules are loaded on first use: most brokers never start a job.
+
+export interface JobProcessOptions {
+  /** For the list of processes, which everybody can read. */
+  readonly title: string
+  /** Of the whole process, with what native code takes. */
+  readonly maxMemoryBytes: number
+  readonly heard: (message: unknown) => void
+}
+
+export interface JobProcess {
+  readonly pid: number | undefined
+  /** Resolves when the process and its temporary files are gone. */
+  readonly ended: Promise<Ending>
+  tell(message: object): void
+  kill(): void
+}
+
+export interface Ending {
+  readonly isOutOfMemory: boolean
+  /** Such as "SIGKILL" or "the code 1". */
+  readonly how: string
+  readonly stderr: string
+}
+
+/** The other end, in the process of the job. */
+export interface JobParent {
+  /** For temporary files. It does not exist yet, and is removed with the process. */
+  readonly folder: string
+  tell(message: object): void
+}
+
+interface Arguments {
+  readonly parent: number
+  readonly folder: string
+  readonly maxMemoryBytes: number
+}
+
+const OUT_OF_MEMORY = /Last few GCs|out of memory|bad_alloc/i
+const MAX_STDERR_CHARACTERS = 2_000
+/** What loads programs. All other variables may hold secrets. */
+const INHERITED = /^(SystemRoot|NODE_PATH|(DY)?LD_LIBRARY_PATH)$/i
+const REMOVAL = { recursive: true, force: true, maxRetries: 3 }
+
+/** Starts one of the scripts in the package, which must call `joinParent`. */
+export function startJobProcess(
+  script: string,
+  { title, maxMemoryBytes, heard }: JobProcessOptions,
+): JobProcess {
+  const { spawn } = process.getBuiltinModule('node:child_process')
+  const { tmpdir } = process.getBuiltinModule('node:os')
+  const { join } = process.getBuiltinModule('node:path')
+  const { rm } = process.getBuiltinModule('node:fs/promises')
+  const folder = join(tmpdir(), `ottla-${crypto.randomUUID()}`)
+  const own: Arguments = { parent: process.pid, folder, maxMemoryBytes }
+  // V8 then collects its garbage before the limit is reached.
+  const heap = `--max-old-space-size=${Math.floor(maxMemoryBytes / 2 ** 21)}`
+  const inherited = Object.entries(process.env).filter(([name]) => INHERITED.test(name))
+  const child = spawn(process.execPath, [heap, bundledScript(script), title, JSON.stringify(own)], {
+    env: { ...Object.fromEntries(inherited), TZ: 'UTC', ELECTRON_RUN_AS_NODE: '1' },
+    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+    serialization: 'advanced',
+    windowsHide: true,
+  })
+  const kill = () => void child.kill('SIGKILL')
+  let stderr = ''
+  child.stderr?.on('data', (chunk) => {
+    stderr = `${stderr}${chunk}`.slice(0, MAX_STDERR_CHARACTERS)
+    // Killed at once, it has no time to write a core dump.
+    if (OUT_OF_MEMORY.test(stderr)) kill()
+  })
+  child.on('message', heard)
+  const exited = new Promise<string>((resolve) => {
+    child.on('close', (code, signal) => resolve(signal ?? `the code ${code}`))
+    child.on('error', ({ message }) => child.pid === undefined && resolve(message))
+  })
+  return {
+    pid: child.pid,
+    ended: exited.then(async (how) => {
+      await rm(folder, REMOVAL).catch((error: Error) => {
+        stderr += error.message
+      })
+      return { how, stderr, isOutOfMemory: OUT_OF_MEMORY.test(stderr) }
+    }),
+    // A message that cannot be sent has no receiver any more, which `ended` reports.
+    tell: (message) => void (child.connected && child.send(message, () => undefined)),
+    kill,
+  }
+}
+
+/**
+ * A thread of its own, so that it also acts while the main one is busy. `process.exit` would wait
+ * for native code.
+ */
+const WATCHDOG = `
+const { parent, folder, maxMemoryBytes } = require('node:worker_threads').workerData
+const fs = require('node:fs')
+const endAfter = (run) => { try { run() } finally { process.kill(process.pid, 'SIGKILL') } }
+setInterval(() => {
+  if (process.ppid !== parent) endAfter(() => fs.rmSync(folder, ${JSON.stringify(REMOVAL)}))
+  if (process.memoryUsage.rss() > maxMemoryBytes) endAfter(() => fs.writeSync(2, 'out of memory'))
+}, 25)`
+
+/** For the script of a job. From now on the process ends with its parent, and at its limit. */
+export function joinParent(heard: (message: unknown) => void): JobParent {
+  const { Worker } = process.getBuiltinModule('node:worker_threads')
+  const { writeFile } = process.getBuiltinModule('node:fs')
+  const own: Arguments = JSON.parse(process.argv.at(-1) ?? '')
+  new Worker(WATCHDOG, { eval: true, workerData: own })
+  // Temporary files have records in them.
+  process.umask(0o077)
+  // Where memory runs out for all, Linux shall end this process and not the broker.
+  if (process.platform === 'linux') writeFile('/proc/self/oom_score_adj', '1000', () => undefined)
+  // A terminal sends it to the parent too, which stops its jobs in order.
+  process.on('SIGINT', () => undefined)
+  process.on('message', heard)
+  return {
+    folder: own.folder,
+    tell: (message) => void process.send?.(message, undefined, {}, () => undefined),
+  }
+}

@@ -1,0 +1,68 @@
+import type { EndUser } from '../../http/listener-security.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
+import { printPrincipal } from '../../security/principal.ts'
+import { isActive, type Job, RENEWAL_MS, type Status } from './job.ts'
+
+/** A job and its status, as users see them. */
+export interface JobDescription extends Omit<Status, 'generation' | 'state' | 'time'> {
+  readonly name: string
+  /** `unassigned` while no node has it. */
+  readonly state: Status['state'] | 'stopping' | 'unassigned'
+  readonly creator: string | null
+  readonly createdAt: number
+  readonly reads: readonly string[]
+  readonly writes: readonly string[]
+  readonly definition: Job['definition']
+}
+
+const SILENT_MS = 3 * RENEWAL_MS
+
+export function descriptionOf(job: Job, status: Status | undefined, nowMs: number): JobDescription {
+  const { name, createdAt, reads, writes, definition } = job
+  const state = stateOf(job, status, nowMs)
+  const isPlaced = status !== undefined && (state === status.state || state === 'stopping')
+  return {
+    name,
+    state,
+    node: isPlaced ? status.node : null,
+    pid: isPlaced ? status.pid : null,
+    restarts: status?.restarts ?? 0,
+    lastError: status?.lastError ?? null,
+    creator: job.creator && printPrincipal(job.creator.principal),
+    createdAt,
+    reads,
+    writes,
+    progress: status?.progress ?? {},
+    definition,
+  }
+}
+
+function stateOf(job: Job, status: Status | undefined, nowMs: number): JobDescription['state'] {
+  const isHeard = status !== undefined && isActive(status) && nowMs - status.time < SILENT_MS
+  if (job.wanted !== 'running') return isHeard ? 'stopping' : 'stopped'
+  if (status?.generation === job.generation) {
+    return isHeard || !isActive(status) ? status.state : 'unassigned'
+  }
+  return nowMs - job.changedAt < SILENT_MS ? 'starting' : 'unassigned'
+}
+
+/** A job is its creator's, and a part of the configuration of the cluster. */
+export function maySee(user: EndUser, job: Job): boolean {
+  return isCreator(user, job) || mayOnCluster(user, Operation.DESCRIBE_CONFIGS)
+}
+
+export function mayChange(user: EndUser, job: Job): boolean {
+  return isCreator(user, job) || mayChangeAll(user)
+}
+
+export function mayChangeAll(user: EndUser): boolean {
+  return mayOnCluster(user, Operation.ALTER_CONFIGS)
+}
+
+export function isCreator({ principal }: EndUser, { creator }: Job): boolean {
+  return creator !== null && printPrincipal(creator.principal) === printPrincipal(principal)
+}
+
+function mayOnCluster(user: EndUser, operation: Operation): boolean {
+  return user.may(operation, ResourceType.CLUSTER, CLUSTER_NAME)
+}

@@ -1,0 +1,225 @@
+import { didYouMean } from '../../base/nearest.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { pause } from '../../env/pause.ts'
+import { HttpError } from '../../http/http-error.ts'
+import type { EndUser } from '../../http/listener-security.ts'
+import type { ServiceContext } from '../service.ts'
+import {
+  descriptionOf,
+  isCreator,
+  type JobDescription,
+  mayChange,
+  mayChangeAll,
+  maySee,
+} from './description.ts'
+import { type Job, UnreadableRecord } from './job.ts'
+import { Rights, type Topics } from './rights.ts'
+import type { JobKind } from './runner.ts'
+import { JobStore } from './store.ts'
+import { Supervisor } from './supervisor.ts'
+
+export interface NewJob {
+  readonly name: string
+  readonly definition: Job['definition']
+  readonly user: EndUser
+  /** Of the user, for ACLs that name a host. */
+  readonly address: string
+  /** Finds the topics of the definition, or rejects. Not called for a job that exists already. */
+  readonly check: () => Promise<Topics>
+}
+
+/** The limits of a kind, with the keys that set them. */
+export type JobLimits = Readonly<
+  Record<'all' | 'ofUser', { readonly max: number; readonly key: string }>
+>
+
+const NAME = /^[A-Za-z0-9][\w.-]{0,99}$/
+/** How long a stop or a deletion waits for the node that has the job. */
+const PATIENCE_MS = 10_000
+const LOOK_MS = 100
+
+/**
+ * What users can do with the jobs of one kind, on any node. Methods reject with `HttpError`,
+ * `JobError`, or the errors of the client.
+ */
+export class Jobs {
+  readonly #context: ServiceContext
+  readonly #kind: JobKind
+  readonly #limits: JobLimits
+  readonly #client: KafkaClient
+  readonly #store: JobStore
+  readonly #supervisor: Supervisor
+
+  constructor(context: ServiceContext, kind: JobKind, limits: JobLimits) {
+    this.#context = context
+    this.#kind = kind
+    this.#limits = limits
+    this.#client = context.client(`ottla-${kind.plural}`)
+    this.#store = new JobStore(kind, this.#client.fork(), context.env.logger)
+    this.#supervisor = new Supervisor(context, kind, this.#client, this.#store)
+  }
+
+  /** Those that this node has. */
+  get own(): JobDescription[] {
+    const { own } = this.#supervisor
+    const listed = own.filter(([{ wanted }]) => wanted !== 'deleted')
+    return listed.map(([job, status]) => descriptionOf(job, status, status.time))
+  }
+
+  async list(user: EndUser): Promise<JobDescription[]> {
+    await this.#catchUp()
+    return this.#store.listed.filter((job) => maySee(user, job)).map((job) => this.#described(job))
+  }
+
+  async describe(user: EndUser, name: string): Promise<JobDescription> {
+    await this.#catchUp()
+    return this.#described(this.#visible(user, name))
+  }
+
+  /** It is no error if the same job exists already. */
+  async create(wish: NewJob): Promise<{ readonly isNew: boolean; readonly job: JobDescription }> {
+    const { name, definition, user, address } = wish
+    if (!NAME.test(name)) {
+      const rule = 'up to 100 letters, digits, dots, hyphens and underscores'
+      throw new HttpError(
+        400,
+        `the name of a ${this.#kind.noun} has ${rule}, and begins with a letter or digit`,
+      )
+    }
+    await this.#catchUp()
+    const existing = this.#sameAs(wish)
+    if (existing !== undefined) return { isNew: false, job: this.#described(existing) }
+    this.#checkRoom(user)
+    const { reads, writes } = await wish.check()
+    const rights = new Rights(user, { reads, writes })
+    rights.check()
+    await rights.checkMissing(this.#client)
+    const { clock, random } = this.#client.world
+    const { type, name: userName } = user.principal
+    const creator = { principal: { type, name: userName }, address }
+    const created: Job = {
+      id: random.bytes(8).toString('hex'),
+      name,
+      wanted: 'running',
+      generation: 1,
+      creator: this.#context.isStandalone === true ? null : creator,
+      createdAt: clock.now(),
+      changedAt: clock.now(),
+      reads,
+      writes,
+      definition,
+    }
+    const job = await this.#change(() => {
+      const same = this.#sameAs(wish)
+      if (same === undefined) this.#checkRoom(user)
+      return same ?? created
+    })
+    return { isNew: job.id === created.id, job: this.#described(job) }
+  }
+
+  /** Also ends the pause after a failure. */
+  async start(user: EndUser, name: string): Promise<JobDescription> {
+    const isStarted = (job: Job) => /^(starting|running)$/.test(this.#described(job).state)
+    return this.#described(await this.#want(user, name, 'running', isStarted))
+  }
+
+  /** Resolves when the worker has ended; if that takes long, with the state `stopping`. */
+  async stop(user: EndUser, name: string): Promise<JobDescription> {
+    const job = await this.#want(user, name, 'stopped', ({ wanted }) => wanted === 'stopped')
+    await this.#waitUntil(() => this.#described(job).state === 'stopped')
+    return this.#described(job)
+  }
+
+  async delete(user: EndUser, name: string): Promise<void> {
+    const job = await this.#want(user, name, 'deleted', () => false)
+    await this.#waitUntil(() => !this.#store.has(job))
+  }
+
+  restored(): void {
+    this.#supervisor.restored()
+  }
+
+  close(): Promise<void> {
+    return this.#supervisor.close()
+  }
+
+  #want(user: EndUser, name: string, wanted: Job['wanted'], isSo: (job: Job) => boolean) {
+    return this.#change(() => {
+      const job = this.#visible(user, name)
+      if (!mayChange(user, job)) {
+        const who = 'its creator, and users with ALTER_CONFIGS on the cluster'
+        throw new HttpError(403, `the ${this.#kind.noun} ${name} can be changed only by ${who}`)
+      }
+      if (isSo(job)) return job
+      const changedAt = this.#client.world.clock.now()
+      return { ...job, wanted, changedAt, generation: job.generation + 1 }
+    })
+  }
+
+  async #change(decide: () => Job): Promise<Job> {
+    try {
+      return await this.#store.change(decide)
+    } finally {
+      this.#supervisor.reconcile()
+    }
+  }
+
+  async #catchUp(): Promise<void> {
+    await this.#store.catchUp()
+    this.#supervisor.reconcile()
+  }
+
+  async #waitUntil(isDone: () => boolean): Promise<void> {
+    const { clock } = this.#client.world
+    const endMs = clock.monotonicMs() + PATIENCE_MS
+    while (!isDone() && clock.monotonicMs() < endMs) {
+      await pause(clock, LOOK_MS)
+      await this.#catchUp()
+    }
+  }
+
+  #described(job: Job): JobDescription {
+    const [, status] = this.#supervisor.own.find(([{ id }]) => id === job.id) ?? []
+    return descriptionOf(job, status ?? this.#store.statusOf(job), this.#client.world.clock.now())
+  }
+
+  #named(name: string): Job | undefined {
+    try {
+      return this.#store.named(name)
+    } catch (error) {
+      if (!(error instanceof UnreadableRecord)) throw error
+      throw new HttpError(409, `the ${this.#kind.noun} ${name} cannot be read: ${error.message}`)
+    }
+  }
+
+  /** The answer is the same for one that the user may not see. */
+  #visible(user: EndUser, name: string): Job {
+    const job = this.#named(name)
+    if (job !== undefined && maySee(user, job)) return job
+    const names = this.#store.listed.filter((each) => maySee(user, each)).map((each) => each.name)
+    const hint = NAME.test(name) ? didYouMean(name, names, '') : ''
+    throw new HttpError(404, `there is no ${this.#kind.noun} ${name}${hint}`)
+  }
+
+  #sameAs({ name, definition, user }: NewJob): Job | undefined {
+    const job = this.#named(name)
+    if (job === undefined) return undefined
+    const { noun } = this.#kind
+    if (!mayChange(user, job)) throw new HttpError(409, `another user has a ${noun} ${name}`)
+    if (JSON.stringify(job.definition) === JSON.stringify(definition)) return job
+    throw new HttpError(
+      409,
+      `there is a different ${noun} ${name}; delete it, or take another name`,
+    )
+  }
+
+  #checkRoom(user: EndUser): void {
+    const { listed } = this.#store
+    const { all, ofUser } = this.#limits
+    const refusal = (who: string, { max, key }: typeof all) =>
+      new HttpError(429, `${who} may have at most ${max} ${this.#kind.plural} (${key})`)
+    if (listed.length >= all.max) throw refusal('the cluster', all)
+    const own = listed.filter((job) => isCreator(user, job))
+    if (own.length >= ofUser.max && !mayChangeAll(user)) throw refusal('a user', ofUser)
+  }
+}

@@ -1,0 +1,65 @@
+import type { Destination } from '../../client/dial.ts'
+
+/** Why a job has failed, for its user. */
+export class JobError extends Error {
+  override readonly name = 'JobError'
+  readonly failure: Failure
+
+  constructor(failure: Failure) {
+    super(failure.message)
+    this.failure = failure
+  }
+}
+
+export interface Failure {
+  /**
+   * `invalid`: what the user has written. `denied`: a missing right. `limit`: time, memory or disk.
+   * `unavailable`: the cluster, or the worker's process.
+   */
+  readonly kind: 'invalid' | 'denied' | 'limit' | 'unavailable'
+  readonly message: string
+  /** In what the user has written, from 1. */
+  readonly line?: number | undefined
+  readonly column?: number | undefined
+}
+
+/** What a kind of worker exchanges with its parent, all of it plain data. */
+export interface JobTypes {
+  readonly task: unknown
+  /** Sent while it works. */
+  readonly report: unknown
+  readonly result: unknown
+}
+
+/** Why a connection has ended: the code of a `NetworkError`, or of a `BrokerError`. */
+export interface Loss {
+  readonly code: string | number
+  readonly message: string
+}
+
+export type RelayedToWorker =
+  | { readonly type: 'connected'; readonly connection: number }
+  | { readonly type: 'response'; readonly connection: number; readonly frame: Buffer }
+  | { readonly type: 'lost'; readonly connection: number; readonly loss: Loss }
+
+export type RelayedToParent =
+  | { readonly type: 'connect'; readonly connection: number; readonly node: Destination }
+  | { readonly type: 'request'; readonly connection: number; readonly frame: Buffer }
+  | { readonly type: 'disconnect'; readonly connection: number }
+
+export type ToWorker<Types extends JobTypes> =
+  | RelayedToWorker
+  | { readonly type: 'start'; readonly task: Types['task']; readonly timeoutMs: number }
+  | { readonly type: 'stop' }
+  | { readonly type: 'readable'; readonly topic: string; readonly isAllowed: boolean }
+
+export type ToParent<Types extends JobTypes> =
+  | RelayedToParent
+  | { readonly type: 'alive' }
+  | { readonly type: 'may read'; readonly topic: string }
+  | { readonly type: 'report'; readonly report: Types['report'] }
+  | { readonly type: 'done'; readonly result: Types['result'] }
+  | { readonly type: 'failed'; readonly failure: Failure }
+
+/** How often a worker says that it is alive. */
+export const HEARTBEAT_MS = 1_000

@@ -1,0 +1,112 @@
+import { clientCodecs } from '#protocol'
+import { errorText } from '../../base/error-text.ts'
+import type { BrokerConnection } from '../../client/broker-connection.ts'
+import { BrokerError } from '../../client/broker-error.ts'
+import type { Destination } from '../../client/dial.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { NetworkError } from '../../env/env.ts'
+import { pause } from '../../env/pause.ts'
+import type { EndUser } from '../../http/listener-security.ts'
+import type { RelayedToParent, RelayedToWorker } from './messages.ts'
+
+interface Line {
+  readonly client: KafkaClient
+  readonly open: () => Promise<BrokerConnection>
+  connection: Promise<BrokerConnection>
+  /** Responses keep their order, though a quota delays some. */
+  turn: Promise<void>
+}
+
+/** The worker has the deadlines, and disconnects when one has passed. */
+const NO_DEADLINE_MS = 3_600_000
+/** Shorter than those deadlines. */
+const MAX_PAUSE_MS = 10_000
+
+/**
+ * Gives a worker connections of the parent's client, which are logged in already. So the worker
+ * needs no address, certificate or password, and is cut off when its node is.
+ */
+export class Relay {
+  readonly #client: KafkaClient
+  readonly #user: EndUser
+  readonly #tell: (message: RelayedToWorker) => void
+  readonly #lines = new Map<number, Line>()
+
+  /** What is produced and fetched counts against the quotas of `user`. */
+  constructor(client: KafkaClient, user: EndUser, tell: (message: RelayedToWorker) => void) {
+    this.#client = client.fork()
+    this.#user = user
+    this.#tell = tell
+  }
+
+  heard(message: RelayedToParent): void {
+    const { connection: id } = message
+    if (message.type === 'disconnect') {
+      this.#drop(id)
+      return
+    }
+    const work =
+      message.type === 'connect'
+        ? this.#connect(id, message.node)
+        : this.#forward(id, message.frame)
+    work.catch((error: unknown) => {
+      if (!this.#lines.has(id)) return
+      this.#drop(id)
+      const isKnown = error instanceof NetworkError || error instanceof BrokerError
+      const loss = { code: isKnown ? error.code : 'ECONNRESET', message: errorText(error) }
+      this.#tell({ type: 'lost', connection: id, loss })
+    })
+  }
+
+  close(): void {
+    this.#lines.clear()
+    this.#client.close()
+  }
+
+  async #connect(id: number, { id: nodeId, host, port }: Destination): Promise<void> {
+    const client = this.#client.fork()
+    const open = () =>
+      nodeId === undefined
+        ? client.anyBroker()
+        : client.connectTo({ id: nodeId, host, port, rack: null })
+    const connection = open()
+    this.#lines.set(id, { client, open, connection, turn: Promise.resolve() })
+    await connection
+    this.#tell({ type: 'connected', connection: id })
+  }
+
+  async #forward(id: number, request: Buffer): Promise<void> {
+    const line = this.#lines.get(id)
+    if (line === undefined) return
+    const apiKey = request.readInt16BE(0)
+    // Brokers close idle connections, which the worker is not told.
+    line.connection = line.connection.then((known) => (known.isOpen ? known : line.open()))
+    const responding = line.connection.then((open) => open.forward(request, NO_DEADLINE_MS))
+    line.turn = Promise.all([responding, line.turn]).then(async ([frame]) => {
+      await this.#charge(id, apiKey, request.length, frame.length)
+      if (this.#lines.has(id)) this.#tell({ type: 'response', connection: id, frame })
+    })
+    await line.turn
+  }
+
+  async #charge(id: number, apiKey: number, sentBytes: number, receivedBytes: number) {
+    const isFetch = apiKey === clientCodecs.Fetch.apiKey
+    if (!isFetch && apiKey !== clientCodecs.Produce.apiKey) return
+    const { settings, world } = this.#client
+    while (this.#lines.has(id)) {
+      const quota = this.#user.quota(settings.clientId)
+      if (quota === undefined) return
+      if (!isFetch) quota.produced(sentBytes)
+      const passes = !isFetch || quota.fetched(receivedBytes)
+      if (quota.throttleMs > 0 || !passes) {
+        await pause(world.clock, Math.min(quota.throttleMs, MAX_PAUSE_MS))
+      }
+      if (passes) return
+    }
+  }
+
+  #drop(id: number): void {
+    this.#lines.get(id)?.client.close()
+    this.#lines.delete(id)
+  }
+}

@@ -1,0 +1,69 @@
+import { ErrorCode } from '#protocol'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { isInternalTopic } from '../../config/internal-topics.ts'
+import type { EndUser } from '../../http/listener-security.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
+import { printPrincipal } from '../../security/principal.ts'
+import { JobError } from './messages.ts'
+
+/** The topics that a job uses. */
+export interface Topics {
+  readonly reads: readonly string[]
+  readonly writes: readonly string[]
+}
+
+/** Services keep their state there, secrets among it. */
+const SERVICES_PREFIX = '_ottla_'
+
+/** The rights of the user for whom a worker acts. Its connections have those of the node. */
+export class Rights {
+  readonly user: EndUser
+  readonly #reads: Set<string>
+  readonly #writes: readonly string[]
+
+  constructor(user: EndUser, { reads, writes }: Topics = { reads: [], writes: [] }) {
+    this.user = user
+    this.#reads = new Set(reads)
+    this.#writes = writes
+  }
+
+  /** A topic that is allowed counts as in use from now on. */
+  mayRead(topic: string): boolean {
+    const isAllowed = this.#refusal('READ', topic) === undefined
+    if (isAllowed) this.#reads.add(topic)
+    return isAllowed
+  }
+
+  /** Throws `JobError` unless the ACLs of this moment allow all that is in use. */
+  check(): void {
+    for (const topic of this.#reads) deny(this.#refusal('READ', topic))
+    for (const topic of this.#writes) deny(this.#refusal('WRITE', topic))
+  }
+
+  /** Rejects with `JobError` if writing would create a topic that the user may not create. */
+  async checkMissing(client: KafkaClient): Promise<void> {
+    const { user } = this
+    if (user.may(Operation.CREATE, ResourceType.CLUSTER, CLUSTER_NAME)) return
+    const needed = this.#writes.filter(
+      (topic) => !user.may(Operation.CREATE, ResourceType.TOPIC, topic),
+    )
+    const { topics } = await client.withRetries(() => client.metadata(needed))
+    for (const { name, errorCode } of topics) {
+      if (errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
+      deny(`there is no topic ${name}, and ${printPrincipal(user.principal)} may not create it`)
+    }
+  }
+
+  /** The answer is the same whether the topic exists or not. */
+  #refusal(operation: 'READ' | 'WRITE', topic: string): string | undefined {
+    if (topic.startsWith(SERVICES_PREFIX)) return `the topic ${topic} is only for Ottla's services`
+    if (operation === 'WRITE' && isInternalTopic(topic)) return `only brokers write to ${topic}`
+    if (this.user.may(Operation[operation], ResourceType.TOPIC, topic)) return undefined
+    const verb = operation === 'READ' ? 'read' : 'write to'
+    return `${printPrincipal(this.user.principal)} may not ${verb} the topic ${topic}`
+  }
+}
+
+function deny(message: string | undefined): void {
+  if (message !== undefined) throw new JobError({ kind: 'denied', message })
+}

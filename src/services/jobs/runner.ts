@@ -1,0 +1,165 @@
+import { errorText } from '../../base/error-text.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { Logger, Timer } from '../../env/env.ts'
+import type { EndUser } from '../../http/listener-security.ts'
+import type { JsonObject } from '../registry/json.ts'
+import type { Job, Status } from './job.ts'
+import { JobError } from './messages.ts'
+import { Rights } from './rights.ts'
+import type { JobNames } from './store.ts'
+import type { Worker } from './worker.ts'
+
+/** What differs between the kinds of jobs. */
+export interface JobKind extends JobNames {
+  /** Why this node cannot run any, such as a missing package. Others then take its share. */
+  whyUnable(): string | undefined
+  /**
+   * Starts the worker, which must first fence any earlier one of this job. `progress` is the last
+   * that one has reported.
+   */
+  start(
+    job: Job,
+    rights: Rights,
+    progress: JsonObject,
+    reported: (progress: JsonObject) => void,
+  ): RunningWorker
+  /** Removes what the workers have stored for themselves. May be called more than once. */
+  cleanUp(job: Job): Promise<void>
+}
+
+type RunningWorker = Pick<Worker<never>, 'pid' | 'stop' | 'kill'> & {
+  readonly result: Promise<unknown>
+}
+
+export interface RunnerOptions {
+  readonly kind: JobKind
+  readonly client: KafkaClient
+  readonly logger: Logger
+  readonly node: number | string
+  readonly creatorOf: (job: Job) => EndUser
+  /** Called when the state has changed. */
+  readonly changed: () => void
+}
+
+const FIRST_PAUSE_MS = 250
+/** Longer for what does not pass by itself. */
+const MAX_PAUSES_MS = { unavailable: 5_000, denied: 5_000, invalid: 60_000, limit: 60_000 }
+/** After so long a run, the pauses begin anew. */
+const HEALTHY_MS = 60_000
+const MAX_ERROR_CHARACTERS = 2_000
+const NEW_STATUS = { restarts: 0, lastError: null, progress: {}, time: 0 }
+
+/** Keeps the worker of one job in the state that is wanted, and starts it again after failures. */
+export class Runner {
+  readonly #options: RunnerOptions
+  #job: Job
+  #status: Status
+  #worker: RunningWorker | undefined
+  #attempt: Promise<void> | undefined
+  #pause: Timer | undefined
+  #pauseMs = 0
+  #isReleased = false
+
+  constructor(options: RunnerOptions, job: Job, stored: Status | undefined) {
+    this.#options = options
+    this.#job = job
+    const isFinished = stored?.state === 'finished' && stored.generation === job.generation
+    const idle = { generation: -1, state: 'stopped', node: null, pid: null } as const
+    this.#status = isFinished ? stored : { ...(stored ?? NEW_STATUS), ...idle }
+  }
+
+  get job(): Job {
+    return this.#job
+  }
+
+  /** Its time is not kept up to date. */
+  get status(): Status {
+    return this.#status
+  }
+
+  get isIdle(): boolean {
+    return this.#attempt === undefined
+  }
+
+  get isReleased(): boolean {
+    return this.#isReleased
+  }
+
+  follow(job: Job): void {
+    this.#job = job
+    const { wanted, generation } = job
+    const isChanged = generation !== this.#status.generation
+    if (isChanged || this.#isReleased) {
+      this.#pause?.cancel()
+      this.#pause = undefined
+      this.#pauseMs = 0
+      this.#worker?.stop()
+    }
+    if (this.#attempt !== undefined || this.#isReleased) return
+    if (isChanged) {
+      const node = wanted === 'running' ? this.#options.node : null
+      this.#set({ generation, node, state: node === null ? 'stopped' : 'starting' })
+    }
+    if (wanted !== 'running' || this.#status.state === 'finished' || this.#pause) return
+    this.#attempt = this.#run(job).finally(() => {
+      this.#attempt = undefined
+      this.follow(this.#job)
+      this.#options.changed()
+    })
+  }
+
+  /** Leaves the job to another node. Resolves when the worker is gone. */
+  async release(how: 'in order' | 'at once'): Promise<void> {
+    this.#isReleased = true
+    if (how === 'at once') this.#worker?.kill({ kind: 'unavailable', message: 'it was stopped' })
+    this.follow(this.#job)
+    await this.#attempt
+  }
+
+  async #run(job: Job): Promise<void> {
+    const { kind, client, creatorOf } = this.#options
+    const startMs = client.world.clock.monotonicMs()
+    const isWanted = () => !this.#isReleased && this.#job.generation === job.generation
+    try {
+      const rights = new Rights(creatorOf(job), job)
+      rights.check()
+      await rights.checkMissing(client)
+      if (!isWanted()) return
+      this.#worker = kind.start(job, rights, this.#status.progress, (progress) => {
+        const isFirst = this.#status.state !== 'running'
+        this.#set({ state: 'running', progress })
+        if (isFirst) this.#options.changed()
+      })
+      this.#set({ pid: this.#worker.pid ?? null })
+      await this.#worker.result
+      if (isWanted()) this.#set({ state: 'finished', node: null })
+    } catch (error) {
+      if (isWanted()) this.#failed(error, client.world.clock.monotonicMs() - startMs)
+    } finally {
+      this.#worker = undefined
+      this.#set({ pid: null })
+    }
+  }
+
+  #failed(error: unknown, ranMs: number): void {
+    const { kind, client, logger } = this.#options
+    const { clock } = client.world
+    const message = errorText(error).slice(0, MAX_ERROR_CHARACTERS)
+    const isNew = ranMs > HEALTHY_MS || message !== this.#status.lastError?.message
+    const fields = { [kind.noun]: this.#job.name, reason: message }
+    logger[isNew ? 'warn' : 'debug'](fields, 'a worker has failed, and is started again')
+    const restarts = this.#status.restarts + 1
+    this.#set({ state: 'retrying', restarts, lastError: { message, time: clock.now() } })
+    const maxMs = MAX_PAUSES_MS[error instanceof JobError ? error.failure.kind : 'unavailable']
+    const doubledMs = ranMs > HEALTHY_MS ? 0 : 2 * this.#pauseMs
+    this.#pauseMs = Math.min(maxMs, Math.max(FIRST_PAUSE_MS, doubledMs))
+    this.#pause = clock.after(this.#pauseMs, () => {
+      this.#pause = undefined
+      this.follow(this.#job)
+    })
+  }
+
+  #set(changes: Partial<Status>): void {
+    this.#status = { ...this.#status, ...changes }
+  }
+}

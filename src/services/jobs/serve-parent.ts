@@ -1,0 +1,87 @@
+import { errorText } from '../../base/error-text.ts'
+import { getOrMake } from '../../base/get-or-make.ts'
+import { version } from '../../base/version.ts'
+import type { ClientWorld } from '../../client/dial.ts'
+import { KafkaClient } from '../../client/kafka-client.ts'
+import { joinParent } from '../../env/node/job-process.ts'
+import { HEARTBEAT_MS, JobError, type JobTypes, type ToParent, type ToWorker } from './messages.ts'
+import { RelayedDial } from './relayed-dial.ts'
+
+/** What a task gets in the process of its worker. */
+export interface Workplace<Types extends JobTypes> {
+  /** It may do more than the user, so the task must keep to the topics of its `Rights`. */
+  readonly client: KafkaClient
+  /** For temporary files. It does not exist yet, and is removed with the process. */
+  readonly folder: string
+  /** Aborted when the task shall end in order. */
+  readonly signal: AbortSignal
+  /** For topics that were not known at the start. */
+  mayRead(topic: string): Promise<boolean>
+  report(report: Types['report']): void
+}
+
+/** Rejects with `JobError`; any other error counts as `unavailable`. */
+export type Work<Types extends JobTypes> = (
+  task: Types['task'],
+  workplace: Workplace<Types>,
+) => Promise<Types['result']>
+
+const REQUEST_TIMEOUT_MS = 30_000
+/** Never dialled: the parent connects to any broker. */
+const BOOTSTRAP = [{ host: 'cluster', port: 1 }]
+
+/** For the script of a `Worker`: does the task that the parent sends. */
+export function serveParent<Types extends JobTypes>(world: ClientWorld, work: Work<Types>): void {
+  // The parent is of this package.
+  const parent = joinParent((message) => heard(message as ToWorker<Types>))
+  const tell = (message: ToParent<Types>) => parent.tell(message)
+  const relayed = new RelayedDial(world.clock, tell)
+  const stopping = new AbortController()
+  const answers = new Map<string, Promise<boolean>>()
+  const waiting = new Map<string, (isAllowed: boolean) => void>()
+  const ask = (topic: string) =>
+    new Promise<boolean>((resolve) => {
+      waiting.set(topic, resolve)
+      tell({ type: 'may read', topic })
+    })
+
+  async function run(task: Types['task'], timeoutMs: number): Promise<void> {
+    const settings = {
+      bootstrap: BOOTSTRAP,
+      clientId: 'ottla-worker',
+      softwareVersion: version,
+      requestTimeoutMs: REQUEST_TIMEOUT_MS,
+      timeoutMs,
+      tls: undefined,
+      verifiesHostName: true,
+      sasl: undefined,
+    }
+    try {
+      const result = await work(task, {
+        client: new KafkaClient({ world, settings, dial: relayed.dial }),
+        folder: parent.folder,
+        signal: stopping.signal,
+        mayRead: (topic) => getOrMake(answers, topic, () => ask(topic)),
+        report: (report) => tell({ type: 'report', report }),
+      })
+      tell({ type: 'done', result })
+    } catch (error) {
+      const other = { kind: 'unavailable', message: errorText(error) } as const
+      tell({ type: 'failed', failure: error instanceof JobError ? error.failure : other })
+    }
+  }
+
+  function heard(message: ToWorker<Types>): void {
+    if (message.type === 'start') void run(message.task, message.timeoutMs)
+    else if (message.type === 'stop') stopping.abort()
+    else if (message.type === 'readable') waiting.get(message.topic)?.(message.isAllowed)
+    else relayed.heard(message)
+  }
+
+  function beat(): void {
+    tell({ type: 'alive' })
+    world.clock.after(HEARTBEAT_MS, beat)
+  }
+
+  beat()
+}

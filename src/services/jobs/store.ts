@@ -1,0 +1,156 @@
+import { loggable } from '../../base/loggable.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { Publisher } from '../../client/publisher.ts'
+import { MIB } from '../../config/keys/row.ts'
+import type { Logger } from '../../env/env.ts'
+import { CompactedLog, type KeyAndValue } from '../compacted-log.ts'
+import { type Job, readJob, readStatus, type Status, UnreadableRecord, written } from './job.ts'
+
+/** The names of a kind of job, in the cluster and in messages. */
+export interface JobNames {
+  /** Such as `query`. */
+  readonly noun: string
+  /** Such as `queries`. The topic is `_ottla_queries`, and the group of the nodes `ottla-queries`. */
+  readonly plural: string
+}
+
+const REPLICATION_FACTOR = 3
+/** Statuses are rewritten often, and only full segments are compacted. */
+const CONFIGS = new Map([['segment.bytes', String(4 * MIB)]])
+
+export function topicOf({ plural }: JobNames): string {
+  return `_ottla_${plural}`
+}
+
+/** The jobs of one kind and their statuses, in a compacted topic. */
+export class JobStore {
+  readonly #topic: string
+  readonly #logger: Pick<Logger, 'warn'>
+  readonly #log: CompactedLog
+  /** All three by id. */
+  readonly #jobs = new Map<string, Job>()
+  readonly #statuses = new Map<string, Status>()
+  readonly #unreadable = new Map<string, { readonly name: string; readonly reason: string }>()
+  #isLoaded = false
+
+  constructor(names: JobNames, client: KafkaClient, logger: Pick<Logger, 'warn'>) {
+    this.#topic = topicOf(names)
+    this.#logger = logger
+    this.#log = new CompactedLog({
+      client,
+      topic: this.#topic,
+      transactionalId: `ottla-${names.plural}`,
+      replicationFactor: REPLICATION_FACTOR,
+      configs: CONFIGS,
+      state: { apply: (record) => this.#apply(record), clear: () => this.#clear() },
+    })
+  }
+
+  /** False until the topic is read to its end: what comes first may have been deleted since. */
+  get isLoaded(): boolean {
+    return this.#isLoaded
+  }
+
+  /** With those that are being deleted. */
+  get all(): readonly Job[] {
+    return [...this.#jobs.values()]
+  }
+
+  get listed(): readonly Job[] {
+    const jobs = this.all.filter(({ wanted }) => wanted !== 'deleted')
+    return jobs.sort((one, other) => (one.name < other.name ? -1 : 1))
+  }
+
+  has({ id }: Job): boolean {
+    return this.#jobs.has(id)
+  }
+
+  /** Throws `UnreadableRecord`. */
+  named(name: string): Job | undefined {
+    for (const each of this.#unreadable.values()) {
+      if (each.name === name) throw new UnreadableRecord(each.reason)
+    }
+    return this.all.find((job) => job.name === name && job.wanted !== 'deleted')
+  }
+
+  statusOf({ id }: Job): Status | undefined {
+    return this.#statuses.get(id)
+  }
+
+  async catchUp(): Promise<void> {
+    await this.#log.catchUp()
+    this.#isLoaded = true
+  }
+
+  /** Stores what `decide` returns, unless that is stored already. See `CompactedLog.change`. */
+  async change(decide: () => Job): Promise<Job> {
+    const job = await this.#log.change(() => {
+      const result = decide()
+      const isNew = result !== this.#jobs.get(result.id)
+      return { records: isNew ? [{ key: keyOf(result), value: written(result) }] : [], result }
+    })
+    this.#isLoaded = true
+    return job
+  }
+
+  /** Also removes the statuses that a node has stored after their jobs were gone. */
+  remove(job: Job): Promise<void> {
+    return this.#log.change(() => {
+      const isLeft = (id: string) =>
+        id === job.id || !(this.#jobs.has(id) || this.#unreadable.has(id))
+      const statuses = [...this.#statuses.keys()].filter(isLeft).map((id) => `status/${id}`)
+      const keys = this.has(job) ? [keyOf(job), ...statuses] : []
+      return { records: keys.map((key) => ({ key, value: null })), result: undefined }
+    })
+  }
+
+  /** Without a transaction, for which the nodes would shut each other out all the time. */
+  async storeStatuses(
+    publisher: Publisher,
+    statuses: readonly (readonly [Job, Status])[],
+  ): Promise<void> {
+    const records = statuses.map(([{ id }, status]) => ({
+      partition: 0,
+      key: Buffer.from(`status/${id}`),
+      value: Buffer.from(written(status)),
+    }))
+    const outcomes = await publisher.publish(this.#topic, records, { mayCreate: () => false })
+    for (const outcome of outcomes) if (outcome instanceof Error) throw outcome
+    await this.catchUp()
+  }
+
+  forget(): void {
+    this.#log.forget()
+  }
+
+  #apply({ key, value }: KeyAndValue): void {
+    const [type, id = '', name = ''] = key.split('/')
+    if (type === 'job') {
+      this.#jobs.delete(id)
+      this.#unreadable.delete(id)
+    } else if (type === 'status') this.#statuses.delete(id)
+    if (value === null) return
+    try {
+      if (type === 'status') this.#statuses.set(id, readStatus(value))
+      if (type !== 'job') return
+      const job = readJob(value)
+      if (keyOf(job) !== key) throw new UnreadableRecord('its key has another name or id')
+      this.#jobs.set(id, job)
+    } catch (error) {
+      if (!(error instanceof UnreadableRecord)) throw error
+      if (type !== 'job') return
+      this.#unreadable.set(id, { name, reason: error.message })
+      const fields = { topic: this.#topic, name: loggable(name), reason: error.message }
+      this.#logger.warn(fields, 'a stored job cannot be read, and does not run here')
+    }
+  }
+
+  #clear(): void {
+    this.#isLoaded = false
+    for (const map of [this.#jobs, this.#statuses, this.#unreadable]) map.clear()
+  }
+}
+
+function keyOf({ id, name }: Job): string {
+  return `job/${id}/${name}`
+}

@@ -1,0 +1,181 @@
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { Publisher } from '../../client/publisher.ts'
+import { isAlone } from '../../config/node-roles.ts'
+import type { Timer } from '../../env/env.ts'
+import { within } from '../../env/pause.ts'
+import { ANYBODY } from '../../http/listener-security.ts'
+import type { ServiceContext } from '../service.ts'
+import { Chores } from './chores.ts'
+import { isActive, type Job, RENEWAL_MS, type Status } from './job.ts'
+import { HANDOVER_MS, Roster } from './roster.ts'
+import { type JobKind, Runner, type RunnerOptions } from './runner.ts'
+import type { JobStore } from './store.ts'
+
+/** How often the changes that other nodes have made are read. */
+const TICK_MS = 500
+const PROGRESS_INTERVAL_MS = 1_000
+
+/** Has a `Runner` for each job that is this node's. The other nodes stand by. */
+export class Supervisor {
+  readonly #context: ServiceContext
+  readonly #options: RunnerOptions
+  readonly #store: JobStore
+  readonly #publisher: Publisher
+  readonly #chores: Chores
+  /** Without other nodes, all jobs are its own and all changes pass through it. */
+  readonly #isAlone: boolean
+  /** By the ids of the jobs. */
+  readonly #runners = new Map<string, Runner>()
+  #roster: Roster | undefined
+  #timer: Timer | undefined
+  #isClosed = false
+
+  constructor(context: ServiceContext, kind: JobKind, client: KafkaClient, store: JobStore) {
+    const { env, config, isStandalone = false, userOf } = context
+    const { clock, random } = client.world
+    this.#context = context
+    this.#options = {
+      kind,
+      client,
+      logger: env.logger,
+      node: isStandalone ? `worker-${random.bytes(4).toString('hex')}` : config.get('node.id'),
+      creatorOf: ({ creator }) => (creator ? userOf(creator.principal, creator.address) : ANYBODY),
+      changed: () => this.reconcile(),
+    }
+    this.#store = store
+    this.#publisher = new Publisher(client)
+    this.#chores = new Chores(clock, env.logger)
+    this.#isAlone = !isStandalone && isAlone(config)
+    this.#tick()
+  }
+
+  /** The jobs that this node has, with their statuses of this moment. */
+  get own(): readonly (readonly [Job, Status])[] {
+    const time = this.#options.client.world.clock.now()
+    return [...this.#runners.values()]
+      .filter(({ isReleased }) => !isReleased)
+      .map(({ job, status }) => [job, { ...status, time }])
+  }
+
+  /** Acts on the jobs as the store has them now. */
+  reconcile(): void {
+    if (this.#isClosed) return
+    const { kind, client } = this.#options
+    const { isLoaded, all } = this.#store
+    const isIdle = isLoaded && all.length + this.#runners.size === 0
+    if (!(isIdle && this.#isAlone)) {
+      this.#timer ??= client.world.clock.after(isIdle ? 2 * TICK_MS : TICK_MS, () => this.#tick())
+    }
+    if (!isLoaded) return
+    // A worker without a broker cannot ask for the rights of a creator, nor has a node its login.
+    const isStandalone = this.#context.isStandalone === true
+    const shared = all.filter(({ creator }) => (creator === null) === isStandalone)
+    const takesPart = shared.length > 0 && kind.whyUnable() === undefined
+    if (!takesPart) void this.#leave()
+    else if (!this.#isAlone) this.#roster ??= this.#join()
+    const owns = ({ id }: Job) => this.#isAlone || this.#roster?.owns(id) === true
+    this.#assign(takesPart ? shared.filter(owns) : [])
+    this.#storeStatuses()
+  }
+
+  restored(): void {
+    for (const runner of this.#runners.values()) void runner.release('at once')
+    this.#publisher.forget()
+    this.#store.forget()
+    this.#tick()
+  }
+
+  async close(): Promise<void> {
+    const { clock } = this.#options.client.world
+    this.#isClosed = true
+    this.#timer?.cancel()
+    const runners = [...this.#runners.values()]
+    const released = Promise.all(runners.map((runner) => runner.release('in order')))
+    await within(clock, 2 * HANDOVER_MS, released, () => undefined)
+    const killed = Promise.all(runners.map((runner) => runner.release('at once')))
+    await within(clock, HANDOVER_MS, killed, () => undefined)
+    await this.#leave()
+    this.#publisher.close()
+  }
+
+  #tick(): void {
+    const { plural } = this.#options.kind
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.#chore(`read the ${plural}`, () => this.#store.catchUp().then(() => this.reconcile()))
+    const roster = this.#roster
+    if (roster !== undefined) this.#chore('look for nodes', () => roster.refresh())
+    // Also while the topic has no leader.
+    this.reconcile()
+  }
+
+  #assign(own: readonly Job[]): void {
+    const ids = new Set(own.map(({ id }) => id))
+    for (const [id, runner] of this.#runners) {
+      if (!ids.has(id)) void runner.release('in order')
+      if (runner.isReleased && runner.isIdle) this.#runners.delete(id)
+    }
+    for (const job of own) {
+      const runner =
+        this.#runners.get(job.id) ?? new Runner(this.#options, job, this.#store.statusOf(job))
+      this.#runners.set(job.id, runner)
+      runner.follow(job)
+    }
+    const isOver = ({ job, isIdle }: Runner) => job.wanted === 'deleted' && isIdle
+    const deleted = [...this.#runners.values()].filter(isOver).map(({ job }) => job)
+    if (deleted.length > 0) this.#chore('remove deleted jobs', () => this.#remove(deleted))
+  }
+
+  /** One that fails does not hold up the others. */
+  async #remove(jobs: readonly Job[]): Promise<void> {
+    const removals = jobs.map(async (job) => {
+      await this.#options.kind.cleanUp(job)
+      await this.#store.remove(job)
+    })
+    await Promise.allSettled(removals)
+    await Promise.all(removals)
+  }
+
+  /** Compares with what is stored, so it also mends what an earlier owner has written late. */
+  #storeStatuses(): void {
+    const due = this.own.filter(
+      ([job, status]) => job.wanted !== 'deleted' && isDue(status, this.#store.statusOf(job)),
+    )
+    if (due.length === 0) return
+    this.#chore('store statuses', () => this.#store.storeStatuses(this.#publisher, due))
+  }
+
+  #join(): Roster {
+    const { kind, client, logger, node } = this.#options
+    const { config, isStandalone = false } = this.#context
+    return new Roster({
+      client,
+      logger,
+      group: `ottla-${kind.plural}${isStandalone ? '-standalone' : ''}`,
+      member: String(node),
+      areBrokers: !isStandalone,
+      minSessionMs: config.get('group.min.session.timeout.ms'),
+    })
+  }
+
+  async #leave(): Promise<void> {
+    const roster = this.#roster
+    this.#roster = undefined
+    await roster?.close()
+  }
+
+  #chore(name: string, run: () => Promise<void>): void {
+    void this.#chores.begin(name, run)
+  }
+}
+
+function isDue(status: Status, stored: Status | undefined): boolean {
+  if (stored === undefined) return true
+  const differs = (name: keyof Status) =>
+    JSON.stringify(status[name]) !== JSON.stringify(stored[name])
+  if ((['generation', 'state', 'node', 'pid', 'restarts'] as const).some(differs)) return true
+  const ageMs = Math.abs(status.time - stored.time)
+  return differs('progress')
+    ? ageMs >= PROGRESS_INTERVAL_MS
+    : isActive(status) && ageMs >= RENEWAL_MS
+}

@@ -1,0 +1,154 @@
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { MIB } from '../../config/keys/row.ts'
+import type { Logger, Timer } from '../../env/env.ts'
+import { type Ending, type JobProcess, startJobProcess } from '../../env/node/job-process.ts'
+import {
+  type Failure,
+  HEARTBEAT_MS,
+  JobError,
+  type JobTypes,
+  type ToParent,
+  type ToWorker,
+} from './messages.ts'
+import { Relay } from './relay.ts'
+import type { Rights } from './rights.ts'
+
+export interface WorkerOptions<Types extends JobTypes> {
+  /** One of the package, which calls `serveParent`. */
+  readonly script: string
+  /** For the list of processes and the log. */
+  readonly title: string
+  readonly task: Types['task']
+  readonly client: KafkaClient
+  readonly rights: Rights
+  readonly logger: Logger
+  readonly maxMemoryBytes: number
+  /** The key that sets it, for the message. */
+  readonly memoryKey: string
+  readonly reported?: (report: Types['report']) => void
+}
+
+/** Counted, and not measured, so that the time in which this process stood still is left out. */
+const MAX_MISSED_HEARTBEATS = 15
+/** For a last commit. */
+const STOP_MS = 3_000
+
+/** A process that does one task for a user. */
+export class Worker<Types extends JobTypes> {
+  /** Settles when the process is gone. Rejects with `JobError`. */
+  readonly result: Promise<Types['result']>
+  readonly #options: WorkerOptions<Types>
+  readonly #process: JobProcess
+  readonly #relay: Relay
+  #outcome: { readonly result: Types['result'] } | { readonly failure: Failure } | undefined
+  #missedHeartbeats = 0
+  #watch: Timer | undefined
+  #deadline: Timer | undefined
+
+  constructor(options: WorkerOptions<Types>) {
+    const { script, title, task, client, rights, maxMemoryBytes } = options
+    this.#options = options
+    this.#relay = new Relay(client, rights.user, (message) => {
+      if (this.#isAllowed()) this.#tell(message)
+    })
+    // The script is of this package.
+    const heard = (message: unknown) => this.#heard(message as ToParent<Types>)
+    this.#process = startJobProcess(script, { title, maxMemoryBytes, heard })
+    this.#tell({ type: 'start', task, timeoutMs: client.settings.timeoutMs })
+    this.#watchLater()
+    this.result = this.#process.ended.then((ending) => {
+      this.#outcome ??= { failure: this.#failureOf(ending) }
+      this.#release()
+      if ('failure' in this.#outcome) throw new JobError(this.#outcome.failure)
+      return this.#outcome.result
+    })
+  }
+
+  get pid(): number | undefined {
+    return this.#process.pid
+  }
+
+  /** Asks it to end its task, and kills it if that takes long. */
+  stop(): void {
+    if (this.#outcome !== undefined || this.#deadline !== undefined) return
+    this.#tell({ type: 'stop' })
+    this.#deadline = this.#options.client.world.clock.after(STOP_MS, () =>
+      this.kill({ kind: 'unavailable', message: 'the worker was stopped' }),
+    )
+  }
+
+  /** `result` rejects with this, unless the task has ended before. */
+  kill(failure: Failure): void {
+    this.#outcome ??= { failure }
+    this.#release()
+  }
+
+  #release(): void {
+    this.#watch?.cancel()
+    this.#deadline?.cancel()
+    this.#relay.close()
+    this.#process.kill()
+  }
+
+  #tell(message: ToWorker<Types>): void {
+    this.#process.tell(message)
+  }
+
+  #heard(message: ToParent<Types>): void {
+    if (this.#outcome !== undefined) return
+    this.#missedHeartbeats = 0
+    if (!this.#isAllowed()) return
+    switch (message.type) {
+      case 'alive':
+        break
+      case 'may read': {
+        const { topic } = message
+        this.#tell({ type: 'readable', topic, isAllowed: this.#options.rights.mayRead(topic) })
+        break
+      }
+      case 'report':
+        this.#options.reported?.(message.report)
+        break
+      case 'done':
+        this.#outcome = { result: message.result }
+        this.#release()
+        break
+      case 'failed':
+        this.kill(message.failure)
+        break
+      default:
+        this.#relay.heard(message)
+    }
+  }
+
+  /** Asked for every request and response, so that none passes after a right is revoked. */
+  #isAllowed(): boolean {
+    try {
+      this.#options.rights.check()
+      return true
+    } catch (error) {
+      if (!(error instanceof JobError)) throw error
+      this.kill(error.failure)
+      return false
+    }
+  }
+
+  #watchLater(): void {
+    this.#watch = this.#options.client.world.clock.after(HEARTBEAT_MS, () => {
+      if (++this.#missedHeartbeats < MAX_MISSED_HEARTBEATS) return this.#watchLater()
+      const seconds = (MAX_MISSED_HEARTBEATS * HEARTBEAT_MS) / 1_000
+      this.kill({ kind: 'unavailable', message: `the worker did not answer for ${seconds} s` })
+    })
+  }
+
+  #failureOf({ isOutOfMemory, how, stderr }: Ending): Failure {
+    const { maxMemoryBytes, memoryKey, logger, title } = this.#options
+    if (isOutOfMemory) {
+      const limit = `${Math.round(maxMemoryBytes / MIB)} MiB`
+      return { kind: 'limit', message: `it needs more than ${limit} of memory (${memoryKey})` }
+    }
+    // Not for users, since it has paths of this machine.
+    if (stderr !== '') logger.warn({ worker: title, stderr }, 'a worker has crashed')
+    return { kind: 'unavailable', message: `the worker's process ended with ${how}` }
+  }
+}
