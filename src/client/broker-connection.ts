@@ -173,6 +173,21 @@ export class BrokerConnection {
     this.#connection.send(this.#frame(name, version, request))
   }
 
+  /**
+   * Sends a request that another client has encoded, and resolves to the response for that client.
+   * Both are without their length. The request is changed.
+   */
+  async forward(request: Buffer, timeoutMs: number): Promise<Buffer> {
+    const theirs = request.readInt32BE(4)
+    this.#lastCorrelationId = (this.#lastCorrelationId + 1) & 0x7fffffff
+    request.writeInt32BE(this.#lastCorrelationId, 4)
+    const length = Buffer.allocUnsafe(4)
+    length.writeInt32BE(request.length)
+    const response = await this.#exchange([length, request], this.#lastCorrelationId, timeoutMs)
+    response.writeInt32BE(theirs, 0)
+    return response
+  }
+
   close(): void {
     this.#drop(this.#error('ECANCELED', 'the connection was closed'))
   }

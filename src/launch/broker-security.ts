@@ -51,7 +51,7 @@ export class BrokerSecurity {
           : listen(undefined),
       logIn: async (credentials) => {
         const principal = await principalOf(credentials)
-        return principal && this.#endUser(principal, credentials.remoteAddress)
+        return principal && this.userOf(principal, credentials.remoteAddress)
       },
     }
   }
@@ -83,7 +83,8 @@ export class BrokerSecurity {
     }
   }
 
-  #endUser(principal: Principal, remoteAddress: string): EndUser {
+  /** Implements `ServiceContext.userOf`. */
+  userOf(principal: Principal, remoteAddress: string): EndUser {
     const requester = { principal, remoteAddress }
     return {
       principal,

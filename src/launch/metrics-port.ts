@@ -1,6 +1,6 @@
 import type { ApiTable } from '../broker/api/api-row.ts'
 import { apis } from '../broker/api/table.ts'
-import { CONTENT_TYPE } from '../broker/metrics/exposition.ts'
+import { CONTENT_TYPE, exposition, type Family } from '../broker/metrics/exposition.ts'
 import { RequestTimes } from '../broker/metrics/request-times.ts'
 import { type MeasuredBroker, scrape } from '../broker/metrics/scrape.ts'
 import type { Clock, Env, HttpRequest } from '../env/env.ts'
@@ -24,6 +24,7 @@ export class MetricsPort {
   readonly #times: RequestTimes
   readonly #figures: () => ProcessFigures
   #broker: MeasuredBroker | undefined
+  #ofServices: () => readonly Family[] = () => []
   #catchUp: CatchUp | undefined
   #http: HttpPort | undefined
 
@@ -52,7 +53,8 @@ export class MetricsPort {
       queue.run(request, async () => {
         if (this.#broker === undefined) return notReadyResponse(whyNotReady())
         const chunks = await scrape(this.#broker, this.#times, this.#figures)
-        return response(200, CONTENT_TYPE, inTime(this.#clock, chunks))
+        const more = exposition(this.#clock, this.#ofServices())
+        return response(200, CONTENT_TYPE, inTime(this.#clock, [chunks, more]))
       })
     const caughtUp = () => {
       const reasons = whyNotReady()
@@ -73,8 +75,9 @@ export class MetricsPort {
   }
 
   /** Without a broker, only probes are answered. */
-  serve(broker: MeasuredBroker | undefined): void {
+  serve(broker: MeasuredBroker | undefined, ofServices = this.#ofServices): void {
     this.#broker = broker
+    this.#ofServices = ofServices
     this.#catchUp = broker && new CatchUp(broker.context)
   }
 
@@ -86,13 +89,18 @@ export class MetricsPort {
 /** Longer than monitoring systems wait. A client that reads slowly would keep its turn for hours. */
 const MAX_SCRAPE_MS = 120_000
 
-async function* inTime(clock: Clock, chunks: AsyncIterable<string>): AsyncGenerator<string> {
+async function* inTime(
+  clock: Clock,
+  parts: readonly AsyncIterable<string>[],
+): AsyncGenerator<string> {
   const untilMs = clock.monotonicMs() + MAX_SCRAPE_MS
-  for await (const chunk of chunks) {
-    if (clock.monotonicMs() > untilMs) {
-      throw new HttpError(408, `a scrape was not read within ${MAX_SCRAPE_MS} ms`)
+  for (const chunks of parts) {
+    for await (const chunk of chunks) {
+      if (clock.monotonicMs() > untilMs) {
+        throw new HttpError(408, `a scrape was not read within ${MAX_SCRAPE_MS} ms`)
+      }
+      yield chunk
     }
-    yield chunk
   }
 }
 

@@ -9,6 +9,7 @@ import { NodeClock } from '../env/node/clock.ts'
 import { watchProcess } from '../env/node/process-figures.ts'
 import { allowedBy } from '../http/origin-guard.ts'
 import type { MetricsPort } from './metrics-port.ts'
+import type { RunningServices } from './service-host.ts'
 
 type ProbePort = Pick<MetricsPort, 'open' | 'close'>
 
@@ -72,9 +73,9 @@ export class ProbePorts {
     this.#obstacles = obstacles
   }
 
-  started(broker: Broker): void {
+  started(broker: Broker, services?: Pick<RunningServices, 'metrics'>): void {
     this.#broker = broker
-    this.#metrics?.serve(broker)
+    this.#metrics?.serve(broker, () => services?.metrics() ?? [])
   }
 
   stopping(): void {

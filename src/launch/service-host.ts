@@ -5,7 +5,7 @@ import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { NetworkError } from '../env/env.ts'
 import { startWorker } from '../env/node/worker-process.ts'
-import type { RunningService, ServiceContext } from '../services/service.ts'
+import type { Metric, RunningService, ServiceContext } from '../services/service.ts'
 import { type LocalNode, nodeClientOptions } from './node-client.ts'
 import { type Standalone, standaloneContext } from './standalone.ts'
 import { SERVICES, type Service, type ServiceUrls } from './table.ts'
@@ -17,6 +17,7 @@ export { registryOfVariables } from './registry-variables.ts'
 
 export interface RunningServices {
   readonly urls: ServiceUrls
+  metrics(): readonly Metric[]
   /** Must be called when the broker has been replaced by one with other data. */
   restored(): void
   /** Idempotent. Must be complete before the broker stops. */
@@ -31,12 +32,12 @@ type Surroundings = Omit<ServiceContext, 'client' | 'startWorker'> & {
 /** Rejects with `ConfigError`. */
 export function startBesideBroker(
   names: readonly Service['name'][],
-  node: LocalNode & Required<Pick<ServiceContext, 'security' | 'whyNotReady'>>,
+  node: LocalNode & Required<Pick<ServiceContext, 'security' | 'userOf' | 'whyNotReady'>>,
 ): Promise<RunningServices> {
-  const { env, config, security, whyNotReady } = node
+  const { env, config, security, userOf, whyNotReady } = node
   return startAll(names, async (service) => {
     const clients = await nodeClientOptions(node, service)
-    const surroundings = { env, config, security, whyNotReady, clients }
+    const surroundings = { env, config, security, userOf, whyNotReady, clients }
     return startOne(service, surroundings).catch((error: unknown) => {
       if (!(error instanceof NetworkError)) throw error
       const key = service.portKey
@@ -79,6 +80,7 @@ async function startAll(
   }
   return {
     urls,
+    metrics: () => running.flatMap((service) => service.metrics?.() ?? []),
     restored: () => {
       for (const service of running) service.restored?.()
     },
@@ -106,6 +108,7 @@ async function startOne(
     const service = await (await load()).start({ ...context, client, startWorker })
     return {
       ...(service.url === undefined ? {} : { url: service.url }),
+      metrics: () => service.metrics?.() ?? [],
       restored: () => service.restored?.(),
       close: () => service.close().finally(closeClients),
     }

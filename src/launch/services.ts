@@ -14,7 +14,12 @@ export interface NodeOfServices {
   readonly broker: () => Broker
 }
 
-const NONE: RunningServices = { urls: {}, restored: () => {}, close: async () => {} }
+const NONE: RunningServices = {
+  urls: {},
+  metrics: () => [],
+  restored: () => {},
+  close: async () => {},
+}
 
 /**
  * Starts the services that the configuration enables, and loads nothing without any. Rejects with
@@ -40,6 +45,7 @@ export async function startServices(node: NodeOfServices): Promise<RunningServic
       incarnationId: () =>
         broker().context.metadata.current.brokers.get(config.get('node.id'))?.incarnationId,
       security: (name) => security.of(name),
+      userOf: (principal, remoteAddress) => security.userOf(principal, remoteAddress),
     },
   )
 }

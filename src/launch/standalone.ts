@@ -10,7 +10,7 @@ import { nodeHttp } from '../env/node/http.ts'
 import { NodeNetwork } from '../env/node/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
 import { quietLogger } from '../env/quiet-logger.ts'
-import { withoutSecurity } from '../http/listener-security.ts'
+import { ANYBODY, withoutSecurity } from '../http/listener-security.ts'
 import { ListenerTls } from '../security/listener-tls.ts'
 import type { ServiceContext } from '../services/service.ts'
 import type { Service } from './table.ts'
@@ -31,13 +31,17 @@ export interface Standalone {
   readonly failed: (error: unknown) => void
   /** Called for what the service logs at the level `info`, such as who changed what. */
   readonly inform?: Logger['info']
+  /** The same for warnings. */
+  readonly warn?: Logger['warn']
 }
 
 /** Throws `ConfigError`. */
 export function standaloneContext(
   { portKey }: Service,
-  { host, port, hasTls = false, client, settings, failed, inform = quietLogger.info }: Standalone,
+  options: Standalone,
 ): Omit<ServiceContext, 'client' | 'startWorker'> & { readonly clients: KafkaClientOptions } {
+  const { host, port, hasTls = false, client, settings, failed } = options
+  const { inform = quietLogger.info, warn = quietLogger.warn } = options
   const logger: Logger = { ...quietLogger, error: (fields) => failed(Reflect.get(fields, 'err')) }
   const env = {
     clock: new NodeClock(),
@@ -45,7 +49,7 @@ export function standaloneContext(
     disk: new MemoryDisk(),
     network: new NodeNetwork({ logger }),
     http: nodeHttp,
-    logger: { ...logger, info: inform },
+    logger: { ...logger, info: inform, warn },
   }
   const config = new BrokerConfig(settings, [{ key: portKey, value: String(port), source: 'port' }])
   const tls = hasTls ? new ListenerTls(config, readConfigFile, 'https') : undefined
@@ -57,6 +61,7 @@ export function standaloneContext(
       ...withoutSecurity(host),
       open: async (listen) => listen(await tls?.settings()),
     }),
+    userOf: () => ANYBODY,
     clients: { world: env, settings: client },
   }
 }

@@ -1,7 +1,8 @@
 import type { KafkaClient } from '../client/kafka-client.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Env, StartWorker } from '../env/env.ts'
-import type { ListenerSecurity } from '../http/listener-security.ts'
+import type { EndUser, ListenerSecurity } from '../http/listener-security.ts'
+import type { Principal } from '../security/principal.ts'
 
 /**
  * All that a service or a gateway gets. It is a client of the cluster, never a part of the broker.
@@ -23,6 +24,19 @@ export interface ServiceContext {
    * of the first listener.
    */
   security(listener: string | null): ListenerSecurity
+  /** For work that goes on after its user has left. Without a broker, the user may do everything. */
+  userOf(principal: Principal, remoteAddress: string): EndUser
+}
+
+/** One metric for Prometheus, with all its series. */
+export interface Metric {
+  readonly name: string
+  readonly type: 'counter' | 'gauge'
+  readonly help: string
+  readonly samples: readonly {
+    readonly value: number
+    readonly labels: Readonly<Record<string, string>>
+  }[]
 }
 
 export interface RunningService {
@@ -30,6 +44,8 @@ export interface RunningService {
   readonly url?: string
   /** Called when a test has replaced all data of the broker: what was read from it is void. */
   restored?(): void
+  /** Served with those of the node. */
+  metrics?(): readonly Metric[]
   close(): Promise<void>
 }
 

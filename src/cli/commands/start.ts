@@ -133,7 +133,7 @@ export async function start(
     const connectionClock = instruments?.machineClock
     services = await startServices({ env, config, connectionClock, broker: () => broker })
     const addresses = broker.listeners.map(({ host, port }) => reachableHostPort(host, port))
-    ports.started(broker)
+    ports.started(broker, services)
     admin?.serve({ broker, env, dataDirs })
     readyFile.write(addresses)
     return { broker, config, addresses, serviceUrls: services.urls }

@@ -1,13 +1,12 @@
 import { ErrorCode } from '#protocol'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { deleteGroups } from '../../../client/groups.ts'
 import { MIB } from '../../../config/keys/row.ts'
 import { isAlone } from '../../../config/node-roles.ts'
 import type { Timer } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
+import { Chores } from '../../jobs/chores.ts'
+import { HANDOVER_MS, Roster } from '../../jobs/roster.ts'
 import { Delivery } from './delivery.ts'
-import { LastingFailure } from './lasting-failure.ts'
-import { HANDOVER_MS, Roster } from './roster.ts'
 import { groupOf, type Subscription } from './subscription.ts'
 import type { Surroundings } from './surroundings.ts'
 
@@ -24,9 +23,8 @@ export class Dispatcher {
   readonly #isAlone: boolean
   /** By share group. */
   readonly #deliveries = new Map<string, Delivery>()
-  /** Work in the background, of which each kind runs once at a time. */
-  readonly #chores = new Map<string, Promise<void>>()
-  readonly #failures = new Map<string, LastingFailure>()
+  readonly #chores: Chores
+  #leaving: Promise<void> | undefined
   #roster: Roster | undefined
   #timer: Timer | undefined
   #reportedMs = Number.NEGATIVE_INFINITY
@@ -34,6 +32,7 @@ export class Dispatcher {
 
   constructor(surroundings: Surroundings) {
     this.#surroundings = surroundings
+    this.#chores = new Chores(surroundings.client.world.clock, surroundings.env.logger)
     this.#isAlone = isAlone(surroundings.config)
     this.#tick()
   }
@@ -50,7 +49,7 @@ export class Dispatcher {
     }
     if (!store.isLoaded) return
     if (isIdle) this.#leave()
-    else if (!this.#isAlone) this.#roster ??= new Roster(this.#surroundings)
+    else if (!this.#isAlone) this.#roster ??= this.#join()
     this.#assign(all.filter((subscription) => this.#owns(groupOf(subscription))))
     if (store.leftGroups.size > 0) this.#chore('delete groups', () => this.#deleteLeftGroups())
   }
@@ -67,8 +66,8 @@ export class Dispatcher {
     this.#timer?.cancel()
     await Promise.all([...this.#deliveries.values()].map((each) => each.stop(HANDOVER_MS)))
     this.#leave()
-    this.#chore('store the last reports', () => store.storeReports())
-    const last = ['leave', 'store the last reports'].map((name) => this.#chores.get(name))
+    const storing = this.#chores.begin('store the last reports', () => store.storeReports())
+    const last = [this.#leaving, storing]
     await within(client.world.clock, HANDOVER_MS, Promise.all(last), () => undefined)
   }
 
@@ -133,26 +132,26 @@ export class Dispatcher {
     }
   }
 
+  #join(): Roster {
+    const { client, env, config } = this.#surroundings
+    return new Roster({
+      client,
+      logger: env.logger,
+      group: 'ottla-webhooks',
+      member: String(config.get('node.id')),
+      areBrokers: true,
+      minSessionMs: config.get('group.min.session.timeout.ms'),
+    })
+  }
+
   #leave(): void {
     const roster = this.#roster
     this.#roster = undefined
-    if (roster !== undefined) this.#chores.set('leave', roster.close())
+    if (roster !== undefined) this.#leaving = roster.close()
   }
 
   /** What fails is tried again at the next tick. */
   #chore(name: string, run: () => Promise<void>): void {
-    if (this.#chores.has(name)) return
-    const failure = getOrMake(
-      this.#failures,
-      name,
-      () => new LastingFailure(this.#surroundings, name),
-    )
-    const chore = run()
-      .then(
-        () => failure.succeeded(),
-        (error: unknown) => failure.failed(error),
-      )
-      .finally(() => this.#chores.delete(name))
-    this.#chores.set(name, chore)
+    void this.#chores.begin(name, run)
   }
 }
