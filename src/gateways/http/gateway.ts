@@ -4,6 +4,7 @@ import type { Handler } from '../../http/http-port.ts'
 import type { ListenerSecurity } from '../../http/listener-security.ts'
 import type { Route } from '../../http/router.ts'
 import type { ServiceContext } from '../../services/service.ts'
+import type { RequestBodies } from './native/request-bodies.ts'
 
 /** What the parts of the gateway share. */
 export interface Gateway {
@@ -12,6 +13,7 @@ export interface Gateway {
   readonly client: KafkaClient
   readonly publisher: Publisher
   readonly security: ListenerSecurity
+  readonly bodies: RequestBodies
 }
 
 /** A group of routes, with what runs behind them. */

@@ -7,6 +7,7 @@ import { listenerForUsers } from '../../services/user-listener.ts'
 import { asHttpError, errorResponse } from './errors.ts'
 import { eventRoutes } from './events/routes.ts'
 import type { Gateway } from './gateway.ts'
+import { RequestBodies } from './native/request-bodies.ts'
 import { nativeRoutes } from './native/routes.ts'
 import { restProxy } from './rest-proxy/routes.ts'
 import { SlowUploads } from './slow-uploads.ts'
@@ -22,7 +23,8 @@ export const start: StartService = async (context) => {
   const listener = config.get('ottla.http.listener') ?? listenerForUsers(config)
   const security = hidingSubscriptions(context.security(listener))
   const client = context.client('ottla-http')
-  const gateway: Gateway = { context, client, security, publisher: new Publisher(client) }
+  const bodies = new RequestBodies(config.get('ottla.http.max.body.bytes'))
+  const gateway: Gateway = { context, client, security, bodies, publisher: new Publisher(client) }
   const parts = [nativeRoutes, eventRoutes, subscriptionRoutes, restProxy].map((of) => of(gateway))
   const closeParts = async () => {
     await Promise.all(parts.map((part) => part.close?.()))

@@ -11,7 +11,6 @@ import { inTurns } from './in-turns.ts'
 import { checkMayPublish, publish } from './publish.ts'
 import { receipt } from './receipt.ts'
 import { NO_OPTIONS, recordOptionsOf } from './record-options.ts'
-import { RequestBodies } from './request-bodies.ts'
 import { encodedRecords } from './schema-records.ts'
 
 /** For a person who opens the address. It needs no login, and tells nothing of the cluster. */
@@ -45,13 +44,12 @@ export function nativeRoutes(gateway: Gateway): GatewayPart {
 
 function postRecords(gateway: Gateway, encoder: SchemaEncoder): Handler {
   const maxBytes = gateway.context.config.get('ottla.http.max.body.bytes')
-  const bodies = new RequestBodies(maxBytes)
   const { clock } = gateway.client.world
   return async (request, { topic = '' }) => {
     const user = await logIn(gateway.security, request, REALM)
     checkMayPublish(user, topic)
     const options = recordOptionsOf(request.query)
-    return bodies.with(request, user, async (body) => {
+    return gateway.bodies.with(request, user, async (body) => {
       let { records, placeOf } = await inTurns(clock, recordsOfBody(request, body, options))
       if (options !== NO_OPTIONS) {
         records = await inTurns(clock, completed(records, options, 4 * maxBytes))

@@ -9,7 +9,6 @@ import { CLUSTER_NAME, Operation, ResourceType } from '../../../security/acls/ac
 import { listenerForUsers } from '../../../services/user-listener.ts'
 import { CodedError } from '../errors.ts'
 import type { Gateway } from '../gateway.ts'
-import type { RequestBodies } from '../native/request-bodies.ts'
 import type { Schemas } from './schemas.ts'
 
 /** A request of a user who has logged in. */
@@ -17,7 +16,6 @@ export interface Call {
   readonly gateway: Gateway
   readonly schemas: Schemas
   /** For the large ones, which have records. */
-  readonly bodies: RequestBodies
   readonly request: HttpRequest
   readonly user: EndUser
   readonly path: PathParameters

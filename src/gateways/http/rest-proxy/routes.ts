@@ -3,7 +3,6 @@ import type { Handler } from '../../../http/http-port.ts'
 import { logIn } from '../../../http/listener-security.ts'
 import type { Route } from '../../../http/router.ts'
 import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
-import { RequestBodies } from '../native/request-bodies.ts'
 import type { ProxyRoute } from './call.ts'
 import { Instances } from './consuming/instances.ts'
 import { Polls } from './consuming/polls.ts'
@@ -19,7 +18,6 @@ const MAX_NAME_LENGTH = 4_096
 /** Confluent's REST Proxy: v2, and parts of v3. */
 export function restProxy(gateway: Gateway): GatewayPart {
   const schemas = new Schemas(gateway)
-  const bodies = new RequestBodies(gateway.context.config.get('ottla.http.max.body.bytes'))
   const instances = new Instances(gateway)
   const loggedIn = ([method, pattern, handle]: ProxyRoute): Route<Handler> => [
     method,
@@ -29,7 +27,7 @@ export function restProxy(gateway: Gateway): GatewayPart {
       if (Object.values(path).some(({ length }) => length > MAX_NAME_LENGTH)) {
         throw new HttpError(414, `a name in a path has at most ${MAX_NAME_LENGTH} characters`)
       }
-      return handle({ gateway, schemas, bodies, request, user, path })
+      return handle({ gateway, schemas, request, user, path })
     },
   ]
   const consuming = consumerRoutes(instances, new Polls())

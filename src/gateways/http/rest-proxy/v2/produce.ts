@@ -33,14 +33,14 @@ export const produceRoutes: readonly ProxyRoute[] = [
 ]
 
 function produce(call: Call): Promise<HttpResponse> {
-  const { bodies, request, user, path } = call
+  const { gateway, request, user, path } = call
   checkMayPublish(user, path['topic'] ?? '')
   const [format] = formatsIn(request.header('content-type'))
   if (format === undefined) {
     const type = 'application/vnd.kafka.FORMAT.v2+json'
     throw new HttpError(415, `the content type must be ${type}, with one of ${FORMATS.join(', ')}`)
   }
-  return bodies.with(request, user, async (bytes) => {
+  return gateway.bodies.with(request, user, async (bytes) => {
     const body = await Fields.of(call, inUtf8(bytes), 422)
     return store(call, body.only(BODY_FIELDS), format)
   })

@@ -10,9 +10,9 @@ const MAX_ID_LENGTH = 80
 
 /** Takes a list of records with ids, and answers once for all. */
 export function produceBatch(call: ClusterCall): Promise<HttpResponse> {
-  const { bodies, request, user, path } = call
+  const { gateway, request, user, path } = call
   checkMayPublish(user, path['topic'] ?? '')
-  return bodies.with(request, user, async (bytes) => {
+  return gateway.bodies.with(request, user, async (bytes) => {
     const body = (await Fields.of(call, inUtf8(bytes), 400)).only(['entries'])
     const entries = [...body.objects('entries', MAX_RECORDS)]
     if (entries.length === 0) body.refuse('entries', 'must be a list of at least one record')
