@@ -412,6 +412,15 @@ describe('ottla subscription', () => {
     })
   })
 
+  it.each([
+    ['--timeout=1h', /^ottla: --timeout must be from 1 to 300000 ms\n$/],
+    ['--retry-delays=1s,999d', /^ottla: --retry-delays must be from 0 to \d+ ms\n$/],
+    ['--dead-letter-topic=a b', /^ottla: --dead-letter-topic must be /],
+  ])('names the option in the refusal of %s', async (option, message) => {
+    const { url } = receiver.hook()
+    expect((await run('create', 'no', '-t', 't', '--url', url, option)).stderr).toMatch(message)
+  })
+
   it('says what is missing to reach a gateway', async () => {
     const found = await tool(['subscription', 'list', '-b', gateway.broker.bootstrapServers])
     expect(found.stderr).toContain('on a free port; name it with --gateway')

@@ -100,7 +100,7 @@ function verb(words: string, summary: string, run: Run, own: OptionTable = {}): 
 function failureOf(error: unknown, url: string): unknown {
   if (error instanceof GatewayRefusal) {
     const needsLogin = `the gateway at ${url} needs a valid login; see --command-config`
-    return new ToolFailure(error.status === 401 ? needsLogin : error.message)
+    return new ToolFailure(error.status === 401 ? needsLogin : withOptionNames(error.message))
   }
   if (!(error instanceof NetworkError)) return error
   return new ToolFailure(
@@ -108,6 +108,15 @@ function failureOf(error: unknown, url: string): unknown {
       ? `no HTTP gateway runs at ${url}; ottla serve --with http starts one, --gateway names another`
       : `cannot use the HTTP gateway at ${url}: ${error.message}`,
   )
+}
+
+/** The gateway names the fields of its JSON, such as `timeoutMs` for `--timeout`. */
+function withOptionNames(message: string): string {
+  return message.replace(/^([a-zA-Z]+?)(Ms)?(?:\[\d+\])? (must .*)/s, (all, field, inMs, rule) => {
+    const option = String(field).replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
+    if (!Object.hasOwn(createOptions, option)) return all
+    return `--${option} ${inMs ? `${String(rule).replace('a whole number ', '')} ms` : rule}`
+  })
 }
 
 async function create(...[subscriptions, name, options, context]: Parameters<Run>) {
