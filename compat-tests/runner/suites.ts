@@ -1,7 +1,9 @@
 import { join } from 'node:path'
 import { image, olderImage } from '../containers/images.ts'
 import { ottlaMain } from '../servers/ottla.ts'
+import { weed } from '../servers/seaweed.ts'
 import { target } from '../servers/server.ts'
+import { kafkaStoreJars } from '../servers/tiered-kafka.ts'
 import {
   avroJars,
   chromium,
@@ -313,6 +315,22 @@ export const suites: readonly Suite[] = [
       requireProgram('java')
       kafkaJars()
       return typescript('import/import.ts')
+    },
+  },
+  {
+    name: 'tiered',
+    what: "tiered storage in SeaweedFS: Kafka's answers, and leaders that die during uploads",
+    limitMs: minutes(8),
+    lane: 'waiting',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      requireProgram('java')
+      kafkaJars()
+      clientJars(kafkaVersion)
+      kafkaStoreJars()
+      weed()
+      return typescript('tiered/tiered.ts')
     },
   },
   {
