@@ -1,0 +1,96 @@
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { TopicPartition } from '../../../client/topic-partition.ts'
+
+export interface CheckedScript {
+  readonly reads: readonly string[]
+  /** With the topics for late and unreadable records. Those that are missing get created. */
+  readonly writes: readonly string[]
+  /** Consumer groups whose offsets are read for the first start. */
+  readonly groups: readonly string[]
+  /** Whether it has a bare SELECT, whose rows go to `onRows`. */
+  readonly prints: boolean
+  /** Whether it ends by itself, since all its streams have `scan.bounded.mode`. */
+  readonly isBounded: boolean
+  /** The setting `pipeline.name`. */
+  readonly name: string | undefined
+}
+
+export interface QueryLimits {
+  /** Of DuckDB. State beyond it spills to disk. Default: 256 MiB. */
+  readonly memoryBytes?: number | undefined
+  /** The most that may spill. Beyond it, the query fails. Default: 10 GiB. */
+  readonly spillBytes?: number | undefined
+  /** Default: the temporary directory. */
+  readonly spillDirectory?: string | undefined
+  /** A statement of DuckDB that takes longer fails the query. Default: no limit. */
+  readonly statementMs?: number | undefined
+}
+
+export interface CheckOptions {
+  /** For SQL from the network: see `Database`. */
+  readonly isSandboxed?: boolean | undefined
+}
+
+export interface RunOptions extends CheckOptions {
+  /** It is not closed. */
+  readonly client: KafkaClient
+  /** A run goes on where the last one of this name ended, and fences it. See `isQueryName`. */
+  readonly name: string
+  readonly limits?: QueryLimits | undefined
+  /** Ends the run, which then resolves. */
+  readonly signal?: AbortSignal | undefined
+  /** Where the Schema Registry keeps its schemas. Default: `_schemas`. */
+  readonly schemasTopic?: string | undefined
+  /** Called after each commit, and when the lag or the problem changes. */
+  readonly onStatus?: ((status: QueryStatus) => void) | undefined
+  /** Gets the rows of bare SELECTs, each as a JSON object. The query waits for it. */
+  readonly onRows?: ((rows: readonly string[]) => void | Promise<void>) | undefined
+}
+
+/** Of records, in all runs of a name. */
+export interface Counts {
+  read: number
+  written: number
+  late: number
+  unreadable: number
+}
+
+export interface QueryStatus extends Readonly<Counts> {
+  /** `restoring` rebuilds the open windows. `finished` is the end of a bounded input. */
+  readonly phase: 'restoring' | 'running' | 'finished'
+  /** The smallest of its windowed statements. Undefined before there is one, and at the end. */
+  readonly watermarkMs: number | undefined
+  /** A partition without new records that keeps windows open which the others would close. */
+  readonly heldBy: TopicPartition | undefined
+  /** Offsets between its positions and the ends of its streams. */
+  readonly lag: number
+  /** Rows in open windows and in joined tables. */
+  readonly stateRows: number
+  /** What DuckDB holds in memory and on disk. */
+  readonly stateBytes: number
+  /** The part on disk. */
+  readonly spilledBytes: number
+  /** The place of the last unreadable record of this run, and why. It may quote the record. */
+  readonly lastUnreadable: string | undefined
+  /** A temporary error, while the query retries. */
+  readonly problem: string | undefined
+}
+
+/** A query cannot go on, and running it again will not help until the cause is removed. */
+export class QueryError extends Error {
+  override readonly name: string = 'QueryError'
+}
+
+/** Another run of the same name has taken over, or the state was removed. */
+export class QueryFencedError extends QueryError {
+  override readonly name = 'QueryFencedError'
+}
+
+export function isQueryName(name: string): boolean {
+  return /^[A-Za-z0-9][\w.-]{0,199}$/.test(name)
+}
+
+/** What a query uses in the cluster, besides the topics of its script. */
+export function resourcesOf(name: string): { stateTopic: string; transactionalId: string } {
+  return { stateTopic: `_ottla_query_state_${name}`, transactionalId: `ottla-query-${name}` }
+}

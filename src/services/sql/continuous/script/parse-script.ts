@@ -1,0 +1,130 @@
+import { quoteName } from '../../engine/quoting.ts'
+import { type Edit, SqlText } from '../../engine/sql-text.ts'
+import { isOneOf, tokensOf } from '../../engine/tokens.ts'
+import { typedSql } from '../../engine/typed-sql.ts'
+import { refuseDuplicates } from './column-type.ts'
+import { readOption, readTable } from './parse-table.ts'
+import type { Name, Option, Script, Statement, Table, View } from './script.ts'
+import { TokenReader } from './token-reader.ts'
+
+const QUERY_STARTS = ['select', 'with', 'from', 'values', '(']
+const MAX_STATEMENTS = 200
+/** Strings, quoted names and comments. One that has no end takes the rest. */
+const QUOTED = /'[^']*'?|"[^"]*"?|--[^\n\r]*|\/\*[\s\S]*?(?:\*\/|$)|(?:`[^`]*`?)+/g
+
+/**
+ * Whether a script is meant as a continuous query: it has a WATERMARK, a window function, a table
+ * with WITH, or an INSERT … SELECT. It need not be valid.
+ */
+export function isContinuous(text: string): boolean {
+  const bare = text.replace(QUOTED, (quoted) => (/^[-/]/.test(quoted) ? ' ' : ' _ '))
+  const signs = [
+    /\bwatermark\s+for\b|\bdescriptor\s*\(|\bfor\s+system_time\b|\bnot\s+enforced\b/i,
+    /\)\s*with\s*\(\s*_\s*=/i,
+    /\binsert\s+into\b[^;]{0,2000}?\bselect\b/i,
+  ]
+  return signs.some((sign) => sign.test(bare))
+}
+
+/**
+ * Splits a script into its parts, without DuckDB. Options and queries are not checked: that is done
+ * by `checkScript`. Throws `SqlError`.
+ */
+export function parseScript(text: string): Script {
+  const sql = withDoubleQuotes(text)
+  const tokens = tokensOf(sql.text)
+  const last = tokens.at(-1)
+  if (last?.kind === 'unfinished') throw sql.errorAt(last.start, 'this quote or comment has no end')
+  const reader = new TokenReader(sql, tokens)
+  const settings: Option[] = []
+  const tables: Table[] = []
+  const views: View[] = []
+  const statements: Statement[] = []
+  while (!reader.isAtEnd) {
+    if (takesFiller(reader)) continue
+    if (tables.length + views.length + statements.length >= MAX_STATEMENTS) {
+      throw sql.errorAt(reader.at, `a script can have ${MAX_STATEMENTS} statements at most`)
+    }
+    if (reader.takes('set')) settings.push(readOption(reader))
+    else if (reader.takes('create')) {
+      reader.takes('temporary')
+      const isView = reader.takes('view')
+      if (!isView && !reader.takes('table')) throw reader.expected('TABLE or VIEW')
+      reader.takes('if', 'not', 'exists')
+      const name = readTableName(reader)
+      if (isView) views.push(readView(reader, name))
+      else tables.push(readTable(reader, name))
+    } else statements.push(readStatement(reader))
+    if (!reader.isAtEnd) reader.expect(';')
+  }
+  refuseDuplicates(
+    reader,
+    [...tables, ...views].sort((left, right) => left.at - right.at),
+  )
+  return { sql, settings, tables, views, statements }
+}
+
+function withDoubleQuotes(text: string): SqlText {
+  const original = new SqlText(text.replace(/^\ufeff/, ''))
+  const edits: Edit[] = []
+  for (const { 0: quoted, index: start } of original.text.matchAll(QUOTED)) {
+    if (/^\/\*\+\s*options\b/i.test(quoted)) {
+      throw original.errorAt(start, 'the hint OPTIONS is not supported; put the options in WITH')
+    }
+    if (!quoted.startsWith('`')) continue
+    if (quoted.split('`').length % 2 === 0) throw original.errorAt(start, 'this ` has no end')
+    const name = quoted.slice(1, -1).replaceAll('``', '`')
+    edits.push({ start, end: start + quoted.length, text: quoteName(name) })
+  }
+  const quoted = original.edited(edits)
+  // It replaces single characters, so the places stay.
+  const typed = typedSql(quoted.text).text
+  const blanks = [...quoted.text.matchAll(/[^ -~]/g)].filter(({ index }) => typed[index] === ' ')
+  return quoted.edited(blanks.map(({ index }) => ({ start: index, end: index + 1, text: ' ' })))
+}
+
+/** All INSERTs of a script run together, so a statement set changes nothing. */
+function takesFiller(reader: TokenReader): boolean {
+  return (
+    reader.takes(';') ||
+    reader.takes('execute', 'statement', 'set', 'begin') ||
+    reader.takes('begin', 'statement', 'set') ||
+    reader.takes('end')
+  )
+}
+
+function readTableName(reader: TokenReader): Name {
+  const name = reader.name('the name of a table')
+  if (reader.sees('.') || reader.sees('-')) {
+    throw reader.sql.errorAt(name.at, 'a name with a dot or a hyphen must be in backticks')
+  }
+  return name
+}
+
+function readView(reader: TokenReader, name: Name): View {
+  const columns = reader.sees('(') ? reader.inParentheses(() => reader.name('a column')) : []
+  if (reader.takes('comment')) reader.string('a comment')
+  reader.expect('as')
+  return { ...name, columns, query: readQuery(reader) }
+}
+
+function readStatement(reader: TokenReader): Statement {
+  const { at } = reader
+  if (isOneOf(reader.peek(), ...QUERY_STARTS)) {
+    return { target: undefined, columns: [], query: readQuery(reader), at }
+  }
+  reader.takes('execute')
+  if (!reader.takes('insert'))
+    throw reader.expected('CREATE TABLE, CREATE VIEW, SET, INSERT or SELECT')
+  reader.expect('into')
+  const target = readTableName(reader)
+  const hasColumns = reader.sees('(') && !isOneOf(reader.peek(1), ...QUERY_STARTS)
+  const columns = hasColumns ? reader.inParentheses(() => reader.name('a column')) : []
+  refuseDuplicates(reader, columns)
+  return { target, columns, query: readQuery(reader), at }
+}
+
+function readQuery(reader: TokenReader): SqlText {
+  if (!isOneOf(reader.peek(), ...QUERY_STARTS)) throw reader.expected('SELECT')
+  return reader.until('a query')
+}
