@@ -3,14 +3,15 @@ import { offsetOfName } from '../../broker/log/file-names.ts'
 import type { DirectoryEntry, Disk } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { HEADER_BYTES, MAGIC, magicOf } from '../../records/batch.ts'
+import { fillDirectory } from '../new-directory.ts'
 import { type ChosenReplica, chooseReplicas } from './chosen-replicas.ts'
 import { ImportError } from './import-error.ts'
 import type { ImportOptions } from './import-options.ts'
 import { type KafkaDirectory, readKafkaDirectory } from './kafka-directory.ts'
 import type { KafkaMetadata } from './kafka-metadata.ts'
 import { readKafkaMetadata } from './kafka-metadata-log.ts'
-import { contentOf, emptyDirectory, isUnfinished, writeDirectory } from './new-directory.ts'
 import { leftOut } from './one-node.ts'
+import { writeDirectory } from './write-directory.ts'
 
 export interface Imported {
   readonly clusterId: string
@@ -48,28 +49,19 @@ export async function importCluster(options: ImportOptions): Promise<Imported> {
   const metadata = await newestMetadata(env, directories)
   const replicas = chooseReplicas(metadata, directories)
   for (const replica of replicas) requireKnownFormat(disk, replica)
-  disk.makeDirectory(to)
-  const lock = await disk.lockDirectory(to)
-  try {
-    if (isUnfinished(disk, to)) await emptyDirectory(disk, to)
-    if (contentOf(disk, to).length > 0) throw new ImportError(`${to} is not empty`)
-    try {
-      await writeDirectory(options, { clusterId, nodeId }, metadata, replicas)
-      requireSame(before, stateOf(disk, directories))
-    } catch (error) {
-      await emptyDirectory(disk, to)
-      throw error
+  const imported = await fillDirectory(disk, to, async () => {
+    await writeDirectory(options, { clusterId, nodeId }, metadata, replicas)
+    requireSame(before, stateOf(disk, directories))
+    return {
+      clusterId,
+      nodeId,
+      topics: metadata.topics.size,
+      partitions: replicas.length,
+      leftOut: leftOut(metadata, nodeId),
     }
-  } finally {
-    lock.release()
-  }
-  return {
-    clusterId,
-    nodeId,
-    topics: metadata.topics.size,
-    partitions: replicas.length,
-    leftOut: leftOut(metadata, nodeId),
-  }
+  })
+  if (imported === undefined) throw new ImportError(`${to} is not empty`)
+  return imported
 }
 
 /** Returns a text that changes while any of the brokers runs. */

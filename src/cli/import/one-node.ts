@@ -1,43 +1,22 @@
 import type { ConfigRecord, MetadataRecord } from '#protocol'
-import { initialFeatureLevels, supportedFeatures } from '../../broker/controller/features.ts'
 import { ConfigResourceType } from '../../broker/metadata/metadata-image.ts'
 import { SHARE_STATE_TOPIC } from '../../config/internal-topics.ts'
+import { featureRecords, type NewNode, registrationOf } from '../new-directory.ts'
 import type { KafkaMetadata, KafkaTopic } from './kafka-metadata.ts'
-
-export interface NewNode {
-  readonly nodeId: number
-  readonly directoryId: string
-  /** Random id of a run that never was; the first start registers the node again. */
-  readonly incarnationId: string
-}
 
 /** Yields the metadata of a cluster whose partitions are all on the new node. */
 export function* recordsOfOneNode(
   metadata: KafkaMetadata,
   node: NewNode,
 ): Generator<MetadataRecord, undefined> {
-  const levels = new Map(initialFeatureLevels)
+  const levels: [string, number][] = []
   for (const record of metadata.others()) {
-    if (record.type === 'FeatureLevelRecord') {
-      const [, highest = 0] = supportedFeatures.get(record.name) ?? []
-      const level = Math.min(highest, record.level)
-      levels.set(record.name, Math.max(level, levels.get(record.name) ?? 0))
-    } else if (!isOfOtherBroker(record, node.nodeId)) yield record
+    if (record.type === 'FeatureLevelRecord') levels.push([record.name, record.level])
+    else if (!isOfOtherBroker(record, node.nodeId)) yield record
   }
-  for (const [name, level] of levels) {
-    if (level > 0) yield { type: 'FeatureLevelRecord', name, level }
-  }
-  const { nodeId: brokerId, incarnationId, directoryId } = node
-  yield {
-    type: 'RegisterBrokerRecord',
-    brokerId,
-    brokerEpoch: metadata.endOffset,
-    incarnationId,
-    rack: null,
-    fenced: true,
-    logDirs: [directoryId],
-  }
-  for (const topic of metadata.topics.values()) yield* topicRecords(topic, metadata, brokerId)
+  yield* featureRecords(levels)
+  yield registrationOf(node, metadata.endOffset)
+  for (const topic of metadata.topics.values()) yield* topicRecords(topic, metadata, node.nodeId)
 }
 
 function* topicRecords(

@@ -1,19 +1,11 @@
-import { dirname } from 'node:path'
 import { randomUuid } from '#protocol'
+import { sideBySide } from '../../base/side-by-side.ts'
 import { formatCheckpoint } from '../../broker/log/checkpoint-files.ts'
 import { offsetOfName, partitionOfFolder } from '../../broker/log/file-names.ts'
 import { CHECKPOINTS, CLEAN_SHUTDOWN } from '../../broker/log/log-directory.ts'
-import { type MetaProperties, writeMetaProperties } from '../../broker/log/meta-properties.ts'
-import { resetLog } from '../../broker/log/reset-log.ts'
-import { LogOrigin } from '../../broker/quorum/log-origin.ts'
-import {
-  isNotedUnfinished,
-  noteUnfinished,
-  writeQuorumState,
-} from '../../broker/quorum/quorum-state.ts'
-import { SnapshotFiles } from '../../broker/quorum/snapshot-files.ts'
-import { CLUSTER_METADATA_FOLDER } from '../../config/internal-topics.ts'
+import type { MetaProperties } from '../../broker/log/meta-properties.ts'
 import type { Disk } from '../../env/env.ts'
+import { finishDirectory, newOrigin } from '../new-directory.ts'
 import type { ChosenReplica } from './chosen-replicas.ts'
 import type { ImportOptions } from './import-options.ts'
 import type { KafkaMetadata } from './kafka-metadata.ts'
@@ -22,25 +14,7 @@ import { recordsOfOneNode } from './one-node.ts'
 /** One after the other, each file would wait for its own sync. */
 const COPIED_AT_ONCE = 8
 
-/** The root of an ext4 volume has the first one, and the second one is the lock. */
-const NO_CONTENT = /^(lost\+found|\.lock\..*)$/
-
-export function contentOf(disk: Disk, to: string): readonly string[] {
-  return disk.list(to).flatMap(({ name }) => (NO_CONTENT.test(name) ? [] : [name]))
-}
-
-/** Whether an import into this directory was interrupted. */
-export function isUnfinished(disk: Disk, to: string): boolean {
-  return isNotedUnfinished(disk, `${to}/${CLUSTER_METADATA_FOLDER}`)
-}
-
-export async function emptyDirectory(disk: Disk, to: string): Promise<void> {
-  const names = contentOf(disk, to).filter((name) => name !== CLUSTER_METADATA_FOLDER)
-  // If this is interrupted too, the rest must still be known as an unfinished import.
-  for (const name of [...names, CLUSTER_METADATA_FOLDER]) await disk.remove(`${to}/${name}`)
-}
-
-/** Fills an empty data directory. Until the last step, no broker starts on it. */
+/** Fills a data directory that `fillDirectory` has begun. */
 export async function writeDirectory(
   options: ImportOptions,
   { clusterId, nodeId }: Pick<MetaProperties, 'clusterId' | 'nodeId'>,
@@ -49,9 +23,6 @@ export async function writeDirectory(
 ): Promise<void> {
   const { env, to } = options
   const { disk, random } = env
-  const metadataFolder = `${to}/${CLUSTER_METADATA_FOLDER}`
-  disk.makeDirectory(metadataFolder)
-  await noteUnfinished(disk, metadataFolder)
   await copyPartitions(options, replicas)
   for (const name of CHECKPOINTS) {
     await disk.replaceWhole(`${to}/${name}`, formatCheckpoint(offsetLines(name, replicas)))
@@ -59,18 +30,11 @@ export async function writeDirectory(
   if (replicas.every(({ directory }) => directory.wasClean)) {
     await disk.replaceWhole(`${to}/${CLEAN_SHUTDOWN}`, Buffer.from('{"version":0}'))
   }
-  const directoryId = randomUuid(random)
-  await writeMetaProperties(disk, to, { clusterId, nodeId, directoryId })
   const { endOffset, epoch } = metadata
-  const node = { nodeId, directoryId, incarnationId: randomUuid(random) }
-  const snapshots = new SnapshotFiles({ ...env, directory: metadataFolder })
-  await snapshots.write({ endOffset, epoch }, recordsOfOneNode(metadata, node))
-  await resetLog(env, metadataFolder, endOffset)
-  await new LogOrigin(disk, metadataFolder).invent(random)
-  await disk.syncDirectory(to)
-  await disk.syncDirectory(dirname(to))
-  const nobody = { leaderId: -1, votedId: -1, votedDirectoryId: '' }
-  await writeQuorumState(disk, metadataFolder, { clusterId, leaderEpoch: epoch, ...nobody })
+  const node = { nodeId, directoryId: randomUuid(random), incarnationId: randomUuid(random) }
+  const records = recordsOfOneNode(metadata, node)
+  const origin = newOrigin(random)
+  await finishDirectory(env, to, node, { clusterId, origin, endOffset, epoch, records })
 }
 
 async function copyPartitions(
@@ -78,13 +42,7 @@ async function copyPartitions(
   replicas: readonly ChosenReplica[],
 ): Promise<void> {
   const files = filesToCopy(disk, to, replicas)
-  // An error closes the generator, so that the other copies end too.
-  const work = async () => {
-    for (const [source, target] of files) await copyFile(source, target)
-  }
-  for (const ended of await Promise.allSettled(Array.from({ length: COPIED_AT_ONCE }, work))) {
-    if (ended.status === 'rejected') throw ended.reason
-  }
+  await sideBySide(files, COPIED_AT_ONCE, ([source, target]) => copyFile(source, target))
   for (const { folder } of replicas) await disk.syncDirectory(`${to}/${folder}`)
 }
 
