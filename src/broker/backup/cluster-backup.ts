@@ -1,0 +1,205 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { sideBySide } from '../../base/side-by-side.ts'
+import type { Logger, Timer } from '../../env/env.ts'
+import { type ObjectStore, ObjectStoreError, pagesOf } from '../../env/object-store.ts'
+import { within } from '../../env/pause.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
+import { CodecError } from '../../records/codecs/codec.ts'
+import { Fence } from '../tiered/fence.ts'
+import { Duties, type DutyOptions } from './duties.ts'
+import { decodeContent, TooLarge } from './format.ts'
+import type { Upload } from './upload.ts'
+
+export interface ClusterBackupOptions extends DutyOptions {
+  readonly logger: Logger
+  readonly openStore: () => Promise<ObjectStore>
+  /** Of the metadata log. */
+  readonly origin: () => string | undefined
+}
+
+/** How often urgent parts are looked at. */
+const LOOK_MS = 1_000
+const RETRY_MS = 10_000
+const UPLOADS_AT_ONCE = 8
+/** How long the last backup may delay a stop. */
+const STOP_MS = 3_000
+/** The same failure is logged again after this long. */
+const REMIND_MS = 600_000
+
+/** Errors of a partition that another broker leads by now. */
+const MOVED: readonly ErrorCode[] = [
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.FENCED_LEADER_EPOCH,
+]
+
+/** Keeps this broker's share of the backup in the bucket. Nothing else waits for it. */
+export class ClusterBackup {
+  failures = 0
+  uploadedBytes = 0
+  readonly #options: ClusterBackupOptions
+  readonly #fence: Fence
+  #duties: Duties | undefined
+  #store: ObjectStore | undefined
+  #timer: Timer | undefined
+  #running: Promise<void> = Promise.resolve()
+  /** When the last round began that left nothing out. */
+  #completeMs: number
+  #nextCompleteMs = 0
+  /** Set while the bucket fails. */
+  #isWaiting = false
+  #reported: { readonly reason: string; readonly atMs: number } | undefined
+  /** Whether the bucket may have logs of topics that no longer exist. */
+  #mayHaveStrays = true
+  #isStopping = false
+  #isClosed = false
+
+  constructor(options: ClusterBackupOptions) {
+    this.#options = options
+    this.#fence = new Fence({ ...options, clock: options.wallClock })
+    this.#completeMs = options.clock.monotonicMs()
+  }
+
+  /** Time since the bucket last had all of this broker's share, or else since the start. */
+  get ageMs(): number {
+    return this.#options.clock.monotonicMs() - this.#completeMs
+  }
+
+  get isFenced(): boolean {
+    return this.#fence.isFenced
+  }
+
+  /** Must be called when the broker is in service. */
+  start(): void {
+    this.#duties = new Duties(this.#options)
+    this.#options.metadata.subscribe((_image, { deleted }) => {
+      if (deleted.some(({ name }) => name.startsWith('_'))) this.#mayHaveStrays = true
+    })
+    this.#look(this.#duties)
+  }
+
+  /** Uploads what has changed, if that is quick. */
+  async stop(): Promise<void> {
+    const { clock, logger } = this.#options
+    const duties = this.#duties
+    this.#isStopping = true
+    this.#timer?.cancel()
+    if (duties !== undefined) {
+      const last = this.#running.then(() => this.#round(duties, true))
+      const late = () => logger.warn({ waitedMs: STOP_MS }, 'stopping without a last backup')
+      await within(clock, STOP_MS, last, late)
+    }
+    this.#isClosed = true
+    this.#store?.close()
+  }
+
+  get #intervalMs(): number {
+    return this.#options.config.get('ottla.remote.backup.interval.ms')
+  }
+
+  #look(duties: Duties): void {
+    const { clock } = this.#options
+    const nowMs = clock.monotonicMs()
+    // The interval may have been shortened.
+    this.#nextCompleteMs = Math.min(this.#nextCompleteMs, nowMs + this.#intervalMs)
+    this.#running = this.#round(duties, nowMs >= this.#nextCompleteMs).then(() => {
+      if (this.#isStopping) return
+      this.#timer = clock.after(Math.min(LOOK_MS, this.#intervalMs), () => this.#look(duties))
+    })
+  }
+
+  /** Uploads all that has changed, or only what is urgent. Never rejects. */
+  async #round(duties: Duties, isComplete: boolean): Promise<void> {
+    if (this.#isClosed || (this.#isWaiting && !isComplete)) return
+    const { clock } = this.#options
+    const startMs = clock.monotonicMs()
+    try {
+      const due = duties
+        .current()
+        .filter((each) => (isComplete ? each.isBehind : each.isPressing()))
+      if (!isComplete && due.length === 0) return
+      if (isComplete) this.#nextCompleteMs = startMs + this.#intervalMs
+      const store = await this.#ownStore()
+      const failures = this.failures
+      await sideBySide(due, UPLOADS_AT_ONCE, (upload) => this.#upload(store, upload))
+      this.#isWaiting = false
+      if (!isComplete || this.failures > failures) return
+      this.#completed(startMs)
+      if (duties.hasMetadata && this.#mayHaveStrays) await this.#deleteStrays(store, duties)
+    } catch (error) {
+      this.#isWaiting = true
+      this.#nextCompleteMs = clock.monotonicMs() + Math.min(RETRY_MS, this.#intervalMs)
+      this.#failed(error)
+    }
+  }
+
+  async #ownStore(): Promise<ObjectStore> {
+    this.#store ??= await this.#options.openStore()
+    if (this.#isClosed) this.#store.close()
+    await this.#fence.require(this.#store)
+    return this.#store
+  }
+
+  /** Rejects only if the bucket fails: a part that cannot be uploaded must not keep others out. */
+  async #upload(store: ObjectStore, upload: Upload): Promise<void> {
+    const { wallClock, clock } = this.#options
+    try {
+      const sizeBytes = await upload.run(store, wallClock.now(), this.#intervalMs)
+      this.uploadedBytes += sizeBytes
+    } catch (error) {
+      if (error instanceof KafkaError && MOVED.includes(error.code)) return
+      if (error instanceof ObjectStoreError) {
+        if (error.failure !== 'condition') throw error
+        this.#nextCompleteMs = Math.min(this.#nextCompleteMs, clock.monotonicMs() + RETRY_MS)
+      }
+      this.#failed(error, upload.part.key)
+    }
+  }
+
+  /** Deletes the copies of deleted topics, which may have secrets. */
+  async #deleteStrays(store: ObjectStore, { keys }: Duties): Promise<void> {
+    const { metadata, clock } = this.#options
+    this.#mayHaveStrays = false
+    try {
+      for await (const { objects } of pagesOf(store, keys.logs)) {
+        for (const { key } of objects) {
+          const { offset, topicsById } = metadata.current
+          const topicId = keys.partitionOf(key)?.topicId
+          const object = topicId && !topicsById.has(topicId) ? await store.read(key) : undefined
+          if (object === undefined) continue
+          // Another broker may know a new topic before this one does.
+          const { topic } = await decodeContent(key, object.body, new TimeBudget(clock))
+          if ((topic?.metadataOffset ?? 0) <= offset) await store.delete([key])
+        }
+      }
+    } catch (error) {
+      if (error instanceof ObjectStoreError) this.#mayHaveStrays = true
+      throw error
+    }
+  }
+
+  #completed(startMs: number): void {
+    this.#completeMs = startMs
+    if (this.#reported !== undefined)
+      this.#options.logger.info({}, 'the backup is up to date again')
+    this.#reported = undefined
+  }
+
+  #failed(error: unknown, key?: string): void {
+    if (this.#isClosed) return
+    this.failures++
+    const { clock, logger } = this.#options
+    const isExpected = [ObjectStoreError, KafkaError, TooLarge, CodecError].some(
+      (kind) => error instanceof kind,
+    )
+    const reason = error instanceof ObjectStoreError ? error.failure : 'other'
+    const atMs = clock.monotonicMs()
+    if (this.#reported?.reason === reason && atMs - this.#reported.atMs < REMIND_MS) return
+    this.#reported = { reason, atMs }
+    // The fence has said why.
+    if (this.isFenced) return
+    const cause = isExpected && error instanceof Error ? { reason: error.message } : { err: error }
+    const fields = { key, behindSeconds: Math.round(this.ageMs / 1_000), ...cause }
+    const mayPass = reason === 'unavailable' || reason === 'condition'
+    logger[mayPass ? 'warn' : 'error'](fields, 'the backup of the cluster failed')
+  }
+}

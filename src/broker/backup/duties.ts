@@ -1,0 +1,88 @@
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Clock } from '../../env/env.ts'
+import type { ClusterImage, TopicImage } from '../metadata/image.ts'
+import type { MetadataStore } from '../metadata/metadata-store.ts'
+import type { ReplicaManager } from '../replica/replica-manager.ts'
+import { generationOf } from '../tiered/owner.ts'
+import { brokerPart } from './broker-part.ts'
+import { BackupKeys } from './keys.ts'
+import { isInBackup, LogPart } from './log-part.ts'
+import { metadataPart } from './metadata-part.ts'
+import { Upload } from './upload.ts'
+
+export interface DutyOptions {
+  /** For intervals and deadlines. */
+  readonly clock: Clock
+  /** For the times that are stored. */
+  readonly wallClock: Clock
+  readonly brokerId: number
+  readonly config: BrokerConfig
+  readonly metadata: MetadataStore
+  readonly replicas: ReplicaManager
+  /** False while this broker may have been fenced without its knowledge. */
+  readonly isInTouch: () => boolean
+}
+
+/**
+ * The parts of the backup that this broker uploads: its own, the logs that it leads, and the
+ * metadata if it has the lowest id in service. So nodes that are only controllers need no bucket.
+ */
+export class Duties {
+  readonly keys: BackupKeys
+  readonly #options: DutyOptions
+  readonly #ofBroker: Upload
+  #ofMetadata: Upload | undefined
+  #ofLogs = new Map<string, Upload<LogPart>>()
+  #image: ClusterImage | undefined
+  #topics: readonly TopicImage[] = []
+
+  constructor(options: DutyOptions) {
+    const { clusterId, offset } = options.metadata.current
+    this.#options = options
+    this.keys = new BackupKeys(clusterId, generationOf(offset))
+    const part = brokerPart(this.keys.broker(options.brokerId), options)
+    this.#ofBroker = new Upload(part, options.clock)
+  }
+
+  /** As of the last call of `current`. */
+  get hasMetadata(): boolean {
+    return this.#ofMetadata !== undefined
+  }
+
+  current(): Upload[] {
+    const { clock, metadata } = this.#options
+    if (!this.#isFirstBroker()) this.#ofMetadata = undefined
+    else this.#ofMetadata ??= new Upload(metadataPart(this.keys.metadata, metadata), clock)
+    this.#followLeadership()
+    const first = this.#ofMetadata === undefined ? [] : [this.#ofMetadata]
+    return [...first, ...this.#ofLogs.values(), this.#ofBroker]
+  }
+
+  #isFirstBroker(): boolean {
+    const { brokerId, metadata, isInTouch } = this.#options
+    const inService = [...metadata.current.brokers.values()].filter(({ fenced }) => !fenced)
+    return isInTouch() && Math.min(...inService.map((broker) => broker.brokerId)) === brokerId
+  }
+
+  #followLeadership(): void {
+    const { clock, wallClock, config, metadata, replicas } = this.#options
+    if (this.#image !== metadata.current) {
+      this.#image = metadata.current
+      this.#topics = [...this.#image.topicsById.values()].filter((each) => isInBackup(each, config))
+    }
+    const before = this.#ofLogs
+    this.#ofLogs = new Map()
+    for (const { topicId, partitions } of this.#topics) {
+      for (const index of partitions.keys()) {
+        const partition = replicas.find(topicId, true, index)
+        if (partition?.isLeader !== true) continue
+        const key = this.keys.log(topicId, index)
+        const known = before.get(key)
+        const upload = known?.part.isOf(partition)
+          ? known
+          : new Upload(new LogPart(key, partition, metadata, wallClock), clock)
+        this.#ofLogs.set(key, upload)
+      }
+    }
+  }
+}

@@ -1,0 +1,34 @@
+/** Has one folder for each generation, so that a fenced cluster cannot reach that of the next. */
+export function backupsFolder(clusterId: string): string {
+  return `${clusterId}/backup/`
+}
+
+/** The keys of the backup of one generation of a cluster. */
+export class BackupKeys {
+  readonly folder: string
+  readonly metadata: string
+  readonly brokers: string
+  readonly logs: string
+
+  constructor(clusterId: string, generation: number) {
+    this.folder = `${backupsFolder(clusterId)}${generation}/`
+    this.metadata = `${this.folder}metadata`
+    this.brokers = `${this.folder}brokers/`
+    this.logs = `${this.folder}logs/`
+  }
+
+  broker(brokerId: number): string {
+    return `${this.brokers}${brokerId}`
+  }
+
+  log(topicId: string, partition: number): string {
+    return `${this.logs}${topicId}/${partition}`
+  }
+
+  /** Returns undefined for a key that is not that of a log. */
+  partitionOf(key: string): { topicId: string; partition: number } | undefined {
+    if (!key.startsWith(this.logs)) return undefined
+    const [, topicId, index] = /^([\w-]{22})\/(\d{1,9})$/.exec(key.slice(this.logs.length)) ?? []
+    return topicId === undefined ? undefined : { topicId, partition: Number(index) }
+  }
+}

@@ -1,0 +1,165 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../config/internal-topics.ts'
+import { KIB } from '../../config/keys/row.ts'
+import type { Clock } from '../../env/env.ts'
+import type { TimeBudget } from '../../env/time-budget.ts'
+import { AbortedRanges } from '../../records/aborted-ranges.ts'
+import { sizeOf } from '../../records/batch.ts'
+import { recordBytes } from '../../records/build.ts'
+import type { MetadataView, TopicImage } from '../metadata/image.ts'
+import type { Partition } from '../replica/partition.ts'
+import { type KeyedRecord, keyedRecords, packed } from './batches.ts'
+import { type Content, MAX_OBJECT_BYTES, TooLarge } from './format.ts'
+import type { Part } from './part.ts'
+
+const READ_BYTES = 256 * KIB
+/** Begins the names of the topics in which Ottla's services keep their definitions. */
+const OWN_PREFIX = '_ottla_'
+
+/** Reports whether the backup has the latest record of each key of this topic. */
+export function isInBackup(
+  { name, configs }: Pick<TopicImage, 'name' | 'configs'>,
+  config: BrokerConfig,
+): boolean {
+  if (name === OFFSETS_TOPIC || name === SHARE_STATE_TOPIC) return true
+  if (name !== config.get('ottla.schema.registry.topic') && !name.startsWith(OWN_PREFIX)) {
+    return false
+  }
+  return config.topicConfig(configs)['cleanup.policy'].includes('compact')
+}
+
+/** What has been read of a log. */
+interface Reading {
+  readonly batches: readonly Buffer[]
+  readonly startOffset: number
+  readonly endOffset: number
+  readonly atMs: number
+}
+
+/**
+ * The latest committed record of each key of a partition, for as long as this broker leads it in
+ * one epoch. Each record of the log is read once.
+ */
+export class LogPart implements Part {
+  readonly key: string
+  readonly isUrgent: boolean
+  readonly #partition: Partition
+  readonly #leaderEpoch: number
+  readonly #metadata: MetadataView
+  readonly #clock: Clock
+  #reading: Reading | undefined
+
+  constructor(key: string, partition: Partition, metadata: MetadataView, clock: Clock) {
+    this.key = key
+    // Groups commit all the time.
+    this.isUrgent = !partition.internal
+    this.#partition = partition
+    this.#leaderEpoch = partition.leaderEpoch
+    this.#metadata = metadata
+    this.#clock = clock
+  }
+
+  isOf(partition: Partition): boolean {
+    return partition === this.#partition && partition.leaderEpoch === this.#leaderEpoch
+  }
+
+  version(): number | undefined {
+    const partition = this.#partition
+    if (partition.refusal(this.#leaderEpoch) !== ErrorCode.NONE) return undefined
+    const { highWatermark, lastStableOffset, log } = partition
+    // A new leader does not know yet how much the last one has committed and uploaded.
+    if (highWatermark < log.endOffsetForEpoch(this.#leaderEpoch - 1).endOffset) return undefined
+    return lastStableOffset === 0 ? undefined : lastStableOffset + log.logStartOffset
+  }
+
+  async content(budget: TimeBudget): Promise<Content> {
+    const { topic: name, index, topicId, log, lastStableOffset: endOffset } = this.#partition
+    const { logStartOffset: startOffset } = log
+    const atMs = this.#clock.now()
+    const latest = new LatestRecords(`${name}-${index}`)
+    const earlier = this.#usableReading(atMs)
+    for (const batch of earlier?.batches ?? []) {
+      latest.add(batch, 0)
+      if (budget.isOver(true)) await budget.pause()
+    }
+    await this.#read(earlier?.endOffset ?? startOffset, endOffset, latest, budget)
+    const batches = await packed(latest.what, latest.records(), budget)
+    this.#reading = { batches, startOffset, endOffset, atMs }
+    const { offset: metadataOffset, topicsById } = this.#metadata.current
+    const image = topicsById.get(topicId)
+    if (image === undefined) throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    const topic = {
+      name,
+      partitionCount: image.partitions.length,
+      replicationFactor: image.partitions[index]?.replicas.length ?? 1,
+      configs: [...image.configs],
+      metadataOffset,
+    }
+    return { epoch: this.#leaderEpoch, offset: endOffset, topic, batches }
+  }
+
+  /** Undefined if records have been deleted since, or compaction may have removed tombstones. */
+  #usableReading(nowMs: number): Reading | undefined {
+    const { log, config } = this.#partition
+    const reading = this.#reading
+    if (reading?.startOffset !== log.logStartOffset) return undefined
+    return nowMs - reading.atMs < config['delete.retention.ms'] ? reading : undefined
+  }
+
+  async #read(from: number, to: number, latest: LatestRecords, budget: TimeBudget): Promise<void> {
+    for (let offset = from; offset < to; ) {
+      this.#partition.requireLeader(this.#leaderEpoch)
+      const { log } = this.#partition
+      const { chunks, nextOffset } = await log.read(offset, READ_BYTES, to, true)
+      // Compaction has removed the rest.
+      if (nextOffset <= offset) break
+      const bytes = Buffer.concat(chunks)
+      const aborted = new AbortedRanges(await log.abortedTransactions(offset, nextOffset))
+      for (let at = 0; at < bytes.length; at += sizeOf(bytes, at)) {
+        if (!aborted.leavesOut(bytes, at)) latest.add(bytes, at)
+        if (budget.isOver(true)) await budget.pause()
+      }
+      offset = nextOffset
+    }
+    this.#partition.requireLeader(this.#leaderEpoch)
+  }
+}
+
+/** The latest record of each key, in the order of the log, without those that were deleted. */
+class LatestRecords {
+  readonly what: string
+  readonly #byKey = new Map<string, KeyedRecord>()
+  #sizeBytes = 0
+
+  constructor(what: string) {
+    this.what = what
+  }
+
+  add(bytes: Buffer, at: number): void {
+    for (const record of keyedRecords(bytes, at)) {
+      const key = record.key.toString('latin1')
+      const replaced = this.#byKey.get(key)
+      if (replaced !== undefined) this.#sizeBytes -= recordBytes(replaced, 0, 0)
+      this.#byKey.delete(key)
+      if (record.value === null) continue
+      this.#byKey.set(key, copyOf(record))
+      this.#sizeBytes += recordBytes(record, 0, 0)
+    }
+    if (this.#sizeBytes > MAX_OBJECT_BYTES) throw new TooLarge(this.what)
+  }
+
+  records(): Iterable<KeyedRecord> {
+    return this.#byKey.values()
+  }
+}
+
+/** A view would keep all that was read with it in memory. */
+function copyOf({ key, value, headers = [], timestampMs = 0 }: KeyedRecord): KeyedRecord {
+  return {
+    key: Buffer.from(key),
+    value: value && Buffer.from(value),
+    headers: headers.map(({ key, value }) => ({ key, value: value && Buffer.from(value) })),
+    timestampMs,
+  }
+}

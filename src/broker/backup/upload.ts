@@ -1,0 +1,109 @@
+import { MINUTE_MS } from '../../config/keys/row.ts'
+import type { Clock } from '../../env/env.ts'
+import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
+import { UnreadableObject } from '../tiered/owner.ts'
+import { type Content, decodeContent, encodeContent, type StoredContent, sealed } from './format.ts'
+import type { Part } from './part.ts'
+
+/**
+ * A broker that finds a later version than its own has been replaced, and learns that within
+ * seconds. If it is still in charge after this long, the cluster itself has gone back in time.
+ */
+const YIELD_MS = 5 * MINUTE_MS
+/** The pause after a change of an urgent part. It doubles for as long as changes keep coming. */
+const FIRST_PAUSE_MS = 1_000
+
+/** What the bucket has. */
+interface Stored {
+  /** Undefined if it has nothing. */
+  readonly etag: string | undefined
+  /** Undefined also if the object cannot be read. */
+  readonly content: Omit<StoredContent, 'batches'> | undefined
+}
+
+/** Keeps the object of one part up to date. */
+export class Upload<Of extends Part = Part> {
+  readonly part: Of
+  readonly #clock: Clock
+  #stored: Stored | undefined
+  #uploadedVersion: number | undefined
+  #yieldsSinceMs: number | undefined
+  #pauseMs = 0
+  #notBeforeMs = 0
+
+  constructor(part: Of, clock: Clock) {
+    this.part = part
+    this.#clock = clock
+  }
+
+  get isBehind(): boolean {
+    const version = this.part.version()
+    return version !== undefined && version !== this.#uploadedVersion
+  }
+
+  /** Reports whether a change should be uploaded now, without waiting for the interval. */
+  isPressing(): boolean {
+    if (!this.part.isUrgent || this.#clock.monotonicMs() < this.#notBeforeMs) return false
+    if (this.isBehind) return true
+    this.#pauseMs = 0
+    return false
+  }
+
+  /**
+   * Resolves to the number of bytes written. Rejects with `ObjectStoreError`, or as the part does.
+   */
+  async run(store: ObjectStore, nowMs: number, intervalMs: number): Promise<number> {
+    const version = this.part.version()
+    if (version === undefined) return 0
+    this.#notBeforeMs = this.#clock.monotonicMs() + this.#pauseMs
+    this.#pauseMs = Math.min(intervalMs, Math.max(FIRST_PAUSE_MS, 2 * this.#pauseMs))
+    const budget = new TimeBudget(this.#clock)
+    const content = await sealed(await this.part.content(budget), nowMs, budget)
+    const stored = this.#stored ?? (await this.#read(store))
+    // If the write fails, it may still have taken effect.
+    this.#stored = undefined
+    const isSame =
+      stored.content !== undefined && identityOf(stored.content) === identityOf(content)
+    if (!isSame) this.#yieldTo(stored.content, content)
+    const bytes = isSame ? undefined : encodeContent(content)
+    if (bytes === undefined) this.#stored = stored
+    else {
+      const condition =
+        stored.etag === undefined ? { ifAbsent: true as const } : { ifMatch: stored.etag }
+      const { batches: _, ...header } = content
+      this.#stored = { etag: await store.write(this.part.key, bytes, condition), content: header }
+    }
+    this.#uploadedVersion = version
+    this.#yieldsSinceMs = undefined
+    return bytes?.length ?? 0
+  }
+
+  async #read(store: ObjectStore): Promise<Stored> {
+    const { key } = this.part
+    const object = await store.read(key)
+    if (object === undefined) return { etag: undefined, content: undefined }
+    const { body, etag } = object
+    try {
+      const { batches: _, ...content } = await decodeContent(key, body, new TimeBudget(this.#clock))
+      return { etag, content }
+    } catch (error) {
+      if (error instanceof UnreadableObject) return { etag, content: undefined }
+      throw error
+    }
+  }
+
+  #yieldTo(stored: Stored['content'], own: Content): void {
+    if (stored === undefined || (stored.epoch - own.epoch || stored.offset - own.offset) <= 0)
+      return
+    const nowMs = this.#clock.monotonicMs()
+    this.#yieldsSinceMs ??= nowMs
+    if (nowMs - this.#yieldsSinceMs >= YIELD_MS) return
+    throw new ObjectStoreError('condition', `${this.part.key} is newer than what this broker has`)
+  }
+}
+
+/** Leaves out what changes although the content does not. */
+function identityOf({ sha256, settings, topic }: Omit<StoredContent, 'batches'>): string {
+  return JSON.stringify([sha256, settings, topic && { ...topic, metadataOffset: 0 }])
+}
