@@ -1,0 +1,44 @@
+import { UnreadableObject } from '../../broker/tiered/owner.ts'
+import { RestoreError } from './restore-error.ts'
+
+export interface Damaged {
+  /** Names the object. */
+  readonly reason: string
+  /** What a restore without it lacks. */
+  readonly consequence: string
+}
+
+/** Collects the objects that cannot be used, so that all are known before anything changes. */
+export class Damage {
+  readonly found: Damaged[] = []
+
+  add(reason: string, consequence: string): void {
+    this.found.push({ reason, consequence })
+  }
+
+  /** Resolves to undefined if an object is damaged. One of a later release is never left out. */
+  async unless<Value>(consequence: string, read: () => Promise<Value>): Promise<Value | undefined> {
+    try {
+      return await read()
+    } catch (error) {
+      if (!(error instanceof UnreadableObject)) throw error
+      if (error.isLater) throw new RestoreError(error.message)
+      this.add(error.message, consequence)
+      return undefined
+    }
+  }
+
+  /** In an order that does not depend on which answer came first. */
+  sorted(): Damaged[] {
+    return this.found.toSorted((one, other) => one.reason.localeCompare(other.reason))
+  }
+
+  requireNone(): void {
+    const [first, ...others] = this.sorted()
+    if (first === undefined) return
+    const more = others.length === 0 ? '' : ` (and ${others.length} more)`
+    throw new RestoreError(
+      `${first.reason}${more}. Put back a good version, or restore the rest with --skip-damaged; with --dry-run it shows what would be lacking`,
+    )
+  }
+}

@@ -1,0 +1,134 @@
+import { isInternalTopic, TRANSACTIONS_TOPIC } from '../../config/internal-topics.ts'
+import { dateAt } from '../../env/node/date-at.ts'
+import type { MovedOffset } from './clamped-groups.ts'
+import type { Damaged } from './damage.ts'
+import {
+  endOffsetOf,
+  type Plan,
+  type PlannedPartition,
+  type PlannedTopic,
+  type Source,
+} from './plan.ts'
+import type { Gap } from './read-manifests.ts'
+
+/** What `-o json` prints. Times are ISO 8601, and null if they are unknown. */
+export interface Outcome {
+  readonly clusterId: string
+  readonly backupTime: string | null
+  readonly topics: number
+  readonly users: number
+  readonly acls: number
+  readonly quotas: number
+  readonly groups: number
+  readonly partitions: readonly PartitionOutcome[]
+  /** Topics that were created after the last backup of the metadata. */
+  readonly newerTopics: readonly string[]
+  readonly movedOffsets: readonly MovedOffset[]
+  readonly damaged: readonly Damaged[]
+  /** Sentences about all that the new cluster does not have. */
+  readonly lacking: readonly string[]
+}
+
+export interface PartitionOutcome {
+  readonly topic: string
+  readonly partition: number
+  readonly source: Source
+  readonly startOffset: number
+  /** The offset after the last restored record. */
+  readonly endOffset: number
+  /** It has all that was acknowledged before this time. */
+  readonly completeUntil: string | null
+  readonly lastRecordTime: string | null
+  /** How many more offsets the old cluster had at its last backup. It may have got further. */
+  readonly lackingOffsets: number | null
+  /** First offsets of the transactions that were open at the end. */
+  readonly abortedFrom: readonly number[]
+  readonly gaps: readonly Gap[]
+}
+
+export function outcomeOf({ clusterId, backup, topics, groups, damage }: Plan): Outcome {
+  const { scramCredentials, acls, clientQuotas } = backup.image
+  const shown = topics.filter(({ name }) => name !== TRANSACTIONS_TOPIC)
+  const described = shown.map((topic) => ({
+    topic,
+    partitions: topic.partitions.map((partition) => partitionOutcome(topic, partition)),
+  }))
+  const damaged = damage.sorted()
+  return {
+    clusterId,
+    backupTime: timeOf(backup.writtenMs),
+    topics: topics.filter(({ name }) => !isInternalTopic(name)).length,
+    users: new Set([...scramCredentials.values()].map(({ name }) => name)).size,
+    acls: acls.size,
+    quotas: clientQuotas.size,
+    groups: groups.groupIds.size,
+    partitions: described.flatMap(({ partitions }) => partitions),
+    newerTopics: shown.flatMap(({ name, isNewer }) => (isNewer ? name : [])),
+    movedOffsets: groups.moved,
+    damaged,
+    lacking: [
+      ...described.flatMap(({ topic, partitions }) => lackingOf(topic, partitions)),
+      ...damaged.map(({ reason, consequence }) => `${reason}; ${consequence}`),
+    ],
+  }
+}
+
+function partitionOutcome(
+  { name, source }: PlannedTopic,
+  planned: PlannedPartition,
+): PartitionOutcome {
+  const { index, tiered, copied, knownEnd, found } = planned
+  const endOffset = endOffsetOf(planned)
+  // A copy has other offsets than the log had.
+  const reached = copied?.upTo ?? endOffset
+  const lackingOffsets = knownEnd === undefined ? null : Math.max(0, knownEnd.offset - reached)
+  const entries = tiered?.manifest.entries ?? []
+  const lastRecordMs = Math.max(-1, ...entries.map(({ maxTimestampMs }) => maxTimestampMs))
+  const checkedMs = knownEnd !== undefined && lackingOffsets === 0 ? knownEnd.atMs : -1
+  const completeMs = Math.max(checkedMs, tiered?.manifest.completeMs ?? copied?.atMs ?? -1)
+  return {
+    topic: name,
+    partition: index,
+    source,
+    startOffset: tiered?.manifest.logStartOffset ?? 0,
+    endOffset,
+    completeUntil: timeOf(completeMs < 0 ? lastRecordMs : completeMs),
+    lastRecordTime: timeOf(lastRecordMs),
+    lackingOffsets,
+    abortedFrom: tiered?.aborted.map(({ firstOffset }) => firstOffset) ?? [],
+    gaps: tiered === undefined ? [] : (found?.gaps ?? []),
+  }
+}
+
+function lackingOf(topic: PlannedTopic, partitions: readonly PartitionOutcome[]): string[] {
+  const { name, source, isCompacted } = topic
+  const count = partitions.reduce((sum, { lackingOffsets }) => sum + (lackingOffsets ?? 0), 0)
+  if (source === 'none') {
+    const why = isCompacted ? 'compacted, so it cannot be tiered' : 'not tiered'
+    const had = count === 0 ? '' : `; it had got ${counted(count, 'offset')}`
+    return [`${name}: all records, since it was ${why}${had}`]
+  }
+  const aborted = partitions.reduce((sum, { abortedFrom }) => sum + abortedFrom.length, 0)
+  const where = aborted === 1 ? 'the end of a partition, and is' : 'the ends of partitions, and are'
+  return [
+    ...(count === 0
+      ? []
+      : [`${name}: at least ${counted(count, 'offset')} that had not been uploaded`]),
+    ...(aborted === 0
+      ? []
+      : [
+          `${name}: ${counted(aborted, 'transaction')} that ${aborted === 1 ? 'was' : 'were'} open at ${where} aborted`,
+        ]),
+  ]
+}
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}
+
+/** The latest time that a date can have. Producers choose the timestamps of records. */
+const LAST_MS = 8.64e15
+
+function timeOf(ms: number | undefined): string | null {
+  return ms === undefined || ms < 0 ? null : dateAt(Math.min(ms, LAST_MS)).toISOString()
+}

@@ -1,0 +1,188 @@
+import { pushAll } from '../../base/push-all.ts'
+import { sideBySide } from '../../base/side-by-side.ts'
+import { type KeyedRecord, keyedRecords, packed } from '../../broker/backup/batches.ts'
+import { isInBackup } from '../../broker/backup/log-part.ts'
+import type { Manifest } from '../../broker/tiered/manifest.ts'
+import { generationOf } from '../../broker/tiered/owner.ts'
+import {
+  planRestoredPartition,
+  type RestoredPartition,
+} from '../../broker/tiered/restored-partition.ts'
+import { BrokerConfig } from '../../config/broker-config.ts'
+import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../config/internal-topics.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
+import { type ChosenTopic, chooseTopics } from './chosen-topics.ts'
+import { ClampedGroups } from './clamped-groups.ts'
+import { Damage } from './damage.ts'
+import { type Backup, type KnownEnd, partitionKey, readBackup } from './read-backup.ts'
+import { type FoundPartition, readManifests } from './read-manifests.ts'
+import { AT_ONCE, type RestoreOptions } from './restore-options.ts'
+
+/**
+ * Clients ignore a leader whose epoch is lower than one they have seen, and the old cluster may
+ * have had elections since its last upload.
+ */
+export const EPOCH_JUMP = 10_000
+
+/** Where the records of a topic come from. */
+export type Source = 'tiered' | 'backup' | 'none'
+
+export interface PlannedPartition {
+  readonly index: number
+  readonly leaderEpoch: number
+  readonly knownEnd: KnownEnd | undefined
+  readonly found: FoundPartition | undefined
+  /** For a tiered topic. */
+  tiered?: RestoredPartition
+  /** For a topic whose records are in the backup. Their offsets begin at 0. */
+  copied?: Copy
+}
+
+interface Copy {
+  readonly batches: readonly Buffer[]
+  readonly count: number
+  /** The offset of the old log up to which it was made, and when. */
+  readonly upTo: number
+  readonly atMs: number
+}
+
+export interface PlannedTopic extends ChosenTopic {
+  readonly source: Source
+  readonly isCompacted: boolean
+  readonly partitions: readonly PlannedPartition[]
+}
+
+/** All that a restore would write. */
+export interface Plan {
+  readonly clusterId: string
+  /** The highest that has written anything. */
+  readonly lastGeneration: number
+  readonly backup: Backup
+  readonly topics: readonly PlannedTopic[]
+  readonly groups: ClampedGroups
+  readonly damage: Damage
+}
+
+/** Only reads. Rejects with `RestoreError` or `ObjectStoreError`. */
+export async function planRestore(options: RestoreOptions, clusterId: string): Promise<Plan> {
+  const damage = new Damage()
+  const backup = await readBackup(options, clusterId, damage)
+  const found = await readManifests(options, clusterId)
+  const config = new BrokerConfig(
+    backup.settings.map(([key, value]) => ({ key, value, source: 'the backup' })),
+  )
+  config.setDynamic('cluster', backup.image.brokerConfigs.get('') ?? new Map())
+  const topics = chooseTopics(backup, found.values()).map((topic) =>
+    planTopic(topic, config, backup, found),
+  )
+  const tiered = topics.flatMap((topic) =>
+    topic.source === 'tiered' ? topic.partitions.map((partition) => ({ topic, partition })) : [],
+  )
+  const nowMs = options.env.clock.now()
+  let done = 0
+  await sideBySide(tiered, AT_ONCE, async ({ topic, partition }) => {
+    const { found, index, leaderEpoch } = partition
+    pushAll(damage.found, found?.damage.found ?? [])
+    const manifest = found?.manifest ?? emptyManifest(clusterId, topic, index)
+    partition.tiered = await planRestoredPartition(options.store, manifest, leaderEpoch, nowMs)
+    options.onProgress('ends of partitions read', ++done, tiered.length)
+  })
+  const restored = new Set(topics.map(({ topicId }) => topicId))
+  let { lastGeneration } = backup
+  for (const { topicId, manifest, damage: own } of found.values()) {
+    lastGeneration = Math.max(lastGeneration, generationOf(manifest?.metadataOffset ?? 0))
+    // Without a manifest, nothing says that its topic was deleted.
+    if (restored.has(topicId) || manifest !== undefined) continue
+    for (const { reason } of own.found) damage.add(reason, 'its topic is unknown, and left out')
+  }
+  const groups = await copyLogs(topics, backup, nowMs, new TimeBudget(options.env.clock))
+  return { clusterId, lastGeneration, backup, topics, groups, damage }
+}
+
+function planTopic(
+  topic: ChosenTopic,
+  config: BrokerConfig,
+  { image, logs, ends }: Backup,
+  manifests: ReadonlyMap<string, FoundPartition>,
+): PlannedTopic {
+  const { topicId, name } = topic
+  const configs = new Map(topic.configs)
+  const effective = config.topicConfig(configs)
+  const before = image.topicsById.get(topicId)?.partitions ?? []
+  const partitions = Array.from({ length: topic.partitionCount }, (_, index) => {
+    const key = partitionKey(topicId, index)
+    const found = manifests.get(key)
+    const epochs = [
+      before[index]?.leaderEpoch,
+      found?.manifest?.leaderEpoch,
+      logs.get(key)?.content.epoch,
+    ]
+    const leaderEpoch = Math.max(...epochs.map((epoch) => epoch ?? 0)) + EPOCH_JUMP
+    return { index, leaderEpoch, knownEnd: ends.get(key), found }
+  })
+  const isCopied =
+    isInBackup({ name, configs }, config) ||
+    partitions.some(({ index }) => logs.has(partitionKey(topicId, index)))
+  // Records in the bucket are never left out because a broker's default is unknown.
+  const hasSegments = partitions.some(({ found }) => found?.manifest?.entries.length)
+  const isTiered =
+    effective['remote.storage.enable'] || (hasSegments && !configs.has('remote.storage.enable'))
+  if (isTiered && !effective['remote.storage.enable']) configs.set('remote.storage.enable', 'true')
+  const source = isTiered ? 'tiered' : isCopied ? 'backup' : 'none'
+  const isCompacted = effective['cleanup.policy'].includes('compact')
+  return { ...topic, configs: [...configs], source, isCompacted, partitions }
+}
+
+/** Stands for a partition that has uploaded nothing, so that the old cluster cannot begin to. */
+function emptyManifest(clusterId: string, topic: ChosenTopic, partition: number): Manifest {
+  const numbers = {
+    sequence: 0,
+    leaderEpoch: 0,
+    metadataOffset: 0,
+    logStartOffset: 0,
+    endOffset: 0,
+  }
+  const lists = { epochs: [], aborts: [], entries: [] }
+  const place = { clusterId, topicId: topic.topicId, partition }
+  return { ...place, ...numbers, ...lists, isDeleted: false, topic, completeMs: -1 }
+}
+
+export function endOffsetOf({ tiered, copied }: PlannedPartition): number {
+  return tiered?.manifest.endOffset ?? copied?.count ?? 0
+}
+
+/** Sets `copied` in the partitions whose records are in the backup. */
+async function copyLogs(
+  topics: readonly PlannedTopic[],
+  { image, logs }: Backup,
+  nowMs: number,
+  budget: TimeBudget,
+): Promise<ClampedGroups> {
+  const copy = async (
+    { name, topicId, partitions }: PlannedTopic,
+    change: (records: KeyedRecord[]) => Iterable<KeyedRecord>,
+  ) => {
+    for (const partition of partitions) {
+      const content = logs.get(partitionKey(topicId, partition.index))?.content
+      if (content === undefined) continue
+      const records = [...change(content.batches.flatMap((batch) => [...keyedRecords(batch)]))]
+      const batches = await packed(`${name}-${partition.index}`, records, budget)
+      const { offset: upTo, writtenMs: atMs } = content
+      partition.copied = { batches, count: records.length, upTo, atMs }
+    }
+  }
+  const copied = topics.filter(({ source }) => source === 'backup')
+  const ofGroups = copied.filter(({ name }) => name === OFFSETS_TOPIC || name === SHARE_STATE_TOPIC)
+  for (const topic of copied) if (!ofGroups.includes(topic)) await copy(topic, (records) => records)
+  const ends = topics.map(({ name, topicId, isNewer, partitions }) => {
+    const replacesOther = isNewer && image.topicsByName.has(name)
+    return { name, topicId, replacesOther, endOffsets: partitions.map(endOffsetOf) }
+  })
+  const groups = new ClampedGroups(ends, nowMs)
+  for (const topic of ofGroups) {
+    await copy(topic, (records) =>
+      topic.name === OFFSETS_TOPIC ? groups.offsets(records) : groups.shareStates(records),
+    )
+  }
+  return groups
+}

@@ -1,0 +1,138 @@
+import { sideBySide } from '../../base/side-by-side.ts'
+import { endsIn, isKeepingKey } from '../../broker/backup/broker-part.ts'
+import { decodeContent, type Pairs, type StoredContent } from '../../broker/backup/format.ts'
+import { BackupKeys, backupsFolder } from '../../broker/backup/keys.ts'
+import { emptyImage, type MetadataImage } from '../../broker/metadata/metadata-image.ts'
+import { MetadataStore } from '../../broker/metadata/metadata-store.ts'
+import { MetadataLogError } from '../../broker/quorum/metadata-log-error.ts'
+import { metadataBatches } from '../../broker/quorum/record-batches.ts'
+import { type ObjectStore, pagesOf } from '../../env/object-store.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
+import type { Damage } from './damage.ts'
+import { RestoreError } from './restore-error.ts'
+import { AT_ONCE, type RestoreOptions } from './restore-options.ts'
+
+export interface BackedUpLog {
+  readonly topicId: string
+  readonly partition: number
+  readonly content: StoredContent
+}
+
+/** The high watermark that a partition had at some time. */
+export interface KnownEnd {
+  readonly offset: number
+  readonly atMs: number
+}
+
+export interface Backup {
+  /** The highest that has objects, also if its restore was not finished. */
+  readonly lastGeneration: number
+  /** Empty if the backup has no usable metadata. */
+  readonly image: MetadataImage
+  /** When its latest object was written. */
+  readonly writtenMs: number | undefined
+  readonly settings: Pairs
+  /** By `partitionKey`. */
+  readonly ends: ReadonlyMap<string, KnownEnd>
+  readonly logs: ReadonlyMap<string, BackedUpLog>
+}
+
+export function partitionKey(topicId: string, partition: number): string {
+  return `${topicId}/${partition}`
+}
+
+const WITHOUT_METADATA =
+  'users, ACLs, quotas, and the topics that have nothing else in the bucket are lacking'
+
+/** Reads the backup of the last generation that has one. */
+export async function readBackup(
+  { store, env, onProgress }: RestoreOptions,
+  clusterId: string,
+  damage: Damage,
+): Promise<Backup> {
+  const listed = await keysBelow(store, backupsFolder(clusterId))
+  const generations = generationsIn(listed)
+  // A restore writes the metadata last.
+  const isWhole = (each: number) => listed.includes(new BackupKeys(clusterId, each).metadata)
+  const keys = new BackupKeys(clusterId, generations.findLast(isWhole) ?? generations[0] ?? 0)
+  if (!generations.some(isWhole)) damage.add(`${keys.metadata} is missing`, WITHOUT_METADATA)
+  const own = listed.filter((key) => consequenceOf(keys, key) !== undefined)
+  const contents = new Map<string, StoredContent>()
+  let done = 0
+  await sideBySide(own, AT_ONCE, async (key) => {
+    const object = await store.read(key)
+    const decode = async () => object && decodeContent(key, object.body, new TimeBudget(env.clock))
+    const content = await damage.unless(consequenceOf(keys, key) ?? '', decode)
+    if (content !== undefined) contents.set(key, content)
+    onProgress('objects of the backup read', ++done, own.length)
+  })
+  const inOrder = [...contents].sort(([, one], [, other]) => one.writtenMs - other.writtenMs)
+  const brokers = inOrder.flatMap(([key, content]) => (key.startsWith(keys.brokers) ? content : []))
+  const logs = new Map<string, BackedUpLog>()
+  for (const [key, content] of inOrder) {
+    const place = keys.partitionOf(key)
+    if (place) logs.set(partitionKey(place.topicId, place.partition), { content, ...place })
+  }
+  return {
+    lastGeneration: generations.at(-1) ?? 0,
+    image: imageOf(clusterId, keys.metadata, contents.get(keys.metadata)),
+    writtenMs: inOrder.at(-1)?.[1].writtenMs,
+    settings: (brokers.at(-1)?.settings ?? []).filter(([key]) => isKeepingKey(key)),
+    ends: endsOf(brokers),
+    logs,
+  }
+}
+
+async function keysBelow(store: ObjectStore, prefix: string): Promise<string[]> {
+  const keys: string[] = []
+  for await (const { objects } of pagesOf(store, prefix)) {
+    for (const { key } of objects) keys.push(key)
+  }
+  return keys
+}
+
+/** Ascending. */
+function generationsIn(keys: readonly string[]): number[] {
+  const names = new Set(keys.flatMap((key) => /^[^/]+\/backup\/(\d{1,5})\//.exec(key)?.[1] ?? []))
+  return [...names].map(Number).sort((one, other) => one - other)
+}
+
+/** Says what is lacking without an object. Undefined for one that is no part of this backup. */
+function consequenceOf(keys: BackupKeys, key: string): string | undefined {
+  if (key === keys.metadata) return WITHOUT_METADATA
+  if (keys.partitionOf(key) !== undefined) {
+    return 'the group offsets, schemas or definitions in it are lacking'
+  }
+  if (!key.startsWith(keys.brokers) || !/\/\d+$/.test(key)) return undefined
+  return "it is unknown how far that broker's partitions had come, and maybe its default retention"
+}
+
+function imageOf(clusterId: string, key: string, content?: StoredContent): MetadataImage {
+  if (content === undefined) return emptyImage(clusterId)
+  const store = new MetadataStore(clusterId)
+  try {
+    const batches = content.batches.flatMap((bytes) => [...metadataBatches(bytes, key)])
+    const records = batches.flatMap((batch) => batch.records())
+    store.load(records, content.offset)
+  } catch (error) {
+    // The checksum is right, so the records are those of a later release.
+    throw error instanceof MetadataLogError ? new RestoreError(error.message) : error
+  }
+  return store.current
+}
+
+/** `brokers` are in the order in which they were written. */
+function endsOf(brokers: readonly StoredContent[]): Map<string, KnownEnd> {
+  const ends = new Map<string, KnownEnd>()
+  for (const content of brokers) {
+    for (const [topicId, ofTopic] of endsIn(content)) {
+      for (const [partition, offset] of ofTopic) {
+        const key = partitionKey(topicId, partition)
+        // A leader that was replaced may not know it yet.
+        if (offset >= (ends.get(key)?.offset ?? 0))
+          ends.set(key, { offset, atMs: content.writtenMs })
+      }
+    }
+  }
+  return ends
+}

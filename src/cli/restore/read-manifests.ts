@@ -1,0 +1,183 @@
+import { sideBySide } from '../../base/side-by-side.ts'
+import {
+  decodeManifest,
+  type Entry,
+  type Manifest,
+  type RemoteSegment,
+} from '../../broker/tiered/manifest.ts'
+import {
+  listPartitions,
+  listTopicIds,
+  manifestKey,
+  objectKey,
+  type PartitionPlace,
+  partitionPrefix,
+} from '../../broker/tiered/object-keys.ts'
+import { Pages } from '../../broker/tiered/pages.ts'
+import { readProducerSnapshot } from '../../broker/tiered/segment-index.ts'
+import { type ObjectStore, pagesOf } from '../../env/object-store.ts'
+import { Damage } from './damage.ts'
+import { partitionKey } from './read-backup.ts'
+import { AT_ONCE, type RestoreOptions } from './restore-options.ts'
+
+/** Offsets from `from` up to, but without, `to`. */
+export interface Gap {
+  readonly from: number
+  readonly to: number
+}
+
+export interface FoundPartition extends PartitionPlace {
+  /** Undefined if the bucket has no manifest. */
+  readonly etag: string | undefined
+  /** Without damaged segments at its end. Undefined if it is missing or damaged. */
+  readonly manifest: Manifest | undefined
+  /** Offsets that the manifest lists, and whose objects cannot be used. */
+  readonly gaps: readonly Gap[]
+  /** Counts only if the topic is restored. */
+  readonly damage: Damage
+}
+
+/** A cluster that still runs may delete objects between the reading and the listing. */
+const MAX_ATTEMPTS = 3
+
+/** Reads all manifests, and checks that the objects they name exist. By `partitionKey`. */
+export async function readManifests(
+  { store, onProgress }: RestoreOptions,
+  clusterId: string,
+): Promise<Map<string, FoundPartition>> {
+  const topicIds = await listTopicIds(store, clusterId)
+  const places: PartitionPlace[] = []
+  let listed = 0
+  await sideBySide(topicIds, AT_ONCE, async (topicId) => {
+    for (const place of await listPartitions(store, clusterId, topicId)) places.push(place)
+    onProgress('topics listed', ++listed, topicIds.length)
+  })
+  const found = new Map<string, FoundPartition>()
+  await sideBySide(places, AT_ONCE, async (place) => {
+    let partition = await examine(store, place)
+    for (let attempt = 1; attempt < MAX_ATTEMPTS && partition.damage.found.length > 0; attempt++) {
+      if ((await store.read(manifestKey(place)))?.etag === partition.etag) break
+      partition = await examine(store, place)
+    }
+    found.set(partitionKey(place.topicId, place.partition), partition)
+    onProgress('partitions checked', found.size, places.length)
+  })
+  return found
+}
+
+async function examine(store: ObjectStore, place: PartitionPlace): Promise<FoundPartition> {
+  const damage = new Damage()
+  const key = manifestKey(place)
+  const stored = await store.read(key)
+  const sizes = await sizesIn(store, place)
+  const lost = `the partition begins empty. Copy ${partitionPrefix(place)} now: the new cluster deletes it`
+  // Only the first segment can be there before its manifest.
+  const firstOffsets = new Set(
+    [...sizes.keys()].flatMap((each) => /\/(\d{20})-/.exec(each)?.[1] ?? []),
+  )
+  if (stored === undefined && firstOffsets.size > 1) damage.add(`${key} is missing`, lost)
+  const manifest = await damage.unless(
+    lost,
+    async () => stored && decodeManifest(place, stored.body),
+  )
+  const found = { etag: stored?.etag, damage, ...place }
+  if (manifest === undefined || manifest.isDeleted) return { manifest, gaps: [], ...found }
+  const check = new ObjectCheck(store, manifest, sizes, damage)
+  for (const entry of manifest.entries) await check.entry(entry)
+  const usable = await check.withoutDamagedEnd()
+  const gaps = check.gaps.filter(({ from }) => from < usable.endOffset)
+  return { manifest: usable, gaps, ...found }
+}
+
+async function sizesIn(store: ObjectStore, place: PartitionPlace): Promise<Map<string, number>> {
+  const sizes = new Map<string, number>()
+  for await (const { objects } of pagesOf(store, partitionPrefix(place))) {
+    for (const { key, sizeBytes } of objects) sizes.set(key, sizeBytes)
+  }
+  return sizes
+}
+
+/** Compares a manifest with the objects that are there. */
+class ObjectCheck {
+  readonly gaps: Gap[] = []
+  readonly #store: ObjectStore
+  readonly #manifest: Manifest
+  readonly #sizes: ReadonlyMap<string, number>
+  readonly #damage: Damage
+  readonly #pages: Pages
+
+  constructor(
+    store: ObjectStore,
+    manifest: Manifest,
+    sizes: ReadonlyMap<string, number>,
+    damage: Damage,
+  ) {
+    this.#store = store
+    this.#manifest = manifest
+    this.#sizes = sizes
+    this.#damage = damage
+    this.#pages = new Pages(store)
+  }
+
+  async entry(entry: Entry): Promise<void> {
+    const manifest = this.#manifest
+    if (entry.endOffset <= manifest.logStartOffset) return
+    const from = Math.max(entry.baseOffset, manifest.logStartOffset)
+    const consequence = this.#lacking(entry)
+    if (entry.level > 0) {
+      const read = () => this.#pages.entriesOf(manifest, entry)
+      const entries = await this.#damage.unless(consequence, read)
+      if (entries === undefined) this.gaps.push({ from, to: entry.endOffset })
+      for (const each of entries ?? []) await this.entry(each)
+      return
+    }
+    const defect = this.#defectOf(entry)
+    if (defect === undefined) return
+    this.#damage.add(defect, consequence)
+    this.gaps.push({ from, to: entry.endOffset })
+  }
+
+  #defectOf(segment: RemoteSegment): string | undefined {
+    for (const suffix of ['.log', '.index'] as const) {
+      const key = objectKey(this.#manifest, segment, suffix)
+      const sizeBytes = this.#sizes.get(key)
+      if (sizeBytes === undefined) return `${key} is missing`
+      const wanted = suffix === '.log' ? segment.sizeBytes : Math.max(sizeBytes, segment.indexBytes)
+      if (sizeBytes !== wanted) return `${key} is damaged: it has ${sizeBytes} bytes, not ${wanted}`
+    }
+    return undefined
+  }
+
+  /** A log can only go on where it is known which transactions are open. */
+  async withoutDamagedEnd(): Promise<Manifest> {
+    const manifest = this.#manifest
+    const entries = [...manifest.entries]
+    let { endOffset } = manifest
+    for (let last = entries.pop(); last !== undefined; last = entries.pop()) {
+      const entry = last
+      const isLost = ({ from, to }: Gap) =>
+        to === endOffset && from <= Math.max(entry.baseOffset, manifest.logStartOffset)
+      if (this.gaps.some(isLost)) endOffset = entry.baseOffset
+      else if (entry.level > 0) entries.push(...(await this.#pages.entriesOf(manifest, entry)))
+      else if (!(await this.#hasSnapshot(entry))) endOffset = entry.baseOffset
+      else {
+        entries.push(entry)
+        break
+      }
+    }
+    if (endOffset === manifest.endOffset) return manifest
+    if (endOffset > manifest.logStartOffset)
+      return { ...manifest, entries, endOffset, completeMs: -1 }
+    return { ...manifest, entries: [], endOffset: manifest.logStartOffset, completeMs: -1 }
+  }
+
+  async #hasSnapshot(segment: RemoteSegment): Promise<boolean> {
+    const read = () => readProducerSnapshot(this.#store, this.#manifest, segment)
+    return (await this.#damage.unless(this.#lacking(segment), read)) !== undefined
+  }
+
+  #lacking({ baseOffset, endOffset }: Entry): string {
+    const { topic, partition } = this.#manifest
+    return `offsets ${baseOffset} to ${endOffset - 1} of ${topic.name}-${partition} are lacking`
+  }
+}

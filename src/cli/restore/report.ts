@@ -1,0 +1,91 @@
+import { isInternalTopic } from '../../config/internal-topics.ts'
+import { type Output, table } from '../tools/ottla/output.ts'
+import { counted, type Outcome } from './outcome.ts'
+
+/** What the command line adds to the outcome. */
+export interface Circumstances {
+  readonly isDryRun: boolean
+  /** As it was typed. */
+  readonly to: string
+  /** Commands that start the nodes. */
+  readonly start: readonly string[]
+  /** What else the start needs. */
+  readonly advice: readonly string[]
+}
+
+const MAX_NAMED_GROUPS = 10
+
+export function report(outcome: Outcome, circumstances: Circumstances): Output {
+  const { isDryRun, to, start } = circumstances
+  const rows = outcome.partitions
+    .filter(({ source, topic }) => source !== 'none' && !isInternalTopic(topic))
+    .map(({ topic, partition, startOffset, endOffset, completeUntil, lackingOffsets }) => {
+      const until = completeUntil?.replace(/\.\d+Z$/, 'Z')
+      return [topic, partition, startOffset, endOffset, until, lackingOffsets]
+    })
+  const columns = ['topic', 'partition', 'start', 'end', 'complete until', 'lacking']
+  const partitions = table(columns, rows, 'No topic has records in the bucket.')
+  const lacking = outcome.lacking.map((what) => `  ${what}`)
+  const after = [
+    ...(lacking.length === 0 ? [] : ['', 'Lacking:', ...lacking]),
+    '',
+    ...notesOf(outcome),
+    ...(isDryRun ? ['This was a dry run: nothing has changed.'] : nextSteps(circumstances)),
+  ]
+  return {
+    json: { dryRun: isDryRun, dataDir: to, ...outcome, start },
+    text: (style) => {
+      const lines = (texts: readonly string[]) => `${texts.map(style.shown).join('\n')}\n`
+      return (
+        lines([...summaryOf(outcome, circumstances), '']) + partitions.text(style) + lines(after)
+      )
+    },
+  }
+}
+
+function summaryOf(outcome: Outcome, { isDryRun, to }: Circumstances): string[] {
+  const { clusterId, topics, users, acls, quotas, groups, backupTime } = outcome
+  const counts = Object.entries({
+    topic: topics,
+    group: groups,
+    user: users,
+    ACL: acls,
+    quota: quotas,
+  })
+  const content = counts.map(([noun, count]) => counted(count, noun)).join(', ')
+  return [
+    `Cluster ${clusterId} ${isDryRun ? 'can be restored' : `is in ${to}`}: ${content}.`,
+    ...(backupTime === null
+      ? []
+      : [`Its backup was last changed at ${backupTime.replace(/\.\d+Z$/, 'Z')}.`]),
+  ]
+}
+
+function notesOf({ newerTopics, movedOffsets }: Outcome): string[] {
+  const notes: string[] = []
+  if (newerTopics.length > 0) {
+    notes.push(
+      `Newer than the backup of the metadata, so check their ACLs: ${newerTopics.join(', ')}`,
+    )
+  }
+  const groups = [...new Set(movedOffsets.map(({ group }) => group))].sort()
+  if (groups.length > 0) {
+    const rest = groups.length > MAX_NAMED_GROUPS ? ' and more; -o json lists all' : ''
+    const names = groups.slice(0, MAX_NAMED_GROUPS).join(', ')
+    notes.push(`Groups that had read further, and go on at the end: ${names}${rest}`)
+  }
+  return notes
+}
+
+function nextSteps({ start, advice }: Circumstances): string[] {
+  return [
+    'The old cluster is fenced: if it still runs, it changes nothing in the bucket. Stop it.',
+    ...advice,
+    ...(start.length === 1
+      ? [`Start it with: ${start[0]}`]
+      : [
+          'Copy each directory to its machine, and start it there with:',
+          ...start.map((each) => `  ${each}`),
+        ]),
+  ]
+}

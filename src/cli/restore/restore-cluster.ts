@@ -1,0 +1,81 @@
+import { DiskError } from '../../env/env.ts'
+import { ObjectStoreError } from '../../env/object-store.ts'
+import { fillDirectory, isFree } from '../new-directory.ts'
+import { findCluster } from './find-cluster.ts'
+import { restoredRecords } from './new-metadata.ts'
+import { type Outcome, outcomeOf } from './outcome.ts'
+import { type Plan, planRestore } from './plan.ts'
+import { RestoreError } from './restore-error.ts'
+import type { RestoreOptions } from './restore-options.ts'
+import {
+  claimBucket,
+  type NewOwner,
+  readOwner,
+  replaceManifests,
+  requireOwner,
+  writeBackup,
+} from './take-over.ts'
+import { writeNodes } from './write-nodes.ts'
+
+/** Each partition of the old cluster can finish one change after the bucket was claimed. */
+const MAX_ATTEMPTS = 5
+
+/**
+ * Creates the data directories of a cluster that continues the one in the bucket, and fences that.
+ * If it fails or is killed, it can be repeated. Rejects with `RestoreError`, `ObjectStoreError`,
+ * `DiskError` or `DirectoryInUse`.
+ */
+export async function restoreCluster(options: RestoreOptions): Promise<Outcome> {
+  const { env, store, to, isDryRun, skipsDamaged } = options
+  const notEmpty = new RestoreError(`${to} is not empty. Choose another --data-dir`)
+  if (!isDryRun && !isFree(env.disk, to)) throw notEmpty
+  const clusterId = await findCluster(store, options.clusterId)
+  // Whatever can be refused is refused before the old cluster is fenced.
+  const trial = await planRestore(options, clusterId)
+  const former = await readOwner(store, clusterId, trial.damage)
+  if (!skipsDamaged) trial.damage.requireNone()
+  if (isDryRun) return outcomeOf(trial)
+  const outcome = await fillDirectory(env.disk, to, async () => {
+    const owner = await claimBucket(options, trial, former)
+    return continueAs(owner, options, clusterId).catch((error: unknown) => {
+      if (!(error instanceof ObjectStoreError || error instanceof DiskError)) throw error
+      throw new RestoreError(
+        `${error.message}. The old cluster is fenced by now: repeat the restore`,
+      )
+    })
+  })
+  if (outcome === undefined) throw notEmpty
+  return outcome
+}
+
+async function continueAs(
+  owner: NewOwner,
+  options: RestoreOptions,
+  clusterId: string,
+): Promise<Outcome> {
+  const { brokerIds, controllerIds } = options.layout
+  const plan = await takeManifests(owner, options, clusterId)
+  const isAlone = brokerIds.length + controllerIds.length === 1
+  const records = [...restoredRecords(plan, owner.generation, brokerIds, isAlone)]
+  await writeBackup(options, plan, owner, records)
+  await writeNodes(options, plan, owner, records)
+  await requireOwner(options.store, clusterId, owner)
+  return outcomeOf(plan)
+}
+
+/** Reads the bucket again, since the old cluster may have uploaded more until it was fenced. */
+async function takeManifests(
+  owner: NewOwner,
+  options: RestoreOptions,
+  clusterId: string,
+): Promise<Plan> {
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+    const plan = await planRestore(options, clusterId)
+    if (!options.skipsDamaged) plan.damage.requireNone()
+    await requireOwner(options.store, clusterId, owner)
+    if (await replaceManifests(options, plan, owner)) return plan
+  }
+  throw new RestoreError(
+    'the old cluster keeps changing the bucket. Stop it, and repeat the restore',
+  )
+}

@@ -1,0 +1,30 @@
+import type { Pairs } from '../../broker/backup/format.ts'
+import type { LogEnv } from '../../broker/log/log-context.ts'
+import type { ObjectStore } from '../../env/object-store.ts'
+
+export interface RestoreOptions {
+  readonly env: LogEnv
+  readonly store: ObjectStore
+  /** Needed only if the bucket has several clusters. */
+  readonly clusterId: string | undefined
+  /** Path of the new directory, which must be missing or empty. */
+  readonly to: string
+  readonly layout: Layout
+  /** Say where the bucket is, for the new nodes. They have no secret. */
+  readonly storeSettings: Pairs
+  readonly isDryRun: boolean
+  readonly skipsDamaged: boolean
+  readonly onProgress: (step: string, done: number, total: number) => void
+}
+
+export interface Layout {
+  /** The nodes that get replicas. */
+  readonly brokerIds: readonly number[]
+  /** Nodes that get only the metadata. */
+  readonly controllerIds: readonly number[]
+  /** Whether each node gets a directory below `to`, as with `ottla cluster`. */
+  readonly isCluster: boolean
+}
+
+/** Requests to the bucket at a time. */
+export const AT_ONCE = 16

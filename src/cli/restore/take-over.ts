@@ -1,0 +1,151 @@
+/** All that a restore changes in the bucket. It deletes nothing. */
+import type { MetadataRecord } from '#protocol'
+import { getOrMake } from '../../base/get-or-make.ts'
+import { sideBySide } from '../../base/side-by-side.ts'
+import { brokerContent, type Ends } from '../../broker/backup/broker-part.ts'
+import { type Content, encodeContent, sealed } from '../../broker/backup/format.ts'
+import { BackupKeys } from '../../broker/backup/keys.ts'
+import { metadataContent } from '../../broker/backup/metadata-part.ts'
+import { type TopicDescription, writeManifest } from '../../broker/tiered/manifest.ts'
+import {
+  decodeOwner,
+  encodeOwner,
+  firstOffsetOf,
+  type Owner,
+  ownerKey,
+} from '../../broker/tiered/owner.ts'
+import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
+import { newOrigin } from '../new-directory.ts'
+import type { Damage } from './damage.ts'
+import { endOffsetOf, type Plan } from './plan.ts'
+import { RestoreError } from './restore-error.ts'
+import { AT_ONCE, type RestoreOptions } from './restore-options.ts'
+
+export interface FormerOwner {
+  readonly etag: string | undefined
+  readonly generation: number
+}
+
+export interface NewOwner extends Owner {
+  readonly origin: string
+}
+
+export async function readOwner(
+  store: ObjectStore,
+  clusterId: string,
+  damage: Damage,
+): Promise<FormerOwner> {
+  const key = ownerKey(clusterId)
+  const stored = await store.read(key)
+  const decode = async () => stored && decodeOwner(key, stored.body)
+  const owner = await damage.unless('nothing is lacking without it', decode)
+  return { etag: stored?.etag, generation: owner?.generation ?? 0 }
+}
+
+/** From here on, the old cluster begins no change of the bucket. */
+export async function claimBucket(
+  { store, env }: RestoreOptions,
+  { clusterId, lastGeneration }: Plan,
+  { etag, generation: former }: FormerOwner,
+): Promise<NewOwner> {
+  const generation = Math.max(former, lastGeneration) + 1
+  const owner = { generation, origin: newOrigin(env.random), sinceMs: env.clock.now() }
+  const condition = etag === undefined ? { ifAbsent: true as const } : { ifMatch: etag }
+  try {
+    await store.write(ownerKey(clusterId), encodeOwner(owner), condition)
+  } catch (error) {
+    if (!isConflict(error)) throw error
+    // Only the answer may have been lost.
+    await requireOwner(store, clusterId, owner)
+  }
+  return owner
+}
+
+export async function requireOwner(
+  store: ObjectStore,
+  clusterId: string,
+  owner: Owner,
+): Promise<void> {
+  const stored = await store.read(ownerKey(clusterId))
+  if (stored?.body.equals(encodeOwner(owner))) return
+  throw new RestoreError(`another restore of the cluster ${clusterId} has taken over ${store.url}`)
+}
+
+/**
+ * Gives the manifests to the new generation, which ends the changes that the old cluster has begun.
+ * Resolves to false if one of them came first, so that the plan is outdated.
+ */
+export async function replaceManifests(
+  { store, onProgress }: RestoreOptions,
+  { topics }: Plan,
+  { generation }: Owner,
+): Promise<boolean> {
+  const all = topics.flatMap((topic) =>
+    topic.partitions.flatMap(({ tiered, found }) => (tiered ? { topic, tiered, found } : [])),
+  )
+  const metadataOffset = firstOffsetOf(generation)
+  let done = 0
+  let isCurrent = true
+  await sideBySide(all, AT_ONCE, async ({ topic, tiered: { manifest }, found }) => {
+    const previous = found?.etag === undefined ? undefined : { manifest, etag: found.etag }
+    try {
+      await writeManifest(store, { ...manifest, metadataOffset, topic: described(topic) }, previous)
+    } catch (error) {
+      if (!isConflict(error)) throw error
+      isCurrent = false
+    }
+    onProgress('partitions taken over', ++done, all.length)
+  })
+  return isCurrent
+}
+
+/**
+ * Writes the first backup of the new generation. With that of the old one, a later restore would
+ * take the offsets of its groups for offsets of the records that were written since.
+ */
+export async function writeBackup(
+  { store, env, layout, onProgress }: RestoreOptions,
+  { clusterId, topics, backup }: Plan,
+  { generation }: Owner,
+  records: readonly MetadataRecord[],
+): Promise<void> {
+  const keys = new BackupKeys(clusterId, generation)
+  const metadataOffset = firstOffsetOf(generation)
+  const budget = new TimeBudget(env.clock)
+  const write = async (key: string, content: Content, atMs = backup.writtenMs) => {
+    await store.write(key, encodeContent(await sealed(content, atMs ?? env.clock.now(), budget)))
+  }
+  const lacking: Ends = new Map()
+  const logs: (() => Promise<void>)[] = []
+  for (const planned of topics) {
+    const topic = { metadataOffset, ...described(planned) }
+    for (const partition of planned.partitions) {
+      const { index, leaderEpoch: epoch, copied, knownEnd } = partition
+      if (copied !== undefined) {
+        const content = { epoch, offset: copied.count, topic, batches: copied.batches }
+        logs.push(() => write(keys.log(planned.topicId, index), content, copied.atMs))
+      } else if (knownEnd !== undefined && knownEnd.offset >= endOffsetOf(partition)) {
+        getOrMake(lacking, planned.topicId, () => []).push([index, knownEnd.offset])
+      }
+    }
+  }
+  let done = 0
+  await sideBySide(logs, AT_ONCE, async (writeLog) => {
+    await writeLog()
+    onProgress('objects of the new backup written', ++done, logs.length)
+  })
+  // The broker replaces it at its start. Until then, a repeated restore reports the same.
+  const ofBroker = await brokerContent(0, backup.settings, lacking, budget)
+  await write(keys.broker(layout.brokerIds[0] ?? 0), ofBroker)
+  await write(keys.metadata, await metadataContent(records, metadataOffset, budget))
+}
+
+function described(topic: TopicDescription): TopicDescription {
+  const { name, partitionCount, replicationFactor, configs } = topic
+  return { name, partitionCount, replicationFactor, configs }
+}
+
+function isConflict(error: unknown): boolean {
+  return error instanceof ObjectStoreError && error.failure === 'condition'
+}
