@@ -7,10 +7,12 @@ import type { SaslMechanisms } from '../security/sasl/session.ts'
 import type { ApiTable } from './api/api-row.ts'
 import type { BrokerContext } from './api/request-context.ts'
 import { controllerApis } from './api/table.ts'
+import type { ClusterBackup } from './backup/cluster-backup.ts'
 import { makeBrokerContext } from './broker-context.ts'
 import { requireUsableListeners, saslOf } from './listener-security.ts'
 import { LogManager } from './log/log-manager.ts'
 import { NoDirectoryLeft } from './log/no-directory-left.ts'
+import { makeBackup } from './make-backup.ts'
 import { makeNode, type OpenListeners, registration } from './node.ts'
 import type { BrokerOptions } from './options.ts'
 import { isOnlyVoter, newClusterIdOf } from './quorum/quorum-config.ts'
@@ -59,6 +61,7 @@ export class Broker {
       // service.
       const failure = failed.then((error) => Promise.reject(error))
       const listeners = await Promise.race([enterService(options, parts), failure])
+      parts.backup?.start()
       return new Broker(parts, listeners, failed)
     } catch (error) {
       await stopParts(parts, 'before service')
@@ -69,6 +72,11 @@ export class Broker {
   /** Connections to the listeners for clients. */
   get connectionCount(): number {
     return this.#parts.server?.connectionCount ?? 0
+  }
+
+  /** Undefined without a bucket. */
+  get backup(): ClusterBackup | undefined {
+    return this.#parts.backup
   }
 
   /** Ids of the controllers that vote, as far as this node knows. */
@@ -139,6 +147,7 @@ export class Broker {
 interface Parts extends ReturnType<typeof makeBrokerContext> {
   readonly logs: LogManager
   readonly open: OpenListeners
+  readonly backup: ClusterBackup | undefined
   /** Undefined on a node that is only a controller. */
   readonly server: Server | undefined
   /**
@@ -161,6 +170,7 @@ async function build(options: BrokerOptions, fail: (error: Error) => void): Prom
       ...parts,
       logs,
       open,
+      backup: makeBackup(options, parts),
       controllerServer: serverOf(audited(options, controllerApis), ofController),
       server: serverOf(servedApis(options), ofClients),
     }
@@ -290,6 +300,8 @@ async function stopParts(
   const { server, controllerServer, groups, transactions, replicas, controller, peers } = parts
   const { logs, metadata, context, lifecycle, autoJoin } = parts
   autoJoin?.stop()
+  // While this broker still leads its partitions.
+  if (parts.backup !== undefined) await parts.backup.stop()
   const handsOver = how === 'in order' && context.config.get('controlled.shutdown.enable')
   const leftInOrder = handsOver ? await lifecycle?.shutDown(STOP_DEADLINE_MS) : undefined
   lifecycle?.stop()

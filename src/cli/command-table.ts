@@ -83,6 +83,12 @@ export const COMMANDS: readonly CommandRow[] = [
     summary: 'copy the data of a stopped Apache Kafka',
   },
   {
+    name: 'restore',
+    program: 'client',
+    words: 'URL',
+    summary: 'make a cluster from its bucket, after its disks are lost',
+  },
+  {
     name: 'completion',
     program: 'client',
     words: 'SHELL',

@@ -39,7 +39,7 @@ export function loadConfig(
   variables: Variables,
   readFile: (path: string) => string,
   ownCertificate?: OwnCertificate,
-  /** Settings received from the cluster that this node joins. */
+  /** Settings received from the cluster that this node joins, or left by a restore. */
   membership: readonly Setting[] = [],
 ): LoadedConfig {
   const files = options.configFiles.map((path) => readConfigFile(path, readFile))
@@ -161,7 +161,7 @@ function overrideSetting(text: string): Setting {
   return { key: text.slice(0, equals), value: text.slice(equals + 1), source: '--override' }
 }
 
-function readConfigFile(path: string, readFile: (path: string) => string): Setting[] {
+export function readConfigFile(path: string, readFile: (path: string) => string): Setting[] {
   let text: string
   try {
     text = readFile(path)

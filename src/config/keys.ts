@@ -1,3 +1,4 @@
+import { backupKeys } from './keys/backup.ts'
 import { brokerOnlyKeys } from './keys/broker.ts'
 import { clientMetricsKeys } from './keys/client-metrics.ts'
 import { groupKeys, groupOnlyKeys } from './keys/group.ts'
@@ -17,6 +18,7 @@ const brokerParts = [
   networkKeys,
   logKeys,
   remoteStoreKeys,
+  backupKeys,
   replicationKeys,
   groupKeys,
   securityKeys,
@@ -33,6 +35,7 @@ type BrokerRows = typeof brokerOnlyKeys &
   typeof networkKeys &
   typeof logKeys &
   typeof remoteStoreKeys &
+  typeof backupKeys &
   typeof replicationKeys &
   typeof groupKeys &
   typeof securityKeys &

@@ -22,7 +22,7 @@ const layersIn = {
   'src/broker': [
     ['.'],
     ['server', 'metrics'],
-    ['api'],
+    ['api', 'backup'],
     ['replica', 'controller', 'group', 'share', 'txn', 'telemetry'],
     ['quorum', 'coordinator', 'quota', 'tiered'],
     ['log', 'metadata', 'peer'],

@@ -1,5 +1,7 @@
 import type { ProcessFigures } from '../../env/process-figures.ts'
 import type { BrokerContext } from '../api/request-context.ts'
+import type { ClusterBackup } from '../backup/cluster-backup.ts'
+import { backupFamilies } from './backup-families.ts'
 import { clientFamilies } from './client-families.ts'
 import { clusterFamilies, partitionFamilies } from './cluster-families.ts'
 import { directoryFamilies } from './directory-families.ts'
@@ -12,11 +14,12 @@ import type { RequestTimes } from './request-times.ts'
 export interface MeasuredBroker {
   readonly context: BrokerContext
   readonly connectionCount: number
+  readonly backup?: ClusterBackup | undefined
 }
 
 /** Resolves to all metrics of a node, as Prometheus reads them, in chunks. */
 export async function scrape(
-  { context, connectionCount }: MeasuredBroker,
+  { context, connectionCount, backup }: MeasuredBroker,
   times: RequestTimes,
   figures: () => ProcessFigures,
 ): Promise<AsyncIterable<string>> {
@@ -25,6 +28,7 @@ export async function scrape(
     ...quorumFamilies(context),
     ...partitionFamilies(context),
     ...directoryFamilies(context),
+    ...backupFamilies(backup),
     ...(await groupFamilies(context)),
     ...clientFamilies(context),
     gauge('kafka_server_socket_server_metrics_connection_count', 'Connections of clients.', [

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { Disk, Random } from '../../env/env.ts'
+import type { Disk } from '../../env/env.ts'
 import { crcOf } from '../../records/batch.ts'
 
 const FILE = 'log-origin'
@@ -67,13 +67,6 @@ export class LogOrigin {
       this.#storing = undefined
       throw error
     }
-  }
-
-  /**
-   * Stores a random origin, for a new log that begins with a snapshot and so has no first batch.
-   */
-  invent(random: Random): Promise<void> {
-    return this.commit(random.bytes(4).toString('hex'))
   }
 
   /** Resolves when no file is being written. */

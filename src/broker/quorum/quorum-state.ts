@@ -32,7 +32,7 @@ export function readQuorumState(disk: Disk, directory: string): QuorumState | un
   // Ottla replaces the file as a whole, so it never lacks fields. Kafka's does: it has no cluster
   // id, or no directory id.
   throw new MetadataLogError(
-    `${directory} belongs to an Apache Kafka, or to an import that was not finished. Use ottla import with an empty data directory`,
+    `${directory} belongs to an Apache Kafka, or to a restore or an import that was not finished. Use ottla import with an empty data directory, or repeat ottla restore`,
   )
 }
 

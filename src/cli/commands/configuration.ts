@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { errorText } from '../../base/error-text.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -8,8 +8,14 @@ import { fileText } from '../../config/file-text.ts'
 import { listenersOf } from '../../config/listeners.ts'
 import { isAlone } from '../../config/node-roles.ts'
 import type { EarlyPorts } from '../../env/node/early-ports.ts'
-import { type LoadedConfig, loadConfig, type OwnCertificate } from '../load-config.ts'
+import {
+  type LoadedConfig,
+  loadConfig,
+  type OwnCertificate,
+  readConfigFile,
+} from '../load-config.ts'
 import type { ServeOptions } from '../options.ts'
+import { applyingSettings, RESTORED_SETTINGS } from '../restored-settings.ts'
 import { UsageError } from '../usage-error.ts'
 import { earlyPorts } from './first-port.ts'
 
@@ -26,9 +32,23 @@ export async function configure(
   variables: Variables,
 ): Promise<Configuration> {
   const certificate = options.tls ? await certificateFor(options) : undefined
-  const load = (membership?: readonly Setting[]) =>
-    loadConfig(options, variables, readText, certificate, membership)
-  return { ...load(), options, withMembership: (membership) => load(membership).config }
+  const load = (lowest?: readonly Setting[]) =>
+    loadConfig(options, variables, readText, certificate, lowest)
+  const given = load()
+  const restored = restoredSettings(given.config)
+  return {
+    ...(restored.length === 0 ? given : load(restored)),
+    options,
+    withMembership: (membership) => load([...restored, ...membership]).config,
+  }
+}
+
+/** Returns what `ottla restore` has left in the data directory. */
+function restoredSettings(given: BrokerConfig): readonly Setting[] {
+  if (given.get('ottla.storage') === 'memory') return []
+  const paths = given.get('log.dirs').map((directory) => `${directory}/${RESTORED_SETTINGS}`)
+  const path = paths.find((each) => existsSync(each))
+  return path === undefined ? [] : applyingSettings(readConfigFile(path, readText), given)
 }
 
 /**
