@@ -21,8 +21,17 @@ export interface ReaderOptions {
    * 1 MiB.
    */
   readonly partitionMaxBytes?: number
+  /** The same for all partitions of a leader. Default: 50 MiB. */
+  readonly maxBytes?: number
+  /** Called when the log no longer contains a position, with the offset that replaces it. */
+  readonly onReset?: (position: Position, offset: number) => void
   /** Reading goes on after such a batch. Without this, it fails there. */
   readonly onUnreadable?: ((batch: UnreadableBatch) => void) | undefined
+}
+
+export interface Assignment extends Position {
+  /** The partition is dropped when all before this offset is read. */
+  readonly endOffset?: number
 }
 
 type FetchedTopic = FetchResponse['responses'][number]
@@ -42,7 +51,7 @@ export class Reader {
   readonly #client: KafkaClient
   readonly #fork: KafkaClient | undefined
   readonly #options: ReaderOptions
-  readonly #positions = new Map<string, Position>()
+  readonly #positions = new Map<string, Assignment>()
   /** Fetches in flight, by leader. */
   readonly #fetches = new Map<number, Promise<void>>()
   #received: (readonly ReceivedRecord[])[] = []
@@ -52,6 +61,7 @@ export class Reader {
   #failingSinceMs: number | undefined
   /** Number of the current assignment. Responses to requests of earlier ones are discarded. */
   #assignment = 0
+  #hasDropped = false
 
   constructor(client: KafkaClient, options: ReaderOptions) {
     this.#fork = options.maxWaitMs === 0 ? undefined : client.fork()
@@ -66,13 +76,19 @@ export class Reader {
   }
 
   /** Replaces the partitions and positions to read. */
-  assign(positions: readonly Position[]): void {
+  assign(positions: readonly Assignment[]): void {
     this.#assignment++
+    this.#hasDropped = false
     this.#received = []
     this.#leaders = undefined
     this.#fetches.clear()
     this.#positions.clear()
     for (const position of positions) this.#positions.set(partitionKey(position), position)
+  }
+
+  /** Whether all partitions have an end, and `next` has returned all records before it. */
+  get isAtEnd(): boolean {
+    return this.#hasDropped && this.#positions.size === 0 && this.#received.length === 0
   }
 
   /** For each partition, the offset that `next` will return next. */
@@ -102,7 +118,7 @@ export class Reader {
       const records = this.#received.shift()
       if (records !== undefined) return records
       const leftMs = endMs - clock.monotonicMs()
-      if (leftMs <= 0) return []
+      if (leftMs <= 0 || this.isAtEnd) return []
       await this.#oneFetch(leftMs)
     }
   }
@@ -147,7 +163,7 @@ export class Reader {
 
   async #fetch(leader: number, positions: readonly Position[]): Promise<void> {
     const assignment = this.#assignment
-    const { partitionMaxBytes = PARTITION_MAX_BYTES } = this.#options
+    const { partitionMaxBytes = PARTITION_MAX_BYTES, maxBytes = MAX_BYTES } = this.#options
     const topics = byTopic(positions).map(([topic, partitions]) => ({
       topic,
       partitions: partitions.map(({ partition, offset }) => ({
@@ -160,7 +176,7 @@ export class Reader {
     const reply = await connection.request('Fetch', {
       maxWaitMs: this.#options.maxWaitMs ?? MAX_WAIT_MS,
       minBytes: 1,
-      maxBytes: MAX_BYTES,
+      maxBytes,
       isolationLevel: this.#options.isolation === 'read_committed' ? 1 : 0,
       topics,
       forgottenTopicsData: [],
@@ -179,14 +195,33 @@ export class Reader {
       if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
         const offset = await this.#resetOffset(position)
         if (assignment !== this.#assignment) return
-        this.#positions.set(key, { ...position, offset })
+        this.#options.onReset?.(position, offset)
+        // After a truncation, the records before the position would come a second time.
+        this.#move(position, offset < position.offset ? (position.endOffset ?? offset) : offset)
         continue
       }
       if (fetched.errorCode !== ErrorCode.NONE) throw errorOfLeader(fetched.errorCode)
       const { onUnreadable } = this.#options
-      const { records, nextOffset } = recordsFrom(topic, fetched, position.offset, onUnreadable)
-      this.#positions.set(key, { ...position, offset: nextOffset })
+      const { offset, endOffset = Number.POSITIVE_INFINITY } = position
+      const { records, nextOffset } = recordsFrom(
+        topic,
+        fetched,
+        offset,
+        onUnreadable && ((batch) => batch.offset < endOffset && onUnreadable(batch)),
+        (each) => each < endOffset,
+      )
+      this.#move(position, nextOffset)
       if (records.length > 0) this.#received.push(records)
+    }
+  }
+
+  #move(position: Assignment, offset: number): void {
+    const key = partitionKey(position)
+    if (position.endOffset === undefined || offset < position.endOffset) {
+      this.#positions.set(key, { ...position, offset })
+    } else {
+      this.#positions.delete(key)
+      this.#hasDropped = true
     }
   }
 

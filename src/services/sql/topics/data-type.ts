@@ -21,6 +21,11 @@ export interface Decoded {
   readonly type: DataType | undefined
 }
 
+/** Why a key or a value cannot be read. */
+export interface Unreadable {
+  readonly reason: string
+}
+
 const MAX_DEPTH = 32
 const MAX_PARTS = 10_000
 

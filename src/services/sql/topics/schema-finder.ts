@@ -2,6 +2,7 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { SchemaCache } from '../../registry/schema-cache.ts'
 import { type SchemaSource, sourceOf } from '../../registry/schema-source.ts'
 import { SCHEMAS_TOPIC } from '../../registry/schemas-topic.ts'
+import type { Unreadable } from './data-type.ts'
 
 export type FoundSchema = Omit<SchemaSource, 'key'>
 
@@ -10,7 +11,7 @@ export interface SchemaFinder {
   /** Called before lookups that must see all that is registered by now. */
   refresh(): Promise<void>
   /** The subjects of `topic` tell the context of the id. */
-  withId(id: number, topic: string): Promise<FoundSchema | undefined>
+  withId(id: number, topic: string): Promise<FoundSchema | Unreadable | undefined>
   latest(subject: string): Promise<FoundSchema | undefined>
 }
 

@@ -5,15 +5,12 @@ import { InvalidSchema } from '../../registry/formats/format.ts'
 import { compile } from '../../registry/formats/proto-compiler.ts'
 import { DATA_START, schemaIdOf } from '../../registry/wire-format.ts'
 import { avroValues } from './avro-values.ts'
-import type { DataType, Decoded, ValueSchema } from './data-type.ts'
+import type { DataType, Decoded, Unreadable, ValueSchema } from './data-type.ts'
 import { jsonSchemaValues } from './json-schema-values.ts'
 import { protobufValues } from './protobuf-values.ts'
 import type { FoundSchema, SchemaFinder } from './schema-finder.ts'
 
-/** Why a key or a value cannot be read. */
-export interface Unreadable {
-  readonly reason: string
-}
+export type { Unreadable }
 
 /**
  * Converts the keys and values of one topic to JSON. It works in this process and without limits of
@@ -27,11 +24,6 @@ export class TopicDecoder {
   constructor(finder: SchemaFinder, topic: string) {
     this.#finder = finder
     this.#topic = topic
-  }
-
-  /** The types of the schemas in use. */
-  get types(): DataType[] {
-    return [...this.#schemas.values()].flatMap((each) => ('type' in each && each.type) || [])
   }
 
   /**
@@ -87,11 +79,11 @@ export class TopicDecoder {
 }
 
 async function parsed(
-  finding: Promise<FoundSchema | undefined>,
+  finding: Promise<FoundSchema | Unreadable | undefined>,
 ): Promise<ValueSchema | Unreadable | undefined> {
   try {
     const found = await finding
-    if (found === undefined) return undefined
+    if (found === undefined || 'reason' in found) return found
     const { schemaType, schema, references } = found
     if (schemaType === 'PROTOBUF') return protobufValues(compile(schema, references, true))
     if (schemaType === 'JSON') return jsonSchemaValues(schema)

@@ -1,0 +1,36 @@
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { statementsOf } from '../engine/tokens.ts'
+import { typedSql } from '../engine/typed-sql.ts'
+import { type PlainJson, plainValue } from '../engine/values.ts'
+import { type ResultSink, type RunOptions, Session, type SessionOptions } from './session.ts'
+
+export type AskOptions = SessionOptions & Omit<RunOptions, 'parquetFile'>
+
+export const DISCARDED: ResultSink = { columns: () => undefined, rows: () => undefined }
+
+/**
+ * Runs statements in a database of their own. The sink gets the result of the last. Rejects with
+ * `SqlError`, `DuckDbUnavailable`, and the errors of the client.
+ */
+export async function ask(
+  client: KafkaClient,
+  sql: string,
+  options: AskOptions,
+  sink: ResultSink<PlainJson>,
+): Promise<void> {
+  const script = typedSql(sql)
+  const statements = statementsOf(script)
+  if (statements.length === 0) throw script.errorAt(0, 'there is no statement')
+  const plain: ResultSink = {
+    columns: (columns) => sink.columns(columns),
+    rows: (rows) => sink.rows(rows.map((row) => row.map(plainValue))),
+  }
+  const session = await Session.open(client, options)
+  try {
+    for (const statement of statements) {
+      await session.run(statement, statement === statements.at(-1) ? plain : DISCARDED, options)
+    }
+  } finally {
+    session.close()
+  }
+}

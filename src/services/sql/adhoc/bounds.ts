@@ -1,0 +1,51 @@
+/** Contains all records of a partition that a condition may accept. All ends belong to it. */
+export interface Bounds {
+  readonly fromOffset: number
+  readonly toOffset: number
+  readonly fromMs: number
+  readonly toMs: number
+}
+
+/** Undefined for a partition in which it accepts none. */
+export type Narrowing = (partition: number) => Bounds | undefined
+
+export const UNBOUNDED: Bounds = {
+  fromOffset: -Infinity,
+  toOffset: Infinity,
+  fromMs: -Infinity,
+  toMs: Infinity,
+}
+
+export const EVERYTHING: Narrowing = () => UNBOUNDED
+
+/** For AND. */
+export function allOf(parts: readonly Narrowing[]): Narrowing {
+  const narrow = parts.filter((part) => part !== EVERYTHING)
+  if (narrow.length === 0) return EVERYTHING
+  return (partition) => {
+    const all = narrow.flatMap((part) => part(partition) ?? [])
+    const bounds = all.length < narrow.length ? undefined : joined(all, Math.max, Math.min)
+    const isEmpty = bounds && (bounds.fromOffset > bounds.toOffset || bounds.fromMs > bounds.toMs)
+    return isEmpty ? undefined : bounds
+  }
+}
+
+/** For OR. */
+export function anyOf(parts: readonly Narrowing[]): Narrowing {
+  if (parts.includes(EVERYTHING)) return EVERYTHING
+  return (partition) => {
+    const some = parts.flatMap((part) => part(partition) ?? [])
+    return some.length === 0 ? undefined : joined(some, Math.min, Math.max)
+  }
+}
+
+type Choose = (left: number, right: number) => number
+
+function joined(all: readonly Bounds[], from: Choose, to: Choose): Bounds {
+  return all.reduce((left, right) => ({
+    fromOffset: from(left.fromOffset, right.fromOffset),
+    toOffset: to(left.toOffset, right.toOffset),
+    fromMs: from(left.fromMs, right.fromMs),
+    toMs: to(left.toMs, right.toMs),
+  }))
+}

@@ -1,0 +1,131 @@
+// Finds the ends of JSON's strings, numbers and words in bytes. What passes here, DuckDB reads.
+import { Kind } from './shape.ts'
+
+export const INVALID = -1
+
+const QUOTE = 0x22
+const BACKSLASH = 0x5c
+const MINUS = 0x2d
+const ZERO = 0x30
+const SIMPLE_ESCAPES = new Set(Buffer.from('"\\/bfnrt'))
+/** Python writes the last three, and DuckDB reads them. */
+const WORDS = Object.entries({
+  true: Kind.BOOLEAN,
+  false: Kind.BOOLEAN,
+  null: 0,
+  NaN: Kind.DOUBLE,
+  Infinity: Kind.DOUBLE,
+  '-Infinity': Kind.DOUBLE,
+}).map(([word, kind]) => ({ word: Buffer.from(word), kind }))
+
+/** Each method returns the position after what it has read, or `INVALID`. */
+export class JsonWords {
+  /** Of the last scalar. */
+  kind = 0
+  /** Has the highest bit if a string was not ASCII. */
+  bits = 0
+
+  /** `start` is at the first quote. */
+  string(bytes: Buffer, start: number): number {
+    const end = bytes.length
+    let bits = this.bits
+    for (let at = start + 1; at < end; ) {
+      const byte = bytes[at++]!
+      if (byte === QUOTE) {
+        this.bits = bits
+        return at
+      }
+      if (byte < 0x20) break
+      bits |= byte
+      if (byte !== BACKSLASH) continue
+      at = afterEscape(bytes, at)
+      if (at === INVALID) break
+    }
+    return INVALID
+  }
+
+  scalar(bytes: Buffer, start: number): number {
+    const first = bytes[start]
+    if (first === QUOTE) {
+      this.kind = Kind.STRING
+      return this.string(bytes, start)
+    }
+    const digitsStart = first === MINUS ? start + 1 : start
+    let at = afterDigits(bytes, digitsStart)
+    if (at === INVALID) return this.#word(bytes, start)
+    const digits = at - digitsStart
+    if (digits > 1 && bytes[digitsStart] === ZERO) return INVALID
+    this.kind = digits <= 15 ? Kind.INTEGER : kindOfLong(bytes, start, at, digits)
+    if (bytes[at] === 0x2e) {
+      this.kind = Kind.DOUBLE
+      at = afterDigits(bytes, at + 1)
+    }
+    if (at === INVALID || at >= bytes.length || (bytes[at]! | 0x20) !== 0x65) return at
+    this.kind = Kind.DOUBLE
+    return afterDigits(bytes, bytes[at + 1] === MINUS || bytes[at + 1] === 0x2b ? at + 2 : at + 1)
+  }
+
+  #word(bytes: Buffer, start: number): number {
+    for (const { word, kind } of WORDS) {
+      if (!startsAt(bytes, start, word)) continue
+      this.kind = kind
+      return start + word.length
+    }
+    return INVALID
+  }
+}
+
+export function startsAt(bytes: Buffer, start: number, part: Buffer): boolean {
+  const { length } = part
+  if (start + length > bytes.length) return false
+  for (let at = 0; at < length; at++) if (bytes[start + at] !== part[at]) return false
+  return true
+}
+
+export function afterBlanks(bytes: Buffer, start: number): number {
+  let at = start
+  for (const end = bytes.length; at < end; at++) {
+    const byte = bytes[at]!
+    if (byte > 0x20 || (byte !== 0x20 && byte !== 0x0a && byte !== 0x0d && byte !== 0x09)) break
+  }
+  return at
+}
+
+function afterDigits(bytes: Buffer, start: number): number {
+  let at = start
+  for (const end = bytes.length; at < end; at++) {
+    const byte = bytes[at]!
+    if (byte < ZERO || byte > 0x39) break
+  }
+  return at === start ? INVALID : at
+}
+
+function kindOfLong(bytes: Buffer, start: number, end: number, digits: number): number {
+  if (digits <= 18) return Kind.BIGINT
+  if (digits > 38) return Kind.JSON
+  const number = BigInt(bytes.toString('latin1', start, end))
+  return BigInt.asIntN(64, number) === number ? Kind.BIGINT : Kind.HUGEINT
+}
+
+/** `at` is behind the backslash. Half of a surrogate pair is no character. */
+function afterEscape(bytes: Buffer, at: number): number {
+  if (SIMPLE_ESCAPES.has(bytes[at] ?? 0)) return at + 1
+  const first = unitAt(bytes, at)
+  if (first < 0xd800 || first > 0xdfff) return first === INVALID ? INVALID : at + 5
+  const second = bytes[at + 5] === BACKSLASH ? unitAt(bytes, at + 6) : INVALID
+  return first < 0xdc00 && second >= 0xdc00 && second <= 0xdfff ? at + 11 : INVALID
+}
+
+/** Reads `u00e4`. */
+function unitAt(bytes: Buffer, at: number): number {
+  if (bytes[at] !== 0x75) return INVALID
+  let unit = 0
+  for (let index = at + 1; index < at + 5; index++) {
+    const byte = bytes[index] ?? 0
+    const letter = (byte | 0x20) - 0x57
+    if (byte >= ZERO && byte <= 0x39) unit = 16 * unit + byte - ZERO
+    else if (letter >= 10 && letter <= 15) unit = 16 * unit + letter
+    else return INVALID
+  }
+  return unit
+}

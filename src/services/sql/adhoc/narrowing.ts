@@ -1,0 +1,190 @@
+// Finds out from a WHERE which records need not be fetched. The statement itself is not changed, so
+// bounds that are too wide cost only time. DuckDB computes the constants.
+import type { Database } from '../engine/database.ts'
+import { foldName } from '../engine/quoting.ts'
+import { duckDbFailure } from '../engine/sql-error.ts'
+import {
+  childOf,
+  childrenOf,
+  nodesIn,
+  printExpression,
+  type SyntaxNode,
+  textsOf,
+} from '../engine/syntax-tree.ts'
+import { allOf, anyOf, EVERYTHING, type Narrowing, UNBOUNDED } from './bounds.ts'
+
+/** A WHERE that decides which records of a table are used. */
+export interface Condition {
+  readonly where: SyntaxNode
+  /** The folded alias or name of the table. */
+  readonly table: string
+  /** Whether a column without that name before it belongs to the table. */
+  readonly isAlone: boolean
+}
+
+/** Each costs a query. */
+const MAX_CONSTANTS = 200
+
+const PLAIN_CLASSES = /^(CONSTANT|CAST|TYPE|COMPARISON|BETWEEN|CONJUNCTION|OPERATOR|CASE)$/
+/** Those that give the same result in the statement, or a later time. */
+const STABLE_FUNCTIONS =
+  /^(to_\w+|make_\w+|epoch\w*|date_?(add|sub|trunc)|time_bucket|str[fp]time|timezone|now|today|ago|get_current_timestamp|trunc|abs|mod|least|greatest|list_value|contains|getvariable)$/
+const CLOCK_WORDS = /^(current_(date|timestamp)|localtimestamp)$/
+
+const SIDES: Readonly<Record<string, readonly [isLower: boolean, isUpper: boolean]>> = {
+  COMPARE_EQUAL: [true, true],
+  COMPARE_GREATERTHAN: [true, false],
+  COMPARE_GREATERTHANOREQUALTO: [true, false],
+  COMPARE_LESSTHAN: [false, true],
+  COMPARE_LESSTHANOREQUALTO: [false, true],
+}
+
+/** `partitions` are all of the topic. */
+export function narrowingOf(
+  database: Database,
+  condition: Condition,
+  partitions: readonly number[],
+): Promise<Narrowing> {
+  return new Analysis(database, condition, partitions).of(condition.where)
+}
+
+class Analysis {
+  readonly #database: Database
+  readonly #condition: Condition
+  readonly #partitions: readonly number[]
+  #queries = 0
+
+  constructor(database: Database, condition: Condition, partitions: readonly number[]) {
+    this.#database = database
+    this.#condition = condition
+    this.#partitions = partitions
+  }
+
+  async of(node: SyntaxNode): Promise<Narrowing> {
+    if (this.#dependsOnlyOn(node, 'partition')) return this.#ofPartitions(node)
+    const children = childrenOf(node, 'children')
+    switch (node['type']) {
+      case 'CONJUNCTION_AND':
+        return allOf(await inTurn(children, (child) => this.of(child)))
+      case 'CONJUNCTION_OR':
+        return anyOf(await inTurn(children, (child) => this.of(child)))
+      case 'COMPARE_IN': {
+        const [input, ...items] = children
+        if (items.length === 0) return EVERYTHING
+        return anyOf(await inTurn(items, (item) => this.#compared(input, item, true, true)))
+      }
+      case 'COMPARE_BETWEEN':
+        return allOf([
+          await this.#compared(childOf(node, 'input'), childOf(node, 'lower'), true, false),
+          await this.#compared(childOf(node, 'input'), childOf(node, 'upper'), false, true),
+        ])
+      default: {
+        const sides = node['class'] === 'COMPARISON' ? SIDES[String(node['type'])] : undefined
+        if (sides === undefined) return EVERYTHING
+        const [left, right] = [childOf(node, 'left'), childOf(node, 'right')]
+        return allOf([
+          await this.#compared(left, right, sides[0], sides[1]),
+          await this.#compared(right, left, sides[1], sides[0]),
+        ])
+      }
+    }
+  }
+
+  async #ofPartitions(node: SyntaxNode): Promise<Narrowing> {
+    const copy = structuredClone(node)
+    for (const each of nodesIn(copy)) {
+      if (this.#columnOf(each) === 'partition') each['column_names'] = ['partition']
+    }
+    const all = `(SELECT unnest([${this.#partitions}]::INTEGER[]) AS "partition")`
+    const rows = await this.#rows(copy, (sql) => `SELECT "partition" FROM ${all} WHERE ${sql}`)
+    if (rows === undefined) return EVERYTHING
+    const accepted = new Set(rows.flat())
+    return (partition) => (accepted.has(partition) ? UNBOUNDED : undefined)
+  }
+
+  /** `constant` is a lower bound of `input`, an upper one, or both. */
+  async #compared(
+    input: SyntaxNode | undefined,
+    constant: SyntaxNode | undefined,
+    isLower: boolean,
+    isUpper: boolean,
+  ): Promise<Narrowing> {
+    const measure = input && this.#measureOf(input)
+    if (!measure || constant === undefined || !this.#dependsOnlyOn(constant)) return EVERYTHING
+    const isTime = measure === 'timestamp' || measure === 'rounded'
+    const [[value] = []] =
+      (await this.#rows(constant, (sql) =>
+        isTime ? `SELECT epoch((${sql})::TIMESTAMPTZ) * 1000` : `SELECT (${sql})::DOUBLE`,
+      )) ?? []
+    if (typeof value !== 'number' || !(Math.abs(value) < Number.MAX_SAFE_INTEGER)) return EVERYTHING
+    // The clock moves on until the statement runs.
+    const hasEnd = isUpper && measure !== 'rounded' && !nodesIn(constant).some(readsClock)
+    const [from, to] = [
+      isLower ? Math.floor(value) : -Infinity,
+      hasEnd ? Math.ceil(value) : Infinity,
+    ]
+    const bounds =
+      measure === 'offset'
+        ? { ...UNBOUNDED, fromOffset: from, toOffset: to }
+        : { ...UNBOUNDED, fromMs: from, toMs: to }
+    return () => bounds
+  }
+
+  /** A `rounded` time is never after the timestamp. */
+  #measureOf(node: SyntaxNode): 'offset' | 'timestamp' | 'milliseconds' | 'rounded' | undefined {
+    const column = this.#columnOf(node)
+    if (column === 'offset' || column === 'timestamp') return column
+    const last = childOf(childrenOf(node, 'arguments').at(-1), 'expression')
+    if (this.#columnOf(childOf(node, 'child') ?? last) !== 'timestamp') return undefined
+    const name = foldName(
+      String(node['function_name'] ?? childOf(node, 'type_expr')?.['type_name']),
+    )
+    if (name === 'epoch_ms') return 'milliseconds'
+    return name === 'date' || name === 'date_trunc' ? 'rounded' : undefined
+  }
+
+  /** The folded name, if the node is a column of the table. */
+  #columnOf(node: SyntaxNode | undefined): string | undefined {
+    if (node?.['class'] !== 'COLUMN_REF') return undefined
+    const { table, isAlone } = this.#condition
+    const [first, second, third] = textsOf(node, 'column_names').map(foldName)
+    if (second === undefined) return isAlone ? first : undefined
+    return first === table && third === undefined ? second : undefined
+  }
+
+  #dependsOnlyOn(tree: SyntaxNode, column?: string): boolean {
+    return nodesIn(tree).every((node) => {
+      const { class: kind, function_name: name, is_operator: isOperator } = node
+      if (kind === undefined) return true
+      if (column !== undefined && readsClock(node)) return false
+      if (kind === 'FUNCTION') return isOperator === true || STABLE_FUNCTIONS.test(String(name))
+      if (kind !== 'COLUMN_REF') return PLAIN_CLASSES.test(String(kind))
+      return readsClock(node) || (column !== undefined && this.#columnOf(node) === column)
+    })
+  }
+
+  /** Resolves to undefined if DuckDB refuses: the statement itself will say why. */
+  async #rows(expression: SyntaxNode, query: (sql: string) => string) {
+    if (this.#queries++ >= MAX_CONSTANTS) return undefined
+    try {
+      return await this.#database.rows(query(await printExpression(this.#database, expression)))
+    } catch (error) {
+      if (duckDbFailure(error) === undefined) throw error
+      return undefined
+    }
+  }
+}
+
+function readsClock(node: SyntaxNode): boolean {
+  if (node['class'] === 'FUNCTION') {
+    return /^(now|today|ago|get_current_timestamp)$/.test(String(node['function_name']))
+  }
+  return CLOCK_WORDS.test(foldName(textsOf(node, 'column_names').join('.')))
+}
+
+/** A connection runs one query at a time. */
+async function inTurn<Item, Result>(items: readonly Item[], run: (item: Item) => Promise<Result>) {
+  const results: Result[] = []
+  for (const item of items) results.push(await run(item))
+  return results
+}

@@ -1,0 +1,199 @@
+import type { DuckDBResult } from '@duckdb/node-api'
+import { ErrorCode } from '#protocol'
+import { BrokerError } from '../../../client/broker-error.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { Timer } from '../../../env/env.ts'
+import type { ExactJson } from '../../registry/formats/exact-json.ts'
+import { SCHEMAS_TOPIC } from '../../registry/schemas-topic.ts'
+import { Database, type DatabaseOptions } from '../engine/database.ts'
+import { foldName } from '../engine/quoting.ts'
+import type { SqlText } from '../engine/sql-text.ts'
+import { tokensOf } from '../engine/tokens.ts'
+import { exactValue, typeText } from '../engine/values.ts'
+import { type SchemaFinder, schemasInCluster } from '../topics/schema-finder.ts'
+import { Statement } from './statement.ts'
+import { definesQuery, isQuery, refuseStatement } from './statement-words.ts'
+import { type MayRead, TopicNames } from './topic-names.ts'
+import type { ReadProgress } from './topic-table.ts'
+
+export interface SessionOptions extends DatabaseOptions {
+  /** Asked before a topic is listed or read, also for that of the schemas. */
+  readonly mayRead?: MayRead | undefined
+  /** Default: `_schemas`. */
+  readonly schemasTopic?: string | undefined
+  /** In place of that topic. */
+  readonly schemas?: SchemaFinder | undefined
+}
+
+export interface RunOptions {
+  /** Ends the statement, which then rejects with the reason of the signal. */
+  readonly signal?: AbortSignal | undefined
+  readonly onProgress?: ((progress: ReadProgress) => void) | undefined
+  /** For unreadable records, and what else a user would not expect of the result. */
+  readonly onNotice?: ((text: string) => void) | undefined
+  /** Gets the rows. The result is then their number. */
+  readonly parquetFile?: string | undefined
+}
+
+export interface Column {
+  readonly name: string
+  /** As SQL writes it. */
+  readonly type: string
+}
+
+/** Is not called for a statement that has no rows to return, such as CREATE. */
+export interface ResultSink<Value = ExactJson> {
+  /** Their names are unique. */
+  columns(columns: readonly Column[]): void
+  /** The next are not computed before it resolves. */
+  rows(rows: Value[][]): void | Promise<void>
+}
+
+/** DuckDB forgets an interrupt that comes between two of its queries. */
+const INTERRUPT_MS = 50
+
+/** Runs statements on the topics of a cluster, one at a time. They share tables and settings. */
+export class Session {
+  readonly #client: KafkaClient
+  readonly #database: Database
+  readonly #options: SessionOptions
+  readonly #schemas: SchemaFinder
+  #mayHaveTables = false
+  #hasHiddenUses = false
+
+  private constructor(client: KafkaClient, database: Database, options: SessionOptions) {
+    this.#client = client
+    this.#database = database
+    this.#options = options
+    this.#schemas = options.schemas ?? schemasInCluster(client, options.schemasTopic)
+  }
+
+  /** Rejects with `DuckDbUnavailable`. */
+  static async open(client: KafkaClient, options: SessionOptions = {}): Promise<Session> {
+    return new Session(client, await Database.open(options), options)
+  }
+
+  /** Rejects with `SqlError`, the errors of the client, and those of the sink. */
+  async run(sql: SqlText, sink: ResultSink, options: RunOptions = {}): Promise<void> {
+    const { signal, onProgress, onNotice, parquetFile } = options
+    const { mayRead, isSandboxed = false } = this.#options
+    const [client, database] = [this.#client, this.#database]
+    signal?.throwIfAborted()
+    const tokens = tokensOf(sql.text)
+    refuseStatement(sql, tokens, isSandboxed)
+    const surroundings = {
+      client,
+      database,
+      signal,
+      onProgress,
+      schemas: this.#permittedSchemas(),
+      topics: new TopicNames(client, mayRead),
+      ownTables: await this.#ownTables(),
+      hasHiddenUses: this.#hasHiddenUses,
+    }
+    this.#mayHaveTables ||= !isQuery(tokens)
+    this.#hasHiddenUses ||= definesQuery(tokens)
+    const statement = new Statement(surroundings, sql)
+    let timer: Timer | undefined
+    const interrupt = () => {
+      database.connection.interrupt()
+      timer = client.world.clock.after(INTERRUPT_MS, interrupt)
+    }
+    signal?.addEventListener('abort', interrupt)
+    try {
+      const result = await statement.start(parquetFile)
+      await this.#deliver(result, sink, parquetFile !== undefined, signal)
+    } catch (error) {
+      signal?.throwIfAborted()
+      throw statement.explain(error)
+    } finally {
+      signal?.removeEventListener('abort', interrupt)
+      timer?.cancel()
+      // They may also be the cause of an error.
+      if (!signal?.aborted) for (const notice of statement.notices) onNotice?.(notice)
+      await statement.close()
+    }
+  }
+
+  /** No statement may be running. */
+  close(): void {
+    this.#database.close()
+  }
+
+  async #deliver(result: DuckDBResult, sink: ResultSink, isCount: boolean, signal?: AbortSignal) {
+    try {
+      const types = result.columnTypes()
+      const hasRows =
+        isCount || result.returnType === this.#database.duckdb.ResultReturnType.QUERY_RESULT
+      const names = uniqueNames(result.columnNames())
+      if (hasRows)
+        sink.columns(types.map((type, at) => ({ name: names[at] ?? '', type: typeText(type) })))
+      for await (const rows of result.yieldRows()) {
+        signal?.throwIfAborted()
+        if (hasRows)
+          await sink.rows(rows.map((row) => row.map((value, at) => exactValue(value, types[at]))))
+      }
+    } finally {
+      result.closeSync()
+    }
+  }
+
+  async #ownTables(): Promise<Set<string>> {
+    if (!this.#mayHaveTables) return new Set()
+    try {
+      const rows = await this.#database.rows(
+        'SELECT table_schema, table_name FROM information_schema.tables',
+      )
+      return new Set(
+        rows.flatMap(([schema, name]) => [`${name}`, `${schema}.${name}`].map(foldName)),
+      )
+    } catch (error) {
+      // A transaction has failed, and only its end can follow.
+      if (/transaction/i.test(String(error))) return new Set()
+      throw error
+    }
+  }
+
+  /** Read once for a statement. Without the permission there are none, and records say why. */
+  #permittedSchemas(): SchemaFinder {
+    const { mayRead, schemas: given, schemasTopic = SCHEMAS_TOPIC } = this.#options
+    const schemas = this.#schemas
+    let isPermitted: Promise<boolean> | undefined
+    const read = async () => {
+      if (given === undefined && (await mayRead?.(schemasTopic)) === false) return false
+      try {
+        await schemas.refresh()
+        return true
+      } catch (error) {
+        const code = error instanceof BrokerError ? error.code : undefined
+        if (code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return false
+        throw error
+      }
+    }
+    return {
+      async refresh() {
+        isPermitted ??= read()
+        await isPermitted
+      },
+      async withId(id, topic) {
+        if (await isPermitted) return schemas.withId(id, topic)
+        return { reason: `its schema is in the topic ${schemasTopic}, which may not be read` }
+      },
+      latest: async (subject) => ((await isPermitted) ? schemas.latest(subject) : undefined),
+    }
+  }
+}
+
+function uniqueNames(names: readonly string[]): string[] {
+  const [taken, seen] = [new Set(names), new Set<string>()]
+  return names.map((name) => {
+    if (!seen.has(name)) {
+      seen.add(name)
+      return name
+    }
+    let number = 1
+    while (taken.has(`${name}_${number}`)) number++
+    taken.add(`${name}_${number}`)
+    return `${name}_${number}`
+  })
+}

@@ -1,0 +1,125 @@
+import { getOrMake } from '../../../base/get-or-make.ts'
+import { foldName, isQuotable, quoteName } from '../engine/quoting.ts'
+import type { DataType } from '../topics/data-type.ts'
+import { UNKNOWN } from '../topics/json-schema-values.ts'
+
+/** What was found at a place in the values, as bits. */
+export const Kind = {
+  BOOLEAN: 1,
+  /** Of up to 15 digits, so that a DOUBLE has it too. */
+  INTEGER: 2,
+  BIGINT: 4,
+  HUGEINT: 8,
+  DOUBLE: 16,
+  STRING: 32,
+  OBJECT: 64,
+  ARRAY: 128,
+  /** Only a schema tells it from an object. */
+  MAP: 256,
+  /** Too deep, too wide or too long for a type. */
+  JSON: 512,
+} as const
+
+const SCALAR_KINDS: readonly (readonly [kind: number, type: string])[] = [
+  [Kind.BOOLEAN, 'BOOLEAN'],
+  [Kind.INTEGER, 'BIGINT'],
+  [Kind.BIGINT, 'BIGINT'],
+  [Kind.HUGEINT, 'HUGEINT'],
+  [Kind.DOUBLE, 'DOUBLE'],
+  [Kind.STRING, 'VARCHAR'],
+  [Kind.JSON, 'JSON'],
+]
+const INTEGERS = ['INTEGER', 'UINTEGER', 'BIGINT', 'UBIGINT', 'HUGEINT']
+const NUMBERS = [...INTEGERS, 'FLOAT', 'DOUBLE']
+const DECIMAL = /^DECIMAL\((\d+),(\d+)\)$/
+
+export class Field {
+  readonly name: string
+  /** With its quotes, as most producers write it. */
+  readonly written: Buffer
+  readonly shape = new Shape()
+  /** The field that came after it the last time. */
+  next: Field | undefined = undefined
+  /** Of a field that becomes a column: what precedes its values in the stored rows. */
+  label: Buffer | undefined = undefined
+
+  constructor(name: string) {
+    this.name = name
+    this.written = Buffer.from(JSON.stringify(name))
+  }
+}
+
+/** All that the records and their schemas have at one place, such as a field. */
+export class Shape {
+  kinds = 0
+  /** Of objects, in the order of their first appearance. */
+  readonly fields = new Map<string, Field>()
+  /** The field that came first the last time. */
+  first: Field | undefined = undefined
+  /** Of arrays and maps. */
+  items: Shape | undefined = undefined
+  readonly #declared = new Set<string>()
+
+  declare(type: DataType): void {
+    if (typeof type === 'string') {
+      if (type !== UNKNOWN) this.#declared.add(type)
+    } else if (type.kind === 'struct') {
+      this.kinds |= Kind.OBJECT
+      for (const [name, each] of type.fields) {
+        getOrMake(this.fields, name, () => new Field(name)).shape.declare(each)
+      }
+    } else {
+      this.kinds |= type.kind === 'list' ? Kind.ARRAY : Kind.MAP
+      this.items ??= new Shape()
+      this.items.declare(type.items)
+    }
+  }
+
+  get hasOnlyNulls(): boolean {
+    return this.kinds === 0 && this.#declared.size === 0
+  }
+
+  /** The types that were found, if none of DuckDB has them all. */
+  get conflict(): string[] | undefined {
+    const types = this.#types
+    return types.length > 1 && this.#widest(types) === undefined ? types : undefined
+  }
+
+  /** A type that has every value without loss, which at worst is JSON. */
+  get sqlType(): string {
+    const types = this.#types
+    const type = types.length === 1 ? types[0] : this.#widest(types)
+    if (type === 'LIST') return `${this.items?.sqlType ?? 'JSON'}[]`
+    if (type === 'MAP') return `MAP(VARCHAR, ${this.items?.sqlType ?? 'JSON'})`
+    if (type !== 'STRUCT') return type ?? 'JSON'
+    const fields = [...this.fields.values()]
+    // DuckDB's package for Node drops a field `__proto__` from results.
+    const names = fields.filter(({ name }) => isQuotable(name) && name !== '__proto__')
+    const count = new Set(names.map(({ name }) => foldName(name))).size
+    if (count === 0 || count < fields.length) return 'JSON'
+    return `STRUCT(${fields.map(({ name, shape }) => `${quoteName(name)} ${shape.sqlType}`)})`
+  }
+
+  get #types(): string[] {
+    const kinds = [
+      ...SCALAR_KINDS,
+      [Kind.OBJECT, 'STRUCT'],
+      [Kind.ARRAY, 'LIST'],
+      [Kind.MAP, 'MAP'],
+    ] as const
+    const found = kinds.flatMap(([kind, type]) => (this.kinds & kind ? [type] : []))
+    return [...new Set([...this.#declared, ...found])]
+  }
+
+  #widest(types: readonly string[]): string | undefined {
+    const areAll = (...some: string[]) => types.every((type) => some.includes(type))
+    if (types.length === 0) return undefined
+    if (areAll('INTEGER', 'UINTEGER', 'BIGINT')) return 'BIGINT'
+    if (areAll(...INTEGERS)) return 'HUGEINT'
+    if (areAll(...NUMBERS)) return this.kinds & (Kind.BIGINT | Kind.HUGEINT) ? undefined : 'DOUBLE'
+    const decimals = types.map((type) => DECIMAL.exec(type)?.slice(1).map(Number) ?? [Infinity])
+    const scale = Math.max(...decimals.map(([, after = 0]) => after))
+    const precision = scale + Math.max(...decimals.map(([all = 0, after = 0]) => all - after))
+    return precision <= 38 ? `DECIMAL(${precision},${scale})` : undefined
+  }
+}

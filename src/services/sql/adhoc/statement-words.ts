@@ -1,0 +1,169 @@
+// What the tokens of a statement tell before DuckDB has parsed it, which it may not be able to.
+import { foldName } from '../engine/quoting.ts'
+import { refuseFileAccess } from '../engine/sandbox.ts'
+import type { Edit, SqlText } from '../engine/sql-text.ts'
+import { isOneOf, type Token, tokensOf } from '../engine/tokens.ts'
+
+/** What is written where a table may be. */
+export interface TablePlace {
+  readonly name: string
+  readonly start: number
+  readonly end: number
+}
+
+const words = (text: string) => text.split(' ')
+
+const QUERY_STARTS = words(
+  'select from with values table describe desc show summarize pivot unpivot',
+)
+const BEFORE_TABLE = words('describe desc show summarize pivot unpivot table copy')
+const NOT_TABLES = words('select from with values table lateral tables all')
+const AFTER_FROM = words(
+  'select where group having window qualify order limit union except intersect to returning set',
+)
+const FUNCTIONS_WITH_FROM = words('extract substring trim overlay')
+const BEFORE_EXPRESSION = words(
+  '( [ , . : = < > + - * / % | select distinct where and or not by on when then else case between having qualify exclude as',
+)
+/** The characters of a topic's name, up to a comment. In backticks, as Flink has it. */
+const BARE_NAME = /`([\w.-]+)`|(?:[\w.]|-(?!-))+/y
+
+export function isQuery(tokens: readonly Token[]): boolean {
+  return isOneOf(firstWord(tokens), ...QUERY_STARTS)
+}
+
+/** Throws `SqlError` for what Ottla never runs, or not for the network. */
+export function refuseStatement(sql: SqlText, tokens: readonly Token[], isSandboxed: boolean) {
+  const first = firstWord(tokens)
+  const start = first === undefined ? 0 : tokens.indexOf(first)
+  const [, second, third] = tokens.slice(start)
+  const isAboutExtensions =
+    isOneOf(first, 'install', 'load') ||
+    (isOneOf(first, 'force', 'update') && isOneOf(second, 'install', 'extensions')) ||
+    (isOneOf(first, 'set', 'reset', 'pragma') &&
+      [second, third].some((token) => /^(auto|allow)\w+_extension/i.test(token?.text ?? '')))
+  if (isAboutExtensions) throw sql.errorAt(first?.start ?? 0, NO_EXTENSIONS)
+  if (!isSandboxed) return
+  refuseFileAccess(sql)
+  if (!isQuery(tokens)) {
+    throw sql.errorAt(first?.start ?? 0, 'only queries, such as SELECT, may be sent to a server')
+  }
+}
+
+export const NO_EXTENSIONS = 'Ottla downloads and loads no extensions of DuckDB'
+
+/** Quotes `offset` where it is a column: DuckDB reserves the word. */
+export function quotedOffsets(tokens: readonly Token[]): Edit[] {
+  return tokens.flatMap(({ kind, text, start, end }, index) => {
+    if (kind !== 'word' || text !== 'offset' || tokens[index + 1]?.kind === 'number') return []
+    return isOneOf(tokens[index - 1], ...BEFORE_EXPRESSION)
+      ? [{ start, end, text: '"offset"' }]
+      : []
+  })
+}
+
+/** May find more than tables, but leaves out functions, files and subqueries. */
+export function tablePlaces(sql: string, tokens: readonly Token[]): TablePlace[] {
+  const places: TablePlace[] = []
+  const outer: Level[] = []
+  let level: Level = { isInFrom: false, isCall: false }
+  let isExpected = false
+  for (const [index, token] of tokens.entries()) {
+    const [before, previous] = [tokens[index - 2], tokens[index - 1]]
+    const place = isExpected ? placeAt(sql, tokens, index) : undefined
+    if (place !== undefined) places.push(place)
+    const wasExpected: boolean = isExpected
+    isExpected = false
+    if (token.start < (places.at(-1)?.end ?? 0) || isOneOf(previous, '.')) continue
+    if (isOneOf(token, '(', '[', '{')) {
+      outer.push(level)
+      level = { isInFrom: wasExpected, isCall: isOneOf(previous, ...FUNCTIONS_WITH_FROM) }
+      isExpected = wasExpected
+    } else if (isOneOf(token, ')', ']', '}')) level = outer.pop() ?? level
+    else if (isOneOf(token, 'from', 'join')) {
+      const isComparison = isOneOf(previous, 'distinct') && isOneOf(before, 'is', 'not')
+      isExpected = !level.isCall && !isComparison
+      level.isInFrom ||= isExpected
+    } else if (isOneOf(token, ...AFTER_FROM)) level.isInFrom = false
+    else if (isOneOf(token, ',', ':')) isExpected = level.isInFrom
+    else if (isOneOf(token, ...BEFORE_TABLE)) {
+      isExpected = previous === undefined || isOneOf(previous, '(', 'as', ...BEFORE_TABLE)
+    }
+  }
+  return places
+}
+
+/** Inside one pair of brackets. */
+interface Level {
+  isInFrom: boolean
+  readonly isCall: boolean
+}
+
+/** The table that the statement changes. */
+export function changedTable(sql: string, tokens: readonly Token[]): TablePlace | undefined {
+  const [first, second] = tokens
+  if (isOneOf(first, 'update')) return nameAt(sql, second)
+  const hasTable = isOneOf(first, 'insert', 'delete', 'merge') && isOneOf(second, 'into', 'from')
+  return hasTable ? nameAt(sql, tokens[2]) : undefined
+}
+
+/** The query in COPY, CREATE TABLE or EXPLAIN, or else the whole statement. */
+export function innerQuery(sql: SqlText): SqlText {
+  const tokens = tokensOf(sql.text)
+  const [first, second] = tokens
+  if (isOneOf(first, 'copy') && isOneOf(second, '(')) {
+    let depth = 0
+    const closing = tokens.find((token) => {
+      depth += Number(isOneOf(token, '(')) - Number(isOneOf(token, ')'))
+      return depth === 0 && token !== first
+    })
+    return sql.slice(second?.end ?? 0, closing?.start)
+  }
+  if (isOneOf(first, 'explain'))
+    return sql.slice((isOneOf(second, 'analyze') ? second : first)?.end ?? 0)
+  const as = tokens.findIndex((token) => isOneOf(token, 'as'))
+  const isTable = as > 0 && tokens.slice(0, as).some((token) => isOneOf(token, 'table'))
+  return isOneOf(first, 'create') && isTable ? sql.slice(tokens[as]?.end ?? 0) : sql
+}
+
+/** Whether later statements may read a topic through what this one defines. */
+export function definesQuery(tokens: readonly Token[]): boolean {
+  const head = tokens.slice(0, 6)
+  if (isOneOf(head[0], 'attach', 'import', 'prepare')) return true
+  const kinds = ['view', 'macro', 'function', 'trigger']
+  return isOneOf(head[0], 'create') && head.some((token) => isOneOf(token, ...kinds))
+}
+
+/** Folded, and with its keywords. */
+export function namesIn(sql: string, tokens: readonly Token[]): Set<string> {
+  return new Set(
+    tokens.flatMap(({ kind, text, start, end }) => {
+      if (kind === 'word') return [foldName(sql.slice(start, end))]
+      return kind === 'name' ? [foldName(text)] : []
+    }),
+  )
+}
+
+function firstWord(tokens: readonly Token[]): Token | undefined {
+  return tokens.find((token) => !isOneOf(token, '(', 'explain', 'analyze', 'analyse'))
+}
+
+function placeAt(sql: string, tokens: readonly Token[], index: number): TablePlace | undefined {
+  const place = nameAt(sql, tokens[index])
+  if (place === undefined) return undefined
+  let after = index
+  while ((tokens[after]?.start ?? Infinity) < place.end) after++
+  const isKeyword = after === index + 1 && isOneOf(tokens[index], ...NOT_TABLES, ...BEFORE_TABLE)
+  const isPart = tokens[after - 1]?.end !== place.end || sql[place.end - 1] === '.'
+  return isKeyword || isPart || isOneOf(tokens[after], '(', '.', ':') ? undefined : place
+}
+
+function nameAt(sql: string, token: Token | undefined): TablePlace | undefined {
+  if (token === undefined) return undefined
+  const { kind, text, start, end } = token
+  if (kind === 'name') return { name: text, start, end }
+  BARE_NAME.lastIndex = start
+  const [written, inBackticks] = BARE_NAME.exec(sql) ?? []
+  if (written === undefined) return undefined
+  return { name: inBackticks ?? written, start, end: start + written.length }
+}

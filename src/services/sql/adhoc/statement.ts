@@ -1,0 +1,244 @@
+import type { DuckDBResult } from '@duckdb/node-api'
+import { foldName, quoteName, quoteText } from '../engine/quoting.ts'
+import { type DuckDbFailure, duckDbFailure, SqlError } from '../engine/sql-error.ts'
+import type { Edit, SqlText } from '../engine/sql-text.ts'
+import { parseQuery, printQuery, type SyntaxNode } from '../engine/syntax-tree.ts'
+import { isOneOf, tokensOf } from '../engine/tokens.ts'
+import { anyOf, EVERYTHING, type Narrowing } from './bounds.ts'
+import { narrowingOf } from './narrowing.ts'
+import {
+  changedTable,
+  innerQuery,
+  NO_EXTENSIONS,
+  namesIn,
+  quotedOffsets,
+  tablePlaces,
+} from './statement-words.ts'
+import { conditionsOn, plainLimitOf, showsAllTables, usesUnnamedColumns } from './table-uses.ts'
+import type { TopicNames } from './topic-names.ts'
+import { type Range, rangesOf } from './topic-scan.ts'
+import { type TablePlan, type TableSurroundings, TopicTable, viewName } from './topic-table.ts'
+
+export interface StatementSurroundings extends TableSurroundings {
+  readonly topics: TopicNames
+  /** The folded names of the user's own tables and views, which hide topics. */
+  readonly ownTables: ReadonlySet<string>
+  /** Whether views or macros may read topics that the statement does not show. */
+  readonly hasHiddenUses: boolean
+}
+
+/** Runs one statement: reads the topics that it names, and drops them afterwards. */
+export class Statement {
+  readonly #surroundings: StatementSurroundings
+  /** With the names of topics as DuckDB needs them. */
+  #sql: SqlText
+  /** The topics that it names, each with the schema of its view. */
+  readonly #named = new Map<string, string | undefined>()
+  readonly #tables = new Map<string, { table: TopicTable; plan: TablePlan }>()
+
+  constructor(surroundings: StatementSurroundings, sql: SqlText) {
+    this.#surroundings = surroundings
+    this.#sql = sql
+  }
+
+  get notices(): string[] {
+    return [...this.#tables.values()].flatMap(({ table }) => table.notices)
+  }
+
+  /** With `parquetFile`, the rows are written there, and the result is their number. */
+  async start(parquetFile?: string): Promise<DuckDBResult> {
+    await this.#nameTopics()
+    for (const plan of await this.#plans()) await this.#load(plan)
+    if (parquetFile !== undefined) {
+      const end = this.#sql.text.length
+      this.#sql = this.#sql.edited([
+        { start: 0, end: 0, text: 'COPY (' },
+        { start: end, end, text: `) TO ${quoteText(parquetFile)} (FORMAT parquet)` },
+      ])
+    }
+    for (;;) {
+      this.#surroundings.signal?.throwIfAborted()
+      try {
+        return await this.#surroundings.database.connection.stream(this.#sql.text)
+      } catch (error) {
+        const failure = duckDbFailure(error)
+        if (failure === undefined || !(await this.#mend(failure))) throw error
+      }
+    }
+  }
+
+  /** Converts an error of `start` or of the result. */
+  explain(error: unknown): unknown {
+    const failure = error instanceof SqlError ? undefined : duckDbFailure(error)
+    if (failure === undefined) return error
+    const [firstLine] = failure.reason.split('\n')
+    if (failure.kind === 'Out of Memory') {
+      return this.#errorAt(
+        failure,
+        `the statement needs more memory than it may have: ${firstLine}`,
+      )
+    }
+    const needsExtension = /\bINSTALL \w+;/.test(failure.reason)
+    if (needsExtension) return this.#errorAt(failure, `${firstLine} (${NO_EXTENSIONS})`)
+    return this.#sql.explain(error)
+  }
+
+  async close(): Promise<void> {
+    try {
+      for (const { table } of this.#tables.values()) await table.drop()
+    } catch (error) {
+      // In a transaction that has failed. Its ROLLBACK drops them.
+      if (!/transaction/i.test(duckDbFailure(error)?.reason ?? '')) throw error
+    }
+  }
+
+  async #nameTopics(): Promise<void> {
+    const { topics, ownTables } = this.#surroundings
+    const sql = this.#sql
+    const tokens = tokensOf(sql.text)
+    const [first, second, third] = tokens
+    if (isOneOf(first, 'show') && isOneOf(second, 'tables') && third === undefined) {
+      const names = `SELECT unnest([${(await topics.listed()).map(quoteText)}]::VARCHAR[]) AS name`
+      const text = `${names} UNION FROM (SHOW TABLES) ORDER BY name`
+      this.#sql = sql.edited([{ start: 0, end: sql.text.length, text }])
+      return
+    }
+    const like = async (name: string): Promise<string[]> =>
+      ownTables.has(foldName(name)) ? [] : topics.like(name)
+    const changed = changedTable(sql.text, tokens)
+    if (changed !== undefined && (await like(changed.name)).length > 0) {
+      const advice = 'ottla produce writes to it, and so does a continuous query'
+      throw sql.errorAt(
+        changed.start,
+        `${changed.name} is a topic, and is only read here; ${advice}`,
+      )
+    }
+    const edits: Edit[] = []
+    for (const { name, start, end } of tablePlaces(sql.text, tokens)) {
+      const alike = await like(name)
+      const topic = alike.length === 1 ? alike[0] : alike.find((each) => each === name)
+      if (topic !== undefined) {
+        const schema = alike.length === 1 ? undefined : `${topic} ${alike.indexOf(topic)}`
+        this.#named.set(topic, schema)
+        edits.push({ start, end, text: schema ? viewName(topic, schema) : quoteName(topic) })
+      } else if (alike.length > 1) {
+        throw sql.errorAt(start, `${name} may be the topic ${alike.join(' or ')}`)
+      } else if (/^[^"]*[-`]/.test(sql.text.slice(start, end))) {
+        // DuckDB would only see a minus.
+        throw sql.errorAt(start, await topics.whyMissing(name))
+      }
+    }
+    const offsets = quotedOffsets(tokens).filter(({ start }) =>
+      edits.every((edit) => start < edit.start || start >= edit.end),
+    )
+    this.#sql = sql.edited([...edits, ...offsets])
+  }
+
+  /** The ends of all topics are taken before the first is read. */
+  async #plans(): Promise<TablePlan[]> {
+    const { client, database, hasHiddenUses } = this.#surroundings
+    if (this.#named.size === 0) return []
+    // A syntax error is found before anything is read.
+    const whole = await parseQuery(database, this.#sql)
+    const parsed = whole ?? (await this.#innerTree())
+    const tree = parsed && !hasHiddenUses && showsAllTables(parsed) ? parsed : undefined
+    const names = namesIn(this.#sql.text, tokensOf(this.#sql.text))
+    const isEnough = tree && (await this.#limitCheck(tree))
+    if (isEnough) names.add('offset')
+    const needs = { names, needsAll: tree === undefined || usesUnnamedColumns(tree) }
+    const plans: TablePlan[] = []
+    for (const [topic, schema] of this.#named) {
+      const ranges = await rangesOf(client, topic)
+      const narrowing = tree ? await this.#narrowing(tree, topic, ranges) : EVERYTHING
+      plans.push({ topic, schema, ranges, needs, narrowing, isEnough })
+    }
+    return plans
+  }
+
+  async #innerTree(): Promise<SyntaxNode | undefined> {
+    try {
+      return await parseQuery(this.#surroundings.database, innerQuery(this.#sql))
+    } catch (error) {
+      // The statement is valid, so this part was cut wrongly.
+      if (error instanceof SqlError) return undefined
+      throw error
+    }
+  }
+
+  async #narrowing(tree: SyntaxNode, topic: string, ranges: readonly Range[]): Promise<Narrowing> {
+    const partitions = ranges.map(({ partition }) => partition)
+    const parts: Narrowing[] = []
+    for (const condition of conditionsOn(tree, topic)) {
+      if (condition === undefined) return EVERYTHING
+      parts.push(await narrowingOf(this.#surroundings.database, condition, partitions))
+    }
+    return parts.length === 0 ? EVERYTHING : anyOf(parts)
+  }
+
+  async #limitCheck(tree: SyntaxNode): Promise<TablePlan['isEnough']> {
+    const { database } = this.#surroundings
+    const limit = plainLimitOf(tree)
+    if (limit === undefined) return undefined
+    const count = `SELECT count(*) FROM (${await printQuery(database, limit.probe)})`
+    return async () => {
+      try {
+        const [[rows] = []] = await database.rows(count)
+        return Number(rows) >= limit.rows
+      } catch (error) {
+        // It has an aggregate, or a field that is yet to come.
+        if (duckDbFailure(error) === undefined) throw error
+        return false
+      }
+    }
+  }
+
+  async #load(plan: TablePlan): Promise<void> {
+    const table = new TopicTable(this.#surroundings, plan)
+    this.#tables.set(plan.topic, { table, plan })
+    try {
+      await table.load()
+    } catch (error) {
+      const failure = duckDbFailure(error)
+      if (failure === undefined) throw error
+      // Its position is in other SQL.
+      throw this.#sql.errorAt(0, `${plan.topic} cannot be loaded: ${failure.reason.split('\n')[0]}`)
+    }
+  }
+
+  /** Resolves to true if the statement is worth another attempt. */
+  async #mend(failure: DuckDbFailure): Promise<boolean> {
+    const { kind, reason, name } = failure
+    const [, missing] = /^Table with name "?(.*?)"? does not exist/.exec(reason) ?? []
+    if (kind === 'Catalog' && missing !== undefined)
+      return this.#loadHidden(name ?? missing, failure)
+    if (kind !== 'Binder') return false
+    const all = [...this.#tables.values()]
+    const narrowed = all.filter(({ table }) => table.isNarrowed)
+    // The records that were left out may have the field, or tell its type.
+    for (const { plan } of narrowed) await this.#load({ ...plan, narrowing: EVERYTHING })
+    if (narrowed.length > 0) return true
+    const column = /(?:Referenced column|a column named) "(.*?)"/.exec(reason)?.[1]
+    for (const { table } of all) if (column && (await table.assumeField(column))) return true
+    return false
+  }
+
+  /** For a topic behind a view, a macro or a text. */
+  async #loadHidden(name: string, failure: DuckDbFailure): Promise<boolean> {
+    const { client, topics } = this.#surroundings
+    const [topic, another] = await topics.like(name)
+    if (topic === undefined) throw this.#errorAt(failure, await topics.whyMissing(name))
+    if (another !== undefined) {
+      const reason = `the topics ${topic} and ${another} can be told apart only directly after FROM`
+      throw this.#errorAt(failure, reason)
+    }
+    if (this.#tables.has(topic)) return false
+    const needs = { names: namesIn(this.#sql.text, tokensOf(this.#sql.text)), needsAll: true }
+    const ranges = await rangesOf(client, topic)
+    await this.#load({ topic, schema: undefined, ranges, needs, narrowing: EVERYTHING })
+    return true
+  }
+
+  #errorAt({ position }: DuckDbFailure, reason: string): SqlError {
+    return this.#sql.errorAt(this.#sql.indexOfByte(position) ?? 0, reason)
+  }
+}

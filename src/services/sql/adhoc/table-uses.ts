@@ -1,0 +1,106 @@
+// How a query uses its tables, from its syntax tree. What is not understood needs everything.
+import { foldName } from '../engine/quoting.ts'
+import { childOf, childrenOf, nodesIn, type SyntaxNode, textsOf } from '../engine/syntax-tree.ts'
+import type { Condition } from './narrowing.ts'
+
+/** Others may read a table whose name is an argument. */
+const PLAIN_TABLE_FUNCTIONS = /^(unnest|range|generate_series|json_each|json_tree|read_\w+)$/
+const VOLATILE_FUNCTIONS = /random|uuid|nextval/
+
+/** Whether the tree shows all tables that the query reads. */
+export function showsAllTables(tree: SyntaxNode): boolean {
+  return nodesIn(tree).every((node) => {
+    if (node['type'] === 'SHOW_REF') return childOf(node, 'query') !== undefined
+    const name = childOf(node, 'function')?.['function_name']
+    return node['type'] !== 'TABLE_FUNCTION' || PLAIN_TABLE_FUNCTIONS.test(String(name))
+  })
+}
+
+/** One for each place where a table of this name is read; undefined where all of it is used. */
+export function conditionsOn(tree: SyntaxNode, name: string): (Condition | undefined)[] {
+  const nodes = nodesIn(tree)
+  const conditions = new Map<SyntaxNode, Condition>()
+  for (const node of nodes) {
+    const [from, where] = [childOf(node, 'from_table'), childOf(node, 'where_clause')]
+    // A sample is taken before the WHERE.
+    if (node['type'] !== 'SELECT_NODE' || !from || !where || childOf(node, 'sample')) continue
+    for (const table of filteredIn(from)) {
+      conditions.set(table, { where, table: aliasOf(table), isAlone: table === from })
+    }
+  }
+  return nodes
+    .filter((node) => isTable(node) && foldName(String(node['table_name'])) === foldName(name))
+    .map((table) => conditions.get(table))
+}
+
+/** Whether the query may use a column without naming it. */
+export function usesUnnamedColumns(tree: SyntaxNode): boolean {
+  const nodes = nodesIn(tree)
+  const aliases = new Set(nodes.filter(isTable).map(aliasOf))
+  return nodes.some((node) => {
+    // The name of a table stands for its row, also before a function.
+    const row = textsOf(node, 'column_names').at(-1) ?? node['schema']
+    return (
+      ['STAR', 'POSITIONAL_REFERENCE', 'PIVOT'].includes(String(node['type'])) ||
+      node['ref_type'] === 'NATURAL' ||
+      (isTable(node) && textsOf(node, 'column_name_alias').length > 0) ||
+      (typeof row === 'string' && aliases.has(foldName(row)))
+    )
+  })
+}
+
+/** A query whose result is complete as soon as it has `rows` rows. */
+export interface PlainLimit {
+  readonly rows: number
+  /** Has as many rows as the query. It fails if that has an aggregate, which the tree cannot tell. */
+  readonly probe: SyntaxNode
+}
+
+export function plainLimitOf(tree: SyntaxNode): PlainLimit | undefined {
+  const [modifier, another] = childrenOf(tree, 'modifiers')
+  const literal = childOf(childOf(modifier, 'limit'), 'literal')
+  const from = childOf(tree, 'from_table')
+  const isPlain =
+    modifier?.['limit_type'] === 'ROW_COUNT' &&
+    another === undefined &&
+    literal?.['kind'] === 'INTEGER' &&
+    from !== undefined &&
+    isWhole(from) &&
+    tree['aggregate_handling'] === 'STANDARD_HANDLING' &&
+    childrenOf(tree, 'group_expressions').length === 0 &&
+    childrenOf(childOf(tree, 'cte_map'), 'map').length === 0 &&
+    !['having', 'qualify', 'sample'].some((key) => childOf(tree, key)) &&
+    !nodesIn(tree).some(
+      ({ class: kind, function_name: name }) =>
+        kind === 'WINDOW' || kind === 'SUBQUERY' || VOLATILE_FUNCTIONS.test(String(name)),
+    )
+  if (!isPlain) return undefined
+  const column = { class: 'COLUMN_REF', type: 'COLUMN_REF', column_names: ['offset'] }
+  const probe = { ...tree, select_list: [...childrenOf(tree, 'select_list'), column] }
+  return { rows: Number(String(literal['text']).replaceAll('_', '')), probe }
+}
+
+/** The tables whose rows reach the WHERE as they are, and decide about no other row. */
+function filteredIn(from: SyntaxNode | undefined): SyntaxNode[] {
+  if (from === undefined) return []
+  if (from['type'] !== 'JOIN') return isWhole(from) ? [from] : []
+  const { ref_type: how, join_type: type, alias } = from
+  if (alias || !['REGULAR', 'CROSS', 'NATURAL'].includes(String(how))) return []
+  const left = filteredIn(childOf(from, 'left'))
+  if (type === 'INNER') return [...left, ...filteredIn(childOf(from, 'right'))]
+  return ['LEFT', 'SEMI', 'ANTI'].includes(String(type)) ? left : []
+}
+
+function isTable(node: SyntaxNode): boolean {
+  return node['type'] === 'BASE_TABLE'
+}
+
+/** A table with all its rows, and its own names for the columns. */
+function isWhole(node: SyntaxNode): boolean {
+  const isRenamed = textsOf(node, 'column_name_alias').length > 0
+  return isTable(node) && !isRenamed && childOf(node, 'sample') === undefined
+}
+
+function aliasOf(table: SyntaxNode): string {
+  return foldName(String(table['alias'] || table['table_name']))
+}

@@ -1,0 +1,153 @@
+// The columns of a topic, as SQL over the rows that `TopicRows` has made.
+import { groupBy } from '../../../base/group-by.ts'
+import { foldName, quoteName, quoteText } from '../engine/quoting.ts'
+import { SEPARATOR } from './byte-list.ts'
+import { MAX_COLUMNS } from './json-scanner.ts'
+import type { Field } from './shape.ts'
+import {
+  AS_BASE64,
+  type ColumnNeeds,
+  columnName,
+  RECORD_COLUMNS,
+  type StoredName,
+  type Tally,
+  type TopicRows,
+} from './topic-rows.ts'
+
+/** The last millisecond that DuckDB has. */
+const MAX_TIMESTAMP_MS = 9_223_372_036_854_774n
+const MAX_FIELD_NOTICES = 10
+
+const STORED_TYPES: Partial<Record<StoredName, string>> = {
+  partition: 'INTEGER',
+  offset: 'BIGINT',
+  timestamp: 'BIGINT',
+}
+
+export function tableDefinition({ lists }: TopicRows): string {
+  const columns = [...lists.keys()].map((name) => `"${name}" ${STORED_TYPES[name] ?? 'VARCHAR'}`)
+  return `(${columns})`
+}
+
+/** Selects the rows from parameters with the bytes of each list. */
+export function rowsOfLists({ lists }: TopicRows): string {
+  const names = [...lists.keys()]
+  const split = names.map((name) => `unnest(string_split(decode("${name}"), chr(${SEPARATOR})))`)
+  // As constants, they would be split while the statement is planned, which is slower.
+  return `SELECT ${split} FROM (SELECT ${names.map((name, at) => `$${at + 1}::BLOB AS "${name}"`)})`
+}
+
+/** The fields of the values, the value as a whole, and what every record has. */
+export class TopicColumns {
+  readonly #rows: TopicRows
+  readonly #needs: ColumnNeeds
+  readonly #names = new Map<Field, string>()
+  readonly #valueName: string
+
+  constructor(rows: TopicRows, needs: ColumnNeeds) {
+    this.#rows = rows
+    this.#needs = needs
+    const fields = [...rows.scanner.root.fields.values()]
+    const alike = groupBy(fields, ({ name }) => foldName(columnName(name)))
+    const reserved = new Set<string>(RECORD_COLUMNS)
+    const taken = new Set([...reserved, ...alike.keys()])
+    const numbered = (name: string) => {
+      let number = 1
+      while (taken.has(foldName(`${name}_${number}`))) number++
+      taken.add(foldName(`${name}_${number}`))
+      return `${name}_${number}`
+    }
+    this.#valueName = alike.has('value') ? numbered('value') : 'value'
+    for (const [folded, group] of alike) {
+      // Lower case first, whichever record came first.
+      const inOrder = group.toSorted((left, right) => (left.name < right.name ? 1 : -1))
+      for (const [index, field] of inOrder.entries()) {
+        const name = columnName(field.name)
+        this.#names.set(field, index > 0 || reserved.has(folded) ? numbered(name) : name)
+      }
+    }
+  }
+
+  /** Columns that were not stored are there for the suggestions in errors. */
+  select(table: string): string {
+    const { scanner, lists, hasBinaryKey } = this.#rows
+    const unread = `error('Ottla has not read this column')`
+    const indexes = new Map(scanner.copied.map((field, index) => [field, index]))
+    const fields = [...scanner.root.fields.values()].map((field) => {
+      const index = indexes.get(field)
+      const stored = field.shape.hasOnlyNulls ? 'NULL' : `parsed."${index}"`
+      return [index === undefined ? unread : stored, this.#names.get(field) ?? ''] as const
+    })
+    const ofRecord = {
+      key: bytesOf('"key"', hasBinaryKey),
+      partition: '"partition"',
+      offset: '"offset"',
+      timestamp: `CASE WHEN "timestamp" BETWEEN 0 AND ${MAX_TIMESTAMP_MS} THEN epoch_ms("timestamp")::TIMESTAMP AT TIME ZONE 'UTC' END`,
+      headers: fromJson(`'{' || "headers" || '}'`, 'MAP(VARCHAR, VARCHAR)'),
+    }
+    const columns = [
+      ...fields,
+      ...(this.#hasValue ? [[this.#value, this.#valueName] as const] : []),
+      ...RECORD_COLUMNS.map((name) => [lists.has(name) ? ofRecord[name] : unread, name] as const),
+    ].map(([expression, name]) => `${expression} AS ${quoteName(name)}`)
+    const members = scanner.copied.map(({ shape }, index) => `"${index}" ${shape.sqlType}`)
+    const parsed = fromJson(`'{"":0' || "fields" || '}'`, `STRUCT(${members})`)
+    const source = members.length === 0 ? table : `(SELECT *, ${parsed} AS parsed FROM ${table})`
+    return `SELECT ${columns.join(', ')} FROM ${source}`
+  }
+
+  /** What a user would not expect of the result. */
+  notices(topic: string): string[] {
+    const { scanner, objects, others, notJson, undecoded, repeatedHeaders } = this.#rows
+    const value = `the column ${this.#valueName}`
+    const said = ({ count, first }: Tally, what: string, effect: string) => {
+      const records = count === 1 ? '1 record has' : `${count} records have`
+      return count === 0 ? [] : [`${records} ${what} (first at ${first}); ${effect}`]
+    }
+    const withoutFields = `the fields are NULL there, and ${value} has it`
+    const isWide = scanner.hasTooManyFields && this.#needs.needsAll
+    return [
+      ...said(undecoded, 'a value that cannot be decoded', withoutFields),
+      ...(objects > 0 ? said(notJson, 'a value that is not JSON', withoutFields) : []),
+      ...(objects > 0 ? said(others, 'a value that is not an object', withoutFields) : []),
+      ...said(repeatedHeaders, 'a header more than once', 'the column headers has the last'),
+      ...(isWide ? [`only ${MAX_COLUMNS} fields are columns, unless named; ${value} has all`] : []),
+      ...scanner.copied.flatMap((field) => this.#noticesOf(field)).slice(0, MAX_FIELD_NOTICES),
+    ].map((notice) => `${topic}: ${notice}`)
+  }
+
+  #noticesOf(field: Field): string[] {
+    const [name, column] = [JSON.stringify(field.name), this.#names.get(field) ?? '']
+    const { conflict } = field.shape
+    const isKnown = this.#needs.names.has(foldName(column))
+    return [
+      ...(column === field.name || isKnown ? [] : [`the field ${name} is the column ${column}`]),
+      ...(conflict ? [`the field ${name} has ${conflict.join(' and ')}, so it is JSON`] : []),
+    ]
+  }
+
+  get #hasValue(): boolean {
+    const { lists, objects, others, notJson, undecoded, scanner } = this.#rows
+    const { names, needsAll } = this.#needs
+    const hasMore = others.count + notJson.count + undecoded.count > 0 || scanner.hasTooManyFields
+    const isAll = objects === 0 && scanner.root.fields.size === 0
+    return lists.has('value') && (names.has(this.#valueName) || (needsAll && (hasMore || isAll)))
+  }
+
+  get #value(): string {
+    const { objects, others, notJson, undecoded, hasBinaryValue, scanner } = this.#rows
+    const whole = bytesOf('"value"', hasBinaryValue)
+    if (notJson.count + undecoded.count > 0 || objects + others.count === 0) return whole
+    return objects > 0 ? `(${whole})::JSON` : fromJson(whole, scanner.root.sqlType)
+  }
+}
+
+function fromJson(json: string, type: string): string {
+  return `from_json(${json}, ${quoteText(JSON.stringify(type))})`
+}
+
+function bytesOf(column: string, isBinary: boolean): string {
+  const rest = `substr(nullif(${column}, ''), 2)`
+  if (!isBinary) return rest
+  return `if(starts_with(${column}, '${AS_BASE64}'), from_base64(${rest}), encode(${rest}))`
+}

@@ -1,0 +1,167 @@
+import { isUtf8 } from 'node:buffer'
+import type { ReceivedRecord } from '../../../client/received-records.ts'
+import { foldName, isQuotable } from '../engine/quoting.ts'
+import { blobText } from '../topics/scalar-texts.ts'
+import type { TopicDecoder } from '../topics/topic-decoder.ts'
+import { ByteList, SEPARATOR } from './byte-list.ts'
+import { JsonScanner } from './json-scanner.ts'
+
+/** The columns that a statement may use. */
+export interface ColumnNeeds {
+  /** Its words and names, folded. */
+  readonly names: ReadonlySet<string>
+  /** Whether it also uses columns without naming them, as `*` does. */
+  readonly needsAll: boolean
+}
+
+export const RECORD_COLUMNS = ['key', 'partition', 'offset', 'timestamp', 'headers'] as const
+export type StoredName = (typeof RECORD_COLUMNS)[number] | 'value' | 'fields'
+
+/** How many records had something, and the first of them. */
+export class Tally {
+  count = 0
+  first = ''
+
+  add({ partition, offset }: ReceivedRecord, reason?: string): void {
+    if (this.count++ > 0) return
+    this.first = `partition ${partition}, offset ${offset}${reason ? `: ${reason}` : ''}`
+  }
+}
+
+/** Keys and values are stored behind one of these. Null is nothing. */
+export const [AS_TEXT, AS_BASE64] = ['t', 'b']
+
+/** Converts the records of a topic to rows for DuckDB, and finds out what they have. */
+export class TopicRows {
+  readonly scanner: JsonScanner
+  /** What is stored, in the order of the table's columns. */
+  readonly lists: ReadonlyMap<StoredName, ByteList>
+  count = 0
+  objects = 0
+  /** Values that are JSON, but no objects. */
+  readonly others = new Tally()
+  readonly notJson = new Tally()
+  /** Values in the registry's format that cannot be read. */
+  readonly undecoded = new Tally()
+  readonly repeatedHeaders = new Tally()
+  hasBinaryKey = false
+  hasBinaryValue = false
+  readonly #decoder: TopicDecoder
+  readonly #needsValueBesideField: boolean
+  readonly #lists: { readonly fields: ByteList } & { [Name in StoredName]?: ByteList }
+
+  constructor(decoder: TopicDecoder, { names, needsAll }: ColumnNeeds) {
+    this.#decoder = decoder
+    // A field is called `id_1` if `id` is taken.
+    const stems = new Set([...names].flatMap((name) => [name, name.replace(/_\d+$/, '')]))
+    const isNamed = (name: string) => stems.has(foldName(columnName(name)))
+    const fields = new ByteList()
+    const others = ([...RECORD_COLUMNS, 'value'] as const)
+      .filter((name) => needsAll || isNamed(name))
+      .map((name) => [name, new ByteList()] as const)
+    this.lists = new Map([['fields', fields], ...others])
+    this.#lists = { fields, ...Object.fromEntries(others) }
+    this.#needsValueBesideField = needsAll || [...names].some((name) => /^value_\d+$/.test(name))
+    this.scanner = new JsonScanner({ isNamed, needsAll }, fields)
+  }
+
+  get waitingBytes(): number {
+    return [...this.lists.values()].reduce((sum, { length }) => sum + length, 0)
+  }
+
+  /** The keys and values whose schemas `add` needs. */
+  encodedIn(records: readonly ReceivedRecord[]): Buffer[] {
+    const hasKeys = this.#lists.key !== undefined
+    const encoded: Buffer[] = []
+    for (const { key, value } of records) {
+      if (value?.[0] === 0) encoded.push(value)
+      if (hasKeys && key?.[0] === 0) encoded.push(key)
+    }
+    return encoded
+  }
+
+  add(record: ReceivedRecord): void {
+    const { fields, key, partition, offset, timestamp, headers, value } = this.#lists
+    this.count++
+    const whole = this.#addFields(record)
+    fields.add(SEPARATOR)
+    if (value !== undefined) {
+      const isHidden = !this.#needsValueBesideField && this.scanner.root.fields.has('value')
+      if (addBytes(value, isHidden ? null : whole)) this.hasBinaryValue = true
+    }
+    if (key !== undefined && addBytes(key, this.#keyOf(record))) this.hasBinaryKey = true
+    if (partition !== undefined) addNumber(partition, record.partition)
+    if (offset !== undefined) addNumber(offset, record.offset)
+    if (timestamp !== undefined) addNumber(timestamp, record.timestampMs)
+    if (headers !== undefined) this.#addHeaders(headers, record)
+  }
+
+  /** Returns the value, as JSON if it has a schema. */
+  #addFields(record: ReceivedRecord): Buffer | null {
+    if (record.value === null) return null
+    const decoded = this.#decoder.decode(record.value)
+    if (decoded !== undefined && 'reason' in decoded) {
+      this.undecoded.add(record, decoded.reason)
+      return record.value
+    }
+    const bytes = decoded === undefined ? record.value : Buffer.from(decoded.json)
+    const kind = this.scanner.scan(bytes, decoded?.type)
+    if (kind === 'object') this.objects++
+    else if (kind === 'other') this.others.add(record)
+    else this.notJson.add(record)
+    return kind !== undefined && bytes[0] === 0xef ? bytes.subarray(3) : bytes
+  }
+
+  #keyOf({ key }: ReceivedRecord): Buffer | null {
+    const decoded = key === null ? undefined : this.#decoder.decode(key)
+    if (decoded === undefined || 'reason' in decoded) return key
+    const { json, type } = decoded
+    return Buffer.from(type !== undefined && json.startsWith('"') ? JSON.parse(json) : json)
+  }
+
+  #addHeaders(list: ByteList, record: ReceivedRecord): void {
+    if (record.headers.length > 0) {
+      const last = new Map(record.headers.map(({ key, value }) => [key, value]))
+      if (last.size < record.headers.length) this.repeatedHeaders.add(record)
+      const members = [...last].map(([name, value]) => {
+        const text = value && (isText(value) ? value.toString() : blobText(value))
+        return `${JSON.stringify(name)}:${JSON.stringify(text)}`
+      })
+      list.write(members.join())
+    }
+    list.add(SEPARATOR)
+  }
+}
+
+/** The name of a field, as far as DuckDB can have it. */
+export function columnName(field: string): string {
+  return isQuotable(field) ? field : field.replaceAll('\0', '_') || '_'
+}
+
+function addNumber(list: ByteList, number: number): void {
+  list.writeNumber(number)
+  list.add(SEPARATOR)
+}
+
+/** Returns true for binary data. */
+function addBytes(list: ByteList, bytes: Buffer | null): boolean {
+  const isBinary = bytes !== null && !isText(bytes)
+  if (isBinary) list.write(AS_BASE64 + bytes.toString('base64'))
+  else if (bytes !== null) {
+    list.add(AS_TEXT.charCodeAt(0))
+    list.copy(bytes)
+  }
+  list.add(SEPARATOR)
+  return isBinary
+}
+
+/** UTF-8 without control characters, but those of layout and colours. */
+function isText(bytes: Buffer): boolean {
+  let bits = 0
+  for (let at = 0; at < bytes.length; at++) {
+    const byte = bytes[at]!
+    if (byte < 0x20 && byte !== 0x1b && (byte < 0x09 || byte > 0x0d)) return false
+    bits |= byte
+  }
+  return bits < 0x80 || isUtf8(bytes)
+}

@@ -1,0 +1,181 @@
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { ReceivedRecord } from '../../../client/received-records.ts'
+import type { Database } from '../engine/database.ts'
+import { quoteName } from '../engine/quoting.ts'
+import { UNKNOWN } from '../topics/json-schema-values.ts'
+import type { SchemaFinder } from '../topics/schema-finder.ts'
+import { TopicDecoder } from '../topics/topic-decoder.ts'
+import { EVERYTHING, type Narrowing } from './bounds.ts'
+import { rowsOfLists, TopicColumns, tableDefinition } from './topic-columns.ts'
+import { type ColumnNeeds, TopicRows } from './topic-rows.ts'
+import { narrowed, type Range, scan } from './topic-scan.ts'
+
+export interface ReadProgress {
+  readonly topic: string
+  /** Both count offsets, of which not each has a record. */
+  readonly read: number
+  readonly total: number
+}
+
+/** What all tables of a statement share. */
+export interface TableSurroundings {
+  readonly client: KafkaClient
+  readonly database: Database
+  readonly schemas: SchemaFinder
+  readonly signal: AbortSignal | undefined
+  readonly onProgress: ((progress: ReadProgress) => void) | undefined
+}
+
+export interface TablePlan {
+  readonly topic: string
+  /** For a topic that differs from another only in case, which DuckDB ignores. */
+  readonly schema: string | undefined
+  readonly ranges: readonly Range[]
+  readonly needs: ColumnNeeds
+  readonly narrowing: Narrowing
+  /** Asked now and then, with the view in place. Reading stops if it resolves to true. */
+  readonly isEnough?: (() => Promise<boolean>) | undefined
+}
+
+/** An INSERT takes some milliseconds, however small it is. */
+const INSERT_BYTES = 2 * 1024 * 1024
+/** `isEnough` reads all rows, so it is asked when there are this many times as many. */
+const GROWTH = 4
+
+/** The records of a topic in DuckDB for one statement, and a view with the name of the topic. */
+export class TopicTable {
+  readonly topic: string
+  /** Whether records were left out by the narrowing, which may have further fields. */
+  isNarrowed = false
+  readonly #surroundings: TableSurroundings
+  readonly #plan: TablePlan
+  readonly #decoder: TopicDecoder
+  readonly #rows: TopicRows
+  readonly #table: string
+  readonly #view: string
+  readonly #notices: string[] = []
+  #hasSchemas = false
+  /** Runs while the next records are converted. Resolves to its error. */
+  #inserting: Promise<{ error: unknown } | undefined> = Promise.resolve(undefined)
+
+  constructor(surroundings: TableSurroundings, plan: TablePlan) {
+    const { topic, schema, needs } = plan
+    this.topic = topic
+    this.#surroundings = surroundings
+    this.#plan = plan
+    this.#decoder = new TopicDecoder(surroundings.schemas, topic)
+    this.#rows = new TopicRows(this.#decoder, needs)
+    this.#table = `temp.main.${quoteName(`records of ${schema ?? topic}`)}`
+    this.#view = viewName(topic, schema)
+  }
+
+  get notices(): string[] {
+    const columns = new TopicColumns(this.#rows, this.#plan.needs)
+    return [...this.#notices, ...columns.notices(this.topic)]
+  }
+
+  async load(): Promise<void> {
+    const { client, database } = this.#surroundings
+    const { ranges, narrowing, isEnough } = this.#plan
+    await database.run(`CREATE OR REPLACE TABLE ${this.#table} ${tableDefinition(this.#rows)}`)
+    const wanted = await narrowed(client, ranges, narrowing)
+    this.isNarrowed = narrowing !== EVERYTHING
+    await this.#read(wanted, narrowing, isEnough)
+    if (this.#rows.count === 0 && this.isNarrowed) {
+      // Only for their columns: the statement leaves them out.
+      const others = await narrowed(client, ranges, EVERYTHING)
+      await this.#read(others.slice(0, 1), EVERYTHING, async () => true)
+    }
+    await this.#createView()
+  }
+
+  /**
+   * Nothing tells the fields of an empty topic without a schema, so it has those that are asked for.
+   * Resolves to whether the field is new.
+   */
+  async assumeField(name: string): Promise<boolean> {
+    const { count, scanner } = this.#rows
+    if (count > 0 || this.#hasSchemas || scanner.root.fields.has(name)) return false
+    scanner.declare({ kind: 'struct', fields: [[name, UNKNOWN]] })
+    await this.#createView()
+    return true
+  }
+
+  async drop(): Promise<void> {
+    await this.#inserting
+    const { schema } = this.#plan
+    const view = schema
+      ? `SCHEMA IF EXISTS memory.${quoteName(schema)} CASCADE`
+      : `VIEW IF EXISTS ${this.#view}`
+    await this.#surroundings.database.run(`DROP ${view}; DROP TABLE IF EXISTS ${this.#table}`)
+  }
+
+  async #read(ranges: readonly Range[], narrowing: Narrowing, isEnough: TablePlan['isEnough']) {
+    const { client, signal, onProgress } = this.#surroundings
+    const { topic } = this
+    const rows = this.#rows
+    let askedAt = 0
+    for await (const records of scan(client, ranges, {
+      signal,
+      onProgress: (read, total) => onProgress?.({ topic, read, total }),
+      onNotice: (text) => this.#notices.push(text),
+    })) {
+      await this.#add(records, narrowing)
+      if (isEnough !== undefined && rows.count > GROWTH * askedAt) {
+        askedAt = rows.count
+        await this.#createView()
+        if (await isEnough()) return
+      } else if (rows.waitingBytes >= INSERT_BYTES) await this.#insert()
+    }
+  }
+
+  /** The records are of one partition. */
+  async #add(records: readonly ReceivedRecord[], narrowing: Narrowing): Promise<void> {
+    const { fromMs = 0, toMs = 0 } = narrowing(records[0]?.partition ?? 0) ?? {}
+    const encoded = this.#rows.encodedIn(records)
+    if (encoded.length > 0) {
+      await this.#decoder.prepare(encoded)
+      if (!this.#hasSchemas) await this.#declareLatest()
+    }
+    for (const record of records) {
+      if (record.timestampMs >= fromMs && record.timestampMs <= toMs) this.#rows.add(record)
+    }
+  }
+
+  /** So that the columns are those that the user knows, whichever versions the records have. */
+  async #declareLatest(): Promise<void> {
+    const type = await this.#decoder.latestType()
+    this.#hasSchemas = type !== undefined
+    if (type !== undefined) this.#rows.scanner.declare(type)
+  }
+
+  async #insert(): Promise<void> {
+    const { database } = this.#surroundings
+    const rows = this.#rows
+    const failure = await this.#inserting
+    if (failure !== undefined) throw failure.error
+    if (rows.waitingBytes === 0) return
+    const values = [...rows.lists.values()].map((list) => database.duckdb.blobValue(list.take()))
+    this.#inserting = database.run(`INSERT INTO ${this.#table} ${rowsOfLists(rows)}`, values).then(
+      () => undefined,
+      (error: unknown) => ({ error }),
+    )
+  }
+
+  async #createView(): Promise<void> {
+    // The second waits for the first.
+    await this.#insert()
+    await this.#insert()
+    if (this.#rows.count === 0) await this.#declareLatest()
+    const { schema, needs } = this.#plan
+    const select = new TopicColumns(this.#rows, needs).select(this.#table)
+    const first = schema ? `CREATE SCHEMA IF NOT EXISTS memory.${quoteName(schema)};` : ''
+    await this.#surroundings.database.run(
+      `${first} CREATE OR REPLACE VIEW ${this.#view} AS ${select}`,
+    )
+  }
+}
+
+export function viewName(topic: string, schema: string | undefined): string {
+  return `${schema === undefined ? 'temp.main' : `memory.${quoteName(schema)}`}.${quoteName(topic)}`
+}
