@@ -1,0 +1,125 @@
+/** Reads a partition across both tiers. Every broker loads this file, and none of its neighbours. */
+import { ErrorCode, KafkaError } from '#protocol'
+import { bigBuffers } from '../../../base/big-buffers.ts'
+import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../records/codecs/codec.ts'
+import type { AbortedTransaction, Log, LogSlice, TimestampOffset } from '../../log/log.ts'
+import type { RemoteReader } from './remote-reader.ts'
+import type { Searched } from './time-lookup.ts'
+
+type Starts = Pick<Log, 'logStartOffset' | 'localLogStartOffset'>
+
+/** A replica with what it has on disk and in the bucket. */
+export interface WholeLog {
+  readonly log: Starts &
+    Pick<Log, 'read' | 'abortedTransactions' | 'offsetForTimestamp' | 'offsetOfMaxTimestamp'>
+  readonly remoteLog: { readonly reader: RemoteReader } | undefined
+}
+
+export interface WholeSlice extends LogSlice {
+  /** The aborted transactions with records in the slice, ordered by first offset. */
+  readonly aborted: readonly AbortedTransaction[]
+}
+
+/**
+ * Reports whether only the bucket has this offset. That may become true while a local read waits
+ * for the disk, whose result must not be used then: it may lack batches or aborted transactions.
+ */
+export function isRemote(log: Starts, offset: number): boolean {
+  return offset < log.localLogStartOffset && offset >= log.logStartOffset
+}
+
+/** The reason is in the broker's log: clients need not know the bucket. */
+export function bucketIsAway(): KafkaError {
+  return new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, 'the bucket cannot be read at the moment')
+}
+
+export function readerOf({ remoteLog }: WholeLog): RemoteReader {
+  if (remoteLog === undefined) throw bucketIsAway()
+  return remoteLog.reader
+}
+
+/** Orders transactions by first offset, as kafkajs (2.2) needs them, and drops repetitions. */
+export function inOrderOnce(aborted: readonly AbortedTransaction[]): AbortedTransaction[] {
+  return aborted
+    .toSorted((a, b) => a.firstOffset - b.firstOffset)
+    .filter(({ firstOffset }, at, all) => firstOffset !== all[at - 1]?.firstOffset)
+}
+
+/**
+ * Like `Log.read` with `oversizeFirst`. It may wait for the bucket. `aborted` is only complete with
+ * `readCommitted`, and otherwise empty.
+ */
+export async function readWhole(
+  source: WholeLog,
+  { offset, maxBytes, upperOffset }: { offset: number; maxBytes: number; upperOffset: number },
+  readCommitted: boolean,
+): Promise<WholeSlice> {
+  for (let from = offset; ; ) {
+    const { log } = source
+    if (isRemote(log, from)) {
+      const wanted = { offset: from, upperOffset, maxBytes, maxFirstBytes: Infinity }
+      const slice = await readerOf(source).read(wanted)
+      const isGap = slice.sizeBytes === 0 && slice.nextOffset > from
+      if (!isGap) return readCommitted ? slice : { ...slice, aborted: [] }
+      from = slice.nextOffset
+    } else {
+      const slice = await log.read(from, maxBytes, upperOffset, true)
+      const aborted = readCommitted ? await log.abortedTransactions(from, slice.nextOffset) : []
+      if (!isRemote(log, from)) return { aborted, ...slice }
+      bigBuffers.releaseAll(slice.chunks)
+    }
+  }
+}
+
+/** Finds the first record below `upperOffset` with a timestamp of at least `timestampMs`. */
+export function offsetForTimestamp(
+  source: WholeLog,
+  timestampMs: number,
+  upperOffset: number,
+): Promise<TimestampOffset | undefined> {
+  return searchBoth(source, upperOffset, async (remote) => {
+    const found = remote && (await readerOf(source).times.firstAtOrAfter(timestampMs, remote))
+    return found ?? source.log.offsetForTimestamp(timestampMs, upperOffset)
+  })
+}
+
+/** Finds the first record with the largest timestamp below `upperOffset` (KIP-734). */
+export function offsetOfMaxTimestamp(
+  source: WholeLog,
+  upperOffset: number,
+): Promise<TimestampOffset | undefined> {
+  return searchBoth(source, upperOffset, async (remote) => {
+    const local = await source.log.offsetOfMaxTimestamp(upperOffset)
+    if (remote === undefined) return local
+    return (await readerOf(source).times.maxTimestamp(local?.timestampMs ?? 0, remote)) ?? local
+  })
+}
+
+/** Returns the remote offsets from `fromOffset` up to `upperOffset`; undefined if there are none. */
+export function remotePart(
+  log: Starts,
+  fromOffset: number,
+  upperOffset: number,
+): Searched | undefined {
+  const end = Math.min(upperOffset, log.localLogStartOffset)
+  if (fromOffset >= end) return undefined
+  return { fromOffset, upperOffset: end, limits: DEFAULT_DECOMPRESSION_LIMITS }
+}
+
+/** Repeats a search if records have moved between the tiers, or its records were deleted. */
+async function searchBoth(
+  source: WholeLog,
+  upperOffset: number,
+  search: (remote: Searched | undefined) => Promise<TimestampOffset | undefined>,
+): Promise<TimestampOffset | undefined> {
+  for (;;) {
+    const { logStartOffset, localLogStartOffset } = source.log
+    try {
+      const found = await search(remotePart(source.log, logStartOffset, upperOffset))
+      const { log } = source
+      if (!isRemote(log, Math.max(localLogStartOffset, log.logStartOffset))) return found
+    } catch (error) {
+      if (source.log.logStartOffset === logStartOffset) throw error
+    }
+  }
+}
