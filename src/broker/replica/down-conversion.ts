@@ -1,9 +1,12 @@
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { MessageSetWriter } from '../../records/message-set-writer.ts'
+import type { LogSlice } from '../log/log.ts'
+import { isRemote } from '../tiered/reading/whole-log.ts'
 import type { MessageFormat } from './fetch-options.ts'
 import { type FetchResponseBuilder, readFailure } from './fetch-response-builder.ts'
 import type { Partition } from './partition.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
+import { awaitBucket } from './read-remote.ts'
 
 /**
  * Bytes that one fetch may convert in a turn of the event loop before others get theirs. Also the
@@ -30,10 +33,24 @@ export async function readMessages(
     while (nextOffset < readUpTo && !set.isFull) {
       if (fetch.turnBytes >= MESSAGES_TURN_BYTES) await fetch.yieldTurn()
       if (set.sizeBytes > 0 && fetch.mustGiveWay()) break
-      const slice = await partition.reads.read(nextOffset, MESSAGES_TURN_BYTES, readUpTo, true)
-      if (slice.sizeBytes === 0) break
+      let slice: LogSlice | undefined
+      if (!isRemote(partition.log, nextOffset)) {
+        slice = await partition.reads.read(nextOffset, MESSAGES_TURN_BYTES, readUpTo, true)
+      }
+      if (isRemote(partition.log, nextOffset)) {
+        bigBuffers.releaseAll(slice?.chunks ?? [])
+        const limits = { maxBytes: MESSAGES_TURN_BYTES, maxFirstBytes: Infinity }
+        const wanted = { offset: nextOffset, upperOffset: readUpTo, ...limits }
+        slice = partition.remoteLog?.reader.take(wanted)
+      }
+      if (slice === undefined && set.sizeBytes === 0) {
+        target.fetchOffset = nextOffset
+        return awaitBucket(fetch, target, partition, nextOffset)
+      }
+      if (slice === undefined || slice.nextOffset === nextOffset) break
       nextOffset = slice.nextOffset
       const { chunks } = slice
+      if (chunks.length === 0) continue
       fetch.countRead(set.add(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)))
       bigBuffers.releaseAll(chunks)
     }

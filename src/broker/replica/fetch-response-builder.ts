@@ -2,7 +2,9 @@ import { type Chunk, ErrorCode, KafkaError } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { type Clock, DiskError } from '../../env/env.ts'
 import { othersTurn } from '../../env/pause.ts'
+import { storageError } from '../log/disk-errors.ts'
 import type { AbortedTransaction, SendableSlice } from '../log/log.ts'
+import { isRemote } from '../tiered/reading/whole-log.ts'
 import type { FetchOptions, PartitionDirectory } from './fetch-options.ts'
 import type { Partition } from './partition.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
@@ -35,6 +37,9 @@ export interface PartitionFetched {
   abortedTransactions: readonly AbortedTransaction[] | null
   records: readonly Chunk[]
 }
+
+/** Bytes that one fetch may read in a turn of the event loop before others get theirs. */
+export const TURN_BYTES = 1024 * 1024
 
 const NO_RECORDS: readonly Chunk[] = []
 const NONE_ABORTED: readonly AbortedTransaction[] = []
@@ -72,6 +77,10 @@ export class FetchResponseBuilder {
    * nearer broker to report.
    */
   #urgent = false
+  /** How long the fetch may wait for records that are on their way from the bucket; 0 if none is. */
+  protected bucketWaitMs = 0
+  /** Partitions whose next records are in a bucket that is away. */
+  #unavailable: PartitionFetched[] | undefined
 
   constructor(
     directory: PartitionDirectory,
@@ -91,6 +100,8 @@ export class FetchResponseBuilder {
     this.turnBytes = 0
     this.#gaveWay = false
     this.#urgent = false
+    this.bucketWaitMs = 0
+    this.#unavailable = undefined
   }
 
   /** True if the client should get what this round has found, without waiting for more. */
@@ -144,10 +155,12 @@ export class FetchResponseBuilder {
     this.releaseMemory()
   }
 
+  /** `knownAborted` is given for records from the bucket, of which the log knows nothing. */
   addRecords(
     target: PartitionFetch,
     partition: Partition,
     slice: SendableSlice,
+    knownAborted?: readonly AbortedTransaction[],
   ): Promise<void> | undefined {
     const limit = Math.min(target.maxBytes, this.options.maxBytes - this.bytes)
     // The first batch is always returned. If there is none, compaction has removed the records up
@@ -164,7 +177,8 @@ export class FetchResponseBuilder {
     response.records = slice.chunks
     this.#fetched.push(response)
     if (!this.options.readCommitted) return undefined
-    const aborted = partition.log.abortedTransactions(target.fetchOffset, slice.nextOffset)
+    const aborted =
+      knownAborted ?? partition.log.abortedTransactions(target.fetchOffset, slice.nextOffset)
     if (aborted instanceof Promise) return this.#completeAborted(response, aborted)
     if (aborted.length > 0) response.abortedTransactions = aborted
     return undefined
@@ -180,6 +194,8 @@ export class FetchResponseBuilder {
   ): Promise<void> {
     try {
       response.abortedTransactions = await pending
+      const { partition, fetchOffset } = response.target
+      if (isRemote(partition!.log, fetchOffset)) throw storageError()
     } catch (error) {
       bigBuffers.releaseAll(response.records)
       response.records = NO_RECORDS
@@ -221,6 +237,28 @@ export class FetchResponseBuilder {
     this.#fetched.push({ ...response, errorCode, logStartOffset })
   }
 
+  /**
+   * Adds a partition that waits for the bucket. Its failure is reported only at the end of the
+   * wait, and only in a response without records: clients retry without a pause, and kafkajs (2.2)
+   * drops a whole response for the error of one partition.
+   */
+  addAwaited(
+    target: PartitionFetch,
+    partition: Partition,
+    failure: ErrorCode,
+    waitMs: number,
+  ): void {
+    this.bucketWaitMs = waitMs
+    if (failure === ErrorCode.NONE) {
+      this.addWithoutRecords(target, partition)
+      return
+    }
+    const response = this.#partitionResponse(target, partition, undefined)
+    this.#fetched.push(response)
+    this.#unavailable ??= []
+    this.#unavailable.push(response)
+  }
+
   addDivergingEpoch(target: PartitionFetch, partition: Partition, end: EpochEndOffset): void {
     this.#urgent = true
     this.#fetched.push(this.#partitionResponse(target, partition, end))
@@ -241,6 +279,9 @@ export class FetchResponseBuilder {
    */
   protected build(): PartitionFetched[] {
     const fetched = this.#fetched
+    if (this.#unavailable !== undefined && this.bytes === 0) {
+      for (const response of this.#unavailable) response.errorCode = ErrorCode.KAFKA_STORAGE_ERROR
+    }
     if (this.options.onlyNews || fetched.length === this.targets.length) return fetched
     let next = 0
     return this.targets.map((target) =>

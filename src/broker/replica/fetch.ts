@@ -4,6 +4,7 @@ import { FetchResponseBuilder, type PartitionFetched } from './fetch-response-bu
 import type { Partition } from './partition.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
 import { readableUpTo, readPartition, refusalOfFetch } from './read-partition.ts'
+import { hasBucketNews } from './read-remote.ts'
 
 /** The connection that a fetch came from. */
 export interface FetchCaller {
@@ -18,6 +19,8 @@ export interface FetchCaller {
  */
 export class Fetch extends FetchResponseBuilder {
   #expired = false
+  /** True once `maxWaitMs` has passed. Without any records it may still wait for the bucket. */
+  #isDue = this.options.maxWaitMs <= 0
   #parked = false
   /** Upper estimate of the bytes that another round would find, over all partitions. */
   #readyBytes = 0
@@ -49,10 +52,11 @@ export class Fetch extends FetchResponseBuilder {
    */
   hasNews(target: PartitionFetch, partition: Partition): boolean {
     if (refusalOfFetch(this.options, target, partition) !== ErrorCode.NONE) return true
+    if (target.bucketChangeCount >= 0) return hasBucketNews(target, partition)
     if (this.options.follower !== undefined && this.hasNewBound(target, partition)) return true
     // If the broker recompresses batches, their stored size differs from the accepted one.
     const isCountable = partition.config['compression.type'] === 'producer'
-    if (this.options.minBytes <= 1 || !isCountable || target.isHeldUp) {
+    if (this.options.minBytes <= 1 || !isCountable || target.isHeldUp || this.#isDue) {
       return readableUpTo(this.options, partition) > target.readUpTo
     }
     const ready = Math.min(
@@ -105,7 +109,8 @@ export class Fetch extends FetchResponseBuilder {
     return (
       this.#expired ||
       this.isWorthSending ||
-      this.options.maxWaitMs <= 0 ||
+      (this.#isDue &&
+        (this.bytes > 0 || this.bucketWaitMs <= Math.max(this.options.maxWaitMs, 0))) ||
       this.targets.length === 0
     )
   }
@@ -152,16 +157,26 @@ export class Fetch extends FetchResponseBuilder {
       target.waiter = this
       target.partition!.waiting.add(target)
     }
-    this.#timer ??= this.clock.after(this.options.maxWaitMs, () => this.expire())
+    const { maxWaitMs } = this.options
+    this.#timer ??= this.#isDue
+      ? this.clock.after(this.bucketWaitMs - Math.max(maxWaitMs, 0), () => this.expire())
+      : this.clock.after(maxWaitMs, () => this.#becomeDue())
+  }
+
+  #becomeDue(): void {
+    this.#isDue = true
+    this.#timer = undefined
+    this.wake()
   }
 
   /** Reports whether the partition has changed while the round was waiting for the disk. */
   #missedNews(target: PartitionFetch): boolean {
     const partition = target.partition!
-    return (
-      readableUpTo(this.options, partition) > target.readUpTo ||
-      refusalOfFetch(this.options, target, partition) !== ErrorCode.NONE
-    )
+    const hasMore =
+      target.bucketChangeCount >= 0
+        ? hasBucketNews(target, partition)
+        : readableUpTo(this.options, partition) > target.readUpTo
+    return hasMore || refusalOfFetch(this.options, target, partition) !== ErrorCode.NONE
   }
 
   #unpark(): void {

@@ -1,4 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import { offsetForTimestamp, offsetOfMaxTimestamp } from '../tiered/reading/whole-log.ts'
 import type { Partition } from './partition.ts'
 
 /** Special timestamps of ListOffsets. */
@@ -24,10 +25,13 @@ const NOTHING: FoundOffset = { offset: -1, timestampMs: -1, leaderEpoch: -1 }
  */
 export type Reader = 'read_uncommitted' | 'read_committed' | 'replica'
 
-/**
- * Answers one ListOffsets query. Finding nothing is not an error. There is no tiered storage, so
- * the whole log is local, and nothing is tiered or pending upload.
- */
+/** Reports whether the answer to a query may have to wait for the bucket. */
+export function mayNeedBucket({ log }: Partition, timestamp: number): boolean {
+  const isSearch = timestamp >= 0 || timestamp === MAX_TIMESTAMP
+  return isSearch && log.logStartOffset < log.localLogStartOffset
+}
+
+/** Answers one ListOffsets query. Finding nothing is not an error. */
 export function lookUpOffset(
   partition: Partition,
   timestamp: number,
@@ -43,20 +47,39 @@ export function lookUpOffset(
         leaderEpoch: partition.leaderEpoch,
       }
     case EARLIEST:
+      return at(partition, log.logStartOffset)
     case EARLIEST_LOCAL:
-      return {
-        offset: log.logStartOffset,
-        timestampMs: -1,
-        leaderEpoch: log.epochAt(log.logStartOffset),
-      }
+      return at(partition, log.localLogStartOffset)
     case LATEST_TIERED:
     case EARLIEST_PENDING_UPLOAD:
-      return NOTHING
+      return lookUpTieredEnd(partition, timestamp, reader)
     case MAX_TIMESTAMP:
-      return log.offsetOfMaxTimestamp(endFor(partition, reader)).then((found) => found ?? NOTHING)
+      return offsetOfMaxTimestamp(partition, endFor(partition, reader)).then(
+        (found) => found ?? NOTHING,
+      )
     default:
       return lookUpTimestamp(partition, timestamp, reader)
   }
+}
+
+function at({ log }: Partition, offset: number): FoundOffset {
+  return { offset, timestampMs: -1, leaderEpoch: log.epochAt(offset) }
+}
+
+/**
+ * Returns the last offset in the bucket, or the next one to upload. As in Kafka, neither is known
+ * before the leader has heard from the bucket, and an offset that cannot be read yet is left out.
+ */
+function lookUpTieredEnd(partition: Partition, timestamp: number, reader: Reader): FoundOffset {
+  const { log, remoteLog, config } = partition
+  if (!config['remote.storage.enable']) return NOTHING
+  const isAllLocal = log.localLogStartOffset === log.logStartOffset
+  const endOffset = remoteLog?.endOffset ?? (isAllLocal ? log.logStartOffset : undefined)
+  if (endOffset === undefined) return NOTHING
+  if (timestamp === EARLIEST_PENDING_UPLOAD) {
+    return endOffset < endFor(partition, reader) ? at(partition, endOffset) : NOTHING
+  }
+  return endOffset > log.logStartOffset ? at(partition, endOffset - 1) : NOTHING
 }
 
 async function lookUpTimestamp(
@@ -65,7 +88,7 @@ async function lookUpTimestamp(
   reader: Reader,
 ): Promise<FoundOffset> {
   const behind = isBehindItsEpoch(partition, reader)
-  const found = await partition.log.offsetForTimestamp(timestampMs, endFor(partition, reader))
+  const found = await offsetForTimestamp(partition, timestampMs, endFor(partition, reader))
   if (found !== undefined) return found
   // The record may lie between the high watermark and the end of what the previous leader had
   // committed.
@@ -87,8 +110,11 @@ export function startsBefore(
   const { log } = partition
   const starts = timestamp === EARLIEST ? [] : log.segmentStarts(timestamp)
   const end = endFor(partition, reader)
-  const offsets = starts.map((start) => Math.max(start, log.logStartOffset))
-  if (timestamp === EARLIEST) offsets.push(log.logStartOffset)
+  const offsets = starts.map((start) => Math.max(start, log.localLogStartOffset))
+  // All that is in the bucket counts as one segment.
+  if (timestamp === EARLIEST || log.logStartOffset < log.localLogStartOffset) {
+    offsets.unshift(log.logStartOffset)
+  }
   if (timestamp === LATEST) offsets.push(end)
   const possible = [...new Set(offsets.filter((offset) => offset <= end))]
   return possible.reverse().slice(0, Math.max(count, 0))

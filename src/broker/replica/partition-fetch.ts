@@ -57,6 +57,8 @@ export class PartitionFetch implements WaitingFetch {
   readyBytes = 0
   /** The partition's `acceptedBytes` at the last update of `readyBytes`. */
   countedBytes = 0
+  /** While it waits for the bucket: the `changeCount` of its reader at that time. Otherwise -1. */
+  bucketChangeCount = -1
   /** The parked fetch, and its neighbours in the partition's list. */
   waiter: FetchWaiter | undefined = undefined
   previous: WaitingFetch | undefined = undefined

@@ -1,15 +1,15 @@
 import { ErrorCode } from '#protocol'
+import { bigBuffers } from '../../base/big-buffers.ts'
 import { pushAll } from '../../base/push-all.ts'
 import type { LogSlice } from '../log/log.ts'
+import { isRemote } from '../tiered/reading/whole-log.ts'
 import { readMessages } from './down-conversion.ts'
 import type { FetchOptions } from './fetch-options.ts'
-import { type FetchResponseBuilder, readFailure } from './fetch-response-builder.ts'
+import { type FetchResponseBuilder, readFailure, TURN_BYTES } from './fetch-response-builder.ts'
 import type { Partition } from './partition.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
+import { readRemote } from './read-remote.ts'
 import { HERE } from './read-replica.ts'
-
-/** Bytes that one fetch may read in a turn of the event loop before others get theirs. */
-const TURN_BYTES = 1024 * 1024
 
 /**
  * What each partition with records counts in addition: finding and reading a few takes as long as
@@ -62,6 +62,11 @@ export function readPartition(
   }
   if (fetchOffset < log.logStartOffset || fetchOffset > log.logEndOffset) {
     reportOutOfRange(fetch, target, partition)
+    return undefined
+  }
+  if (follower !== undefined && fetchOffset < log.localLogStartOffset) {
+    // It starts over where this disk does (KIP-405).
+    fetch.addError(target, ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE, log.localLogStartOffset)
     return undefined
   }
   const elsewhere =
@@ -161,6 +166,7 @@ function readRecords(
   target.readUpTo = upTo
   target.isHeldUp = fetch.options.readCommitted && upTo < partition.highWatermark
   target.readyBytes = 0
+  target.bucketChangeCount = -1
   target.countedBytes = partition.committedBytes
   const { maxBytes, messages, sendsFiles } = fetch.options
   const hasSome = target.fetchOffset < upTo
@@ -181,6 +187,11 @@ function readRecords(
     return readMessages(fetch, target, partition, setBytes, messages)
   }
   const limit = Math.max(Math.min(target.maxBytes, allowedBytes - fetch.bytes), 0)
+  if (target.fetchOffset < partition.log.localLogStartOffset) {
+    return readRemote(fetch, target, partition, limit).then((isAdded) =>
+      isAdded ? undefined : readPartition(fetch, target),
+    )
+  }
   const turnLimit = Math.min(limit, TURN_BYTES)
   try {
     const hasMuch = fetch.heldBytes >= MUCH_BYTES || fetch.directory.fetchMemory.isMuch
@@ -237,10 +248,14 @@ async function readOn(
     const errorCode = readFailure(error)
     // What was read before the failure is good. The client gets the error when it fetches the
     // rest.
-    if (sizeBytes === 0) {
+    if (sizeBytes === 0 && !isRemote(partition.log, target.fetchOffset)) {
       fetch.addError(target, errorCode)
       return
     }
+  }
+  if (isRemote(partition.log, target.fetchOffset)) {
+    bigBuffers.releaseAll(chunks)
+    return readPartition(fetch, target)
   }
   await fetch.addRecords(target, partition, { chunks, sizeBytes, nextOffset })
 }

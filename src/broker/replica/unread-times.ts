@@ -5,6 +5,7 @@ import { within } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import type { Log } from '../log/log.ts'
 import type { BatchTime } from '../log/timestamp-lookup.ts'
+import { readerOf, remotePart } from '../tiered/reading/whole-log.ts'
 import type { Partition } from './partition.ts'
 
 /** The time for an offset behind which there is no record for a consumer. */
@@ -42,8 +43,11 @@ export class UnreadTimes {
   #former: Generation = new WeakMap()
   #begunMs: number
   #added = 0
-  /** Reads that have outlasted their scrape. More of them would take up all threads for files. */
-  #overdue = 0
+  /**
+   * Reads that have outlasted their scrape. More of them would take up all threads for files, or
+   * the time of every scrape while the bucket hangs.
+   */
+  readonly #overdue = { disk: 0, bucket: 0 }
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -87,9 +91,10 @@ export class UnreadTimes {
       const { nextOffset } = found
       if (nextOffset >= highWatermark) return NOTHING_UNREAD
       const leftMs = reading.untilMs - this.#clock.monotonicMs()
-      if (leftMs <= 0 || this.#overdue > 0) return Number.NaN
-      const step = search(log, nextOffset, highWatermark)
-      const next = await within(this.#clock, leftMs, step, () => this.#abandon(step))
+      const tier = nextOffset < log.localLogStartOffset ? 'bucket' : 'disk'
+      if (leftMs <= 0 || this.#overdue[tier] > 0) return Number.NaN
+      const step = search(partition, nextOffset, highWatermark)
+      const next = await within(this.#clock, leftMs, step, () => this.#abandon(step, tier))
       if (next === undefined) return Number.NaN
       found = next.found
       // An open transaction may yet be aborted.
@@ -99,9 +104,9 @@ export class UnreadTimes {
     return found.timestampMs
   }
 
-  #abandon(read: Promise<unknown>): undefined {
-    const ended = () => this.#overdue--
-    this.#overdue++
+  #abandon(read: Promise<unknown>, tier: 'disk' | 'bucket'): undefined {
+    const ended = () => this.#overdue[tier]--
+    this.#overdue[tier]++
     read.then(ended, ended)
     return undefined
   }
@@ -136,12 +141,17 @@ function foundIn(generation: Generation, log: Log): Map<number, Found> {
 
 /** Looks at the next batch with records. Resolves to undefined if the log cannot be read. */
 async function search(
-  log: Log,
+  partition: Partition,
   fromOffset: number,
-  upperOffset: number,
+  highWatermark: number,
 ): Promise<{ readonly offset: number; readonly found: Found } | undefined> {
+  const { log } = partition
+  const remote = remotePart(log, Math.max(fromOffset, log.logStartOffset), highWatermark)
+  const upperOffset = remote?.upperOffset ?? highWatermark
   try {
-    const batch = await log.timeOfNextBatch(fromOffset, upperOffset)
+    const batch = await (remote === undefined
+      ? log.timeOfNextBatch(fromOffset, upperOffset)
+      : readerOf(partition).times.nextBatch(remote))
     if (!log.isOpen) return undefined
     if (batch === undefined) return { offset: upperOffset - 1, found: { nextOffset: upperOffset } }
     const { lastOffset: offset, timestampMs } = batch
@@ -153,8 +163,9 @@ async function search(
   }
 }
 
-async function isAborted(log: Log, { lastOffset, transactionOf }: BatchTime): Promise<boolean> {
-  if (transactionOf === undefined) return false
+async function isAborted(log: Log, batch: BatchTime & { isAborted?: boolean }): Promise<boolean> {
+  const { lastOffset, transactionOf, isAborted: isKnown } = batch
+  if (transactionOf === undefined || isKnown !== undefined) return isKnown ?? false
   const aborted = await log.abortedTransactions(lastOffset, lastOffset + 1)
   return aborted.some(({ producerId }) => producerId === transactionOf)
 }

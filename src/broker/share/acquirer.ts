@@ -1,10 +1,11 @@
-import { KafkaError } from '#protocol'
+import { ErrorCode, KafkaError } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import type { GroupConfig } from '../../config/group-config.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import { AbortedRanges } from '../../records/aborted-ranges.ts'
 import { baseOffsetOf, lastOffsetOf, sizeOf } from '../../records/batch.ts'
+import { bucketIsAway, isRemote, readWhole } from '../tiered/reading/whole-log.ts'
 import { AcquiredRecordsBuilder, type Taken } from './acquired-records-builder.ts'
 import { inspected, maxDelayMs } from './delays.ts'
 import type { Acquisition, InFlight } from './in-flight.ts'
@@ -113,7 +114,25 @@ export class Acquirer {
 
   #mayRead(records: InFlight, offset: number): boolean {
     if (offset >= this.#options.source.readableUpTo(this.#readsCommitted)) return false
-    return offset < records.endOffset || this.#window.room(records) > 0
+    return (offset < records.endOffset || this.#window.room(records) > 0) && this.#isAtHand(offset)
+  }
+
+  /**
+   * Reports whether a read at `offset` ends without waiting for the bucket, which would hold up the
+   * other partitions of a request. If not, the records are loaded, and the log wakes its watchers.
+   */
+  #isAtHand(offset: number): boolean {
+    const { log, remoteLog } = this.#options.source
+    if (!isRemote(log, offset) || remoteLog?.reader.prepare(offset)) return true
+    return remoteLog?.reader.failureAt(offset)?.code === ErrorCode.CORRUPT_MESSAGE
+  }
+
+  /** Returns the error if the next records are in a bucket that is away. */
+  outage(records: InFlight): KafkaError | undefined {
+    const { log, remoteLog } = this.#options.source
+    const offset = records.nextToRead(records.startOffset)
+    if (!isRemote(log, offset) || this.#isAtHand(offset)) return undefined
+    return remoteLog === undefined ? bucketIsAway() : remoteLog.reader.failureAt(offset)
   }
 
   get #readsCommitted(): boolean {
@@ -131,12 +150,13 @@ export class Acquirer {
   async #read(position: number, maxBytes: number) {
     const { source } = this.#options
     const readsCommitted = this.#readsCommitted
-    const upTo = source.readableUpTo(readsCommitted)
-    const slice = await source.log.read(position, maxBytes, upTo, true)
-    const aborted = readsCommitted
-      ? await source.log.abortedTransactions(position, slice.nextOffset)
-      : []
-    return { aborted: new AbortedRanges(aborted), ...slice }
+    const wanted = { offset: position, maxBytes, upperOffset: source.readableUpTo(readsCommitted) }
+    const { aborted, chunks, sizeBytes, nextOffset } = await readWhole(
+      source,
+      wanted,
+      readsCommitted,
+    )
+    return { aborted: new AbortedRanges(aborted), chunks, sizeBytes, nextOffset }
   }
 
   /**

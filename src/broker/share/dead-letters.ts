@@ -12,6 +12,7 @@ import { recordsOf } from '../../records/decompress.ts'
 import type { RecordCursor } from '../../records/record-cursor.ts'
 import type { CreateOwnTopics } from '../coordinator/internal-topics.ts'
 import type { MetadataView } from '../metadata/image.ts'
+import { readWhole } from '../tiered/reading/whole-log.ts'
 import type { DeadRange } from './in-flight.ts'
 import type { SharedLog } from './shared-log.ts'
 
@@ -234,7 +235,8 @@ async function lettersOf(
     const upTo = source.readableUpTo(false)
     // A new leader learns from the followers which records are committed.
     if (firstOffset >= upTo) throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE)
-    const slice = await source.log.read(firstOffset, READ_BYTES, upTo, true)
+    const wanted = { offset: firstOffset, maxBytes: READ_BYTES, upperOffset: upTo }
+    const slice = await readWhole(source, wanted, false)
     for (const chunk of slice.chunks) {
       const ranges = from(left, baseOffsetOf(chunk, 0))
       pushAll(letters, lettersIn(chunk, { ...dead, ranges }, isCopied))

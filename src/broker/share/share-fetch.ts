@@ -85,7 +85,8 @@ export class ShareFetch {
           for (const { records } of taken) bigBuffers.releaseAll(records)
           return undefined
         }
-        if (taken.length > 0 || this.#isOver) return taken
+        if (taken.length > 0) return taken
+        if (this.#isOver) return this.#outages(keys.slice(0, this.#openedCount))
         await this.#more(keys)
       }
     } finally {
@@ -96,6 +97,17 @@ export class ShareFetch {
       // woken in its place.
       this.#each(keys.slice(0, this.#openedCount), (partition) => partition.wakeNext())
     }
+  }
+
+  /** Reported only at the end of the wait, since clients retry without a pause. */
+  #outages(keys: readonly ShareKey[]): PartitionTaken[] {
+    const failed: PartitionTaken[] = []
+    this.#each(keys, ({ key, outage }) => {
+      if (outage === undefined) return
+      const { code: errorCode, message: errorMessage } = outage
+      failed.push({ key, errorCode, errorMessage, records: [], acquired: [] })
+    })
+    return failed
   }
 
   /**

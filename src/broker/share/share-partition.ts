@@ -2,6 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import { parseOffsetReset } from '../../config/offset-reset.ts'
 import type { Clock } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
+import { offsetForTimestamp } from '../tiered/reading/whole-log.ts'
 import type { Taken } from './acquired-records-builder.ts'
 import { Acquirer, type AcquirerOptions } from './acquirer.ts'
 import { Alarm } from './alarm.ts'
@@ -233,6 +234,11 @@ export class SharePartition {
     }
   }
 
+  /** The error if its next records are in a bucket that is away. */
+  get outage(): KafkaError | undefined {
+    return this.#records && this.#acquirer.outage(this.#records)
+  }
+
   get #hasMore(): boolean {
     const records = this.#records
     return records !== undefined && !this.isClosed && this.#acquirer.hasMore(records)
@@ -324,7 +330,7 @@ export class SharePartition {
     const end = source.readableUpTo(false)
     if (reset?.at === 'earliest') return source.log.logStartOffset
     if (reset?.at !== 'ago') return end
-    const found = await source.log.offsetForTimestamp(clock.now() - reset.durationMs, end)
+    const found = await offsetForTimestamp(source, clock.now() - reset.durationMs, end)
     return found?.offset ?? end
   }
 

@@ -1,31 +1,14 @@
 import type { ErrorCode } from '#protocol'
 import type { TopicConfig } from '../../config/topic-config.ts'
-import type { AbortedTransaction, LogSlice, TimestampOffset } from '../log/log.ts'
+import type { WholeLog } from '../tiered/reading/whole-log.ts'
 
 /** The part of a partition that share groups use. Implemented by `replica`. */
-export interface SharedLog {
+export interface SharedLog extends WholeLog {
   readonly topic: string
   readonly topicId: string
   readonly index: number
   readonly leaderEpoch: number
   readonly config: TopicConfig
-  readonly log: {
-    readonly logStartOffset: number
-    read(
-      offset: number,
-      maxBytes: number,
-      upperOffset: number,
-      oversizeFirst: boolean,
-    ): LogSlice | Promise<LogSlice>
-    abortedTransactions(
-      fromOffset: number,
-      toOffset: number,
-    ): readonly AbortedTransaction[] | Promise<readonly AbortedTransaction[]>
-    offsetForTimestamp(
-      timestampMs: number,
-      upperOffset: number,
-    ): Promise<TimestampOffset | undefined>
-  }
   /** Called when there may be more records, or after a change of leader. */
   readonly watchers: Set<() => void>
   /** For the metrics. */

@@ -3,9 +3,10 @@ import {
   KafkaError,
   type ListOffsetsRequest,
   type ListOffsetsRequestPartition,
-  type ListOffsetsResponsePartitionResponseDraft,
+  type ListOffsetsResponsePartitionResponseDraft as PartitionResponse,
 } from '#protocol'
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { within } from '../../../env/pause.ts'
 import {
   EARLIEST,
   EARLIEST_LOCAL,
@@ -14,10 +15,12 @@ import {
   LATEST_TIERED,
   lookUpOffset,
   MAX_TIMESTAMP,
+  mayNeedBucket,
   type Reader,
   startsBefore,
 } from '../../replica/offset-lookup.ts'
-import { eachPartition } from '../each-partition.ts'
+import type { Partition } from '../../replica/partition.ts'
+import { eachAtOnce, eachPartition } from '../each-partition.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { onResponse } from '../responses.ts'
 
@@ -32,40 +35,78 @@ const READ_COMMITTED = 1
 // with its timestamp (KIP-79). v2: isolation level. v4: leader epochs (KIP-320).
 // v5: OFFSET_NOT_AVAILABLE (KIP-207). v6: flexible (KIP-482). v7: -3, largest timestamp (KIP-734).
 // v8: -4, earliest local (KIP-405). v9: -5, latest tiered (KIP-1005). v10: timeout for tiered
-// storage, not used here. v11: -6, earliest pending upload (KIP-1023).
+// storage (KIP-1075). v11: -6, earliest pending upload (KIP-1023).
 export const listOffsets: Handler<'ListOffsets'> = async (context, request) => {
   const twice = partitionsNamedTwice(request)
   const reader = readerOf(request)
-  return {
-    throttleTimeMs: 0,
-    topics: await eachPartition(
-      context,
-      request.topics,
-      (topic, wanted) => {
-        if (twice.has(wanted)) throw new KafkaError(ErrorCode.INVALID_REQUEST)
-        return find(context, topic, wanted, reader)
-      },
-      (wanted, errorCode) => withoutOffset(wanted, inVersion(errorCode, context.apiVersion)),
-    ),
+  const failed = (wanted: ListOffsetsRequestPartition, errorCode: ErrorCode) =>
+    withoutOffset(wanted, inVersion(errorCode, context.apiVersion))
+  const remote: RemoteQuery[] = []
+  const topics = await eachPartition(
+    context,
+    request.topics,
+    (topic, wanted) => {
+      if (twice.has(wanted)) throw new KafkaError(ErrorCode.INVALID_REQUEST)
+      const { partitionIndex, currentLeaderEpoch, timestamp } = wanted
+      const partition = context.broker.replicas.leaderOf(topic, partitionIndex, currentLeaderEpoch)
+      const answer = () => find(context, partition, wanted, reader)
+      if (context.apiVersion === 0 || !mayNeedBucket(partition, timestamp)) return answer()
+      const response = failed(wanted, ErrorCode.REQUEST_TIMED_OUT)
+      remote.push({ wanted, answer, response })
+      return response
+    },
+    failed,
+  )
+  if (remote.length > 0) await askBucket(context, request, remote, failed)
+  return { throttleTimeMs: 0, topics }
+}
+
+/** A search that may wait for the bucket. Its answer replaces the content of `response`. */
+interface RemoteQuery {
+  readonly wanted: ListOffsetsRequestPartition
+  readonly answer: () => PartitionResponse | Promise<PartitionResponse>
+  readonly response: PartitionResponse
+}
+
+/** Runs the searches side by side, and leaves those as they are that do not end in time. */
+async function askBucket(
+  context: RequestContext,
+  { timeoutMs }: ListOffsetsRequest,
+  queries: readonly RemoteQuery[],
+  failed: (wanted: ListOffsetsRequestPartition, errorCode: ErrorCode) => PartitionResponse,
+): Promise<void> {
+  const { clock, config } = context.broker
+  let isLate = false
+  const fill = (response: PartitionResponse, answer: PartitionResponse) => {
+    if (!isLate) Object.assign(response, answer)
   }
+  const answered = eachAtOnce(
+    context,
+    queries,
+    async ({ answer, response }) => (isLate ? undefined : fill(response, await answer())),
+    ({ wanted, response }, errorCode) => fill(response, failed(wanted, errorCode)),
+  )
+  const limitMs = timeoutMs > 0 ? timeoutMs : config.get('remote.list.offsets.request.timeout.ms')
+  await within(clock, limitMs, answered, () => {
+    isLate = true
+  })
 }
 
 export function withoutOffset(
   { partitionIndex }: Pick<ListOffsetsRequestPartition, 'partitionIndex'>,
   errorCode: ErrorCode,
-): ListOffsetsResponsePartitionResponseDraft {
+): PartitionResponse {
   const nothing = { timestamp: -1, offset: -1, leaderEpoch: -1, oldStyleOffsets: [] }
   return { partitionIndex, errorCode, ...nothing }
 }
 
 function find(
   context: RequestContext,
-  topic: string,
+  partition: Partition,
   wanted: ListOffsetsRequestPartition,
   reader: Reader,
-): ListOffsetsResponsePartitionResponseDraft | Promise<ListOffsetsResponsePartitionResponseDraft> {
-  const { partitionIndex, currentLeaderEpoch, timestamp, maxNumOffsets } = wanted
-  const partition = context.broker.replicas.leaderOf(topic, partitionIndex, currentLeaderEpoch)
+): PartitionResponse | Promise<PartitionResponse> {
+  const { partitionIndex, timestamp, maxNumOffsets } = wanted
   if (timestamp < lowestTimestamp(context.apiVersion)) {
     throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION)
   }
@@ -80,7 +121,7 @@ function find(
 function respond(
   partitionIndex: number,
   { offset, timestampMs, leaderEpoch }: FoundOffset,
-): ListOffsetsResponsePartitionResponseDraft {
+): PartitionResponse {
   return {
     partitionIndex,
     errorCode: ErrorCode.NONE,
