@@ -9,6 +9,7 @@ import {
   groupKeyRows,
   topicKeyRows,
 } from '../../config/keys.ts'
+import { validateTiering } from '../../config/tiering.ts'
 import { validateTopicConfigs } from '../../config/topic-config.ts'
 import { ConfigResourceType, type MetadataImage } from '../metadata/metadata-image.ts'
 import { type Decision, type Outcome, outcomeOf, repeatedIn } from './decision.ts'
@@ -163,7 +164,9 @@ function alter(
   }
   if (kind === 'topic') {
     const unchanged = new Map([...altered.configs].filter(([name]) => !set.has(name)))
-    const refusal = validateTopicConfigs(set, config.topicConfig(unchanged))
+    const refusal =
+      validateTopicConfigs(set, config.topicConfig(unchanged)) ??
+      validateTiering(config, config.topicConfig(altered.configs), config.topicConfig(before))
     if (refusal !== undefined) throw invalidConfig(refusal.key, refusal.reason)
   } else if (kind === 'group') {
     const changed = alterations.map(({ name }) => name)

@@ -1,6 +1,7 @@
 import { ErrorCode, KafkaError, type MetadataRecord, randomUuid, ZERO_UUID } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { CLUSTER_METADATA_TOPIC, isInternalTopic } from '../../config/internal-topics.ts'
+import { validateTiering } from '../../config/tiering.ts'
 import { validateTopicConfigs } from '../../config/topic-config.ts'
 import type { Random } from '../../env/env.ts'
 import {
@@ -125,7 +126,9 @@ function configsOf(topic: NewTopic, config: BrokerConfig): ReadonlyMap<string, s
     }
     configs.set(name, value)
   }
-  const refusal = validateTopicConfigs(configs, config.topicConfig())
+  const refusal =
+    validateTopicConfigs(configs, config.topicConfig()) ??
+    validateTiering(config, config.topicConfig(configs))
   if (refusal !== undefined) {
     throw new KafkaError(ErrorCode.INVALID_CONFIG, `${refusal.key} ${refusal.reason}`)
   }

@@ -88,6 +88,14 @@ export class LeaderEpochs {
     this.changed = true
   }
 
+  /** Puts those of `earlier` that start below `offset` in front of the epochs from there on. */
+  prepend(earlier: readonly EpochStart[], offset: number): void {
+    this.truncateFromStart(offset)
+    const all = [...earlier.filter(({ startOffset }) => startOffset < offset), ...this.#entries]
+    this.#replace([])
+    for (const { epoch, startOffset } of all) this.assign(epoch, startOffset)
+  }
+
   takeOver(other: LeaderEpochs): void {
     this.#replace([...other.entries])
   }

@@ -273,7 +273,7 @@ export class LogDirectory implements LogHome {
     } catch (error) {
       // The log keeps its start. A later checkpoint would hide new records below this offset, which
       // may follow a truncation.
-      if (this.logs.get(folder) === log) this.#logStarts.set(folder, log.logStartOffset)
+      if (this.logs.get(folder) === log) this.#logStarts.set(folder, log.localLogStartOffset)
       throw error
     }
   }
@@ -547,7 +547,7 @@ export class LogDirectory implements LogHome {
     const folder = folderName(log.topic, log.partition)
     this.logs.set(folder, log)
     this.#recoveryPoints.set(folder, log.recoveryPoint)
-    this.#logStarts.set(folder, log.logStartOffset)
+    this.#logStarts.set(folder, log.localLogStartOffset)
     if (cleanedOffset !== undefined) this.#cleaned.set(folder, cleanedOffset)
     try {
       await this.#writeCheckpoints()

@@ -18,6 +18,7 @@ import {
   parsePartitionMetadata,
 } from './partition-metadata.ts'
 import type { RecoveredLog } from './recovered-log.ts'
+import { formatRemotePart, REMOTE_PART, type RemotePart } from './remote-part.ts'
 import type { Segment } from './segment.ts'
 import { SerialQueue } from './serial-queue.ts'
 import type { SnapshotFiles } from './snapshot-files.ts'
@@ -189,6 +190,17 @@ export class LogFiles {
     return this.#serially(async () => {
       await this.#persistSmall(LEADER_EPOCH_CHECKPOINT, this.#epochs)
       await this.#persistSmall(DAMAGED_OFFSETS, this.#damaged)
+    })
+  }
+
+  /** Stores what the log knows of its part in the bucket. That it has none takes no space. */
+  storeRemotePart(part: RemotePart | undefined): Promise<void> {
+    const { disk } = this.#context.env
+    const path = `${this.#directory}/${REMOTE_PART}`
+    return this.#serially(async () => {
+      if (part !== undefined) return disk.replaceWhole(path, formatRemotePart(part))
+      await disk.remove(path)
+      await disk.syncDirectory(this.#directory)
     })
   }
 

@@ -6,7 +6,7 @@ export interface CheckpointedLog {
   readonly topic: string
   readonly partition: number
   readonly sizeBytes: number
-  readonly logStartOffset: number
+  readonly localLogStartOffset: number
   readonly recoveryPoint: number
   noteRecoveryPoint(): Promise<void>
 }
@@ -20,7 +20,7 @@ export interface LogHome {
    * broker itself.
    */
   admits(sizeBytes: number): boolean
-  /** Resolves once `offset` is durable as the log start offset. */
+  /** Resolves once `offset` is durable as the local log start offset. */
   persistLogStart(log: CheckpointedLog, offset: number): Promise<void>
   /**
    * Resolves once the recovery point is durable. After a restart, no batches are expected at or

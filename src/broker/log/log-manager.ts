@@ -642,7 +642,7 @@ function refusalOf(error: unknown, directory: LogDirectory | undefined): unknown
  */
 function hasMore(log: Log, other: Log): boolean {
   const longerBy = log.logEndOffset - other.logEndOffset
-  const isEmpty = [log, other].some((each) => each.logStartOffset === each.logEndOffset)
+  const isEmpty = [log, other].some((each) => each.localLogStartOffset === each.logEndOffset)
   // An empty log has no epoch. If it ends where the other one does, the records of the other one
   // were deleted.
   const isSame = longerBy === 0 && (isEmpty || log.latestEpoch === other.latestEpoch)

@@ -74,7 +74,7 @@ export class LogMove {
 
   get offsetLag(): number {
     const { source } = this.#options
-    return source.logEndOffset - (this.#future?.logEndOffset ?? source.logStartOffset)
+    return source.logEndOffset - (this.#future?.logEndOffset ?? source.localLogStartOffset)
   }
 
   /** Rejects if the move is impossible; the log then stays where it is. */
@@ -135,10 +135,11 @@ export class LogMove {
       // is not truncated.
       while (enoughBytes > 0 && !source.isOpen) await this.#wait()
       this.#mustGoOn()
-      const isElsewhere = future.logEndOffset < source.logStartOffset
+      const isElsewhere = future.logEndOffset < source.localLogStartOffset
       if (source.cutCount !== this.#cutCount || isElsewhere) {
         this.#cutCount = source.cutCount
-        await future.restartAt(source.logStartOffset)
+        await this.#restart(future)
+        continue
       }
       if (future.logEndOffset >= source.writtenOffset) return
       const offset = future.logEndOffset
@@ -151,6 +152,12 @@ export class LogMove {
       // No throttling while the log is paused.
       if (enoughBytes > 0) await this.#throttler.pause(slice.sizeBytes)
     }
+  }
+
+  async #restart(future: Log): Promise<void> {
+    const { source } = this.#options
+    const { localLogStartOffset: offset, remotePart: part } = source
+    await future.restartAt(offset, part && { part, producers: await source.producersAt(offset) })
   }
 
   /** Returns undefined if the source was truncated during the read. */
@@ -172,7 +179,7 @@ export class LogMove {
   async #take(future: Log, chunk: Buffer): Promise<void> {
     for (let at = 0; at < chunk.length; ) {
       const batch = chunk.subarray(at, at + sizeOf(chunk, at))
-      const isEmpty = future.logStartOffset === future.logEndOffset
+      const isEmpty = future.localLogStartOffset === future.logEndOffset
       // The log start offset is inside this batch.
       if (isEmpty && baseOffsetOf(batch, 0) < future.logEndOffset) {
         await future.restartAt(baseOffsetOf(batch, 0))
@@ -221,9 +228,10 @@ export class LogMove {
   async #finishCopy(): Promise<void> {
     const { source } = this.#options
     const future = this.#requireFuture()
-    if (future.logStartOffset < source.logStartOffset) {
-      await future.advanceLogStart(source.logStartOffset)
+    if (future.localLogStartOffset < source.localLogStartOffset) {
+      await future.advanceLogStart(source.localLogStartOffset)
     }
+    await future.adoptRemotePart(source.remotePart)
     future.takeOver(source)
     await future.close()
     if (!future.isClean) throw storageError()

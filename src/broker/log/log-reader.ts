@@ -11,10 +11,12 @@ import {
   type ReadRequest,
   type SendableSlice,
 } from './batch-reader.ts'
+import { scanBatches } from './batch-scan.ts'
 import { isPassing, storageError } from './disk-errors.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogFiles } from './log-files.ts'
 import { replayProducers } from './producer-replay.ts'
+import type { EndedTransaction } from './producer-state.ts'
 import type { Segment } from './segment.ts'
 import type { SegmentList } from './segment-list.ts'
 import {
@@ -221,6 +223,36 @@ export class LogReader {
     }
     // kafkajs (2.2) goes through the list once and relies on this order.
     return found.sort((a, b) => a.firstOffset - b.firstOffset)
+  }
+
+  /** Like `abortedTransactions`, with their markers, which are all below `markersBelow`. */
+  async abortsOf(range: OffsetRange, markersBelow: number): Promise<EndedTransaction[]> {
+    const found: EndedTransaction[] = []
+    for (let next = this.#segments.floorIndex(range.from); ; next++) {
+      const segment = this.#segments.at(next)
+      if (segment === undefined || segment.baseOffset >= markersBelow) return found
+      const index = this.#loadTransactions(segment, this.#context.env.disk)
+      if (index === undefined) {
+        await this.#rebuildTransactions(segment, range)
+        return this.abortsOf(range, markersBelow)
+      }
+      for (const ended of index.entries()) {
+        if (ended.lastOffset >= range.from && ended.firstOffset < range.to) found.push(ended)
+        if (ended.lastStableOffset >= range.to) return found
+      }
+    }
+  }
+
+  /**
+   * Returns the position of the first batch that ends above `offset`; undefined if the segment is
+   * gone.
+   */
+  async positionOf(segment: Segment, offset: number): Promise<number | undefined> {
+    if (offset <= segment.baseOffset) return 0
+    return this.#lookUp(segment, { from: offset, to: offset }, ({ file }) => {
+      const isBelow = (bytes: Buffer, at: number) => lastOffsetOf(bytes, at) < offset
+      return scanBatches(file, segment.floorPosition(offset), segment.writtenBytes, false, isBelow)
+    })
   }
 
   #loadTransactions(segment: Segment, disk: Disk): TransactionIndex | undefined {

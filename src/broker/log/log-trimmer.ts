@@ -11,9 +11,11 @@ import type { CheckpointedLog, LogHome } from './log-home.ts'
 import type { LogReader } from './log-reader.ts'
 import type { LogWriter } from './log-writer.ts'
 import { canReplayFrom, type ProducersAt, replayProducers } from './producer-replay.ts'
-import { encodeProducers } from './producer-snapshot.ts'
+import { decodeProducers, encodeProducers } from './producer-snapshot.ts'
 import { ProducerState } from './producer-state.ts'
-import { segmentsToDelete } from './retention.ts'
+import type { RecoveredLog } from './recovered-log.ts'
+import { agreeBelow, type RemoteHistory, type RemotePart } from './remote-part.ts'
+import { localRetentionOf, segmentsToDelete } from './retention.ts'
 import type { Segment } from './segment.ts'
 import type { SegmentList } from './segment-list.ts'
 import { swapSegments } from './segment-swap.ts'
@@ -71,7 +73,10 @@ export interface Replacement {
  * point leaves a log that recovery accepts.
  */
 export class LogTrimmer {
+  /** The local log start. */
   startOffset: number
+  /** As the folder has it. It is stored before the local start leaves the total one behind. */
+  remotePart: RemotePart | undefined
   /** Target offset of the truncation in progress, or infinity. */
   cutOffset = Number.POSITIVE_INFINITY
   /** Number of truncations and restarts. */
@@ -83,14 +88,16 @@ export class LogTrimmer {
   /** True while a truncation or a swap of segments waits for disk space or file descriptors. */
   #isDelayed = false
 
-  constructor(log: TrimmedLog, startOffset: number, parts: LogParts) {
+  constructor(log: TrimmedLog, found: RecoveredLog, parts: LogParts) {
     this.#log = log
-    this.startOffset = startOffset
+    this.startOffset = found.logStartOffset
+    this.remotePart = found.remotePart
     this.#parts = parts
   }
 
   get totalStartOffset(): number {
-    return this.startOffset
+    const { remotePart, startOffset } = this
+    return remotePart === undefined ? startOffset : Math.min(remotePart.startOffset, startOffset)
   }
 
   /** Resolves when no segments are being removed or replaced. */
@@ -102,7 +109,7 @@ export class LogTrimmer {
 
   async advanceStart(offset: number): Promise<void> {
     const { writer, reader } = this.#parts
-    if (offset <= this.startOffset) return
+    if (offset <= this.totalStartOffset) return
     if (offset > writer.endOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
     // The write-ahead log is not enough: replay would not find a batch that the start is inside of.
     if (offset > writer.recoveryPoint) await writer.flush()
@@ -117,18 +124,52 @@ export class LogTrimmer {
 
   /** Takes turns with truncations, which could otherwise end the log below its new start. */
   #moveStart(offset: number): Promise<void> {
-    const { files, home, writer } = this.#parts
     return this.#turns.run(async () => {
-      if (offset <= this.startOffset) return
-      if (offset > writer.endOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
-      // Recovery removes segments below the log start; after that, only a snapshot has the state of
-      // their producers.
-      await files.writeFirstSnapshot(this.#firstBaseOffset(offset))
-      // The folder, or the whole log directory, may already be in use again.
-      if (this.#log.isAbandoned || this.#log.isClosed)
-        throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-      await home.persistLogStart(this.#log, offset)
-      this.#beginAt(offset)
+      if (offset <= this.totalStartOffset) return
+      if (offset > this.#parts.writer.endOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
+      if (this.remotePart !== undefined) {
+        const isInBucket = offset < this.startOffset
+        await this.#noteRemote(isInBucket ? { ...this.remotePart, startOffset: offset } : undefined)
+      }
+      await this.#moveLocalStart(offset)
+    })
+  }
+
+  async #moveLocalStart(offset: number): Promise<void> {
+    const { files, home } = this.#parts
+    if (offset <= this.startOffset) return
+    // Recovery removes segments below the log start; after that, only a snapshot has the state of
+    // their producers.
+    await files.writeFirstSnapshot(this.#firstBaseOffset(offset))
+    this.#requireFolder()
+    await home.persistLogStart(this.#log, offset)
+    this.#beginAt(offset)
+  }
+
+  /** The folder of a closed log, or the whole log directory, may already be in use again. */
+  #requireFolder(): void {
+    if (!this.#log.isAbandoned && !this.#log.isClosed) return
+    throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  }
+
+  async #noteRemote(part: RemotePart | undefined): Promise<void> {
+    const { files, epochs } = this.#parts
+    this.#requireFolder()
+    await files.storeRemotePart(part)
+    this.remotePart = part
+    epochs.truncateFromStart(this.totalStartOffset)
+    this.#log.owner.onProgress()
+  }
+
+  /** Replaces what the log knows of the offsets below its local start. */
+  adoptRemotePart(part: RemotePart | undefined): Promise<void> {
+    const { files, epochs } = this.#parts
+    return this.#turns.run(async () => {
+      if (part === this.remotePart) return
+      await files.prepareFolder()
+      await this.#noteRemote(part)
+      epochs.prepend(part?.epochs ?? [], this.startOffset)
+      epochs.truncateFromStart(this.totalStartOffset)
     })
   }
 
@@ -149,7 +190,7 @@ export class LogTrimmer {
     this.startOffset = offset
     files.areOutdated = true
     writer.deletedBelow(offset)
-    epochs.truncateFromStart(offset)
+    epochs.truncateFromStart(this.totalStartOffset)
     damaged.clip(offset, writer.endOffset)
     this.#log.owner.onProgress()
   }
@@ -181,33 +222,89 @@ export class LogTrimmer {
     return segments.at(segments.floorIndex(startOffset))?.baseOffset ?? startOffset
   }
 
-  async applyRetention(nowMs: number): Promise<number> {
+  applyRetention(nowMs: number): Promise<number> {
+    return this.#deleteOldest(
+      () => this.#surplus(nowMs, this.#totalRetention(nowMs)),
+      (start) => this.#moveStart(start),
+      () => this.remotePart === undefined,
+    )
+  }
+
+  /** Timestamps need not be in order: an expired segment must not take newer ones with it. */
+  #totalRetention(nowMs: number): TopicConfig {
+    const { config } = this.#log
+    if (this.remotePart === undefined || this.totalStartOffset === this.startOffset) return config
+    const isExpired = nowMs - this.remotePart.newestMs > config['retention.ms']
+    return isExpired ? config : { ...config, 'retention.ms': -1 }
+  }
+
+  /** Resolves to whether local retention would delete records if the bucket had all of them. */
+  async exceedsLocalRetention(nowMs: number): Promise<boolean> {
+    await this.#parts.reader.learnTimes()
+    const surplus = this.#surplus(nowMs, localRetentionOf(this.#log.config))
+    return this.#endOf(surplus) > this.startOffset
+  }
+
+  /** Like `applyRetention`, without moving the log start. The bucket has all below `tieredEnd`. */
+  applyLocalRetention(nowMs: number, tieredEnd: number): Promise<number> {
+    const { cutCount } = this
+    const partWith = (deleted: readonly Segment[]): RemotePart => {
+      const before = this.totalStartOffset < this.startOffset ? this.remotePart?.newestMs : 0
+      return {
+        startOffset: this.totalStartOffset,
+        newestMs: deleted.reduce((most, { newestMs }) => Math.max(most, newestMs), before ?? 0),
+        epochs: this.#parts.epochs.entries.filter(({ startOffset }) => startOffset < tieredEnd),
+      }
+    }
+    return this.#deleteOldest(
+      () => this.#surplus(nowMs, localRetentionOf(this.#log.config), tieredEnd),
+      (start, surplus) =>
+        this.#turns.run(async () => {
+          if (cutCount !== this.cutCount) throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+          if (start <= this.startOffset) return
+          await this.#noteRemote(partWith(surplus))
+          await this.#moveLocalStart(start)
+        }),
+      (start) => this.remotePart !== undefined && agreeBelow(this.remotePart, partWith([]), start),
+    )
+  }
+
+  /**
+   * Deletes the segments that `choose` returns, after `moveStart` has recorded their end.
+   * `isRemotePartRight` reports whether the stored one still holds if a full disk prevents that.
+   */
+  async #deleteOldest(
+    choose: () => Segment[],
+    moveStart: (start: number, surplus: readonly Segment[]) => Promise<void>,
+    isRemotePartRight: (start: number) => boolean,
+  ): Promise<number> {
     const { segments, reader, writer } = this.#parts
     // Retention must not wait as well: it may free the space in other logs.
     if (!this.#log.isOpen || this.#isDelayed) return 0
     try {
       await reader.learnTimes()
-      let surplus = this.#surplus(nowMs)
+      let surplus = choose()
       // Indexes can be wrong, so nothing is deleted before the timestamps of the batches confirm
       // it.
-      if (await reader.countTimes(surplus)) surplus = this.#surplus(nowMs)
-      const count = surplus.length
-      if (count === 0) return 0
+      if (await reader.countTimes(surplus)) surplus = choose()
+      if (surplus.length === 0) return 0
       const sizeBytes = surplus.reduce((sum, next) => sum + next.sizeBytes, 0)
-      const start = segments.at(count)?.baseOffset ?? writer.endOffset
+      const start = this.#endOf(surplus)
+      // Otherwise they are left over from an earlier deletion, which has recorded its start.
+      const isNew = start > this.startOffset
       // Replay begins at the log start, so the state of producers below it needs the segments. A
       // full disk fails this after the sync, and must not keep retention from freeing space.
       if (writer.recoveryPoint < Math.min(start, writer.durableOffset)) {
         await Promise.allSettled([writer.syncWritten()])
       }
       try {
-        await this.#moveStart(start)
+        if (isNew) await moveStart(start, surplus)
       } catch (error) {
-        if (!isPassing(error)) throw error
+        if (!isPassing(error) || !isRemotePartRight(start)) throw error
         return await this.#deleteFirst(surplus)
       }
       // The whole log is deleted: an empty segment records the log end offset.
-      if (count === segments.count && writer.endOffset === start) {
+      if (surplus.at(-1) === segments.active && writer.endOffset === start) {
         await writer.makeDurable(writer.roll(start))
       }
       await this.#deleteBelowStart()
@@ -218,17 +315,23 @@ export class LogTrimmer {
     }
   }
 
-  /** Returns the segments that exceed the topic's retention. */
-  #surplus(nowMs: number): Segment[] {
+  /** Returns where the first segments of the log end. */
+  #endOf(oldest: readonly Segment[]): number {
+    const { segments, writer } = this.#parts
+    return segments.at(oldest.length)?.baseOffset ?? writer.endOffset
+  }
+
+  /** Returns the segments below `upperOffset` that exceed the retention of `config`. */
+  #surplus(nowMs: number, config: TopicConfig, upperOffset = Number.POSITIVE_INFINITY): Segment[] {
     const { writer } = this.#parts
     const segments = this.#parts.segments.toArray()
     const count = segmentsToDelete({
       segments,
-      config: this.#log.config,
+      config,
       nowMs,
       logStartOffset: this.startOffset,
       // On a follower the high watermark may be above the written offset.
-      upperOffset: Math.min(this.#log.highWatermark, writer.writtenOffset),
+      upperOffset: Math.min(this.#log.highWatermark, writer.writtenOffset, upperOffset),
       logEndOffset: writer.endOffset,
     })
     return segments.slice(0, count)
@@ -267,8 +370,8 @@ export class LogTrimmer {
     await this.#cut(offset, () => this.#removeFrom(offset))
   }
 
-  restartAt(offset: number): Promise<void> {
-    return this.#cut(Math.min(offset, this.startOffset), () => this.#removeAll(offset))
+  restartAt(offset: number, history?: RemoteHistory): Promise<void> {
+    return this.#cut(Math.min(offset, this.startOffset), () => this.#removeAll(offset, history))
   }
 
   /**
@@ -356,28 +459,44 @@ export class LogTrimmer {
     producers.takeOver(await replayProducers(segments, start, context))
   }
 
-  async #removeAll(offset: number): Promise<void> {
+  async #removeAll(offset: number, history: RemoteHistory | undefined): Promise<void> {
     const { home, segments, files, writer } = this.#parts
     // Never above the new start: the checkpoint of the log start is written first.
     await this.#prepareCut(this.cutOffset)
     const removed = segments.popFrom(0)
-    await this.#insist(() => files.retire(removed, 0))
-    await this.#insist(() => files.removeSnapshots(() => true))
+    // A crash may leave the log empty at its local start, where transactions may be open.
+    const isTiered = this.remotePart !== undefined
+    const kept = isTiered ? (removed.at(-1)?.baseOffset ?? this.startOffset) : -1
+    await this.#insist(() => files.retire(removed, 0, kept))
+    await this.#insist(() => files.removeSnapshots((snapshot) => snapshot !== kept))
     // Otherwise the new offset would pass to a later topic of the same name.
     await this.#insist(async () => files.prepareFolder())
     await this.#insist(() => files.syncDirectories())
+    if (history !== undefined) {
+      files.snapshots.add(offset, history.producers)
+      await this.#insist(() => files.writeSnapshots())
+      await this.#insist(() => files.storeRemotePart(history.part))
+    }
     await this.#insist(() => home.persistRestart(this.#log, offset))
-    this.#emptied(offset)
+    if (isTiered) {
+      // Not earlier: a crash would have moved the log start up to the local one.
+      if (history === undefined) await this.#insist(() => files.storeRemotePart(undefined))
+      const isOutdated = (snapshot: number) => history === undefined || snapshot !== offset
+      await this.#insist(() => files.removeSnapshots(isOutdated))
+    }
+    this.#emptied(offset, history)
     await writer.attempt(() => files.persistSmallFiles())
   }
 
-  #emptied(offset: number): void {
+  #emptied(offset: number, history: RemoteHistory | undefined): void {
     const { epochs, damaged, producers, writer, reader } = this.#parts
     this.startOffset = offset
     writer.restarted(offset)
+    this.remotePart = history?.part
     epochs.truncateFromEnd(0)
+    if (history !== undefined) epochs.prepend(history.part.epochs, offset)
     damaged.clip(offset, offset)
-    producers.takeOver(new ProducerState())
+    producers.takeOver((history && decodeProducers(history.producers)) ?? new ProducerState())
     reader.forgetHints()
   }
 

@@ -161,6 +161,7 @@ export class LogWriter {
     let segment = this.#segments.active
     if (segment === undefined) segment = this.#begin(baseOffset, config)
     else if (isDueToRoll(segment, batch, nowMs, config)) segment = this.roll(baseOffset)
+    if (segment.sizeBytes === 0) segment.firstAppendedMs = nowMs
     this.#appender.add(segment, batch, lastOffset + 1)
     segment.enter(batch, 0, config['index.interval.bytes'])
     segment.appendedMs = nowMs
@@ -178,6 +179,19 @@ export class LogWriter {
     if (active.exists) this.#flusher.wrote(active)
     this.#files.snapshots.add(baseOffset, this.#host.snapshot())
     return this.#begin(baseOffset, this.#host.config())
+  }
+
+  /** Seals the active segment without waiting for a batch. Does nothing if it is empty. */
+  async seal(): Promise<void> {
+    const { active } = this.#segments
+    // The next segment must not be the only one that a power failure leaves.
+    await this.flush()
+    if (active !== this.#segments.active || !active?.sizeBytes || !this.#host.isOpen()) return
+    const next = this.roll(this.endOffset)
+    // Recovery does not look at segments before the one with the recovery point.
+    await this.#files.flushIndexes(active, true)
+    this.#flusher.request('sealed')
+    if (this.#host.isOpen() && !next.removed) await this.makeDurable(next)
   }
 
   #begin(baseOffset: number, config: TopicConfig): Segment {

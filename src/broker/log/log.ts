@@ -26,12 +26,14 @@ import type { LogContext } from './log-context.ts'
 import { LogFiles } from './log-files.ts'
 import type { LogHome } from './log-home.ts'
 import { LogReader, type OffsetRange } from './log-reader.ts'
-import { LogTrimmer, type Replacement } from './log-trimmer.ts'
+import { type LogParts, LogTrimmer, type Replacement } from './log-trimmer.ts'
 import { LogWriter } from './log-writer.ts'
 import { encodeProducers } from './producer-snapshot.ts'
 import type { LastBatch, ProducerSnapshot, ProducerState } from './producer-state.ts'
 import type { RecoveredLog } from './recovered-log.ts'
 import { type LogHints, recoverLog } from './recovery.ts'
+import type { RemoteHistory, RemotePart } from './remote-part.ts'
+import { producersAt, type SealedRange, sealedRange } from './sealed-range.ts'
 import type { Segment } from './segment.ts'
 import { SegmentList } from './segment-list.ts'
 import type { BatchTime, TimestampOffset } from './timestamp-lookup.ts'
@@ -105,7 +107,8 @@ const isReserved = refused(
 /**
  * The log of one partition.
  *
- *     logStartOffset <= recoveryPoint <= durableOffset <= writtenOffset <= logEndOffset
+ *     logStartOffset <= localLogStartOffset <= recoveryPoint
+ *     recoveryPoint <= durableOffset <= writtenOffset <= logEndOffset
  *
  * Records below `logEndOffset` have been accepted, those below `writtenOffset` are in the page
  * cache or on disk, and those below `durableOffset` survive a power failure. Below `recoveryPoint`
@@ -138,6 +141,7 @@ export class Log {
   readonly #writer: LogWriter
   readonly #reader: LogReader
   readonly #trimmer: LogTrimmer
+  readonly #parts: LogParts
   /** From the last checkpoint; used until an owner provides a newer one. */
   #hintedHighWatermark: number | undefined
   #owner: LogOwner
@@ -181,7 +185,8 @@ export class Log {
       failed: (error) => this.#deviceFailed(error),
     })
     const parts = { context, home, segments, epochs, damaged, producers, files, writer, reader }
-    this.#trimmer = new LogTrimmer(this, found.logStartOffset, parts)
+    this.#trimmer = new LogTrimmer(this, found, parts)
+    this.#parts = parts
     this.#context = context
     this.#home = home
     this.#segments = segments
@@ -309,7 +314,7 @@ export class Log {
     const unstable = this.#producers.firstUnstableOffset(highWatermark)
     if (unstable === undefined) return highWatermark
     // Records of an open transaction may have been deleted.
-    return Math.max(this.#trimmer.startOffset, Math.min(unstable, highWatermark))
+    return Math.max(this.logStartOffset, Math.min(unstable, highWatermark))
   }
 
   /** Reports whether this producer has an open transaction in this epoch. */
@@ -684,10 +689,11 @@ export class Log {
   /**
    * Deletes all records and continues, empty, at `offset`, which may be below or above the old
    * records. Used by a follower whose leader no longer has the next record. Appends are refused
-   * until it is done. A crash in between leaves a shorter or empty log.
+   * until it is done. A crash in between leaves a shorter or empty log. With `history`, the
+   * records before `offset` are in the bucket.
    */
-  restartAt(offset: number): Promise<void> {
-    return this.#trimmer.restartAt(offset)
+  restartAt(offset: number, history?: RemoteHistory): Promise<void> {
+    return this.#trimmer.restartAt(offset, history)
   }
 
   /** Number of truncations and restarts. After each, offsets that were read before may be gone. */
@@ -700,6 +706,60 @@ export class Log {
     if (this.#damaged.isEmpty) return undefined
     const first = this.#damaged.nextFrom(this.#trimmer.startOffset)
     return first < this.#writer.endOffset ? first : undefined
+  }
+
+  // Tiered storage.
+
+  /** Undefined while the disk has the whole log. */
+  get remotePart(): RemotePart | undefined {
+    return this.logStartOffset < this.localLogStartOffset ? this.#trimmer.remotePart : undefined
+  }
+
+  adoptRemotePart(part: RemotePart | undefined): Promise<void> {
+    return this.#translated(this.#trimmer.adoptRemotePart(part))
+  }
+
+  /** Returns a snapshot of the producers after all batches below `offset`. */
+  async producersAt(offset: number): Promise<Buffer> {
+    return encodeProducers(await this.#translated(producersAt(this.#parts, offset)))
+  }
+
+  /** Returns the segments with records at or above `offset`; the last one is active. */
+  segmentsFrom(offset: number): Segment[] {
+    return this.#segments.toArray().slice(this.#segments.floorIndex(offset))
+  }
+
+  /** Starts a new segment, unless the active one is empty. */
+  seal(): Promise<void> {
+    this.#files.areOutdated = true
+    return this.#translated(this.#writer.seal())
+  }
+
+  /** Describes a sealed segment from `offset` on. Resolves to undefined if it is gone. */
+  sealedRange(offset: number): Promise<SealedRange | undefined> {
+    return this.#translated(sealedRange(this.#parts, offset))
+  }
+
+  exceedsLocalRetention(nowMs: number): Promise<boolean> {
+    return this.#trimmer.exceedsLocalRetention(nowMs)
+  }
+
+  /**
+   * Deletes the segments below `tieredEnd` that exceed the topic's local retention. The log start
+   * stays. Returns the number of bytes freed.
+   */
+  applyLocalRetention(nowMs: number, tieredEnd: number): Promise<number> {
+    return this.#trimmer.applyLocalRetention(nowMs, tieredEnd)
+  }
+
+  async #translated<Result>(work: Promise<Result>): Promise<Result> {
+    try {
+      return await work
+    } catch (error) {
+      // A closed log may find its folder gone, which is no failure of the device.
+      if (this.isClosed) throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      throw this.#reader.translate(error)
+    }
   }
 
   // Compaction.

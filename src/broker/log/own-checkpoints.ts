@@ -60,7 +60,7 @@ export class OwnCheckpoints implements LogHome {
     try {
       await this.#write()
     } catch (error) {
-      this.#logStartOffset = log.logStartOffset
+      this.#logStartOffset = log.localLogStartOffset
       throw error
     }
   }

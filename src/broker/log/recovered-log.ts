@@ -1,13 +1,16 @@
 import type { DamagedOffsets } from './damaged-offsets.ts'
 import type { LeaderEpochs } from './leader-epochs.ts'
 import type { ProducerState } from './producer-state.ts'
+import type { RemotePart } from './remote-part.ts'
 import type { Segment } from './segment.ts'
 import type { SnapshotFiles } from './snapshot-files.ts'
 
 /** The content of a log as found by recovery. */
 export interface RecoveredLog {
   readonly segments: Segment[]
+  /** The local one. */
   readonly logStartOffset: number
+  readonly remotePart: RemotePart | undefined
   readonly logEndOffset: number
   readonly epochs: LeaderEpochs
   readonly producers: ProducerState

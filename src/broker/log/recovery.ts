@@ -17,6 +17,12 @@ import { canReplayFrom, type ProducersAt, replayProducers } from './producer-rep
 import { encodeProducers } from './producer-snapshot.ts'
 import type { ProducerState } from './producer-state.ts'
 import type { RecoveredLog } from './recovered-log.ts'
+import {
+  parseRemotePart,
+  REMOTE_PART,
+  type RemotePart,
+  UNKNOWN_REMOTE_PART,
+} from './remote-part.ts'
 import { MAX_OFFSETS, Segment } from './segment.ts'
 import { forEachBatchOf } from './segment-batches.ts'
 import { finishSwaps } from './segment-swap.ts'
@@ -29,6 +35,7 @@ const PROGRESS_BYTES = 16 * 1024 * 1024
 export interface LogHints {
   /** Everything below it was durable, including index entries and leader epochs. */
   readonly recoveryPoint: number
+  /** The local one: the folder itself knows what lies before it in the bucket. */
   readonly logStartOffset: number
   /** Undefined if there was no checkpoint of it. */
   readonly highWatermark?: number | undefined
@@ -79,6 +86,8 @@ class Recovery {
   #damaged = new DamagedOffsets()
   #epochs = new LeaderEpochs()
   #epochsAreWhole = false
+  #storedEpochs: Buffer | undefined
+  #remotePart: RemotePart | undefined
   #endOffset = 0
   #tailIsDamaged = false
   #checkedFrom = Number.POSITIVE_INFINITY
@@ -116,7 +125,9 @@ class Recovery {
 
   async #result(logStartOffset: number, logEndOffset: number): Promise<RecoveredLog> {
     const producers = await this.#loadProducers(logEndOffset)
+    this.#addRemoteEpochs(logStartOffset)
     return {
+      remotePart: this.#remotePart,
       segments: [...this.#belowStart, ...this.#segments],
       logStartOffset,
       logEndOffset,
@@ -127,6 +138,18 @@ class Recovery {
       checkedFrom: this.#checkedFrom,
       snapshots: this.#snapshots,
     }
+  }
+
+  #addRemoteEpochs(localStartOffset: number): void {
+    const part = this.#remotePart
+    if (part === undefined || part.startOffset >= localStartOffset) return
+    this.#epochs.prepend(part.epochs, localStartOffset)
+    this.#epochs.truncateFromStart(part.startOffset)
+    this.#epochs.changed = this.#storedEpochs?.equals(this.#epochs.format()) !== true
+    if (part !== UNKNOWN_REMOTE_PART) return
+    const { context, directory } = this.#options
+    const fields = { directory, file: REMOTE_PART }
+    context.env.logger.error(fields, 'a file is damaged: the log start is taken from the bucket')
   }
 
   #report(): void {
@@ -186,7 +209,10 @@ class Recovery {
         ? context.env.disk.readWhole(`${directory}/${wanted}`)
         : undefined
     this.#damaged = DamagedOffsets.parse(read(DAMAGED_OFFSETS))
-    const epochs = LeaderEpochs.parse(read(LEADER_EPOCH_CHECKPOINT))
+    this.#remotePart = parseRemotePart(read(REMOTE_PART))
+    const stored = read(LEADER_EPOCH_CHECKPOINT)
+    this.#storedEpochs = stored
+    const epochs = LeaderEpochs.parse(stored)
     this.#epochsAreWhole = epochs !== undefined
     if (epochs !== undefined) this.#epochs = epochs
   }

@@ -37,3 +37,19 @@ export function parseRemotePart(content: Buffer | undefined): RemotePart | undef
   const epochs = others.map(([epoch, startOffset]) => ({ epoch, startOffset }))
   return { startOffset: first[0], newestMs: first[1], epochs }
 }
+
+/** All that a log needs to continue where a segment in the bucket ends. */
+export interface RemoteHistory {
+  readonly part: RemotePart
+  /** Snapshot of the producers at that offset. */
+  readonly producers: Buffer
+}
+
+/** Reports whether both say the same about the offsets below `offset`, apart from their age. */
+export function agreeBelow(one: RemotePart, other: RemotePart, offset: number): boolean {
+  const below = ({ startOffset, epochs }: RemotePart) => {
+    const known = epochs.filter((start) => start.startOffset < offset)
+    return formatRemotePart({ startOffset, newestMs: 0, epochs: known })
+  }
+  return below(one).equals(below(other))
+}

@@ -1,3 +1,4 @@
+import { localRetention } from '../../config/tiering.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import { lastOffsetOf, maxTimestampOf } from '../../records/batch.ts'
 import { OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES } from './index-tables.ts'
@@ -36,6 +37,12 @@ export function segmentsToDelete(question: RetentionQuestion): number {
     count++
   }
   return count
+}
+
+/** Returns the config by which segments that the bucket has are deleted from the disk. */
+export function localRetentionOf(config: TopicConfig): TopicConfig {
+  const { ms, bytes } = localRetention(config)
+  return { ...config, 'cleanup.policy': ['delete'], 'retention.ms': ms, 'retention.bytes': bytes }
 }
 
 function isTooOld(segment: Segment, { config, nowMs }: RetentionQuestion): boolean {

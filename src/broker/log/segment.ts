@@ -33,6 +33,8 @@ export class Segment {
   readonly createdMs: number
   /** Time of the last append; `createdMs` until there is one. */
   appendedMs: number
+  /** Time of the first append; undefined for a segment that was found on disk with batches. */
+  firstAppendedMs: number | undefined
   /** Random time subtracted from `segment.ms`, so that segments do not all roll at once. */
   rollJitterMs = 0
   /** Position of the next batch. */
@@ -93,6 +95,13 @@ export class Segment {
    */
   get newestMs(): number {
     return this.maxTimestampMs >= 0 ? this.maxTimestampMs : this.appendedMs
+  }
+
+  /** When the first batch arrived, or an estimate that is not later. */
+  get oldestMs(): number {
+    const { firstAppendedMs, firstTimestampMs = -1, createdMs } = this
+    if (firstAppendedMs !== undefined) return firstAppendedMs
+    return firstTimestampMs >= 0 ? Math.min(firstTimestampMs, createdMs) : createdMs
   }
 
   path(suffix: SegmentSuffix): string {

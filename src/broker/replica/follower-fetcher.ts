@@ -362,6 +362,11 @@ export class FollowerFetcher {
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && fetched.logStartOffset >= 0) {
       return this.#change(followed, () => this.#startOver(followed, fetched.logStartOffset))
     }
+    if (errorCode === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE) {
+      // The other partitions do not wait for the bucket.
+      void this.#startFromBucket(followed, fetched.logStartOffset)
+      return undefined
+    }
     if (errorCode !== ErrorCode.NONE) {
       this.#postpone(followed, errorCode)
       return undefined
@@ -511,6 +516,36 @@ export class FollowerFetcher {
     const fields = { topic, partition: index, offset, logEndOffset: log.logEndOffset }
     this.#options.logger.warn(fields, 'log restarted at the start offset of the leader')
     await partition.restartAt(offset)
+  }
+
+  /**
+   * Restarts the log at the end of a segment in the bucket, because the leader has the next offset
+   * only there (KIP-405). `localStartOffset` is the leader's.
+   */
+  async #startFromBucket(followed: FollowedPartition, localStartOffset: number): Promise<void> {
+    const { config, events, leaderId } = this.#options
+    const { partition } = followed
+    const moved = ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE
+    if (partition.remoteLog === undefined) {
+      this.#postpone(followed, moved, 'ottla.remote.storage.url is not set on this broker')
+      return
+    }
+    followed.resumeMs = Number.POSITIVE_INFINITY
+    try {
+      const isFromEnd = config.get('follower.fetch.last.tiered.offset.enable')
+      const { offset, history } = await partition.remoteLog.restartPoint(
+        localStartOffset,
+        isFromEnd,
+      )
+      if (!followed.isCurrent) return
+      await partition.restartAt(offset, history)
+      events.add('info', partition, { leaderId }, 'logs restarted behind their part in the bucket')
+      followed.resumeMs = Number.NEGATIVE_INFINITY
+    } catch (error) {
+      if (!(error instanceof KafkaError || error instanceof DiskError)) throw error
+      if (followed.isCurrent) this.#postpone(followed, moved, error.message)
+    }
+    this.#wake?.()
   }
 }
 

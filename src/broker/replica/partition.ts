@@ -15,6 +15,7 @@ import type { MarkerToAppend } from '../coordinator/partition-store.ts'
 import type { Admission } from '../log/append-check.ts'
 import { type AppendResult, refused } from '../log/append-result.ts'
 import type { EpochEnd, FlushPolicy, Log, ProducerSnapshot } from '../log/log.ts'
+import type { RemoteHistory } from '../log/remote-part.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import type { RemoteLog } from '../tiered/remote-log.ts'
 import type { FollowerState } from './follower-state.ts'
@@ -504,17 +505,21 @@ export class Partition {
    */
   async truncateTo(offset: number): Promise<void> {
     if (this.changing !== undefined) await this.#mayChange()
+    const { logStartOffset, localLogStartOffset } = this.log
+    // The state of the producers inside the bucket is unknown here. The leader says where to go on.
+    if (Math.max(offset, logStartOffset) < localLogStartOffset)
+      return this.restartAt(logStartOffset)
     if (offset < this.highWatermark) this.#giveUpCommitted(offset)
-    await this.#change(this.log.truncateTo(Math.max(offset, this.log.logStartOffset)))
+    await this.#change(this.log.truncateTo(Math.max(offset, logStartOffset)))
   }
 
   /** Discards the log and restarts it, empty, at `offset`. Rejects with the errors of the log. */
-  async restartAt(offset: number): Promise<void> {
+  async restartAt(offset: number, history?: RemoteHistory): Promise<void> {
     if (this.changing !== undefined) await this.#mayChange()
     const isEmpty = this.log.logStartOffset === this.log.logEndOffset
     if (isEmpty) this.#lowerHighWatermark(Math.min(offset, this.highWatermark))
     else if (offset < this.highWatermark) this.#giveUpCommitted(offset)
-    await this.#change(this.log.restartAt(offset))
+    await this.#change(this.log.restartAt(offset, history))
     if (offset > this.highWatermark) this.#raiseHighWatermark(offset)
   }
 

@@ -7,6 +7,7 @@ import { folderName } from '../log/file-names.ts'
 import type { FlushPolicy, Log } from '../log/log.ts'
 import type { LogManager } from '../log/log-manager.ts'
 import type { BrokerImage, ImageDelta, MetadataView, TopicImage } from '../metadata/image.ts'
+import type { RemoteLogManager } from '../tiered/remote-log-manager.ts'
 import { FetchMemory } from './fetch-memory.ts'
 import { FetchWakeups } from './fetch-wakeups.ts'
 import { FolderQueue } from './folder-queue.ts'
@@ -128,6 +129,8 @@ export class ReplicaManager {
   readonly retryOrder: RetryOrder
   /** Memory held by the fetches of clients. */
   readonly fetchMemory: FetchMemory
+  /** Undefined unless this broker has a bucket. Must be set before the first image. */
+  remoteLogs: RemoteLogManager | undefined
   /** Undefined while no partition led by this broker has followers. */
   #lagCheck: Timer | undefined
   /** Undefined unless a log could not be opened. */
@@ -191,6 +194,23 @@ export class ReplicaManager {
     const strays = [...logs.all()].filter((log) => !this.#isHosted(log))
     await Promise.all(strays.map((log) => this.#setAside(log)))
     if (!this.#stopped) await logs.allHaveOwners()
+    if (this.#stopped) return
+    this.remoteLogs?.start()
+    if (!this.remoteLogs?.isTiering) this.#reportUntiered()
+  }
+
+  #reportUntiered(): void {
+    const isTiered = ({ config, log }: Partition) =>
+      config['remote.storage.enable'] || log.remotePart !== undefined
+    const topics = new Set([...this.partitions()].filter(isTiered).map(({ topic }) => topic))
+    if (topics.size === 0) return
+    const [example] = topics
+    this.#options.logger.error(
+      { topics: topics.size, example },
+      this.remoteLogs === undefined
+        ? 'topics are tiered, but ottla.remote.storage.url is not set: their older records cannot be read, and nothing is uploaded'
+        : 'topics are tiered, but remote.log.storage.system.enable is false: nothing is uploaded',
+    )
   }
 
   /**
@@ -238,6 +258,7 @@ export class ReplicaManager {
     this.#lagCheck?.cancel()
     this.#openAgain?.cancel()
     this.#fetchers.stop()
+    this.remoteLogs?.stop()
     this.#replication.isrChanges.stop()
     this.#replication.events.stop()
     for (const partition of this.partitions()) partition.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -410,6 +431,7 @@ export class ReplicaManager {
     topic.image = image
     for (const [index, partition] of image.partitions.entries()) {
       const open = topic.partitions[index]
+      if (open !== undefined) open.remoteLog ??= this.remoteLogs?.attach(open)
       // New configs of the topic matter to the high watermark, but only if there are followers.
       if (open?.hasFollowers === false && partition === before[index]) continue
       const isHosted = partition.replicas.includes(this.#options.brokerId)
@@ -563,6 +585,7 @@ export class ReplicaManager {
       onProgress: (progressed) => this.#wakeups.mark(progressed),
     })
     topic.partitions[index] = partition
+    partition.remoteLog = this.remoteLogs?.attach(partition)
     this.#giveRole(topic, partition)
   }
 

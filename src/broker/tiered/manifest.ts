@@ -2,6 +2,7 @@
 import type { ObjectStore } from '../../env/object-store.ts'
 import { crc32c } from '../../records/crc32c.ts'
 import type { EpochStart } from '../log/leader-epochs.ts'
+import type { RemotePart } from '../log/remote-part.ts'
 import { manifestKey, OBJECT_ID, type PartitionPlace } from './object-keys.ts'
 import { UnreadableObject } from './owner.ts'
 
@@ -73,6 +74,15 @@ export interface StoredManifest {
 
 const VERSION = 1
 const MAX_HEADER_BYTES = 64
+
+/** Returns what a log must know that continues the manifest. */
+export function remotePartOf({ logStartOffset, endOffset, entries, epochs }: Manifest): RemotePart {
+  return {
+    startOffset: logStartOffset,
+    newestMs: Math.max(0, ...entries.map(({ newestMs }) => newestMs)),
+    epochs: epochs.filter(({ startOffset }) => startOffset < endOffset),
+  }
+}
 
 export function encodeManifest(manifest: Manifest): Buffer {
   return seal('manifest', manifest)

@@ -39,6 +39,11 @@ export function manifestKey(place: PartitionPlace): string {
   return `${partitionPrefix(place)}manifest`
 }
 
+/** Of manifests that were set aside, followed by their leader epoch. */
+export function strayManifestPrefix(place: PartitionPlace): string {
+  return `${partitionPrefix(place)}stray-manifest-`
+}
+
 export function objectKey(place: PartitionPlace, name: ObjectName, suffix: ObjectSuffix): string {
   const offset = String(name.baseOffset).padStart(OFFSET_DIGITS, '0')
   return `${partitionPrefix(place)}${offset}-${name.id}${suffix}`

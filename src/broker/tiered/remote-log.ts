@@ -3,6 +3,7 @@ import type { TopicConfig } from '../../config/topic-config.ts'
 import type { Clock } from '../../env/env.ts'
 import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
 import type { Log } from '../log/log.ts'
+import type { RemoteHistory } from '../log/remote-part.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import { divergenceOf } from './divergence.ts'
 import {
@@ -10,11 +11,13 @@ import {
   type RemoteSegment,
   type RestoreAbort,
   readManifest,
+  remotePartOf,
   type StoredManifest,
 } from './manifest.ts'
 import { manifestKey, type PartitionPlace } from './object-keys.ts'
 import { generationOf, UnreadableObject } from './owner.ts'
 import type { Pages } from './pages.ts'
+import { readProducerSnapshot } from './segment-index.ts'
 
 /** A replica as tiered storage sees it. */
 export interface TieredPartition {
@@ -189,6 +192,32 @@ export class RemoteLog {
       'settings',
       `${this.store.url} lacks the offsets ${from} to ${log.localLogStartOffset - 1} of ${topic}-${index}, which are not on this disk: ${why}. Is it the right bucket?`,
     )
+  }
+
+  /**
+   * Returns where a follower can continue whose leader has the offsets below `localStartOffset` in
+   * the bucket only: at the next end of a segment, or at the last. Rejects with `KafkaError`.
+   */
+  async restartPoint(
+    localStartOffset: number,
+    isFromEnd: boolean,
+  ): Promise<{ readonly offset: number; readonly history: RemoteHistory }> {
+    try {
+      await this.refresh()
+      const manifest = this.isTakenOver ? undefined : this.stored?.manifest
+      const wanted = Math.max(localStartOffset, isFromEnd ? (manifest?.endOffset ?? 0) : 0)
+      const reaches = ({ endOffset }: Entry) => endOffset >= wanted
+      const last = await this.bucket.pages.first(this.place, manifest?.entries ?? [], reaches)
+      if (manifest === undefined || last === undefined) {
+        const reason = `${this.store.url} lacks what the leader has uploaded. Is it the same bucket?`
+        throw new ObjectStoreError('settings', reason)
+      }
+      const producers = await readProducerSnapshot(this.store, this.place, last)
+      return { offset: last.endOffset, history: { part: remotePartOf(manifest), producers } }
+    } catch (error) {
+      if (!isBucketError(error)) throw error
+      throw new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, error.message)
+    }
   }
 
   /** Throws if records are neither in the bucket nor on the disk, by the loaded manifest. */

@@ -7,7 +7,7 @@ import { formatPartitionMetadata, PARTITION_METADATA } from '../log/partition-me
 import { decodeProducers } from '../log/producer-snapshot.ts'
 import type { ProducerSnapshot } from '../log/producer-state.ts'
 import { formatRemotePart, REMOTE_PART } from '../log/remote-part.ts'
-import type { Manifest, RestoreAbort } from './manifest.ts'
+import { type Manifest, type RestoreAbort, remotePartOf } from './manifest.ts'
 import { Pages } from './pages.ts'
 import { readProducerSnapshot } from './segment-index.ts'
 
@@ -34,7 +34,7 @@ export async function planRestoredPartition(
   leaderEpoch: number,
   nowMs: number,
 ): Promise<RestoredPartition> {
-  const { logStartOffset, endOffset, entries } = manifest
+  const { endOffset, entries } = manifest
   const last = await new Pages(store).first(manifest, entries, (it) => it.endOffset === endOffset)
   const snapshot = last && (await readProducerSnapshot(store, manifest, last))
   const producers = (snapshot && decodeProducers(snapshot)?.snapshots()) ?? []
@@ -47,21 +47,17 @@ export async function planRestoredPartition(
   const aborted = open.map(({ producerId, transactionStartOffset }, index) => {
     return { producerId, firstOffset: transactionStartOffset, lastOffset: endOffset + index }
   })
-  const earlier = manifest.epochs.filter(({ startOffset }) => startOffset < endOffset)
+  const part = remotePartOf(manifest)
   const files = new Map([
     [PARTITION_METADATA, formatPartitionMetadata(manifest.topicId)],
     // Even if it is empty, its name gives the log its end.
     [fileName(endOffset, '.log'), Buffer.concat(markers)],
   ])
   if (snapshot !== undefined) {
-    const newestMs = Math.max(...entries.map((entry) => entry.newestMs))
     files.set(fileName(endOffset, '.snapshot'), snapshot)
-    files.set(
-      REMOTE_PART,
-      formatRemotePart({ startOffset: logStartOffset, newestMs, epochs: earlier }),
-    )
+    files.set(REMOTE_PART, formatRemotePart(part))
   }
-  const epochs = [...earlier, { epoch: leaderEpoch, startOffset: endOffset }]
+  const epochs = [...part.epochs, { epoch: leaderEpoch, startOffset: endOffset }]
   // An earlier restore may have ended here too, and lost its markers.
   const kept = manifest.aborts.filter(({ lastOffset }) => lastOffset < endOffset)
   const aborts = [...kept, ...aborted]

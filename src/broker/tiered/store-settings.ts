@@ -1,12 +1,21 @@
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { ConfigError } from '../../config/config-error.ts'
 import type { ObjectStoreSettings } from '../../env/object-store.ts'
 
-/** Returns undefined if no bucket is configured. */
+const KEY_ID = 'ottla.remote.storage.access.key.id'
+const SECRET = 'ottla.remote.storage.secret.access.key'
+
+/** Returns undefined if no bucket is configured. Throws `ConfigError` for half a credential. */
 export function storeSettingsOf(config: BrokerConfig): ObjectStoreSettings | undefined {
   const url = config.get('ottla.remote.storage.url')
   if (url === null) return undefined
-  const accessKeyId = config.get('ottla.remote.storage.access.key.id')
-  const secretAccessKey = config.get('ottla.remote.storage.secret.access.key')
+  const accessKeyId = config.get(KEY_ID)
+  const secretAccessKey = config.get(SECRET)
+  if ((accessKeyId === null) !== (secretAccessKey === null)) {
+    const [missing, set] =
+      accessKeyId === null ? ([KEY_ID, SECRET] as const) : ([SECRET, KEY_ID] as const)
+    throw new ConfigError(missing, '', `must be set together with ${set}`, config.sourceOf(set))
+  }
   return {
     url,
     endpoint: config.get('ottla.remote.storage.endpoint') ?? undefined,

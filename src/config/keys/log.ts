@@ -508,7 +508,6 @@ export const logKeys = {
     min: -2,
     dynamic: 'cluster',
     topicKey: 'local.retention.ms',
-    effect: 'none',
     doc: 'Age above which segments that were copied to remote storage are deleted from the local disk; -2 for the value of retention.ms.',
   },
   'log.local.retention.bytes': {
@@ -517,7 +516,6 @@ export const logKeys = {
     min: -2,
     dynamic: 'cluster',
     topicKey: 'local.retention.bytes',
-    effect: 'none',
     doc: 'Size above which segments that were copied to remote storage are deleted from the local disk; -2 for the value of retention.bytes.',
   },
   'log.remote.copy.lag.ms': {
@@ -526,8 +524,7 @@ export const logKeys = {
     min: -1,
     dynamic: 'cluster',
     topicKey: 'remote.copy.lag.ms',
-    effect: 'none',
-    doc: 'How long a closed segment waits before it is copied to remote storage.',
+    doc: 'Age of its last record at which a closed segment is copied to remote storage, unless remote.copy.lag.bytes is reached first; -1 for the local retention.',
   },
   'log.remote.copy.lag.bytes': {
     type: 'long',
@@ -535,14 +532,47 @@ export const logKeys = {
     min: -1,
     dynamic: 'cluster',
     topicKey: 'remote.copy.lag.bytes',
-    effect: 'none',
-    doc: 'Bytes of newer log that must exist before a closed segment is copied to remote storage.',
+    doc: 'Bytes of newer log at which a closed segment is copied to remote storage, unless remote.copy.lag.ms is reached first; -1 for the local retention.',
+  },
+  'ottla.log.remote.roll.ms': {
+    type: 'long',
+    default: HOUR_MS,
+    min: -1,
+    dynamic: 'cluster',
+    topicKey: 'ottla.remote.roll.ms',
+    listedIfSet: true,
+    doc: 'Age of its first record at which the active segment of a tiered topic is closed, so that it can be copied, even if no further record comes. It limits what is lost with all disks. -1 for no limit.',
   },
   'remote.log.storage.system.enable': {
     type: 'boolean',
     default: false,
-    effect: 'none',
-    doc: 'Whether closed segments can be moved to remote storage.',
+    doc: 'Whether closed segments can be moved to remote storage. Unless it is set to false, ottla.remote.storage.url is enough.',
+  },
+  'remote.log.manager.task.interval.ms': {
+    type: 'long',
+    default: 30_000,
+    min: 1,
+    doc: 'How often tiered partitions are checked for segments to close, to copy and to delete.',
+  },
+  'remote.log.manager.copy.max.bytes.per.second': {
+    type: 'long',
+    default: NO_LIMIT,
+    min: 1,
+    dynamic: 'cluster',
+    doc: 'Maximum bytes per second that this broker copies to remote storage.',
+  },
+  'remote.log.manager.copier.thread.pool.size': {
+    type: 'int',
+    default: 4,
+    min: 1,
+    dynamic: 'cluster',
+    doc: 'Number of segments that this broker copies to remote storage at the same time.',
+  },
+  'follower.fetch.last.tiered.offset.enable': {
+    type: 'boolean',
+    default: false,
+    dynamic: 'cluster',
+    doc: "Whether a follower that lacks records which are only in remote storage copies from the end of remote storage on, instead of the leader's whole local log (KIP-1023).",
   },
   'num.recovery.threads.per.data.dir': {
     type: 'int',
@@ -612,7 +642,6 @@ export const topicOnlyKeys = {
   'remote.storage.enable': {
     type: 'boolean',
     default: false,
-    check: notYet,
     doc: 'Whether closed segments of the topic are moved to remote storage.',
   },
   'remote.log.copy.disable': {
@@ -644,10 +673,4 @@ function throttledReplicas(value: string): string | undefined {
   return /^(|\*|\d+:\d+(\s*,\s*\d+:\d+)*)$/.test(value.trim())
     ? undefined
     : 'must be * or PARTITION:BROKER pairs'
-}
-
-function notYet(value: string): string | undefined {
-  return value.trim().toLowerCase() === 'true'
-    ? 'must be false: this broker has no remote storage'
-    : undefined
 }

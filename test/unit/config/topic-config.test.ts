@@ -33,7 +33,6 @@ describe('validateTopicConfig', () => {
     ['compression.type', 'none', /must be one of uncompressed/],
     ['compression.gzip.level', '0', 'must be -1 or between 1 and 9'],
     ['leader.replication.throttled.replicas', '1', 'must be * or PARTITION:BROKER pairs'],
-    ['remote.storage.enable', 'true', 'must be false: this broker has no remote storage'],
     ['num.partitions', '1', 'is not a topic configuration'],
     ['__proto__', '1', 'is not a topic configuration'],
   ])('refuses %s=%s', (name, value, reason) => {

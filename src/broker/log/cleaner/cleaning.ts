@@ -63,7 +63,7 @@ export class Cleaning {
   async #findAborted(): Promise<EndedTransaction[]> {
     const { log, cleanable, context } = this.#options
     // Rebuilds damaged indexes.
-    await log.abortedTransactions(log.logStartOffset, cleanable.endOffset)
+    await log.abortedTransactions(log.localLogStartOffset, cleanable.endOffset)
     const aborted: EndedTransaction[] = []
     for (const segment of log.segmentsToClean()) {
       const index = segment.loadTransactionIndex(context.env.disk)

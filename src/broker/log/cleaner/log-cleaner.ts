@@ -154,7 +154,7 @@ export class LogCleaner {
         segments: log.segmentsToClean(),
         config: log.config,
         nowMs: context.env.clock.now(),
-        logStartOffset: log.logStartOffset,
+        logStartOffset: log.localLogStartOffset,
         cleanedOffset: directory.cleanedOffset(log),
         stableOffset: log.stableOffset,
         firstTimestampOf: (segment) => this.#firstTimestampOf(segment),

@@ -7,6 +7,7 @@ import { LeaderEpochs } from '../leader-epochs.ts'
 import { CLEANED, LOG_STARTS, RECOVERY_POINTS } from '../log-directory.ts'
 import { OWN_CHECKPOINT } from '../own-checkpoints.ts'
 import { decodeProducers } from '../producer-snapshot.ts'
+import { parseRemotePart, REMOTE_PART, UNKNOWN_REMOTE_PART } from '../remote-part.ts'
 import { TransactionIndex } from '../transaction-index.ts'
 import { type Finding, offsetsText, rangesText } from './finding.ts'
 import { forecastReplay, type Hole, holesOf, type ReplayForecast } from './holes.ts'
@@ -51,7 +52,11 @@ export async function reportPartition(
     segments.push(await reportSegment(question))
   }
   const check = new PartitionCheck(segments, known, logged)
-  const findings = [...check.findings(), ...checkSmallFiles(disk, path)]
+  const findings = [
+    ...check.findings(),
+    ...checkSmallFiles(disk, path),
+    ...checkRemotePart(disk, path, check.logStartOffset),
+  ]
   return {
     path,
     logStartOffset: check.logStartOffset,
@@ -235,6 +240,17 @@ class PartitionCheck {
     if (recoveryPoint <= this.logStartOffset) return
     this.#lost(fileName(this.logStartOffset, '.log'), 0, recoveryPoint, 'the file is missing')
   }
+}
+
+/** The file must stay even if it is damaged: without it, the log would start on this disk. */
+function checkRemotePart(disk: Disk, path: string, localStartOffset: number): Finding[] {
+  const part = parseRemotePart(disk.readWhole(`${path}/${REMOTE_PART}`))
+  if (part === undefined || part.startOffset >= localStartOffset) return []
+  const text =
+    part === UNKNOWN_REMOTE_PART
+      ? 'the file is damaged; the broker takes the log start from the bucket'
+      : `the bucket has ${offsetsText(part.startOffset, localStartOffset)}, and is not checked`
+  return [{ kind: 'note', file: REMOTE_PART, text }]
 }
 
 /** Checks the files whose content can be restored from the batches. */

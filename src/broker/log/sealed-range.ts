@@ -1,0 +1,63 @@
+import { lastOffsetOf } from '../../records/batch.ts'
+import type { LogParts } from './log-trimmer.ts'
+import { encodeProducers } from './producer-snapshot.ts'
+import { type EndedTransaction, ProducerState } from './producer-state.ts'
+import { forEachBatchOf } from './segment-batches.ts'
+
+/** What a copy of the offsets [baseOffset, endOffset) needs besides their batches. */
+export interface SealedRange {
+  readonly baseOffset: number
+  readonly endOffset: number
+  readonly sizeBytes: number
+  /** Time of the last append to its segment. */
+  readonly appendedMs: number
+  /** All that have records in the range. */
+  readonly aborted: readonly EndedTransaction[]
+  /** Snapshot of the producers at its end. */
+  readonly producers: Buffer
+}
+
+/**
+ * Describes the rest of the sealed segment with `baseOffset`, which must end at or below the last
+ * stable offset. Resolves to undefined if the segment is gone.
+ */
+export async function sealedRange(
+  parts: LogParts,
+  baseOffset: number,
+): Promise<SealedRange | undefined> {
+  const { segments, reader, writer } = parts
+  const segment = segments.at(segments.floorIndex(baseOffset))
+  const endOffset = segment && segments.behind(segment)?.baseOffset
+  if (segment === undefined || endOffset === undefined) return undefined
+  // A power failure must not take from the log what the bucket has.
+  if (writer.recoveryPoint < endOffset) await writer.flush()
+  const position = await reader.positionOf(segment, baseOffset)
+  const producers = await producersAt(parts, endOffset)
+  const isAnyOpen = producers.firstOpenTransactionOffset !== undefined
+  const range = { from: baseOffset, to: endOffset }
+  const aborted = await reader.abortsOf(range, isAnyOpen ? writer.endOffset : endOffset)
+  if (segment.removed || position === undefined) return undefined
+  const { appendedMs } = segment
+  const sizeBytes = segment.sizeBytes - position
+  const snapshot = encodeProducers(producers)
+  return { baseOffset, endOffset, sizeBytes, appendedMs, aborted, producers: snapshot }
+}
+
+/** Returns the producer state after all batches below `offset`. */
+export async function producersAt(
+  { segments, files, context }: LogParts,
+  offset: number,
+): Promise<ProducerState> {
+  const [start] = files.snapshots.upTo(offset)
+  if (start?.offset === offset) return start.producers
+  const { producers, offset: from } = start ?? { producers: new ProducerState(), offset: 0 }
+  const nowMs = context.env.clock.now()
+  for (const segment of segments.toArray().slice(segments.floorIndex(from))) {
+    if (segment.baseOffset >= offset || segment.removed) break
+    if (!segment.exists) continue
+    await forEachBatchOf(segment, context, from, (bytes, at) => {
+      if (lastOffsetOf(bytes, at) < offset) producers.update(bytes, at, nowMs)
+    })
+  }
+  return producers
+}

@@ -1,0 +1,38 @@
+import { ConfigError } from '../config/config-error.ts'
+import { hasRole } from '../config/node-roles.ts'
+import { ObjectStoreError } from '../env/object-store.ts'
+import type { makeNode } from './node.ts'
+import type { BrokerOptions } from './options.ts'
+import { storeSettingsOf } from './tiered/store-settings.ts'
+
+/**
+ * Gives the replicas their bucket, if the configuration names one. Sends no request. Rejects with
+ * `ConfigError` if the settings are invalid.
+ */
+export async function openRemoteStorage(
+  { env, config, openObjectStore }: BrokerOptions,
+  { metadata, metadataLog, replicas }: ReturnType<typeof makeNode>,
+): Promise<void> {
+  if (!hasRole(config, 'broker')) return
+  const { clock, random } = env
+  const logger = env.logger.child({ room: 'tiered' })
+  const key = 'ottla.remote.storage.url'
+  const settings = storeSettingsOf(config)
+  if (settings === undefined) {
+    if (!config.get('remote.log.storage.system.enable')) return
+    logger.warn({}, `remote.log.storage.system.enable has no effect without ${key}`)
+    return
+  }
+  const refusal = (reason: string) =>
+    new ConfigError(key, settings.url, reason, config.sourceOf(key))
+  if (openObjectStore === undefined) throw refusal('cannot be used: this broker has no stores')
+  const { RemoteLogManager } = await import('./tiered/remote-log-manager.ts')
+  try {
+    const store = await openObjectStore(settings)
+    const origin = () => metadataLog.origin
+    const options = { store, clock, random, logger, config, metadata, origin }
+    replicas.remoteLogs = new RemoteLogManager(options)
+  } catch (error) {
+    throw error instanceof ObjectStoreError ? refusal(`cannot be used: ${error.message}`) : error
+  }
+}

@@ -1,0 +1,300 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { DAY_MS } from '../../config/keys/row.ts'
+import { ObjectStoreError } from '../../env/object-store.ts'
+import type { SealedRange } from '../log/sealed-range.ts'
+import type { BucketWriter } from './bucket-writer.ts'
+import { expiredUpTo, fold, splitAt } from './entry-tree.ts'
+import {
+  type Entry,
+  encodePage,
+  type Manifest,
+  readManifest,
+  type StoredManifest,
+  type TopicDescription,
+  writeManifest,
+} from './manifest.ts'
+import { manifestKey, newObjectId, objectKey } from './object-keys.ts'
+import { deleteEntries, sweepOrphans } from './orphans.ts'
+import type { RemoteLog } from './remote-log.ts'
+import { batchesOf, type SegmentContent, uploadSegment } from './segment-upload.ts'
+import { takeOver } from './takeover.ts'
+import { bytesOf, isCopying, isDueToUpload } from './upload-schedule.ts'
+
+/** Small segments share a write of the manifest, up to this many and for this long. */
+const SEGMENTS_PER_WRITE = 32
+const MS_PER_WRITE = 1_000
+/** In intervals of the task. A failover has more urgent work than listing. */
+const FIRST_SWEEP_AFTER = 10
+
+interface Uploaded {
+  readonly segment: Entry
+  readonly completeMs: number
+}
+
+/**
+ * Changes what the bucket has of one partition, for one leader epoch. Objects are uploaded before
+ * the manifest lists them, and deleted after it has ceased to. One `round` runs at a time.
+ */
+export class RemoteLeader {
+  readonly leaderEpoch: number
+  readonly #writer: BucketWriter
+  readonly #remote: RemoteLog
+  readonly #intervalMs: () => number
+  /** The manifest as this leader wrote it last. Undefined while that is in doubt. */
+  #stored: StoredManifest | undefined
+  /** Segments that the manifest does not list yet. They survive a write that fails. */
+  #uploaded: Uploaded[] = []
+  #sweepAtMs: number
+
+  constructor(writer: BucketWriter, remote: RemoteLog, intervalMs: () => number) {
+    this.leaderEpoch = remote.partition.leaderEpoch
+    this.#writer = writer
+    this.#remote = remote
+    this.#intervalMs = intervalMs
+    this.#sweepAtMs = this.#soonMs
+  }
+
+  get isCurrent(): boolean {
+    const { isLeader, leaderEpoch } = this.#remote.partition
+    return isLeader && leaderEpoch === this.leaderEpoch
+  }
+
+  get #nowMs(): number {
+    return this.#writer.bucket.clock.now()
+  }
+
+  get #soonMs(): number {
+    return this.#writer.bucket.clock.monotonicMs() + FIRST_SWEEP_AFTER * this.#intervalMs()
+  }
+
+  /** Does what is due. Resolves to true if there may be more to upload. */
+  async round(): Promise<boolean> {
+    const { chores, bucket } = this.#writer
+    if (this.#stored?.etag !== this.#remote.stored?.etag) this.#stored = undefined
+    const claimed = this.#stored ?? (await chores.run(() => this.#claim()))
+    if (claimed === undefined) return false
+    let hasMore = false
+    try {
+      hasMore = await this.#uploadSome(claimed.manifest)
+    } finally {
+      // A segment that cannot be uploaded must hold up neither earlier ones nor retention.
+      await chores.run(() => this.#update(claimed))
+    }
+    if (!hasMore && bucket.clock.monotonicMs() >= this.#sweepAtMs) {
+      await chores.run(() => this.#sweep())
+    }
+    return hasMore
+  }
+
+  /** Writes the manifest with this epoch, after which no earlier leader can. */
+  async #claim(): Promise<StoredManifest | undefined> {
+    const remote = this.#remote
+    this.#requireCurrent()
+    const found = await readManifest(remote.store, remote.place)
+    remote.adopt(found)
+    if (found === undefined && !remote.partition.config['remote.storage.enable']) return undefined
+    await this.#writer.requireWritable()
+    this.#requireCurrent()
+    if (found === undefined) {
+      remote.requireWhole()
+      this.#uploaded = []
+      return this.#write([], undefined)
+    }
+    const { manifest } = found
+    if (manifest.leaderEpoch > this.leaderEpoch || manifest.isDeleted || remote.isTakenOver) {
+      const reason = `${manifestKey(manifest)} was written in leader epoch ${manifest.leaderEpoch}, and this broker leads in ${this.leaderEpoch}`
+      throw new ObjectStoreError('condition', reason)
+    }
+    const entries = await takeOver(this.#writer, remote, manifest, (it) => this.#upload(it))
+    if (entries === undefined) return undefined
+    const isCut = entries !== manifest.entries && manifest.entries.length > 0
+    return this.#replace(found, entries, isCut ? -1 : manifest.completeMs)
+  }
+
+  async #uploadSome({ endOffset }: Manifest): Promise<boolean> {
+    const { partition } = this.#remote
+    const { copies, bucket } = this.#writer
+    const startOffset = Math.max(endOffset, partition.log.logStartOffset)
+    // They may be listed by now, or deleted.
+    if (this.#uploaded[0]?.segment.baseOffset !== startOffset) this.#uploaded = []
+    const untilMs = bucket.clock.monotonicMs() + MS_PER_WRITE
+    do {
+      const offset = this.#uploaded.at(-1)?.segment.endOffset ?? startOffset
+      if (!isCopying(partition.config) || !isDueToUpload(partition.log, offset, this.#nowMs)) {
+        return false
+      }
+      if (this.#uploaded.length >= SEGMENTS_PER_WRITE) break
+      if (!(await copies.run(() => this.#copy(offset)))) return false
+    } while (bucket.clock.monotonicMs() < untilMs)
+    return true
+  }
+
+  /** Resolves to false if retention or DeleteRecords was faster. */
+  async #copy(offset: number): Promise<boolean> {
+    const { partition } = this.#remote
+    this.#requireCurrent()
+    await this.#writer.requireWritable()
+    const { log } = partition
+    const isGone = () => offset < log.localLogStartOffset || log !== partition.log
+    try {
+      const range = isGone() ? undefined : await log.sealedRange(offset)
+      if (range === undefined) return false
+      const segment = await this.#upload({ batches: batchesOf(log, range), ...range })
+      this.#uploaded.push({ segment, completeMs: this.#completeMsOf(range, segment) })
+      return true
+    } catch (error) {
+      if (error instanceof KafkaError && isGone()) return false
+      throw error
+    }
+  }
+
+  /** As a follower, this replica may have got records long after they were acknowledged. */
+  #completeMsOf({ endOffset, appendedMs }: SealedRange, { newestMs }: Entry): number {
+    const isOwn = endOffset > this.#remote.partition.leaderEpochStartOffset
+    return Math.floor(isOwn ? appendedMs : Math.min(appendedMs, newestMs))
+  }
+
+  async #upload(content: SegmentContent): Promise<Entry> {
+    const { store, place } = this.#remote
+    const { random, totals } = this.#writer
+    const id = newObjectId(this.leaderEpoch, random)
+    totals.copies++
+    const segment = await uploadSegment(store, place, id, content, async (sizeBytes) => {
+      await this.#writer.pace(sizeBytes)
+      this.#requireCurrent()
+    })
+    totals.copiedBytes += segment.sizeBytes
+    return segment
+  }
+
+  /** Lists new segments, applies retention, and writes the manifest if that changes anything. */
+  async #update(stored: StoredManifest): Promise<void> {
+    const { manifest } = stored
+    const { partition } = this.#remote
+    const added = this.#uploaded.map(({ segment }) => segment)
+    const isAdjacent = (added[0]?.baseOffset ?? manifest.endOffset) === manifest.endOffset
+    const entries = [...manifest.entries, ...added]
+    this.#requireCurrent()
+    await this.#expire(isAdjacent ? entries : added)
+    const { log, config } = partition
+    const isOff = !config['remote.storage.enable'] && log.remotePart === undefined
+    const maxMs = config['ottla.remote.roll.ms']
+    const isAllThere = (entries.at(-1)?.endOffset ?? 0) >= log.logEndOffset
+    const isComplete = !isOff && (isAllThere || log.logStartOffset === log.logEndOffset)
+    const isUnchanged =
+      added.length === 0 &&
+      (isOff ? entries.length === 0 : log.logStartOffset === manifest.logStartOffset) &&
+      !(isComplete && maxMs >= 0 && this.#nowMs - manifest.completeMs >= maxMs) &&
+      JSON.stringify(this.#describeTopic()) === JSON.stringify(manifest.topic)
+    if (isUnchanged) return
+    const uploadedMs = Math.max(manifest.completeMs, this.#uploaded.at(-1)?.completeMs ?? -1)
+    await this.#replace(stored, entries, isComplete ? this.#nowMs : uploadedMs, isOff)
+  }
+
+  /** Moves the log start past the segments that exceed the topic's retention. */
+  async #expire(entries: readonly Entry[]): Promise<void> {
+    const { log, config } = this.#remote.partition
+    const [ms, bytes] = [config['retention.ms'], config['retention.bytes']]
+    const endOffset = entries.at(-1)?.endOffset
+    if (endOffset === undefined || !config['cleanup.policy'].includes('delete')) return
+    // A segment that the bucket has in part is not counted twice.
+    const local = log.segmentsFrom(endOffset).filter(({ baseOffset }) => baseOffset >= endOffset)
+    const retention = {
+      beforeMs: ms < 0 ? Number.NEGATIVE_INFINITY : this.#nowMs - ms,
+      surplusBytes: bytes < 0 ? -1 : bytesOf(entries) + bytesOf(local) - bytes,
+    }
+    if (ms < 0 && retention.surplusBytes < 0) return
+    const offset = await expiredUpTo(entries, retention, this.#readPage)
+    this.#requireCurrent()
+    await log.advanceLogStart(Math.min(offset, log.highWatermark))
+  }
+
+  readonly #readPage = (page: Entry) => {
+    return this.#writer.bucket.pages.entriesOf(this.#remote.place, page)
+  }
+
+  /** Writes a manifest with the entries from the log start on, and deletes the others. */
+  async #replace(
+    previous: StoredManifest,
+    entries: readonly Entry[],
+    completeMs: number,
+    dropsAll = false,
+  ): Promise<StoredManifest> {
+    const { store, place, partition } = this.#remote
+    await this.#writer.requireWritable()
+    const offset = dropsAll ? Number.POSITIVE_INFINITY : partition.log.logStartOffset
+    const { before, after, opened } = await splitAt(entries, offset, this.#readPage)
+    const kept = await fold(after, async (content, baseOffset) => {
+      const id = newObjectId(this.leaderEpoch, this.#writer.random)
+      await store.write(objectKey(place, { baseOffset, id }, '.page'), encodePage(content))
+      return id
+    })
+    const sweepAtMs = this.#sweepAtMs
+    // In case that the deletion does not follow.
+    if (before.length > 0) this.#sweepAtMs = Math.min(sweepAtMs, this.#soonMs)
+    const stored = await this.#write(kept, previous, completeMs)
+    this.#uploaded = this.#uploaded.filter(({ segment }) => !entries.includes(segment))
+    await deleteEntries(this.#writer, place, before)
+    await this.#writer.delete(opened.map((page) => objectKey(place, page, '.page')))
+    this.#sweepAtMs = sweepAtMs
+    return stored
+  }
+
+  async #write(
+    entries: readonly Entry[],
+    previous: StoredManifest | undefined,
+    completeMs = -1,
+  ): Promise<StoredManifest> {
+    const { store, place, partition, bucket } = this.#remote
+    this.#requireCurrent()
+    const { log } = partition
+    const endOffset = entries.at(-1)?.endOffset ?? log.logStartOffset
+    const logStartOffset = Math.min(log.logStartOffset, endOffset)
+    const aborts = previous?.manifest.aborts ?? []
+    const next = {
+      ...place,
+      leaderEpoch: this.leaderEpoch,
+      metadataOffset: bucket.metadata.current.offset,
+      isDeleted: false,
+      topic: this.#describeTopic(),
+      ...{ logStartOffset, endOffset, completeMs, epochs: [...log.epochs] },
+      aborts: aborts.filter(({ lastOffset }) => lastOffset >= logStartOffset),
+      entries,
+    }
+    this.#stored = undefined
+    this.#stored = await writeManifest(store, next, previous)
+    this.#remote.adopt(this.#stored)
+    return this.#stored
+  }
+
+  #describeTopic(): TopicDescription {
+    const { partition, bucket } = this.#remote
+    const topic = bucket.metadata.current.topicsById.get(partition.topicId)
+    const image = topic?.partitions[partition.index]
+    if (topic === undefined || image === undefined) throw notLeader()
+    return {
+      name: topic.name,
+      partitionCount: topic.partitions.length,
+      replicationFactor: image.replicas.length - image.addingReplicas.length,
+      configs: [...topic.configs],
+    }
+  }
+
+  async #sweep(): Promise<void> {
+    const stored = this.#stored
+    if (stored === undefined || this.#uploaded.length > 0) return
+    this.#sweepAtMs = this.#soonMs
+    const { entries, completeMs } = stored.manifest
+    const { manifest } = await this.#replace(stored, entries, completeMs)
+    await sweepOrphans(this.#writer, manifest)
+    this.#sweepAtMs = this.#writer.bucket.clock.monotonicMs() + DAY_MS
+  }
+
+  #requireCurrent(): void {
+    if (!this.isCurrent) throw notLeader()
+  }
+}
+
+function notLeader(): KafkaError {
+  return new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+}

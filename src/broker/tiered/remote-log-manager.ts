@@ -1,0 +1,173 @@
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { HOUR_MS } from '../../config/keys/row.ts'
+import { isTiering } from '../../config/tiering.ts'
+import type { Clock, Logger, Random, Timer } from '../../env/env.ts'
+import type { ObjectStore } from '../../env/object-store.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
+import type { ImageDelta, MetadataView } from '../metadata/image.ts'
+import { BucketWriter } from './bucket-writer.ts'
+import { deleteTopic, unknownTopicIds } from './deleted-topics.ts'
+import { Fence } from './fence.ts'
+import { Pages } from './pages.ts'
+import { type Bucket, isBucketError, RemoteLog, type TieredPartition } from './remote-log.ts'
+import { type TaskHost, TieringTask } from './tiering-task.ts'
+import { UploadReport } from './upload-report.ts'
+
+const MIN_INTERVAL_MS = 10
+/** How often the bucket is searched for topics whose deletion no node has completed. */
+const SEARCH_MS = HOUR_MS
+
+export interface RemoteLogManagerOptions {
+  readonly store: ObjectStore
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+  readonly config: BrokerConfig
+  readonly metadata: MetadataView
+  /** Of the metadata log; see `Fence`. */
+  readonly origin: () => string | undefined
+}
+
+/**
+ * The tiered storage of a broker (KIP-405). It owns the store, and works in the background: nothing
+ * that calls it waits for the bucket.
+ */
+export class RemoteLogManager {
+  readonly bucket: Bucket
+  /** If false, the bucket is only read. */
+  readonly isTiering: boolean
+  readonly #config: BrokerConfig
+  readonly #host: TaskHost
+  readonly #report: UploadReport
+  /** By topic id and partition. */
+  readonly #tasks = new Map<string, Map<number, TieringTask>>()
+  /** Ids of deleted topics, and whether their objects have been deleted once already. */
+  readonly #deleted = new Map<string, boolean>()
+  #searchAtMs = Number.NEGATIVE_INFINITY
+  #isDeleting = false
+  #deletionFailure: Error | undefined
+  #timer: Timer | undefined
+  #state: 'new' | 'running' | 'stopped' = 'new'
+
+  constructor(options: RemoteLogManagerOptions) {
+    const { store, clock, random, logger, config, metadata } = options
+    const bucket = { store, clock, metadata, pages: new Pages(store) }
+    const writer = new BucketWriter({ bucket, config, logger, random, fence: new Fence(options) })
+    this.bucket = bucket
+    this.isTiering = isTiering(config)
+    this.#config = config
+    this.#report = new UploadReport(clock, logger, () => this.tasks())
+    this.#host = {
+      writer,
+      intervalMs: () => this.#intervalMs,
+      onFailure: ({ remote: { partition } }, error) => {
+        if (partition.isLeader) writer.totals.copyErrors++
+        this.#report.failed(error, { topic: partition.topic, partition: partition.index })
+      },
+    }
+  }
+
+  get #intervalMs(): number {
+    return Math.max(MIN_INTERVAL_MS, this.#config.get('remote.log.manager.task.interval.ms'))
+  }
+
+  get totals(): Readonly<BucketWriter['totals']> {
+    return this.#host.writer.totals
+  }
+
+  *tasks(): Generator<TieringTask> {
+    for (const ofTopic of this.#tasks.values()) {
+      for (const task of ofTopic.values()) if (!task.remote.partition.closed) yield task
+    }
+  }
+
+  /** Returns undefined unless the topic is tiered, or may have something left in the bucket. */
+  attach(partition: TieredPartition): RemoteLog | undefined {
+    const { config, log, topicId, index, internal } = partition
+    const isConcerned = config['remote.storage.enable'] || config['remote.log.delete.on.disable']
+    if (internal || (!isConcerned && log.remotePart === undefined)) return undefined
+    const task = new TieringTask(this.#host, new RemoteLog(this.bucket, partition))
+    this.#tasks.set(topicId, (this.#tasks.get(topicId) ?? new Map()).set(index, task))
+    this.#runSoon([task])
+    return task.remote
+  }
+
+  /** Must be called once the metadata has caught up: an old image must not delete anything. */
+  start(): void {
+    if (!this.isTiering || this.#state !== 'new') return
+    this.#state = 'running'
+    this.bucket.metadata.subscribe((_image, delta) => this.#follow(delta))
+    this.#tick()
+  }
+
+  stop(): void {
+    this.#state = 'stopped'
+    this.#timer?.cancel()
+    this.bucket.store.close()
+  }
+
+  #follow({ changed, deleted }: ImageDelta): void {
+    for (const { topicId } of changed) this.#runSoon(this.#tasks.get(topicId)?.values() ?? [])
+    for (const { topicId } of deleted) {
+      if (!this.#tasks.delete(topicId)) continue
+      this.#deleted.set(topicId, false)
+      void this.#deleteTopics()
+    }
+  }
+
+  #tick(): void {
+    this.#timer = this.bucket.clock.after(this.#intervalMs, () => this.#tick())
+    this.#report.check(this.#deletionFailure)
+    for (const ofTopic of this.#tasks.values()) {
+      for (const [index, task] of ofTopic) if (task.remote.partition.closed) ofTopic.delete(index)
+    }
+    this.#runSoon(this.tasks())
+    void this.#deleteTopics()
+  }
+
+  /** Later in this turn, when the partitions have their roles. */
+  #runSoon(tasks: Iterable<TieringTask>): void {
+    if (this.#state !== 'running') return
+    const { clock } = this.bucket
+    clock.endOfTick(async () => {
+      const budget = new TimeBudget(clock)
+      for (const task of tasks) {
+        void task.run()
+        if (budget.isOver()) await budget.pause()
+      }
+    })
+  }
+
+  async #deleteTopics(): Promise<void> {
+    if (this.#isDeleting || this.#state !== 'running') return
+    this.#isDeleting = true
+    const { writer } = this.#host
+    const nowMs = this.bucket.clock.monotonicMs()
+    try {
+      if (nowMs >= this.#searchAtMs) {
+        for (const id of await unknownTopicIds(writer)) {
+          await deleteTopic(writer, id, this.#deleted.has(id))
+        }
+        // An upload may have ended after the first deletion. This was the second.
+        for (const [id, isDone] of this.#deleted) if (isDone) this.#deleted.delete(id)
+        this.#searchAtMs = nowMs + SEARCH_MS
+      }
+      for (const [id, isDone] of this.#deleted) {
+        if (isDone) continue
+        await deleteTopic(writer, id, true)
+        this.#deleted.set(id, true)
+        this.#searchAtMs = Math.min(this.#searchAtMs, nowMs + 2 * this.#intervalMs)
+      }
+      this.#deletionFailure = undefined
+    } catch (error) {
+      if (!isBucketError(error)) throw error
+      // Another node is deleting the same topic.
+      const isRace = 'failure' in error && error.failure === 'condition'
+      if (isRace || this.#state !== 'running') return
+      this.#deletionFailure = error
+      this.#report.failed(error, {})
+    } finally {
+      this.#isDeleting = false
+    }
+  }
+}

@@ -1,0 +1,74 @@
+import type { BucketWriter } from './bucket-writer.ts'
+import { divergenceOf, epochAt } from './divergence.ts'
+import { splitAt } from './entry-tree.ts'
+import { type Entry, encodeManifest, type Manifest, remotePartOf } from './manifest.ts'
+import { strayManifestPrefix } from './object-keys.ts'
+import type { RemoteLog } from './remote-log.ts'
+import { prefixOf } from './segment-prefix.ts'
+import type { SegmentContent } from './segment-upload.ts'
+
+/**
+ * Brings a new leader and the manifest that it has found into line, and returns the entries that
+ * stay. They are fewer only after an unclean election or the loss of a disk. Resolves to undefined
+ * while the high watermark is too low to tell. Rejects if the bucket lacks records.
+ */
+export async function takeOver(
+  writer: BucketWriter,
+  remote: RemoteLog,
+  manifest: Manifest,
+  upload: (content: SegmentContent) => Promise<Entry>,
+): Promise<readonly Entry[] | undefined> {
+  const { log, topic, index: partition } = remote.partition
+  const { store, pages, clock } = writer.bucket
+  const divergence = divergenceOf(manifest, log)
+  const isRelated =
+    divergence > manifest.logStartOffset && log.logEndOffset >= manifest.logStartOffset
+  // The previous leader may have deleted records without telling this replica.
+  const startOffset = Math.min(
+    manifest.logStartOffset,
+    isRelated ? Infinity : log.localLogStartOffset,
+  )
+  if (startOffset > log.highWatermark) return undefined
+  await log.advanceLogStart(startOffset)
+  const { logStartOffset, localLogStartOffset: localStart } = log
+  const sharedEnd = isRelated ? Math.min(divergence, log.logEndOffset, manifest.endOffset) : 0
+  const goodEnd = Math.max(sharedEnd, logStartOffset)
+  // Only a later leader may have replaced what this one has deleted. Else it is an old bucket.
+  const isReplaced =
+    divergence < localStart && epochAt(manifest, divergence) > log.epochAt(divergence)
+  if (!isReplaced) remote.requireWhole()
+  if (log.remotePart !== undefined && log.epochAt(logStartOffset) === -1) {
+    await log.adoptRemotePart({ ...remotePartOf(manifest), startOffset: logStartOffset })
+  }
+  if (isRelated && goodEnd >= Math.max(manifest.endOffset, localStart)) return manifest.entries
+
+  const fields = { topic, partition, tieredEnd: manifest.endOffset }
+  if (!isRelated && manifest.entries.length > 0) {
+    const key = `${strayManifestPrefix(manifest)}${manifest.leaderEpoch}`
+    await store.write(key, encodeManifest(manifest))
+    const message =
+      'the leader has none of the records in the bucket, as after the loss of its disk: their manifest is set aside, and they stay until it is deleted'
+    writer.logger.error({ ...fields, key }, message)
+  } else if (goodEnd < manifest.endOffset) {
+    const message = 'records that the leader does not have are removed from the bucket'
+    writer.logger.error({ ...fields, offset: goodEnd }, message)
+  }
+  const read = (page: Entry) => pages.entriesOf(manifest, page)
+  const { before, after } = await splitAt(isRelated ? manifest.entries : [], goodEnd, read)
+  const cut = await pages.first(manifest, after, () => true)
+  const baseOffset = cut?.baseOffset ?? goodEnd
+  const kept = before.at(-1)?.endOffset === baseOffset ? before : []
+  if (baseOffset >= localStart || logStartOffset === localStart) return kept
+  if (goodEnd < localStart) {
+    const lost = { topic, partition, fromOffset: goodEnd, toOffset: localStart }
+    writer.logger.error(lost, 'records are lost: an unclean election has replaced their only copy')
+  }
+  // The start of that segment is on no disk any more.
+  const prefix = await prefixOf(store, manifest, cut, Math.min(goodEnd, localStart))
+  const producers = await log.producersAt(localStart)
+  const appendedMs = cut?.newestMs ?? clock.now()
+  return [
+    ...kept,
+    await upload({ baseOffset, endOffset: localStart, appendedMs, producers, ...prefix }),
+  ]
+}

@@ -1,0 +1,134 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import type { BucketWriter } from './bucket-writer.ts'
+import { RemoteLeader } from './remote-leader.ts'
+import { isBucketError, type RemoteLog } from './remote-log.ts'
+import { isCopying, isDueToSeal, isDueToUpload, lagOf, type UploadLag } from './upload-schedule.ts'
+
+export interface TaskHost {
+  readonly writer: BucketWriter
+  readonly intervalMs: () => number
+  /** Called after each run that has failed. */
+  readonly onFailure: (task: TieringTask, error: Error) => void
+}
+
+/** The background work for one replica of a tiered topic. */
+export class TieringTask {
+  readonly remote: RemoteLog
+  /** Why the last run failed. */
+  failure: Error | undefined
+  /** Since when, in monotonic time, segments have been due without a break. */
+  dueSinceMs: number | undefined
+  readonly #host: TaskHost
+  #leader: RemoteLeader | undefined
+  /** The role in which the latest run began. A new role does not wait for a run that hangs. */
+  #running: { readonly leader: RemoteLeader | undefined; isWantedAgain: boolean } | undefined
+  #isTending = false
+
+  constructor(host: TaskHost, remote: RemoteLog) {
+    this.#host = host
+    this.remote = remote
+  }
+
+  /** Undefined unless this replica is the one that uploads. */
+  get lag(): UploadLag | undefined {
+    const { partition, bucket } = this.remote
+    if (!partition.isLeader || !isCopying(partition.config)) return undefined
+    return lagOf(partition.log, this.#uploadedUpTo, bucket.clock.now())
+  }
+
+  get #uploadedUpTo(): number {
+    return Math.max(this.remote.endOffset ?? 0, this.remote.partition.log.localLogStartOffset)
+  }
+
+  /** Starts what is due. Never rejects; resolves when that has ended, or at once if it runs. */
+  async run(): Promise<void> {
+    if (this.remote.partition.closed) return
+    await this.#tendLog()
+    const { writer, intervalMs } = this.#host
+    if (!this.#leader?.isCurrent) {
+      const leads = this.remote.partition.isLeader
+      this.#leader = leads ? new RemoteLeader(writer, this.remote, intervalMs) : undefined
+    }
+    this.#noteDue()
+    const leader = this.#leader
+    if (this.#running !== undefined && this.#running.leader === leader) {
+      this.#running.isWantedAgain = true
+      return
+    }
+    const running = { leader, isWantedAgain: true }
+    this.#running = running
+    let failure: Error | undefined
+    while (running.isWantedAgain && this.#running === running && failure === undefined) {
+      running.isWantedAgain = false
+      failure = await this.#attempt(async () => {
+        if (await leader?.round()) running.isWantedAgain = true
+      })
+      // What the bucket has can go even if the next upload fails.
+      const ofDeletion = await this.#attempt(() => this.#deleteLocally())
+      failure ??= ofDeletion
+      if (this.#running === running) this.failure = failure
+    }
+    if (this.#running !== running) return
+    this.#running = undefined
+    this.#noteDue()
+    if (failure !== undefined) this.#host.onFailure(this, failure)
+  }
+
+  /** Does what needs no bucket, also while a call to it hangs. */
+  async #tendLog(): Promise<void> {
+    const { log, config } = this.remote.partition
+    if (this.#isTending || !log.isOpen) return
+    this.#isTending = true
+    const failure = await this.#attempt(async () => {
+      if (!config['remote.storage.enable'] && config['remote.log.delete.on.disable']) {
+        await log.advanceLogStart(log.localLogStartOffset)
+      }
+      const nowMs = this.remote.bucket.clock.now()
+      if (isCopying(config) && isDueToSeal(log, nowMs, this.#host.intervalMs())) await log.seal()
+    })
+    this.#isTending = false
+    if (failure !== undefined) this.#host.onFailure(this, failure)
+  }
+
+  #noteDue(): void {
+    const { partition, bucket } = this.remote
+    const isDue =
+      partition.isLeader &&
+      isCopying(partition.config) &&
+      isDueToUpload(partition.log, this.#uploadedUpTo, bucket.clock.now())
+    this.dueSinceMs = isDue ? (this.dueSinceMs ?? bucket.clock.monotonicMs()) : undefined
+  }
+
+  /** Leaders and followers alike believe only a manifest that they have just read. */
+  async #deleteLocally(): Promise<void> {
+    const { remote } = this
+    const { partition, bucket } = remote
+    const { writer } = this.#host
+    const isWanted = () => partition.config['remote.storage.enable'] && partition.log.isOpen
+    if (!isWanted() || !(await partition.log.exceedsLocalRetention(bucket.clock.now()))) return
+    // A leader knows when there is nothing new in the bucket.
+    if (partition.isLeader && this.#uploadedUpTo <= partition.log.localLogStartOffset) return
+    await writer.chores.run(async () => {
+      await writer.requireWritable()
+      await remote.refresh()
+    })
+    if (!isWanted() || remote.isTakenOver) return
+    await partition.log.applyLocalRetention(bucket.clock.now(), remote.endOffset ?? 0)
+  }
+
+  /** Resolves to the error of `work`, unless that only means that the role has changed. */
+  async #attempt(work: () => Promise<void>): Promise<Error | undefined> {
+    const { partition } = this.remote
+    const { leaderEpoch } = partition
+    try {
+      await work()
+      return undefined
+    } catch (error) {
+      if (!(error instanceof KafkaError || isBucketError(error))) throw error
+      const isOver = partition.closed || partition.leaderEpoch !== leaderEpoch
+      const isRefusal =
+        error instanceof KafkaError && error.code === ErrorCode.NOT_LEADER_OR_FOLLOWER
+      return isOver || isRefusal ? undefined : error
+    }
+  }
+}
