@@ -5,6 +5,7 @@ import { groupKeys, groupOnlyKeys } from './keys/group.ts'
 import { httpKeys } from './keys/http.ts'
 import { logKeys, topicOnlyKeys } from './keys/log.ts'
 import { networkKeys } from './keys/network.ts'
+import { remoteReadKeys } from './keys/remote-reads.ts'
 import { remoteStoreKeys } from './keys/remote-store.ts'
 import { replicationKeys } from './keys/replication.ts'
 import { restProxyKeys } from './keys/rest-proxy.ts'
@@ -18,6 +19,7 @@ const brokerParts = [
   networkKeys,
   logKeys,
   remoteStoreKeys,
+  remoteReadKeys,
   backupKeys,
   replicationKeys,
   groupKeys,
@@ -35,6 +37,7 @@ type BrokerRows = typeof brokerOnlyKeys &
   typeof networkKeys &
   typeof logKeys &
   typeof remoteStoreKeys &
+  typeof remoteReadKeys &
   typeof backupKeys &
   typeof replicationKeys &
   typeof groupKeys &

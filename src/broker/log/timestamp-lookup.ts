@@ -33,7 +33,7 @@ export interface BatchTime {
 
 /** The part of a segment to search. Its file is open and its indexes are loaded. */
 export interface LookupRange {
-  readonly segment: Segment
+  readonly segment: Pick<Segment, 'writtenBytes' | 'timeIndex' | 'floorPosition'>
   readonly file: Pick<DiskFile, 'read'>
   /** Inclusive. */
   readonly fromOffset: number
@@ -97,7 +97,7 @@ export async function firstRecordAtOrAfter(
 }
 
 /** Returns a position at or before the first batch with this timestamp or a later one. */
-function positionBefore(segment: Segment, timestampMs: number): number {
+function positionBefore(segment: LookupRange['segment'], timestampMs: number): number {
   const { timeIndex } = segment
   const earlier = timeIndex?.countEarlier(timestampMs) ?? 0
   if (timeIndex === undefined || earlier === 0) return 0

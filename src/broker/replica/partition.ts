@@ -249,6 +249,11 @@ export class Partition {
     this.#giveUp(errorCode)
   }
 
+  /** Makes parked fetches and watchers look again, at the end of the turn. */
+  wakeReaders(): void {
+    this.#onProgress(this)
+  }
+
   get config(): TopicConfig {
     return this.#config()
   }

@@ -18,6 +18,8 @@ import { manifestKey, type PartitionPlace } from './object-keys.ts'
 import { generationOf, UnreadableObject } from './owner.ts'
 import type { Pages } from './pages.ts'
 import { readProducerSnapshot } from './segment-index.ts'
+import { RemoteReader } from './reading/remote-reader.ts'
+import type { RemoteReads } from './reading/remote-reads.ts'
 
 /** A replica as tiered storage sees it. */
 export interface TieredPartition {
@@ -32,6 +34,7 @@ export interface TieredPartition {
   readonly leaderEpoch: number
   readonly leaderEpochStartOffset: number
   readonly closed: boolean
+  wakeReaders(): void
 }
 
 /** What all partitions of a broker share. */
@@ -40,6 +43,7 @@ export interface Bucket {
   readonly pages: Pages
   readonly clock: Clock
   readonly metadata: MetadataView
+  readonly reads: RemoteReads
 }
 
 /** Reports whether the bucket, and not this program, is at fault. The message is for operators. */
@@ -61,6 +65,7 @@ export class RemoteLog {
   #reading: Promise<void> | undefined
   /** Counts `adopt`, so that the answer to an older read does not undo it. */
   #adoptions = 0
+  #reader: RemoteReader | undefined
 
   constructor(bucket: Bucket, partition: TieredPartition) {
     const { clusterId } = bucket.metadata.current
@@ -71,6 +76,11 @@ export class RemoteLog {
 
   get store(): ObjectStore {
     return this.bucket.store
+  }
+
+  get reader(): RemoteReader {
+    this.#reader ??= new RemoteReader(this)
+    return this.#reader
   }
 
   /** Undefined if the bucket has none, or has not been asked. */

@@ -1,7 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { decompressionLimits } from '../../broker/api/decompression-limits.ts'
-import type { Log } from '../../broker/log/log.ts'
+import { readWhole, type WholeLog } from '../../broker/tiered/reading/whole-log.ts'
 import { AbortedRanges } from '../../records/aborted-ranges.ts'
 import { baseOffsetOf, lastOffsetOf, recordTimestampOf, sizeOf } from '../../records/batch.ts'
 import { recordsOrDefect } from '../../records/decompress.ts'
@@ -75,7 +75,7 @@ export class RecordReader {
     try {
       for (let offset = Math.max(startOffset, log.logStartOffset); offset < end; ) {
         if (records.length >= limit) break
-        const { bytes, skip } = await readBatches(log, offset, end, readCommitted)
+        const { bytes, skip } = await readBatches(replica, offset, end, readCommitted)
         if (bytes.length === 0) break
         for (let at = 0; at < bytes.length && records.length < limit; at += sizeOf(bytes, at)) {
           const batchStart = offset
@@ -115,10 +115,10 @@ export class RecordReader {
   }
 }
 
-async function readBatches(log: Log, offset: number, end: number, readCommitted: boolean) {
-  const { chunks, nextOffset } = await log.read(offset, READ_BYTES, end, true)
+async function readBatches(replica: WholeLog, offset: number, end: number, readCommitted: boolean) {
+  const wanted = { offset, maxBytes: READ_BYTES, upperOffset: end }
+  const { chunks, aborted } = await readWhole(replica, wanted, readCommitted)
   const bytes = Buffer.concat(chunks)
   bigBuffers.releaseAll(chunks)
-  const aborted = readCommitted ? await log.abortedTransactions(offset, nextOffset) : []
   return { bytes, skip: new AbortedRanges(aborted) }
 }
