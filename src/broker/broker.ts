@@ -18,6 +18,7 @@ import type { BrokerOptions } from './options.ts'
 import { isOnlyVoter, newClusterIdOf } from './quorum/quorum-config.ts'
 import { readQuorumState } from './quorum/quorum-state.ts'
 import type { Usage } from './quota/usage.ts'
+import { openRemoteStorage } from './remote-storage.ts'
 import { audited, servedApis } from './served-apis.ts'
 import { type OpenListener, Server } from './server/server.ts'
 
@@ -163,6 +164,7 @@ async function build(options: BrokerOptions, fail: (error: Error) => void): Prom
   try {
     const open: OpenListeners = { ofController: [], ofClients: [] }
     const parts = makeBrokerContext(options, makeNode(options, logs, open, fail))
+    await openRemoteStorage(options, parts)
     const { ofController, ofClients } = servedListeners(options.config)
     const serverOf = (apis: ApiTable, listeners: readonly ListenerConfig[]) =>
       listeners.length === 0 ? undefined : makeServer(options, parts, { apis, listeners }, fail)

@@ -9,6 +9,7 @@ import { counter, exposition, type Family, gauge } from './exposition.ts'
 import { groupFamilies } from './group-families.ts'
 import { quorumFamilies } from './quorum-families.ts'
 import type { RequestTimes } from './request-times.ts'
+import { tieredFamilies } from './tiered-families.ts'
 
 /** The part of a broker that metrics need. */
 export interface MeasuredBroker {
@@ -28,6 +29,7 @@ export async function scrape(
     ...quorumFamilies(context),
     ...partitionFamilies(context),
     ...directoryFamilies(context),
+    ...tieredFamilies(context),
     ...backupFamilies(backup),
     ...(await groupFamilies(context)),
     ...clientFamilies(context),
