@@ -9,6 +9,7 @@ import { BucketWriter } from './bucket-writer.ts'
 import { deleteTopic, unknownTopicIds } from './deleted-topics.ts'
 import { Fence } from './fence.ts'
 import { Pages } from './pages.ts'
+import { RemoteReads } from './reading/remote-reads.ts'
 import { type Bucket, isBucketError, RemoteLog, type TieredPartition } from './remote-log.ts'
 import { type TaskHost, TieringTask } from './tiering-task.ts'
 import { UploadReport } from './upload-report.ts'
@@ -34,6 +35,7 @@ export interface RemoteLogManagerOptions {
  */
 export class RemoteLogManager {
   readonly bucket: Bucket
+  readonly reads: RemoteReads
   /** If false, the bucket is only read. */
   readonly isTiering: boolean
   readonly #config: BrokerConfig
@@ -51,7 +53,8 @@ export class RemoteLogManager {
 
   constructor(options: RemoteLogManagerOptions) {
     const { store, clock, random, logger, config, metadata } = options
-    const bucket = { store, clock, metadata, pages: new Pages(store) }
+    this.reads = new RemoteReads({ clock, config, logger })
+    const bucket = { store, clock, metadata, pages: new Pages(store), reads: this.reads }
     const writer = new BucketWriter({ bucket, config, logger, random, fence: new Fence(options) })
     this.bucket = bucket
     this.isTiering = isTiering(config)
@@ -103,6 +106,7 @@ export class RemoteLogManager {
   stop(): void {
     this.#state = 'stopped'
     this.#timer?.cancel()
+    this.reads.close()
     this.bucket.store.close()
   }
 
