@@ -20,6 +20,8 @@ export interface Terminal {
   readonly isWatched: boolean
   /** Writes to standard output. */
   write(content: string | Buffer): void
+  /** Resolves when the reader of standard output can take more. Missing if it always can. */
+  drained?(): Promise<void>
   /** Writes to standard error. */
   complain(text: string): void
   /** Returns standard input up to its end. */

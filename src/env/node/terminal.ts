@@ -52,6 +52,13 @@ export class NodeTerminal implements Terminal {
     process.stdout.write(content)
   }
 
+  drained(): Promise<void> {
+    return new Promise((resolve) => {
+      if (process.stdout.writableNeedDrain) process.stdout.once('drain', resolve)
+      else resolve()
+    })
+  }
+
   complain(text: string): void {
     process.stderr.write(text)
   }

@@ -19,12 +19,17 @@ export function secondsText(seconds: number): string {
 /** Below this, a number was meant in another unit. */
 const LEAST_RATE = 1_000
 
-/** Parses `50MB`, `50M`, `1.5GiB/s` or a number of bytes. Throws `UsageError`. */
-export function rateOf(text: string): number {
-  const match = /^(\d{1,12}(?:\.\d+)?) ?(?:([kKmMgG])(i)?)?[bB]?(?:\/s)?$/.exec(text)
+/** Parses `50MB`, `50M`, `1.5GiB` or a number of bytes. Returns NaN for anything else. */
+export function bytesIn(text: string): number {
+  const match = /^(\d{1,12}(?:\.\d+)?) ?(?:([kKmMgG])(i)?)?[bB]?$/.exec(text)
   const [, amount, prefix = '', binary] = match ?? []
   const power = PREFIXES.findIndex((each) => each.toLowerCase() === prefix.toLowerCase())
-  const rate = Math.round(Number(amount) * (binary === undefined ? 1_000 : 1_024) ** power)
+  return Math.round(Number(amount) * (binary === undefined ? 1_000 : 1_024) ** power)
+}
+
+/** Parses a size, with or without `/s`. Throws `UsageError`. */
+export function rateOf(text: string): number {
+  const rate = bytesIn(text.replace(/\/s$/, ''))
   if (rate >= LEAST_RATE && Number.isSafeInteger(rate)) return rate
   throw new UsageError(
     `--throttle must be bytes per second from 1kB on, such as 50MB, not "${text}"`,

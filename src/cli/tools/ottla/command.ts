@@ -16,6 +16,8 @@ interface CommandFacts {
   readonly options: OptionTable
   /** Minimum and maximum number of arguments. */
   readonly wordCount: readonly [least: number, most: number]
+  /** Further values of `--output`, which the command prints itself. */
+  readonly formats?: readonly string[]
   /** For one that programs call, and the help does not list. */
   readonly isHidden?: true
 }

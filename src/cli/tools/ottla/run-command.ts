@@ -56,7 +56,8 @@ export async function runCommand(
       return 0
     }
     checkWords(command, options, full)
-    const isJson = options.choice('output', ['table', 'json']) === 'json'
+    const formats = ['table', 'json', ...(command.formats ?? [])]
+    const isJson = options.choice('output', formats) === 'json'
     const output =
       'runLocally' in command
         ? await command.runLocally(options, context)
