@@ -5,6 +5,14 @@ export * from './control-messages.ts'
 export * from './generated/index.ts'
 export { errorCodeOf, KafkaError } from './kafka-error.ts'
 export * from './metadata-records.ts'
+export type * from './mirror-messages.ts'
+export type {
+  MirroredTopicRecord,
+  MirrorRecord,
+  MirrorState,
+  RemoveMirroredTopicRecord,
+  RemoveMirrorRecord,
+} from './mirror-records.ts'
 export { asBuffer, toNumber } from './protobuf-values.ts'
 export { ProtocolError } from './protocol-error.ts'
 export { randomUuid } from './random-uuid.ts'

@@ -1,5 +1,15 @@
 import $protobuf from 'protobufjs/minimal.js'
 import { ottla } from './generated/proto/metadata.js'
+import {
+  type MirroredTopicRecord,
+  type MirrorRecord,
+  mirroredTopicFromWire,
+  mirroredTopicToWire,
+  mirrorFromWire,
+  mirrorToWire,
+  type RemoveMirroredTopicRecord,
+  type RemoveMirrorRecord,
+} from './mirror-records.ts'
 import { asBuffer, toNumber } from './protobuf-values.ts'
 
 const Wire = ottla.metadata.MetadataRecord
@@ -30,6 +40,10 @@ export type MetadataRecord =
   | AccessControlEntryRecord
   | RemoveAccessControlEntryRecord
   | NoOpRecord
+  | MirrorRecord
+  | RemoveMirrorRecord
+  | MirroredTopicRecord
+  | RemoveMirroredTopicRecord
 
 interface Extensible {
   /**
@@ -127,6 +141,7 @@ export interface PartitionChangeRecord extends Extensible, ReplicaChanges {
   readonly topicId: string
   readonly partitionIndex: number
   readonly leaderId?: number
+  readonly leaderEpoch?: number
   readonly inSyncReplicas?: readonly number[]
   readonly replicas?: readonly number[]
 }
@@ -326,6 +341,7 @@ function toWire(record: MetadataRecord): WireRecord {
           topicId: idBytes(record.topicId),
           partitionIndex: record.partitionIndex,
           leaderId: record.leaderId ?? null,
+          leaderEpoch: record.leaderEpoch ?? null,
           inSyncReplicas: replicaList(record.inSyncReplicas),
           replicas: replicaList(record.replicas),
           addingReplicas: replicaList(record.addingReplicas),
@@ -378,6 +394,16 @@ function toWire(record: MetadataRecord): WireRecord {
       return { removeAccessControlEntry: { id: idBytes(record.id), ...unknown } }
     case 'NoOpRecord':
       return { noOp: { ...unknown } }
+    case 'MirrorRecord':
+      return { mirror: { ...mirrorToWire(record), ...unknown } }
+    case 'RemoveMirrorRecord':
+      return { removeMirror: { name: record.name, ...unknown } }
+    case 'MirroredTopicRecord': {
+      const topicId = idBytes(record.topicId)
+      return { mirroredTopic: { topicId, ...mirroredTopicToWire(record), ...unknown } }
+    }
+    case 'RemoveMirroredTopicRecord':
+      return { removeMirroredTopic: { topicId: idBytes(record.topicId), ...unknown } }
   }
 }
 
@@ -513,6 +539,28 @@ function fromWire(message: WireShape): MetadataRecord {
       }
     case 'noOp':
       return { type: 'NoOpRecord', ...unknownFields(message.noOp) }
+    case 'mirror':
+      return { ...mirrorFromWire(message.mirror), ...unknownFields(message.mirror) }
+    case 'removeMirror':
+      return {
+        type: 'RemoveMirrorRecord',
+        name: message.removeMirror.name ?? '',
+        ...unknownFields(message.removeMirror),
+      }
+    case 'mirroredTopic': {
+      const wire = message.mirroredTopic
+      const record = mirroredTopicFromWire(wire, idText(wire.topicId))
+      if (record !== undefined) return { ...record, ...unknownFields(wire) }
+      throw new UnreadableMetadataRecord(
+        'mirrored topic in a state that this version does not know',
+      )
+    }
+    case 'removeMirroredTopic':
+      return {
+        type: 'RemoveMirroredTopicRecord',
+        topicId: idText(message.removeMirroredTopic.topicId),
+        ...unknownFields(message.removeMirroredTopic),
+      }
     default:
       throw new UnreadableMetadataRecord('metadata record without content')
   }
@@ -562,6 +610,7 @@ function changeFromWire(
     partitionIndex: wire.partitionIndex ?? 0,
     ...present({
       leaderId: wire.leaderId,
+      leaderEpoch: wire.leaderEpoch,
       inSyncReplicas: brokersOf(wire.inSyncReplicas),
       replicas: brokersOf(wire.replicas),
       addingReplicas: brokersOf(wire.addingReplicas),

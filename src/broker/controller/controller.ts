@@ -1,4 +1,11 @@
-import { ErrorCode, KafkaError, type MetadataRecord, randomUuid } from '#protocol'
+import {
+  ErrorCode,
+  KafkaError,
+  type MetadataRecord,
+  type MirrorChange,
+  type MirrorProblem,
+  randomUuid,
+} from '#protocol'
 import { prepareLinearPatterns } from '../../base/linear-pattern.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { type Clock, type Logger, NetworkError, type Random } from '../../env/env.ts'
@@ -35,7 +42,13 @@ import { ElectionRules } from './election.ts'
 import { decideUpdateFeatures, type FeatureUpdate } from './features.ts'
 import { logChanges } from './log-changes.ts'
 import { MetadataWriter } from './metadata-writer.ts'
-import { decideProducerIdBlock, type ProducerIdOwner, ProducerIds } from './producer-ids.ts'
+import { decideMirrorChange } from './mirrors.ts'
+import {
+  decideProducerIdBlock,
+  MIRRORING_PRODUCER_IDS,
+  type ProducerIdOwner,
+  ProducerIds,
+} from './producer-ids.ts'
 import { decideReassignments, type Reassignment, type ReassignmentRules } from './reassignments.ts'
 import { decideRemoveEverything } from './remove-everything.ts'
 import { TopicRegistry } from './topic-registry.ts'
@@ -291,6 +304,11 @@ export class Controller {
     return this.#writer.write((image) => decideDeleteAcls(image, filters))
   }
 
+  /** Returns what was refused of a change whose parts can fail separately. */
+  async alterMirror(name: string, change: MirrorChange): Promise<readonly MirrorProblem[]> {
+    return this.#writer.write((image) => decideMirrorChange(image, this.topics.rules, name, change))
+  }
+
   /**
    * Ends the eligibility of replicas that the configuration of the last controller required, and
    * that of this one does not.
@@ -328,6 +346,9 @@ export class Controller {
    * fatal (KAFKA-14417).
    */
   async allocateProducerId(): Promise<number> {
+    if (this.#store.current.nextProducerId >= MIRRORING_PRODUCER_IDS) {
+      this.#producerIds.skipBelow(MIRRORING_PRODUCER_IDS)
+    }
     try {
       return await this.#producerIds.take()
     } catch (error) {

@@ -26,6 +26,8 @@ export interface PartitionCreationOptions {
   readonly random: Random
   readonly validateOnly: boolean
   readonly charge?: ChargePartitions | undefined
+  /** True if the source of a mirrored topic has got more partitions. */
+  readonly followsSource?: boolean
 }
 
 /**
@@ -36,7 +38,7 @@ export function decideCreatePartitions(
   image: MetadataImage,
   config: BrokerConfig,
   topics: readonly MorePartitions[],
-  { random, validateOnly, charge }: PartitionCreationOptions,
+  { random, validateOnly, charge, followsSource }: PartitionCreationOptions,
 ): Decision<ReadonlyMap<string, Outcome<string>>> {
   requireFewChanges(topics.length, 'topics')
   const outcomes = new Map<string, Outcome<string>>()
@@ -50,6 +52,10 @@ export function decideCreatePartitions(
         throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the topic appears twice in the request')
       }
       const topic = existingTopic(image, requested.name)
+      if (topic.mirrored !== undefined && followsSource !== true) {
+        const reason = `the topic has the partitions of its source until the mirror ${topic.mirrored.mirrorName} is stopped`
+        throw new KafkaError(ErrorCode.POLICY_VIOLATION, reason)
+      }
       const assignments = assignmentsOf(image, random, topic, requested)
       if (records.length + assignments.length > MAX_CHANGES_PER_REQUEST) {
         throw new KafkaError(

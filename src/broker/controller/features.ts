@@ -26,6 +26,14 @@ export const supportedFeatures: SupportedFeatures = new Map([
   ['eligible.leader.replicas.version', [0, 1]],
 ])
 
+/** Brokers that register it can read the records of mirrors. Clients are not told of it. */
+export const MIRROR_FEATURE = 'ottla.mirror.version'
+
+export const registeredFeatures: SupportedFeatures = new Map([
+  ...supportedFeatures,
+  [MIRROR_FEATURE, [0, 1]],
+])
+
 /**
  * Feature levels of a new cluster: none above those of Kafka 4.2, so that its tools can upgrade the
  * cluster to any later release, and none that the former release of Ottla lacks, so that nodes can

@@ -9,6 +9,12 @@ import { livingBroker } from './heartbeat.ts'
  */
 export const PRODUCER_ID_BLOCK_SIZE = 1000
 
+/**
+ * A cluster that has had a mirror gives out ids from here on. Producers that move from the source
+ * keep the ids that they got there, which new ones here must not share.
+ */
+export const MIRRORING_PRODUCER_IDS = 2 ** 32
+
 /** The broker that gets a block of producer ids. */
 export interface ProducerIdOwner {
   readonly brokerId: number
@@ -40,6 +46,11 @@ export class ProducerIds {
   /** `allocateBlock` resolves to the first id of a new block when that is committed. */
   constructor(allocateBlock: () => Promise<number>) {
     this.#allocateBlock = allocateBlock
+  }
+
+  /** Gives up the rest of the block if it is below `lowest`. */
+  skipBelow(lowest: number): void {
+    if (this.#next < lowest) this.#next = this.#end
   }
 
   async take(): Promise<number> {

@@ -3,13 +3,14 @@ import { ConfigResourceType, type MetadataImage } from '../metadata/metadata-ima
 import type { Decision } from './decision.ts'
 
 /**
- * Removes all topics, configs and quotas, so that the cluster is like new, except for its brokers,
- * features and producer ids.
+ * Removes all topics, mirrors, configs and quotas, so that the cluster is like new, except for its
+ * brokers, features and producer ids.
  */
 export function decideRemoveEverything(image: MetadataImage): Decision<undefined> {
   const records: MetadataRecord[] = []
   for (const topicId of image.topicsById.keys())
     records.push({ type: 'RemoveTopicRecord', topicId })
+  for (const name of image.mirrors.keys()) records.push({ type: 'RemoveMirrorRecord', name })
   const { BROKER, GROUP, CLIENT_METRICS } = ConfigResourceType
   const overridden = [
     [BROKER, image.brokerConfigs],

@@ -49,6 +49,7 @@ const OWN_TOPIC_TIMEOUT_MS = 30_000
 export class TopicRegistry {
   /** Names of deleted topics, which clients may still ask for. */
   readonly deletedNames = new DeletedNames()
+  readonly rules: TopicRules
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #config: BrokerConfig
@@ -56,7 +57,6 @@ export class TopicRegistry {
   readonly #writer: MetadataWriter
   readonly #partitions: PartitionsReady
   readonly #remote: RemoteController | undefined
-  readonly #rules: TopicRules
   /** Running attempts by topic name. They never reject with a `KafkaError`. */
   readonly #creatingOnDemand = new Map<string, Promise<void>>()
 
@@ -69,7 +69,7 @@ export class TopicRegistry {
     this.#writer = writer
     this.#partitions = options.partitions
     this.#remote = options.remote
-    this.#rules = { config, random, formerEpochs: new FormerEpochs(store) }
+    this.rules = { config, random, formerEpochs: new FormerEpochs(store) }
   }
 
   /**
@@ -88,7 +88,7 @@ export class TopicRegistry {
     topics: readonly MorePartitions[],
     { validateOnly, timeoutMs, charge }: CreateOptions,
   ): Promise<ReadonlyMap<string, Outcome<string>>> {
-    const { random } = this.#rules
+    const { random } = this.rules
     const outcomes = await this.#writer.write((image) =>
       decideCreatePartitions(image, this.#config, topics, { random, validateOnly, charge }),
     )
@@ -239,7 +239,7 @@ export class TopicRegistry {
     timeoutMs: number | undefined,
   ): Promise<ReadonlyMap<string, Outcome<CreatedTopic>>> {
     const outcomes = await this.#writer.write((image) =>
-      decideCreateTopics(image, this.#rules, topics, options),
+      decideCreateTopics(image, this.rules, topics, options),
     )
     if (options.validateOnly) return outcomes
     const created = [...outcomes].flatMap(([topic, { value }]) =>

@@ -17,9 +17,11 @@ export function* imageRecords(image: MetadataImage): Generator<MetadataRecord, u
 function* stateRecords(image: MetadataImage): Generator<MetadataRecord, undefined> {
   for (const [name, level] of image.features) yield { type: 'FeatureLevelRecord', name, level }
   for (const broker of image.brokers.values()) yield registrationOf(broker)
+  for (const mirror of image.mirrors.values()) yield { type: 'MirrorRecord', ...mirror }
   for (const topic of image.topicsById.values()) {
-    const { name, topicId } = topic
+    const { name, topicId, mirrored } = topic
     yield { type: 'TopicRecord', name, topicId }
+    if (mirrored !== undefined) yield { type: 'MirroredTopicRecord', topicId, ...mirrored }
     yield* configRecords(ConfigResourceType.TOPIC, name, topic.configs)
     for (const [partitionIndex, { recovering, ...partition }] of topic.partitions.entries()) {
       const leaderRecoveryState = recovering ? 1 : 0

@@ -1,4 +1,4 @@
-import type { QuotaEntityPart } from '#protocol'
+import type { MirroredTopicRecord, MirrorRecord, QuotaEntityPart } from '#protocol'
 
 /**
  * The cluster as described by the committed metadata log up to `offset`. Immutable: each change
@@ -26,7 +26,12 @@ export interface ClusterImage {
   readonly delegationTokens: ReadonlyMap<string, DelegationTokenImage>
   /** By id. A change creates a new map. */
   readonly acls: ReadonlyMap<string, AclImage>
+  /** By name. They contain the credentials for their sources. */
+  readonly mirrors: ReadonlyMap<string, MirrorImage>
 }
+
+export type MirrorImage = Omit<MirrorRecord, 'type' | 'unknownFields'>
+export type MirroredTopicImage = Omit<MirroredTopicRecord, 'type' | 'unknownFields' | 'topicId'>
 
 /** Principals have the form User:ann. All times are wall-clock times. */
 export interface DelegationTokenImage {
@@ -106,6 +111,8 @@ export interface TopicImage {
   readonly partitions: readonly PartitionImage[]
   /** Overrides only; the effective values come from `config`. */
   readonly configs: ReadonlyMap<string, string>
+  /** Set while the topic is the copy of one in another cluster. */
+  readonly mirrored?: MirroredTopicImage | undefined
 }
 
 export interface PartitionImage {

@@ -15,6 +15,8 @@ import {
   type ClientQuotaImage,
   type DelegationTokenImage,
   type ImageDelta,
+  type MirroredTopicImage,
+  type MirrorImage,
   type PartitionImage,
   quotaKey,
   type ScramCredentialImage,
@@ -36,6 +38,7 @@ interface ChangingTopic {
   readonly topicId: string
   readonly partitions: PartitionImage[]
   readonly configs: Map<string, string>
+  mirrored?: MirroredTopicImage
 }
 
 /**
@@ -56,6 +59,7 @@ export class MetadataDelta {
   #clientQuotas: Map<string, ClientQuotaImage> | undefined
   #delegationTokens: Map<string, DelegationTokenImage> | undefined
   #acls: Map<string, AclImage> | undefined
+  #mirrors: Map<string, MirrorImage> | undefined
   #nextProducerId: number
   readonly #unknownFields: UnknownFields
 
@@ -144,6 +148,22 @@ export class MetadataDelta {
       case 'RemoveAccessControlEntryRecord':
         assert(this.#changingAcls.delete(record.id), 'an ACL that is removed exists')
         break
+      case 'MirrorRecord': {
+        const { type: _, unknownFields: __, ...mirror } = record
+        this.#changingMirrors.set(mirror.name, mirror)
+        break
+      }
+      case 'RemoveMirrorRecord':
+        assert(this.#changingMirrors.delete(record.name), 'a mirror that is removed exists')
+        break
+      case 'MirroredTopicRecord': {
+        const { type: _, unknownFields: __, topicId, ...mirrored } = record
+        this.#topicOf(topicId).mirrored = mirrored
+        break
+      }
+      case 'RemoveMirroredTopicRecord':
+        delete this.#topicOf(record.topicId).mirrored
+        break
       case 'NoOpRecord':
         break
     }
@@ -196,6 +216,7 @@ export class MetadataDelta {
       clientQuotas: this.#clientQuotas ?? this.#base.clientQuotas,
       delegationTokens: this.#delegationTokens ?? this.#base.delegationTokens,
       acls: this.#acls ?? this.#base.acls,
+      mirrors: this.#mirrors ?? this.#base.mirrors,
       nextProducerId: this.#nextProducerId,
       unknownFields: this.#unknownFields.all,
     }
@@ -281,7 +302,8 @@ export class MetadataDelta {
     assert(before !== undefined, 'a partition is changed after it was added')
     topic.partitions[record.partitionIndex] = {
       leaderId: record.leaderId ?? before.leaderId,
-      leaderEpoch: before.leaderEpoch + (record.leaderId === undefined ? 0 : 1),
+      leaderEpoch:
+        record.leaderEpoch ?? before.leaderEpoch + (record.leaderId === undefined ? 0 : 1),
       partitionEpoch: before.partitionEpoch + 1,
       replicas: record.replicas ?? before.replicas,
       inSyncReplicas: record.inSyncReplicas ?? before.inSyncReplicas,
@@ -345,6 +367,11 @@ export class MetadataDelta {
     return this.#acls
   }
 
+  get #changingMirrors(): Map<string, MirrorImage> {
+    this.#mirrors ??= new Map(this.#base.mirrors)
+    return this.#mirrors
+  }
+
   #topicIdOf(name: string): string | undefined {
     if (this.#topicIds.has(name)) return this.#topicIds.get(name)
     return this.#base.topicsByName.get(name)?.topicId
@@ -366,6 +393,7 @@ export class MetadataDelta {
       partitions: [...before.partitions],
       configs: new Map(before.configs),
     }
+    if (before.mirrored !== undefined) topic.mirrored = before.mirrored
     this.#topics.set(topicId, topic)
     return topic
   }

@@ -56,6 +56,7 @@ export function emptyImage(clusterId: string): MetadataImage {
     clientQuotas: new Map(),
     delegationTokens: new Map(),
     acls: new Map(),
+    mirrors: new Map(),
     features: new Map(),
     nextProducerId: 0,
     collidingNames: PersistentMap.empty(),

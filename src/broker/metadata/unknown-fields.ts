@@ -9,6 +9,8 @@ const REMOVALS: ReadonlySet<MetadataRecord['type']> = new Set([
   'RemoveDelegationTokenRecord',
   'RemoveUserScramCredentialRecord',
   'RemoveAccessControlEntryRecord',
+  'RemoveMirrorRecord',
+  'RemoveMirroredTopicRecord',
 ])
 
 /**
@@ -84,6 +86,12 @@ export function recordKey(record: MetadataRecord): string | undefined {
     case 'AccessControlEntryRecord':
     case 'RemoveAccessControlEntryRecord':
       return `acl/${record.id}`
+    case 'MirrorRecord':
+    case 'RemoveMirrorRecord':
+      return `mirror/${record.name}`
+    case 'MirroredTopicRecord':
+    case 'RemoveMirroredTopicRecord':
+      return `mirrored/${record.topicId}`
     case 'BrokerRegistrationChangeRecord':
     case 'PartitionChangeRecord':
     case 'RemoveTopicRecord':

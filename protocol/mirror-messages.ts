@@ -1,0 +1,160 @@
+import type { MirrorRecord, MirrorState } from './mirror-records.ts'
+
+/** What `details` of OttlaMirror contain, as JSON, by action. */
+export interface MirrorActions {
+  readonly create: { request: NewMirror; response: MirrorDescription }
+  /** The name '' stands for all mirrors. */
+  readonly describe: { request: null; response: readonly MirrorDescription[] }
+  readonly stop: { request: MirrorStop; response: StopProgress }
+  readonly delete: { request: null; response: null }
+  /** Only between nodes: what one broker knows. */
+  readonly status: { request: null; response: MirrorStatus }
+  /** Only between nodes: a change of the metadata, which the active controller decides on. */
+  readonly alter: { request: MirrorChange; response: readonly MirrorProblem[] }
+}
+
+export type MirrorAction = keyof MirrorActions
+
+export type Entries = readonly (readonly [key: string, value: string])[]
+
+export interface NewMirror
+  extends Pick<MirrorRecord, 'topics' | 'patterns' | 'excludedPatterns' | 'copiesAcls'> {
+  /** Of a client of the source. Keys and certificates are PEM text, never paths. */
+  readonly properties: Entries
+  /** Whether a running mirror of this name gets this definition. */
+  readonly replaces: boolean
+}
+
+export interface MirrorStop {
+  /** Empty for the whole mirror. */
+  readonly topics: readonly string[]
+  /** Stops at once, without the source. */
+  readonly isForced: boolean
+  /** `sourceEnd` of an earlier response. A planned stop happens only if it is still the same. */
+  readonly expectedSourceEnd: number | null
+}
+
+export interface StopProgress {
+  /** True once the topics are no longer copied. They accept writes a moment later. */
+  readonly hasStopped: boolean
+  readonly topics: readonly string[]
+  /** The sum of the end offsets at the source. Null after a forced stop. */
+  readonly sourceEnd: number | null
+  readonly lagRecords: number | null
+  /** Partitions of the source with a transaction that is still open. */
+  readonly undecided: readonly string[]
+  readonly warnings: readonly string[]
+}
+
+export interface MirrorProblem {
+  /** Null if it concerns the whole mirror. */
+  readonly topic: string | null
+  readonly message: string
+}
+
+export interface CopyStatus {
+  readonly topic: string
+  readonly partition: number
+  /** The high watermark of the copy. */
+  readonly endOffset: number
+  /** Null until the source has answered. */
+  readonly sourceEndOffset: number | null
+  readonly lagRecords: number | null
+  /** How long ago the source had nothing that the copy now lacks. */
+  readonly lagMs: number | null
+  /** Why it is not being copied. */
+  readonly problem: string | null
+  readonly note: string | null
+}
+
+export interface MirrorStatus {
+  /** Of the partitions that the broker leads. */
+  readonly copies: readonly CopyStatus[]
+  /** Null unless the broker coordinates the mirror. */
+  readonly sync: SyncStatus | null
+}
+
+export interface SyncStatus {
+  /** When topics, ACLs and group offsets were last synced. */
+  readonly syncedAtMs: number | null
+  readonly groupCount: number
+  readonly aclCount: number
+  readonly problems: readonly MirrorProblem[]
+  readonly notes: readonly string[]
+}
+
+export interface MirrorDescription extends SyncStatus {
+  readonly name: string
+  readonly state: 'copying' | 'failing' | 'stopping' | 'stopped'
+  readonly source: string
+  readonly sourceClusterId: string
+  readonly patterns: readonly string[]
+  readonly excludedPatterns: readonly string[]
+  /** Null if that of a partition is unknown. */
+  readonly lagRecords: number | null
+  readonly lagMs: number | null
+  readonly topics: readonly MirroredTopicDescription[]
+}
+
+export interface MirroredTopicDescription {
+  readonly topic: string
+  readonly state: MirrorState | 'stopped'
+  readonly partitionCount: number
+  readonly lagRecords: number | null
+  readonly lagMs: number | null
+  /** Configs of the source that this cluster does not take. */
+  readonly skippedConfigs: readonly string[]
+  readonly partitions: readonly CopyStatus[]
+}
+
+/** A topic as the source has it. */
+export interface SourceTopic {
+  readonly name: string
+  readonly sourceTopicId: string
+  readonly replicationFactor: number
+  /** By partition. */
+  readonly leaderEpochs: readonly number[]
+  readonly configs: Entries
+  /** Id of an empty topic of this name here, which becomes the copy. */
+  readonly emptyTopicId?: string | undefined
+}
+
+export interface CopiedPartitionId {
+  readonly topicId: string
+  readonly partition: number
+}
+
+/** Has the fields of an AccessControlEntryRecord. */
+export interface CopiedAcl {
+  readonly id: string
+  readonly resourceType: number
+  readonly resourceName: string
+  readonly patternType: number
+  readonly principal: string
+  readonly host: string
+  readonly operation: number
+  readonly permissionType: number
+}
+
+export type MirrorChange =
+  | { readonly type: 'define'; readonly mirror: NewMirror; readonly sourceClusterId: string }
+  /** Creates copies, and gives them the partitions, epochs and configs of the source. */
+  | { readonly type: 'follow'; readonly topics: readonly SourceTopic[] }
+  | {
+      readonly type: 'raise'
+      readonly partitions: readonly (CopiedPartitionId & { readonly sourceEpoch: number })[]
+    }
+  /** Their leaders have done what the state of the topic asks for. */
+  | {
+      readonly type: 'confirm'
+      readonly state: 'checking' | 'stopping'
+      readonly partitions: readonly CopiedPartitionId[]
+    }
+  /** The topic has turned out not to be empty, and is no copy. */
+  | { readonly type: 'release'; readonly topicId: string }
+  | { readonly type: 'fail'; readonly topicId: string; readonly reason: string }
+  | { readonly type: 'acls'; readonly added: readonly CopiedAcl[]; readonly removedIds: string[] }
+  | { readonly type: 'stop'; readonly topicIds: readonly string[] }
+  /** Nothing more is copied, and the credentials are forgotten. */
+  | { readonly type: 'end' }
+  | { readonly type: 'delete' }
