@@ -1,0 +1,287 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { type Clock, DiskError } from '../../env/env.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
+import {
+  baseOffsetOf,
+  HEADER_BYTES,
+  LENGTH_PREFIX_BYTES,
+  lastOffsetOf,
+  leaderEpochOf,
+  MAGIC,
+  magicOf,
+  maxTimestampOf,
+  sizeOf,
+  stampOffset,
+} from '../../records/batch.ts'
+import { buildProducerReset } from '../../records/producer-reset.ts'
+import { buildMarker } from '../../records/transaction-marker.ts'
+import type { Partition } from '../replica/partition.ts'
+
+export interface CopyWorld {
+  readonly clock: Clock
+  /** The time for timestamps of batches. */
+  readonly now: () => number
+  /** Reports whether the free space of the log's directory is reserved for the broker itself. */
+  readonly isFull: () => boolean
+  readonly whenDisksKeepUp: () => Promise<void> | undefined
+}
+
+/** What a source has answered for one partition. */
+export interface Fetched {
+  readonly records: readonly Buffer[] | null
+  readonly highWatermark: number
+}
+
+/** Why not all that was fetched is in the log. */
+export type Obstacle =
+  /** The leader epoch here must first rise above this one. */
+  | { readonly sourceEpoch: number }
+  /** It may be fetched again later. */
+  | { readonly passing: string }
+  /** The copy cannot go on. */
+  | { readonly lasting: string }
+
+/** Of the source's batches, the first bytes, which all formats share. */
+const UP_TO_MAGIC_BYTES = 17
+
+/**
+ * A mirrored partition on its leader. Batches keep the offsets and leader epochs of the source, so
+ * followers compare their logs by those. The epoch of this leader is above all of them, and stays
+ * without records at the end of the log: what a follower has beyond that end is truncated, like
+ * anything that a new leader lacks.
+ */
+export class Copy {
+  /** Of the last batch that this leader has appended; -1 before. */
+  lastTimestampMs = -1
+  readonly #partition: Partition
+  readonly #world: CopyWorld
+  /** Where the source's log starts, if that is beyond the end of this one. */
+  #skipsTo = 0
+  /** The end of the log before the last append. */
+  #earlierEnd = 0
+  #replicating: Promise<unknown> | undefined
+  /** The log forgets the epochs of deleted records, but its followers may still have them. */
+  #highestEpoch = 0
+  #isDeleting = false
+  #sealedEpoch = -1
+
+  constructor(partition: Partition, world: CopyWorld) {
+    this.#partition = partition
+    this.#world = world
+  }
+
+  get endOffset(): number {
+    return this.#partition.log.logEndOffset
+  }
+
+  get highWatermark(): number {
+    return this.#partition.highWatermark
+  }
+
+  get fetchOffset(): number {
+    return Math.max(this.#skipsTo, this.endOffset)
+  }
+
+  /** The epoch of the last batch, by which the source notices a truncation. -1 without one. */
+  get lastEpoch(): number {
+    const { log } = this.#partition
+    const isEmpty = log.logStartOffset === log.logEndOffset || this.#skipsTo > log.logEndOffset
+    return isEmpty ? -1 : log.epochAt(log.logEndOffset - 1)
+  }
+
+  /** Why nothing can be stored now. */
+  get hindrance(): string | undefined {
+    if (this.#partition.log.failed !== undefined) return 'its log directory here has failed'
+    if (this.#world.isFull()) return 'its log directory here is full'
+    if (this.#partition.hasEnoughInSync) return undefined
+    return 'its in-sync replicas here are fewer than min.insync.replicas'
+  }
+
+  /**
+   * Whether all but the last append is committed. Without waiting for that, the leader would run
+   * ahead of its followers until they drop out of sync.
+   */
+  get isReplicated(): boolean {
+    return this.highWatermark >= Math.min(this.#earlierEnd, this.endOffset)
+  }
+
+  /** Resolves when `isReplicated` may have become true. */
+  whenReplicated(): Promise<unknown> {
+    const committed = () => this.#partition.whenCommitted(this.#earlierEnd)
+    this.#replicating ??= succeeds(committed).finally(() => {
+      this.#replicating = undefined
+    })
+    return this.#replicating
+  }
+
+  /** Appends what the source has sent for `fetchOffset`. Does nothing if that is outdated. */
+  async append(fetchOffset: number, fetched: Fetched): Promise<Obstacle | undefined> {
+    const budget = new TimeBudget(this.#world.clock)
+    const batches = wholeBatches(fetched.records)
+    let next = batches.next()
+    if (!this.#isAt(fetchOffset)) return undefined
+    if (next.done && fetched.highWatermark > fetchOffset) return undefined
+    const unbridged = this.#bridge(next.done ? fetchOffset : baseOffsetOf(next.value, 0))
+    if (unbridged !== undefined || next.done) return unbridged
+    this.#earlierEnd = this.endOffset
+    for (; !next.done; next = batches.next()) {
+      const obstacle = this.#appendBatch(next.value)
+      if (obstacle !== undefined) return obstacle
+      const lagging = this.#world.whenDisksKeepUp()
+      if (lagging === undefined && !budget.isOver(next.value.length > LARGE_BYTES)) continue
+      const { fetchOffset: reached } = this
+      for (let wait = lagging; wait !== undefined; wait = this.#world.whenDisksKeepUp()) await wait
+      await budget.pause()
+      if (!this.#isAt(reached)) return undefined
+    }
+    return undefined
+  }
+
+  #isAt(fetchOffset: number): boolean {
+    const partition = this.#partition
+    const isCopying = partition.isLeader && partition.mirrored?.()?.state === 'copying'
+    return isCopying && fetchOffset === this.fetchOffset
+  }
+
+  /**
+   * Takes the log to where the source's starts. Without a batch there, its end would stay behind;
+   * and transactions whose markers were skipped would stay open.
+   */
+  #bridge(nextOffset: number): Obstacle | undefined {
+    const { log } = this.#partition
+    const offset = Math.min(this.#skipsTo, nextOffset)
+    if (offset <= log.logEndOffset) return undefined
+    const reset = buildProducerReset(this.#world.now())
+    stampOffset(reset, offset - 1, -1)
+    return this.#store(reset)
+  }
+
+  #appendBatch(batch: Buffer): Obstacle | undefined {
+    const baseOffset = baseOffsetOf(batch, 0)
+    if (batch.length >= UP_TO_MAGIC_BYTES && magicOf(batch, 0) < MAGIC) {
+      return { lasting: `the source has a format from before Kafka 0.11 at offset ${baseOffset}` }
+    }
+    if (batch.length < HEADER_BYTES) {
+      return { passing: `the batch at offset ${baseOffset} is shorter than its header` }
+    }
+    if (lastOffsetOf(batch, 0) < this.endOffset) return undefined
+    if (baseOffset < this.endOffset) {
+      return { lasting: `the source has other records than the copy from offset ${baseOffset} on` }
+    }
+    const obstacle = this.#store(batch)
+    if (obstacle !== undefined) return obstacle
+    this.#partition.producedBytes += batch.length
+    this.#partition.producedRecords += lastOffsetOf(batch, 0) - baseOffset + 1
+    this.lastTimestampMs = maxTimestampOf(batch, 0)
+    return undefined
+  }
+
+  #store(batch: Buffer): Obstacle | undefined {
+    const partition = this.#partition
+    const { log, leaderEpoch } = partition
+    const baseOffset = baseOffsetOf(batch, 0)
+    log.forgetEmptyEpoch()
+    try {
+      // Followers can compare logs only if each batch has an epoch, and epochs never fall.
+      const sourceEpoch = Math.max(leaderEpochOf(batch, 0), log.latestEpoch, this.#highestEpoch)
+      if (sourceEpoch >= leaderEpoch) return { sourceEpoch }
+      stampOffset(batch, baseOffset, sourceEpoch)
+      const { errorCode, message } = log.append(batch, 'replication', leaderEpoch)
+      if (errorCode !== ErrorCode.NONE) {
+        return { passing: `the batch at offset ${baseOffset} cannot be stored: ${message}` }
+      }
+      partition.acceptedBytes += batch.length
+      return undefined
+    } finally {
+      log.startEpoch(leaderEpoch)
+    }
+  }
+
+  /** Deletes what the source has deleted, as far as it is committed here. Does not wait. */
+  followStart(sourceStart: number): void {
+    const { log, highWatermark } = this.#partition
+    const offset = Math.min(sourceStart, highWatermark)
+    if (offset <= log.logStartOffset || this.#isDeleting || !this.#isAt(this.fetchOffset)) return
+    this.#isDeleting = true
+    this.#highestEpoch = Math.max(this.#highestEpoch, this.lastEpoch)
+    void succeeds(() => log.advanceLogStart(offset)).then(() => {
+      this.#isDeleting = false
+    })
+  }
+
+  /**
+   * Continues at the start of the source's log, which is beyond the end of this one. The records
+   * before it are deleted first, so that no consumer reads across the gap. Resolves to false if it
+   * has to be tried again.
+   */
+  async skipTo(sourceStart: number): Promise<boolean> {
+    const { endOffset, fetchOffset } = this
+    this.#highestEpoch = Math.max(this.#highestEpoch, this.lastEpoch)
+    const isDeleted = await succeeds(async () => {
+      await this.#partition.whenCommitted(endOffset)
+      if (this.#isAt(fetchOffset)) await this.#partition.log.advanceLogStart(endOffset)
+    })
+    if (!isDeleted || !this.#isAt(fetchOffset)) return false
+    this.#skipsTo = sourceStart
+    return true
+  }
+
+  /**
+   * Prepares a partition whose mirror stops for the writes of clients: aborts the transactions of
+   * the source, and forgets its producers. Resolves to true once that is committed. A later leader
+   * may do it again.
+   */
+  async seal(): Promise<boolean> {
+    const partition = this.#partition
+    const { log, leaderEpoch, index } = partition
+    const mirrored = partition.mirrored?.()
+    const isDue = mirrored?.state === 'stopping' && !mirrored.confirmedPartitions.includes(index)
+    if (!isDue || !partition.isLeader) return false
+    if (this.#sealedEpoch !== leaderEpoch) {
+      for (const batch of this.#sealingBatches()) {
+        if (log.append(batch, 'coordinator', leaderEpoch).errorCode !== ErrorCode.NONE) return false
+        partition.acceptedBytes += batch.length
+      }
+      this.#sealedEpoch = leaderEpoch
+    }
+    return succeeds(() => partition.whenCommitted(log.logEndOffset))
+  }
+
+  /** A log that has never had a record needs none. */
+  #sealingBatches(): Buffer[] {
+    const nowMs = this.#world.now()
+    const producers = this.#partition.log.producers()
+    const aborts = producers
+      .filter(({ transactionStartOffset }) => transactionStartOffset !== -1)
+      .map(({ producerId, producerEpoch, coordinatorEpoch }) =>
+        buildMarker({ producerId, producerEpoch, coordinatorEpoch, committed: false }, nowMs),
+      )
+    return this.endOffset === 0 ? [] : [...aborts, buildProducerReset(nowMs)]
+  }
+}
+
+/** After a batch of this size, the clock is looked at in any case. */
+const LARGE_BYTES = 64 * 1024
+
+/** Kafka may cut off the last batch of a response. */
+function* wholeBatches(chunks: readonly Buffer[] | null): Generator<Buffer, undefined> {
+  for (const chunk of chunks ?? []) {
+    for (let at = 0; chunk.length - at >= LENGTH_PREFIX_BYTES; ) {
+      const size = Math.max(sizeOf(chunk, at), LENGTH_PREFIX_BYTES)
+      if (size > chunk.length - at) break
+      yield chunk.subarray(at, at + size)
+      at += size
+    }
+  }
+}
+
+/** Resolves to false if the replica has lost its role, or its disk refuses. */
+async function succeeds(work: () => Promise<void>): Promise<boolean> {
+  try {
+    await work()
+    return true
+  } catch (error) {
+    if (error instanceof KafkaError || error instanceof DiskError) return false
+    throw error
+  }
+}

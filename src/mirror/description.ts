@@ -1,0 +1,108 @@
+import type {
+  CopyStatus,
+  MirrorDescription,
+  MirroredTopicDescription,
+  MirrorProblem,
+  MirrorStatus,
+} from '#protocol'
+import { groupBy } from '../base/group-by.ts'
+import type { MirrorImage } from '../broker/metadata/image.ts'
+import type { Cluster, MirroredTopic } from './cluster.ts'
+import { NEVER_SYNCED } from './coordinator.ts'
+import { failureText } from './topic-plan.ts'
+
+/** Puts together what the metadata and the brokers know of a mirror. It has no secrets. */
+export function describeMirror(
+  cluster: Cluster,
+  mirror: MirrorImage,
+  statuses: readonly MirrorStatus[],
+  unanswered: readonly MirrorProblem[],
+): MirrorDescription {
+  const { name, sourceClusterId, patterns, excludedPatterns, isStopped } = mirror
+  const copies = statuses.flatMap((status) => status.copies)
+  const byTopic = groupBy(copies, ({ topic }) => topic)
+  const mirrored = cluster.topicsOf(name)
+  const running = mirrored.map((topic) => describeTopic(topic, byTopic.get(topic.name) ?? []))
+  const sync = statuses.find((status) => status.sync !== null)?.sync ?? NEVER_SYNCED
+  const problems = distinct([
+    ...sync.problems,
+    ...mirrored.flatMap((topic) => problemsOf(name, topic)),
+    ...copies.flatMap(({ topic, problem }) =>
+      problem === null ? [] : { topic, message: problem },
+    ),
+    ...unanswered,
+  ])
+  const notes = copies.flatMap(({ topic, partition, note }) =>
+    note === null ? [] : `${topic}-${partition}: ${note}`,
+  )
+  const behind = running.filter(({ state }) => state !== 'stopping')
+  const whenRunning = problems.length > 0 ? 'failing' : 'copying'
+  const whenStopped = mirrored.length > 0 ? 'stopping' : 'stopped'
+  return {
+    name,
+    state: isStopped ? whenStopped : whenRunning,
+    source: mirror.properties.get('bootstrap.servers') ?? '',
+    sourceClusterId,
+    patterns,
+    excludedPatterns,
+    ...(isStopped ? UNKNOWN_LAG : lagOf(behind)),
+    ...sync,
+    problems,
+    notes: [...sync.notes, ...notes],
+    topics: [...running, ...stoppedTopics(cluster, mirror)].sort((one, other) =>
+      one.topic < other.topic ? -1 : 1,
+    ),
+  }
+}
+
+type Lag = Pick<CopyStatus, 'lagRecords' | 'lagMs'>
+
+const UNKNOWN_LAG: Lag = { lagRecords: null, lagMs: null }
+
+function lagOf(parts: readonly Lag[]): Lag {
+  let [records, ms] = [0, 0]
+  for (const { lagRecords, lagMs } of parts) {
+    if (lagRecords === null || lagMs === null) return UNKNOWN_LAG
+    records += lagRecords
+    ms = Math.max(ms, lagMs)
+  }
+  return { lagRecords: records, lagMs: ms }
+}
+
+function describeTopic(
+  { name, mirrored, partitions }: MirroredTopic,
+  copies: readonly CopyStatus[],
+): MirroredTopicDescription {
+  // During an election, two brokers may report the same partition.
+  const own = [...new Map(copies.map((copy) => [copy.partition, copy])).values()]
+  return {
+    topic: name,
+    state: mirrored.state,
+    partitionCount: partitions.length,
+    ...(own.length === partitions.length ? lagOf(own) : UNKNOWN_LAG),
+    skippedConfigs: mirrored.skippedConfigs,
+    partitions: own.sort((one, other) => one.partition - other.partition),
+  }
+}
+
+function stoppedTopics({ image }: Cluster, mirror: MirrorImage): MirroredTopicDescription[] {
+  return mirror.stoppedTopics.flatMap((topic) => {
+    const { mirrored, partitions = [] } = image.topicsByName.get(topic) ?? {}
+    if (mirrored?.mirrorName === mirror.name) return []
+    const nothing = { ...UNKNOWN_LAG, skippedConfigs: [], partitions: [] }
+    return { topic, state: 'stopped', partitionCount: partitions.length, ...nothing }
+  })
+}
+
+function problemsOf(mirrorName: string, topic: MirroredTopic): MirrorProblem[] {
+  const { name, mirrored, partitions } = topic
+  if (mirrored.state === 'failed') {
+    return [{ topic: name, message: failureText(mirrorName, mirrored.failure) }]
+  }
+  const isOffline = partitions.some(({ leaderId }) => leaderId < 0)
+  return isOffline ? [{ topic: name, message: 'a partition has no leader here' }] : []
+}
+
+function distinct(problems: readonly MirrorProblem[]): MirrorProblem[] {
+  return [...new Map(problems.map((one) => [`${one.topic} ${one.message}`, one])).values()]
+}

@@ -1,0 +1,209 @@
+import {
+  clientCodecs,
+  ErrorCode,
+  errorName,
+  type FetchResponse,
+  type FetchResponsePartitionData,
+  ZERO_UUID,
+} from '#protocol'
+import { groupBy } from '../base/group-by.ts'
+import type { Obstacle } from '../broker/mirror/copy.ts'
+import type { BrokerConnection } from '../client/broker-connection.ts'
+import { accepted } from '../client/broker-error.ts'
+import type { KafkaClient, Node } from '../client/kafka-client.ts'
+import { pause, within } from '../env/pause.ts'
+import { TimeBudget } from '../env/time-budget.ts'
+import { lacksPermission, problemOf } from './problems.ts'
+import type { TrackedCopy } from './tracked-copy.ts'
+
+/** What a fetcher leaves to others. The copy is paused until they set its `resumeMs`. */
+export interface FetcherOwner {
+  /** For one response. */
+  maxBytes(): number
+  /** The leader must be looked up again. */
+  lost(tracked: TrackedCopy): void
+  outOfRange(tracked: TrackedCopy): void
+  needsEpoch(tracked: TrackedCopy, sourceEpoch: number): void
+  failed(tracked: TrackedCopy, reason: string): void
+  ended(fetcher: Fetcher): void
+}
+
+const MAX_WAIT_MS = 500
+/** While other partitions are about to be ready again. */
+const BRIEF_WAIT_MS = 25
+const RETRY_MS = 500
+const MAX_PARTITION_BYTES = 2 * 1024 * 1024
+const FIRST_VERSION_WITH_EPOCHS = 12
+const FIRST_VERSION_WITH_IDS = 13
+
+/** The errors after which another broker may be the leader, or the topic be another. */
+const MOVED: ReadonlySet<number> = new Set([
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.LEADER_NOT_AVAILABLE,
+  ErrorCode.FENCED_LEADER_EPOCH,
+  ErrorCode.UNKNOWN_LEADER_EPOCH,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.UNKNOWN_TOPIC_ID,
+  ErrorCode.KAFKA_STORAGE_ERROR,
+  ErrorCode.REPLICA_NOT_AVAILABLE,
+])
+
+type Asked = ReadonlyMap<string, { readonly tracked: TrackedCopy; readonly fetchOffset: number }>
+
+/**
+ * Copies partitions from one broker of the source, over a connection of its own, as a consumer with
+ * read_uncommitted. That gives the batches as they are stored, and only committed ones, which a
+ * clean election never takes back. One response is in memory at a time.
+ */
+export class Fetcher {
+  readonly node: Node
+  /** Those that got records last are at the end, since a response is filled from the front. */
+  readonly copies = new Set<TrackedCopy>()
+  readonly #client: KafkaClient
+  readonly #owner: FetcherOwner
+
+  constructor(source: KafkaClient, node: Node, owner: FetcherOwner) {
+    this.node = node
+    this.#client = source.fork()
+    this.#owner = owner
+  }
+
+  /** Runs until it has no copies left. */
+  async run(): Promise<void> {
+    try {
+      while (this.copies.size > 0) await this.#round()
+    } catch (error) {
+      const problem = problemOf(error)
+      for (const tracked of this.copies) this.#lose(tracked, problem)
+    } finally {
+      this.#client.close()
+      this.#owner.ended(this)
+    }
+  }
+
+  async #round(): Promise<void> {
+    const { clock } = this.#client.world
+    const connection = await this.#client.connectTo(this.node)
+    const nowMs = clock.monotonicMs()
+    const due: TrackedCopy[] = []
+    const replicating: Promise<unknown>[] = []
+    for (const tracked of this.copies) {
+      if (tracked.isDropped) this.copies.delete(tracked)
+      else if (tracked.resumeMs <= nowMs) {
+        const { hindrance } = tracked.copy
+        if (hindrance !== undefined) tracked.hinder(hindrance, RETRY_MS)
+        else if (tracked.copy.isReplicated) due.push(tracked)
+        else replicating.push(tracked.copy.whenReplicated())
+      }
+    }
+    const isAll = due.length === this.copies.size
+    if (due.length > 0) await this.#fetch(connection, due, isAll ? MAX_WAIT_MS : BRIEF_WAIT_MS * 4)
+    else if (replicating.length === 0) await pause(clock, BRIEF_WAIT_MS)
+    else await within(clock, MAX_WAIT_MS, Promise.race(replicating), () => undefined)
+  }
+
+  async #fetch(
+    connection: BrokerConnection,
+    due: readonly TrackedCopy[],
+    maxWaitMs: number,
+  ): Promise<void> {
+    const version = versionFor(connection, due)
+    const keyOf = (topic: string, topicId: string, partition: number) =>
+      `${version >= FIRST_VERSION_WITH_IDS ? topicId : topic}/${partition}`
+    const asked: Asked = new Map(
+      due.map((tracked) => [
+        keyOf(tracked.topic, tracked.sourceTopicId, tracked.partition),
+        { tracked, fetchOffset: tracked.copy.fetchOffset },
+      ]),
+    )
+    const response: FetchResponse = await connection.requestIn(version, 'Fetch', {
+      maxWaitMs,
+      minBytes: 1,
+      maxBytes: this.#owner.maxBytes(),
+      topics: [...groupBy(due, ({ topic }) => topic)].map(([topic, own]) => ({
+        topic,
+        topicId: own[0]?.sourceTopicId ?? ZERO_UUID,
+        partitions: own.map(({ partition, sourceEpoch, copy }) => ({
+          partition,
+          currentLeaderEpoch: sourceEpoch,
+          fetchOffset: copy.fetchOffset,
+          lastFetchedEpoch: version >= FIRST_VERSION_WITH_EPOCHS ? copy.lastEpoch : -1,
+          partitionMaxBytes: MAX_PARTITION_BYTES,
+        })),
+      })),
+      forgottenTopicsData: [],
+    })
+    accepted(response)
+    const budget = new TimeBudget(this.#client.world.clock)
+    for (const { topic, topicId, partitions } of response.responses) {
+      for (const fetched of partitions) {
+        const one = asked.get(keyOf(topic, topicId, fetched.partitionIndex))
+        if (one === undefined || one.tracked.isDropped) continue
+        await this.#accept(one.tracked, one.fetchOffset, fetched)
+        if (budget.isOver(hasRecords(fetched))) await budget.pause()
+      }
+    }
+  }
+
+  async #accept(
+    tracked: TrackedCopy,
+    fetchOffset: number,
+    fetched: FetchResponsePartitionData,
+  ): Promise<void> {
+    const { errorCode, divergingEpoch, logStartOffset } = fetched
+    const { copy } = tracked
+    if (errorCode !== ErrorCode.NONE) return this.#refused(tracked, errorCode)
+    if (fetchOffset !== copy.fetchOffset) return
+    if (divergingEpoch.endOffset >= 0 && logStartOffset < fetchOffset) {
+      const offset = Math.min(divergingEpoch.endOffset, fetchOffset)
+      return this.#owner.failed(tracked, truncated(tracked, offset))
+    }
+    tracked.sighted(fetched.highWatermark)
+    const obstacle = await copy.append(fetchOffset, fetched)
+    copy.followStart(logStartOffset)
+    if (obstacle !== undefined) return this.#obstructed(tracked, obstacle)
+    // The logs have no record in common to compare, and soon none here either.
+    if (divergingEpoch.endOffset >= 0) return tracked.hinder('its start is moving', BRIEF_WAIT_MS)
+    tracked.succeeded()
+    if (hasRecords(fetched) && this.copies.delete(tracked)) this.copies.add(tracked)
+  }
+
+  #obstructed(tracked: TrackedCopy, obstacle: Obstacle): void {
+    if ('sourceEpoch' in obstacle) this.#owner.needsEpoch(tracked, obstacle.sourceEpoch)
+    else if ('lasting' in obstacle) {
+      this.#owner.failed(tracked, `partition ${tracked.partition}: ${obstacle.lasting}`)
+    } else tracked.hinder(obstacle.passing, RETRY_MS)
+  }
+
+  #refused(tracked: TrackedCopy, errorCode: number): void {
+    const problem = `the source answers ${errorName(errorCode)}`
+    if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) this.#owner.outOfRange(tracked)
+    else if (MOVED.has(errorCode)) this.#lose(tracked, problem)
+    else if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
+      tracked.hinder(lacksPermission('Read'), RETRY_MS)
+    } else tracked.hinder(problem, RETRY_MS)
+  }
+
+  #lose(tracked: TrackedCopy, problem: string): void {
+    this.copies.delete(tracked)
+    tracked.hinder(problem)
+    this.#owner.lost(tracked)
+  }
+}
+
+/** Fetches by topic id if it can: by name, the records of a recreated topic could slip in. */
+function versionFor(connection: BrokerConnection, due: readonly TrackedCopy[]): number {
+  const { apiKey } = clientCodecs.Fetch
+  const offered = connection.apiVersions.apiKeys.find((range) => range.apiKey === apiKey)
+  const hasIds = due.every(({ sourceTopicId }) => sourceTopicId !== ZERO_UUID)
+  if (hasIds && (offered?.maxVersion ?? 0) >= FIRST_VERSION_WITH_IDS) return FIRST_VERSION_WITH_IDS
+  return connection.versionOf('Fetch') ?? FIRST_VERSION_WITH_EPOCHS
+}
+
+function hasRecords({ records }: FetchResponsePartitionData): boolean {
+  return records?.some(({ length }) => length > 0) ?? false
+}
+
+export function truncated({ partition, copy }: TrackedCopy, offset: number): string {
+  return `partition ${partition} was truncated at the source to offset ${offset} or below, and the copy has records up to ${copy.endOffset}`
+}

@@ -1,0 +1,247 @@
+import { type CopyStatus, ErrorCode, errorName, type MetadataResponse } from '#protocol'
+import { inChunks } from '../base/in-chunks.ts'
+import type { MirrorImage } from '../broker/metadata/image.ts'
+import type { Copy } from '../broker/mirror/copy.ts'
+import type { KafkaClient, Node } from '../client/kafka-client.ts'
+import { listOffsets, OffsetTime } from '../client/offsets.ts'
+import { pause } from '../env/pause.ts'
+import type { Cluster, MirroredTopic } from './cluster.ts'
+import { Fetcher, type FetcherOwner, truncated } from './fetcher.ts'
+import { GONE_FROM_SOURCE, lacksPermission, problemOf, RECREATED } from './problems.ts'
+import { sourceMetadata } from './source.ts'
+import { TrackedCopy } from './tracked-copy.ts'
+
+export interface LedPartition {
+  readonly topic: MirroredTopic
+  readonly partition: number
+  readonly copy: Copy
+}
+
+/** The fetchers of all mirrors of a broker, which share `ottla.mirror.fetch.max.bytes`. */
+export type AllFetchers = Set<Fetcher>
+
+/** Each request names all of them. */
+const PARTITIONS_PER_FETCHER = 2_000
+const MAX_RESPONSE_BYTES = 8 * 1024 * 1024
+const FIRST_PAUSE_MS = 25
+const MAX_PAUSE_MS = 1_000
+const NEVER = Number.POSITIVE_INFINITY
+
+/** Copies the partitions of one mirror that this broker leads. */
+export class Fetchers implements FetcherOwner {
+  readonly #cluster: Cluster
+  readonly #mirror: Pick<MirrorImage, 'name' | 'sourceClusterId'>
+  readonly #source: KafkaClient
+  readonly #all: AllFetchers
+  readonly #own = new Set<Fetcher>()
+  #tracked = new Map<Copy, TrackedCopy>()
+  readonly #outOfRange = new Queue((copies: TrackedCopy[]) => this.#findRanges(copies))
+  readonly #belowSource = new Queue((copies: TrackedCopy[]) => this.#raiseEpochs(copies))
+  #isRouting = false
+
+  constructor(cluster: Cluster, mirror: MirrorImage, source: KafkaClient, all: AllFetchers) {
+    this.#cluster = cluster
+    this.#mirror = mirror
+    this.#source = source.fork()
+    this.#all = all
+  }
+
+  /** Copies these partitions from now on, and no others. */
+  assign(partitions: readonly LedPartition[]): void {
+    const { clock } = this.#cluster.host
+    const before = this.#tracked
+    this.#tracked = new Map(
+      partitions.map(({ topic, partition, copy }) => [
+        copy,
+        before.get(copy) ?? new TrackedCopy(clock, topic, partition, copy),
+      ]),
+    )
+    for (const [copy, tracked] of before) tracked.isDropped = !this.#tracked.has(copy)
+    void this.#route()
+  }
+
+  get statuses(): CopyStatus[] {
+    return [...this.#tracked.values()].map(({ status }) => status)
+  }
+
+  maxBytes(): number {
+    const allBytes = this.#cluster.host.config.get('ottla.mirror.fetch.max.bytes')
+    return Math.min(MAX_RESPONSE_BYTES, Math.ceil(allBytes / this.#all.size))
+  }
+
+  lost(tracked: TrackedCopy): void {
+    tracked.isRouted = false
+    void this.#route()
+  }
+
+  ended(fetcher: Fetcher): void {
+    this.#own.delete(fetcher)
+    this.#all.delete(fetcher)
+  }
+
+  outOfRange(tracked: TrackedCopy): void {
+    tracked.resumeMs = NEVER
+    this.#outOfRange.add(tracked)
+  }
+
+  needsEpoch(tracked: TrackedCopy, sourceEpoch: number): void {
+    tracked.sourceEpoch = Math.max(tracked.sourceEpoch, sourceEpoch)
+    tracked.hinder('its leader epoch here must be raised', NEVER)
+    this.#belowSource.add(tracked)
+  }
+
+  /** Until that is stored, it is found again with each attempt. */
+  failed(tracked: TrackedCopy, reason: string): void {
+    tracked.hinder(reason, NEVER)
+    const change = { type: 'fail', topicId: tracked.topicId, reason } as const
+    this.#cluster.alter(this.#mirror.name, change).catch((error: unknown) => {
+      tracked.hinder(`${reason}; ${problemOf(error)}`, MAX_PAUSE_MS)
+    })
+  }
+
+  /** Looks up leaders until each copy has a fetcher. */
+  async #route(): Promise<void> {
+    if (this.#isRouting) return
+    this.#isRouting = true
+    const { clock } = this.#cluster.host
+    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(MAX_PAUSE_MS, pauseMs * 2)) {
+      const waiting = [...this.#tracked.values()].filter(({ isRouted }) => !isRouted)
+      if (waiting.length === 0) break
+      try {
+        const names = [...new Set(waiting.map(({ topic }) => topic))]
+        const found = await sourceMetadata(this.#source, this.#mirror.sourceClusterId, names)
+        this.#place(waiting, found)
+      } catch (error) {
+        const problem = problemOf(error)
+        for (const tracked of waiting) tracked.hinder(problem)
+      }
+      await pause(clock, pauseMs)
+    }
+    this.#isRouting = false
+  }
+
+  #place(copies: readonly TrackedCopy[], { topics, brokers }: MetadataResponse): void {
+    const byName = new Map(topics.map((topic) => [topic.name, topic]))
+    const partitions = new Map(
+      topics.flatMap(({ name, partitions: own }) =>
+        own.map((one) => [`${name}/${one.partitionIndex}`, one]),
+      ),
+    )
+    for (const tracked of copies) {
+      if (tracked.isDropped || tracked.resumeMs === NEVER) continue
+      const topic = byName.get(tracked.topic)
+      const { leaderId, leaderEpoch = -1 } =
+        partitions.get(`${tracked.topic}/${tracked.partition}`) ?? {}
+      const leader = brokers.find(({ nodeId }) => nodeId === leaderId)
+      const knownEpoch = Math.max(tracked.sourceEpoch, tracked.copy.lastEpoch)
+      if (topic?.errorCode !== ErrorCode.NONE) tracked.hinder(topicProblem(topic?.errorCode))
+      else if (topic.topicId !== tracked.sourceTopicId) this.failed(tracked, RECREATED)
+      else if (leader === undefined) tracked.hinder('it has no leader at the source')
+      else if (leaderEpoch >= 0 && leaderEpoch < knownEpoch) {
+        // A deposed leader may lack records, which would look like a truncation.
+        tracked.hinder(`the source's leader epoch has fallen from ${knownEpoch} to ${leaderEpoch}`)
+      } else {
+        tracked.sourceEpoch = leaderEpoch
+        this.#give(tracked, { id: leader.nodeId, host: leader.host, port: leader.port, rack: null })
+      }
+    }
+  }
+
+  #give(tracked: TrackedCopy, leader: Node): void {
+    tracked.isRouted = true
+    const running = [...this.#own].find(
+      ({ node, copies }) =>
+        node.host === leader.host &&
+        node.port === leader.port &&
+        copies.size < PARTITIONS_PER_FETCHER,
+    )
+    const fetcher = running ?? new Fetcher(this.#source, leader, this)
+    fetcher.copies.add(tracked)
+    if (running !== undefined) return
+    this.#own.add(fetcher)
+    this.#all.add(fetcher)
+    void fetcher.run()
+  }
+
+  async #raiseEpochs(copies: readonly TrackedCopy[]): Promise<void> {
+    const partitions = copies.map(({ topicId, partition, sourceEpoch }) => {
+      return { topicId, partition, sourceEpoch }
+    })
+    await this.#cluster.alter(this.#mirror.name, { type: 'raise', partitions })
+    for (const tracked of copies) tracked.resumeMs = 0
+  }
+
+  /** The source's log either starts beyond the copy, or has lost records that the copy has. */
+  async #findRanges(copies: readonly TrackedCopy[]): Promise<void> {
+    const offsetsAt = (time: number) =>
+      listOffsets(
+        this.#source,
+        copies.map(({ topic, partition }) => ({ topic, partition, time })),
+      )
+    const [starts, ends] = [
+      await offsetsAt(OffsetTime.earliest),
+      await offsetsAt(OffsetTime.latest),
+    ]
+    // Those requests go by name, and may have been answered for another topic.
+    const names = [...new Set(copies.map(({ topic }) => topic))]
+    const { topics } = await sourceMetadata(this.#source, this.#mirror.sourceClusterId, names)
+    const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]))
+    for (const [index, tracked] of copies.entries()) {
+      const [start = -1, end = -1] = [starts[index]?.offset, ends[index]?.offset]
+      const { fetchOffset } = tracked.copy
+      const isSame = ids.get(tracked.topic) === tracked.sourceTopicId
+      if (isSame && start > fetchOffset) void this.#skip(tracked, start)
+      else if (isSame && end >= 0 && end < fetchOffset)
+        this.failed(tracked, truncated(tracked, end))
+      else tracked.hinder(`the source does not serve offset ${fetchOffset}`, MAX_PAUSE_MS)
+    }
+  }
+
+  async #skip(tracked: TrackedCopy, start: number): Promise<void> {
+    const { topic, partition, copy } = tracked
+    const { endOffset } = copy
+    if (!(await copy.skipTo(start))) {
+      tracked.hinder('the start of its log here cannot be moved', MAX_PAUSE_MS)
+      return
+    }
+    tracked.resumeMs = 0
+    if (endOffset === 0) return
+    tracked.note = `the source deleted offsets ${endOffset} to ${start - 1} before they were copied, so the copy starts at ${start} too`
+    const fields = { mirror: this.#mirror.name, topic, partition, endOffset, sourceStart: start }
+    this.#cluster.logger.warn(fields, 'the source deleted records before they were copied')
+  }
+}
+
+function topicProblem(errorCode: number = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION): string {
+  if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return GONE_FROM_SOURCE
+  if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return lacksPermission('Read')
+  return `the source answers ${errorName(errorCode)}`
+}
+
+/** Does the same work for many copies at once. If it fails, they are fetched again later. */
+class Queue {
+  readonly #work: (copies: TrackedCopy[]) => Promise<void>
+  readonly #waiting: TrackedCopy[] = []
+  #isRunning = false
+
+  constructor(work: (copies: TrackedCopy[]) => Promise<void>) {
+    this.#work = work
+  }
+
+  add(tracked: TrackedCopy): void {
+    this.#waiting.push(tracked)
+    if (!this.#isRunning) void this.#run()
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true
+    while (this.#waiting.length > 0) {
+      for (const copies of inChunks(this.#waiting.splice(0), PARTITIONS_PER_FETCHER)) {
+        await this.#work(copies).catch((error: unknown) => {
+          for (const tracked of copies) tracked.hinder(problemOf(error), MAX_PAUSE_MS)
+        })
+      }
+    }
+    this.#isRunning = false
+  }
+}

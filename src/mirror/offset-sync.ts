@@ -1,0 +1,199 @@
+import { ErrorCode, type MirrorProblem } from '#protocol'
+import { groupBy } from '../base/group-by.ts'
+import { inChunks } from '../base/in-chunks.ts'
+import { BrokerError } from '../client/broker-error.ts'
+import {
+  type CommittedOffset,
+  commitOffsets,
+  committedOffsets,
+} from '../client/committed-offsets.ts'
+import { type GroupListing, listGroups } from '../client/groups.ts'
+import type { KafkaClient } from '../client/kafka-client.ts'
+import { listOffsets, OffsetTime } from '../client/offsets.ts'
+import { partitionKey, type TopicPartition } from '../client/topic-partition.ts'
+import type { Cluster } from './cluster.ts'
+import { lacksPermission, problemOf, someOf } from './problems.ts'
+
+export interface SyncedGroup {
+  readonly groupId: string
+  /** The copied topics for which it has offsets at the source. */
+  readonly topics: ReadonlySet<string>
+  readonly isActiveAtSource: boolean
+  readonly isActiveHere: boolean
+}
+
+interface SourceGroup {
+  readonly listing: GroupListing
+  readonly offsets: readonly CommittedOffset[]
+}
+
+const GROUPS_AT_ONCE = 32
+const PARTITIONS_PER_REQUEST = 10_000
+/** After this time, offsets here are read even if the source's are the same: they may expire. */
+const REVIEW_MS = 60_000
+
+/** Copies the committed offsets of groups, as far as the copies reach. */
+export class OffsetSync {
+  readonly #cluster: Cluster
+  readonly #source: KafkaClient
+  readonly #name: string
+  /** The offsets of the last round, by group and partition. */
+  #synced = new Map<string, ReadonlyMap<string, number>>()
+  #reviewedMs = Number.NEGATIVE_INFINITY
+
+  constructor(cluster: Cluster, source: KafkaClient, name: string) {
+    this.#cluster = cluster
+    this.#source = source
+    this.#name = name
+  }
+
+  /** The last round waits for the offsets of open transactions, and trusts no earlier one. */
+  async run(isLast: boolean): Promise<{ groups: SyncedGroup[]; problems: MirrorProblem[] }> {
+    const nowMs = this.#cluster.host.clock.monotonicMs()
+    const reviews = isLast || nowMs - this.#reviewedMs > REVIEW_MS
+    if (reviews) this.#reviewedMs = nowMs
+    const failures = new Failures()
+    const atSource = await this.#read(isLast, failures)
+    if (atSource.length === 0) return { groups: [], problems: failures.problems }
+    const clamp = await this.#clamping(atSource.flatMap(({ offsets }) => offsets))
+    const here = new Map((await listGroups(this.#cluster.client)).map((one) => [one.groupId, one]))
+    const before = this.#synced
+    this.#synced = new Map()
+    const groups = await failures.each(atSource, async ({ listing, offsets }) => {
+      const { groupId } = listing
+      const last = before.get(groupId)
+      if (last !== undefined) this.#synced.set(groupId, last)
+      const own = here.get(groupId)
+      const targets = offsets.map(clamp)
+      const isSame = targets.every((one) => last?.get(partitionKey(one)) === one.offset)
+      const isActiveHere =
+        isActive(own) || ((reviews || !isSame) && !(await this.#write(groupId, targets, own)))
+      const topics = new Set(offsets.map(({ topic }) => topic))
+      return { groupId, topics, isActiveAtSource: isActive(listing), isActiveHere }
+    })
+    return { groups, problems: failures.problems }
+  }
+
+  async #read(requireStable: boolean, failures: Failures): Promise<SourceGroup[]> {
+    const listed = await listGroups(this.#source)
+    const candidates = listed
+      .filter(({ type }) => type.toLowerCase() !== 'share')
+      .map((listing) => ({ listing }))
+    const groups = await failures.each(candidates, async ({ listing }) => {
+      const all = await committedOffsets(this.#source, listing.groupId, undefined, {
+        requireStable,
+      })
+      return { listing, offsets: all.filter((one) => this.#isCopied(one)) }
+    })
+    return groups.filter(({ offsets }) => offsets.length > 0)
+  }
+
+  #isCopied({ topic, partition }: TopicPartition): boolean {
+    const { mirrored, partitions } = this.#cluster.image.topicsByName.get(topic) ?? {}
+    const isCopying = mirrored?.mirrorName === this.#name && mirrored.state === 'copying'
+    return isCopying && (partitions?.[partition]?.leaderId ?? -1) >= 0
+  }
+
+  /** An offset beyond the copy would make a consumer reset its position after a failover. */
+  async #clamping(partitions: readonly TopicPartition[]) {
+    const distinct = [...new Map(partitions.map((one) => [partitionKey(one), one])).values()]
+    const offsetsAt = async (time: number) => {
+      const offsets = new Map<string, number>()
+      for (const some of inChunks(distinct, PARTITIONS_PER_REQUEST)) {
+        const questions = some.map(({ topic, partition }) => ({ topic, partition, time }))
+        const found = await listOffsets(this.#cluster.client, questions)
+        for (const one of found) offsets.set(partitionKey(one), one.offset)
+      }
+      return offsets
+    }
+    const starts = await offsetsAt(OffsetTime.earliest)
+    const ends = await offsetsAt(OffsetTime.latest)
+    return (committed: CommittedOffset): CommittedOffset => {
+      const key = partitionKey(committed)
+      const offset = Math.min(Math.max(committed.offset, starts.get(key) ?? 0), ends.get(key) ?? 0)
+      return { ...committed, offset }
+    }
+  }
+
+  /** Resolves to false if the group has got members here. */
+  async #write(
+    groupId: string,
+    targets: readonly CommittedOffset[],
+    own: GroupListing | undefined,
+  ): Promise<boolean> {
+    const { client } = this.#cluster
+    const committed = await committedOffsets(client, groupId)
+    const here = new Map(committed.map((one) => [partitionKey(one), one.offset]))
+    const last = this.#synced.get(groupId)
+    const hasHadMembers = (own?.protocolType ?? '') !== ''
+    const due = targets.filter((one) => {
+      const key = partitionKey(one)
+      return (
+        this.#isCopied(one) && replaces(one.offset, here.get(key), last?.get(key), hasHadMembers)
+      )
+    })
+    try {
+      await commitOffsets(client, { groupId }, due)
+    } catch (error) {
+      if (error instanceof BrokerError && error.code === ErrorCode.UNKNOWN_MEMBER_ID) return false
+      throw error
+    }
+    this.#synced.set(groupId, new Map(targets.map((one) => [partitionKey(one), one.offset])))
+    return true
+  }
+}
+
+/**
+ * Reports whether the source's offset replaces the one here. One that the mirror has written
+ * follows the source, also backwards. One that a consumer here has committed only ever moves
+ * forwards, when the group has got further at the source.
+ */
+export function replaces(
+  source: number,
+  here: number | undefined,
+  lastSynced: number | undefined,
+  hasHadMembers: boolean,
+): boolean {
+  if (here === undefined || here === source) return here === undefined
+  if (lastSynced === undefined) return source > here || !hasHadMembers
+  return here === lastSynced || (source > here && source !== lastSynced)
+}
+
+function isActive(group: GroupListing | undefined): boolean {
+  return group !== undefined && !['Empty', 'Dead', ''].includes(group.state)
+}
+
+/** Works on groups, each of which can fail separately. */
+class Failures {
+  readonly #failed: { readonly groupId: string; readonly reason: string }[] = []
+
+  async each<Group extends { readonly listing: GroupListing }, Result>(
+    groups: readonly Group[],
+    work: (group: Group) => Promise<Result>,
+  ): Promise<Result[]> {
+    const results: Result[] = []
+    const attempt = async (group: Group) => {
+      try {
+        results.push(await work(group))
+      } catch (error) {
+        const code = error instanceof BrokerError ? error.code : undefined
+        if (code === ErrorCode.GROUP_ID_NOT_FOUND) return
+        const isRefused = code === ErrorCode.GROUP_AUTHORIZATION_FAILED
+        const reason = isRefused ? lacksPermission('Describe') : problemOf(error)
+        this.#failed.push({ groupId: group.listing.groupId, reason })
+      }
+    }
+    for (const some of inChunks(groups, GROUPS_AT_ONCE)) await Promise.all(some.map(attempt))
+    return results
+  }
+
+  get problems(): MirrorProblem[] {
+    return [...groupBy(this.#failed, ({ reason }) => reason)].map(([reason, failed]) => {
+      const groupIds = someOf(failed.map(({ groupId }) => groupId).sort())
+      return {
+        topic: null,
+        message: `the offsets of groups (${groupIds}) are not copied: ${reason}`,
+      }
+    })
+  }
+}

@@ -1,0 +1,127 @@
+import type { MirrorStatus } from '#protocol'
+import { getOrMake } from '../base/get-or-make.ts'
+import { groupBy } from '../base/group-by.ts'
+import type { MirrorImage } from '../broker/metadata/image.ts'
+import type { KafkaClient } from '../client/kafka-client.ts'
+import type { Cluster } from './cluster.ts'
+import { Confirmations } from './confirmations.ts'
+import { Coordinator } from './coordinator.ts'
+import { type AllFetchers, Fetchers, type LedPartition } from './fetchers.ts'
+import { problemOf, someOf } from './problems.ts'
+import { sourceClient } from './source.ts'
+
+/** The part that this broker has in one mirror, for as long as its definition is the same. */
+export class RunningMirror {
+  /** Undefined unless this broker coordinates the mirror, and the mirror is not stopped. */
+  coordinator: Coordinator | undefined
+  readonly definition: string
+  readonly #cluster: Cluster
+  readonly #name: string
+  readonly #confirmations: Confirmations
+  #source: KafkaClient | undefined
+  #fetchers: Fetchers | undefined
+  #loggedProblems: ReadonlySet<string> = new Set()
+  #isStopped = false
+  #isFinishing = false
+
+  constructor(cluster: Cluster, mirror: MirrorImage, allFetchers: AllFetchers) {
+    this.#cluster = cluster
+    this.#name = mirror.name
+    this.definition = definitionOf(mirror)
+    this.#confirmations = new Confirmations(cluster, mirror.name)
+    if (!mirror.isStopped) void this.#open(mirror, allFetchers)
+  }
+
+  async #open(mirror: MirrorImage, allFetchers: AllFetchers): Promise<void> {
+    try {
+      const source = await sourceClient(this.#cluster.host, mirror)
+      if (this.#isStopped) return
+      this.#source = source
+      this.#fetchers = new Fetchers(this.#cluster, mirror, source, allFetchers)
+      this.update()
+    } catch (error) {
+      const fields = { mirror: mirror.name, reason: problemOf(error) }
+      this.#cluster.logger.error(fields, 'the properties of a mirror cannot be used')
+    }
+  }
+
+  get status(): MirrorStatus {
+    return { copies: this.#fetchers?.statuses ?? [], sync: this.coordinator?.status ?? null }
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#fetchers?.assign([])
+    this.coordinator?.stop()
+    this.#source?.close()
+  }
+
+  /** Follows the metadata. Must also be called at times, since logs are opened in the background. */
+  update(): void {
+    const { host, coordinatorId, image } = this.#cluster
+    const byState = groupBy(this.#led(), ({ topic }) => topic.mirrored.state)
+    const unconfirmed = (state: 'checking' | 'stopping') =>
+      (byState.get(state) ?? []).filter(
+        ({ topic, partition }) => !topic.mirrored.confirmedPartitions.includes(partition),
+      )
+    this.#fetchers?.assign(byState.get('copying') ?? [])
+    this.#confirmations.check(unconfirmed('checking'))
+    this.#confirmations.seal(unconfirmed('stopping'))
+    if (coordinatorId !== host.brokerId) {
+      this.coordinator?.stop()
+      this.coordinator = undefined
+    } else if (this.#source !== undefined) {
+      this.coordinator ??= new Coordinator(this.#cluster, this.#name, this.#source)
+    } else if (image.mirrors.get(this.#name)?.isStopped) void this.#finishStop()
+  }
+
+  #led(): LedPartition[] {
+    const { host } = this.#cluster
+    return this.#cluster.topicsOf(this.#name).flatMap((topic) =>
+      topic.partitions.flatMap(({ leaderId }, partition) => {
+        const copy = leaderId === host.brokerId ? host.copyOf(topic.topicId, partition) : undefined
+        return copy === undefined ? [] : { topic, partition, copy }
+      }),
+    )
+  }
+
+  /** The broker that was asked to stop the mirror may have died half way. */
+  async #finishStop(): Promise<void> {
+    if (this.#isFinishing) return
+    this.#isFinishing = true
+    const [cluster, name] = [this.#cluster, this.#name]
+    const left = cluster.topicsOf(name).filter(({ mirrored }) => mirrored.state !== 'stopping')
+    await cluster.stopTopics(name, left).catch((error: unknown) => {
+      cluster.logger.debug({ mirror: name, reason: problemOf(error) }, 'topics were not stopped')
+    })
+    this.#isFinishing = false
+  }
+
+  /** Logs each problem when it begins, with one line for all its topics. */
+  logProblems(): void {
+    const { copies, sync } = this.status
+    const problems = [
+      ...(sync?.problems ?? []),
+      ...copies.flatMap(({ topic, problem }) => (problem ? { topic, message: problem } : [])),
+    ]
+    const { logger } = this.#cluster
+    const byReason = groupBy(problems, ({ message }) => message)
+    for (const [reason, own] of byReason) {
+      if (this.#loggedProblems.has(reason)) continue
+      const topics = someOf([...new Set(own.flatMap(({ topic }) => topic ?? []))]) || undefined
+      logger.warn({ mirror: this.#name, topics, reason }, 'a mirror does not copy everything')
+    }
+    if (problems.length === 0 && this.#loggedProblems.size > 0) {
+      logger.info({ mirror: this.#name }, 'a mirror works again')
+    }
+    this.#loggedProblems = new Set(byReason.keys())
+  }
+}
+
+const definitions = new WeakMap<MirrorImage, string>()
+
+/** Returns a text that changes with all but the stopped topics. */
+export function definitionOf(mirror: MirrorImage): string {
+  const { properties, stoppedTopics: _, ...rest } = mirror
+  return getOrMake(definitions, mirror, () => JSON.stringify([rest, [...properties]]))
+}

@@ -1,0 +1,92 @@
+import { ErrorCode, type Responses } from '#protocol'
+import { version } from '../base/version.ts'
+import type { MirrorImage } from '../broker/metadata/image.ts'
+import type { MirrorHost } from '../broker/mirror/mirrors.ts'
+import { BrokerError } from '../client/broker-error.ts'
+import { type ClientSettings, clientSettings } from '../client/client-settings.ts'
+import type { ClientWorld, Dial } from '../client/dial.ts'
+import { KafkaClient } from '../client/kafka-client.ts'
+import { authenticate, type SaltPassword } from '../security/sasl/sasl-client.ts'
+import { saltedPassword } from '../security/sasl/scram.ts'
+import { Targets } from '../services/push/webhooks/targets.ts'
+import { refusal } from './problems.ts'
+
+/**
+ * All that a mirror may be given. None names a file or a variable: the broker would read it for
+ * somebody else, and could be made to send it to a host of their choice.
+ */
+const PROPERTIES: ReadonlySet<string> = new Set([
+  'bootstrap.servers',
+  'client.id',
+  'request.timeout.ms',
+  'security.protocol',
+  'ssl.keystore.key',
+  'ssl.keystore.certificate.chain',
+  'ssl.truststore.certificates',
+  'ssl.endpoint.identification.algorithm',
+  'sasl.mechanism',
+  'sasl.username',
+  'sasl.password',
+  'sasl.jaas.config',
+  'sasl.oauthbearer.token',
+])
+
+/** How long one request is retried. The mirror itself never gives up. */
+const RETRY_MS = 4_000
+/** Kafka's limit. Salting blocks the event loop. */
+const MAX_ITERATIONS = 16_384
+
+const targets = new Targets(['loopback', 'private'])
+
+/** Returns why a mirror must not dial an IP address. That applies to those of all its brokers. */
+export function refuseSourceAddress(address: string): string | undefined {
+  if (targets.refuseAddress(address) === undefined) return undefined
+  return 'is a link-local or metadata address, or not that of a host: mirrors never go there'
+}
+
+/** Returns a client of the source, which has not connected yet. Rejects if a property is invalid. */
+export async function sourceClient(
+  { clock, env }: Pick<MirrorHost, 'clock' | 'env'>,
+  { name, properties }: Pick<MirrorImage, 'name' | 'properties'>,
+): Promise<KafkaClient> {
+  const other = [...properties.keys()].find((key) => !PROPERTIES.has(key))
+  if (other !== undefined) throw refusal(`a mirror does not take the property ${other}`)
+  const clientId = `ottla-mirror-${name}`
+  const defaults = { clientId, softwareVersion: version, timeoutMs: RETRY_MS }
+  const settings = await clientSettings(properties, noFile, defaults)
+  const world = { clock, network: env.network, random: env.random }
+  return new KafkaClient({ world, settings, dial: guardedDial(world, settings) })
+}
+
+function noFile(): never {
+  throw refusal('a mirror reads no files')
+}
+
+function guardedDial({ network, random }: ClientWorld, settings: ClientSettings): Dial {
+  const { tls, verifiesHostName, sasl } = settings
+  return async ({ host, port }) => {
+    const secured = tls && verifiesHostName ? { ...tls, serverName: host } : tls
+    return {
+      socket: await network.connect(host, port, secured, refuseSourceAddress),
+      authenticate: sasl && ((send) => authenticate(sasl, send, random, saltWithinLimit)),
+    }
+  }
+}
+
+const saltWithinLimit: SaltPassword = (mechanism, password, salt, iterations) => {
+  if (iterations <= MAX_ITERATIONS) return saltedPassword(mechanism, password, salt, iterations)
+  const reason = `the source asks for more than ${MAX_ITERATIONS} iterations of SCRAM`
+  throw new BrokerError(ErrorCode.SASL_AUTHENTICATION_FAILED, reason)
+}
+
+/** Rejects if another cluster has taken the address of the source. */
+export async function sourceMetadata(
+  source: KafkaClient,
+  sourceClusterId: string,
+  topics: readonly string[] | undefined,
+): Promise<Responses['Metadata']> {
+  const response = await source.withRetries(() => source.metadata(topics))
+  const clusterId = response.clusterId ?? ''
+  if (clusterId === sourceClusterId) return response
+  throw refusal(`the cluster at this address is now ${clusterId}, and not ${sourceClusterId}`)
+}

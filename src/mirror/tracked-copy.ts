@@ -1,0 +1,101 @@
+import type { CopyStatus } from '#protocol'
+import type { Copy } from '../broker/mirror/copy.ts'
+import type { Clock } from '../env/env.ts'
+import type { MirroredTopic } from './cluster.ts'
+
+/** Trouble that is over sooner, such as an election, is not reported. */
+const PATIENCE_MS = 2_000
+/** An idle source answers four times as often. */
+const FRESH_MS = 2_000
+
+/** The end of the source's log at one time. */
+interface Sighting {
+  readonly endOffset: number
+  readonly atMs: number
+}
+
+/** A partition that this broker copies: where it is fetched from, and how far it is behind. */
+export class TrackedCopy {
+  readonly topic: string
+  readonly topicId: string
+  readonly sourceTopicId: string
+  readonly partition: number
+  readonly copy: Copy
+  /** The highest that the source has named. */
+  sourceEpoch = -1
+  /** Whether a fetcher has it. If not, its leader must be looked up. */
+  isRouted = false
+  isDropped = false
+  /** It is not fetched before this time, which is infinite while something else is being done. */
+  resumeMs = 0
+  note: string | null = null
+  readonly #clock: Clock
+  #trouble: { readonly text: string; readonly sinceMs: number } | undefined
+  #latest: Sighting | undefined
+  /** The oldest that the copy had not reached when last looked at. */
+  #awaited: Sighting | undefined
+  /** The copy has all that the source had at this time. */
+  #completeAtMs: number | undefined
+
+  constructor(clock: Clock, topic: MirroredTopic, partition: number, copy: Copy) {
+    this.#clock = clock
+    this.topic = topic.name
+    this.topicId = topic.topicId
+    this.sourceTopicId = topic.mirrored.sourceTopicId
+    this.partition = partition
+    this.copy = copy
+  }
+
+  sighted(endOffset: number): void {
+    this.#catchUp()
+    this.#latest = { endOffset, atMs: this.#clock.now() }
+    this.#awaited ??= this.#latest
+  }
+
+  #catchUp(): void {
+    const reached = [this.#latest, this.#awaited].find(
+      (one) => one !== undefined && one.endOffset <= this.copy.highWatermark,
+    )
+    if (reached === undefined) return
+    this.#completeAtMs = reached.atMs
+    this.#awaited = undefined
+  }
+
+  /** Notes why it cannot be fetched or stored, and pauses it. */
+  hinder(text: string, pauseMs = 0): void {
+    const nowMs = this.#clock.monotonicMs()
+    this.#trouble = { text, sinceMs: this.#trouble?.sinceMs ?? nowMs }
+    this.resumeMs = nowMs + pauseMs
+  }
+
+  succeeded(): void {
+    this.#trouble = undefined
+  }
+
+  get problem(): string | null {
+    const trouble = this.#trouble
+    const lasts = trouble && this.#clock.monotonicMs() - trouble.sinceMs >= PATIENCE_MS
+    return lasts ? trouble.text : null
+  }
+
+  get status(): CopyStatus {
+    const { topic, partition, problem, note } = this
+    const endOffset = this.copy.highWatermark
+    const sourceEndOffset = this.#latest?.endOffset ?? null
+    const lagRecords = sourceEndOffset === null ? null : Math.max(0, sourceEndOffset - endOffset)
+    const lagMs = this.#lagMs(lagRecords)
+    return { topic, partition, endOffset, sourceEndOffset, lagRecords, lagMs, problem, note }
+  }
+
+  /** It also grows while the source does not answer, since nobody knows what it has got since. */
+  #lagMs(lagRecords: number | null): number | null {
+    if (this.#latest === undefined) return null
+    const nowMs = this.#clock.now()
+    if (lagRecords === 0 && nowMs - this.#latest.atMs < FRESH_MS) return 0
+    this.#catchUp()
+    // In a backlog, the timestamps of the records tell more.
+    const recordMs = lagRecords === 0 ? -1 : this.copy.lastTimestampMs
+    const knownMs = Math.max(this.#completeAtMs ?? -1, recordMs <= nowMs ? recordMs : -1)
+    return Math.round(nowMs - (knownMs > 0 ? knownMs : (this.#awaited ?? this.#latest).atMs))
+  }
+}
