@@ -113,22 +113,26 @@ export class ToolContext {
     }
   }
 
-  /**
-   * Connects to the given servers, or else to those in the properties, or else to those in the
-   * environment.
-   */
-  async connect(
-    servers: string | undefined,
-    properties: ReadonlyMap<string, string> = new Map(),
-  ): Promise<KafkaClient> {
+  /** Returns the given servers, or else those in the properties, or else in the environment. */
+  serversFor(servers: string | undefined, properties: ReadonlyMap<string, string>): string {
     const { variables } = this.terminal
-    const named =
+    return (
       servers ??
       properties.get('bootstrap.servers') ??
       properties.get('metadata.broker.list') ??
       variables['OTTLA_BROKERS'] ??
       variables['KAFKA_BROKERS'] ??
       DEFAULT_SERVERS
+    )
+  }
+
+  /** Connects to the servers that `serversFor` names. */
+  async connect(
+    servers: string | undefined,
+    properties: ReadonlyMap<string, string> = new Map(),
+  ): Promise<KafkaClient> {
+    const { variables } = this.terminal
+    const named = this.serversFor(servers, properties)
     const settings = await clientSettings(
       new Map([...properties, ['bootstrap.servers', named]]),
       (path) => this.terminal.readFile(path),
