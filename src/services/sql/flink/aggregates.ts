@@ -1,0 +1,64 @@
+import { differing, type Rule, rulesOf, same } from './function-rule.ts'
+import { BIGINT, DOUBLE, INT, STRING } from './types.ts'
+import { called, cast } from './value.ts'
+
+const HALF = { sql: '0.5', type: DOUBLE }
+
+const ofDoubles =
+  (flinkName?: string): Rule =>
+  ({ name, first, warn }) => {
+    const kind = first.type?.kind
+    if (kind === 'float') return called(flinkName ?? name, [first], DOUBLE)
+    const result = kind === 'decimal' ? 'a DECIMAL is a DECIMAL' : 'integers is an integer'
+    warn(`${name} of ${result} in Flink, so the value is cast to DOUBLE`)
+    return called(flinkName ?? name, [cast(first, DOUBLE)], DOUBLE)
+  }
+
+const percentile: Rule = ({ first, parameters }) =>
+  called('PERCENTILE', [first, parameters[1] ?? HALF], DOUBLE)
+
+export const AGGREGATES = rulesOf({
+  count: ({ parameters }) => ({ sql: `COUNT(${parameters[0]?.sql ?? '*'})`, type: BIGINT }),
+  'count_if countif': ({ first }) => called('SUM', [cast(first, BIGINT)], BIGINT),
+  // Flink's sum has the type of its values, and overflows silently.
+  sum: ({ first }) => {
+    const { kind, sql } = first.type ?? {}
+    const isNarrow = kind === 'boolean' || (kind === 'integer' && sql !== 'BIGINT')
+    const value = isNarrow ? cast(first, BIGINT) : sql === 'FLOAT' ? cast(first, DOUBLE) : first
+    return called('SUM', [value], value.type)
+  },
+  'min max first_value last_value': same('first'),
+  bool_and: same('first', 'MIN'),
+  bool_or: same('first', 'MAX'),
+  'avg stddev stddev_pop stddev_samp variance var_pop var_samp': ofDoubles(),
+  mean: ofDoubles('AVG'),
+  'median quantile_cont': percentile,
+  'string_agg listagg': same(STRING, 'LISTAGG'),
+  'array_agg list': ({ first }) => {
+    const element = first.type
+    return called('ARRAY_AGG', [first], element && { kind: 'array', element, sql: '' })
+  },
+  any_value: same('first', 'FIRST_VALUE'),
+  first: differing(
+    "Flink's FIRST_VALUE, which stands for FIRST, skips NULL",
+    same('first', 'FIRST_VALUE'),
+  ),
+  last: differing(
+    "Flink's LAST_VALUE, which stands for LAST, skips NULL",
+    same('first', 'LAST_VALUE'),
+  ),
+  approx_count_distinct: differing(
+    'Flink has no APPROX_COUNT_DISTINCT for streams, so the count is exact',
+    ({ first }) => ({ sql: `COUNT(DISTINCT ${first.sql})`, type: BIGINT }),
+  ),
+  'arg_max arg_min max_by min_by mode corr covar_pop covar_samp bit_and bit_or bit_xor': () =>
+    undefined,
+  'product histogram entropy quantile quantile_disc approx_quantile mad': () => undefined,
+})
+
+/** Those that need OVER. */
+export const RANKINGS = rulesOf({
+  'row_number rank dense_rank': same(BIGINT),
+  ntile: same(INT),
+  'lag lead': same('first'),
+})

@@ -1,0 +1,35 @@
+import type { ColumnType } from '../continuous/script/column-type.ts'
+import type { MetadataColumn, PhysicalColumn, Table } from '../continuous/script/script.ts'
+import { flinkName, flinkText } from './spelling.ts'
+import { flinkType } from './types.ts'
+
+export function declaration(column: PhysicalColumn | MetadataColumn, type: ColumnType): string {
+  const typed = `${flinkName(column.name)} ${flinkType(type)}`
+  if (column.kind === 'physical') return typed
+  return `${typed} METADATA FROM ${flinkText(column.key)}${column.isVirtual ? ' VIRTUAL' : ''}`
+}
+
+export function keyDeclaration({ primaryKey }: Table): string[] {
+  if (primaryKey.length === 0) return []
+  return [`PRIMARY KEY (${primaryKey.map(flinkName).join(', ')}) NOT ENFORCED`]
+}
+
+/**
+ * Converts a text to a time in UTC. Ottla reads milliseconds since 1970, SQL's form and that of ISO
+ * 8601; Flink's JSON format reads only one form, and no offsets.
+ */
+export function timeFromText(text: string, type: ColumnType): string {
+  const target = flinkType(type)
+  const local = (written: string) => `TRY_CAST(REPLACE(${written}, 'T', ' ') AS ${target})`
+  const hours = `CAST(LEFT(RIGHT(${text}, 6), 3) AS INT)`
+  const minutes = `CAST(LEFT(RIGHT(${text}, 6), 1) || RIGHT(${text}, 2) AS INT)`
+  return `CASE
+  WHEN REGEXP(${text}, '^-?\\d+$')
+    THEN CAST(TO_TIMESTAMP_LTZ(TRY_CAST(${text} AS BIGINT), 3) AS ${target})
+  WHEN REGEXP(${text}, '[-+]\\d\\d:\\d\\d$')
+    THEN ${local(`LEFT(${text}, CHAR_LENGTH(${text}) - 6)`)}
+      - ${hours} * INTERVAL '1' HOUR
+      - ${minutes} * INTERVAL '1' MINUTE
+  ELSE ${local(`RTRIM(${text}, 'Z')`)}
+END`
+}

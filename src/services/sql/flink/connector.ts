@@ -1,0 +1,115 @@
+import type { Option, Table } from '../continuous/script/script.ts'
+import { block, flinkText } from './spelling.ts'
+
+/** The cluster that the script is for. */
+export interface Connection {
+  /** `HOST:PORT,…` that the user has named, which replace those of the script. */
+  readonly servers: string | undefined
+  readonly defaultServers: string
+  /** Properties of a client. Only those that are no secrets are printed. */
+  readonly properties: ReadonlyMap<string, string>
+}
+
+export type Options = Map<string, string>
+export type WarnAt = (at: number, reason: string) => void
+
+const SECRET = /password|secret|jaas|token$|user[.-]info|credentials$|\.key(\.pem)?$/i
+const PUBLIC_PROPERTIES = [
+  'security.protocol',
+  'sasl.mechanism',
+  'ssl.endpoint.identification.algorithm',
+  'ssl.truststore.location',
+  'ssl.truststore.type',
+  'ssl.keystore.location',
+  'ssl.keystore.type',
+]
+/** Flink asks for an hour, and brokers allow a quarter by default. */
+const TRANSACTION_TIMEOUT_MS = '900000'
+
+export function isSecret({ key, value }: Option): boolean {
+  return SECRET.test(key) || /:\/\/[^/]*@/.test(value)
+}
+
+/** What a topic's table needs both for reading and for writing. */
+export function topicOptions(table: Table, connection: Connection, warn: WarnAt): Options {
+  const isKeyed = table.primaryKey.length > 0
+  const options: Options = new Map([
+    ['connector', 'kafka'],
+    ['topic', table.topic],
+    ['properties.bootstrap.servers', connection.defaultServers],
+  ])
+  for (const key of PUBLIC_PROPERTIES) {
+    const value = connection.properties.get(key)
+    if (value !== undefined) options.set(`properties.${key}`, value)
+  }
+  for (const option of table.options) {
+    const { key, value, at } = option
+    if (isSecret(option)) warn(at, `${key} may be a secret, and is left out`)
+    else if (key.startsWith('ottla.')) warn(at, `Flink has no ${key}`)
+    else options.set(key, value)
+  }
+  if (connection.servers !== undefined)
+    options.set('properties.bootstrap.servers', connection.servers)
+  if (isKeyed) {
+    options.set('connector', 'upsert-kafka')
+    const format = options.get('format') ?? 'json'
+    for (const [key, value] of [...options]) {
+      if (key !== 'format' && !key.startsWith(`${format}.`)) continue
+      options.delete(key)
+      options.set(`value.${key}`, value)
+    }
+    fill(options, {
+      'key.format': table.primaryKey.length === 1 ? 'raw' : 'json',
+      'value.format': 'json',
+    })
+  } else if (!options.has('value.format')) fill(options, { format: 'json' })
+  if (/^(avro|protobuf)/.test(formatOf(options).name)) {
+    const advice = "it needs that format's jar, and for avro-confluent the registry's URL"
+    warn(table.at, `Flink has only JSON, CSV and raw built in; ${advice}`)
+  }
+  return options
+}
+
+/** The format of values, and what its options begin with. */
+export function formatOf(options: Options): { name: string; prefix: string } {
+  const name = options.get('value.format') ?? options.get('format') ?? 'json'
+  return { name, prefix: `${options.has('value.format') ? 'value.' : ''}${name}.` }
+}
+
+export function forReading(given: Options): Options {
+  const options = without(given, /^sink\./)
+  const format = formatOf(options)
+  if (format.name === 'json') fill(options, { [`${format.prefix}ignore-parse-errors`]: 'true' })
+  if (options.get('connector') === 'upsert-kafka') options.delete('scan.startup.mode')
+  else if (!options.has('properties.group.id'))
+    fill(options, { 'scan.startup.mode': 'earliest-offset' })
+  else fill(options, { 'properties.auto.offset.reset': 'earliest' })
+  return fill(options, { 'properties.isolation.level': 'read_committed' })
+}
+
+/** `id` must differ from those of all other sinks that write to the cluster. */
+export function forWriting(given: Options, id: string): Options {
+  const options = without(given, /^scan\./).set('sink.delivery-guarantee', 'exactly-once')
+  const format = formatOf(options)
+  if (format.name.endsWith('json')) {
+    fill(options, { [`${format.prefix}encode.decimal-as-plain-number`]: 'true' })
+  }
+  return fill(options, {
+    'sink.transactional-id-prefix': id,
+    'properties.transaction.timeout.ms': TRANSACTION_TIMEOUT_MS,
+  })
+}
+
+export function fill(options: Options, defaults: Readonly<Record<string, string>>): Options {
+  for (const [key, value] of Object.entries(defaults))
+    if (!options.has(key)) options.set(key, value)
+  return options
+}
+
+export function without(options: Options, keys: RegExp): Options {
+  return new Map([...options].filter(([key]) => !keys.test(key)))
+}
+
+export function withClause(options: Options): string {
+  return `WITH ${block([...options].map(([key, value]) => `${flinkText(key)} = ${flinkText(value)}`))}`
+}

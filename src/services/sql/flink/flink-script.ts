@@ -1,0 +1,220 @@
+import { didYouMean } from '../../../base/nearest.ts'
+import { parseScript } from '../continuous/script/parse-script.ts'
+import type { Name, Script, Statement, Table, View } from '../continuous/script/script.ts'
+import type { SqlText } from '../engine/sql-text.ts'
+import { tokensOf } from '../engine/tokens.ts'
+import {
+  type Connection,
+  fill,
+  forReading,
+  forWriting,
+  isSecret,
+  type Options,
+  topicOptions,
+} from './connector.ts'
+import { insertStatements } from './insert.ts'
+import { flinkQuery } from './queries.ts'
+import { named, type Relation } from './scope.ts'
+import { type SourceRequest, SourceTable } from './source-table.ts'
+import { flinkName, flinkText, freeName } from './spelling.ts'
+
+export const MAX_WARNINGS = 200
+
+const OWN_SETTINGS: Readonly<Record<string, string>> = {
+  'ottla.late.topic': 'Flink drops late records, and counts them in numLateRecordsDropped',
+  'ottla.unreadable.topic': 'Flink skips unreadable records, and keeps no copy',
+  'ottla.max-future': 'in Flink, one time far in the future closes all windows',
+}
+
+export interface Warning {
+  readonly line: number
+  readonly column: number
+  readonly reason: string
+}
+
+export interface FlinkScript {
+  readonly text: string
+  /** In the order of the script; at most `MAX_WARNINGS`. */
+  readonly warnings: readonly Warning[]
+}
+
+/**
+ * Writes a script for Flink's SQL client, also one that Ottla refuses to run. `name` is that of the
+ * job, unless the script sets `pipeline.name`. Throws `SqlError`.
+ */
+export function flinkScript(text: string, name: string, connection: Connection): FlinkScript {
+  return new ScriptWriter(parseScript(text), connection).write(name)
+}
+
+/** Declares each table and view when a query first needs it, and in the form that it needs. */
+class ScriptWriter {
+  readonly #script: Script
+  readonly #connection: Connection
+  readonly #statements: string[] = []
+  readonly #warnings = new Map<string, Warning>()
+  /** Undefined while a view is being written. */
+  readonly #relations = new Map<string, Relation | undefined>()
+  readonly #names: { readonly name: string }[] = []
+
+  constructor(script: Script, connection: Connection) {
+    this.#script = script
+    this.#connection = connection
+  }
+
+  write(defaultName: string): FlinkScript {
+    const { statements, sql } = this.#script
+    if (statements.length === 0) throw sql.errorAt(sql.text.length, 'there is no INSERT or SELECT')
+    const settings = this.#settings(defaultName)
+    const queries = statements.map(({ query }) => this.#query(query))
+    const job = settings.get('pipeline.name') ?? defaultName
+    for (const [index, statement] of statements.entries()) {
+      this.#statements.push(
+        ...this.#running(statement, queries[index]!, `flink-${job}-${index + 1}`),
+      )
+    }
+    const head = [...settings].map(([key, value]) => `SET ${flinkText(key)} = ${flinkText(value)};`)
+    const parts = [head.join('\n'), ...this.#statements.map((statement) => `${statement};`)]
+    const warnings = [...this.#warnings.values()].sort(
+      (left, right) => left.line - right.line || left.column - right.column,
+    )
+    return { text: `${parts.join('\n\n')}\n`, warnings }
+  }
+
+  readonly #warn = (sql: SqlText, at: number, reason: string): void => {
+    if (this.#warnings.size >= MAX_WARNINGS) return
+    const { message, line = 1, column = 1 } = sql.errorAt(at, reason)
+    this.#warnings.set(message, { line, column, reason })
+  }
+
+  readonly #warnAt = (at: number, reason: string): void => this.#warn(this.#script.sql, at, reason)
+
+  #settings(name: string): Options {
+    const settings: Options = new Map([['pipeline.name', name]])
+    for (const setting of this.#script.settings) {
+      const { key, value, at } = setting
+      if (isSecret(setting)) this.#warnAt(at, `${key} may be a secret, and is left out`)
+      else if (!key.startsWith('ottla.')) settings.set(key, value)
+      else this.#warnAt(at, OWN_SETTINGS[key] ?? `Flink has no ${key}`)
+    }
+    // Flink commits its output at checkpoints.
+    return fill(settings, {
+      'table.local-time-zone': 'UTC',
+      'execution.checkpointing.interval': '1 s',
+    })
+  }
+
+  #query(sql: SqlText): Relation {
+    const { tables } = this.#script
+    return flinkQuery({
+      sql,
+      warn: (at, reason) => this.#warn(sql, at, reason),
+      relation: (name) => this.#relation(name, sql),
+      keyOf: (name) => {
+        const key = named(tables, name)?.primaryKey
+        return key?.length ? key : undefined
+      },
+      versionsOf: ({ name }, isAtEventTime) => {
+        const table = named(tables, name)!
+        return this.#source(table, isAtEventTime && table.watermark ? 'declared' : 'constant')
+      },
+      declareAll: () => {
+        const words = tokensOf(sql.text).filter(({ kind }) => kind === 'word' || kind === 'name')
+        const isDeclared = (name: string) => named([...tables, ...this.#script.views], name)
+        for (const { text: name, start: at } of words)
+          if (isDeclared(name)) this.#relation({ name, at }, sql)
+      },
+    })
+  }
+
+  #relation({ name, at }: Name, sql: SqlText): Relation {
+    const { tables, views } = this.#script
+    const [table, view] = [named(tables, name), named(views, name)]
+    if (view !== undefined) return this.#once(view, 'view', () => this.#view(view))
+    if (table === undefined) {
+      const advice = didYouMean(
+        name,
+        [...tables, ...views].map((each) => each.name),
+        '; declare it with CREATE TABLE',
+      )
+      throw sql.errorAt(at, `there is no table ${name}${advice}`)
+    }
+    const isStream = table.primaryKey.length === 0
+    const mayBeJoined =
+      tables.some(({ primaryKey }) => primaryKey.length > 0) &&
+      /\bjoin\b/i.test(this.#script.sql.text)
+    return this.#source(table, isStream && mayBeJoined ? 'needed' : 'declared')
+  }
+
+  #once({ name, at }: Name, form: string, make: () => Relation): Relation {
+    const key = `${form} ${name}`
+    if (this.#relations.has(key)) {
+      const made = this.#relations.get(key)
+      if (made === undefined) throw this.#script.sql.errorAt(at, `${name} reads from itself`)
+      return made
+    }
+    this.#relations.set(key, undefined)
+    const relation = make()
+    this.#relations.set(key, relation)
+    return relation
+  }
+
+  #view(view: View): Relation {
+    const query = this.#query(view.query)
+    const name = flinkName(this.#claim(view.name))
+    const names = view.columns.map((column) => column.name)
+    const list = names.length === 0 ? '' : ` (${names.map(flinkName).join(', ')})`
+    this.#statements.push(`CREATE VIEW ${name}${list} AS\n${query.sql}`)
+    const columns = query.columns?.map((column, index) => ({
+      ...column,
+      name: names[index] ?? column.name,
+    }))
+    return { ...query, sql: name, columns }
+  }
+
+  #source(table: Table, time: SourceRequest['time']): Relation {
+    return this.#once(table, time, () => {
+      const source = new SourceTable({
+        table,
+        time,
+        options: forReading(topicOptions(table, this.#connection, this.#warnAt)),
+        name: this.#claim(table.name),
+        recordsName: this.#claim(`${table.name}_records`),
+        script: this.#script.sql,
+        warn: this.#warn,
+      })
+      this.#statements.push(...source.statements)
+      return source.relation
+    })
+  }
+
+  /** Each INSERT gets a table of its own, since each needs its own transactional ids. */
+  #running(statement: Statement, query: Relation, id: string): string[] {
+    const { target } = statement
+    if (target === undefined) return [query.sql]
+    const undeclared = {
+      topic: target.name,
+      columns: [],
+      watermark: undefined,
+      primaryKey: [],
+      options: [],
+    }
+    const table = named(this.#script.tables, target.name) ?? { ...target, ...undeclared }
+    const options = topicOptions(table, this.#connection, this.#warnAt)
+    return insertStatements({
+      statement,
+      query,
+      table,
+      name: this.#claim(table.name),
+      optionsFor: (changed) => forWriting(changed(options), id),
+      script: this.#script.sql,
+      warn: this.#warnAt,
+    })
+  }
+
+  /** Returns a name that no table in Flink has yet. */
+  #claim(wanted: string): string {
+    const name = freeName(wanted, this.#names)
+    this.#names.push({ name })
+    return name
+  }
+}

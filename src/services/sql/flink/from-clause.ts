@@ -1,0 +1,216 @@
+import type { Name } from '../continuous/script/script.ts'
+import { foldName } from '../engine/quoting.ts'
+import type { ExpressionWriter } from './expressions.ts'
+import { operation } from './operators.ts'
+import type { QueryContext } from './query-context.ts'
+import { type Column, type Member, named, type Relation, type Scope } from './scope.ts'
+import { block, flinkInterval, flinkName, freeName, indented } from './spelling.ts'
+import type { Expression, Join, Source, SourceBody } from './tree.ts'
+import { TIMESTAMP } from './types.ts'
+import { Level, operand, type Value } from './value.ts'
+
+const WINDOW_COLUMNS: readonly Column[] = [
+  { name: 'window_start', type: TIMESTAMP, role: 'window_start' },
+  { name: 'window_end', type: TIMESTAMP, role: 'window_end' },
+  { name: 'window_time', type: TIMESTAMP, role: 'event_time' },
+]
+
+/** Writes the sources of a SELECT, and adds them to its scope. */
+export class FromClause {
+  readonly lines: string[] = []
+  isUpdating = false
+  readonly #context: QueryContext
+  readonly #scope: Scope
+  readonly #expressions: ExpressionWriter
+
+  constructor(context: QueryContext, scope: Scope, expressions: ExpressionWriter) {
+    this.#context = context
+    this.#scope = scope
+    this.#expressions = expressions
+  }
+
+  add(source: Source, joins: readonly Join[]): void {
+    const needsAlias = joins.length > 0
+    this.lines.push(`FROM ${this.#aliased(source, this.#relationOf(source), needsAlias)}`)
+    for (const join of joins) this.#join(join)
+  }
+
+  #join(join: Join): void {
+    const { source, operator } = join
+    const lefts = [...this.#scope.members]
+    const versions = this.#versionsFor(join, lefts)
+    const joined = this.#aliased(source, versions ?? this.#relationOf(source), true)
+    const right = this.#scope.members.at(-1)!
+    const conditions = [
+      ...this.#using(join, lefts, right),
+      ...conjuncts(join.on).map(this.#expressions.write),
+    ]
+    const missing = source.kind === 'unnest' ? [] : this.#missingBounds(conditions, lefts, right)
+    if (versions !== undefined) {
+      if (this.#scope.withRole('window_start', lefts).length > 0) this.#loseWindows(lefts)
+      this.#requireKey(source, right, conditions)
+    } else if (missing === undefined) {
+      this.isUpdating ||= !['JOIN', 'CROSS JOIN'].includes(operator)
+      this.#loseWindows(this.#scope.members)
+    }
+    const all = [...conditions, ...(missing ?? [])].map((each) => operand(each, Level.not))
+    const on = all.length === 0 ? '' : indented(`\nON ${all.join('\nAND ')}`)
+    this.lines.push(`${operator} ${joined}${on}`)
+  }
+
+  /**
+   * Flink's only join with a compacted topic that takes no rows back is the one at an event time.
+   * Undefined for other joins.
+   */
+  #versionsFor({ source }: Join, lefts: readonly Member[]): Relation | undefined {
+    if (source.kind !== 'table' || this.#context.keyOf(source.name) === undefined) return undefined
+    const given = source.asOf && this.#expressions.write(source.asOf)
+    const isAtEventTime = given?.role === 'event_time'
+    const time = isAtEventTime ? given : this.#scope.withRole('event_time', lefts)[0]
+    if (time === undefined) {
+      const advice = 'select the event time or window_time on the left side'
+      this.#context.warn(source.at, `Flink takes rows back when ${source.name} changes; ${advice}`)
+      return undefined
+    }
+    const table = this.#context.versionsOf(source, isAtEventTime)
+    return { ...table, sql: `${table.sql} FOR SYSTEM_TIME AS OF ${time.sql}`, isUpdating: false }
+  }
+
+  #requireKey(source: Source, right: Member, conditions: readonly Value[]): void {
+    const key = source.kind === 'table' ? (this.#context.keyOf(source.name) ?? []) : []
+    const sides = conditions.flatMap(({ sql }) => sql.split(' = '))
+    const isCompared = (name: string) =>
+      sides.includes(`${flinkName(right.alias)}.${flinkName(name)}`)
+    if (key.every(isCompared)) return
+    this.#context.warn(source.at, 'Flink joins a compacted topic only on its whole PRIMARY KEY')
+  }
+
+  /** Flink's planner sees no window join in USING. */
+  #using({ using }: Join, lefts: readonly Member[], right: Member): Value[] {
+    return using.map(({ name, at }) => {
+      const sides = [lefts, [right]].map((members) => {
+        const member = members.find(({ columns }) => named(columns, name))
+        const column = named(member?.columns, name)
+        if (member && column) return this.#scope.valueOf(member, column)
+        throw this.#context.sql.errorAt(at, `both sides of the join must have a column ${name}`)
+      })
+      const shared = named(right.columns, name)
+      right.columns = right.columns?.map((each) =>
+        each === shared ? { isHidden: true, ...each } : each,
+      )
+      return operation('=', sides, (reason) => this.#context.warn(at, reason))
+    })
+  }
+
+  /** The conditions that a window join lacks. Undefined if it is none. */
+  #missingBounds(conditions: readonly Value[], lefts: readonly Member[], right: Member) {
+    const isGiven = (left: string, other: string) =>
+      conditions.some(({ sql }) => sql === `${left} = ${other}` || sql === `${other} = ${left}`)
+    for (const role of ['window_start', 'window_end'] as const) {
+      const [bound] = this.#scope.withRole(role, [right])
+      const left = this.#scope
+        .withRole(role, lefts)
+        .find(({ sql }) => isGiven(sql, bound?.sql ?? ''))
+      const [one, other] = [left?.otherBound, bound?.otherBound]
+      if (one === undefined || other === undefined) continue
+      const equality = { sql: `${one.sql} = ${other.sql}`, type: undefined }
+      return isGiven(one.sql, other.sql) ? [] : [equality]
+    }
+    return undefined
+  }
+
+  /** After any other join than that of windows, their bounds are ordinary times to Flink. */
+  #loseWindows(members: readonly Member[]): void {
+    for (const member of members) {
+      member.columns = member.columns?.map((column) =>
+        column.role?.startsWith('window') ? { ...column, role: undefined } : column,
+      )
+    }
+  }
+
+  #aliased(source: Source, relation: Relation, needsAlias: boolean): string {
+    const { members } = this.#scope
+    const own =
+      source.kind === 'table' ? source.name : source.kind === 'window' ? source.table.name : 't'
+    const alias =
+      source.alias ??
+      freeName(
+        own,
+        members.map((each) => ({ name: each.alias })),
+      )
+    const columns = relation.columns?.map((column, index) => ({
+      ...column,
+      name: source.columnAliases[index] ?? column.name,
+    }))
+    members.push({ alias, columns })
+    this.isUpdating ||= relation.isUpdating
+    const isBare = source.alias === undefined && (!needsAlias || relation.sql === flinkName(alias))
+    if (isBare) return relation.sql
+    const names =
+      source.columnAliases.length > 0
+        ? (columns?.map(({ name }) => name) ?? source.columnAliases)
+        : []
+    const list = names.length === 0 ? '' : ` (${names.map(flinkName).join(', ')})`
+    return `${relation.sql} AS ${flinkName(alias)}${list}`
+  }
+
+  #relationOf(source: Source): Relation {
+    switch (source.kind) {
+      case 'table':
+        return this.#context.relation(source)
+      case 'window':
+        return this.#window(source)
+      case 'query': {
+        const query = this.#context.subquery(source.query, undefined)
+        return { ...query, sql: block([query.sql]) }
+      }
+      case 'unnest': {
+        const { sql, type } = this.#expressions.write(source.array)
+        const element = type?.kind === 'array' ? type.element : undefined
+        if (element?.kind === 'row') {
+          this.#context.warn(source.at, "Flink's UNNEST gives a column for each field of a ROW")
+        }
+        return {
+          sql: `UNNEST(${sql})`,
+          columns: [{ name: 'unnest', type: element }],
+          isUpdating: false,
+        }
+      }
+    }
+  }
+
+  #window(window: Extract<SourceBody, { kind: 'window' }> & { readonly at: number }): Relation {
+    const { name, intervalsMs, at } = window
+    const input = this.#context.relation(window.table)
+    const spelled = (column: Name) =>
+      flinkName(named(input.columns, column.name)?.name ?? column.name)
+    const [slideMs = 1, sizeMs = 0] = intervalsMs
+    if (name === 'HOP' && sizeMs % slideMs !== 0) {
+      this.#context.warn(
+        at,
+        'Flink aggregates over HOP only if the size is a multiple of the slide',
+      )
+    }
+    const keys = window.partition.map(spelled)
+    const partition = keys.length > 1 ? `(${keys.join(', ')})` : keys.join()
+    const parameters = [
+      `TABLE ${input.sql}${partition && ` PARTITION BY ${partition}`}`,
+      `DESCRIPTOR(${spelled(window.time)})`,
+      ...intervalsMs.map(flinkInterval),
+    ]
+    const isNew = (column: Column) => !named(WINDOW_COLUMNS, foldName(column.name))
+    const own = input.columns?.filter(isNew).map((column) => ({ ...column, role: undefined }))
+    const columns = own && [...own, ...WINDOW_COLUMNS]
+    return {
+      sql: `TABLE(${name}(${parameters.join(', ')}))`,
+      columns,
+      isUpdating: input.isUpdating,
+    }
+  }
+}
+
+function conjuncts(condition: Expression | undefined): Expression[] {
+  if (condition === undefined) return []
+  const isAnd = condition.kind === 'operator' && condition.name === 'AND'
+  return isAnd ? condition.operands.flatMap(conjuncts) : [condition]
+}

@@ -1,0 +1,121 @@
+import { asText, madeAlike } from './casts.ts'
+import { differing, type Rule, rulesOf, same } from './function-rule.ts'
+import { truncated } from './time-functions.ts'
+import { BIGINT, BOOLEAN, commonType, DOUBLE, INT, STRING, typeNamed } from './types.ts'
+import { called, Level, operand, type Value } from './value.ts'
+
+const TEXTS = typeNamed('ARRAY<STRING>')
+
+function position(needle: Value | undefined, text: Value | undefined): Value | undefined {
+  return needle && text && { sql: `POSITION(${operand(needle)} IN ${text.sql})`, type: INT }
+}
+
+const choice =
+  (flinkName?: string): Rule =>
+  (use) =>
+    same('common', flinkName)({ ...use, parameters: madeAlike(use.parameters, use.warn) })
+
+/** Each value is replaced by another one if it is NULL. */
+const extreme: Rule = ({ name, parameters, warn }) => {
+  warn(`${name} is NULL in Flink if any value is, so each is put in COALESCE`)
+  const values = madeAlike(parameters, warn)
+  const type = commonType(values.map((each) => each.type))
+  const orOthers = (value: Value) =>
+    value.literal === undefined && values.length > 1
+      ? called('COALESCE', [value, ...values.filter((other) => other !== value)], type)
+      : value
+  return called(name, values.map(orOthers), type)
+}
+
+/** For a function whose number at `index` must be at least `least` to mean the same. */
+const fromAtLeast =
+  (least: number, reason: string, flinkName?: string): Rule =>
+  (use) => {
+    const number = Number(use.parameters[1]?.literal)
+    if (!(number >= least)) use.warn(reason)
+    return same(STRING, flinkName)(use)
+  }
+
+const splitPart: Rule = ({ first, parameters: [, mark, place] }) => {
+  const index = Number(place?.literal) - 1
+  if (mark === undefined || !(index >= 0)) return undefined
+  return { sql: `COALESCE(SPLIT_INDEX(${first.sql}, ${mark.sql}, ${index}), '')`, type: STRING }
+}
+
+export const FUNCTIONS = rulesOf({
+  'abs sign round': same('first'),
+  'floor ceil ceiling': (use) => {
+    const unit = use.parameters[1]?.sql
+    if (unit === undefined) return same('first')(use)
+    return use.name === 'FLOOR' ? truncated(use.first, unit) : undefined
+  },
+  trunc: same('first', 'TRUNCATE'),
+  mod: same('common'),
+  'power sqrt exp ln log10 log2 pi degrees radians': same(DOUBLE),
+  'sin cos tan cot asin acos atan atan2 sinh cosh tanh': same(DOUBLE),
+  pow: same(DOUBLE, 'POWER'),
+  log: (use) => {
+    if (use.parameters.length > 1) return same(DOUBLE)(use)
+    use.warn('LOG is the natural logarithm in Flink, so LOG10 stands for it')
+    return same(DOUBLE, 'LOG10')(use)
+  },
+  'greatest least': extreme,
+  'coalesce nullif': choice(),
+  ifnull: choice('COALESCE'),
+  // Flink's own IF takes only some types.
+  if: ({ first, parameters, warn }) => {
+    const [yes, no] = madeAlike(parameters.slice(1), warn)
+    const sql = `CASE WHEN ${first.sql} THEN ${yes?.sql} ELSE ${no?.sql} END`
+    return yes && no && { sql, type: commonType([yes.type, no.type]) }
+  },
+
+  'upper lower ltrim rtrim replace reverse repeat translate lpad rpad': same(STRING),
+  'md5 sha1 sha256 hex split_index regexp_extract regexp_replace json_value': same(STRING),
+  'char_length character_length instr ascii': same(INT),
+  'concat concat_ws': ({ name, parameters, warn }) =>
+    called(
+      name,
+      parameters.map((each) => asText(each, warn)),
+      STRING,
+    ),
+  'length len': (use) =>
+    same(INT, use.first.type?.kind === 'array' ? 'CARDINALITY' : 'CHAR_LENGTH')(use),
+  trim: ({ parameters, separators, first }) => {
+    if (parameters.length === 1) return called('TRIM', [first], STRING)
+    return called('BTRIM', separators[0] === 'FROM' ? parameters.toReversed() : parameters, STRING)
+  },
+  'substring substr': fromAtLeast(
+    1,
+    'Flink takes a start of 0 for 1, and Ottla does not',
+    'SUBSTRING',
+  ),
+  'left right': fromAtLeast(0, 'a negative length gives an empty text in Flink'),
+  position: ({ parameters: [needle, text] }) => position(needle, text),
+  strpos: ({ parameters: [text, needle] }) => position(needle, text),
+  contains: (use) => {
+    if (use.first.type?.kind === 'array') return same(BOOLEAN, 'ARRAY_CONTAINS')(use)
+    const found = position(use.parameters[1], use.first)
+    return found && { sql: `${found.sql} > 0`, type: BOOLEAN, level: Level.comparison }
+  },
+  starts_with: same(BOOLEAN, 'STARTSWITH'),
+  ends_with: same(BOOLEAN, 'ENDSWITH'),
+  regexp_matches: (use) => (use.parameters.length === 2 ? same(BOOLEAN, 'REGEXP')(use) : undefined),
+  split_part: splitPart,
+  'string_split split': same(TEXTS, 'SPLIT'),
+  chr: differing("Flink's CHR knows only the codes below 256", same(STRING)),
+  'url_encode url_decode': differing('Flink takes + for a space in a URL', same(STRING)),
+
+  json_extract_string: differing(
+    'JSON_VALUE stands for JSON_EXTRACT_STRING, and gives NULL for an object or an array',
+    same(STRING, 'JSON_VALUE'),
+  ),
+  json_exists: differing('JSON_EXISTS is false in Flink for a field that is null', same(BOOLEAN)),
+  'array_contains list_contains': same(BOOLEAN, 'ARRAY_CONTAINS'),
+  'cardinality array_length': same(BIGINT, 'CARDINALITY'),
+  'array_reverse array_slice': same('first'),
+  array_position: differing('ARRAY_POSITION gives 0 in Flink for what is missing', same(INT)),
+  'array_append array_concat': differing(
+    'the result is NULL in Flink if the array is',
+    same('first'),
+  ),
+})

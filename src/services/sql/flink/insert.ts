@@ -1,0 +1,120 @@
+import type { ColumnType } from '../continuous/script/column-type.ts'
+import type { Name, Statement, Table } from '../continuous/script/script.ts'
+import type { SqlText } from '../engine/sql-text.ts'
+import { castAsDuckDb } from './casts.ts'
+import { declaration, keyDeclaration } from './columns.ts'
+import { formatOf, type Options, type WarnAt, withClause, without } from './connector.ts'
+import { type Column, named, type Relation } from './scope.ts'
+import { block, clause, flinkName } from './spelling.ts'
+import { flinkType, type Type } from './types.ts'
+import { cast, type Value } from './value.ts'
+
+export interface InsertRequest {
+  readonly statement: Statement
+  readonly query: Relation
+  /** It has no columns if the script does not declare it. */
+  readonly table: Table
+  /** Of the table in Flink. */
+  readonly name: string
+  /** Makes the options for writing. */
+  optionsFor(changed: (options: Options) => Options): Options
+  readonly script: SqlText
+  readonly warn: WarnAt
+}
+
+/** Declares the table of an INSERT, and fills it. */
+export function insertStatements(request: InsertRequest): string[] {
+  const { statement, query, table, warn } = request
+  const needsChangelog = query.isUpdating && table.primaryKey.length === 0
+  if (needsChangelog) {
+    const advice = `declare ${table.name} with a PRIMARY KEY to get the latest row of each key`
+    const reason = 'in Flink this query keeps state for ever, and writes changes as debezium-json'
+    warn(statement.at, `${reason}; ${advice}`)
+  }
+  const options = withClause(
+    request.optionsFor((given) => (needsChangelog ? asChangelog(given) : given)),
+  )
+  const name = flinkName(request.name)
+  if (table.columns.length === 0) {
+    return [`CREATE TABLE ${name} ${options} AS\n${converted(query, undeclared(request))}`]
+  }
+  const stored = table.columns.filter((column) => column.kind !== 'computed')
+  const written = stored.filter((column) => column.kind === 'physical' || !column.isVirtual)
+  const definitions = written.map((column) => declaration(column, column.type))
+  const find = ({ name: wanted, at }: Name) => {
+    const column = named(written, wanted)
+    if (column === undefined)
+      throw request.script.errorAt(at, `${table.name} has no column ${wanted}`)
+    return column
+  }
+  const targets = statement.columns.length > 0 ? statement.columns.map(find) : written
+  requireCount(request, targets.length)
+  const list =
+    statement.columns.length > 0
+      ? ` (${targets.map((each) => flinkName(each.name)).join(', ')})`
+      : ''
+  const values = converted(query, (value, index) => {
+    const { type } = targets[index]!
+    if (isAssignable(value.type, type)) return value
+    return castAsDuckDb(value, type, (reason) => warn(statement.at, reason))
+  })
+  return [
+    `CREATE TABLE ${name} ${block([...definitions, ...keyDeclaration(table)])} ${options}`,
+    `INSERT INTO ${name}${list}\n${values}`,
+  ]
+}
+
+/** Ottla writes times to such a table without a zone. */
+function undeclared(request: InsertRequest): (value: Value, index: number) => Value {
+  const { columns } = request.statement
+  if (columns.length > 0) requireCount(request, columns.length)
+  return (value, index) => {
+    const { type } = value
+    const isZoned = type?.kind === 'timestamp' && type.hasZone
+    const plain = isZoned ? cast(value, { ...type, hasZone: false }) : value
+    const name = columns[index]?.name
+    return name === undefined || name === value.name ? plain : { ...plain, name }
+  }
+}
+
+function requireCount({ query, script, statement, table }: InsertRequest, count: number): void {
+  const given = query.columns?.length ?? count
+  if (given === count) return
+  throw script.errorAt(
+    statement.at,
+    `${table.name} takes ${count} columns, and the query has ${given}`,
+  )
+}
+
+/** Puts the query in another one, if any of its columns must be converted. */
+function converted(query: Relation, convert: (value: Value, index: number) => Value): string {
+  const columns: readonly Column[] = query.columns ?? []
+  // Flink writes no row with two event times.
+  const times = columns.filter(({ role }) => role === 'event_time')
+  let isChanged = false
+  const items = columns.map((column, index) => {
+    const { name, type } = column
+    const own = { sql: flinkName(name), type, name }
+    const value = convert(type && times.indexOf(column) > 0 ? cast(own, type) : own, index)
+    isChanged ||= value !== own
+    return value === own ? own.sql : `${value.sql} AS ${flinkName(value.name ?? name)}`
+  })
+  return isChanged ? `${clause('SELECT', items)}\nFROM ${block([query.sql])}` : query.sql
+}
+
+/** Whether Flink converts it by itself, and as Ottla does. */
+function isAssignable(from: Type, to: ColumnType): boolean {
+  if (from === undefined) return false
+  if (from.kind === 'integer') return ['BIGINT', from.sql].includes(to.sql) || to.kind === 'float'
+  if (from.kind === 'timestamp') return flinkType(from) === flinkType(to)
+  return from.kind === to.kind && (from.kind !== 'float' || to.sql !== 'FLOAT')
+}
+
+function asChangelog(options: Options): Options {
+  const { name } = formatOf(options)
+  const others = without(
+    options,
+    new RegExp(`^(value\\.)?(format$|${name.replace(/\W/g, '.')}\\.)`),
+  )
+  return others.set('value.format', 'debezium-json')
+}

@@ -1,0 +1,22 @@
+import type { Name } from '../continuous/script/script.ts'
+import type { SqlText } from '../engine/sql-text.ts'
+import type { Relation, Scope } from './scope.ts'
+import type { Query } from './tree.ts'
+
+/** The tables and views that a query can name. Each `at` is an index of `sql`. */
+export interface Catalog {
+  readonly sql: SqlText
+  warn(at: number, reason: string): void
+  /** Throws `SqlError` if there is none. */
+  relation(name: Name): Relation
+  /** The PRIMARY KEY, if the name is that of a table with one. */
+  keyOf(name: string): readonly string[] | undefined
+  /** Such a table with a time for each version, which is 1970 unless `isAtEventTime`. */
+  versionsOf(name: Name, isAtEventTime: boolean): Relation
+  /** For a query that is not understood: declares all that it may read. */
+  declareAll(): void
+}
+
+export interface QueryContext extends Catalog {
+  subquery(query: Query, outer: Scope | undefined): Relation
+}

@@ -1,0 +1,114 @@
+import { type Rule, rulesOf, same, type Use } from './function-rule.ts'
+import { flinkText } from './spelling.ts'
+import { BIGINT, DATE, DOUBLE, STRING, TIMESTAMP, TIMESTAMP_LTZ } from './types.ts'
+import { called, cast, Level, operand, type Value } from './value.ts'
+
+const WHOLE_UNITS = ['YEAR', 'QUARTER', 'MONTH', 'DAY', 'HOUR', 'MINUTE', 'SECOND']
+const PARTS: Readonly<Record<string, string>> = {
+  DAYOFMONTH: 'DAY',
+  DAYOFYEAR: 'DOY',
+  DAYOFWEEK: 'DOW',
+}
+const PATTERNS: Readonly<Record<string, string>> = {
+  '%Y': 'yyyy',
+  '%y': 'yy',
+  '%m': 'MM',
+  '%d': 'dd',
+  '%H': 'HH',
+  '%M': 'mm',
+  '%S': 'ss',
+  '%g': 'SSS',
+}
+
+/** A unit is a keyword in Flink, and may be a text in DuckDB. */
+function unitOf({ literal, sql }: Value): string {
+  return (literal ?? sql).toUpperCase().replace(/S$/, '')
+}
+
+function epochMs({ sql }: Value): Value {
+  const sum = `EXTRACT(EPOCH FROM ${sql}) * 1000 + EXTRACT(MILLISECOND FROM ${sql})`
+  return { sql: sum, type: BIGINT, level: Level.sum }
+}
+
+function fromEpochMs(ms: string): Value {
+  return cast({ sql: `TO_TIMESTAMP_LTZ(${ms}, 3)`, type: TIMESTAMP_LTZ }, TIMESTAMP)
+}
+
+function partOf(written: string, time: Value | undefined, { warn }: Use): Value | undefined {
+  if (time === undefined) return undefined
+  const part = PARTS[written] ?? written
+  const extract = (unit: string) => `EXTRACT(${unit} FROM ${time.sql})`
+  switch (part) {
+    case 'DOW':
+      warn('Sunday is day 1 in Flink and day 0 in Ottla, so 1 is subtracted')
+      return { sql: `${extract(part)} - 1`, type: BIGINT, level: Level.sum }
+    case 'MILLISECOND':
+      warn("Flink's MILLISECOND leaves out the seconds, so they are added")
+      return {
+        sql: `${extract('SECOND')} * 1000 + ${extract(part)}`,
+        type: BIGINT,
+        level: Level.sum,
+      }
+    case 'EPOCH':
+      warn("Flink's EPOCH has no fraction of a second, so that is added")
+      return {
+        sql: `${cast(epochMs(time), DOUBLE).sql} / 1000`,
+        type: DOUBLE,
+        level: Level.product,
+      }
+    default:
+      if (![...WHOLE_UNITS, 'WEEK', 'DOY', 'ISODOW'].includes(part)) return undefined
+      return { sql: extract(part), type: BIGINT }
+  }
+}
+
+export function truncated(time: Value, unit: string): Value | undefined {
+  if (!WHOLE_UNITS.includes(unit)) return undefined
+  // Flink would take the result for an event time.
+  const whole = time.type?.kind === 'date' || time.role ? cast(time, TIMESTAMP) : time
+  return { sql: `FLOOR(${whole.sql} TO ${unit})`, type: whole.type }
+}
+
+function difference(unit: string, from: Value | undefined, to: Value | undefined) {
+  if (from === undefined || to === undefined || !WHOLE_UNITS.includes(unit)) return undefined
+  return cast({ sql: `TIMESTAMPDIFF(${unit}, ${from.sql}, ${to.sql})`, type: BIGINT }, BIGINT)
+}
+
+const strftime: Rule = ({ first, parameters: [, format] }) => {
+  const parts = format?.literal?.match(/%.|[^%]+/gs) ?? []
+  const quoted = (text: string) => (/^[-\d :./,]+$/.test(text) ? text : flinkText(text))
+  const patterns = parts.map((part) => (part.startsWith('%') ? PATTERNS[part] : quoted(part)))
+  if (patterns.length === 0 || patterns.includes(undefined)) return undefined
+  const time = first.type?.kind === 'date' ? cast(first, TIMESTAMP) : first
+  return { sql: `DATE_FORMAT(${time.sql}, ${flinkText(patterns.join(''))})`, type: STRING }
+}
+
+export const TIME_FUNCTIONS = rulesOf({
+  'year quarter month week day dayofmonth dayofyear dayofweek isodow hour minute second': (use) =>
+    partOf(use.name, use.first, use),
+  'millisecond epoch': (use) => partOf(use.name, use.first, use),
+  'extract date_part': (use) => partOf(unitOf(use.first), use.parameters[1], use),
+  date_trunc: ({ first, parameters: [, time] }) => time && truncated(time, unitOf(first)),
+  date_sub: ({ first, parameters: [, from, to] }) => difference(unitOf(first), from, to),
+  // It counts the boundaries that are crossed.
+  'date_diff datediff': ({ first, parameters: [, from, to] }) => {
+    const unit = unitOf(first)
+    if (from === undefined || to === undefined) return undefined
+    if (unit !== 'MILLISECOND') return difference(unit, truncated(from, unit), truncated(to, unit))
+    const sql = `${epochMs(to).sql} - ${operand(epochMs(from))}`
+    return { sql, type: BIGINT, level: Level.sum }
+  },
+  epoch_ms: ({ first }) =>
+    first.type?.kind === 'integer' ? fromEpochMs(first.sql) : epochMs(first),
+  to_timestamp: (use) =>
+    use.first.type === undefined || use.first.type.kind === 'string'
+      ? same(TIMESTAMP)(use)
+      : fromEpochMs(`CAST(${operand(use.first, Level.product)} * 1000e0 AS BIGINT)`),
+  strftime,
+  to_timestamp_ltz: same(TIMESTAMP_LTZ),
+  to_date: same(DATE),
+  'date_format from_unixtime': same(STRING),
+  'unix_timestamp timestampdiff': same(BIGINT),
+  timestampadd: ({ parameters }) => called('TIMESTAMPADD', parameters, parameters[2]?.type),
+  'now proctime': same(TIMESTAMP_LTZ),
+})

@@ -1,0 +1,113 @@
+import type { ColumnType } from '../continuous/script/column-type.ts'
+import type { Name } from '../continuous/script/script.ts'
+
+/** Each `at` is an index of the text that was parsed. */
+export type Expression = { readonly at: number } & (
+  | { readonly kind: 'string'; readonly value: string }
+  | { readonly kind: 'number'; readonly text: string }
+  /** NULL, CURRENT_DATE, or a unit as an argument. */
+  | { readonly kind: 'keyword'; readonly text: string }
+  | { readonly kind: 'interval'; readonly amount: Expression; readonly unit: string }
+  | { readonly kind: 'column'; readonly path: readonly Name[] }
+  /** With its words in capitals, as in `NOT BETWEEN`, `IS NULL` or `[]`. */
+  | { readonly kind: 'operator'; readonly name: string; readonly operands: readonly Expression[] }
+  | { readonly kind: 'field'; readonly row: Expression; readonly name: string }
+  | Call
+  | Case
+  | Cast
+  | { readonly kind: 'subquery'; readonly query: Query }
+)
+
+export interface Call {
+  readonly kind: 'call'
+  /** In lower case. */
+  readonly name: string
+  readonly parameters: readonly Expression[]
+  /** The words between the parameters, where they are not commas: `FROM` in EXTRACT. */
+  readonly separators: readonly string[]
+  readonly isDistinct: boolean
+  readonly order: readonly Ordering[]
+  readonly filter: Expression | undefined
+  readonly over: Over | undefined
+}
+
+export interface Over {
+  readonly partition: readonly Expression[]
+  readonly order: readonly Ordering[]
+  /** As it is written, or empty. */
+  readonly frame: string
+}
+
+export interface Ordering {
+  readonly by: Expression
+  /** Such as ` DESC NULLS LAST`. */
+  readonly direction: string
+}
+
+export interface Case {
+  readonly kind: 'case'
+  readonly subject: Expression | undefined
+  readonly branches: readonly (readonly [when: Expression, result: Expression])[]
+  readonly otherwise: Expression | undefined
+}
+
+export interface Cast {
+  readonly kind: 'cast'
+  readonly value: Expression
+  readonly type: ColumnType
+  readonly isTry: boolean
+}
+
+export interface Query {
+  readonly with: readonly { readonly name: string; readonly query: Query }[]
+  readonly first: Select | Query
+  /** `operator` is UNION ALL, EXCEPT and so on. */
+  readonly others: readonly { readonly operator: string; readonly query: Select | Query }[]
+  readonly order: readonly Ordering[]
+  readonly limit: string | undefined
+}
+
+export interface Select {
+  readonly at: number
+  readonly isDistinct: boolean
+  readonly items: readonly Item[]
+  readonly from: Source | undefined
+  readonly joins: readonly Join[]
+  readonly where: Expression | undefined
+  readonly groupBy: readonly Expression[] | 'all' | undefined
+  readonly having: Expression | undefined
+  readonly qualify: Expression | undefined
+}
+
+export type Item =
+  | { readonly expression: Expression; readonly alias: string | undefined }
+  /** A star. */
+  | { readonly table: string | undefined; readonly excluded: readonly string[] }
+
+export type Source = {
+  readonly at: number
+  readonly alias: string | undefined
+  readonly columnAliases: readonly string[]
+  readonly asOf: Expression | undefined
+} & SourceBody
+
+export type SourceBody =
+  | { readonly kind: 'table'; readonly name: string }
+  | { readonly kind: 'query'; readonly query: Query }
+  | { readonly kind: 'unnest'; readonly array: Expression }
+  | {
+      readonly kind: 'window'
+      readonly name: string
+      readonly table: Name
+      readonly partition: readonly Name[]
+      readonly time: Name
+      readonly intervalsMs: readonly number[]
+    }
+
+export interface Join {
+  /** JOIN, LEFT JOIN, CROSS JOIN and so on. */
+  readonly operator: string
+  readonly source: Source
+  readonly on: Expression | undefined
+  readonly using: readonly Name[]
+}

@@ -1,0 +1,62 @@
+import { type ColumnType, readType } from '../continuous/script/column-type.ts'
+import { TokenReader } from '../continuous/script/token-reader.ts'
+import { SqlText } from '../engine/sql-text.ts'
+import { tokensOf } from '../engine/tokens.ts'
+import { flinkName } from './spelling.ts'
+
+/** Undefined for NULL, for intervals, and where the type is not known. */
+export type Type = ColumnType | undefined
+
+export function typeNamed(text: string): ColumnType {
+  return readType(new TokenReader(new SqlText(text), tokensOf(text)))
+}
+
+export const BOOLEAN = typeNamed('BOOLEAN')
+export const INT = typeNamed('INT')
+export const BIGINT = typeNamed('BIGINT')
+export const DOUBLE = typeNamed('DOUBLE')
+export const STRING = typeNamed('STRING')
+export const DATE = typeNamed('DATE')
+export const TIMESTAMP = typeNamed('TIMESTAMP(3)')
+export const TIMESTAMP_LTZ = typeNamed('TIMESTAMP_LTZ(3)')
+/** Of any precision, so it is never written. */
+export const SOME_DECIMAL: ColumnType = { kind: 'decimal', sql: 'DECIMAL' }
+
+const NAMES: Readonly<Record<string, string>> = { VARCHAR: 'STRING', BLOB: 'BYTES', INTEGER: 'INT' }
+
+/** Texts have no length, as in DuckDB: Flink would cut them. */
+export function flinkType(type: ColumnType): string {
+  switch (type.kind) {
+    case 'timestamp':
+      return `${type.hasZone ? 'TIMESTAMP_LTZ' : 'TIMESTAMP'}(${type.precision})`
+    case 'array':
+      return `ARRAY<${flinkType(type.element)}>`
+    case 'map':
+      return `MAP<${flinkType(type.key)}, ${flinkType(type.value)}>`
+    case 'row': {
+      const fields = type.fields.map((field) => `${flinkName(field.name)} ${flinkType(field.type)}`)
+      return `ROW<${fields.join(', ')}>`
+    }
+    default:
+      return NAMES[type.sql] ?? type.sql
+  }
+}
+
+export function isFraction(type: Type): boolean {
+  return type?.kind === 'decimal' || type?.kind === 'float'
+}
+
+export function hasTimestamp(type: ColumnType): boolean {
+  if (type.kind === 'array') return hasTimestamp(type.element)
+  if (type.kind === 'map') return hasTimestamp(type.value)
+  if (type.kind === 'row') return type.fields.some((field) => hasTimestamp(field.type))
+  return type.kind === 'timestamp'
+}
+
+/** The type of a sum of such values, or of a choice among them. */
+export function commonType(types: readonly Type[]): Type {
+  if (types.some((type) => type?.kind === 'float')) return DOUBLE
+  if (types.some((type) => type?.kind === 'decimal')) return SOME_DECIMAL
+  if (types.some((type) => type?.sql === 'BIGINT')) return BIGINT
+  return types.find((type) => type !== undefined && type.kind !== 'string') ?? types.find(Boolean)
+}

@@ -1,0 +1,51 @@
+import type { ColumnType } from '../continuous/script/column-type.ts'
+import { flinkType, type Type } from './types.ts'
+
+/** How tightly operators bind in Flink. */
+export const Level = { or: 1, and: 2, not: 3, comparison: 4, sum: 5, product: 6, atom: 7 } as const
+
+/** An expression, written for Flink. */
+export interface Value {
+  readonly sql: string
+  readonly type: Type
+  /** Of its outermost operator. Default: it has none. */
+  readonly level?: number
+  /** What the column means to Flink's planner. Any operation on it ends that. */
+  readonly role?: Role | undefined
+  /** For a bound of a window: the other one, if it is in reach. */
+  readonly otherBound?: Value | undefined
+  /** Of the column or field that it is. */
+  readonly name?: string
+  /** The text or number, for a literal. */
+  readonly literal?: string
+}
+
+export type Role = 'window_start' | 'window_end' | 'event_time'
+
+export type Warn = (reason: string) => void
+
+/** Puts a value in parentheses, unless it binds at least as tightly as `level`. */
+export function operand({ sql, level = Level.atom }: Value, needed: number = Level.atom): string {
+  return level < needed ? `(${sql})` : sql
+}
+
+export function cast(value: Value, type: ColumnType): Value {
+  return { sql: `CAST(${value.sql} AS ${flinkType(type)})`, type }
+}
+
+export function called(name: string, parameters: readonly Value[], type: Type): Value {
+  return { sql: `${name}(${parameters.map(({ sql }) => sql).join(', ')})`, type }
+}
+
+/** Flink knows a window only by both of its bounds. */
+export function withBothBounds(values: readonly Value[]): Value[] {
+  const has = (other: Value) => values.some(({ sql }) => sql === other.sql)
+  return values.flatMap((value) =>
+    value.otherBound === undefined || has(value.otherBound) ? [value] : [value, value.otherBound],
+  )
+}
+
+export function hasBothBounds(values: readonly Value[]): boolean {
+  const roles = values.map(({ role }) => role)
+  return roles.includes('window_start') && roles.includes('window_end')
+}
