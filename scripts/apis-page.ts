@@ -29,6 +29,7 @@ function line(name: ApiName): string {
   const old = modernFrom === undefined ? '' : range(versions[0], modernFrom - 1)
   const notes = [
     nodesOnly && 'only between nodes, not advertised',
+    row.isUnadvertised && 'for the command `ottla`, not advertised',
     enabledBy && `only with \`${enabledBy}\``,
     forwarding && 'forwarded',
     name in controllerApis && 'controller listener',

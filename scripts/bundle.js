@@ -104,6 +104,14 @@ const schemasApart = {
       kind === 'entry-point' ? undefined : { path: './record-schemas.js', external: true },
     ),
 }
+/** The code of mirrors, with the client, is loaded once a cluster has one. */
+const mirrorApart = {
+  name: 'mirrors beside this file',
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /\/mirror-host\.ts$/ }, ({ kind }) =>
+      kind === 'entry-point' ? undefined : { path: './mirror.js', external: true },
+    ),
+}
 /** The stores, of which one has the AWS SDK, are loaded only if a URL names them. */
 const STORES = ['file-store', 's3-store']
 const storesApart = {
@@ -184,6 +192,7 @@ const options = {
     servicesApart,
     schemasApart,
     storesApart,
+    mirrorApart,
     errorsApart,
     shortLocals,
   ],
@@ -269,6 +278,7 @@ const bundles = await Promise.all([
     entryPoints: ['src/launch/service-host.ts'],
     outfile: 'dist/services.js',
   }),
+  build({ ...options, entryPoints: ['src/launch/mirror-host.ts'], outfile: 'dist/mirror.js' }),
   ...STORES.map((name) =>
     build({
       ...options,

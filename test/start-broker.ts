@@ -10,6 +10,7 @@ import { httpGet } from '../src/env/node/http-get.ts'
 import { NodeNetwork } from '../src/env/node/network.ts'
 import { NodeRandom } from '../src/env/node/random.ts'
 import { openObjectStore } from '../src/env/node/stores/open-store.ts'
+import { startMirroring } from '../src/launch/mirroring.ts'
 import { noHttp } from './no-http.ts'
 
 export interface TestBroker {
@@ -38,6 +39,7 @@ export async function startTestBroker(
   )
   const broker = await Broker.start({
     openObjectStore,
+    startMirroring,
     env: {
       clock,
       random: new NodeRandom(),

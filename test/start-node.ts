@@ -10,6 +10,7 @@ import { NodeRandom } from '../src/env/node/random.ts'
 import { openObjectStore } from '../src/env/node/stores/open-store.ts'
 import { PauseAwareClock } from '../src/env/pause-aware-clock.ts'
 import { quietLogger } from '../src/env/quiet-logger.ts'
+import { startMirroring } from '../src/launch/mirroring.ts'
 import { HOST } from './host.ts'
 import { noHttp } from './no-http.ts'
 
@@ -32,6 +33,7 @@ export async function startNode(
 ): Promise<Broker> {
   const broker = await Broker.start({
     openObjectStore,
+    startMirroring,
     env: {
       clock: new PauseAwareClock(new NodeClock()),
       random: new NodeRandom(),

@@ -7,6 +7,8 @@ import { makeCoordinators } from './coordinators.ts'
 import { tlsProblem } from './listener-security.ts'
 import { CheckPool } from './log/checker/check-pool.ts'
 import { cordonedProblem } from './log/cordoned-directories.ts'
+import type { LogManager } from './log/log-manager.ts'
+import { Mirrors } from './mirror/mirrors.ts'
 import type { makeNode } from './node.ts'
 import type { BrokerOptions } from './options.ts'
 import { BrokerPeers } from './peer/broker-peers.ts'
@@ -23,7 +25,11 @@ import { ClientTelemetry } from './telemetry/client-telemetry.ts'
 import { TransactionService } from './txn/transaction-service.ts'
 
 /** Creates everything that requests of clients use. Nothing runs yet. */
-export function makeBrokerContext(options: BrokerOptions, node: ReturnType<typeof makeNode>) {
+export function makeBrokerContext(
+  options: BrokerOptions,
+  node: ReturnType<typeof makeNode>,
+  logs: LogManager,
+) {
   const { env, config, connectionClock = env.clock, startChecker: startThread, cores = 1 } = options
   const { random, logger } = env
   const clock = options.clusterClock ?? env.clock
@@ -57,6 +63,9 @@ export function makeBrokerContext(options: BrokerOptions, node: ReturnType<typeo
     quorum,
     ...coordinators,
     backlogs,
+    mirrors:
+      options.startMirroring &&
+      new Mirrors(options.startMirroring, { env, config, clock: connectionClock, logs, ...node }),
     fetchSessions,
     telemetry: new ClientTelemetry(connectionClock, random, config, metadata),
     control: [

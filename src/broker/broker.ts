@@ -163,7 +163,7 @@ async function build(options: BrokerOptions, fail: (error: Error) => void): Prom
   const logs = await openLogs(options, fail)
   try {
     const open: OpenListeners = { ofController: [], ofClients: [] }
-    const parts = makeBrokerContext(options, makeNode(options, logs, open, fail))
+    const parts = makeBrokerContext(options, makeNode(options, logs, open, fail), logs)
     await openRemoteStorage(options, parts)
     const { ofController, ofClients } = servedListeners(options.config)
     const serverOf = (apis: ApiTable, listeners: readonly ListenerConfig[]) =>
@@ -256,6 +256,7 @@ async function enterService(
   const listeners = await parts.server?.start()
   options.onStep?.('waiting for the controller to unfence it')
   await parts.lifecycle?.enterService()
+  if (parts.server !== undefined) parts.context.mirrors?.start(parts.server)
   return listeners ?? parts.open.ofController
 }
 
@@ -302,6 +303,7 @@ async function stopParts(
   const { server, controllerServer, groups, transactions, replicas, controller, peers } = parts
   const { logs, metadata, context, lifecycle, autoJoin } = parts
   autoJoin?.stop()
+  context.mirrors?.stop()
   // While this broker still leads its partitions.
   if (parts.backup !== undefined) await parts.backup.stop()
   const handsOver = how === 'in order' && context.config.get('controlled.shutdown.enable')

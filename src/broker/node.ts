@@ -12,7 +12,7 @@ import { BrokerLifecycle } from './controller/broker-lifecycle.ts'
 import { BrokerPresence } from './controller/broker-presence.ts'
 import { Controller } from './controller/controller.ts'
 import { ControllerChannel } from './controller/controller-channel.ts'
-import { supportedFeatures } from './controller/features.ts'
+import { registeredFeatures } from './controller/features.ts'
 import type { LogManager } from './log/log-manager.ts'
 import { followBrokerConfigs } from './metadata/broker-configs.ts'
 import { MetadataStore } from './metadata/metadata-store.ts'
@@ -185,7 +185,7 @@ export function registration(
     rack: config.get('broker.rack'),
     incarnationId: randomUuid(env.random),
     endpoints: registeredEndpoints(listeners, hostname),
-    supportedFeatures,
+    supportedFeatures: registeredFeatures,
     directoryIds: logs.directories
       .filter(({ offline }) => offline === undefined)
       .map(({ directoryId }) => directoryId),

@@ -4,6 +4,7 @@ import type { LogLevels } from '../env/log-levels.ts'
 import type { OpenObjectStore } from '../env/object-store.ts'
 import type { HttpGet } from '../security/sasl/key-set.ts'
 import type { ApiTable } from './api/api-row.ts'
+import type { StartMirroring } from './mirror/mirrors.ts'
 import type { OnWaiting } from './quorum/start-watch.ts'
 
 export interface BrokerOptions {
@@ -52,6 +53,8 @@ export interface BrokerOptions {
   readonly httpGet?: HttpGet
   /** Opens the bucket, if the configuration names one. */
   readonly openObjectStore?: OpenObjectStore
+  /** Loads the code that connects to the sources of mirrors, once there is one. */
+  readonly startMirroring?: StartMirroring
   /** Starts threads that compact logs. Without it, compaction runs between requests. */
   readonly startCleaner?: StartThread | undefined
   /** Starts threads that check large compressed batches. Without it, the event loop does. */

@@ -82,6 +82,7 @@ export const COMMANDS: readonly CommandRow[] = [
     words: 'DIRECTORY…',
     summary: 'copy the data of a stopped Apache Kafka',
   },
+  { name: 'mirror', program: 'client', summary: 'copy topics from a running Kafka or Ottla' },
   {
     name: 'restore',
     program: 'client',

@@ -160,8 +160,9 @@ export class BrokerConnection {
     version: number,
     name: Name,
     request: RequestDrafts[Name],
+    timeoutMs = this.#settings.requestTimeoutMs,
   ): Promise<Responses[Name]> {
-    return this.#send(name, version, request, this.#settings.requestTimeoutMs)
+    return this.#send(name, version, request, timeoutMs)
   }
 
   /** Sends a request that has no response: a Produce request with acks=0. */

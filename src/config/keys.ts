@@ -4,6 +4,7 @@ import { clientMetricsKeys } from './keys/client-metrics.ts'
 import { groupKeys, groupOnlyKeys } from './keys/group.ts'
 import { httpKeys } from './keys/http.ts'
 import { logKeys, topicOnlyKeys } from './keys/log.ts'
+import { mirrorKeys } from './keys/mirror.ts'
 import { networkKeys } from './keys/network.ts'
 import { remoteReadKeys } from './keys/remote-reads.ts'
 import { remoteStoreKeys } from './keys/remote-store.ts'
@@ -22,6 +23,7 @@ const brokerParts = [
   remoteReadKeys,
   backupKeys,
   replicationKeys,
+  mirrorKeys,
   groupKeys,
   securityKeys,
   httpKeys,
@@ -40,6 +42,7 @@ type BrokerRows = typeof brokerOnlyKeys &
   typeof remoteReadKeys &
   typeof backupKeys &
   typeof replicationKeys &
+  typeof mirrorKeys &
   typeof groupKeys &
   typeof securityKeys &
   typeof httpKeys &

@@ -8,7 +8,7 @@ import type { FlightRecorder, RecordedRequest } from './contract.ts'
  * Fields recorded only by size: passwords are secret, and fetched records appear in the requests
  * that produced them.
  */
-const SIZES_ONLY = new Set(['records', 'authBytes'])
+const SIZES_ONLY = new Set(['records', 'authBytes', 'details'])
 /**
  * A reference that `fetch` attaches to a partition and that is not part of the message. It leads to
  * the log and, in cycles, to all requests that wait there.

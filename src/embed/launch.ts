@@ -10,6 +10,7 @@ import { keptAlive } from '../env/node/kept-alive.ts'
 import { NodeNetwork } from '../env/node/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
 import { openObjectStore } from '../env/node/stores/open-store.ts'
+import { startMirroring } from '../launch/mirroring.ts'
 import type { RunningServices } from '../launch/service-host.ts'
 import { startServices } from '../launch/services.ts'
 import type { StartBrokerOptions } from './contract.ts'
@@ -98,6 +99,7 @@ export class OwnLaunch implements Launch {
       config,
       dataDirs: [this.#directory],
       openObjectStore,
+      startMirroring,
     })
     const broker = await keptAlive(starting)
     const [listener] = broker.listeners

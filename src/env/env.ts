@@ -133,8 +133,14 @@ export interface Network {
   ): Promise<Listener>
   /**
    * Resolves when connected; with `tls`, after the handshake and the verification of the server.
+   * An IP address for which `refuseAddress` returns a reason is not dialled: the error is EACCES.
    */
-  connect(host: string, port: number, tls?: TlsClientSettings): Promise<Socket>
+  connect(
+    host: string,
+    port: number,
+    tls?: TlsClientSettings,
+    refuseAddress?: (address: string) => string | undefined,
+  ): Promise<Socket>
 }
 
 /**

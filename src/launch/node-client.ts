@@ -42,11 +42,13 @@ const BOOTSTRAP = 'this-node:1'
  */
 export async function nodeClientOptions(
   { env, config, clock, connect, incarnationId }: LocalNode,
-  service: Service,
+  service?: Service,
 ): Promise<KafkaClientOptions> {
   const world = { clock, network: env.network, random: env.random }
   const own =
-    'propertiesKey' in service ? await settingsIn(config, service.propertiesKey) : undefined
+    service && 'propertiesKey' in service
+      ? await settingsIn(config, service.propertiesKey)
+      : undefined
   const dialOther =
     own === undefined ? dialAsNode(world, config, incarnationId) : dialWith(world, own)
   const nodeId = config.get('node.id')

@@ -9,6 +9,7 @@ import { NodeNetwork } from '../../src/env/node/network.ts'
 import { NodeRandom } from '../../src/env/node/random.ts'
 import { openObjectStore } from '../../src/env/node/stores/open-store.ts'
 import { PauseAwareClock } from '../../src/env/pause-aware-clock.ts'
+import { startMirroring } from '../../src/launch/mirroring.ts'
 import { noHttp } from '../no-http.ts'
 import { SimulatedDisk } from '../sim/disk.ts'
 
@@ -58,7 +59,7 @@ class MortalNetwork {
 
   get seen(): Network {
     return {
-      connect: (host, port, tls) => this.#controllable.connect(host, port, tls),
+      connect: (...target) => this.#controllable.connect(...target),
       listen: async (host, port, accept, tls) => {
         const listener = await this.#controllable.listen(host, port, accept, tls)
         this.#listeners.push(listener)
@@ -111,6 +112,7 @@ export class Machine {
     this.#network = network
     const broker = await Broker.start({
       openObjectStore,
+      startMirroring,
       env: {
         clock,
         random: new NodeRandom(),

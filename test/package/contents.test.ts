@@ -147,6 +147,12 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       expect(JSON.parse(answer)).toMatchObject({ type: 'published', offset: 0 })
     },
 
+    async 'mirror.js'() {
+      const [source, copy] = await Promise.all([serve('-t', 'orders'), serve()])
+      const created = await project.ottla(`mirror create m -s ${source.address} -b ${copy.address}`)
+      expect(created).toMatch(/orders +copying/)
+    },
+
     async 'tools.js'() {
       const { address } = await serve('-t', 'orders')
       expect(await project.ottla(`kafka-topics --list --bootstrap-server ${address}`)).toBe(

@@ -59,6 +59,8 @@ export interface ApiRow<Name extends ApiName> {
    * listeners for nodes (`acceptsNodes`).
    */
   readonly nodesOnly?: boolean
+  /** True for an API that only Ottla's own tools use, and stock clients need not hear of. */
+  readonly isUnadvertised?: boolean
   /**
    * Set for APIs that only the active controller handles. Other nodes forward the request instead
    * of calling the handler.

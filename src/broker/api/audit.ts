@@ -6,7 +6,9 @@ import type { RequestContext } from './request-context.ts'
 import { onResponse } from './responses.ts'
 
 /** Returns the names of what a request changes. Values are left out, because they may be secret. */
-type Subjects = { readonly [Name in ApiName]?: (request: Requests[Name]) => readonly string[] }
+type Subjects = {
+  readonly [Name in ApiName]?: (request: Requests[Name]) => readonly string[] | undefined
+}
 
 const resourceNames = (request: {
   readonly resources: readonly {
@@ -64,6 +66,8 @@ const subjects: Subjects = {
   OffsetDelete: ({ groupId }) => [groupId],
   AlterShareGroupOffsets: ({ groupId }) => [groupId],
   DeleteShareGroupOffsets: ({ groupId }) => [groupId],
+  OttlaMirror: ({ action, name }) =>
+    action === 'describe' || action === 'status' ? undefined : [`${action} ${name}`],
 }
 
 const REFUSALS: ReadonlySet<number> = new Set([

@@ -3,6 +3,7 @@ import { OFFSETS_TOPIC } from '../../config/internal-topics.ts'
 import type { Clock } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import type { GroupCoordinator } from '../group/group-coordinator.ts'
+import { takesMarkers } from '../replica/mirror-refusal.ts'
 import { appended } from '../replica/pending-appends.ts'
 import type { ReplicaManager } from '../replica/replica-manager.ts'
 import type { MarkedPartition, MarkerDestination, MarkersToWrite } from '../txn/markers.ts'
@@ -53,6 +54,7 @@ export class LocalMarkers implements MarkerDestination {
 
   #append(markers: MarkersToWrite, topic: string, index: number): Promise<void> {
     const partition = this.#replicas.leaderOf(topic, index)
+    if (!takesMarkers(partition)) return Promise.resolve()
     return appended((pending) =>
       partition.appendMarker(markers, this.#clock.now(), partition.leaderEpoch, pending),
     )

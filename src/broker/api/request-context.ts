@@ -15,6 +15,7 @@ import type { Controller } from '../controller/controller.ts'
 import type { ConfigRefusal } from '../controller/forwarded-request.ts'
 import type { GroupCoordinator } from '../group/group-coordinator.ts'
 import type { MetadataView } from '../metadata/image.ts'
+import type { Mirrors } from '../mirror/mirrors.ts'
 import type { QuorumAdministration } from '../quorum/quorum-administration.ts'
 import type { Usage } from '../quota/usage.ts'
 import type { Backlogs } from '../replica/backlogs.ts'
@@ -55,6 +56,8 @@ export interface BrokerContext {
   readonly partitionLeaders: PartitionLeaders
   /** How far consumers are behind. */
   readonly backlogs: Backlogs
+  /** Undefined if the owner of the broker has given no `startMirroring`. */
+  readonly mirrors?: Mirrors | undefined
   /**
    * Returns a connection to another broker for requests about transactions. Throws `NetworkError`
    * while its address is unknown.

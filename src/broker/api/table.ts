@@ -60,6 +60,7 @@ import { offsetDelete } from './handlers/offset-delete.ts'
 import { offsetFetch } from './handlers/offset-fetch.ts'
 import { offsetForLeaderEpoch } from './handlers/offset-for-leader-epoch.ts'
 import { ottlaControl } from './handlers/ottla-control.ts'
+import { ottlaMirror } from './handlers/ottla-mirror.ts'
 import { produce } from './handlers/produce.ts'
 import { pushTelemetry } from './handlers/push-telemetry.ts'
 import { removeRaftVoter } from './handlers/remove-raft-voter.ts'
@@ -234,6 +235,12 @@ const rows: ApiTable = {
   AlterShareGroupOffsets: { versions: [0, 0], handle: alterShareGroupOffsets },
   DeleteShareGroupOffsets: { versions: [0, 0], handle: deleteShareGroupOffsets },
   OttlaControl: { versions: [0, 0], handle: ottlaControl, nodesOnly: true, pipelined: 'always' },
+  OttlaMirror: {
+    versions: [0, 0],
+    handle: ottlaMirror,
+    isUnadvertised: true,
+    forwarding: { isLocal: ({ action }) => action !== 'alter' },
+  },
 }
 
 /** The APIs with authorization. */

@@ -34,6 +34,8 @@ export async function metadataContent(
 function* lasting(records: Iterable<MetadataRecord>): Generator<RecordToBuild, undefined> {
   for (const record of records) {
     if (record.type === 'RegisterBrokerRecord' || isOfMachine(record)) continue
+    // Mirrors have the credentials of other clusters. Their topics are restored as ordinary ones.
+    if (record.type === 'MirrorRecord' || record.type === 'MirroredTopicRecord') continue
     yield { key: null, value: encodeMetadataRecord(withoutState(record)) }
   }
 }

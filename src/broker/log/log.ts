@@ -474,7 +474,7 @@ export class Log {
     this.#files.areOutdated = true
     const segment = this.#writer.put(batch, nowMs)
     this.#epochs.assign(leaderEpochOf(batch, 0), baseOffset)
-    if (producerIdOf(batch, 0) !== NO_PRODUCER_ID) {
+    if (producerIdOf(batch, 0) !== NO_PRODUCER_ID || isControl(batch, 0)) {
       const ended = this.#producers.update(batch, 0, nowMs)
       if (ended !== undefined) {
         if (!ended.committed) segment.transactionIndex?.append(ended)

@@ -12,6 +12,7 @@ import {
   producerEpochOf,
   producerIdOf,
 } from '../../records/batch.ts'
+import { isProducerReset } from '../../records/producer-reset.ts'
 import { type EndTransactionMarker, readMarker } from '../../records/transaction-marker.ts'
 
 /**
@@ -228,7 +229,12 @@ export class ProducerState {
    */
   update(bytes: Buffer, position: number, seenMs: number): EndedTransaction | undefined {
     const producerId = producerIdOf(bytes, position)
-    if (producerId === NO_PRODUCER_ID) return undefined
+    if (producerId === NO_PRODUCER_ID) {
+      if (!isProducerReset(bytes, position)) return undefined
+      this.#entries.clear()
+      this.#openTransactions.clear()
+      return undefined
+    }
     const epoch = producerEpochOf(bytes, position)
     const entry = this.#entryOf(producerId)
     if (epoch > entry.epoch) entry.begin(epoch)

@@ -7,6 +7,7 @@ import { clusterFamilies, partitionFamilies } from './cluster-families.ts'
 import { directoryFamilies } from './directory-families.ts'
 import { counter, exposition, type Family, gauge } from './exposition.ts'
 import { groupFamilies } from './group-families.ts'
+import { mirrorFamilies } from './mirror-families.ts'
 import { quorumFamilies } from './quorum-families.ts'
 import type { RequestTimes } from './request-times.ts'
 import { tieredFamilies } from './tiered-families.ts'
@@ -31,6 +32,7 @@ export async function scrape(
     ...directoryFamilies(context),
     ...tieredFamilies(context),
     ...backupFamilies(backup),
+    ...mirrorFamilies(context),
     ...(await groupFamilies(context)),
     ...clientFamilies(context),
     gauge('kafka_server_socket_server_metrics_connection_count', 'Connections of clients.', [

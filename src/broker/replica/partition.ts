@@ -16,9 +16,10 @@ import type { Admission } from '../log/append-check.ts'
 import { type AppendResult, refused } from '../log/append-result.ts'
 import type { EpochEnd, FlushPolicy, Log, ProducerSnapshot } from '../log/log.ts'
 import type { RemoteHistory } from '../log/remote-part.ts'
-import type { PartitionImage } from '../metadata/image.ts'
+import type { MirroredTopicImage, PartitionImage } from '../metadata/image.ts'
 import type { RemoteLog } from '../tiered/remote-log.ts'
 import type { FollowerState } from './follower-state.ts'
+import { refusalOfMirror } from './mirror-refusal.ts'
 import { type PendingAppend, PendingAppends } from './pending-appends.ts'
 import { RemoteReplicas } from './remote-replicas.ts'
 import type { FollowerIdentity, Replication } from './replication.ts'
@@ -45,6 +46,8 @@ export interface PartitionOptions {
   readonly flushPolicy: () => FlushPolicy
   /** Reports whether all replicas are in the ISR. */
   readonly areAllInSync: () => boolean
+  /** Returns undefined unless the topic is the copy of one in another cluster. */
+  readonly mirrored?: () => MirroredTopicImage | undefined
   readonly replication: Replication
   /**
    * Called when the high watermark has advanced, or when parked fetches must check the partition
@@ -69,6 +72,7 @@ export class Partition {
   readonly index: number
   readonly topicId: string
   readonly internal: boolean
+  readonly mirrored: PartitionOptions['mirrored']
   /** Replaced when the replica moves to another log directory. */
   log: Log
   reads: SharedReads
@@ -140,6 +144,7 @@ export class Partition {
     this.index = options.index
     this.topicId = options.topicId
     this.internal = options.internal
+    this.mirrored = options.mirrored
     this.log = options.log
     this.reads = new SharedReads(options.log)
     this.#config = options.config
@@ -326,6 +331,8 @@ export class Partition {
   append(batch: Buffer, acks: number, pending: PendingAppend, checked?: Admission): AppendResult {
     const refusal = this.refusal(-1)
     if (refusal !== ErrorCode.NONE) return refused(refusal)
+    const readOnly = refusalOfMirror(this)
+    if (readOnly !== undefined) return readOnly
     if (acks === ACKS_ALL && !this.hasEnoughInSync) {
       return refused(ErrorCode.NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS)
     }

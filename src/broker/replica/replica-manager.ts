@@ -581,6 +581,7 @@ export class ReplicaManager {
         const { replicas = [], inSyncReplicas = [] } = topic.image.partitions[index] ?? {}
         return inSyncReplicas.length === replicas.length
       },
+      mirrored: () => topic.image.mirrored,
       replication: this.#replication,
       onProgress: (progressed) => this.#wakeups.mark(progressed),
     })

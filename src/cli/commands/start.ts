@@ -29,6 +29,7 @@ import { NodeRandom } from '../../env/node/random.ts'
 import { openObjectStore } from '../../env/node/stores/open-store.ts'
 import { threadsOf } from '../../env/node/thread.ts'
 import { checkPorts } from '../../launch/check-ports.ts'
+import { startMirroring } from '../../launch/mirroring.ts'
 import { ProbePorts } from '../../launch/probe-ports.ts'
 import type { RunningServices } from '../../launch/service-host.ts'
 import { startServices } from '../../launch/services.ts'
@@ -196,6 +197,7 @@ function machineFor(config: BrokerConfig) {
     cores: availableParallelism(),
     httpGet: nodeHttp.get,
     openObjectStore,
+    startMirroring,
   } satisfies Partial<BrokerOptions>
 }
 

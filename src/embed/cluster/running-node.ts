@@ -7,6 +7,7 @@ import { keptAlive } from '../../env/node/kept-alive.ts'
 import { NodeNetwork } from '../../env/node/network.ts'
 import { NodeRandom } from '../../env/node/random.ts'
 import { openObjectStore } from '../../env/node/stores/open-store.ts'
+import { startMirroring } from '../../launch/mirroring.ts'
 import type { RunningServices } from '../../launch/service-host.ts'
 import { startServices } from '../../launch/services.ts'
 import type { EmbeddedNode } from '../contract.ts'
@@ -77,6 +78,7 @@ export class RunningNode implements EmbeddedNode {
       const broker = await keptAlive(
         Broker.start({
           openObjectStore,
+          startMirroring,
           env,
           config,
           dataDirs: [dataDir],

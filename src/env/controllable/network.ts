@@ -6,7 +6,6 @@ import {
   type Socket,
   type SocketAddresses,
   type SocketReceiver,
-  type TlsClientSettings,
   type TlsServerSettings,
 } from '../env.ts'
 
@@ -49,9 +48,10 @@ export class ControllableNetwork implements Network {
     return this.#inner.listen(host, port, accepted, tls)
   }
 
-  async connect(host: string, port: number, tls?: TlsClientSettings): Promise<Socket> {
+  async connect(...target: Parameters<Network['connect']>): Promise<Socket> {
+    const [host, port] = target
     if (!this.#isCut) {
-      const socket = await this.#inner.connect(host, port, tls)
+      const socket = await this.#inner.connect(...target)
       if (!this.#isCut) return this.#watched(socket)
       socket.destroy()
     }

@@ -1,6 +1,7 @@
 import dns, { type LookupAddress } from 'node:dns'
-import type { LookupFunction } from 'node:net'
+import { isIP, type LookupFunction } from 'node:net'
 import { keepNewest } from '../../base/keep-newest.ts'
+import { NetworkError } from '../env.ts'
 
 type Resolve = (host: string) => Promise<readonly LookupAddress[]>
 
@@ -35,6 +36,24 @@ export class HostNames {
       },
       (error: NodeJS.ErrnoException) => callback(error, ''),
     )
+  }
+
+  /**
+   * Returns a `lookup` that gives those addresses of the host that are not refused, so a name cannot
+   * change its address after the check. Rejects with `NetworkError` if there are none.
+   */
+  async allowedLookup(
+    host: string,
+    refuse: (address: string) => string | undefined,
+  ): Promise<LookupFunction> {
+    const family = isIP(host)
+    const finding = family === 0 ? this.addressesOf(host) : [{ address: host, family }]
+    const addresses = await Promise.resolve(finding).catch(({ code }: NodeJS.ErrnoException) => {
+      throw new NetworkError(code ?? 'ENOTFOUND', `cannot resolve ${host}: ${code}`)
+    })
+    const allowed = addresses.filter(({ address }) => refuse(address) === undefined)
+    if (allowed.length > 0) return new HostNames(async () => allowed).lookup
+    throw new NetworkError('EACCES', `${host} ${refuse(addresses[0]?.address ?? '')}`)
   }
 
   /** Rejects with the error of the resolver. */

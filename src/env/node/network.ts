@@ -69,19 +69,25 @@ export class NodeNetwork implements Network {
     return new NodeListener(open, renewTls)
   }
 
-  async connect(host: string, port: number, tls?: TlsClientSettings): Promise<Socket> {
-    const socket = await this.#connect(host, port)
+  async connect(
+    host: string,
+    port: number,
+    tls?: TlsClientSettings,
+    refuseAddress?: (address: string) => string | undefined,
+  ): Promise<Socket> {
+    const lookup = refuseAddress && (await this.#names.allowedLookup(host, refuseAddress))
+    const socket = await this.#connect(host, port, lookup)
     if (tls === undefined) return new NodeSocket(this.#source(socket))
     const { secured } = await import('./network-tls.ts')
     return secured(socket, addressesOf(socket), tls, this.#reading)
   }
 
-  #connect(host: string, port: number): Promise<net.Socket> {
+  #connect(host: string, port: number, lookup = this.#names.lookup): Promise<net.Socket> {
     return new Promise((resolve, reject) => {
       const socket = net.connect({
         host,
         port,
-        lookup: this.#names.lookup,
+        lookup,
         noDelay: true,
         keepAlive: true,
         keepAliveInitialDelay: KEEP_ALIVE_DELAY_MS,

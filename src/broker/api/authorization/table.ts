@@ -20,6 +20,7 @@ import {
   streamsGroupHeartbeatAuthorization,
   syncGroupAuthorization,
 } from './groups.ts'
+import { ottlaMirrorAuthorization } from './mirrors.ts'
 import { ottlaControlAuthorization } from './nodes.ts'
 import {
   deleteRecordsAuthorization,
@@ -195,4 +196,5 @@ export const authorizations: Authorizations = {
   AlterShareGroupOffsets: alterShareGroupOffsetsAuthorization,
   DeleteShareGroupOffsets: deleteShareGroupOffsetsAuthorization,
   OttlaControl: ottlaControlAuthorization,
+  OttlaMirror: ottlaMirrorAuthorization,
 }

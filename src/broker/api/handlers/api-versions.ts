@@ -83,7 +83,7 @@ function advertised(table: ApiTable, oldClients: boolean): ApiVersionsResponseDr
   return Object.entries(ApiKey)
     .flatMap(([name, apiKey]) => {
       const row = Object.entries(table).find(([key]) => key === name)?.[1]
-      if (row === undefined || row.nodesOnly === true) return []
+      if (row === undefined || row.nodesOnly === true || row.isUnadvertised === true) return []
       const [lowest, maxVersion] = row.versions
       const minVersion = row.advertisedFromLowest === true ? lowest : servedFrom(row, oldClients)
       return [{ apiKey, minVersion, maxVersion }]

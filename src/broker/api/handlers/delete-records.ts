@@ -3,6 +3,7 @@ import {
   ErrorCode,
   KafkaError,
 } from '#protocol'
+import { refusalOfMirror } from '../../replica/mirror-refusal.ts'
 import { eachPartition } from '../each-partition.ts'
 import type { Handler } from '../request-context.ts'
 
@@ -20,6 +21,8 @@ export const deleteRecords: Handler<'DeleteRecords'> = async (context, request) 
     async (topic, { partitionIndex, offset }): Promise<Deleted> => {
       const partition = replicas.leaderOf(topic, partitionIndex)
       if (partition.internal) throw new KafkaError(ErrorCode.INVALID_TOPIC_EXCEPTION)
+      const readOnly = refusalOfMirror(partition)
+      if (readOnly !== undefined) throw new KafkaError(readOnly.errorCode)
       const lowWatermark = await partition.deleteRecordsBefore(offset)
       return { partitionIndex, lowWatermark, errorCode: ErrorCode.NONE }
     },

@@ -395,6 +395,7 @@ const refusals: readonly Refusal[] = [
 /** These have separate tests. */
 const othersBelow: readonly ApiName[] = [
   'OttlaControl',
+  'OttlaMirror',
   'CreateDelegationToken',
   'RenewDelegationToken',
   'ExpireDelegationToken',
