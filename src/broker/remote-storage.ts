@@ -1,9 +1,13 @@
+import { once } from '../base/once.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { hasRole } from '../config/node-roles.ts'
 import { ObjectStoreError } from '../env/object-store.ts'
 import type { makeNode } from './node.ts'
 import type { BrokerOptions } from './options.ts'
 import { storeSettingsOf } from './tiered/store-settings.ts'
+
+/** Takes real time only at the first call, which a simulation makes before it begins. */
+export const loadTiering = once(() => import('./tiered/remote-log-manager.ts'))
 
 /**
  * Gives the replicas their bucket, if the configuration names one. Sends no request. Rejects with
@@ -26,7 +30,7 @@ export async function openRemoteStorage(
   const refusal = (reason: string) =>
     new ConfigError(key, settings.url, reason, config.sourceOf(key))
   if (openObjectStore === undefined) throw refusal('cannot be used: this broker has no stores')
-  const { RemoteLogManager } = await import('./tiered/remote-log-manager.ts')
+  const { RemoteLogManager } = await loadTiering()
   try {
     const store = await openObjectStore(settings)
     const origin = () => metadataLog.origin

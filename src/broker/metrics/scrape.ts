@@ -9,6 +9,7 @@ import { counter, exposition, type Family, gauge } from './exposition.ts'
 import { groupFamilies } from './group-families.ts'
 import { mirrorFamilies } from './mirror-families.ts'
 import { quorumFamilies } from './quorum-families.ts'
+import { remoteReadFamilies } from './remote-read-families.ts'
 import type { RequestTimes } from './request-times.ts'
 import { tieredFamilies } from './tiered-families.ts'
 
@@ -31,6 +32,7 @@ export async function scrape(
     ...partitionFamilies(context),
     ...directoryFamilies(context),
     ...tieredFamilies(context),
+    ...remoteReadFamilies(context),
     ...backupFamilies(backup),
     ...mirrorFamilies(context),
     ...(await groupFamilies(context)),
