@@ -77,7 +77,7 @@ export class TopicTable {
   async load(): Promise<void> {
     const { client, database } = this.#surroundings
     const { ranges, narrowing, isEnough } = this.#plan
-    await database.run(`CREATE OR REPLACE TABLE ${this.#table} ${tableDefinition(this.#rows)}`)
+    await database.run(`CREATE OR REPLACE TEMP TABLE ${this.#table} ${tableDefinition(this.#rows)}`)
     const wanted = await narrowed(client, ranges, narrowing)
     this.isNarrowed = narrowing !== EVERYTHING
     await this.#read(wanted, narrowing, isEnough)
@@ -169,10 +169,10 @@ export class TopicTable {
     if (this.#rows.count === 0) await this.#declareLatest()
     const { schema, needs } = this.#plan
     const select = new TopicColumns(this.#rows, needs).select(this.#table)
-    const first = schema ? `CREATE SCHEMA IF NOT EXISTS memory.${quoteName(schema)};` : ''
-    await this.#surroundings.database.run(
-      `${first} CREATE OR REPLACE VIEW ${this.#view} AS ${select}`,
-    )
+    const create = schema
+      ? `CREATE SCHEMA IF NOT EXISTS memory.${quoteName(schema)}; CREATE OR REPLACE`
+      : 'CREATE OR REPLACE TEMP'
+    await this.#surroundings.database.run(`${create} VIEW ${this.#view} AS ${select}`)
   }
 }
 
