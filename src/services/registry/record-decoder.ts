@@ -12,17 +12,16 @@ import { sourceOf } from './schema-source.ts'
 import { refusal } from './schema-work.ts'
 import { LimitExceeded, SchemaWorkers } from './schema-workers.ts'
 import { SCHEMAS_TOPIC } from './schemas-topic.ts'
+import { SkippedRecords } from './skipped-records.ts'
 import { StoredSchemas } from './stored-schemas.ts'
 import { DATA_START, schemaIdOf } from './wire-format.ts'
 
 /** How long records stay undecoded after the schemas could not be read. */
 const RETRY_MS = 10_000
-/** How long the records of a schema stay undecoded after it has exceeded a limit. */
-const SKIPPED_MS = 60_000
 
 export interface DecoderOptions extends ConversionOptions {
   /**
-   * Rejects while the schemas cannot be read, the workers are busy or the schema is skipped, so
+   * Rejects while the schemas cannot be read, the workers are busy or the record is skipped, so
    * that a good record is not taken for a bad one.
    */
   readonly isStrict?: boolean
@@ -34,6 +33,9 @@ export interface Decoding {
   /** Those with the same name share a place in the queue for the workers. */
   readonly client?: string
 }
+
+/** The JSON of a record, undefined if it does not fit, or why it was skipped. */
+type Result = string | undefined | Error
 
 /**
  * Converts keys and values in Confluent's wire format to JSON, in another process. Reads the schemas
@@ -47,8 +49,8 @@ export class RecordDecoder {
   readonly #stored = new StoredSchemas()
   readonly #log: SchemaLog
   readonly #workers: SchemaWorkers
-  readonly #batches: RecordBatches<Buffer, string | undefined>
-  readonly #skipped = new WeakMap<StoredSchema, { untilMs: number; cause: Error }>()
+  readonly #batches: RecordBatches<Buffer, Result>
+  readonly #skipped: SkippedRecords
   /** When to read the schemas again for an id that is known, and for one that is not. */
   #staleAtMs = 0
   #retryAtMs = 0
@@ -65,6 +67,7 @@ export class RecordDecoder {
     this.#isStrict = isStrict
     this.schemasTopic = topic
     this.#clock = client.world.clock
+    this.#skipped = new SkippedRecords(this.#clock)
     this.#log = new SchemaLog({ client, topic, state: this.#stored })
     this.#workers = workers ?? new SchemaWorkers(this.#clock, start)
     this.#batches = new RecordBatches(this.#clock, (...job) => this.#decode(...job))
@@ -81,7 +84,10 @@ export class RecordDecoder {
       if (this.#isStrict && id !== undefined && this.#failure) throw this.#failure
       return undefined
     }
-    return this.#batches.add(client, stored, bytes.subarray(DATA_START), bytes.length)
+    const result = await this.#batches.add(client, stored, bytes.subarray(DATA_START), bytes.length)
+    if (!(result instanceof Error)) return result
+    if (this.#isStrict) throw refusal(result, `Decoding with the schema ${stored.id}`)
+    return undefined
   }
 
   /** Ends the workers. They keep no process alive, so a command need not call it. */
@@ -89,24 +95,48 @@ export class RecordDecoder {
     this.#workers.close()
   }
 
-  /** Resolves to the texts of one or more of the first records. */
-  async #decode(stored: StoredSchema, records: readonly Buffer[], client: string) {
-    const none = records.map(() => undefined)
-    const skip = (cause: Error) => {
-      if (this.#isStrict) throw refusal(cause, `Decoding with the schema ${stored.id}`)
-      return none
+  /** Resolves to the results of one or more of the first records. */
+  async #decode(
+    stored: StoredSchema,
+    all: readonly Buffer[],
+    client: string,
+  ): Promise<readonly Result[]> {
+    const causes = all.map((record) => this.#skipped.causeFor(stored, record, client))
+    const end = causes.findIndex((cause) => (cause === undefined) !== (causes[0] === undefined))
+    const records = end < 0 ? all : all.slice(0, end)
+    if (causes[0] !== undefined) return causes.slice(0, records.length)
+    try {
+      const texts = await this.#run(stored, records, client)
+      return texts instanceof Error ? await this.#blame(stored, records, client, texts) : texts
+    } catch (error) {
+      if (error instanceof RegistryError && !this.#isStrict) return records.map(() => undefined)
+      throw error
     }
-    const skipped = this.#skipped.get(stored)
-    if (skipped && this.#clock.monotonicMs() < skipped.untilMs) return skip(skipped.cause)
+  }
+
+  /** Finds out whether the schema has made the job fail, or which of its records. */
+  async #blame(stored: StoredSchema, records: readonly Buffer[], client: string, cause: Error) {
+    const [record, another] = records
+    if (another !== undefined) {
+      const results: Result[] = []
+      for (const each of records) results.push(...(await this.#decode(stored, [each], client)))
+      return results
+    }
+    const withoutRecords = await this.#run(stored, [], client)
+    if (withoutRecords instanceof Error) this.#skipped.addSchema(stored, cause)
+    else if (record !== undefined) this.#skipped.addRecord(stored, record, client, cause)
+    return [cause]
+  }
+
+  /** Resolves to an error if the job exceeds a limit, or the schema is invalid. */
+  async #run(stored: StoredSchema, records: readonly Buffer[], client: string) {
     try {
       const source = sourceOf(this.#stored, stored.subject, stored)
       const [data, lengths] = [Buffer.concat(records), records.map(({ length }) => length)]
       return await this.#workers.run('decode', { source, data, lengths, form: this.#form }, client)
     } catch (error) {
-      if (error instanceof RegistryError && !this.#isStrict) return none
-      if (!(error instanceof LimitExceeded || error instanceof InvalidSchema)) throw error
-      this.#skipped.set(stored, { untilMs: this.#clock.monotonicMs() + SKIPPED_MS, cause: error })
-      return skip(error)
+      if (error instanceof LimitExceeded || error instanceof InvalidSchema) return error
+      throw error
     }
   }
 

@@ -60,3 +60,44 @@ it('records are left as they are while the schemas cannot be read', async () => 
   expect(await decoder.toJson(withFirstSchema)).toBeUndefined()
   expect(await decoder.toJson(withFirstSchema)).toBeUndefined()
 })
+
+/** Jobs for which `isSlow` is true exceed the limit at once. Values are Avro's ints from 0 to 63. */
+async function withSlowJobs(isSlow: (values: number[]) => boolean) {
+  const { clock, cluster, register } = await setUp()
+  await register('int')
+  const workers = new SchemaWorkers(clock, startWorker)
+  onTestFinished(() => workers.close())
+  const run = workers.run.bind(workers)
+  const exceeded = vi.fn(() => Promise.reject(new LimitExceeded('the limit of 5000 ms')))
+  vi.spyOn(workers, 'run').mockImplementation((kind, job, client) =>
+    'data' in job && isSlow([...job.data].map((byte) => byte / 2))
+      ? exceeded()
+      : run(kind, job, client),
+  )
+  const decoder = new RecordDecoder(cluster, undefined, undefined, { workers })
+  const decode = (client: string, ...values: number[]) =>
+    Promise.all(
+      values.map((value) => decoder.toJson(Buffer.of(0, 0, 0, 0, 1, 2 * value), { client })),
+    )
+  return { decode, exceeded }
+}
+
+it('a slow record costs no other record its JSON, and many cost only their client', async () => {
+  const { decode, exceeded } = await withSlowJobs((values) => values.some((value) => value >= 10))
+  expect(await decode('ann', 1, 10, 2)).toEqual(['1', undefined, '2'])
+  exceeded.mockClear()
+  expect(await decode('bob', 3, 10, 4)).toEqual(['3', undefined, '4'])
+  expect(exceeded).not.toHaveBeenCalled()
+
+  expect(await decode('ann', 11, 12, 13, 14, 5)).toEqual(Array(5).fill(undefined))
+  expect(exceeded).toHaveBeenCalledTimes(3)
+  expect(await decode('bob', 5)).toEqual(['5'])
+})
+
+it('a schema that is slow by itself is not tried again for each record', async () => {
+  const { decode, exceeded } = await withSlowJobs(() => true)
+  expect(await decode('ann', 1, 2, 3, 4)).toEqual(Array(4).fill(undefined))
+  exceeded.mockClear()
+  expect(await decode('bob', 5)).toEqual([undefined])
+  expect(exceeded).not.toHaveBeenCalled()
+})

@@ -1,0 +1,55 @@
+import { createHash } from 'node:crypto'
+import { getOrMake } from '../../base/get-or-make.ts'
+import type { Clock } from '../../env/env.ts'
+import type { StoredSchema } from './schema.ts'
+
+const SKIPPED_MS = 60_000
+/** Each costs the whole limit, so a client that has met this many waits for no more of them. */
+const MAX_RECORDS_PER_CLIENT = 3
+
+interface Skip {
+  readonly untilMs: number
+  readonly cause: Error
+  /** Missing if the schema is to blame. */
+  readonly record?: { readonly sizeBytes: number; readonly hash: string; readonly client: string }
+}
+
+/** What has exceeded a limit of the workers, and is not decoded again for a while. */
+export class SkippedRecords {
+  readonly #clock: Clock
+  readonly #skips = new WeakMap<StoredSchema, Skip[]>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Skips all its records, for all clients. */
+  addSchema(schema: StoredSchema, cause: Error): void {
+    this.#add(schema, { cause })
+  }
+
+  addRecord(schema: StoredSchema, data: Buffer, client: string, cause: Error): void {
+    this.#add(schema, { cause, record: { sizeBytes: data.length, hash: hashOf(data), client } })
+  }
+
+  /** Undefined if the record is to be decoded. */
+  causeFor(schema: StoredSchema, data: Buffer, client: string): Error | undefined {
+    const skips = this.#skips.get(schema)
+    if (skips === undefined) return undefined
+    const nowMs = this.#clock.monotonicMs()
+    while ((skips[0]?.untilMs ?? Infinity) <= nowMs) skips.shift()
+    const hash = skips.some(({ record }) => record?.sizeBytes === data.length) && hashOf(data)
+    const known = skips.find(({ record }) => record === undefined || record.hash === hash)
+    const ofClient = skips.filter(({ record }) => record?.client === client)
+    return (known ?? ofClient[MAX_RECORDS_PER_CLIENT - 1])?.cause
+  }
+
+  #add(schema: StoredSchema, skip: Omit<Skip, 'untilMs'>): void {
+    const untilMs = this.#clock.monotonicMs() + SKIPPED_MS
+    getOrMake(this.#skips, schema, (): Skip[] => []).push({ untilMs, ...skip })
+  }
+}
+
+function hashOf(data: Buffer): string {
+  return createHash('sha256').update(data).digest('base64')
+}
