@@ -1,0 +1,46 @@
+import { SqlError } from '../../../services/sql/engine/sql-error.ts'
+import {
+  type FlinkScript,
+  flinkScript,
+  MAX_WARNINGS,
+} from '../../../services/sql/flink/flink-script.ts'
+import type { ToolContext } from '../context.ts'
+import { ToolFailure } from '../tool-failure.ts'
+
+export interface ForFlink {
+  /** The text. */
+  readonly script: string
+  /** Where it is from. */
+  readonly file: string
+  readonly servers: string | undefined
+  readonly properties: ReadonlyMap<string, string>
+}
+
+/** Prints a script for Flink, and warnings to standard error. Needs no cluster and no DuckDB. */
+export function printForFlink(context: ToolContext, request: ForFlink): void {
+  const { file, properties } = request
+  const { text, warnings } = translated(context, request)
+  for (const { line, column, reason } of warnings) {
+    context.complain(`warning: ${file}, line ${line}, column ${column}: ${reason}`)
+  }
+  if (warnings.length >= MAX_WARNINGS)
+    context.complain(`warning: only ${MAX_WARNINGS} warnings are shown`)
+  if (/^(SASL|SSL)/i.test(properties.get('security.protocol') ?? '')) {
+    const advice = "add 'properties.sasl.jaas.config' or those of the stores to each table"
+    context.complain(`warning: passwords are left out; ${advice}`)
+  }
+  context.print(text.trimEnd())
+}
+
+function translated(
+  context: ToolContext,
+  { script, file, servers, properties }: ForFlink,
+): FlinkScript {
+  const name = /([^\\/]+?)(\.sql)?$/i.exec(file)?.[1] ?? 'query'
+  const defaultServers = context.serversFor(undefined, properties)
+  try {
+    return flinkScript(script, name, { servers, defaultServers, properties })
+  } catch (error) {
+    throw error instanceof SqlError ? new ToolFailure(`${file}, ${error.message}`) : error
+  }
+}
