@@ -20,11 +20,11 @@ function whyNotTiering(config: CheckedConfig): string | undefined {
 
 /** Returns how much of a tiered topic stays on the disk; negative for no limit. */
 export function localRetention(config: TopicConfig): Record<(typeof UNITS)[number], number> {
-  const limit = (unit: (typeof UNITS)[number]) => {
-    const local = config[`local.retention.${unit}`]
-    return local === AS_TOTAL ? config[`retention.${unit}`] : local
+  const [ms, bytes] = [config['local.retention.ms'], config['local.retention.bytes']]
+  return {
+    ms: ms === AS_TOTAL ? config['retention.ms'] : ms,
+    bytes: bytes === AS_TOTAL ? config['retention.bytes'] : bytes,
   }
-  return { ms: limit('ms'), bytes: limit('bytes') }
 }
 
 /** Checks the new config of a topic. `before` is undefined if the topic is new. */

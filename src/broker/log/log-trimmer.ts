@@ -465,7 +465,7 @@ export class LogTrimmer {
     await this.#prepareCut(this.cutOffset)
     const removed = segments.popFrom(0)
     // A crash may leave the log empty at its local start, where transactions may be open.
-    const isTiered = this.remotePart !== undefined
+    const isTiered = this.remotePart !== undefined || history !== undefined
     const kept = isTiered ? (removed.at(-1)?.baseOffset ?? this.startOffset) : -1
     await this.#insist(() => files.retire(removed, 0, kept))
     await this.#insist(() => files.removeSnapshots((snapshot) => snapshot !== kept))

@@ -11,25 +11,21 @@ export function epochAt({ epochs }: Pick<History, 'epochs'>, offset: number): nu
 }
 
 /**
- * Returns the first offset that has different leader epochs in two histories of a partition, or
- * infinity. Below it they have the same records, as far as both have any (KIP-101).
+ * Returns where two histories of a partition part, or infinity: at the end of the last leader epoch
+ * that both have (KIP-279), and not before both have begun. Below it they have the same records, as
+ * far as both have any.
  */
 export function divergenceOf(one: History, other: History): number {
   const [first, second] = [one.epochs[0], other.epochs[0]]
-  if (first === undefined || second === undefined) return Number.POSITIVE_INFINITY
+  if (first === undefined || second === undefined) return Infinity
   const starts = [one.logStartOffset, other.logStartOffset, first.startOffset, second.startOffset]
-  let offset = Math.max(...starts)
-  const after = ({ epochs }: History) => {
-    return epochs.findLastIndex(({ startOffset }) => startOffset <= offset) + 1
+  const endOf = ({ epochs }: History, at: number) => epochs[at + 1]?.startOffset ?? Infinity
+  let [at, otherAt] = [one.epochs.length - 1, other.epochs.length - 1]
+  while (at >= 0 && otherAt >= 0) {
+    const distance = one.epochs[at]!.epoch - other.epochs[otherAt]!.epoch
+    if (distance === 0) return Math.max(Math.min(endOf(one, at), endOf(other, otherAt)), ...starts)
+    if (distance > 0) at--
+    else otherAt--
   }
-  let [next, otherNext] = [after(one), after(other)]
-  while (one.epochs[next - 1]?.epoch === other.epochs[otherNext - 1]?.epoch) {
-    const start = one.epochs[next]?.startOffset ?? Number.POSITIVE_INFINITY
-    const otherStart = other.epochs[otherNext]?.startOffset ?? Number.POSITIVE_INFINITY
-    offset = Math.min(start, otherStart)
-    if (start !== otherStart || offset === Number.POSITIVE_INFINITY) break
-    next++
-    otherNext++
-  }
-  return offset
+  return Math.max(...starts)
 }

@@ -39,7 +39,7 @@ export function manifestKey(place: PartitionPlace): string {
   return `${partitionPrefix(place)}manifest`
 }
 
-/** Of manifests that were set aside, followed by their leader epoch. */
+/** Of manifests that were set aside, followed by `<leader epoch>-<sequence>`. */
 export function strayManifestPrefix(place: PartitionPlace): string {
   return `${partitionPrefix(place)}stray-manifest-`
 }

@@ -59,7 +59,8 @@ async function lastStrayEpoch({ bucket }: BucketWriter, place: PartitionPlace): 
   const prefix = strayManifestPrefix(place)
   let last = -1
   for await (const { objects } of pagesOf(bucket.store, prefix)) {
-    for (const { key } of objects) last = Math.max(last, Number(key.slice(prefix.length)) || 0)
+    for (const { key } of objects)
+      last = Math.max(last, Number.parseInt(key.slice(prefix.length), 10) || 0)
   }
   return last
 }

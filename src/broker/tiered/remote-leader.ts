@@ -40,6 +40,8 @@ export class RemoteLeader {
   readonly #writer: BucketWriter
   readonly #remote: RemoteLog
   readonly #intervalMs: () => number
+  /** When this broker began to lead. Each of its starts adds to the metadata. */
+  readonly #metadataOffset: number
   /** The manifest as this leader wrote it last. Undefined while that is in doubt. */
   #stored: StoredManifest | undefined
   /** Segments that the manifest does not list yet. They survive a write that fails. */
@@ -51,12 +53,18 @@ export class RemoteLeader {
     this.#writer = writer
     this.#remote = remote
     this.#intervalMs = intervalMs
+    this.#metadataOffset = writer.bucket.metadata.current.offset
     this.#sweepAtMs = this.#soonMs
   }
 
   get isCurrent(): boolean {
     const { isLeader, leaderEpoch } = this.#remote.partition
     return isLeader && leaderEpoch === this.leaderEpoch
+  }
+
+  /** True if the manifest is known to agree with the log. */
+  get hasClaimed(): boolean {
+    return this.#stored !== undefined && this.isCurrent
   }
 
   get #nowMs(): number {
@@ -98,14 +106,19 @@ export class RemoteLeader {
     if (found === undefined) {
       remote.requireWhole()
       this.#uploaded = []
-      return this.#write([], undefined)
+      return this.#write([], remote.partition.log.logStartOffset, undefined)
     }
     const { manifest } = found
     if (manifest.leaderEpoch > this.leaderEpoch || manifest.isDeleted || remote.isTakenOver) {
       const reason = `${manifestKey(manifest)} was written in leader epoch ${manifest.leaderEpoch}, and this broker leads in ${this.leaderEpoch}`
       throw new ObjectStoreError('condition', reason)
     }
-    const entries = await takeOver(this.#writer, remote, manifest, (it) => this.#upload(it))
+    // A single node keeps its epoch through a clean stop, even if its folder is gone afterwards.
+    const isOwn =
+      manifest.leaderEpoch === this.leaderEpoch && manifest.metadataOffset >= this.#metadataOffset
+    const knownEnd = isOwn ? Infinity : remote.partition.leaderEpochStartOffset
+    const upload = (content: SegmentContent) => this.#upload(content)
+    const entries = await takeOver(this.#writer, remote, manifest, knownEnd, upload)
     if (entries === undefined) return undefined
     const isCut = entries !== manifest.entries && manifest.entries.length > 0
     return this.#replace(found, entries, isCut ? -1 : manifest.completeMs)
@@ -222,7 +235,8 @@ export class RemoteLeader {
   ): Promise<StoredManifest> {
     const { store, place, partition } = this.#remote
     await this.#writer.requireWritable()
-    const offset = dropsAll ? Number.POSITIVE_INFINITY : partition.log.logStartOffset
+    const { logStartOffset } = partition.log
+    const offset = dropsAll ? Number.POSITIVE_INFINITY : logStartOffset
     const { before, after, opened } = await splitAt(entries, offset, this.#readPage)
     const kept = await fold(after, async (content, baseOffset) => {
       const id = newObjectId(this.leaderEpoch, this.#writer.random)
@@ -232,7 +246,7 @@ export class RemoteLeader {
     const sweepAtMs = this.#sweepAtMs
     // In case that the deletion does not follow.
     if (before.length > 0) this.#sweepAtMs = Math.min(sweepAtMs, this.#soonMs)
-    const stored = await this.#write(kept, previous, completeMs)
+    const stored = await this.#write(kept, logStartOffset, previous, completeMs)
     this.#uploaded = this.#uploaded.filter(({ segment }) => !entries.includes(segment))
     await deleteEntries(this.#writer, place, before)
     await this.#writer.delete(opened.map((page) => objectKey(place, page, '.page')))
@@ -242,14 +256,14 @@ export class RemoteLeader {
 
   async #write(
     entries: readonly Entry[],
+    logStartOffset: number,
     previous: StoredManifest | undefined,
     completeMs = -1,
   ): Promise<StoredManifest> {
     const { store, place, partition, bucket } = this.#remote
     this.#requireCurrent()
     const { log } = partition
-    const endOffset = entries.at(-1)?.endOffset ?? log.logStartOffset
-    const logStartOffset = Math.min(log.logStartOffset, endOffset)
+    const endOffset = entries.at(-1)?.endOffset ?? logStartOffset
     const aborts = previous?.manifest.aborts ?? []
     const next = {
       ...place,

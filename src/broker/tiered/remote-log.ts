@@ -17,9 +17,9 @@ import {
 import { manifestKey, type PartitionPlace } from './object-keys.ts'
 import { generationOf, UnreadableObject } from './owner.ts'
 import type { Pages } from './pages.ts'
-import { readProducerSnapshot } from './segment-index.ts'
 import { RemoteReader } from './reading/remote-reader.ts'
 import type { RemoteReads } from './reading/remote-reads.ts'
+import { readProducerSnapshot } from './segment-index.ts'
 
 /** A replica as tiered storage sees it. */
 export interface TieredPartition {

@@ -10,19 +10,20 @@ import type { SegmentContent } from './segment-upload.ts'
 /**
  * Brings a new leader and the manifest that it has found into line, and returns the entries that
  * stay. They are fewer only after an unclean election or the loss of a disk. Resolves to undefined
- * while the high watermark is too low to tell. Rejects if the bucket lacks records.
+ * while the high watermark is too low to tell. Rejects if the bucket lacks records. The manifest's
+ * writer cannot have known the records of this log from `knownEnd` on.
  */
 export async function takeOver(
   writer: BucketWriter,
   remote: RemoteLog,
   manifest: Manifest,
+  knownEnd: number,
   upload: (content: SegmentContent) => Promise<Entry>,
 ): Promise<readonly Entry[] | undefined> {
   const { log, topic, index: partition } = remote.partition
   const { store, pages, clock } = writer.bucket
   const divergence = divergenceOf(manifest, log)
-  const isRelated =
-    divergence > manifest.logStartOffset && log.logEndOffset >= manifest.logStartOffset
+  const isRelated = Math.min(divergence, knownEnd) > manifest.logStartOffset
   // The previous leader may have deleted records without telling this replica.
   const startOffset = Math.min(
     manifest.logStartOffset,
@@ -31,7 +32,7 @@ export async function takeOver(
   if (startOffset > log.highWatermark) return undefined
   await log.advanceLogStart(startOffset)
   const { logStartOffset, localLogStartOffset: localStart } = log
-  const sharedEnd = isRelated ? Math.min(divergence, log.logEndOffset, manifest.endOffset) : 0
+  const sharedEnd = isRelated ? Math.min(divergence, knownEnd, manifest.endOffset) : 0
   const goodEnd = Math.max(sharedEnd, logStartOffset)
   // Only a later leader may have replaced what this one has deleted. Else it is an old bucket.
   const isReplaced =
@@ -44,7 +45,7 @@ export async function takeOver(
 
   const fields = { topic, partition, tieredEnd: manifest.endOffset }
   if (!isRelated && manifest.entries.length > 0) {
-    const key = `${strayManifestPrefix(manifest)}${manifest.leaderEpoch}`
+    const key = `${strayManifestPrefix(manifest)}${manifest.leaderEpoch}-${manifest.sequence}`
     await store.write(key, encodeManifest(manifest))
     const message =
       'the leader has none of the records in the bucket, as after the loss of its disk: their manifest is set aside, and they stay until it is deleted'

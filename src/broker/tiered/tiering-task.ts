@@ -104,7 +104,10 @@ export class TieringTask {
     const { remote } = this
     const { partition, bucket } = remote
     const { writer } = this.#host
-    const isWanted = () => partition.config['remote.storage.enable'] && partition.log.isOpen
+    const isWanted = () =>
+      partition.config['remote.storage.enable'] &&
+      partition.log.isOpen &&
+      (!partition.isLeader || this.#leader?.hasClaimed === true)
     if (!isWanted() || !(await partition.log.exceedsLocalRetention(bucket.clock.now()))) return
     // A leader knows when there is nothing new in the bucket.
     if (partition.isLeader && this.#uploadedUpTo <= partition.log.localLogStartOffset) return

@@ -11,11 +11,13 @@ import type { PartitionAlterations } from '../../../../src/broker/replica/isr-ch
 import type { LeaderEndpoint } from '../../../../src/broker/replica/leader-endpoint.ts'
 import { ACKS_ALL, type Partition } from '../../../../src/broker/replica/partition.ts'
 import { ReplicaManager } from '../../../../src/broker/replica/replica-manager.ts'
+import { RemoteLogManager } from '../../../../src/broker/tiered/remote-log-manager.ts'
 import { BrokerConfig, type BrokerKey } from '../../../../src/config/broker-config.ts'
 import { NetworkError } from '../../../../src/env/env.ts'
 import { SimClock } from '../../../sim/clock.ts'
 import type { SimulatedDisk } from '../../../sim/disk.ts'
 import { SimLogger } from '../../../sim/logger.ts'
+import type { SimulatedBucket } from '../../../sim/object-store.ts'
 import { NORMAL_PACE, pacedDisk } from '../../../sim/paced-disk.ts'
 import { World } from '../../../sim/world.ts'
 import { client } from '../api/handler-client.ts'
@@ -47,6 +49,8 @@ export class ReplicaCluster {
   readonly outOfTouch = new Set<number>()
   /** Links that drop all messages, as `from>to`. */
   readonly cut = new Set<string>()
+  /** For nodes that start from now on. */
+  bucket: SimulatedBucket | undefined
 
   constructor(seed: number, count: number, settings: Settings = {}) {
     this.world = new World(seed)
@@ -197,6 +201,9 @@ export class ReplicaNode {
       hasYielded: () => false,
       connect: (leaderId) => new DirectLeader(this.#cluster, this, nodes[leaderId - 1]!),
     })
+    const store = this.#cluster.bucket?.connect(clock)
+    const origin = () => 'origin'
+    replicas.remoteLogs = store && new RemoteLogManager({ ...env, store, config, metadata, origin })
     replicas.start()
     const sessions = new FetchSessions(config, clock, random)
     controller.register(this.id, { unclean })

@@ -1,0 +1,203 @@
+import { describe, expect, it } from 'vitest'
+import { ErrorCode } from '#protocol'
+import { readWhole } from '../../../../src/broker/tiered/reading/whole-log.ts'
+import { buildBatch } from '../../../../src/records/build.ts'
+import { buildMarker } from '../../../../src/records/transaction-marker.ts'
+import { DIRECTORIES } from '../replica/replica-cluster.ts'
+import { BATCH_BYTES, INTERVAL_MS, TieredCluster } from './tiered-cluster.ts'
+
+const PRODUCER = { producerId: 7, producerEpoch: 0 }
+
+/** Appends as a coordinator would, which needs no verification of the transaction. */
+function appendOwn(cluster: TieredCluster, batch: Buffer): void {
+  const { log, leaderEpoch } = cluster.replica()
+  expect(log.append(batch, 'coordinator', leaderEpoch).errorCode).toBe(ErrorCode.NONE)
+}
+
+function beginTransaction(cluster: TieredCluster): void {
+  const records = [{ key: null, value: Buffer.alloc(100, 't') }]
+  const timestampMs = cluster.node(1).clock.now()
+  appendOwn(cluster, buildBatch({ records, timestampMs, transactional: true, ...PRODUCER }))
+}
+
+function abort(cluster: TieredCluster): void {
+  const marker = { committed: false, coordinatorEpoch: 0, ...PRODUCER }
+  appendOwn(cluster, buildMarker(marker, cluster.node(1).clock.now()))
+}
+
+async function abortedAt(cluster: TieredCluster, offset: number, id = cluster.leaderId) {
+  const request = { offset, maxBytes: 1, upperOffset: offset + 1 }
+  const { aborted } = await cluster.finish(readWhole(cluster.replica(id), request, true), 'a read')
+  return aborted.map(({ firstOffset }) => firstOffset)
+}
+
+async function addReplica(cluster: TieredCluster, id: number): Promise<void> {
+  const { replicas } = cluster.controller.partition('t')
+  cluster.controller.change('t', 0, { replicas: [...replicas, id] })
+  await cluster.until(() => cluster.isInSync('t'), 'the new replica is in sync')
+}
+
+describe('followers of a tiered partition', () => {
+  it('delete only what a manifest lists, and follow the log start', async () => {
+    const cluster = await TieredCluster.with([1, 2])
+    cluster.bucket.faultOf = ({ operation }) => (operation === 'upload' ? 'fail' : undefined)
+    await cluster.write(10)
+    await cluster.settle()
+    expect(cluster.offsets(2)).toEqual([0, 0, 10])
+    cluster.bucket.faultOf = () => undefined
+    await cluster.untilLocalStart(9, 1, 2)
+    await cluster.finish(cluster.node(1).deleteRecords('t', 4), 'DeleteRecords')
+    expect([cluster.offsets(2), await cluster.letters(2)]).toEqual([[4, 9, 10], 'aaaaaa'])
+  })
+
+  it('a new one copies only the local part, with epochs, producers and open transactions', async () => {
+    const configs = { 'local.retention.bytes': `${5 * BATCH_BYTES}` }
+    const cluster = await TieredCluster.with([1], configs, { count: 2 })
+    const idempotent = { producerId: 8, producerEpoch: 0, baseSequence: 0 }
+    await cluster.write(1, 'p', idempotent)
+    await cluster.restart(1)
+    beginTransaction(cluster)
+    await cluster.write(7)
+    await cluster.settle()
+    expect(cluster.manifest?.endOffset).toBe(0)
+    abort(cluster)
+    await cluster.write(3)
+    await cluster.untilLocalStart(6)
+    await addReplica(cluster, 2)
+    expect(cluster.offsets(2)).toEqual([0, 6, 13])
+    await cluster.restart(2)
+    await cluster.until(() => cluster.isInSync('t'), 'it is back')
+    expect(cluster.replica(2).log.epochs).toEqual(cluster.replica(1).log.epochs)
+    await cluster.elect(2, [1, 2])
+    await cluster.write(1, 'p', idempotent)
+    expect(cluster.offsets()).toEqual([0, 6, 13])
+    expect([await abortedAt(cluster, 1), await abortedAt(cluster, 7)]).toEqual([[1], [1]])
+  })
+
+  it('a new one waits for the bucket, and may start at its end', async () => {
+    const settings = { 'follower.fetch.last.tiered.offset.enable': 'true' }
+    const configs = { 'local.retention.bytes': `${6 * BATCH_BYTES}` }
+    const cluster = await TieredCluster.with([1], configs, { count: 2, settings })
+    await cluster.write(10)
+    await cluster.untilLocalStart(3)
+    cluster.bucket.outage = 'fail'
+    cluster.controller.change('t', 0, { replicas: [1, 2] })
+    await cluster.pass(12 * INTERVAL_MS)
+    expect(cluster.offsets(2)).toEqual([0, 0, 0])
+    expect(cluster.logged('the bucket does not answer', 2)).not.toEqual([])
+    cluster.bucket.release()
+    await cluster.until(() => cluster.isInSync('t'), 'the new replica is in sync')
+    expect(cluster.offsets(2)).toEqual([0, 9, 10])
+  })
+})
+
+describe('a new leader', () => {
+  it('continues inside a segment of its own, and the old one cannot write any more', async () => {
+    const cluster = await TieredCluster.with([1, 2], { 'local.retention.bytes': '-2' })
+    await cluster.write(2)
+    await cluster.finish(cluster.replica().log.seal(), 'a roll')
+    await cluster.until(() => cluster.manifest?.endOffset === 2, 'the upload')
+    cluster.bucket.faultOf = ({ operation, key }) =>
+      operation === 'write' && key.endsWith('manifest') ? 'hang' : undefined
+    await cluster.write(5, 'b')
+    await cluster.until(() => cluster.bucket.hangingCalls === 1, 'a write that hangs')
+    cluster.bucket.faultOf = () => undefined
+    await cluster.elect(2, [1, 2])
+    await cluster.until(() => cluster.manifest?.endOffset === 6, 'the next uploads')
+    cluster.bucket.release()
+    cluster.alter({ 'local.retention.bytes': '1' })
+    await cluster.pass(12 * INTERVAL_MS)
+    expect(cluster.manifest?.entries.map(({ endOffset }) => endOffset)).toEqual([2, 3, 6])
+    expect(cluster.objects('.log')).toHaveLength(3)
+    expect([cluster.offsets(1), cluster.offsets(2)]).toEqual([
+      [0, 5, 7],
+      [0, 6, 7],
+    ])
+    expect([await cluster.letters(1), await cluster.letters(2)]).toEqual(['aabbbbb', 'aabbbbb'])
+  })
+
+  /** Node 2 has four records, and then misses six that node 1 uploads and deletes. */
+  async function behind(): Promise<TieredCluster> {
+    const cluster = await TieredCluster.with([1, 2])
+    await cluster.write(2)
+    await cluster.finish(cluster.replica(2).log.seal(), 'a roll')
+    await cluster.write(2)
+    await cluster.untilLocalStart(2, 2)
+    cluster.node(2).crash('power')
+    await cluster.write(6, 'b')
+    await cluster.untilLocalStart(9)
+    cluster.node(1).crash('power')
+    await cluster.restart(2)
+    await cluster.elect(2)
+    return cluster
+  }
+
+  it('after an unclean election replaces what it lacks, and the old one follows', async () => {
+    const cluster = await behind()
+    await cluster.write(8, 'c')
+    await cluster.untilLocalStart(11)
+    await cluster.restart(1)
+    await cluster.until(() => cluster.isInSync('t'), 'the old leader follows')
+    await cluster.pass(12 * INTERVAL_MS)
+    for (const id of [1, 2]) expect(await cluster.letters(id)).toBe('aaaacccccccc')
+    expect(cluster.objects('.log')).toHaveLength(cluster.manifest!.entries.length)
+  })
+
+  it('keeps the start of a segment that it has only in the bucket', async () => {
+    const cluster = await TieredCluster.with([1, 2])
+    await cluster.write(1)
+    await cluster.finish(cluster.replica(2).log.seal(), 'a roll')
+    await cluster.write(1)
+    await cluster.until(() => cluster.isInSync('t'), 'both know the high watermark')
+    cluster.isolate(2)
+    await cluster.elect(1)
+    await cluster.write(2, 'b')
+    await cluster.untilLocalStart(1, 2)
+    cluster.node(1).crash('power')
+    await cluster.elect(2)
+    await cluster.write(4, 'c')
+    await cluster.untilLocalStart(4)
+    expect(await cluster.letters()).toBe('aacccc')
+    expect(cluster.manifest?.entries.map(({ endOffset }) => endOffset)).toEqual([1, 4])
+  })
+
+  it('says which records two unclean elections have lost, and serves the others', async () => {
+    const cluster = await behind()
+    await cluster.write(3, 'c')
+    await cluster.untilLocalStart(5)
+    cluster.node(2).crash('power')
+    await cluster.restart(1)
+    await cluster.elect(1)
+    await cluster.write(3, 'd')
+    await cluster.untilLocalStart(12)
+    expect(await cluster.letters()).toBe('aaaabddd')
+    expect(cluster.logged('records are lost')).toEqual([
+      expect.stringContaining('"fromOffset":4,"toOffset":9'),
+    ])
+  })
+})
+
+describe('a move to another log directory', () => {
+  it('copies the local part, and keeps the log start, epochs and aborted transactions', async () => {
+    const configs = { 'local.retention.bytes': `${5 * BATCH_BYTES}` }
+    const cluster = await TieredCluster.with([1], configs)
+    beginTransaction(cluster)
+    await cluster.write(1)
+    await cluster.restart(1)
+    await cluster.write(6)
+    abort(cluster)
+    await cluster.write(1)
+    await cluster.untilLocalStart(3)
+    const { log } = cluster.replica()
+    const to = DIRECTORIES.find((path) => !log.directory.startsWith(path))!
+    await cluster.finish(cluster.node(1).process.replicas.moveReplica('t', 0, to), 'a move')
+    await cluster.until(() => cluster.replica().log !== log, 'the end of the move')
+    await cluster.settle()
+    await cluster.restart(1)
+    expect(cluster.replica().log.directory).toBe(`${to}/t-0`)
+    expect([cluster.offsets(), cluster.replica().log.epochAt(0)]).toEqual([[0, 3, 10], 0])
+    expect(await abortedAt(cluster, 4)).toEqual([0])
+    await cluster.write(9)
+    await cluster.untilLocalStart(12)
+  })
+})
