@@ -3,9 +3,11 @@ import { boundOf, brokerKeyRows, groupKeyRows, isBrokerKey } from '../../../src/
 import { sourcesBelow } from '../../repository/sources.ts'
 
 describe('keys and the modules that read them', () => {
-  // All modules, and the one file of config that reads keys for them.
+  // All modules, and the files of config that read keys for them.
   const code = sourcesBelow('src')
-    .filter(({ path }) => !path.startsWith('src/config/') || path === 'src/config/listeners.ts')
+    .filter(
+      ({ path }) => !path.startsWith('src/config/') || /\/(listeners|tiering)\.ts$/.test(path),
+    )
     .map(({ text }) => text)
     .join('\n')
   const isRead = (key: string) => code.includes(`'${key}'`)
