@@ -125,9 +125,9 @@ export async function* scan(
       if (last !== undefined) {
         read += last.offset + 1 - (reached.get(last.partition) ?? 0)
         reached.set(last.partition, last.offset + 1)
-        yield records
       }
-      onProgress(read, total)
+      onProgress(reader.isAtEnd ? total : read, total)
+      if (last !== undefined) yield records
       const now = last === undefined ? JSON.stringify(reader.undelivered) : ''
       if (now === '' || now !== place) [place, movedMs] = [now, clock.monotonicMs()]
       if (clock.monotonicMs() - movedMs > STALLED_MS) {

@@ -1,0 +1,31 @@
+import type { ExactJson } from '../../../services/registry/formats/exact-json.ts'
+import type { Column } from '../../../services/sql/adhoc/session.ts'
+import { cellText } from '../../../services/sql/engine/values.ts'
+import type { Printer } from './printer.ts'
+
+/** A spreadsheet would run it as a formula. */
+const FORMULA = /^(?:\s*[=+\-@]|[\t\r])/
+const NUMBER = /^[-+]?\d+(\.\d+)?([eE][-+]?\d+)?$/
+
+/** As in RFC 4180, with a header. NULL is nothing, and an empty text has quotes. */
+export function csvPrinter(columns: readonly Column[]): Printer {
+  let header = lineOf(columns.map(({ name }) => name))
+  const afterHeader = (text: string) => {
+    const whole = header + text
+    header = ''
+    return whole
+  }
+  return { rows: (rows) => afterHeader(rows.map(lineOf).join('')), end: () => afterHeader('') }
+}
+
+function lineOf(row: readonly ExactJson[]): string {
+  return `${row.map(fieldOf).join()}\n`
+}
+
+function fieldOf(value: ExactJson): string {
+  if (value === null) return ''
+  const text = cellText(value)
+  const safe = FORMULA.test(text) && !NUMBER.test(text) ? `'${text}` : text
+  // In some countries, spreadsheets split at semicolons.
+  return /^$|[",;\t\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe
+}

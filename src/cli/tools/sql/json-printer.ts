@@ -1,0 +1,19 @@
+import { exactText } from '../../../services/registry/formats/exact-json.ts'
+import type { Column } from '../../../services/sql/adhoc/session.ts'
+import type { Printer } from './printer.ts'
+
+/** An array with an object in each line. Numbers have all their digits. */
+export function jsonPrinter(columns: readonly Column[]): Printer {
+  const labels = columns.map(({ name }) => `${JSON.stringify(name)}:`)
+  let count = 0
+  return {
+    rows: (rows) =>
+      rows
+        .map((row) => {
+          const members = row.map((value, at) => `${labels[at]}${exactText(value)}`)
+          return `${count++ === 0 ? '[' : ','}\n  {${members.join()}}`
+        })
+        .join(''),
+    end: () => (count === 0 ? '[]\n' : '\n]\n'),
+  }
+}

@@ -1,0 +1,7 @@
+import type { ExactJson } from '../../../services/registry/formats/exact-json.ts'
+
+/** Makes the text of one result, a part at a time. */
+export interface Printer {
+  rows(rows: readonly (readonly ExactJson[])[]): string
+  end(): string
+}

@@ -1,0 +1,18 @@
+import { NetworkError } from '../env/env.ts'
+import { NodeNetwork } from '../env/node/network.ts'
+import { NodeRandom } from '../env/node/random.ts'
+import type { NodesInProcess } from '../launch/client-in-process.ts'
+import type { ClusterView } from './cluster-view.ts'
+import { OWN_CLIENT_ID } from './watched-apis.ts'
+
+/** How the library's own client reaches the nodes. Throws if all are stopped. */
+export function nodesInProcess({ clock, nodes, newest }: ClusterView): NodesInProcess {
+  const network = new NodeNetwork({ logger: newest.logger })
+  const connect = (nodeId: number | undefined) => {
+    const node = nodes.find(({ id, state }) => state === 'running' && id === (nodeId ?? id))
+    if (node?.broker !== undefined) return node.broker.connect()
+    throw new NetworkError('ECONNREFUSED', 'the node does not run in this process')
+  }
+  const world = { clock, network, random: new NodeRandom() }
+  return { world, config: newest.config, connect, clientId: OWN_CLIENT_ID }
+}

@@ -1,0 +1,111 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { createInterface, type Interface } from 'node:readline'
+
+const MAX_HISTORY = 1_000
+
+export interface LineEditorOptions {
+  /** Has an entry in each line, the newest last. */
+  readonly historyFile: string | undefined
+  /** Called for Ctrl-C, after the line in progress was dropped. */
+  readonly onInterrupt: () => void
+}
+
+/** Reads lines from the keyboard, with the keys of readline and a history. */
+export class LineEditor {
+  readonly #readline: Interface
+  readonly #historyFile: string | undefined
+  /** The newest first. */
+  #history: readonly string[]
+  /** The list that readline shows, and adds each line to. */
+  #shown: string[] = []
+  /** Lines that were pasted or typed ahead. */
+  readonly #lines: string[] = []
+  #waiting: ((line: string | undefined) => void) | undefined
+  #isClosed = false
+
+  constructor({ historyFile, onInterrupt }: LineEditorOptions) {
+    this.#historyFile = historyFile
+    this.#history = this.#storedHistory()
+    this.#readline = createInterface({
+      input: process.stdin,
+      // Standard output may be a file that collects the results.
+      output: process.stdout.isTTY ? process.stdout : process.stderr,
+      history: [...this.#history],
+      historySize: MAX_HISTORY,
+    })
+    this.#readline.on('history', (shown) => {
+      this.#shown = shown
+      this.#showHistory()
+    })
+    this.#readline.on('line', (line) => {
+      if (this.#waiting === undefined) this.#lines.push(line)
+      else this.#answer(line)
+    })
+    this.#readline.on('SIGINT', () => {
+      this.#lines.length = 0
+      onInterrupt()
+      if (this.#waiting === undefined) return
+      // Leaves the line on the screen, and ends it.
+      const answer = this.#waiting
+      this.#waiting = () => answer('')
+      this.#readline.write(null, { ctrl: true, name: 'e' })
+      this.#readline.write('^C\n')
+    })
+    this.#readline.on('close', () => {
+      this.#isClosed = true
+      this.#answer(undefined)
+    })
+  }
+
+  /** Resolves to an empty line after Ctrl-C, and to undefined after Ctrl-D. */
+  async read(prompt: string): Promise<string | undefined> {
+    if (this.#lines.length > 0 || this.#isClosed) return this.#lines.shift()
+    this.#readline.setPrompt(prompt)
+    this.#readline.prompt(true)
+    return new Promise((resolve) => {
+      this.#waiting = resolve
+    })
+  }
+
+  /** Adds a line to the history. Those that were read are not in it by themselves. */
+  remember(entry: string): void {
+    // Another prompt may have added to the file.
+    const stored = this.#storedHistory()
+    const earlier = stored.length > 0 ? stored : this.#history
+    this.#history = [entry, ...earlier.filter((each) => each !== entry)].slice(0, MAX_HISTORY)
+    this.#showHistory()
+    if (this.#historyFile === undefined) return
+    try {
+      writeFileSync(this.#historyFile, `${this.#history.toReversed().join('\n')}\n`, {
+        mode: 0o600,
+      })
+    } catch {
+      // Without a home to write to, the history ends with the process.
+    }
+  }
+
+  close(): void {
+    this.#readline.close()
+  }
+
+  #answer(line: string | undefined): void {
+    const waiting = this.#waiting
+    this.#waiting = undefined
+    this.#readline.setPrompt('')
+    waiting?.(line)
+  }
+
+  #showHistory(): void {
+    this.#shown.splice(0, Infinity, ...this.#history)
+  }
+
+  #storedHistory(): string[] {
+    try {
+      const text = this.#historyFile === undefined ? '' : readFileSync(this.#historyFile, 'utf8')
+      return text.split(/\r?\n/).filter(Boolean).slice(-MAX_HISTORY).reverse()
+    } catch {
+      // There is none yet.
+      return []
+    }
+  }
+}

@@ -1,0 +1,23 @@
+import type { ClientWorld } from '../client/dial.ts'
+import { KafkaClient } from '../client/kafka-client.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import type { Socket } from '../env/env.ts'
+import { settingsOf } from './node-client.ts'
+
+export interface NodesInProcess {
+  readonly world: ClientWorld
+  readonly config: BrokerConfig
+  readonly clientId: string
+  /** `Broker.connect` of this node, or of any. Throws `NetworkError`. */
+  readonly connect: (nodeId: number | undefined) => Socket
+}
+
+/** A client that needs no listener and no login. It must be closed. */
+export async function clientInProcess(nodes: NodesInProcess): Promise<KafkaClient> {
+  const { world, clientId, connect } = nodes
+  return new KafkaClient({
+    world,
+    settings: { ...(await settingsOf(new Map())), clientId },
+    dial: async ({ id }) => ({ socket: connect(id), authenticate: undefined }),
+  })
+}

@@ -1,0 +1,62 @@
+import { beforeAll, expect, it } from 'vitest'
+import { Asking } from './asking.ts'
+
+const sql = new Asking()
+const START_MS = Date.UTC(2024, 0, 1)
+const MINUTE_MS = 60_000
+
+// Three partitions of 100 records, a minute apart. That at offset 90 has the time of the fifth.
+beforeAll(async () => {
+  await sql.broker.createTopics([{ name: 'events', partitions: 3 }])
+  const records = Array.from({ length: 300 }, (_, n) => {
+    const offset = n % 100
+    const timestamp = START_MS + MINUTE_MS * (offset === 90 ? 5 : offset)
+    return { partition: Math.floor(n / 100), timestamp, value: n === 299 ? { n, late: 1 } : { n } }
+  })
+  await sql.broker.produce('events', records)
+  await sql.ask('create table whole as from events')
+})
+
+it.each([
+  ['where partition = 1', 100],
+  ['where partition % 2 = 0 and partition not in (2) and n > 3', 100],
+  ['where offset >= 95', 15],
+  [`where 10 >= offset and e.offset >= '9'`, 6],
+  ['where offset > 97.5', 9],
+  ['where offset in (3, 5)', 9],
+  ['where (partition = 0 and offset between 1 and 2) or (partition = 2 and offset = 7)', 3],
+  [`where timestamp >= '2024-01-01 02:20:00+01'`, 60],
+  [`where timestamp >= timestamp '2024-01-01' + interval 95 minutes`, 15],
+  [`where timestamp between '2024-01-01 00:04' and '2024-01-01 00:06'`, 288],
+  [`where epoch_ms(timestamp) >= ${START_MS + 99 * MINUTE_MS}`, 3],
+  [`where timestamp::date = '2024-01-01'`, 300],
+  ['where timestamp > now() - interval 1 hour and n > 0', 100],
+  ['where offset = 1 or n = 250', 300],
+  ['where not offset < 98', 300],
+  ['where offset = n', 300],
+  ['where offset = 1 and late is null', 300],
+  ['join range(3) r on r.range = e.partition where e.offset = 5', 3],
+  ['right join range(3) r on r.range = e.partition where e.partition is null', 300],
+  ['positional join range(300) where e.offset = 1000', 300],
+  ['where offset = 1 and n < (select count(*) from events)', 300],
+])('%s reads %i', async (rest, count) => {
+  const query = `select n from events e ${rest} order by n`
+  const { rows, read } = await sql.ask(query)
+  expect(rows).toEqual(await sql.rows(query.replaceAll('events', 'whole')))
+  expect(read).toBe(count)
+})
+
+it.each([
+  ['select * from events limit 5', 5, 100],
+  ['select abs(n) from events where n % 100 = 0 limit 1', 1, 100],
+  ['select n from events limit 5 offset 298', 2, 300],
+  ['select late from events where late = 1 limit 1', 1, 300],
+  ['select max(n) from events limit 1', 1, 300],
+  ['select unnest(list(n)) from events limit 1', 1, 300],
+  ['select count(*) over () from events limit 1', 1, 300],
+  ['select n from events order by n desc limit 1', 1, 300],
+])('%s has %i rows, and reads %i', async (query, length, count) => {
+  const { rows, read } = await sql.ask(query)
+  expect(rows).toHaveLength(length)
+  expect(read).toBe(count)
+})
