@@ -14,7 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { createRequire } from 'node:module'
-import { dirname, join, relative } from 'node:path'
+import { basename, dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, transform } from 'esbuild'
 import { licensesOf, packagesOf, sbomOf } from './bundled-packages.ts'
@@ -96,12 +96,18 @@ const servicesApart = {
     )
   },
 }
-/** Avro, Protobuf and JSON Schema are loaded with the first record of a test that has a schema. */
+/**
+ * Avro, Protobuf and JSON Schema are loaded with the first record of a test that has a schema, and
+ * SQL with its first query.
+ */
+const OF_TESTS = ['record-schemas', 'topic-queries']
 const schemasApart = {
   name: 'schemas beside this file',
   setup: ({ onResolve }) =>
-    onResolve({ filter: /\/record-schemas\.ts$/ }, ({ kind }) =>
-      kind === 'entry-point' ? undefined : { path: './record-schemas.js', external: true },
+    onResolve({ filter: new RegExp(`/(${OF_TESTS.join('|')})\\.ts$`) }, ({ kind, path }) =>
+      kind === 'entry-point'
+        ? undefined
+        : { path: `./${basename(path, '.ts')}.js`, external: true },
     ),
 }
 /** The code of mirrors, with the client, is loaded once a cluster has one. */
@@ -302,11 +308,13 @@ const bundles = await Promise.all([
     entryPoints: ['src/services/registry/worker.ts'],
     outfile: 'dist/schema-worker.js',
   }),
-  build({
-    ...options,
-    entryPoints: ['src/embed/records/record-schemas.ts'],
-    outfile: 'dist/record-schemas.js',
-  }),
+  ...OF_TESTS.map((name) =>
+    build({
+      ...options,
+      entryPoints: [`src/embed/records/${name}.ts`],
+      outfile: `dist/${name}.js`,
+    }),
+  ),
   build({ ...program, entryPoints: ['src/embed/index.ts'], outfile: 'dist/library.js' }),
   build({ ...runner, entryPoints: ['src/embed/runners/jest.ts'], outfile: 'dist/runner-jest.js' }),
   build({

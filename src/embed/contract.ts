@@ -89,6 +89,12 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
    */
   waitForRecords(topic: string, options?: WaitForRecordsOptions): Promise<StoredRecord[]>
   /**
+   * Runs DuckDB's SQL on the committed records of topics, and resolves to the rows of the last
+   * statement. Needs the package `@duckdb/node-api`. Times are ISO 8601 texts, and so that no digit
+   * is lost, a number that JavaScript would round is a text too.
+   */
+  sql<Row = Record<string, unknown>>(query: string): Promise<Row[]>
+  /**
    * Resolves when the group is in this state; a group that does not exist is 'Dead'. The error
    * after a timeout names its actual state.
    */

@@ -24,6 +24,7 @@ import type { FaultRules } from './faults/fault-rules.ts'
 import type { GatewayAccess } from './gateway-call.ts'
 import { caughtUp, createGroup, groupIn } from './groups.ts'
 import type { Instruments } from './instruments.ts'
+import { nodesInProcess } from './nodes-in-process.ts'
 import { warnOfOtherFields } from './other-fields.ts'
 import { TopicRecords } from './records/topic-records.ts'
 import { type Subscriptions, subscriptionsAt } from './subscriptions.ts'
@@ -130,6 +131,13 @@ export abstract class RunningKafka implements EmbeddedKafka {
     options: WaitForRecordsOptions = {},
   ): Promise<StoredRecord[]> {
     return this.#records.waitFor(topic, options)
+  }
+
+  async sql<Row = Record<string, unknown>>(query: string): Promise<Row[]> {
+    this.#view.requireOpen()
+    const { queryTopics } = await import('./records/topic-queries.ts')
+    // Only the caller knows what the query returns.
+    return (await queryTopics(nodesInProcess(this.#view), query)) as Row[]
   }
 
   async waitForGroup(

@@ -115,6 +115,17 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       expect(await project.node([project.write('schemas.mjs', code)])).toBe('1')
     },
 
+    // With DuckDB, sql.test.ts has it.
+    async 'topic-queries.js'() {
+      const code = `
+        import { startBroker } from 'ottla'
+        const broker = await startBroker()
+        await broker.sql('select 1').catch(({ message }) => console.log(message))
+        await broker.close()`
+      const message = await project.node([project.write('sql.mjs', code)])
+      expect(message).toContain('npm install @duckdb/node-api')
+    },
+
     async 'ottla.js'() {
       const { admin, metrics } = await serve('--admin-port=0', '--set=ottla.metrics.port=0')
       expect(await (await fetch(metrics)).text()).toContain('process_resident_memory_bytes')

@@ -1,12 +1,9 @@
 import { errorText } from '../../base/error-text.ts'
-import { NetworkError } from '../../env/env.ts'
-import { NodeNetwork } from '../../env/node/network.ts'
-import { NodeRandom } from '../../env/node/random.ts'
 import type { Schema, StoredSchema } from '../../services/registry/schema.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type { RecordSchema } from '../contract.ts'
+import { nodesInProcess } from '../nodes-in-process.ts'
 import { NotYet } from '../until.ts'
-import { OWN_CLIENT_ID } from '../watched-apis.ts'
 import type { RecordReader } from './record-reader.ts'
 import type { RecordSchemas } from './record-schemas.ts'
 
@@ -65,16 +62,7 @@ export class TopicSchemas {
 
   async #register(subject: string, schema: Schema): Promise<StoredSchema> {
     const { registerSchema } = await import('../../launch/service-host.ts')
-    const { clock, nodes, newest } = this.#view
-    const network = new NodeNetwork({ logger: newest.logger })
-    const connect = (nodeId: number | undefined) => {
-      const node = nodes.find(({ id, state }) => state === 'running' && id === (nodeId ?? id))
-      if (node?.broker !== undefined) return node.broker.connect()
-      throw new NetworkError('ECONNREFUSED', 'the node does not run in this process')
-    }
-    const world = { clock, network, random: new NodeRandom() }
-    const { config } = newest
-    return registerSchema({ world, config, connect, clientId: OWN_CLIENT_ID }, subject, schema)
+    return registerSchema(nodesInProcess(this.#view), subject, schema)
   }
 }
 

@@ -41,11 +41,20 @@ export async function withRegistry<Result>(
 
 async function connectionFor(use: RegistryUse): Promise<RegistryConnection> {
   const { client, options, context, isWriting } = use
+  const named = await registryAtUrl(options, context)
+  return named ?? (await import('./over-brokers.ts')).overBrokers(client, isWriting)
+}
+
+/** Resolves to undefined if no option, property or variable names a registry. */
+export async function registryAtUrl(
+  options: ParsedOptions,
+  context: ToolContext,
+): Promise<RegistryConnection | undefined> {
   const properties = context.properties(options.one('command-config'), options.all('property'))
   const ambient = options.has('brokers') ? '' : context.terminal.variables['SCHEMA_REGISTRY_URL']
   const url =
     options.one('registry') ?? properties.get('schema.registry.url') ?? (ambient || undefined)
-  if (url === undefined) return (await import('./over-brokers.ts')).overBrokers(client, isWriting)
+  if (url === undefined) return undefined
   const userInfo =
     properties.get('basic.auth.user.info') ?? properties.get('schema.registry.basic.auth.user.info')
   return (await import('./over-http.ts')).overHttp(url, userInfo)
