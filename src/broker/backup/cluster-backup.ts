@@ -6,6 +6,7 @@ import { within } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { CodecError } from '../../records/codecs/codec.ts'
 import { Fence } from '../tiered/fence.ts'
+import { requireConditions } from '../tiered/probe.ts'
 import { Duties, type DutyOptions } from './duties.ts'
 import { decodeContent, TooLarge } from './format.ts'
 import type { Upload } from './upload.ts'
@@ -50,6 +51,7 @@ export class ClusterBackup {
   #reported: { readonly reason: string; readonly atMs: number } | undefined
   /** Whether the bucket may have logs of topics that no longer exist. */
   #mayHaveStrays = true
+  #isProbed = false
   #isStopping = false
   #isClosed = false
 
@@ -136,6 +138,12 @@ export class ClusterBackup {
     this.#store ??= await this.#options.openStore()
     if (this.#isClosed) this.#store.close()
     await this.#fence.require(this.#store)
+    if (!this.#isProbed) {
+      const { metadata, brokerId, wallClock } = this.#options
+      const key = `${metadata.current.clusterId}/probe-backup-${brokerId}`
+      await requireConditions(this.#store, key, String(wallClock.now()))
+      this.#isProbed = true
+    }
     return this.#store
   }
 

@@ -15,8 +15,7 @@ interface Found {
 
 /** Returns the id of the cluster to restore. Rejects with `RestoreError` or `ObjectStoreError`. */
 export async function findCluster(store: ObjectStore, wanted: string | undefined): Promise<string> {
-  const isName = wanted !== undefined && /^[^./][^/]*$/.test(wanted)
-  if (isName && (await clusterIn(store, wanted)) !== undefined) return wanted
+  if (wanted !== undefined && (await clusterIn(store, wanted)) !== undefined) return wanted
   const { folders, objects } = await store.list('', { isShallow: true })
   const found: Found[] = []
   await sideBySide(folders, AT_ONCE, async (folder) => {
@@ -41,12 +40,14 @@ export async function findCluster(store: ObjectStore, wanted: string | undefined
 }
 
 async function clusterIn(store: ObjectStore, clusterId: string): Promise<Found | undefined> {
+  // No store can be asked for such a key.
+  if (/\\|(^|\/)\.{0,2}(\/|$)/.test(clusterId)) return undefined
   const key = ownerKey(clusterId)
   const [backups, owners] = await Promise.all([
     store.list(backupsFolder(clusterId)),
     store.list(key, { isShallow: true }),
   ])
-  const isOfBackup = /^[^/]+\/backup\/\d+\/(metadata$|brokers\/|logs\/)/
+  const isOfBackup = /\/backup\/\d+\/(metadata$|brokers\/|logs\/)/
   const objects = [
     ...backups.objects.filter((object) => isOfBackup.test(object.key)),
     ...owners.objects.filter((object) => object.key === key),

@@ -112,11 +112,7 @@ function planTopic(
   const partitions = Array.from({ length: topic.partitionCount }, (_, index) => {
     const key = partitionKey(topicId, index)
     const found = manifests.get(key)
-    const epochs = [
-      before[index]?.leaderEpoch,
-      found?.manifest?.leaderEpoch,
-      logs.get(key)?.content.epoch,
-    ]
+    const epochs = [before[index]?.leaderEpoch, found?.lastEpoch, logs.get(key)?.content.epoch]
     const leaderEpoch = Math.max(...epochs.map((epoch) => epoch ?? 0)) + EPOCH_JUMP
     return { index, leaderEpoch, knownEnd: ends.get(key), found }
   })

@@ -93,7 +93,7 @@ async function keysBelow(store: ObjectStore, prefix: string): Promise<string[]> 
 
 /** Ascending. */
 function generationsIn(keys: readonly string[]): number[] {
-  const names = new Set(keys.flatMap((key) => /^[^/]+\/backup\/(\d{1,5})\//.exec(key)?.[1] ?? []))
+  const names = new Set(keys.flatMap((key) => /\/backup\/(\d{1,5})\//.exec(key)?.[1] ?? []))
   return [...names].map(Number).sort((one, other) => one - other)
 }
 

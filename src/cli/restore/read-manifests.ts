@@ -11,6 +11,7 @@ import {
   manifestKey,
   objectKey,
   type PartitionPlace,
+  parseObjectKey,
   partitionPrefix,
 } from '../../broker/tiered/object-keys.ts'
 import { Pages } from '../../broker/tiered/pages.ts'
@@ -33,6 +34,10 @@ export interface FoundPartition extends PartitionPlace {
   readonly manifest: Manifest | undefined
   /** Offsets that the manifest lists, and whose objects cannot be used. */
   readonly gaps: readonly Gap[]
+  /** The highest leader epoch in the manifest and in the names of the objects. */
+  readonly lastEpoch: number
+  /** The stored manifest, if it lists objects that `manifest` does not, or may do so. */
+  readonly setAside: Buffer | undefined
   /** Counts only if the topic is restored. */
   readonly damage: Damage
 }
@@ -70,23 +75,24 @@ async function examine(store: ObjectStore, place: PartitionPlace): Promise<Found
   const key = manifestKey(place)
   const stored = await store.read(key)
   const sizes = await sizesIn(store, place)
-  const lost = `the partition begins empty. Copy ${partitionPrefix(place)} now: the new cluster deletes it`
+  const names = [...sizes.keys()].flatMap((each) => parseObjectKey(place, each) ?? [])
+  const lost = `the partition begins empty, and its objects stay in ${partitionPrefix(place)}`
   // Only the first segment can be there before its manifest.
-  const firstOffsets = new Set(
-    [...sizes.keys()].flatMap((each) => /\/(\d{20})-/.exec(each)?.[1] ?? []),
+  if (stored === undefined && new Set(names.map(({ baseOffset }) => baseOffset)).size > 1) {
+    damage.add(`${key} is missing`, lost)
+  }
+  const read = await damage.unless(lost, async () => stored && decodeManifest(place, stored.body))
+  const lastEpoch = names.reduce(
+    (last, { leaderEpoch }) => Math.max(last, leaderEpoch),
+    read?.leaderEpoch ?? 0,
   )
-  if (stored === undefined && firstOffsets.size > 1) damage.add(`${key} is missing`, lost)
-  const manifest = await damage.unless(
-    lost,
-    async () => stored && decodeManifest(place, stored.body),
-  )
-  const found = { etag: stored?.etag, damage, ...place }
-  if (manifest === undefined || manifest.isDeleted) return { manifest, gaps: [], ...found }
-  const check = new ObjectCheck(store, manifest, sizes, damage)
-  for (const entry of manifest.entries) await check.entry(entry)
-  const usable = await check.withoutDamagedEnd()
-  const gaps = check.gaps.filter(({ from }) => from < usable.endOffset)
-  return { manifest: usable, gaps, ...found }
+  const check = read?.isDeleted === false ? new ObjectCheck(store, read, sizes, damage) : undefined
+  for (const entry of read?.entries ?? []) await check?.entry(entry)
+  const manifest = (await check?.withoutDamagedEnd()) ?? read
+  const gaps = check?.gaps.filter(({ from }) => from < (manifest?.endOffset ?? 0)) ?? []
+  const isReplaced = read === undefined ? damage.found.length > 0 : manifest !== read
+  const setAside = isReplaced ? (stored?.body ?? Buffer.from('missing\n')) : undefined
+  return { etag: stored?.etag, manifest, gaps, lastEpoch, setAside, damage, ...place }
 }
 
 async function sizesIn(store: ObjectStore, place: PartitionPlace): Promise<Map<string, number>> {

@@ -1,5 +1,5 @@
 /** All that a restore changes in the bucket. It deletes nothing. */
-import type { MetadataRecord } from '#protocol'
+import { type MetadataRecord, randomUuid } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { sideBySide } from '../../base/side-by-side.ts'
 import { brokerContent, type Ends } from '../../broker/backup/broker-part.ts'
@@ -7,6 +7,7 @@ import { type Content, encodeContent, sealed } from '../../broker/backup/format.
 import { BackupKeys } from '../../broker/backup/keys.ts'
 import { metadataContent } from '../../broker/backup/metadata-part.ts'
 import { type TopicDescription, writeManifest } from '../../broker/tiered/manifest.ts'
+import { strayManifestPrefix } from '../../broker/tiered/object-keys.ts'
 import {
   decodeOwner,
   encodeOwner,
@@ -14,6 +15,7 @@ import {
   type Owner,
   ownerKey,
 } from '../../broker/tiered/owner.ts'
+import { requireConditions } from '../../broker/tiered/probe.ts'
 import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { newOrigin } from '../new-directory.ts'
@@ -49,6 +51,7 @@ export async function claimBucket(
   { clusterId, lastGeneration }: Plan,
   { etag, generation: former }: FormerOwner,
 ): Promise<NewOwner> {
+  await requireConditions(store, `${clusterId}/probe-restore`, randomUuid(env.random))
   const generation = Math.max(former, lastGeneration) + 1
   const owner = { generation, origin: newOrigin(env.random), sinceMs: env.clock.now() }
   const condition = etag === undefined ? { ifAbsent: true as const } : { ifMatch: etag }
@@ -89,6 +92,10 @@ export async function replaceManifests(
   let isCurrent = true
   await sideBySide(all, AT_ONCE, async ({ topic, tiered: { manifest }, found }) => {
     const previous = found?.etag === undefined ? undefined : { manifest, etag: found.etag }
+    // Keeps the new cluster from deleting as orphans what the new manifest does not list.
+    if (found?.setAside !== undefined) {
+      await store.write(`${strayManifestPrefix(found)}${found.lastEpoch}`, found.setAside)
+    }
     try {
       await writeManifest(store, { ...manifest, metadataOffset, topic: described(topic) }, previous)
     } catch (error) {

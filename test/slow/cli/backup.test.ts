@@ -26,6 +26,8 @@ const FEW_PARTITIONS = ['offsets.topic', 'transaction.state.log'].map(
   (name) => `--set=${name}.num.partitions=1`,
 )
 
+const QUICK_UPLOADS = '--set=remote.log.manager.task.interval.ms=100'
+
 /** A reader of the page, in an empty directory, with the node or cluster that was started last. */
 class Reader {
   readonly #directory = mkdtempSync(join(tmpdir(), 'ottla-backup-'))
@@ -39,12 +41,12 @@ class Reader {
     })
   }
 
-  /** Adds nothing that matters to the command but free ports. */
+  /** Adds nothing that matters to the command but free ports and shorter waits. */
   async start(line: string): Promise<void> {
     const isCluster = line.startsWith('cluster')
     const ports = isCluster ? ['--base-port=0', '--in-process'] : ['--port=0']
     const server = new OttlaProcess(
-      [...line.split(' '), ...ports, ...FEW_PARTITIONS],
+      [...line.split(' '), ...ports, ...FEW_PARTITIONS, QUICK_UPLOADS],
       this.#directory,
     )
     this.#server = server
@@ -76,6 +78,13 @@ class Reader {
     const { code, stdout, stderr } = await tool(args, { input })
     expect(code, `${line}: ${stderr}`).toBe(0)
     return stdout
+  }
+
+  /** Waits until the bucket has partition 0 up to this offset. */
+  async tiered(topic: string, endOffset: number): Promise<void> {
+    const words = ['--bootstrap-server', this.#brokers, '--topic', topic, '--time', 'latest-tiered']
+    const printed = async () => (await tool(['kafka-get-offsets', ...words])).stdout
+    await expect.poll(printed).toContain(`${topic}:0:${endOffset - 1}\n`)
   }
 
   async fill(): Promise<void> {
@@ -120,8 +129,29 @@ async function filled(line: string) {
 describe('docs/operating/backup.md', () => {
   it('has no commands but those that are run here', () => {
     expect([...sections.keys()]).toEqual([
+      ...['In a bucket', 'Restoring from the bucket', 'Restoring several nodes'],
       ...['A stopped node', 'A running node', 'Restoring a node', 'A cluster', 'Single topics'],
     ])
+  })
+
+  it('restores a node from its bucket, and three nodes from that of the restored one', async () => {
+    const reader = new Reader()
+    await reader.follow('In a bucket')
+    await reader.ask('config set -t events segment.ms=1')
+    const produce = (value: string) => reader.ask(`produce events --partition 0 -v ${value}`)
+    const read = () => reader.ask('consume events --from start --exit')
+    for (const value of ['a', 'b', 'c']) await produce(value)
+    await reader.tiered('events', 2)
+    await reader.stop()
+    await reader.follow('Restoring from the bucket')
+    expect(await read()).toBe('a\nb\n')
+
+    for (const value of ['d', 'e']) await produce(value)
+    await reader.tiered('events', 3)
+    await reader.stop()
+    await reader.follow('Restoring several nodes')
+    await produce('f')
+    expect(await read()).toBe('a\nb\nd\nf\n')
   })
 
   it('restores a stopped node, and single topics of that into an empty one', async () => {

@@ -1,0 +1,174 @@
+import { expect, it } from 'vitest'
+import { keyedRecords } from '../../../../src/broker/backup/batches.ts'
+import { decodeContent } from '../../../../src/broker/backup/format.ts'
+import { Upload } from '../../../../src/broker/backup/upload.ts'
+import { backupFamilies } from '../../../../src/broker/metrics/backup-families.ts'
+import { TransactionalProducer } from '../../../../src/client/transactional-producer.ts'
+import { TimeBudget } from '../../../../src/env/time-budget.ts'
+import { buildBatch } from '../../../../src/records/build.ts'
+import { SettlingClock } from '../../manual-clock.ts'
+import { CLUSTER_ID, Site, type SiteNode } from './site.ts'
+
+const FOLDER = `${CLUSTER_ID}/backup/0/`
+const MINUTE_MS = 60_000
+
+async function setUp(site = new Site()) {
+  const clock = new SettlingClock()
+  const node = await site.start({ clusterClock: clock })
+  await clock.settle()
+  const written: string[] = []
+  site.bucket.onChange = ({ key }) => written.push(key.slice(FOLDER.length).split('/')[0]!)
+  /** Returns the kinds of objects that change meanwhile. */
+  const after = async (ms: number) => {
+    written.length = 0
+    await clock.advance(ms)
+    return written.toSorted()
+  }
+  const logOf = async (topic: string) => {
+    const { topicId } = node.broker.context.metadata.current.topicsByName.get(topic)!
+    const key = `${FOLDER}logs/${topicId}/0`
+    const { batches } = await decodeContent(key, site.bucket.get(key)!.body, new TimeBudget(clock))
+    return batches.flatMap((batch) => [...keyedRecords(batch)]).map((it) => `${it.key}=${it.value}`)
+  }
+  return { site, clock, node, after, logOf }
+}
+
+function metricsOf({ broker }: SiteNode): Record<string, number | undefined> {
+  const families = backupFamilies(broker.backup)
+  return Object.fromEntries(families.map(({ name, samples }) => [name, [...samples][0]?.value]))
+}
+
+it('uploads metadata soon, groups at the interval, and nothing that has not changed', async () => {
+  const { site, node, after } = await setUp()
+  expect(site.keys(/./)).toEqual([`${FOLDER}brokers/1`, `${FOLDER}metadata`, `${CLUSTER_ID}/owner`])
+  await node.ask('topic create orders')
+  await node.ask('group seek billing -t orders --to 0')
+  expect(await after(2_000)).toEqual(['metadata'])
+  expect(await after(MINUTE_MS)).toEqual(['brokers', 'logs'])
+  expect(await after(2 * MINUTE_MS)).toEqual([])
+})
+
+it('has the latest committed record of each key of its own compacted topics', async () => {
+  const { site, node, after, logOf } = await setUp()
+  for (const name of ['_ottla_jobs', 'other']) {
+    await node.ask(`topic create ${name} -c cleanup.policy=compact`)
+  }
+  await node.ask('produce other -k a -v 1')
+  const producer = new TransactionalProducer(node.client, { transactionalId: 'job' })
+  await producer.init()
+  const send = async (pairs: Record<string, string | null>) => {
+    await producer.begin()
+    for (const [key, text] of Object.entries(pairs)) {
+      const value = text === null ? null : Buffer.from(text)
+      const record = { topic: '_ottla_jobs', partition: 0, key: Buffer.from(key), value }
+      await (await producer.send(record)).delivery
+    }
+  }
+  await send({ a: '1', b: '1', c: '1' })
+  await producer.commit()
+  await after(2_000)
+  expect(await logOf('_ottla_jobs')).toEqual(['a=1', 'b=1', 'c=1'])
+  await send({ c: 'aborted' })
+  await producer.abort()
+  await send({ a: '2', b: null })
+  await producer.commit()
+  await send({ a: 'open' })
+  await after(2_000)
+  expect(await logOf('_ottla_jobs')).toEqual(['c=1', 'a=2'])
+  expect(site.keys(/\/logs\//)).toHaveLength(1)
+
+  await node.ask('topic delete _ottla_jobs')
+  await after(MINUTE_MS)
+  expect(site.keys(/\/logs\//)).toEqual([])
+})
+
+it('says once that the bucket is away, shows its age, and catches up', async () => {
+  const { site, node, after } = await setUp()
+  site.bucket.outage = 'fail'
+  await node.ask('topic create orders')
+  await after(2 * MINUTE_MS)
+  const said = () => node.log.filter(({ message }) => message.includes('backup'))
+  expect(said()).toMatchObject([
+    { level: 'warn', fields: { reason: 'the bucket does not answer' } },
+  ])
+  expect(metricsOf(node)).toMatchObject({ ottla_backup_age_seconds: 120, ottla_backup_fenced: 0 })
+  expect(metricsOf(node)['ottla_backup_failures_total']).toBeGreaterThan(1)
+  site.bucket.release()
+  expect(await after(10_000)).toEqual(['brokers', 'metadata'])
+  expect(metricsOf(node)['ottla_backup_age_seconds']).toBeLessThanOrEqual(10)
+  expect(said()[1]?.message).toBe('the backup is up to date again')
+})
+
+it.each(['lose answer', 'repeat'] as const)('goes on after the fault "%s"', async (fault) => {
+  const { site, node, after } = await setUp()
+  site.bucket.faultOf = ({ operation }) => (operation === 'write' ? fault : undefined)
+  await node.ask('topic create first')
+  await after(1_000)
+  site.bucket.faultOf = () => undefined
+  await node.ask('topic create second')
+  await after(12_000)
+  expect(site.bucket.get(`${FOLDER}metadata`)?.body.includes('second')).toBe(true)
+})
+
+it('a stop uploads the rest, but waits only a few seconds for a bucket that hangs', async () => {
+  const first = await setUp()
+  await first.node.ask('topic create orders')
+  await first.node.broker.stop()
+  expect(first.site.bucket.get(`${FOLDER}metadata`)?.body.includes('orders')).toBe(true)
+
+  const { site, node, after } = await setUp()
+  site.bucket.outage = 'hang'
+  const stopped = node.broker.stop()
+  await after(3_000)
+  await stopped
+  expect(node.log.map(({ message }) => message)).toContain('stopping without a last backup')
+})
+
+it('a cluster that begins anew under the same id leaves the backup alone', async () => {
+  const { site, node } = await setUp()
+  await node.ask('topic create orders')
+  await node.broker.stop()
+  const before = site.content()
+  const empty = await setUp(site)
+  await empty.after(MINUTE_MS)
+  expect(site.content()).toEqual(before)
+  expect(metricsOf(empty.node)['ottla_backup_fenced']).toBe(1)
+  expect(empty.node.log.find(({ level }) => level === 'error')).toMatchObject({
+    message: expect.stringContaining('this cluster is fenced'),
+    fields: { reason: expect.stringContaining('use ottla restore') },
+  })
+})
+
+it('writes no backup to a store that ignores conditions, and says so', async () => {
+  const site = new Site()
+  site.bucket.ignoresConditions = true
+  const { node, after } = await setUp(site)
+  await after(MINUTE_MS)
+  expect(site.keys(/\/backup\//)).toEqual([])
+  const reason = expect.stringContaining('ignores the conditions')
+  const said = node.log.filter(({ message }) => message.includes('backup'))
+  expect(said).toMatchObject([{ level: 'error', fields: { reason } }])
+})
+
+it('a former leader leaves a later version, unless it stays in charge', async () => {
+  const clock = new SettlingClock()
+  const { bucket } = new Site()
+  const leaderOf = (epoch: number) => {
+    let version = 0
+    const content = async () => {
+      const records = [{ key: null, value: Buffer.from(`epoch ${epoch}, ${version++}`) }]
+      return { epoch, offset: 9 - epoch, batches: [buildBatch({ records, timestampMs: 0 })] }
+    }
+    const upload = new Upload({ key: 'k', isUrgent: true, version: () => version, content }, clock)
+    return () => upload.run(bucket.connect(), 0, MINUTE_MS)
+  }
+  const [former, next] = [leaderOf(1), leaderOf(2)]
+  await former()
+  await next()
+  await expect(former()).rejects.toThrow('changed by another writer')
+  await expect(former()).rejects.toThrow('k is newer than what this broker has')
+  expect(bucket.get('k')?.body.includes('epoch 2')).toBe(true)
+  await clock.advance(5 * MINUTE_MS)
+  await former()
+  expect(bucket.get('k')?.body.includes('epoch 1')).toBe(true)
+})
