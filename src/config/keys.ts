@@ -12,6 +12,7 @@ import { replicationKeys } from './keys/replication.ts'
 import { restProxyKeys } from './keys/rest-proxy.ts'
 import type { KeyRow, Value, ValueOf } from './keys/row.ts'
 import { securityKeys } from './keys/security.ts'
+import { sqlKeys } from './keys/sql.ts'
 import { webhookKeys } from './keys/webhooks.ts'
 
 /** All keys of the broker, grouped by the part of the broker that they configure. */
@@ -29,6 +30,7 @@ const brokerParts = [
   httpKeys,
   restProxyKeys,
   webhookKeys,
+  sqlKeys,
 ] as const
 
 /**
@@ -47,7 +49,8 @@ type BrokerRows = typeof brokerOnlyKeys &
   typeof securityKeys &
   typeof httpKeys &
   typeof restProxyKeys &
-  typeof webhookKeys
+  typeof webhookKeys &
+  typeof sqlKeys
 type TopicOnlyRows = typeof topicOnlyKeys
 type GroupOnlyRows = typeof groupOnlyKeys
 

@@ -29,6 +29,8 @@ export interface ServiceOptions {
   readonly console?: boolean
   /** The HTTP gateway: REST Proxy, event streams, WebSocket and webhooks. */
   readonly http?: boolean
+  /** The SQL service: continuous queries, and SQL over HTTP. It needs `@duckdb/node-api`. */
+  readonly sql?: boolean
 }
 
 /** The URLs of the services that run. Those of a cluster lead to its first node. */
@@ -36,6 +38,7 @@ export interface ServiceAddresses {
   readonly schemaRegistryUrl?: string
   readonly consoleUrl?: string
   readonly httpUrl?: string
+  readonly sqlUrl?: string
 }
 
 /** What a broker and a cluster in this process both offer. Any Kafka client can connect. */
