@@ -40,8 +40,11 @@ export class RemoteLeader {
   readonly #writer: BucketWriter
   readonly #remote: RemoteLog
   readonly #intervalMs: () => number
-  /** When this broker began to lead. Each of its starts adds to the metadata. */
-  readonly #metadataOffset: number
+  /**
+   * No manifest can describe this log beyond it. Epochs do not always show that: a single node
+   * keeps its epoch through a clean stop, even if its disk is replaced by an older copy.
+   */
+  #knownEnd: number
   /** The manifest as this leader wrote it last. Undefined while that is in doubt. */
   #stored: StoredManifest | undefined
   /** Segments that the manifest does not list yet. They survive a write that fails. */
@@ -53,7 +56,7 @@ export class RemoteLeader {
     this.#writer = writer
     this.#remote = remote
     this.#intervalMs = intervalMs
-    this.#metadataOffset = writer.bucket.metadata.current.offset
+    this.#knownEnd = remote.partition.leaderEpochStartOffset
     this.#sweepAtMs = this.#soonMs
   }
 
@@ -113,12 +116,8 @@ export class RemoteLeader {
       const reason = `${manifestKey(manifest)} was written in leader epoch ${manifest.leaderEpoch}, and this broker leads in ${this.leaderEpoch}`
       throw new ObjectStoreError('condition', reason)
     }
-    // A single node keeps its epoch through a clean stop, even if its folder is gone afterwards.
-    const isOwn =
-      manifest.leaderEpoch === this.leaderEpoch && manifest.metadataOffset >= this.#metadataOffset
-    const knownEnd = isOwn ? Infinity : remote.partition.leaderEpochStartOffset
     const upload = (content: SegmentContent) => this.#upload(content)
-    const entries = await takeOver(this.#writer, remote, manifest, knownEnd, upload)
+    const entries = await takeOver(this.#writer, remote, manifest, this.#knownEnd, upload)
     if (entries === undefined) return undefined
     const isCut = entries !== manifest.entries && manifest.entries.length > 0
     return this.#replace(found, entries, isCut ? -1 : manifest.completeMs)
@@ -275,6 +274,7 @@ export class RemoteLeader {
       aborts: aborts.filter(({ lastOffset }) => lastOffset >= logStartOffset),
       entries,
     }
+    this.#knownEnd = Math.max(this.#knownEnd, endOffset)
     this.#stored = undefined
     this.#stored = await writeManifest(store, next, previous)
     this.#remote.adopt(this.#stored)

@@ -292,6 +292,28 @@ describe('a start', () => {
     expect(cluster.logged('ottla.remote.storage.url is not set')).toHaveLength(1)
   })
 
+  it('from an older copy of the disk keeps the newer records in the bucket aside', async () => {
+    const cluster = await tiered({ 'local.retention.bytes': `${BATCH_BYTES}` })
+    const { disk } = cluster.node(1)
+    await cluster.finish(cluster.node(1).stop(), 'a stop')
+    const copy = disk.files().map((path) => [path, disk.readWhole(path)!] as const)
+    await cluster.restart(1)
+    await cluster.write(6, 'b')
+    await cluster.untilLocalStart(15)
+    const { directory } = cluster.replica().log
+    const segments = cluster.objects('.log')
+    await cluster.finish(cluster.node(1).stop(), 'a stop')
+    await cluster.finish(disk.remove(directory), 'the loss')
+    disk.makeDirectory(directory)
+    for (const [path, content] of copy) await cluster.finish(disk.replaceWhole(path, content), path)
+    await cluster.restart(1)
+    await cluster.write(3, 'c')
+    await cluster.pass(12 * INTERVAL_MS)
+    expect([cluster.offsets(), await cluster.letters()]).toEqual([[0, 12, 13], 'aaaaaaaaaaccc'])
+    expect(cluster.objects()).toEqual(expect.arrayContaining(segments))
+    expect(cluster.logged('set aside')).toHaveLength(1)
+  })
+
   it('takes log start and epochs from the bucket if the folder has lost them', async () => {
     const cluster = await tiered()
     await cluster.finish(cluster.node(1).deleteRecords('t', 4), 'DeleteRecords')
