@@ -1,5 +1,7 @@
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { MIB } from '../../config/keys/row.ts'
 import type { Clock } from '../../env/env.ts'
+import { SerialQueue } from '../log/serial-queue.ts'
 import type { ClusterImage, TopicImage } from '../metadata/image.ts'
 import type { MetadataStore } from '../metadata/metadata-store.ts'
 import type { ReplicaManager } from '../replica/replica-manager.ts'
@@ -23,6 +25,9 @@ export interface DutyOptions {
   readonly isInTouch: () => boolean
 }
 
+/** Of all logs together, between their uploads. */
+const MAX_KEPT_BYTES = 128 * MIB
+
 /**
  * The parts of the backup that this broker uploads: its own, the logs that it leads, and the
  * metadata if it has the lowest id in service. So nodes that are only controllers need no bucket.
@@ -31,6 +36,7 @@ export class Duties {
   readonly keys: BackupKeys
   readonly #options: DutyOptions
   readonly #ofBroker: Upload
+  readonly #turns = new SerialQueue()
   #ofMetadata: Upload | undefined
   #ofLogs = new Map<string, Upload<LogPart>>()
   #image: ClusterImage | undefined
@@ -70,6 +76,8 @@ export class Duties {
       this.#image = metadata.current
       this.#topics = [...this.#image.topicsById.values()].filter((each) => isInBackup(each, config))
     }
+    const shared = { metadata, clock: wallClock, turns: this.#turns }
+    let keptBytes = 0
     const before = this.#ofLogs
     this.#ofLogs = new Map()
     for (const { topicId, partitions } of this.#topics) {
@@ -80,8 +88,10 @@ export class Duties {
         const known = before.get(key)
         const upload = known?.part.isOf(partition)
           ? known
-          : new Upload(new LogPart(key, partition, metadata, wallClock), clock)
+          : new Upload(new LogPart(key, partition, shared), clock)
         this.#ofLogs.set(key, upload)
+        if (keptBytes + upload.part.keptBytes > MAX_KEPT_BYTES) upload.part.forget()
+        keptBytes += upload.part.keptBytes
       }
     }
   }

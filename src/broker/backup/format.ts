@@ -46,8 +46,8 @@ export interface StoredContent extends Content {
 export class TooLarge extends Error {
   override readonly name = 'TooLarge'
 
-  constructor(what: string) {
-    super(`${what} is larger than ${MAX_OBJECT_BYTES / MIB} MiB, the limit for the backup`)
+  constructor(what: string, limit = `${MAX_OBJECT_BYTES / MIB} MiB`) {
+    super(`${what} has more than ${limit}, the limit for the backup`)
   }
 }
 

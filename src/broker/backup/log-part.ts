@@ -6,11 +6,12 @@ import type { Clock } from '../../env/env.ts'
 import type { TimeBudget } from '../../env/time-budget.ts'
 import { AbortedRanges } from '../../records/aborted-ranges.ts'
 import { sizeOf } from '../../records/batch.ts'
-import { recordBytes } from '../../records/build.ts'
+import type { SerialQueue } from '../log/serial-queue.ts'
 import type { MetadataView, TopicImage } from '../metadata/image.ts'
 import type { Partition } from '../replica/partition.ts'
-import { type KeyedRecord, keyedRecords, packed } from './batches.ts'
-import { type Content, MAX_OBJECT_BYTES, TooLarge } from './format.ts'
+import { packed } from './batches.ts'
+import type { Content } from './format.ts'
+import { LatestRecords } from './latest-records.ts'
 import type { Part } from './part.ts'
 
 const READ_BYTES = 256 * KIB
@@ -29,9 +30,17 @@ export function isInBackup(
   return config.topicConfig(configs)['cleanup.policy'].includes('compact')
 }
 
+export interface LogPartOptions {
+  readonly metadata: MetadataView
+  readonly clock: Clock
+  /** Shared by all, so that the records of only one partition are in memory one by one. */
+  readonly turns: SerialQueue
+}
+
 /** What has been read of a log. */
 interface Reading {
   readonly batches: readonly Buffer[]
+  readonly sizeBytes: number
   readonly startOffset: number
   readonly endOffset: number
   readonly atMs: number
@@ -39,25 +48,23 @@ interface Reading {
 
 /**
  * The latest committed record of each key of a partition, for as long as this broker leads it in
- * one epoch. Each record of the log is read once.
+ * one epoch. It keeps them in memory, so that each record of the log is read once.
  */
 export class LogPart implements Part {
   readonly key: string
   readonly isUrgent: boolean
   readonly #partition: Partition
   readonly #leaderEpoch: number
-  readonly #metadata: MetadataView
-  readonly #clock: Clock
+  readonly #options: LogPartOptions
   #reading: Reading | undefined
 
-  constructor(key: string, partition: Partition, metadata: MetadataView, clock: Clock) {
+  constructor(key: string, partition: Partition, options: LogPartOptions) {
     this.key = key
-    // Groups commit all the time.
-    this.isUrgent = !partition.internal
+    // Groups commit all the time, and queries store their state as often.
+    this.isUrgent = !partition.internal && !partition.topic.includes('_state_')
     this.#partition = partition
     this.#leaderEpoch = partition.leaderEpoch
-    this.#metadata = metadata
-    this.#clock = clock
+    this.#options = options
   }
 
   isOf(partition: Partition): boolean {
@@ -73,10 +80,25 @@ export class LogPart implements Part {
     return lastStableOffset === 0 ? undefined : lastStableOffset + log.logStartOffset
   }
 
-  async content(budget: TimeBudget): Promise<Content> {
+  get keptBytes(): number {
+    return this.#reading?.sizeBytes ?? 0
+  }
+
+  /** Frees memory. The next upload reads the whole log again. */
+  forget(): void {
+    this.#reading = undefined
+  }
+
+  content(budget: TimeBudget): Promise<Content> {
+    return new Promise((resolve, reject) => {
+      void this.#options.turns.run(() => this.#content(budget).then(resolve, reject))
+    })
+  }
+
+  async #content(budget: TimeBudget): Promise<Content> {
     const { topic: name, index, topicId, log, lastStableOffset: endOffset } = this.#partition
     const { logStartOffset: startOffset } = log
-    const atMs = this.#clock.now()
+    const atMs = this.#options.clock.now()
     const latest = new LatestRecords(`${name}-${index}`)
     const earlier = this.#usableReading(atMs)
     for (const batch of earlier?.batches ?? []) {
@@ -85,8 +107,8 @@ export class LogPart implements Part {
     }
     await this.#read(earlier?.endOffset ?? startOffset, endOffset, latest, budget)
     const batches = await packed(latest.what, latest.records(), budget)
-    this.#reading = { batches, startOffset, endOffset, atMs }
-    const { offset: metadataOffset, topicsById } = this.#metadata.current
+    this.#reading = { batches, sizeBytes: latest.sizeBytes, startOffset, endOffset, atMs }
+    const { offset: metadataOffset, topicsById } = this.#options.metadata.current
     const image = topicsById.get(topicId)
     if (image === undefined) throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     const topic = {
@@ -123,43 +145,5 @@ export class LogPart implements Part {
       offset = nextOffset
     }
     this.#partition.requireLeader(this.#leaderEpoch)
-  }
-}
-
-/** The latest record of each key, in the order of the log, without those that were deleted. */
-class LatestRecords {
-  readonly what: string
-  readonly #byKey = new Map<string, KeyedRecord>()
-  #sizeBytes = 0
-
-  constructor(what: string) {
-    this.what = what
-  }
-
-  add(bytes: Buffer, at: number): void {
-    for (const record of keyedRecords(bytes, at)) {
-      const key = record.key.toString('latin1')
-      const replaced = this.#byKey.get(key)
-      if (replaced !== undefined) this.#sizeBytes -= recordBytes(replaced, 0, 0)
-      this.#byKey.delete(key)
-      if (record.value === null) continue
-      this.#byKey.set(key, copyOf(record))
-      this.#sizeBytes += recordBytes(record, 0, 0)
-    }
-    if (this.#sizeBytes > MAX_OBJECT_BYTES) throw new TooLarge(this.what)
-  }
-
-  records(): Iterable<KeyedRecord> {
-    return this.#byKey.values()
-  }
-}
-
-/** A view would keep all that was read with it in memory. */
-function copyOf({ key, value, headers = [], timestampMs = 0 }: KeyedRecord): KeyedRecord {
-  return {
-    key: Buffer.from(key),
-    value: value && Buffer.from(value),
-    headers: headers.map(({ key, value }) => ({ key, value: value && Buffer.from(value) })),
-    timestampMs,
   }
 }

@@ -2,6 +2,7 @@ import { pushAll } from '../../base/push-all.ts'
 import { sideBySide } from '../../base/side-by-side.ts'
 import { type KeyedRecord, keyedRecords, packed } from '../../broker/backup/batches.ts'
 import { isInBackup } from '../../broker/backup/log-part.ts'
+import { fileName } from '../../broker/log/file-names.ts'
 import type { Manifest } from '../../broker/tiered/manifest.ts'
 import { generationOf } from '../../broker/tiered/owner.ts'
 import {
@@ -84,7 +85,10 @@ export async function planRestore(options: RestoreOptions, clusterId: string): P
     const { found, index, leaderEpoch } = partition
     pushAll(damage.found, found?.damage.found ?? [])
     const manifest = found?.manifest ?? emptyManifest(clusterId, topic, index)
-    partition.tiered = await planRestoredPartition(options.store, manifest, leaderEpoch, nowMs)
+    const planned = await planRestoredPartition(options.store, manifest, leaderEpoch, nowMs)
+    const { mirrored } = backup.image.topicsById.get(topic.topicId) ?? {}
+    const isSealed = mirrored?.state === 'stopping' && mirrored.confirmedPartitions.includes(index)
+    partition.tiered = mirrored === undefined || isSealed ? planned : withoutAborts(planned)
     options.onProgress('ends of partitions read', ++done, tiered.length)
   })
   const restored = new Set(topics.map(({ topicId }) => topicId))
@@ -119,14 +123,9 @@ function planTopic(
   const isCopied =
     isInBackup({ name, configs }, config) ||
     partitions.some(({ index }) => logs.has(partitionKey(topicId, index)))
-  // Records in the bucket are never left out because a broker's default is unknown.
-  const hasSegments = partitions.some(({ found }) => found?.manifest?.entries.length)
-  const isTiered =
-    effective['remote.storage.enable'] || (hasSegments && !configs.has('remote.storage.enable'))
-  if (isTiered && !effective['remote.storage.enable']) configs.set('remote.storage.enable', 'true')
-  const source = isTiered ? 'tiered' : isCopied ? 'backup' : 'none'
+  const source = effective['remote.storage.enable'] ? 'tiered' : isCopied ? 'backup' : 'none'
   const isCompacted = effective['cleanup.policy'].includes('compact')
-  return { ...topic, configs: [...configs], source, isCompacted, partitions }
+  return { ...topic, source, isCompacted, partitions }
 }
 
 /** Stands for a partition that has uploaded nothing, so that the old cluster cannot begin to. */
@@ -141,6 +140,13 @@ function emptyManifest(clusterId: string, topic: ChosenTopic, partition: number)
   const lists = { epochs: [], aborts: [], entries: [] }
   const place = { clusterId, topicId: topic.topicId, partition }
   return { ...place, ...numbers, ...lists, isDeleted: false, topic, completeMs: -1 }
+}
+
+/** A mirror goes on copying: the next offsets, and the ends of transactions, are the source's. */
+function withoutAborts({ manifest, files, aborted }: RestoredPartition): RestoredPartition {
+  const aborts = manifest.aborts.filter((abort) => !aborted.includes(abort))
+  const empty = new Map(files).set(fileName(manifest.endOffset, '.log'), Buffer.alloc(0))
+  return { manifest: { ...manifest, aborts }, files: empty, aborted: [] }
 }
 
 export function endOffsetOf({ tiered, copied }: PlannedPartition): number {

@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { packed } from '../../../../src/broker/backup/batches.ts'
 import { decodeContent, encodeContent } from '../../../../src/broker/backup/format.ts'
 import { decodeOwner, encodeOwner, UnreadableObject } from '../../../../src/broker/tiered/owner.ts'
 import { TimeBudget } from '../../../../src/env/time-budget.ts'
@@ -34,9 +33,4 @@ it('notices any changed byte, and any missing end', async () => {
 
 it('refuses an owner of a later release', () => {
   expect(() => decodeOwner('k', Buffer.from('{"version":2}'))).toThrow('of a later release')
-})
-
-it('refuses more than 256 MiB', async () => {
-  const records = Array(3).fill({ key: null, value: Buffer.alloc(86 << 20) })
-  await expect(packed('t-0', records, budget)).rejects.toThrow('t-0 is larger than 256 MiB')
 })

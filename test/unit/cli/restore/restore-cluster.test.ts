@@ -160,11 +160,9 @@ describe('the old cluster', () => {
   it('has its last upload restored if that ends during the restore', async () => {
     const { site, old } = await withEvents()
     const { bucket } = site
-    const holdManifests = () => {
-      bucket.faultOf = ({ operation, key }) =>
-        operation === 'write' && key.endsWith('/manifest') ? 'hang' : undefined
-    }
-    holdManifests()
+    const isUploaded = () => site.keys(/0003-.*\.log$/).length > 0
+    bucket.faultOf = ({ operation, key }) =>
+      operation === 'write' && key.endsWith('/manifest') && isUploaded() ? 'hang' : undefined
     await old.write('events', 'e')
     await expect.poll(() => bucket.hangingCalls, OFTEN).toBe(1)
     const restoring = site.restored()
