@@ -1,8 +1,12 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { ErrorCode } from '#protocol'
+import { FetchResponseBuilder } from '../../src/broker/replica/fetch-response-builder.ts'
+import { RemoteReader } from '../../src/broker/tiered/reading/remote-reader.ts'
 import {
   acknowledgementsLost,
   decisionsLost,
   droppedNames,
+  lostUploads,
   lyingSync,
   lyingWalSync,
   markersLost,
@@ -12,6 +16,7 @@ import {
   nothingHeldBack,
   positionsLost,
   staleReads,
+  syncWaitsForBucket,
 } from './breakages.ts'
 import type { FaultName } from './faults.ts'
 import { type Breakage, simulate } from './simulate.ts'
@@ -79,7 +84,8 @@ test.each(worlds)('the checks detect %s', async (_name, cast, breakage, faults, 
   const found: string[] = []
   for (let seed = 1; seed <= FEW_SEEDS && found.length === 0; seed++) {
     const settings = { 'log.segment.bytes': '4000' }
-    const { broken } = await simulate({ seed, cast, settings, faults, breakage, durationMs: 8_000 })
+    const options = { seed, cast, settings, faults, breakage, tiered: false, durationMs: 8_000 }
+    const { broken } = await simulate(options)
     found.push(...broken.filter((line) => check.test(line)))
   }
   expect(found).not.toEqual([])
@@ -89,4 +95,40 @@ test.each(worlds)('the checks find nothing without %s', async (_name, cast, _bre
   const settings = { 'log.segment.bytes': '4000' }
   const { broken } = await simulate({ seed: 1, cast, settings, faults, durationMs: 8_000 })
   expect(broken).toEqual([])
+})
+
+async function brokenWithBucket(cast: Cast, breakage: Breakage = {}): Promise<string> {
+  const options = { seed: 1, cast, settings: {}, faults: [], tiered: true, durationMs: 3_000 }
+  return (await simulate({ breakage, ...options })).broken.join('\n')
+}
+
+test('the checks detect a bucket that loses segments', async () => {
+  const broken = await brokenWithBucket(everyday, lostUploads)
+  expect(broken).toMatch(/^bucket-has-the-rest /m)
+  expect(broken).toMatch(/^nothing-lost /m)
+})
+
+test('the checks detect a disk that waits for the bucket', async () => {
+  const broken = await brokenWithBucket(everyday, syncWaitsForBucket())
+  expect(broken).toMatch(/^nothing-waits-for-the-bucket /m)
+})
+
+test('the checks detect old records that are out of range while the bucket is asked', async () => {
+  const spy = vi.spyOn(FetchResponseBuilder.prototype, 'addAwaited')
+  spy.mockImplementation(function (this: FetchResponseBuilder, target) {
+    this.addError(target, ErrorCode.OFFSET_OUT_OF_RANGE)
+  })
+  onTestFinished(() => spy.mockRestore())
+  expect(await brokenWithBucket(everyday)).toMatch(/^never-out-of-range /m)
+})
+
+test('the checks detect aborted transactions that the bucket does not list', async () => {
+  const { take } = RemoteReader.prototype
+  const spy = vi.spyOn(RemoteReader.prototype, 'take')
+  spy.mockImplementation(function (this: RemoteReader, wanted) {
+    const slice = take.call(this, wanted)
+    return slice && { ...slice, aborted: [] }
+  })
+  onTestFinished(() => spy.mockRestore())
+  expect(await brokenWithBucket(transactions)).toMatch(/^only-committed /m)
 })

@@ -1,5 +1,7 @@
 import { type Disk, DiskError, type DiskFile } from '../../src/env/env.ts'
+import type { ObjectStore } from '../../src/env/object-store.ts'
 import type { SimulatedDisk } from './disk.ts'
+import type { SimulatedBucket } from './object-store.ts'
 import type { Breakage } from './simulate.ts'
 
 /** Logs of the workload's topics, without metadata and offsets. */
@@ -74,6 +76,29 @@ export const noDeduplication: Breakage = { producersForgetThemselves: true }
 
 /** The coordinator sometimes returns an outdated committed offset. */
 export const staleReads: Breakage = { readersAreStale: true }
+
+/** The bucket acknowledges segments without storing them. */
+export const lostUploads = {
+  tamper: (bucket: SimulatedBucket) => {
+    const set = bucket.set.bind(bucket)
+    bucket.set = (key, ...rest) => (key.endsWith('.log') ? 'lost' : set(key, ...rest))
+  },
+} satisfies Breakage
+
+/** A sync waits for as long as the bucket hangs, as if the two shared a lock. */
+export function syncWaitsForBucket(): Breakage {
+  let store: ObjectStore | undefined
+  return {
+    tamper: (bucket) => {
+      store = bucket.connect()
+    },
+    diskSeenBy: (disk) =>
+      forwarding(disk, (file) => {
+        const sync = () => Promise.allSettled([store?.read('lock')]).then(() => file.sync())
+        return forwardingFile(file, { sync })
+      }),
+  }
+}
 
 /** The write-ahead log is off, as it would restore these records together with all others. */
 function lyingSegments(files: RegExp): Breakage {

@@ -1,9 +1,11 @@
 import { Broker } from '../../src/broker/broker.ts'
 import type { ClusterImage } from '../../src/broker/metadata/image.ts'
+import type { Partition as Replica } from '../../src/broker/replica/partition.ts'
 import { BrokerConfig, type BrokerKey } from '../../src/config/broker-config.ts'
-import type { Disk } from '../../src/env/env.ts'
+import type { Clock, Disk } from '../../src/env/env.ts'
+import type { ObjectStore } from '../../src/env/object-store.ts'
 import { noHttp } from '../no-http.ts'
-import type { Address } from './client.ts'
+import type { Address, Partition } from './client.ts'
 import { SimClock } from './clock.ts'
 import type { SimulatedDisk } from './disk.ts'
 import { SimLogger } from './logger.ts'
@@ -29,6 +31,8 @@ export interface SimBrokerOptions {
   readonly disk?: SimulatedDisk
   /** Wraps the broker's disk to inject a breakage. */
   readonly diskSeenBy?: (disk: SimulatedDisk) => Disk
+  /** Connects a process to the bucket. */
+  readonly storeFor?: ((clock: Clock) => ObjectStore) | undefined
 }
 
 /** Delay before a process that exited with an error is restarted. */
@@ -82,6 +86,10 @@ export class SimBroker {
     return this.#broker?.context.controller.isActive ?? false
   }
 
+  replicaOf({ topic, index }: Partition): Replica | undefined {
+    return this.#broker?.context.replicas.find(topic, false, index)
+  }
+
   get pendingTimers(): number {
     return this.#clock.pendingTimers
   }
@@ -113,7 +121,9 @@ export class SimBroker {
       ...settings,
     })
     world.note(`${name} starts`)
-    Broker.start({ env, config, dataDirs }).then(
+    const { storeFor } = this.#options
+    const ofStore = storeFor && { openObjectStore: async () => storeFor(env.clock) }
+    Broker.start({ env, config, dataDirs, ...ofStore }).then(
       (broker) => {
         if (life !== this.#life) return
         this.#broker = broker

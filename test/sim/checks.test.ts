@@ -242,6 +242,22 @@ const mutants: Readonly<Record<string, History>> = {
   'offset-order': historyOf(poll(0, [], { lastStableOffset: 3, highWatermark: 2 })),
   'no-stale-commits': historyOf(own(1, 'm'), own(2, 'n'), commit(1, 2)),
   'no-leaks': historyOf({ action: 'quiet', counts: { connections: 1 } }),
+  'never-out-of-range': historyOf(poll(0, ['a0'], { batches: [piece(0)] }), {
+    action: 'outOfRange',
+    key: 't-0',
+    position: 0,
+  }),
+  'bucket-has-the-rest': historyOf({
+    action: 'tiers',
+    key: 't-0',
+    logStartOffset: 2,
+    localStartOffset: 9,
+    stored: [
+      { baseOffset: 0, endOffset: 4 },
+      { baseOffset: 5, endOffset: 9 },
+    ],
+  }),
+  'nothing-waits-for-the-bucket': historyOf({ action: 'bucketHangs', stuck: ['no start'] }),
   'readable-after-faults': historyOf({ action: 'drained', key: 't-0', tookMs: 1, isAtEnd: true }),
   'last-stable-offset': historyOf(poll(0, ['a0'], { batches: [piece(0)], lastStableOffset: 1 })),
   'nothing-skipped': historyOf(

@@ -50,6 +50,8 @@ export interface ClientOptions {
   readonly isStale: boolean
   /** Simulates a broken last stable offset: read_committed fetches use read_uncommitted. */
   readonly seesUncommitted: boolean
+  /** Configs of every new topic, unless it has its own values. */
+  readonly topicConfigs?: Readonly<Record<string, string>> | undefined
 }
 
 export type Generation = 'old' | 'middle' | 'new'
@@ -228,8 +230,12 @@ export class Client {
   async createTopic(
     name: string,
     numPartitions: number,
-    configs: readonly CreateTopicsRequestCreatableTopicConfigDraft[] = [],
+    own: readonly CreateTopicsRequestCreatableTopicConfigDraft[] = [],
   ): Promise<CreateTopicsResponseCreatableTopicResult> {
+    const common = Object.entries(this.options.topicConfigs ?? {})
+      .filter(([key]) => !own.some((config) => config.name === key))
+      .map(([key, value]) => ({ name: key, value }))
+    const configs = [...common, ...own]
     const topic = { name, numPartitions, replicationFactor: -1, assignments: [], configs }
     const response = await this.send('CreateTopics', 7, { topics: [topic], timeoutMs: 10_000 })
     return only(response.topics)

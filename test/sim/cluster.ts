@@ -3,7 +3,7 @@ import type { ClusterImage, PartitionImage } from '../../src/broker/metadata/ima
 import type { ClusterPlan } from '../../src/config/cluster-nodes.ts'
 import { clusterSettings } from '../../src/config/cluster-nodes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../src/config/internal-topics.ts'
-import { type Settings, SimBroker } from './broker.ts'
+import { type Settings, SimBroker, type SimBrokerOptions } from './broker.ts'
 import type { Address, Partition, Wanted } from './client.ts'
 import type { SimInternet } from './network.ts'
 import type { SeededRandom } from './seeded-random.ts'
@@ -27,7 +27,12 @@ export class SimCluster {
    */
   readonly #newestLeaders = new Map<string, PartitionImage>()
 
-  constructor(world: World, internet: SimInternet, settings: Settings) {
+  constructor(
+    world: World,
+    internet: SimInternet,
+    settings: Settings,
+    storeFor?: SimBrokerOptions['storeFor'],
+  ) {
     this.#random = world.random.fork()
     this.brokers = plan.nodes.map((node) => {
       const ofCluster = clusterSettings(plan, node).map(({ key, value }) => [key, value])
@@ -38,6 +43,7 @@ export class SimCluster {
         address: node,
         settings: { ...Object.fromEntries(ofCluster), ...settings },
         dataDirs: LOG_DIRECTORIES,
+        storeFor,
       })
     })
   }

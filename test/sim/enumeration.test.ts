@@ -1,11 +1,12 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { LogWalClient } from '../../src/broker/log/wal/client.ts'
-import { lyingSync, lyingWalSync, noErase, noReplay } from './breakages.ts'
+import { lostUploads, lyingSync, lyingWalSync, noErase, noReplay } from './breakages.ts'
 import type { LostWrite } from './disk-nodes.ts'
 import { logPoints } from './enumeration/all-points.ts'
 import { brokenCompactionBy, compactionPoints } from './enumeration/compaction.ts'
 import { brokenMetadataLogBy, metadataLogPoints } from './enumeration/metadata-log.ts'
 import { brokenBy, pointsOfRecovery, VARIANTS } from './enumeration/recovered-log.ts'
+import { brokenTieringBy, tieredPoints } from './enumeration/tiered-log.ts'
 import type { WalPoint } from './enumeration/wal/machine.ts'
 import { brokenWalBy, STARTS, walPoints, walPointsOfStart } from './enumeration/wal/points.ts'
 import { SCRIPTS } from './enumeration/wal/scripts.ts'
@@ -135,4 +136,22 @@ test('the enumeration detects a checkpoint that does not sync the segments', asy
   onTestFinished(() => sync.mockRestore())
   const all = await walPoints({ scripts: ['truncation'] })
   expect((await brokenWal(ends(all), 'lost')).join('\n')).toMatch(/b: ends at .* was durable/)
+})
+
+test('a tiered log survives a crash at any change of its disk or its bucket', async () => {
+  const all = await tieredPoints()
+  expect(new Set(all.map(({ doing }) => doing)).size).toBe(5)
+  const broken: string[] = []
+  for (const variant of VARIANTS) {
+    for (const point of some(all, variant, 48)) {
+      broken.push(...(await brokenTieringBy(point, variant)))
+    }
+  }
+  expect(broken).toEqual([])
+})
+
+test('the enumeration detects a bucket that loses segments', async () => {
+  const all = await tieredPoints(lostUploads.tamper)
+  const last = all.findLast(({ doing }) => doing === 'upload')!
+  expect((await brokenTieringBy(last, 'lost')).join('\n')).toMatch(/offset 0 is unreadable/)
 })

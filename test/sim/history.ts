@@ -177,6 +177,29 @@ export interface Quiet {
   readonly counts: Readonly<Record<string, number>>
 }
 
+/** A fetch from a partition in which no records are deleted got OFFSET_OUT_OF_RANGE. */
+export interface OutOfRange {
+  readonly action: 'outOfRange'
+  readonly key: Key
+  readonly position: number
+}
+
+/** A look at one replica and the bucket at the same moment. */
+export interface Tiers {
+  readonly action: 'tiers'
+  readonly key: Key
+  readonly logStartOffset: number
+  readonly localStartOffset: number
+  /** The offsets that the manifest lists and whose objects exist, in order. */
+  readonly stored: readonly { readonly baseOffset: number; readonly endOffset: number }[]
+}
+
+/** A broker was restarted while the bucket did not answer. `stuck` is what did not happen then. */
+export interface BucketHangs {
+  readonly action: 'bucketHangs'
+  readonly stuck: readonly string[]
+}
+
 export type Action =
   | Send
   | Poll
@@ -197,6 +220,9 @@ export type Action =
   | Crash
   | Drained
   | Quiet
+  | OutOfRange
+  | Tiers
+  | BucketHangs
 
 export type Operation<A extends Action = Action> = A & {
   readonly index: number

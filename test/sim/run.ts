@@ -30,6 +30,8 @@ const { values } = parseArgs({
     upkeep: { type: 'boolean', default: false },
     /** With `--cluster`, the only faults are crashes in quick succession, mostly power cuts. */
     crashes: { type: 'boolean', default: false },
+    /** Tiers the topics in all seeds, not only in every fourth. */
+    tiered: { type: 'boolean', default: false },
     /** Duration of work and faults per seed, in virtual milliseconds. */
     duration: { type: 'string' },
     /** Stops at the first failing seed. */
@@ -62,13 +64,14 @@ const startedMs = performance.now()
 let failures = 0
 let events = 0
 let virtualMs = 0
-const reached = { crashes: 0, powerCuts: 0, replay: 0, afterTruncation: 0 }
+const reached = { crashes: 0, powerCuts: 0, replay: 0, afterTruncation: 0, bucket: 0 }
 
 for (let seed = first; seed < first + count; seed++) {
   const durationMs = values.duration === undefined ? {} : { durationMs: Number(values.duration) }
+  const tiered = values.tiered ? { tiered: true } : {}
   const result = values.cluster
-    ? await simulateCluster({ seed, cast, upkeep, crashes, ...durationMs })
-    : await simulate({ seed, cast, ...durationMs })
+    ? await simulateCluster({ seed, cast, upkeep, crashes, ...tiered, ...durationMs })
+    : await simulate({ seed, cast, ...tiered, ...durationMs })
   events += result.events
   virtualMs += result.virtualMs
   for (const machine of result.replays) {
@@ -77,6 +80,7 @@ for (let seed = first; seed < first + count; seed++) {
   }
   if (result.replays.some(({ bytes }) => bytes > 0)) reached.replay++
   if (result.replays.some((each) => each.bytesAfterTruncation > 0)) reached.afterTruncation++
+  if (result.tiering?.rangesRead) reached.bucket++
   if (result.broken.length === 0 && count > 1) continue
   report(result)
   if (result.broken.length === 0) continue
@@ -89,7 +93,8 @@ console.log(
   `${count} seeds, ${failures} failed; ${events} events (${Math.round(events / seconds)}/s), ` +
     `${Math.round(virtualMs / 1000)} virtual s in ${seconds.toFixed(1)} s; ` +
     `${reached.crashes} crashes, ${reached.powerCuts} of them power cuts; replay restored records ` +
-    `in ${reached.replay} seeds, after a truncation in ${reached.afterTruncation}`,
+    `in ${reached.replay} seeds, after a truncation in ${reached.afterTruncation}; ` +
+    `records were read from the bucket in ${reached.bucket}`,
 )
 process.exit(failures === 0 ? 0 : 1)
 

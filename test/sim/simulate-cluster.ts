@@ -12,6 +12,7 @@ import { SimInternet } from './network.ts'
 import { NORMAL_PACE } from './paced-disk.ts'
 import { Recorder } from './recorder.ts'
 import type { SimulationResult } from './simulate.ts'
+import { isTieredSeed, Tiering } from './tiering.ts'
 import type { Cast } from './workload/cast.ts'
 import { Scene } from './workload/scene.ts'
 import { transactions } from './workload/transactions.ts'
@@ -120,9 +121,12 @@ export async function simulateCluster(options: {
   readonly upkeep?: boolean
   /** Only crashes, most of them power cuts, in quick succession. */
   readonly crashes?: boolean
+  /** Whether all topics are tiered. Default: for every fourth seed. */
+  readonly tiered?: boolean
 }): Promise<SimulationResult> {
   const { seed, cast = transactions, upkeep = false, crashes = false } = options
-  const simulation = new ClusterSimulation(seed, cast, upkeep, crashes)
+  const { tiered = isTieredSeed(seed) } = options
+  const simulation = new ClusterSimulation(seed, cast, { upkeep, crashes, tiered })
   const { durationMs = DURATION_MS } = options
   return simulation.world.failingOnRejections(() => simulation.run(durationMs))
 }
@@ -138,18 +142,30 @@ class ClusterSimulation {
   readonly #settings: Settings
   readonly #hasUpkeep: boolean
   readonly #onlyCrashes: boolean
+  readonly #tiering: Tiering | undefined
   #isHealing = false
 
-  constructor(seed: number, cast: Cast, hasUpkeep: boolean, onlyCrashes: boolean) {
+  constructor(
+    seed: number,
+    cast: Cast,
+    { upkeep, crashes, tiered }: Record<'upkeep' | 'crashes' | 'tiered', boolean>,
+  ) {
     this.#cast = cast
-    this.#hasUpkeep = hasUpkeep
-    this.#onlyCrashes = onlyCrashes
-    const walLimit = WAL_LIMITS[seed % WAL_LIMITS.length]
-    this.#settings = { ...cast.settings, ...walLimit, ...(hasUpkeep ? UPKEEP : {}) }
+    this.#hasUpkeep = upkeep
+    this.#onlyCrashes = crashes
     const world = new World(seed)
     this.world = world
+    const tiering = tiered ? new Tiering(world) : undefined
+    this.#tiering = tiering
+    const walLimit = WAL_LIMITS[seed % WAL_LIMITS.length]
+    this.#settings = {
+      ...tiering?.settings,
+      ...cast.settings,
+      ...walLimit,
+      ...(upkeep ? UPKEEP : {}),
+    }
     this.#internet = new SimInternet(world)
-    const cluster = new SimCluster(world, this.#internet, this.#settings)
+    const cluster = new SimCluster(world, this.#internet, this.#settings, tiering?.storeFor)
     this.#cluster = cluster
     this.#scene = new Scene({
       world,
@@ -160,6 +176,7 @@ class ClusterSimulation {
       trimmed: cast.trimmed,
       readersAreStale: false,
       committedIsIgnored: false,
+      topicConfigs: tiering?.topicConfigs,
     })
     const recorder = new Recorder(world, this.#history)
     for (const broker of cluster.brokers) {
@@ -184,7 +201,8 @@ class ClusterSimulation {
       virtualMs: nowMs,
       operations: this.#history.operations.length,
       settings: this.#settings,
-      faults: this.#faults,
+      faults: [...this.#faults, ...(this.#tiering?.faults ?? [])],
+      tiering: this.#tiering?.figures,
       replays: this.#cluster.brokers.map(({ replays }) => replays),
       broken,
       history: this.#history,
@@ -202,6 +220,7 @@ class ClusterSimulation {
     await world.finish(this.#cast.prepare(this.#scene), 60_000, 'topics')
     await this.#whole('topics')
     const clients = this.#cast.work(this.#scene, false)
+    this.#tiering?.begin(this.#scene, brokers)
     const faults = Promise.all([
       this.#strikeAgainAndAgain(),
       this.#moveAgainAndAgain(),
@@ -209,10 +228,13 @@ class ClusterSimulation {
     ])
     await world.finish(world.sleep(durationMs), 2 * durationMs, 'work')
     this.#isHealing = true
+    this.#tiering?.heal()
     await world.finish(faults, HEAL_LIMIT_MS, 'the last fault')
     await this.#whole('healing')
+    await this.#tiering?.hangAndHeal(this.#scene, brokers)
     this.#scene.isEnding = true
     await world.finish(clients, HEAL_LIMIT_MS, 'clients end')
+    await this.#tiering?.end()
     await world.finish(world.sleep(SETTLE_MS), HEAL_LIMIT_MS, 'quiet')
     await world.finish(this.#cast.readAll(this.#scene), HEAL_LIMIT_MS, 'the last reading')
     this.#scene.closeClients()
@@ -225,7 +247,7 @@ class ClusterSimulation {
   #requireEqualReplicas(partition: Partition): void {
     const logs = this.#cluster.logsOf(partition)
     const longest = logs.reduce((a, b) => (a.length >= b.length ? a : b), Buffer.alloc(0))
-    const isTrimmed = this.#cast.trimmed.includes(partition)
+    const isTrimmed = this.#tiering !== undefined || this.#cast.trimmed.includes(partition)
     const isEnd = (log: Buffer) => longest.subarray(longest.length - log.length).equals(log)
     const agree = (log: Buffer) => isEnd(log) && (isTrimmed || log.length === longest.length)
     if (logs.length > 0 && logs.every(agree)) return

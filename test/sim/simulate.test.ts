@@ -74,3 +74,17 @@ test('another seed gives another trace', async () => {
   const second = await simulate({ seed: 4, durationMs: 1_000 })
   expect(second.trace).not.toBe(first.trace)
 })
+
+test('tiered topics keep all promises, and the same seed gives the same trace', async () => {
+  const options = { seed: 4, durationMs: 3_000 }
+  const { broken, tiering, trace } = await simulate(options)
+  expect(broken).toEqual([])
+  expect(tiering?.rangesRead).toBeGreaterThan(0)
+  expect((await simulate(options)).trace).toBe(trace)
+})
+
+test('tiered transactions survive faults of brokers and of the bucket', async () => {
+  const { broken, tiering } = await simulateCluster({ seed: 4, durationMs: 4_000 })
+  expect(broken).toEqual([])
+  expect(tiering?.rangesRead).toBeGreaterThan(0)
+}, 120_000)

@@ -9,13 +9,14 @@ import { SimInternet } from './network.ts'
 import { drawSettings } from './odd-settings.ts'
 import { Recorder } from './recorder.ts'
 import type { Replays } from './replays.ts'
+import { isTieredSeed, Tiering, type TieringBreakage, type TieringFigures } from './tiering.ts'
 import type { Cast } from './workload/cast.ts'
 import { everyday } from './workload/everyday.ts'
 import { Scene } from './workload/scene.ts'
 import { World } from './world.ts'
 
 /** Faults that break a promise, to show that the checks detect it. */
-export interface Breakage {
+export interface Breakage extends TieringBreakage {
   readonly diskSeenBy?: (disk: SimulatedDisk) => Disk
   readonly producersForgetThemselves?: boolean
   readonly readersAreStale?: boolean
@@ -32,6 +33,8 @@ export interface SimulationOptions {
   readonly settings?: Settings
   readonly faults?: readonly FaultName[]
   readonly breakage?: Breakage
+  /** Whether all topics are tiered. Default: for every fourth seed. */
+  readonly tiered?: boolean
 }
 
 export interface SimulationResult {
@@ -44,6 +47,8 @@ export interface SimulationResult {
   readonly faults: readonly string[]
   /** Of each machine. */
   readonly replays: readonly Replays[]
+  /** Undefined without tiered storage. */
+  readonly tiering: TieringFigures | undefined
   /** Violated promises; empty if the run succeeded. */
   readonly broken: readonly string[]
   readonly history: History
@@ -77,17 +82,28 @@ class Simulation {
   readonly #scene: Scene
   readonly #faults: Faults
   readonly #cast: Cast
+  readonly #tiering: Tiering | undefined
   #timersAtStart = 0
 
   constructor(options: SimulationOptions) {
-    const { seed, settings, breakage, faults, cast = everyday } = options
+    const {
+      seed,
+      settings,
+      breakage,
+      faults,
+      cast = everyday,
+      tiered = isTieredSeed(seed),
+    } = options
     this.#cast = cast
     this.#options = options
     const world = new World(seed)
     this.world = world
     this.#internet = new SimInternet(world)
+    const tiering = tiered ? new Tiering(world, breakage) : undefined
+    this.#tiering = tiering
     this.#settings = {
       ...(settings ?? drawSettings(world.random.fork())),
+      ...tiering?.settings,
       ...cast.settings,
       ...breakage?.settings,
     }
@@ -96,6 +112,7 @@ class Simulation {
       internet: this.#internet,
       name: 'broker',
       settings: this.#settings,
+      storeFor: tiering?.storeFor,
       ...(breakage?.diskSeenBy === undefined ? {} : { diskSeenBy: breakage.diskSeenBy }),
     })
     this.#scene = new Scene({
@@ -107,6 +124,7 @@ class Simulation {
       trimmed: cast.trimmed,
       readersAreStale: breakage?.readersAreStale ?? false,
       committedIsIgnored: breakage?.committedIsIgnored ?? false,
+      topicConfigs: tiering?.topicConfigs,
     })
     const recorder = new Recorder(world, this.#history)
     this.#faults = new Faults(world, this.#broker, this.#internet, recorder, faults)
@@ -127,7 +145,8 @@ class Simulation {
       virtualMs: this.world.nowMs,
       operations: this.#history.operations.length,
       settings: this.#settings,
-      faults: this.#faults.injected,
+      faults: [...this.#faults.injected, ...(this.#tiering?.faults ?? [])],
+      tiering: this.#tiering?.figures,
       replays: [this.#broker.replays],
       broken,
       history: this.#history,
@@ -140,20 +159,25 @@ class Simulation {
     this.#broker.start()
     await world.runUntil(() => this.#broker.isUp, 10_000, 'the first start')
     await world.finish(this.#cast.prepare(this.#scene), 60_000, 'topics')
+    await this.#tiering?.untilIdle()
     this.#timersAtStart = this.#broker.pendingTimers
     const forgetsItself = this.#options.breakage?.producersForgetThemselves ?? false
     const clients = this.#cast.work(this.#scene, forgetsItself)
     const faults = this.#faults.run()
+    this.#tiering?.begin(this.#scene, [this.#broker])
     await world.finish(
       world.sleep(this.#options.durationMs ?? DURATION_MS),
       SETTLE_LIMIT_MS,
       'work',
     )
     this.#faults.heal()
+    this.#tiering?.heal()
     await world.finish(faults, SETTLE_LIMIT_MS, 'the last fault')
     await world.runUntil(() => this.#broker.isUp, SETTLE_LIMIT_MS, 'the broker is up again')
+    await this.#tiering?.hangAndHeal(this.#scene, [this.#broker])
     this.#scene.isEnding = true
     await world.finish(clients, SETTLE_LIMIT_MS, 'clients end')
+    await this.#tiering?.end()
     // Lets operations finish that a slow disk had delayed.
     await world.finish(world.sleep(SETTLE_MS), SETTLE_LIMIT_MS, 'the disk is done')
     if (world.random.oneIn(2)) await this.#stopCleanly()
@@ -174,6 +198,7 @@ class Simulation {
     const { world } = this
     this.#scene.closeClients()
     await world.finish(world.sleep(QUIET_MS), 2 * QUIET_MS, 'quiet')
+    await this.#tiering?.untilIdle()
     new Recorder(world, this.#history).add('world', world.nowMs, 'ok', {
       action: 'quiet',
       counts: {

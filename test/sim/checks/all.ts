@@ -1,5 +1,6 @@
 import { ackedSurvivesCrashes } from './acked-is-durable.ts'
 import { allSettled } from './all-settled.ts'
+import { bucketHasTheRest } from './bucket-has-the-rest.ts'
 import type { Check } from './check.ts'
 import { committedOffsets } from './committed-offsets.ts'
 import { sequencesAreContiguous } from './contiguous-sequences.ts'
@@ -13,6 +14,7 @@ import { highWatermarkNeverBack } from './high-watermark-never-back.ts'
 import { lastStableOffset } from './last-stable-offset.ts'
 import { epochsRise } from './leader-epochs-rise.ts'
 import { logStartNeverBack } from './log-start-never-back.ts'
+import { neverOutOfRange } from './never-out-of-range.ts'
 import { noCycles } from './no-cycles.ts'
 import { noDuplicates } from './no-duplicates.ts'
 import { noHoles } from './no-holes.ts'
@@ -26,6 +28,7 @@ import { nothingBeforeItsEnd } from './nothing-before-commit.ts'
 import { nothingLost } from './nothing-lost.ts'
 import { nothingRefusedIsRead } from './nothing-refused-is-read.ts'
 import { nothingSkipped } from './nothing-skipped.ts'
+import { nothingWaitsForTheBucket } from './nothing-waits-for-the-bucket.ts'
 import { offsetsAreOrdered } from './offset-order.ts'
 import { oneBatchPerSequence } from './one-batch-per-sequence.ts'
 import { oneHolder } from './one-holder.ts'
@@ -77,4 +80,7 @@ export const checks: readonly Check[] = [
   oneHolder,
   doneOnce,
   allSettled,
+  neverOutOfRange,
+  bucketHasTheRest,
+  nothingWaitsForTheBucket,
 ]

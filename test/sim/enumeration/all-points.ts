@@ -7,6 +7,7 @@ import { LogLife } from './log-model.ts'
 import { type CrashPoint, LogWorkload } from './log-workload.ts'
 import { brokenMetadataLogBy, metadataLogPoints } from './metadata-log.ts'
 import { brokenBy, pointsOfRecovery, VARIANTS } from './recovered-log.ts'
+import { brokenTieringBy, tieredPoints } from './tiered-log.ts'
 import type { WalPoint } from './wal/machine.ts'
 import { brokenWalBy, STARTS, walPoints, walPointsOfStart } from './wal/points.ts'
 import { SCRIPTS } from './wal/scripts.ts'
@@ -72,5 +73,6 @@ export async function tryAllPoints(report: (line: string) => void): Promise<bool
   await tryOut('write-ahead log, during the recovery', walPointsOfStarts(), brokenWalBy)
   await tryOut('compaction', await compactionPoints(), brokenCompactionBy)
   await tryOut('metadata log', await metadataLogPoints(), brokenMetadataLogBy)
+  await tryOut('tiered log', await tieredPoints(), brokenTieringBy)
   return isWhole
 }

@@ -41,6 +41,19 @@ export class Reader {
     }
   }
 
+  /** Reads on from random offsets that it has passed before. */
+  async runReplays(partitions: readonly Partition[]): Promise<void> {
+    const furthest = new Map<Partition, number>()
+    while (!this.#scene.isEnding) {
+      const partition = this.#random.pick(partitions)
+      const reached = Math.max(furthest.get(partition) ?? 0, this.#at(partition))
+      furthest.set(partition, reached)
+      if (this.#random.oneIn(2)) this.#seek(partition, this.#random.below(reached + 1))
+      await this.#poll(partition, 'run')
+      await this.#scene.pause(this.#random, 150)
+    }
+  }
+
   /** Reads a partition from the beginning to the end, within `TIMEOUT_MS`. */
   async readAll(partition: Partition): Promise<void> {
     const { world, recorder } = this.#scene
@@ -101,7 +114,9 @@ export class Reader {
     invokedAtMs: number,
   ): Promise<void> {
     const key = keyOf(partition)
-    if (response.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) await this.#reset(partition)
+    if (response.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
+      await this.#reset(partition, invokedAtMs)
+    }
     if (response.errorCode !== ErrorCode.NONE) return
     const position = this.#at(partition)
     const { abortedTransactions } = response
@@ -126,7 +141,12 @@ export class Reader {
     })
   }
 
-  async #reset(partition: Partition): Promise<void> {
+  async #reset(partition: Partition, invokedAtMs: number): Promise<void> {
+    const { trimmed, recorder } = this.#scene
+    if (!trimmed.includes(partition)) {
+      const fact = { key: keyOf(partition), position: this.#at(partition) }
+      recorder.add(this.#name, invokedAtMs, 'ok', { action: 'outOfRange', ...fact })
+    }
     const end = await this.#bound(partition, 'latest')
     const start = await this.#bound(partition, 'earliest')
     if (start === undefined || end === undefined) return

@@ -29,6 +29,7 @@ export interface SceneOptions {
   readonly readersAreStale: boolean
   /** Simulates a broken last stable offset: read_committed returns uncommitted records. */
   readonly committedIsIgnored: boolean
+  readonly topicConfigs?: ClientOptions['topicConfigs']
 }
 
 /** The environment of all clients in a run. */
@@ -80,6 +81,7 @@ export class Scene {
       generation: random.pick(GENERATIONS),
       isStale: this.#options.readersAreStale,
       seesUncommitted: this.#options.committedIsIgnored,
+      topicConfigs: this.#options.topicConfigs,
     }
   }
 
