@@ -14,7 +14,8 @@ interface Use {
 }
 
 /** Time that a reader has to take a range that was loaded for it. */
-export const KEPT_MS = 2_000
+const KEPT_MS = 2_000
+const AHEAD_SHARE = 0.75
 const IDLE_MS = 60_000
 /** Interval in which loads that wait for room look for ranges that are no longer kept. */
 const ROOM_CHECK_MS = 250
@@ -56,9 +57,15 @@ export class RangeCache {
     })
   }
 
-  /** Like `reserve`, but returns false instead of waiting. */
+  /** For reading ahead. Returns false unless that leaves room for readers that have nothing. */
   tryReserve(range: Cached): boolean {
-    return this.#waiting.length === 0 && this.#admit(range)
+    const nowMs = this.#clock.monotonicMs()
+    let keptBytes = range.costBytes
+    for (const [{ costBytes }, { keptUntilMs }] of this.#unfinished) {
+      if (keptUntilMs > nowMs) keptBytes += costBytes
+    }
+    const isSpare = this.#waiting.length === 0 && keptBytes <= AHEAD_SHARE * this.#limitBytes()
+    return isSpare && this.#admit(range)
   }
 
   loaded(range: Cached): void {

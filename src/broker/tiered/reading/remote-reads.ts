@@ -16,10 +16,10 @@ export interface RemoteReadsOptions {
 
 const RANGE_BYTES = 4 * 1024 * 1024
 /** Leaves connections of the store to uploads. */
-export const MAX_READS_AT_ONCE = 32
-export const MAX_WAITING_READS = 20_000
+const MAX_READS_AT_ONCE = 32
+const MAX_WAITING_READS = 20_000
 /** Calls without any success for this long count as an outage, long before they time out. */
-export const STALLED_MS = 10_000
+const STALLED_MS = 10_000
 const WARNING_INTERVAL_MS = 60_000
 const MAX_REPORTED = 1_000
 
