@@ -139,30 +139,40 @@ export class Producer {
    */
   async send(record: RecordToSend): Promise<{ readonly delivery: Promise<Position> }> {
     const leaders = this.#leaders.get(record.topic) ?? (await this.#leadersOf(record.topic))
-    this.#ready ??= this.#prepare().catch((error: unknown) => {
-      this.#ready = undefined
-      throw error
-    })
-    await this.#ready
-    while (this.#queuedBytes > this.#options.bufferBytes) await this.#progress()
-    if (this.#cancelled !== undefined) throw this.#cancelled
-    const sizeBytes = recordBytes(record, 0, 0)
-    const partitionCount = leaders.partitionsOf.get(record.topic)?.length ?? 0
-    const { topic, partition = this.#partitionOf(record, sizeBytes, partitionCount) } = record
-    if (partition < 0 || partition >= partitionCount) {
-      const reason = `${topic} has no partition ${partition}, only ${partitionCount}`
-      throw new BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, reason)
-    }
-    const queue = this.#queueOf({ topic, partition })
-    if (queue.broken !== undefined) throw queue.broken
-    this.#queuedBytes += sizeBytes
+    await this.#prepared()
+    while (this.#isFull) await this.#progress()
+    const queue = this.#queueFor(record, leaders)
     const delivery = new Promise<Position>((delivered, failed) => {
-      queue.records.push({ record, sizeBytes, delivered, failed })
+      this.#enqueue(queue, record, delivered, failed)
     })
-    this.#schedule()
-    this.#turnBytes += sizeBytes
     // Yields to the event loop, which could not send anything otherwise.
     if (this.#turnBytes > this.#options.batchBytes) await endOfTurn(this.#client.world.clock)
+    return { delivery }
+  }
+
+  /** As `send`, without a promise for each record. `delivery` settles after the last. */
+  async sendAll(records: readonly RecordToSend[]): Promise<{ readonly delivery: Promise<void> }> {
+    for (const { topic } of records) if (!this.#leaders.has(topic)) await this.#leadersOf(topic)
+    await this.#prepared()
+    while (this.#isFull) await this.#progress()
+    const queues = records.map((record) => this.#queueFor(record, this.#leaders.get(record.topic)))
+    const delivery = new Promise<void>((resolve, reject) => {
+      let left = records.length
+      let failure: Error | undefined
+      const delivered = () => {
+        if (--left > 0) return
+        if (failure === undefined) resolve()
+        else reject(failure)
+      }
+      const failed = (error: Error) => {
+        failure ??= error
+        delivered()
+      }
+      for (const [index, queue] of queues.entries()) {
+        this.#enqueue(queue, records[index]!, delivered, failed)
+      }
+      if (left === 0) resolve()
+    })
     return { delivery }
   }
 
@@ -184,8 +194,47 @@ export class Producer {
     this.#wake()
   }
 
-  #partitionOf({ key }: RecordToBuild, sizeBytes: number, partitionCount: number): number {
-    return this.#partitioner.partitionFor(key, sizeBytes, partitionCount)
+  get #isFull(): boolean {
+    return this.#queuedBytes > this.#options.bufferBytes
+  }
+
+  #prepared(): Promise<void> {
+    this.#ready ??= this.#prepare().catch((error: unknown) => {
+      this.#ready = undefined
+      throw error
+    })
+    return this.#ready
+  }
+
+  #queueFor(record: RecordToSend, leaders: Leaders | undefined): Queue {
+    if (this.#cancelled !== undefined) throw this.#cancelled
+    const partitionCount = leaders?.partitionsOf.get(record.topic)?.length ?? 0
+    const { topic, partition = this.#partitionOf(record, partitionCount) } = record
+    if (partition < 0 || partition >= partitionCount) {
+      const reason = `${topic} has no partition ${partition}, only ${partitionCount}`
+      throw new BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, reason)
+    }
+    const queue = this.#queueOf({ topic, partition })
+    if (queue.broken !== undefined) throw queue.broken
+    return queue
+  }
+
+  #enqueue(
+    queue: Queue,
+    record: RecordToBuild,
+    delivered: Queued['delivered'],
+    failed: Queued['failed'],
+  ): void {
+    const sizeBytes = recordBytes(record, 0, 0)
+    this.#queuedBytes += sizeBytes
+    this.#turnBytes += sizeBytes
+    queue.records.push({ record, sizeBytes, delivered, failed })
+    this.#schedule()
+  }
+
+  #partitionOf(record: RecordToBuild, partitionCount: number): number {
+    const sizeBytes = record.key === null ? recordBytes(record, 0, 0) : 0
+    return this.#partitioner.partitionFor(record.key, sizeBytes, partitionCount)
   }
 
   #queueOf(partition: TopicPartition): Queue {

@@ -87,6 +87,11 @@ export class TransactionalProducer {
     this.#producerOptions = { ...others, acks: -1 }
   }
 
+  /** Undefined before `init`. */
+  get identity(): ProducerIdentity | undefined {
+    return this.#epoch?.session.identity
+  }
+
   /**
    * Fences all earlier producers with this transactional id. Resolves when the transaction that one
    * of them has left behind is aborted, or complete if it was committed.
@@ -113,16 +118,13 @@ export class TransactionalProducer {
    * As `Producer.send`. There is no need to wait for `delivery`: if a record fails, so does
    * `commit`. Both reject with `ProducerFencedError` or `TransactionAbortableError`.
    */
-  async send(record: RecordToSend): Promise<{ readonly delivery: Promise<Position> }> {
-    const epoch = this.#require('send', 'open')
-    if (epoch.failure !== undefined) throw epoch.failure
-    const queued = epoch.producer.send(record)
-    const delivery = this.#track(
-      epoch,
-      queued.then((each) => each.delivery),
-    )
-    await queued.catch(() => delivery)
-    return { delivery }
+  send(record: RecordToSend): Promise<{ readonly delivery: Promise<Position> }> {
+    return this.#send((producer) => producer.send(record))
+  }
+
+  /** As `send`, with one promise for all. */
+  sendAll(records: readonly RecordToSend[]): Promise<{ readonly delivery: Promise<void> }> {
+    return this.#send((producer) => producer.sendAll(records))
   }
 
   /**
@@ -160,6 +162,20 @@ export class TransactionalProducer {
       await this.#cancel(epoch)
       await epoch.session.end('abort')
     })
+  }
+
+  async #send<Value>(
+    queue: (producer: Producer) => Promise<{ readonly delivery: Promise<Value> }>,
+  ): Promise<{ readonly delivery: Promise<Value> }> {
+    const epoch = this.#require('send', 'open')
+    if (epoch.failure !== undefined) throw epoch.failure
+    const queued = queue(epoch.producer)
+    const delivery = this.#track(
+      epoch,
+      queued.then((each) => each.delivery),
+    )
+    await queued.catch(() => delivery)
+    return { delivery }
   }
 
   #require(action: string, ...states: readonly State[]): Epoch {

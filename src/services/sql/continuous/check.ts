@@ -1,0 +1,51 @@
+import type { SchemaFinder } from '../topics/schema-finder.ts'
+import type { CheckedScript, CheckOptions } from './contract.ts'
+import { createDataflow } from './dataflow.ts'
+import { type Plan, planScript } from './plan/plan.ts'
+import { parseScript } from './script/parse-script.ts'
+import { Workspace } from './workspace.ts'
+
+const NO_SCHEMAS: SchemaFinder = {
+  refresh: async () => undefined,
+  withId: async () => undefined,
+  latest: async () => undefined,
+}
+
+/** Finds all faults of a script that show without a cluster. Rejects with `SqlError`. */
+export async function checkScript(
+  text: string,
+  options: CheckOptions = {},
+): Promise<CheckedScript> {
+  const script = parseScript(text)
+  const workspace = await Workspace.open()
+  try {
+    const plan = await planScript(workspace, script, options.isSandboxed ?? false)
+    await createDataflow(workspace, plan, NO_SCHEMAS)
+    return summaryOf(plan)
+  } finally {
+    workspace.close()
+  }
+}
+
+export function summaryOf({ sources, statements, settings }: Plan): CheckedScript {
+  const tables = [...sources.keys()]
+  const streams = tables.filter(({ primaryKey }) => primaryKey.length === 0)
+  const written = [
+    ...statements.map(({ sink }) => sink.topic),
+    settings.lateTopic,
+    settings.unreadableTopic,
+  ]
+  const bounds = streams.flatMap(({ start, end }) => [start, end])
+  return {
+    reads: [...new Set(tables.map(({ topic }) => topic))],
+    writes: [...new Set(written.flatMap((topic) => topic ?? []))],
+    groups: [
+      ...new Set(
+        bounds.flatMap((bound) => (bound?.mode === 'group-offsets' ? [bound.groupId] : [])),
+      ),
+    ],
+    prints: statements.some(({ sink }) => sink.topic === undefined),
+    isBounded: streams.every(({ end }) => end !== undefined),
+    name: settings.name,
+  }
+}

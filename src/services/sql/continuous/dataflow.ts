@@ -1,0 +1,85 @@
+import type { SchemaFinder } from '../topics/schema-finder.ts'
+import { TopicDecoder } from '../topics/topic-decoder.ts'
+import { KeyedTable } from './input/keyed-table.ts'
+import { RecordParser } from './input/record-parser.ts'
+import { Stream } from './input/stream.ts'
+import { TextTable } from './output/text-table.ts'
+import type { Plan, StatementPlan } from './plan/plan.ts'
+import type { TopicTable } from './plan/topic-table.ts'
+import { immediateViewSql } from './windows/fixed-windows.ts'
+import { WindowedStatement } from './windows/windowed-statement.ts'
+import type { Workspace } from './workspace.ts'
+
+/** The parts of a planned script, with their tables and views in DuckDB. All are empty at first. */
+export interface Dataflow {
+  readonly plan: Plan
+  readonly workspace: Workspace
+  readonly texts: TextTable
+  readonly streams: readonly Stream[]
+  readonly tables: readonly KeyedTable[]
+  readonly windowed: readonly WindowedStatement[]
+  /** What a stored state depends on, in words. */
+  readonly layout: readonly string[]
+}
+
+/** Needs no cluster. Rejects with `SqlError` if DuckDB cannot run a statement as it is planned. */
+export async function createDataflow(
+  workspace: Workspace,
+  plan: Plan,
+  schemas: SchemaFinder,
+): Promise<Dataflow> {
+  const texts = new TextTable(workspace)
+  await texts.create()
+  const streams: Stream[] = []
+  const tables: KeyedTable[] = []
+  for (const [table, source] of plan.sources) {
+    const parser = new RecordParser(workspace, source, new TopicDecoder(schemas, table.topic))
+    const versions = plan.statements
+      .flatMap((statement) => statement.versions)
+      .flatMap((each) => (each.table === table ? [each.name] : []))
+    if (table.primaryKey.length > 0)
+      tables.push(new KeyedTable(workspace, source, parser, versions))
+    else streams.push(new Stream(workspace, source, parser, streams.length, paneMsOf(plan, table)))
+  }
+  for (const part of [...streams, ...tables]) await part.create()
+  const windowed: WindowedStatement[] = []
+  for (const statement of plan.statements) {
+    try {
+      if (statement.kind === 'windows') {
+        const each = new WindowedStatement(workspace, texts, statement, streams, windowed.length)
+        windowed.push(each)
+        await each.create()
+      } else await createImmediateViews(workspace, statement)
+      await workspace.columnsOf(statement.sink.select(statement.query))
+    } catch (error) {
+      // Its position is one in the planned query.
+      throw plan.sql.slice(statement.at, statement.at).explain(error)
+    }
+  }
+  const layout = [
+    ...streams.map(({ table }) => `the stream ${table.topic}`),
+    ...windowed.map((statement) => statement.layout),
+  ]
+  return { plan, workspace, texts, streams, tables, windowed, layout }
+}
+
+async function createImmediateViews(workspace: Workspace, { windows }: StatementPlan) {
+  for (const window of windows) {
+    const { spec } = window.call
+    if (spec.kind === 'fixed') await workspace.run(immediateViewSql(window, spec))
+  }
+}
+
+/** The largest time of which the starts of all windows that wait for this stream are multiples. */
+function paneMsOf({ statements }: Plan, table: TopicTable): number {
+  const divisor = (left: number, right: number): number =>
+    right === 0 ? left : divisor(right, left % right)
+  return statements
+    .flatMap(({ kind, windows }) => (kind === 'windows' ? windows : []))
+    .flatMap(({ call: { spec }, reads }) =>
+      spec.kind === 'fixed' && reads.streams.has(table)
+        ? [spec.slideMs, Math.abs(spec.offsetMs)]
+        : [],
+    )
+    .reduce(divisor, 0)
+}

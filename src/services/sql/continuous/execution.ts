@@ -1,0 +1,281 @@
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { partitionKey } from '../../../client/topic-partition.ts'
+import { QueryError, type QueryStatus, type RunOptions } from './contract.ts'
+import type { Dataflow } from './dataflow.ts'
+import type { Feed } from './input/feed.ts'
+import { Fetcher, untilEnd } from './input/fetcher.ts'
+import { Results } from './output/results.ts'
+import type { Writer } from './output/writer.ts'
+import { LAST_WATERMARK, NO_WATERMARK } from './plan/window-spec.ts'
+import { Processor } from './processor.ts'
+import {
+  CHECKPOINT_KEY,
+  type Checkpoint,
+  checkLayout,
+  encodeCheckpoint,
+} from './state/checkpoint.ts'
+import { StateTopic } from './state/state-topic.ts'
+import { alignWatermarks, NO_PROGRESS, slowest } from './windows/watermarks.ts'
+
+/** A batch takes some milliseconds however small it is, so records are collected for this long. */
+const STEP_MS = 100
+/** How often a query commits while it has nothing to write. */
+const COMMIT_MS = 1_000
+/** How often it looks for new partitions, and for a run that has taken over. */
+const LOOK_MS = 2_000
+/** A transactional id that is not used expires. */
+const KEEP_ALIVE_MS = 3_600_000
+const MAX_WAIT_MS = 500
+/** After this time without records, the status names a partition that holds windows open. */
+const HOLDING_MS = 5_000
+
+/** One attempt to run a script: from its last checkpoint to its end, a stop or an error. */
+export class Execution {
+  readonly #client: KafkaClient
+  readonly #flow: Dataflow
+  readonly #writer: Writer | undefined
+  readonly #options: RunOptions
+  /** Undefined for a script that only prints, or reads no stream. It always begins anew. */
+  readonly #state: StateTopic | undefined
+  readonly #results: Results
+  readonly #processor: Processor
+  readonly #fetcher: Fetcher
+  #phase: QueryStatus['phase'] = 'restoring'
+  #committed = { read: 0, written: 0, late: 0, unreadable: 0 }
+  #committedOffsets = 0
+  #size = { memoryBytes: 0, spilledBytes: 0 }
+  #reported = ''
+
+  constructor(
+    client: KafkaClient,
+    flow: Dataflow,
+    writer: Writer | undefined,
+    options: RunOptions,
+  ) {
+    this.#client = client
+    this.#flow = flow
+    this.#writer = writer
+    this.#options = options
+    const inserts = flow.plan.statements.some(({ sink }) => sink.topic !== undefined)
+    this.#state =
+      inserts && flow.streams.length > 0 ? new StateTopic(client, options.name) : undefined
+    this.#results = new Results(client, flow, writer, options.onRows)
+    const idleTimes = flow.streams.map(({ table }) => Math.ceil(table.idleMs / 4) || MAX_WAIT_MS)
+    this.#fetcher = new Fetcher(client, {
+      maxBytes: flow.workspace.batchBytes,
+      maxWaitMs: Math.max(STEP_MS / 2, Math.min(MAX_WAIT_MS, ...idleTimes)),
+      onGap: (feed, startOffset) => this.#refuseGap(feed, startOffset),
+    })
+    this.#processor = new Processor(client, flow, this.#results, (feed) => this.#fetcher.add(feed))
+  }
+
+  get isRestartable(): boolean {
+    return this.#state !== undefined && this.#phase !== 'restoring'
+  }
+
+  get status(): QueryStatus {
+    const { windowed, tables } = this.#flow
+    const watermark = Math.min(...windowed.map(({ progress }) => progress.watermark))
+    const windows = windowed.flatMap((statement) => statement.windows)
+    const { memoryBytes, spilledBytes } = this.#size
+    return {
+      phase: this.#phase,
+      watermarkMs: watermark > NO_WATERMARK && watermark < LAST_WATERMARK ? watermark : undefined,
+      heldBy: this.#heldBy(),
+      lag: this.#feeds.reduce((sum, { lag = 0 }) => sum + lag, 0),
+      stateRows: [...windows, ...tables].reduce((sum, { rowCount }) => sum + rowCount, 0),
+      stateBytes: memoryBytes + spilledBytes,
+      spilledBytes,
+      lastUnreadable: this.#results.lastUnreadable,
+      problem: this.#fetcher.problem?.message,
+      ...this.#committed,
+    }
+  }
+
+  async run(): Promise<void> {
+    const wake = () => this.#fetcher.wake()
+    this.#options.signal?.addEventListener('abort', wake)
+    try {
+      if (await this.#restore()) await this.#follow()
+    } finally {
+      this.#options.signal?.removeEventListener('abort', wake)
+      this.#fetcher.close()
+    }
+  }
+
+  get #feeds(): Feed[] {
+    return this.#flow.streams.flatMap(({ partitions }) => partitions.map(({ feed }) => feed))
+  }
+
+  get #isStopped(): boolean {
+    return this.#options.signal?.aborted ?? false
+  }
+
+  /** Resolves to false if it was stopped. */
+  async #restore(): Promise<boolean> {
+    const { streams, tables, windowed, layout, workspace } = this.#flow
+    const stored = await this.#state?.readCheckpoint()
+    if (stored !== undefined) {
+      checkLayout(stored.layout, layout)
+      this.#results.counts = { ...stored.counts }
+      this.#committed = stored.counts
+      if (stored.isFinished && windowed.length > 0) {
+        const reason = 'the query has read its bounded input and closed all windows'
+        if (streams.some(({ table }) => table.end === undefined)) {
+          throw new QueryError(`${reason}, so it cannot go on. Reset it, or give it a new name`)
+        }
+      }
+    }
+    this.#report()
+    for (const [index, statement] of windowed.entries()) {
+      statement.progress = stored?.progress[index] ?? NO_PROGRESS
+    }
+    for (const keyed of tables) {
+      keyed.counted = [
+        ...(stored?.tables.find(({ topic }) => topic === keyed.table.topic)?.offsets ?? []),
+      ]
+    }
+    for (const [index, stream] of streams.entries()) {
+      const shape = await this.#processor.shapeOf(stream.table)
+      const hasNewEnd = stored?.isFinished === true && windowed.length === 0
+      await stream.start(this.#client, shape, stored?.streams[index], hasNewEnd)
+    }
+    for await (const { key, value } of this.#state?.liveRecords() ?? []) {
+      for (const window of windowed.flatMap(({ windows }) => windows))
+        await window.restore(key, value)
+      if (this.#isStopped) return false
+    }
+    const onGap = (feed: Feed, startOffset: number) => this.#refuseGap(feed, startOffset)
+    for await (const _ of untilEnd(this.#client, this.#feeds, {
+      maxBytes: workspace.batchBytes,
+      onGap,
+    })) {
+      for (const stream of streams) await this.#processor.replay(stream)
+      if (this.#isStopped) return false
+      this.#report()
+    }
+    for (const statement of windowed) await statement.endRestore()
+    for (const partition of streams.flatMap(({ partitions }) => partitions)) {
+      partition.endReplay()
+      this.#fetcher.add(partition.feed)
+    }
+    await this.#processor.findPartitions()
+    await this.#processor.readTables()
+    if (stored === undefined) await this.#processor.runConstants()
+    // The first checkpoint fixes where `latest-offset` was.
+    await this.#commit('running')
+    return true
+  }
+
+  async #follow(): Promise<void> {
+    const { clock } = this.#client.world
+    let [steppedMs, committedMs, lookedMs] = [-Infinity, clock.monotonicMs(), clock.monotonicMs()]
+    let hasChanged = false
+    while (!this.#isStopped) {
+      const fetcher = this.#fetcher
+      const untilStepMs = () => steppedMs + STEP_MS - clock.monotonicMs()
+      if (fetcher.queuedBytes === 0 && !this.#isAtEnd())
+        await fetcher.next(hasChanged ? STEP_MS : LOOK_MS)
+      while (fetcher.queuedBytes > 0 && !fetcher.isFull && untilStepMs() > 0)
+        await fetcher.next(untilStepMs())
+      const nowMs = clock.monotonicMs()
+      const hasStepped = await this.#processor.step(() => fetcher.fetchMore())
+      if (this.#isAtEnd()) return this.#commit('finished')
+      alignWatermarks(this.#flow.windowed.map(({ partitions }) => partitions))
+      if (hasStepped) steppedMs = nowMs
+      hasChanged ||= hasStepped || this.#offsetSum() !== this.#committedOffsets
+      const isDue =
+        hasChanged && (nowMs - committedMs >= COMMIT_MS || nowMs - steppedMs >= 2 * STEP_MS)
+      if (isDue || this.#writer?.isOpen || nowMs - committedMs >= KEEP_ALIVE_MS) {
+        await this.#commit('running')
+        ;[committedMs, hasChanged] = [nowMs, false]
+      }
+      if (nowMs - lookedMs >= LOOK_MS && fetcher.problem === undefined) {
+        lookedMs = nowMs
+        await this.#writer?.checkFence()
+        await this.#processor.findPartitions()
+      }
+      if (!hasChanged) this.#report()
+    }
+    if (hasChanged) await this.#commit('running')
+  }
+
+  #isAtEnd(): boolean {
+    return this.#feeds.every(({ isAtEnd }) => isAtEnd)
+  }
+
+  #offsetSum(): number {
+    return this.#feeds.reduce((sum, { offset }) => sum + offset, 0)
+  }
+
+  async #commit(phase: QueryStatus['phase']): Promise<void> {
+    const [state, writer] = [this.#state, this.#writer]
+    const { windowed, workspace } = this.#flow
+    const checkpoint = this.#checkpoint(phase === 'finished')
+    if (state !== undefined && writer !== undefined) {
+      const store = (key: string, value: Buffer | null) => writer.send([state.record(key, value)])
+      for (const window of windowed.flatMap(({ windows }) => windows)) await window.save(store)
+      await store(CHECKPOINT_KEY, encodeCheckpoint(checkpoint))
+    }
+    await writer?.commit()
+    if (
+      checkpoint.counts.read !== this.#committed.read ||
+      phase !== this.#phase ||
+      this.#size.spilledBytes > 0
+    ) {
+      this.#size = await workspace.size()
+    }
+    this.#committed = checkpoint.counts
+    this.#committedOffsets = this.#offsetSum()
+    this.#phase = phase
+    this.#report()
+  }
+
+  #checkpoint(isFinished: boolean): Checkpoint {
+    const { layout, streams, windowed, tables } = this.#flow
+    return {
+      layout,
+      counts: { ...this.#results.counts },
+      isFinished,
+      streams: streams.map((stream) =>
+        stream.checkpoint(Math.min(...windowed.map((statement) => statement.openFrom(stream)))),
+      ),
+      progress: windowed.map(({ progress }) => progress),
+      tables: tables.map(({ table, counted }) => ({ topic: table.topic, offsets: counted })),
+    }
+  }
+
+  #report(): void {
+    const { status } = this
+    const text = JSON.stringify(status)
+    if (text !== this.#reported) this.#options.onStatus?.(status)
+    this.#reported = text
+  }
+
+  #heldBy(): QueryStatus['heldBy'] {
+    for (const statement of this.#flow.windowed) {
+      const { partitions } = statement
+      const feed = slowest(partitions)?.feed
+      if (feed === undefined || feed.quietMs < HOLDING_MS) continue
+      const watermark = partitions.reduce(
+        (most, each) => Math.max(most, each.watermark),
+        NO_WATERMARK,
+      )
+      const isAhead =
+        watermark > statement.progress.watermark && statement.changesAt({ watermark, turn: 0 })
+      if (isAhead) return { topic: feed.topic, partition: feed.partition }
+    }
+    return undefined
+  }
+
+  #refuseGap(feed: Feed, startOffset: number): void {
+    if (!this.#flow.plan.settings.failsOnDataLoss) return
+    const [name, needed] = [partitionKey(feed), feed.fetchOffset]
+    const reason =
+      startOffset > needed
+        ? `the query needs ${name} from offset ${needed}, but retention has removed all before ${startOffset}`
+        : `the query is at offset ${needed} of ${name}, but the partition is shorter than that`
+    const advice = "SET 'ottla.fail-on-data-loss' = 'false' to go on without those records"
+    throw new QueryError(`${reason}. ${advice}, or reset the query`)
+  }
+}

@@ -1,0 +1,47 @@
+import { placeIn } from '../engine/sql-error.ts'
+import type { SqlText } from '../engine/sql-text.ts'
+import type { Batch } from './input/batch.ts'
+import type { Stream } from './input/stream.ts'
+import { valueFailure } from './workspace.ts'
+
+/** Each takes several statements to find. So many mean that the query is wrong, not its input. */
+const MAX_FAILING_RECORDS = 1_000
+
+/**
+ * Runs `work` over the batch of a stream. If an expression fails, it halves the batch until it has
+ * the records at fault, and adds them to the problems. `at` is the statement's place in `sql`.
+ */
+export async function aroundFailingRecords(
+  stream: Stream,
+  batch: Batch,
+  [sql, at]: readonly [SqlText, number],
+  work: () => Promise<void>,
+): Promise<void> {
+  let failing = 0
+  let isNarrowed = false
+  const attempt = async (first: number, end: number): Promise<void> => {
+    try {
+      if (isNarrowed) await stream.narrow(first, end)
+      await work()
+    } catch (cause) {
+      const reason = valueFailure(cause)
+      if (reason === undefined) throw cause
+      isNarrowed = true
+      if (end - first > 1) {
+        const middle = (first + end) >> 1
+        await attempt(first, middle)
+        await attempt(middle, end)
+      } else if (++failing > MAX_FAILING_RECORDS) {
+        const what = `the statement fails for more than ${MAX_FAILING_RECORDS} records of one batch`
+        throw sql.errorAt(at, `${what}: ${reason}`, { cause })
+      } else if (!batch.problems.has(first)) {
+        batch.problems.set(
+          first,
+          `the statement in line ${placeIn(sql.text, at).line} fails: ${reason}`,
+        )
+      }
+    }
+  }
+  await attempt(0, batch.count)
+  if (isNarrowed) await stream.narrow()
+}

@@ -1,0 +1,106 @@
+import { type ReceivedRecord, recordAt } from '../../../../client/received-records.ts'
+import {
+  baseOffsetOf,
+  lastOffsetOf,
+  recordCountOf,
+  recordTimestampOf,
+} from '../../../../records/batch.ts'
+import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../../records/codecs/codec.ts'
+import { recordsOrDefect } from '../../../../records/decompress.ts'
+import type { Feed } from './feed.ts'
+
+/** A record takes some memory however small it is. */
+const RECORD_OVERHEAD_BYTES = 64
+/** As many as a batch of 1 MB can have. A damaged header may claim any number. */
+const MAX_DAMAGED_RECORDS = 150_000
+const NOTHING = Buffer.alloc(0)
+
+/** Records of one table that are processed together. The arrays have an entry for each. */
+export class Batch {
+  readonly partitions: number[] = []
+  readonly offsets: number[] = []
+  readonly timestamps: number[] = []
+  /** A value is `buffers[i]` from `starts[i]` to `ends[i]`. The start of null is -1. */
+  readonly buffers: Buffer[] = []
+  readonly starts: number[] = []
+  readonly ends: number[] = []
+  /** Empty unless they were asked for, since they take time. */
+  readonly records: ReceivedRecord[] = []
+  /** Why a record is unreadable, by its index. */
+  readonly problems = new Map<number, string>()
+  readonly #keepsRecords: boolean
+  #leftBytes: number
+
+  /** Takes records from the feeds, until it has about `maxBytes`. */
+  constructor(feeds: readonly Feed[], maxBytes: number, keepsRecords: boolean) {
+    this.#keepsRecords = keepsRecords
+    this.#leftBytes = maxBytes
+    for (const feed of feeds) {
+      let used = 0
+      for (const batch of feed.batches) {
+        if (!feed.isAtEnd && (this.#leftBytes <= 0 || !this.#take(feed, batch))) break
+        used++
+      }
+      feed.drop(used)
+    }
+  }
+
+  get count(): number {
+    return this.offsets.length
+  }
+
+  value(index: number): Buffer | null {
+    const start = this.starts[index] ?? -1
+    return start < 0 ? null : (this.buffers[index]?.subarray(start, this.ends[index]) ?? null)
+  }
+
+  /** Returns false if there is no room for all of it. */
+  #take(feed: Feed, batch: Buffer): boolean {
+    const { topic, partition, endOffset } = feed
+    const baseOffset = baseOffsetOf(batch, 0)
+    const cursor = recordsOrDefect(batch, 0, DEFAULT_DECOMPRESSION_LIMITS)
+    while (cursor.next()) {
+      const offset = baseOffset + cursor.offsetDelta
+      if (offset < feed.offset) continue
+      if (offset >= endOffset) break
+      if (this.#leftBytes <= 0) return false
+      this.#leftBytes -= cursor.end - cursor.start + RECORD_OVERHEAD_BYTES
+      const timestampMs = recordTimestampOf(batch, 0, cursor.timestampDelta)
+      this.#add(feed, offset, timestampMs, cursor.bytes, cursor.valueStart, cursor.valueEnd)
+      if (this.#keepsRecords) this.records.push(recordAt(cursor, topic, partition, batch, 0))
+    }
+    const nextOffset = Math.min(lastOffsetOf(batch, 0) + 1, endOffset)
+    if (cursor.defect !== undefined) {
+      const count = Math.min(recordCountOf(batch, 0), MAX_DAMAGED_RECORDS)
+      const last = Math.min(nextOffset, baseOffset + count)
+      for (let offset = Math.max(feed.offset, baseOffset); offset < last; offset++) {
+        this.problems.set(this.count, `its batch cannot be read (${cursor.defect})`)
+        this.#add(feed, offset, -1, NOTHING, -1, -1)
+        if (this.#keepsRecords) this.records.push(missingRecord(topic, partition, offset))
+      }
+    }
+    feed.offset = Math.max(feed.offset, nextOffset)
+    return true
+  }
+
+  #add(feed: Feed, offset: number, timestampMs: number, bytes: Buffer, start: number, end: number) {
+    this.partitions.push(feed.partition)
+    this.offsets.push(offset)
+    this.timestamps.push(timestampMs)
+    this.buffers.push(bytes)
+    this.starts.push(start)
+    this.ends.push(end)
+    feed.offset = offset + 1
+  }
+}
+
+/** Stands for a record of which only the place is known. */
+export function missingRecord(topic: string, partition: number, offset: number): ReceivedRecord {
+  const unknown = {
+    timestampMs: -1,
+    isLogAppendTime: false,
+    isTransactional: false,
+    leaderEpoch: -1,
+  }
+  return { topic, partition, offset, key: null, value: null, headers: [], ...unknown }
+}

@@ -1,0 +1,78 @@
+import type { FetchResponse } from '#protocol'
+import { fetchedBatches } from '../../../../client/fetched-batches.ts'
+import type { TopicPartition } from '../../../../client/topic-partition.ts'
+import { isControl, isTransactional, lastOffsetOf } from '../../../../records/batch.ts'
+
+export type FetchedPartition = FetchResponse['responses'][number]['partitions'][number]
+
+/** The committed batches of one partition, between their fetch and their use. */
+export class Feed implements TopicPartition {
+  readonly topic: string
+  readonly partition: number
+  /** Of the next record to be used. */
+  offset: number
+  fetchOffset: number
+  /** Nothing from here on is read. */
+  readonly endOffset: number
+  /** The last stable offset, as last heard. */
+  stableOffset: number | undefined
+  readonly batches: Buffer[] = []
+  queuedBytes = 0
+  isPaused = false
+  /** For how long the partition is known to have had nothing more. */
+  quietMs = 0
+  #quietSinceMs: number | undefined
+
+  constructor({ topic, partition }: TopicPartition, offset: number, endOffset = Infinity) {
+    this.topic = topic
+    this.partition = partition
+    this.offset = offset
+    this.fetchOffset = offset
+    this.endOffset = endOffset
+  }
+
+  get isAtEnd(): boolean {
+    return this.offset >= this.endOffset
+  }
+
+  /** Undefined before the first response. */
+  get lag(): number | undefined {
+    if (this.isAtEnd) return 0
+    if (this.stableOffset === undefined) return undefined
+    return Math.max(0, Math.min(this.stableOffset, this.endOffset) - this.offset)
+  }
+
+  /** Takes the response to a fetch. Only its sending proves a time without records. */
+  receive(fetched: FetchedPartition, sentMs: number, nowMs: number): void {
+    const before = this.queuedBytes
+    for (const { records, abortedTransactions } of fetchedBatches(fetched)) {
+      const batch = records?.[0]
+      if (batch === undefined) continue
+      const lastOffset = lastOffsetOf(batch, 0)
+      const abortedFrom = abortedTransactions?.[0]?.firstOffset ?? Infinity
+      this.fetchOffset = Math.max(this.fetchOffset, lastOffset + 1)
+      if (isControl(batch, 0) || (isTransactional(batch, 0) && abortedFrom <= lastOffset)) continue
+      this.batches.push(batch)
+      this.queuedBytes += batch.length
+    }
+    this.stableOffset = fetched.lastStableOffset
+    if (this.queuedBytes > before || this.fetchOffset < fetched.highWatermark) this.stir()
+    else {
+      this.#quietSinceMs ??= nowMs
+      this.quietMs = Math.max(0, sentMs - this.#quietSinceMs)
+    }
+  }
+
+  /** The partition has records that are not read yet. */
+  stir(): void {
+    this.#quietSinceMs = undefined
+    this.quietMs = 0
+  }
+
+  /** Forgets the first batches, which are used. */
+  drop(count: number): void {
+    for (const { length } of this.batches.splice(0, count)) this.queuedBytes -= length
+    if (this.batches.length > 0) return
+    this.offset = Math.max(this.offset, Math.min(this.fetchOffset, this.endOffset))
+  }
+}

@@ -1,0 +1,162 @@
+import { quoteName, quoteText } from '../../engine/quoting.ts'
+import type { TopicDecoder } from '../../topics/topic-decoder.ts'
+import type { Source } from '../plan/declare-table.ts'
+import { type Encoding, OWN_PREFIX } from '../plan/topic-table.ts'
+import type { MetadataColumn, PhysicalColumn } from '../script/script.ts'
+import type { Workspace } from '../workspace.ts'
+import type { Batch } from './batch.ts'
+import { fieldSql, isLostSql, isMisshapenSql, shapeOf, valueSql } from './json-fields.ts'
+import { DECODED, headerTexts, RecordTexts, SEPARATOR, TOMBSTONE } from './record-texts.ts'
+
+/** The text of the key, in the parsed rows of a table with a primary key. */
+export const KEY_TEXT = `${OWN_PREFIX}_key_text`
+
+const TEXT = `${OWN_PREFIX}_text`
+const HEADERS = `${OWN_PREFIX}_headers`
+const VALUE = `${OWN_PREFIX}_value`
+const KEY = `${OWN_PREFIX}_key`
+const PROBLEM = `${OWN_PREFIX}_problem`
+
+/** Converts batches of records to rows with the declared columns of a table. */
+export class RecordParser {
+  /** The table with one row for each record of the last batch, in order. */
+  readonly parsed: string
+  /** Whether a batch must keep its records. */
+  readonly needsRecords: boolean
+  readonly #workspace: Workspace
+  readonly #source: Source
+  readonly #texts: RecordTexts
+  readonly #metadata: readonly MetadataColumn[]
+  readonly #headers: MetadataColumn | undefined
+  readonly #places: string | undefined
+  /** Conditions that make a record unreadable. A row has the index of the first that is true. */
+  readonly #checks: { readonly sql: string; readonly reason: string }[] = []
+  readonly #insert: string
+
+  constructor(workspace: Workspace, source: Source, decoder: TopicDecoder) {
+    const { table, name } = source
+    this.#workspace = workspace
+    this.#source = source
+    this.#texts = new RecordTexts(decoder)
+    this.#metadata = table.columns.filter((column) => column.kind === 'metadata')
+    this.#headers = this.#metadata.find(({ key }) => key === 'headers')
+    const hasPlaces = this.#metadata.some(({ key }) => /timestamp|partition|offset/.test(key))
+    this.#places = hasPlaces ? `${name}_places` : undefined
+    this.parsed = `${name}_parsed`
+    this.needsRecords = table.key.fields.length > 0 || this.#headers !== undefined
+    this.#insert = `INSERT INTO ${this.parsed} ${this.#select()}`
+  }
+
+  async create(): Promise<void> {
+    const { table } = this.#source
+    const key = table.primaryKey.length > 0 ? `, '' AS ${KEY_TEXT}` : ''
+    await this.#workspace.run(
+      `CREATE TABLE ${this.parsed} AS SELECT *, 0 AS ${PROBLEM}${key} FROM ${quoteName(table.name)}`,
+    )
+    if (this.#places === undefined) return
+    const columns = ['timestamp', 'partition', 'offset'].map((key) => `${OWN_PREFIX}_${key} DOUBLE`)
+    await this.#workspace.run(`CREATE TABLE ${this.#places} (${columns.join(', ')})`)
+  }
+
+  /**
+   * Fills `parsed`, which must be empty, and adds to the problems of the batch. Resolves to the
+   * event time of each record, or NaN.
+   */
+  async parse(batch: Batch): Promise<number[]> {
+    const { table } = this.#source
+    const blobs = [await this.#texts.values(batch, table.value)]
+    if (table.key.fields.length > 0) blobs.push(await this.#texts.keys(batch.records, table.key))
+    if (this.#headers) blobs.push(headerTexts(batch.records, this.#headers.type))
+    if (this.#places !== undefined) {
+      await this.#workspace.fill(this.#places, [batch.timestamps, batch.partitions, batch.offsets])
+    }
+    await this.#workspace.runWith(this.#insert, blobs)
+    const time = table.watermark ? `epoch_ms(${quoteName(table.watermark.column)})` : 'NULL'
+    const [times = [], problems = []] = await this.#workspace.numbers(
+      `SELECT ${time}::DOUBLE, ${PROBLEM}::DOUBLE FROM ${this.parsed}`,
+    )
+    for (let index = 0; index < problems.length; index++) {
+      const problem = problems[index]!
+      if (problem < 0 || batch.problems.has(index)) continue
+      batch.problems.set(index, this.#checks[problem]?.reason ?? '')
+    }
+    return times
+  }
+
+  #select(): string {
+    const { table, computed } = this.#source
+    const hasKey = table.key.fields.length > 0
+    const texts = [TEXT, ...(hasKey ? [KEY_TEXT] : []), ...(this.#headers ? [HEADERS] : [])]
+    // The CASE keeps DuckDB from splitting the text while it plans, which is much slower.
+    const split = texts.map((name, index) => {
+      const text = `decode(CASE WHEN one = 0 THEN $${index + 1}::BLOB END)`
+      return `unnest(string_split(${text}, chr(${SEPARATOR}))) AS ${name}`
+    })
+    let sql = `(SELECT ${split.join(', ')} FROM range(1) AS ones(one))`
+    if (this.#places !== undefined) sql += ` POSITIONAL JOIN ${this.#places}`
+    const add = (columns: readonly string[]) => {
+      sql = `(SELECT *, ${columns.join(', ')} FROM ${sql})`
+    }
+    add([
+      `${objectSql(TEXT, table.value)} AS ${VALUE}`,
+      ...(hasKey ? [`${objectSql(KEY_TEXT, table.key)} AS ${KEY}`] : []),
+    ])
+    this.#checks.push({ sql: `${VALUE} IS NULL`, reason: 'it is not valid JSON' })
+    add(
+      table.columns.flatMap((column) => {
+        if (column.kind === 'computed') return []
+        const value = column.kind === 'physical' ? this.#physical(column) : this.#metadatum(column)
+        return `${value} AS ${quoteName(column.name)}`
+      }),
+    )
+    for (const [index, { name, sql: expression }] of computed.entries()) {
+      const boxed = `${OWN_PREFIX}_computed_${index}`
+      add([`try(struct_pack(content := ${expression})) AS ${boxed}`])
+      add([`${boxed}.content AS ${quoteName(name)}`])
+      this.#checks.push({ sql: `${boxed} IS NULL`, reason: `${name} cannot be computed` })
+    }
+    for (const column of table.columns) {
+      const isTime = column.name === table.watermark?.column
+      const isNeeded = column.kind !== 'computed' && column.isNotNull
+      if (!isTime && !isNeeded && !table.primaryKey.includes(column.name)) continue
+      const value = isTime ? `try(epoch_ms(${quoteName(column.name)}))` : quoteName(column.name)
+      this.#checks.push({ sql: `${value} IS NULL`, reason: `${column.name} is missing or null` })
+    }
+    const cases = this.#checks.map((check, index) => `WHEN ${check.sql} THEN ${index}`)
+    const problem = `CASE WHEN ends_with(${TEXT}, ${quoteText(TOMBSTONE)}) THEN -1 ${cases.join(' ')} ELSE -1 END`
+    const names = table.columns.map((column) => quoteName(column.name))
+    const key = table.primaryKey.length > 0 ? [KEY_TEXT] : []
+    return `SELECT ${[...names, problem, ...key].join(', ')} FROM ${sql}`
+  }
+
+  /** The value wins over the key. */
+  #physical(column: PhysicalColumn): string {
+    const { value, key } = this.#source.table
+    const { name, type, typeSql } = column
+    const [inValue, inKey] = [value, key].map(({ fields }, index) => {
+      const field = fields.find((each) => each.column === column)
+      return field && fieldSql(index === 0 ? VALUE : KEY, field.name)
+    })
+    const json = inValue && inKey ? `coalesce(${inValue}, ${inKey})` : `${inValue ?? inKey}`
+    if (!(inValue ? value : key).ignoresErrors) {
+      const misshapen = inValue ? isMisshapenSql(type, inValue, TEXT, [name]) : []
+      const sql = [isLostSql(type, json, quoteName(name)), ...misshapen].join(' OR ')
+      const reason = `${name} is not of the type ${typeSql.text.replace(/\s+/g, ' ')}`
+      if (sql !== 'false') this.#checks.push({ sql, reason })
+    }
+    return valueSql(type, json, `NOT ends_with(${TEXT}, ${quoteText(DECODED)})`)
+  }
+
+  #metadatum({ key, type }: MetadataColumn): string {
+    if (key === 'topic') return quoteText(this.#source.table.topic)
+    if (key === 'timestamp') return `try(epoch_ms(nullif(${OWN_PREFIX}_timestamp, -1)::BIGINT))`
+    if (key !== 'headers') return `TRY_CAST(${OWN_PREFIX}_${key} AS ${type.sql})`
+    return valueSql(type, `from_json(${HEADERS}, '"MAP(VARCHAR, VARCHAR)"')`, 'true')
+  }
+}
+
+function objectSql(text: string, { fields }: Encoding): string {
+  const shapes = fields.map(({ name, column }) => [name, shapeOf(column.type)])
+  const shape = JSON.stringify(Object.fromEntries(shapes.length > 0 ? shapes : [[TEXT, 'VARCHAR']]))
+  return `try(from_json(${text}, ${quoteText(shape)}))`
+}

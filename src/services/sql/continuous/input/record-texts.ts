@@ -1,0 +1,124 @@
+import { isUtf8 } from 'node:buffer'
+import type { ReceivedRecord } from '../../../../client/received-records.ts'
+import { schemaIdOf } from '../../../registry/wire-format.ts'
+import type { TopicDecoder, Unreadable } from '../../topics/topic-decoder.ts'
+import type { Encoding } from '../plan/topic-table.ts'
+import { rawField } from '../raw-format.ts'
+import type { ColumnType } from '../script/column-type.ts'
+import type { Batch } from './batch.ts'
+
+/** Stands between the texts of records. JSON cannot contain it. */
+export const SEPARATOR = 30
+/** Ends the text of a record that had a schema. To JSON it is a blank. */
+export const DECODED = '\r\t\r'
+/** The text of a record without a value. */
+export const TOMBSTONE = '{}\t\r\t'
+
+const OPENING_BRACE = 123
+const NO_OBJECT: Unreadable = { reason: 'it is not a JSON object' }
+
+/** Converts the records of a batch to one text of JSON objects, so that DuckDB gets it at once. */
+export class RecordTexts {
+  readonly #decoder: TopicDecoder
+  #buffer = Buffer.alloc(0)
+
+  constructor(decoder: TopicDecoder) {
+    this.#decoder = decoder
+  }
+
+  /** The result is valid until the next call. Adds to the problems of the batch. */
+  async values(batch: Batch, encoding: Encoding): Promise<Buffer> {
+    const { buffers, starts, ends, count } = batch
+    const isRaw = encoding.format === 'raw'
+    const others: number[] = []
+    for (let index = 0; index < count; index++) {
+      const start = starts[index]!
+      const isObject =
+        start >= 0 && start < ends[index]! && buffers[index]![start] === OPENING_BRACE
+      if (isRaw || !isObject) others.push(index)
+    }
+    const joined = await this.#join(batch, encoding, others)
+    if (isUtf8(joined) && separatorsIn(joined) === count - 1) return joined
+    return this.#join(batch, encoding, [...buffers.keys()])
+  }
+
+  /** A key that is no JSON object is the value of the only key field. */
+  async keys(records: readonly ReceivedRecord[], encoding: Encoding): Promise<Buffer> {
+    const { format, fields } = encoding
+    const isSchemaless = format === 'raw' || format === 'json'
+    // Without a format, a key may be a binary number, which looks like the id of a schema.
+    const hasSchema = (key: Buffer) => !isSchemaless && (format !== undefined || key.length !== 8)
+    await this.#decoder.prepare(records.map(({ key }) => (key && hasSchema(key) ? key : null)))
+    const name = JSON.stringify(fields.length === 1 ? fields[0]?.name : '')
+    return joinedTexts(records, ({ key }) => {
+      if (key === null) return '{}'
+      const isBinary = format === 'raw' || (schemaIdOf(key) !== undefined && !hasSchema(key))
+      const text = isBinary ? undefined : this.#decoder.jsonText(key)
+      if (typeof text !== 'string' || text.includes('\x1e') || text.includes('\0')) {
+        const raw = fields.length === 1 ? rawObject(key, encoding) : undefined
+        return typeof raw === 'string' ? raw : `{"":"${key.toString('hex')}"}`
+      }
+      if (text.startsWith('{')) return text
+      return `{${name}:${/^"([^"\\]|\\.)*"$/.test(text) ? text : JSON.stringify(text)}}`
+    })
+  }
+
+  /** Copies the values, and converts those whose indexes are in `others`. */
+  async #join(batch: Batch, encoding: Encoding, others: readonly number[]): Promise<Buffer> {
+    const { buffers, starts, ends, count, problems } = batch
+    const values = others.map((index) => batch.value(index))
+    if (encoding.format !== 'raw') await this.#decoder.prepare(values)
+    let sizeBytes = count
+    for (let index = 0; index < count; index++)
+      sizeBytes += starts[index]! < 0 ? 0 : ends[index]! - starts[index]!
+    const texts = values.map((value, at) => {
+      const text = value === null ? TOMBSTONE : this.#textOf(value, encoding)
+      if (typeof text !== 'string') problems.set(others[at]!, text.reason)
+      return typeof text === 'string' ? text : '{}'
+    })
+    for (const text of texts) sizeBytes += Buffer.byteLength(text)
+    if (this.#buffer.length < sizeBytes)
+      this.#buffer = Buffer.allocUnsafeSlow(Math.ceil(sizeBytes * 1.25))
+    const target = this.#buffer
+    let at = 0
+    for (let index = 0, other = 0; index < count; index++) {
+      if (index === others[other]) at += target.write(texts[other++]!, at)
+      else at += buffers[index]!.copy(target, at, starts[index], ends[index])
+      target[at++] = SEPARATOR
+    }
+    return target.subarray(0, at - 1)
+  }
+
+  #textOf(value: Buffer, encoding: Encoding): string | Unreadable {
+    if (encoding.format === 'raw') return rawObject(value, encoding)
+    const text = this.#decoder.jsonText(value)
+    if (typeof text !== 'string') return text
+    if (!/^[ \t\r\n]*\{/.test(text) || text.includes('\x1e')) return NO_OBJECT
+    return schemaIdOf(value) === undefined ? text : text + DECODED
+  }
+}
+
+/** Of headers with the same name, the last counts. */
+export function headerTexts(records: readonly ReceivedRecord[], type: ColumnType): Buffer {
+  const encoding = type.kind === 'map' && type.value.kind === 'bytes' ? 'base64' : 'utf8'
+  return joinedTexts(records, ({ headers }) => {
+    const entries = headers.map(({ key, value }) => [key, value?.toString(encoding) ?? null])
+    return JSON.stringify(Object.fromEntries(entries))
+  })
+}
+
+function rawObject(bytes: Buffer, { fields: [field] }: Encoding): string | Unreadable {
+  const text = field && rawField(field.column.type, bytes)
+  if (field === undefined || text === undefined) return { reason: 'it does not fit its column' }
+  return JSON.stringify({ [field.name]: text })
+}
+
+function joinedTexts<Item>(items: readonly Item[], text: (item: Item) => string): Buffer {
+  return Buffer.from(items.map(text).join(String.fromCharCode(SEPARATOR)))
+}
+
+function separatorsIn(bytes: Buffer): number {
+  let count = 0
+  for (let at = bytes.indexOf(SEPARATOR); at >= 0; at = bytes.indexOf(SEPARATOR, at + 1)) count++
+  return count
+}

@@ -1,0 +1,95 @@
+import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
+import type { PartitionCheckpoint } from '../state/checkpoint.ts'
+import { Feed } from './feed.ts'
+
+/** Where the largest time of a partition has entered a new pane. */
+interface Mark {
+  readonly offset: number
+  /** The largest time before that record. */
+  readonly time: number
+  readonly paneEnd: number
+}
+
+/** What the partitions of a stream share. */
+export interface StreamClock {
+  readonly topic: string
+  readonly delayMs: number
+  readonly idleMs: number
+  /** All windows that are rebuilt from the topic begin at its multiples. 0 if there are none. */
+  readonly paneMs: number
+  /** That of partition 0. Slots tell the partitions of all streams apart, and order them. */
+  readonly firstSlot: number
+}
+
+/** The time of one partition, and where to read it again for the windows that are open. */
+export class StreamPartition {
+  readonly slot: number
+  feed: Feed
+  /** The largest event time so far. */
+  time: number
+  /** The watermark before its last batch. */
+  earlierWatermark = NO_WATERMARK
+  readonly #clock: StreamClock
+  readonly #start: PartitionCheckpoint
+  #marks: Mark[] = []
+  /** Up to each of these offsets, times after the other number were too far in the future. */
+  #refused: (readonly [offset: number, latestMs: number])[]
+
+  /** Its feed has what must be read again, until `endReplay`. */
+  constructor(clock: StreamClock, partition: number, start: PartitionCheckpoint) {
+    this.#clock = clock
+    this.#start = start
+    this.slot = clock.firstSlot + partition
+    this.feed = new Feed({ topic: clock.topic, partition }, start.replayOffset, start.offset)
+    this.time = start.replayTime
+    this.#refused = [...start.refused]
+  }
+
+  endReplay(): void {
+    this.feed = new Feed(this.feed, this.#start.offset, this.#start.endOffset ?? Infinity)
+    this.time = this.#start.time
+  }
+
+  get isIdle(): boolean {
+    const { idleMs } = this.#clock
+    return idleMs > 0 && this.feed.quietMs >= idleMs && this.feed.queuedBytes === 0
+  }
+
+  /** That of the next record. */
+  get watermark(): number {
+    return this.time === NO_WATERMARK ? NO_WATERMARK : this.time - this.#clock.delayMs
+  }
+
+  /**
+   * Takes the time of the next record, unless it is after `latestMs`. A record that is read again
+   * is judged as it was at first.
+   */
+  accepts(offset: number, time: number, latestMs: number): boolean {
+    if (offset < this.#start.offset) {
+      const limit = this.#refused.find(([until]) => until >= offset)?.[1] ?? LAST_WATERMARK
+      if (time > limit) return false
+    } else if (time > latestMs) {
+      if (this.#refused.at(-1)?.[1] === latestMs) this.#refused.pop()
+      this.#refused.push([offset, latestMs])
+      return false
+    }
+    if (time <= this.time) return true
+    const { paneMs } = this.#clock
+    if (paneMs > 0 && time >= (this.#marks.at(-1)?.paneEnd ?? NO_WATERMARK)) {
+      const paneEnd = (Math.floor(time / paneMs) + 1) * paneMs
+      this.#marks.push({ offset, time: this.time, paneEnd })
+    }
+    this.time = time
+    return true
+  }
+
+  /** `openFromMs` is the start of the first window that is open. */
+  checkpoint(openFromMs: number): PartitionCheckpoint {
+    const { offset } = this.feed
+    this.#marks = this.#marks.filter(({ paneEnd }) => paneEnd > openFromMs)
+    const { offset: replayOffset, time: replayTime } = this.#marks[0] ?? { offset, time: this.time }
+    this.#refused = this.#refused.filter(([until]) => until >= replayOffset)
+    const { endOffset } = this.#start
+    return { offset, time: this.time, replayOffset, replayTime, refused: this.#refused, endOffset }
+  }
+}

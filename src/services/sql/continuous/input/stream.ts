@@ -1,0 +1,162 @@
+import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { quoteName } from '../../engine/quoting.ts'
+import { QueryError } from '../contract.ts'
+import type { Source } from '../plan/declare-table.ts'
+import { RECORD } from '../plan/relation.ts'
+import { OWN_PREFIX, type TopicTable } from '../plan/topic-table.ts'
+import { NO_WATERMARK } from '../plan/window-spec.ts'
+import type { PartitionCheckpoint, StreamCheckpoint } from '../state/checkpoint.ts'
+import type { Workspace } from '../workspace.ts'
+import type { Batch } from './batch.ts'
+import { offsetsAt, type TopicShape } from './bounds.ts'
+import type { RecordParser } from './record-parser.ts'
+import { type StreamClock, StreamPartition } from './stream-partition.ts'
+
+/** More than a topic has partitions. */
+export const SLOTS_PER_STREAM = 2 ** 20
+
+const FIRST = `${OWN_PREFIX}_first`
+const END = `${OWN_PREFIX}_end`
+/** The limit of times moves in steps, so that few have to be stored. */
+const FUTURE_STEPS = 16
+
+/** A table without a key: its partitions, and the view of its current batch. */
+export class Stream {
+  readonly table: TopicTable
+  readonly parser: RecordParser
+  readonly partitions: StreamPartition[] = []
+  /** Of the current batch: the earliest time, and whether one is behind its own watermark. */
+  earliestTime = Infinity
+  isDisordered = false
+  readonly #workspace: Workspace
+  readonly #name: string
+  readonly #clock: StreamClock
+  #topicId = ''
+
+  constructor(
+    workspace: Workspace,
+    source: Source,
+    parser: RecordParser,
+    index: number,
+    paneMs: number,
+  ) {
+    const { topic, watermark, idleMs } = source.table
+    this.table = source.table
+    this.parser = parser
+    this.#workspace = workspace
+    this.#name = source.name
+    const firstSlot = index * SLOTS_PER_STREAM
+    this.#clock = { topic, delayMs: watermark?.delayMs ?? 0, idleMs, paneMs, firstSlot }
+  }
+
+  async create(): Promise<void> {
+    await this.parser.create()
+    const fields = ['index', 'slot', 'offset', 'watermark']
+    const own = (field: string) => `${OWN_PREFIX}_${field}`
+    const columns = this.table.columns.map(({ name }) => quoteName(name))
+    const record = fields.map((field) => `"${field}" := ${own(field)}`)
+    // OFFSET keeps the conditions of a query away from the records that are left out here.
+    await this.#workspace.run(`
+      CREATE TABLE ${this.#name}_marks (${fields.map((field) => `${own(field)} DOUBLE`).join(', ')});
+      CREATE VIEW ${this.#name} AS
+      SELECT ${columns.join(', ')}, struct_pack(${record.join(', ')}) AS ${RECORD}
+      FROM ${this.parser.parsed} POSITIONAL JOIN ${this.#name}_marks
+      WHERE ${own('index')} >= coalesce(getvariable('${FIRST}'), 0)
+        AND ${own('index')} < coalesce(getvariable('${END}'), 1e9)
+      OFFSET 0`)
+  }
+
+  /** Goes on from a checkpoint, or begins where the table says. With `hasNewEnd`, looks that up. */
+  async start(
+    client: KafkaClient,
+    shape: TopicShape,
+    stored: StreamCheckpoint | undefined,
+    hasNewEnd: boolean,
+  ) {
+    const { topic, start, end } = this.table
+    this.#topicId = stored?.topicId ?? shape.topicId
+    this.#checkTopic(shape)
+    const count = shape.partitionCount
+    const starts =
+      stored?.partitions ?? (await offsetsAt(client, topic, count, start)).map(startingAt)
+    const needsEnd = hasNewEnd || starts.some(({ endOffset }) => endOffset === undefined)
+    const ends = end && needsEnd ? await offsetsAt(client, topic, count, end, 'latest') : undefined
+    for (const [partition, each] of starts.entries()) {
+      const endOffset = end && (ends?.[partition] ?? each.endOffset)
+      this.partitions.push(new StreamPartition(this.#clock, partition, { ...each, endOffset }))
+    }
+  }
+
+  /** Returns the partitions that the topic has gained. A bounded stream gains none. */
+  async grow(client: KafkaClient, shape: TopicShape): Promise<StreamPartition[]> {
+    this.#checkTopic(shape)
+    const known = this.partitions.length
+    if (shape.partitionCount <= known || this.table.end !== undefined) return []
+    const bound = { mode: 'earliest-offset' } as const
+    const starts = await offsetsAt(client, this.table.topic, shape.partitionCount, bound)
+    for (const offset of starts.slice(known)) {
+      const partition = new StreamPartition(this.#clock, this.partitions.length, startingAt(offset))
+      partition.endReplay()
+      this.partitions.push(partition)
+    }
+    return this.partitions.slice(known)
+  }
+
+  /** Makes the view show the readable records of a batch, and advances the watermarks. */
+  async load(batch: Batch, nowMs: number, maxFutureMs: number): Promise<void> {
+    const times = await this.parser.parse(batch)
+    const { count, problems, starts, offsets } = batch
+    const stepMs = Math.ceil(maxFutureMs / FUTURE_STEPS) || 1
+    const latestMs = Math.ceil((nowMs + maxFutureMs) / stepMs) * stepMs
+    const indexes = new Float64Array(count).fill(-1)
+    const [slots, watermarks] = [new Float64Array(count), new Float64Array(count)]
+    const hasTime = this.table.watermark !== undefined
+    this.earliestTime = Infinity
+    this.isDisordered = false
+    for (let index = 0, last = -1; index < count; index++) {
+      const partition = this.partitions[batch.partitions[index]!]!
+      const { watermark, slot } = partition
+      if (slot !== last) partition.earlierWatermark = watermark
+      last = slot
+      if (starts[index]! < 0 || (problems.size > 0 && problems.has(index))) continue
+      const time = times[index]!
+      if (hasTime && !partition.accepts(offsets[index]!, time, latestMs)) {
+        problems.set(index, "its time is further in the future than 'ottla.max-future' allows")
+        continue
+      }
+      if (time <= watermark) this.isDisordered = true
+      if (time < this.earliestTime) this.earliestTime = time
+      indexes[index] = index
+      slots[index] = slot
+      watermarks[index] = watermark
+    }
+    await this.#workspace.fill(`${this.#name}_marks`, [indexes, slots, offsets, watermarks])
+  }
+
+  /** Narrows the view to some records of the batch. Without arguments, it shows all again. */
+  async narrow(first?: number, end?: number): Promise<void> {
+    await this.#workspace.run(
+      `SET VARIABLE ${FIRST} = ${first ?? 'NULL'}; SET VARIABLE ${END} = ${end ?? 'NULL'}`,
+    )
+  }
+
+  async unload(): Promise<void> {
+    await this.#workspace.run(`TRUNCATE ${this.parser.parsed}; TRUNCATE ${this.#name}_marks`)
+  }
+
+  checkpoint(openFromMs: number): StreamCheckpoint {
+    const partitions = this.partitions.map((partition) => partition.checkpoint(openFromMs))
+    return { topicId: this.#topicId, partitions }
+  }
+
+  #checkTopic({ topicId }: TopicShape): void {
+    if (topicId === this.#topicId) return
+    const reason = `the topic ${this.table.topic} was deleted and created again`
+    throw new QueryError(`${reason}, so the query cannot go on. Reset it, or give it a new name`)
+  }
+}
+
+function startingAt(offset: number): PartitionCheckpoint {
+  const time = NO_WATERMARK
+  return { offset, time, replayOffset: offset, replayTime: time, refused: [], endOffset: undefined }
+}

@@ -1,0 +1,56 @@
+import { foldName } from '../../engine/quoting.ts'
+import { refuseFileAccess } from '../../engine/sandbox.ts'
+import { duckDbFailure } from '../../engine/sql-error.ts'
+import type { SqlText } from '../../engine/sql-text.ts'
+import { childOf, nodesIn, parseQuery, type SyntaxNode } from '../../engine/syntax-tree.ts'
+import type { Script } from '../script/script.ts'
+import type { ResultColumn, Workspace } from '../workspace.ts'
+import { Dialect } from './dialect.ts'
+import { undeclared } from './query-planner.ts'
+import { placeOf } from './refusals.ts'
+
+/** All other table functions read files, or the database itself. */
+const TABLE_FUNCTIONS = /^(unnest|range|generate_series|json_each|json_tree)$/
+
+/** Has DuckDB check queries as they are written, so that its errors have their places. */
+export class Binder {
+  readonly workspace: Workspace
+  readonly sql: SqlText
+  readonly dialect = new Dialect()
+  readonly #names: readonly string[]
+  readonly #isSandboxed: boolean
+
+  constructor(workspace: Workspace, script: Script, isSandboxed: boolean) {
+    this.workspace = workspace
+    this.sql = script.sql
+    this.#names = [...script.tables, ...script.views].map(({ name }) => name)
+    this.#isSandboxed = isSandboxed
+  }
+
+  async bind(query: SqlText): Promise<{ node: SyntaxNode; sql: SqlText; columns: ResultColumn[] }> {
+    if (this.#isSandboxed) refuseFileAccess(query)
+    const sql = this.dialect.translate(query)
+    const node = await parseQuery(this.workspace.database, sql)
+    if (node === undefined) throw sql.errorAt(0, 'this is not supported in a continuous query')
+    for (const each of nodesIn(node)) {
+      const name = String(childOf(each, 'function')?.['function_name'])
+      if (each['type'] !== 'TABLE_FUNCTION' || TABLE_FUNCTIONS.test(foldName(name))) continue
+      throw sql.errorAt(placeOf(sql, each), `a continuous query cannot read from ${name}()`)
+    }
+    return {
+      node,
+      sql,
+      columns: await this.explained(sql, () => this.workspace.columnsOf(sql.text)),
+    }
+  }
+
+  async explained<Value>(sql: SqlText, work: () => Promise<Value>): Promise<Value> {
+    try {
+      return await work()
+    } catch (error) {
+      const { reason = '', name, position } = duckDbFailure(error) ?? {}
+      if (name === undefined || !reason.startsWith('Table with name')) throw sql.explain(error)
+      throw undeclared(sql, sql.indexOfByte(position) ?? 0, name, this.#names)
+    }
+  }
+}

@@ -1,0 +1,165 @@
+import { foldName, quoteName } from '../../engine/quoting.ts'
+import type { SqlText } from '../../engine/sql-text.ts'
+import { nodesIn, printQuery } from '../../engine/syntax-tree.ts'
+import { type Sink, sinkOf } from '../output/sink.ts'
+import type { Script, Statement } from '../script/script.ts'
+import type { Workspace } from '../workspace.ts'
+import { Binder } from './binder.ts'
+import { declareTable, type Source } from './declare-table.ts'
+import { CREATE_MACROS } from './flink-functions.ts'
+import {
+  type Catalog,
+  type NamedQuery,
+  type PlannedVersions,
+  type PlannedWindow,
+  QueryPlanner,
+  Reads,
+} from './query-planner.ts'
+import { endlessState } from './refusals.ts'
+import { isBound, RECORD } from './relation.ts'
+import { type Settings, settingsOf } from './settings.ts'
+import { OWN_PREFIX, type TopicTable, topicTable } from './topic-table.ts'
+
+export interface Plan {
+  readonly sql: SqlText
+  readonly settings: Settings
+  /** The declared tables that a statement reads. */
+  readonly sources: ReadonlyMap<TopicTable, Source>
+  readonly statements: readonly StatementPlan[]
+}
+
+export interface StatementPlan {
+  /** `constant` runs once, `rows` for each batch of records, and `windows` when some close. */
+  readonly kind: 'constant' | 'rows' | 'windows'
+  /** Its index in the script's text. */
+  readonly at: number
+  /** For DuckDB. It has the columns of the sink, and maybe more after them. */
+  readonly query: string
+  readonly sink: Sink
+  /** All that it reads, also through windows. */
+  readonly streams: ReadonlySet<TopicTable>
+  readonly windows: readonly WindowPlan[]
+  readonly versions: readonly PlannedVersions[]
+  /** The folded names of the columns that it may use. Undefined for all. */
+  readonly mentioned: ReadonlySet<string> | undefined
+}
+
+export interface WindowPlan extends PlannedWindow {
+  readonly inputSql: string
+}
+
+/** With the macros that call one. */
+const AGGREGATES = String.raw`
+  WITH functions AS MATERIALIZED (
+    SELECT function_name AS name, function_type AS type, macro_definition AS body
+    FROM duckdb_functions())
+  SELECT name FROM functions WHERE type = 'aggregate' OR body NOT LIKE '%SELECT%' AND list_has_any(
+    regexp_extract_all(body, '(\w+)"?\(', 1),
+    (SELECT list(name) || ['weighted_avg', 'geomean'] FROM functions WHERE type = 'aggregate'))`
+
+let aggregates: ReadonlySet<string> | undefined
+
+/** Checks a script, and creates the tables for its topics in `workspace`. Rejects with `SqlError`. */
+export async function planScript(
+  workspace: Workspace,
+  script: Script,
+  isSandboxed: boolean,
+): Promise<Plan> {
+  const { sql } = script
+  const settings = settingsOf(script)
+  const tables = script.tables.map((table) => topicTable(sql, table, settings))
+  if (script.statements.length === 0) {
+    throw sql.errorAt(sql.text.trimEnd().length, 'the script has no INSERT and no SELECT')
+  }
+  for (const { name, at } of [...tables, ...script.views]) {
+    if (!foldName(name).startsWith(OWN_PREFIX)) continue
+    throw sql.errorAt(at, `names that begin with ${OWN_PREFIX} are reserved`)
+  }
+  await workspace.run(CREATE_MACROS)
+  aggregates ??= new Set((await workspace.database.rows(AGGREGATES)).map(([name]) => String(name)))
+  const binder = new Binder(workspace, script, isSandboxed)
+  const sources = new Map<TopicTable, Source>()
+  for (const table of tables) {
+    sources.set(table, await declareTable(binder, table, `${OWN_PREFIX}_${sources.size}`))
+  }
+  const views = new Map<string, NamedQuery>()
+  for (const { name, columns: names, query } of script.views) {
+    const { node, sql: text } = await binder.bind(query)
+    const columns = names.map((column) => column.name)
+    const list = columns.length > 0 ? `(${columns.map(quoteName).join(', ')})` : ''
+    await binder.explained(text, () =>
+      workspace.run(`CREATE VIEW ${quoteName(name)}${list} AS ${text.text}`),
+    )
+    views.set(foldName(name), { node, sql: text, columns, visible: new Map() })
+  }
+  const catalog: Catalog = {
+    tables: new Map(tables.map((table) => [foldName(table.name), table])),
+    views,
+    dialect: binder.dialect,
+    aggregates,
+    nameOf: (table) => sources.get(table)?.name ?? '',
+  }
+  const statements: StatementPlan[] = []
+  const used = new Set<TopicTable>()
+  for (const [index, statement] of script.statements.entries()) {
+    const planner = new QueryPlanner(catalog, `${OWN_PREFIX}_query_${index}`)
+    statements.push(await planStatement(binder, catalog, planner, statement, used))
+  }
+  return {
+    sql,
+    settings,
+    statements,
+    sources: new Map([...sources].filter(([table]) => used.has(table))),
+  }
+}
+
+async function planStatement(
+  binder: Binder,
+  catalog: Catalog,
+  planner: QueryPlanner,
+  statement: Statement,
+  used: Set<TopicTable>,
+): Promise<StatementPlan> {
+  const { database } = binder.workspace
+  const { node, sql, columns } = await binder.bind(statement.query)
+  const reads = new Reads()
+  const relation = planner.plan(node, sql, reads)
+  const windows: WindowPlan[] = []
+  for (const window of planner.windows.values()) {
+    windows.push({ ...window, inputSql: await printQuery(database, window.input) })
+  }
+  const all = [reads, ...windows.map((window) => window.reads)]
+  const streams = new Set(all.flatMap((each) => [...each.streams]))
+  const tables = all.flatMap((each) => [...each.tables])
+  if (streams.size === 0 && tables[0] !== undefined) {
+    const reason = `${tables[0].name} has a PRIMARY KEY, so its rows change and would be taken back`
+    throw endlessState(sql, 0, `${reason}. Join it with a stream, or declare it without the key`)
+  }
+  for (const table of [...streams, ...tables]) used.add(table)
+  const isKnown = relation.columns.length === columns.length
+  const named = columns.map(({ name, type }, index) => ({
+    name: isKnown && relation.columns[index]?.name === undefined ? `EXPR$${index}` : name,
+    type,
+  }))
+  const target = catalog.tables.get(foldName(statement.target?.name ?? ''))
+  if (statement.target && catalog.views.has(foldName(statement.target.name))) {
+    throw binder.sql.errorAt(statement.target.at, 'a view cannot be written to')
+  }
+  const kind = streams.size === 0 ? 'constant' : planner.waits ? 'windows' : 'rows'
+  // A reader of the output needs the windows in the order of time. A join may change any order.
+  const bound = isKnown ? relation.columns.findIndex(({ role }) => isBound(role)) : -1
+  const isOrdered = nodesIn(node['modifiers']).some(({ type }) => type === 'ORDER_MODIFIER')
+  const byWindow = kind === 'windows' && bound >= 0 && !isOrdered ? `#${bound + 1}` : undefined
+  const order = relation.kind === 'rows' && reads.hasJoin ? `${RECORD}.index` : byWindow
+  const printed = await printQuery(database, node)
+  return {
+    kind,
+    at: statement.at,
+    query: order === undefined ? printed : `SELECT * FROM (${printed}) ORDER BY ${order}`,
+    sink: sinkOf(binder.sql, statement, target, named),
+    streams,
+    windows,
+    versions: planner.versions,
+    mentioned: planner.mentioned,
+  }
+}

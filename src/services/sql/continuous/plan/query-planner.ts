@@ -1,0 +1,417 @@
+import { didYouMean } from '../../../../base/nearest.ts'
+import { foldName } from '../../engine/quoting.ts'
+import type { SqlText } from '../../engine/sql-text.ts'
+import { childOf, childrenOf, nodesIn, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
+import type { Name } from '../script/script.ts'
+import type { AsOf, Dialect } from './dialect.ts'
+import { equatesAll, joinedScope } from './joins.ts'
+import { endlessState, placeOf } from './refusals.ts'
+import {
+  areSameBound,
+  columnIn,
+  columnNamed,
+  columnOf,
+  columnReference,
+  conjunctsOf,
+  equalitiesOf,
+  isBound,
+  isSameRole,
+  type PlannedColumn,
+  RECORD,
+  type Relation,
+  type Role,
+  roleOf,
+  type Scope,
+} from './relation.ts'
+import { checkGrouping, checkOrder, expressionsOf, hideColumns, selectedColumns } from './select.ts'
+import { OWN_PREFIX, type TopicTable } from './topic-table.ts'
+import type { WindowCall } from './window-call.ts'
+import { WINDOW_COLUMNS } from './window-spec.ts'
+
+/** A view, or a query of WITH. */
+export interface NamedQuery {
+  readonly node: SyntaxNode
+  readonly sql: SqlText
+  readonly columns: readonly string[]
+  /** The queries of WITH that it can see. */
+  readonly visible: ReadonlyMap<string, NamedQuery>
+}
+
+/** What the planner needs of the script. Keys are folded names. */
+export interface Catalog {
+  readonly tables: ReadonlyMap<string, TopicTable>
+  readonly views: ReadonlyMap<string, NamedQuery>
+  readonly dialect: Dialect
+  readonly aggregates: ReadonlySet<string>
+  /** The name in DuckDB of a stream's batch, or of the latest rows of a table with a key. */
+  nameOf(table: TopicTable): string
+}
+
+/** What a part of a query reads. */
+export class Reads {
+  readonly streams = new Set<TopicTable>()
+  readonly tables = new Set<TopicTable>()
+  readonly windows = new Set<PlannedWindow>()
+  hasJoin = false
+}
+
+export interface PlannedWindow {
+  /** Of the view that the query reads instead. */
+  readonly name: string
+  readonly call: WindowCall
+  readonly input: SyntaxNode
+  readonly isOfWindows: boolean
+  readonly reads: Reads
+}
+
+/** A view with all versions of a table, and the times from which and until which each is valid. */
+export interface PlannedVersions {
+  readonly name: string
+  readonly table: TopicTable
+}
+
+interface Context {
+  readonly sql: SqlText
+  readonly visible: ReadonlyMap<string, NamedQuery>
+  readonly reads: Reads
+}
+
+/** Views and WITH are copied to each place that names them, so a query can grow exponentially. */
+const MAX_RELATIONS = 1_000
+
+/**
+ * Plans one statement. It checks that the query can run over a stream in pieces, and changes its
+ * tree so that it reads those pieces. Throws `SqlError`.
+ */
+export class QueryPlanner {
+  /** Each comes after those that it reads. */
+  readonly windows = new Map<string, PlannedWindow>()
+  readonly versions: PlannedVersions[] = []
+  /** Whether rows wait for their windows to close. Otherwise windows only add columns. */
+  waits = false
+  /** The folded names that the query mentions. Undefined if it may use any column. */
+  mentioned: Set<string> | undefined = new Set()
+  readonly #catalog: Catalog
+  readonly #prefix: string
+  #relations = 0
+
+  constructor(catalog: Catalog, prefix: string) {
+    this.#catalog = catalog
+    this.#prefix = prefix
+  }
+
+  plan(node: SyntaxNode, sql: SqlText, reads: Reads): Relation {
+    return this.#query(node, { sql, visible: new Map(), reads })
+  }
+
+  /** `outer` is the FROM around a subquery in an expression. */
+  #query(node: SyntaxNode, around: Context, outer?: Scope): Relation {
+    let context = around
+    for (const { key, value } of childrenOf(childOf(node, 'cte_map'), 'map').map(entryOf)) {
+      const { sql, visible } = context
+      const query = childOf(value, 'query_node') ?? {}
+      const named = { node: query, sql, visible, columns: textsOf(value, 'aliases') }
+      context = { ...context, visible: new Map([...visible, [foldName(key), named]]) }
+    }
+    node['cte_map'] = { map: [] }
+    if (node['type'] === 'SELECT_NODE') return this.#select(node, context, outer)
+    if (node['type'] === 'SET_OPERATION_NODE') return this.#setOperation(node, context)
+    const reason = 'a continuous query can only have SELECT in WITH, and no recursion'
+    throw context.sql.errorAt(placeOf(context.sql, node), reason)
+  }
+
+  #select(node: SyntaxNode, context: Context, outer: Scope | undefined): Relation {
+    const { sql } = context
+    const filters = conjunctsOf(childOf(node, 'where_clause'))
+    const scope = this.#from(node, 'from_table', context, filters)
+    const relation = { kind: scope.kind, columns: selectedColumns(node, scope) }
+    this.#expressions(expressionsOf(node), scope, context)
+    if (scope.kind === 'table') return relation
+    const isInWindow = equalitiesOf(filters).some(
+      ([own, other]) =>
+        outer !== undefined &&
+        columnOf(scope, other) === undefined &&
+        areSameBound(roleOf(scope, own), roleOf(outer, other)),
+    )
+    if (isInWindow) {
+      this.waits = true
+      return { ...relation, kind: 'table' }
+    }
+    if (childOf(node, 'sample')) throw sql.errorAt(placeOf(sql, node), 'a stream has no sample')
+    if (checkGrouping(sql, node, scope, this.#catalog.aggregates)) this.waits = true
+    checkOrder(sql, node, relation)
+    if (scope.kind === 'rows') {
+      node['select_list'] = [...childrenOf(node, 'select_list'), columnReference(RECORD)]
+    }
+    return relation
+  }
+
+  #expressions(nodes: readonly SyntaxNode[], scope: Scope, context: Context): void {
+    for (const node of nodes) {
+      const names = textsOf(node, 'column_names')
+      for (const name of names) this.mentioned?.add(foldName(name))
+      const isRow = names.length === 1 && scope.items.some(({ alias }) => isSame(alias, names[0]))
+      if (isRow || /^(STAR|POSITIONAL_REFERENCE)$/.test(String(node['class']))) {
+        this.mentioned = undefined
+      }
+      if (node['class'] === 'STAR') hideColumns(node, scope)
+      const subquery = node['class'] === 'SUBQUERY' && childOf(childOf(node, 'subquery'), 'node')
+      if (!subquery) continue
+      context.reads.hasJoin = true
+      if (this.#query(subquery, context, scope).kind === 'table') continue
+      const reason = 'a subquery of a stream needs endless state, unless both queries read windows'
+      const advice = 'and its WHERE says that they have the same window_start and window_end'
+      throw endlessState(context.sql, placeOf(context.sql, node), `${reason} ${advice}`)
+    }
+  }
+
+  #setOperation(node: SyntaxNode, context: Context): Relation {
+    const { sql } = context
+    const parts = childrenOf(node, 'children').map((child) => this.#query(child, context))
+    const { kind = 'table', columns: names = [] } = parts[0] ?? {}
+    const at = placeOf(sql, childrenOf(node, 'children').at(-1))
+    if (parts.some((part) => part.kind !== kind)) {
+      const reason = 'all parts of a UNION must be streams, or all windows, or all tables'
+      throw endlessState(sql, at, reason)
+    }
+    const columns = names.map(({ name, role }, index) => {
+      const isShared = parts.every(({ columns }) => {
+        const other = columns[index]?.role
+        return isSameRole(other, role) && !other?.mayBeNull
+      })
+      return { name, role: isShared ? role : undefined }
+    })
+    if (kind === 'table') return { kind, columns }
+    if (node['setop_type'] !== 'UNION' || node['setop_all'] !== true) {
+      if (node['setop_type'] === 'UNION_BY_NAME' || !columns.some(({ role }) => isBound(role))) {
+        const reason = 'UNION, INTERSECT and EXCEPT without window_end need endless state'
+        throw endlessState(sql, at, `${reason}. UNION ALL needs none`)
+      }
+      this.waits = true
+    }
+    checkOrder(sql, node, { kind, columns })
+    return { kind, columns }
+  }
+
+  /** Plans `parent[key]`, and may replace it. */
+  #from(parent: SyntaxNode, key: string, context: Context, filters: readonly SyntaxNode[]): Scope {
+    const { sql } = context
+    const node = childOf(parent, key) ?? {}
+    if (++this.#relations > MAX_RELATIONS) {
+      const reason = `with its views, a query can have ${MAX_RELATIONS} tables and subqueries at most`
+      throw sql.errorAt(placeOf(sql, node), reason)
+    }
+    if (node['type'] === 'JOIN') return this.#join(node, context, filters)
+    const alias = String(node['alias'] || node['table_name'] || '')
+    const renamed = textsOf(node, 'column_name_alias')
+    const { relation, replacement = node } = this.#source(node, context)
+    if (relation.kind !== 'table' && childOf(node, 'sample')) {
+      throw sql.errorAt(placeOf(sql, node), 'a stream has no sample')
+    }
+    if (relation.kind !== 'table' && renamed.length > 0) this.mentioned = undefined
+    const names = [...renamed, ...textsOf(replacement, 'column_name_alias').slice(renamed.length)]
+    parent[key] = replacement === node ? node : { ...replacement, alias, column_name_alias: names }
+    const count = Math.max(names.length, relation.columns.length)
+    const columns = Array.from({ length: count }, (_, index) => ({
+      name: names[index] ?? relation.columns[index]?.name,
+      role: relation.columns[index]?.role,
+    }))
+    const hidden = relation.kind === 'rows' ? [RECORD] : []
+    return { kind: relation.kind, columns, items: [{ alias, columns, hidden }] }
+  }
+
+  #source(node: SyntaxNode, context: Context): { relation: Relation; replacement?: SyntaxNode } {
+    const { sql } = context
+    if (node['type'] === 'BASE_TABLE') return this.#named(node, context)
+    const query = childOf(childOf(node, 'subquery'), 'node')
+    if (node['type'] === 'SUBQUERY' && query !== undefined) {
+      const call = this.#catalog.dialect.windows.get(markOf(node))
+      return call ? this.#window(call, query, context) : { relation: this.#query(query, context) }
+    }
+    if (!/^(EMPTY|EXPRESSION_LIST|TABLE_FUNCTION)$/.test(String(node['type']))) {
+      throw sql.errorAt(placeOf(sql, node), 'this is not supported in a continuous query')
+    }
+    const values = nodesIn(node).filter((each) => each['class'] === 'SUBQUERY')
+    if (values.length > 0)
+      throw sql.errorAt(placeOf(sql, values), 'a subquery is not supported here')
+    const nothing: Scope = { kind: 'table', columns: [], items: [] }
+    this.#expressions(nodesIn(node), nothing, context)
+    const [row] = Array.isArray(node['values']) ? node['values'] : []
+    const columns = Array.from(row ?? [], () => ({ name: undefined, role: undefined }))
+    return { relation: { kind: 'table', columns } }
+  }
+
+  #named(node: SyntaxNode, context: Context) {
+    const { tables, views } = this.#catalog
+    const name = String(node['table_name'])
+    const key = textsOf(childOf(node, 'qualified_name'), 'path').length > 1 ? '' : foldName(name)
+    const named = context.visible.get(key) ?? views.get(key)
+    if (named !== undefined) {
+      const query = structuredClone(named.node)
+      const relation = this.#query(query, { ...context, sql: named.sql, visible: named.visible })
+      if (named.columns.length > 0) this.mentioned = undefined
+      const subquery = { node: query, named_param_map: [] }
+      const replacement = { type: 'SUBQUERY', subquery, column_name_alias: named.columns }
+      return { relation, replacement }
+    }
+    const table = tables.get(key)
+    if (table === undefined) throw undeclared(context.sql, placeOf(context.sql, node), name, [])
+    const isKeyed = table.primaryKey.length > 0
+    context.reads[isKeyed ? 'tables' : 'streams'].add(table)
+    const columns = table.columns.map((column) => {
+      const isClock = column.kind === 'computed' && /^proctime\s*\(/i.test(column.expression.text)
+      const kind = column.name === table.watermark?.column ? 'time' : isClock ? 'clock' : undefined
+      return { name: column.name, role: kind && !isKeyed ? ({ kind } as const) : undefined }
+    })
+    const relation: Relation = { kind: isKeyed ? 'table' : 'rows', columns }
+    return { relation, replacement: tableReference(this.#catalog.nameOf(table)) }
+  }
+
+  #window(call: WindowCall, query: SyntaxNode, context: Context) {
+    const reads = new Reads()
+    const input = this.#from(query, 'from_table', { ...context, reads }, [])
+    checkWindowInput(call, input)
+    for (const { name } of [call.time, ...call.keys]) this.mentioned?.add(foldName(name))
+    query['select_list'] = childrenOf(query, 'select_list').slice(0, 1)
+    const isOfWindows = input.kind === 'windows'
+    if (isOfWindows || call.spec.kind === 'session') this.waits = true
+    const identity = JSON.stringify([call.spec, call.time.name, query], (key, value: unknown) =>
+      key.startsWith('query_location') || this.#catalog.dialect.windows.has(String(value))
+        ? undefined
+        : value,
+    )
+    const name = `${this.#prefix}_window_${this.windows.size}`
+    const window = this.windows.get(identity) ?? { name, call, input: query, isOfWindows, reads }
+    this.windows.set(identity, window)
+    context.reads.windows.add(window)
+    const sizeMs = call.spec.kind === 'fixed' ? call.spec.sizeMs : undefined
+    const roles: Role[] = [{ kind: 'start', sizeMs }, { kind: 'end' }, { kind: 'last' }]
+    const columns: PlannedColumn[] = [
+      ...input.columns.map(({ name, role }) => ({
+        name,
+        role: role?.kind === 'clock' ? role : undefined,
+      })),
+      ...WINDOW_COLUMNS.map((name, index) => ({ name, role: roles[index] })),
+    ]
+    const relation: Relation = { kind: 'windows', columns }
+    return { relation, replacement: tableReference(window.name) }
+  }
+
+  #join(node: SyntaxNode, context: Context, filters: readonly SyntaxNode[]): Scope {
+    context.reads.hasJoin = true
+    const asOf = this.#catalog.dialect.asOfs.get(markOf(childOf(node, 'right')))
+    const left = this.#from(node, 'left', context, node['join_type'] === 'INNER' ? filters : [])
+    const right =
+      (asOf && this.#versions(node, asOf, left, context)) ?? this.#from(node, 'right', context, [])
+    const scope = joinedScope(context.sql, node, [left, right], filters)
+    if (left.kind === 'windows' && right.kind === 'windows') this.waits = true
+    if (node['ref_type'] === 'NATURAL') this.mentioned = undefined
+    for (const name of textsOf(node, 'using_columns')) this.mentioned?.add(foldName(name))
+    this.#expressions(expressionsOf({ condition: node['condition'] }), scope, context)
+    return scope
+  }
+
+  /** Makes it an ASOF join with the versions of the table. Undefined if the latest will do. */
+  #versions(join: SyntaxNode, asOf: AsOf, left: Scope, context: Context): Scope | undefined {
+    const { sql, at, time } = asOf
+    const right = childOf(join, 'right')
+    const name = String(
+      childOf(childOf(childOf(right, 'subquery'), 'node'), 'from_table')?.['table_name'],
+    )
+    const table = this.#catalog.tables.get(foldName(name))
+    if (table === undefined || table.primaryKey.length === 0) {
+      throw sql.errorAt(
+        at,
+        `FOR SYSTEM_TIME needs a table with a PRIMARY KEY, and ${name} has none`,
+      )
+    }
+    const column = columnIn(left, time)
+    if (time.length > 0 && column === undefined) {
+      throw sql.errorAt(at, `${time.join('.')} is not a column of the other side of the join`)
+    }
+    if (!column || column.role?.kind === 'clock' || !table.watermark) return undefined
+    const alias = String(right?.['alias'])
+    const view = `${this.#prefix}_versions_${this.versions.length}`
+    const [from, until] = [`${view}_from`, `${view}_until`]
+    const columns = table.columns.map(({ name }) => ({ name, role: undefined }))
+    const scope: Scope = {
+      kind: 'table',
+      columns,
+      items: [{ alias, columns, hidden: [from, until] }],
+    }
+    const conditions = conjunctsOf(childOf(join, 'condition'))
+    if (
+      !/^(INNER|LEFT)$/.test(String(join['join_type'])) ||
+      !equatesAll(scope, table.primaryKey, conditions)
+    ) {
+      const key = table.primaryKey.join(', ')
+      throw sql.errorAt(at, `FOR SYSTEM_TIME needs a JOIN or LEFT JOIN ON the primary key (${key})`)
+    }
+    const compare = (type: string, bound: string) => ({
+      class: 'COMPARISON',
+      type,
+      left: columnReference(...time),
+      right: columnReference(bound),
+    })
+    // ASOF takes one bare inequality.
+    const wrapped = [...conditions, compare('COMPARE_LESSTHAN', until)].map((each) =>
+      each['type'] === 'COMPARE_EQUAL'
+        ? each
+        : { class: 'OPERATOR', type: 'OPERATOR_COALESCE', children: [each, structuredClone(each)] },
+    )
+    const children = [compare('COMPARE_GREATERTHANOREQUALTO', from), ...wrapped]
+    join['condition'] = { class: 'CONJUNCTION', type: 'CONJUNCTION_AND', children }
+    join['ref_type'] = 'ASOF'
+    join['right'] = { ...tableReference(view), alias }
+    this.versions.push({ name: view, table })
+    context.reads.tables.add(table)
+    return scope
+  }
+}
+
+export function undeclared(sql: SqlText, at: number, name: string, known: readonly string[]) {
+  const advice =
+    '; a continuous query needs CREATE TABLE, with the columns, for each topic it reads'
+  return sql.errorAt(at, `the table ${name} is not declared${didYouMean(name, known, advice)}`)
+}
+
+function checkWindowInput({ sql, at, time, keys }: WindowCall, input: Scope): void {
+  const find = ({ name, at }: Name) => {
+    const column = columnNamed(input.columns, name)
+    if (column !== undefined) return column
+    const names = input.columns.flatMap((each) => each.name ?? [])
+    throw sql.errorAt(at, `there is no column ${name}${didYouMean(name, names)}`)
+  }
+  if (input.kind === 'table') throw sql.errorAt(at, 'a table with a PRIMARY KEY has no windows')
+  for (const key of keys) find(key)
+  const { role } = find(time)
+  if (role?.kind === 'clock') {
+    const advice = "use the record's time: a TIMESTAMP_LTZ(3) METADATA FROM 'timestamp'"
+    throw endlessState(sql, time.at, `windows of processing time are not supported; ${advice}`)
+  }
+  if (role?.kind !== (input.kind === 'rows' ? 'time' : 'last') || role.mayBeNull) {
+    const example = `WATERMARK FOR ${time.name} AS ${time.name} - INTERVAL '5' SECOND`
+    const advice = input.kind === 'rows' ? `declare ${example}` : 'use the window_time of the input'
+    throw sql.errorAt(time.at, `${time.name} has no watermark; ${advice}`)
+  }
+  const taken = WINDOW_COLUMNS.find((name) => columnNamed(input.columns, name))
+  if (taken) throw sql.errorAt(at, `the input has a column ${taken} already; give it another name`)
+}
+
+/** The alias by which `Dialect` has marked a subquery. */
+function markOf(node: SyntaxNode | undefined): string {
+  const alias = childOf(childOf(childOf(node, 'subquery'), 'node'), 'from_table')?.['alias']
+  return String(alias).startsWith(OWN_PREFIX) ? String(alias) : ''
+}
+
+function tableReference(name: string): SyntaxNode {
+  return { type: 'BASE_TABLE', table_name: name, qualified_name: { path: [name] } }
+}
+
+function entryOf(entry: SyntaxNode) {
+  return { key: String(entry['key']), value: childOf(entry, 'value') }
+}
+
+function isSame(name: string, other = ''): boolean {
+  return foldName(name) === foldName(other)
+}

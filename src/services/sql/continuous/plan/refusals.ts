@@ -1,0 +1,19 @@
+import type { SqlError } from '../../engine/sql-error.ts'
+import type { SqlText } from '../../engine/sql-text.ts'
+import { nodesIn, type SyntaxNode } from '../../engine/syntax-tree.ts'
+
+const FLINK = 'Flink can run such a query: `ottla sql --for flink FILE` prints the script for it'
+
+/** Refuses what only an engine with endless state and retractions can run. */
+export function endlessState(sql: SqlText, at: number, reason: string): SqlError {
+  return sql.errorAt(at, `${reason}. ${FLINK}.`)
+}
+
+/** Returns the index in `sql` of the first part of a tree that has a place. */
+export function placeOf(
+  sql: SqlText,
+  tree: SyntaxNode | readonly SyntaxNode[] | undefined,
+): number {
+  const location = nodesIn(tree).find((node) => 'query_location' in node)?.['query_location']
+  return sql.indexOfByte(Number(location)) ?? 0
+}

@@ -1,0 +1,110 @@
+import { foldName } from '../../engine/quoting.ts'
+import { childOf, childrenOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
+import { OWN_PREFIX } from './topic-table.ts'
+
+/**
+ * The last column of each relation of the kind `rows`: the `index` in its batch, `slot`, `offset`
+ * and `watermark` of the record that a row comes from. No `*` shows it.
+ */
+export const RECORD = `${OWN_PREFIX}_record`
+
+/** What the planner knows of a column's values. */
+export interface Role {
+  /** `time` has the watermark, `clock` is PROCTIME(), and `last` is `window_time`. */
+  readonly kind: 'time' | 'clock' | 'start' | 'end' | 'last'
+  /** Of a `start`. Undefined for sessions, whose start does not tell when they close. */
+  readonly sizeMs?: number | undefined
+  /** On the side of an outer join that may be missing. */
+  readonly mayBeNull?: boolean
+}
+
+export interface PlannedColumn {
+  /** Undefined for an expression without an alias. */
+  readonly name: string | undefined
+  readonly role: Role | undefined
+}
+
+/** The result of a query, or a part of a FROM. */
+export interface Relation {
+  /**
+   * A `table` is there as a whole. `rows` come with each batch of records, and `windows` when they
+   * close. The query runs over these pieces, and must give the same rows however they are cut.
+   */
+  readonly kind: 'table' | 'rows' | 'windows'
+  readonly columns: readonly PlannedColumn[]
+}
+
+/** A table, or a subquery, in a FROM. */
+export interface Item {
+  readonly alias: string
+  readonly columns: readonly PlannedColumn[]
+  readonly hidden: readonly string[]
+}
+
+/** A FROM, or one side of a join. */
+export interface Scope extends Relation {
+  readonly items: readonly Item[]
+}
+
+/** Whether rows with the same value are complete at the same time. */
+export function isBound(role: Role | undefined): boolean {
+  if (role === undefined || role.mayBeNull) return false
+  return role.kind === 'start' ? role.sizeMs !== undefined : /end|last/.test(role.kind)
+}
+
+export function areSameBound(left: Role | undefined, right: Role | undefined): boolean {
+  return isBound(left) && isBound(right) && isSameRole(left, right)
+}
+
+export function isSameRole(left: Role | undefined, right: Role | undefined): boolean {
+  return left?.kind === right?.kind && left?.sizeMs === right?.sizeMs
+}
+
+export function columnNamed(columns: readonly PlannedColumn[], name: string) {
+  return columns.find((each) => each.name !== undefined && foldName(each.name) === foldName(name))
+}
+
+export function itemNamed({ items }: Scope, alias: string): Item | undefined {
+  return items.find((item) => foldName(item.alias) === foldName(alias))
+}
+
+/** `names` are the parts of a reference, such as `o.ts`. */
+export function columnIn(scope: Scope, names: readonly string[]): PlannedColumn | undefined {
+  const [first, second, third] = names
+  if (first === undefined || third !== undefined) return undefined
+  if (second === undefined) return columnNamed(scope.columns, first)
+  return columnNamed(itemNamed(scope, first)?.columns ?? [], second)
+}
+
+/** Undefined for any other expression than a column of this scope. */
+export function columnOf(scope: Scope, expression: SyntaxNode | undefined) {
+  return columnIn(scope, textsOf(expression, 'column_names'))
+}
+
+export function roleOf(scope: Scope, expression: SyntaxNode | undefined): Role | undefined {
+  if (expression?.['type'] !== 'OPERATOR_COALESCE') return columnOf(scope, expression)?.role
+  // The bounds of both sides of a full join.
+  const [first, ...others] = childrenOf(expression, 'children').map((each) => roleOf(scope, each))
+  const isSame = others.length > 0 && others.every((role) => isSameRole(role, first))
+  return first && isSame ? { ...first, mayBeNull: false } : undefined
+}
+
+/** The conditions that are joined by AND. */
+export function conjunctsOf(condition: SyntaxNode | undefined): SyntaxNode[] {
+  if (condition?.['type'] !== 'CONJUNCTION_AND') return condition ? [condition] : []
+  return childrenOf(condition, 'children').flatMap(conjunctsOf)
+}
+
+/** The sides of each `=` among these conditions, in both orders. */
+export function equalitiesOf(conditions: readonly SyntaxNode[]) {
+  return conditions
+    .filter(({ type }) => type === 'COMPARE_EQUAL' || type === 'COMPARE_NOT_DISTINCT_FROM')
+    .flatMap((each) => {
+      const [left, right] = [childOf(each, 'left'), childOf(each, 'right')]
+      return [[left, right] as const, [right, left] as const]
+    })
+}
+
+export function columnReference(...names: readonly string[]): SyntaxNode {
+  return { class: 'COLUMN_REF', type: 'COLUMN_REF', alias: '', column_names: names }
+}

@@ -1,0 +1,145 @@
+import { foldName } from '../../engine/quoting.ts'
+import type { SqlText } from '../../engine/sql-text.ts'
+import { childOf, childrenOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
+import { endlessState, placeOf } from './refusals.ts'
+import {
+  columnNamed,
+  columnOf,
+  isBound,
+  itemNamed,
+  type PlannedColumn,
+  type Relation,
+  roleOf,
+  type Scope,
+} from './relation.ts'
+
+const ADVICE = 'Read FROM TUMBLE(…), HOP(…) or SESSION(…), and'
+
+/** The nodes of the expressions of a SELECT. Those inside subqueries are left out. */
+export function expressionsOf(select: SyntaxNode): SyntaxNode[] {
+  const found: SyntaxNode[] = []
+  const visit = (node: SyntaxNode, ...skipped: readonly string[]) => {
+    for (const key of Object.keys(node).filter((each) => !skipped.includes(each))) {
+      for (const child of [childOf(node, key) ?? [], childrenOf(node, key)].flat()) {
+        found.push(child)
+        visit(child, 'subquery')
+      }
+    }
+  }
+  visit(select, 'from_table', 'cte_map')
+  return found
+}
+
+/** Returns the columns of a SELECT. */
+export function selectedColumns(select: SyntaxNode, scope: Scope): PlannedColumn[] {
+  return childrenOf(select, 'select_list').flatMap((item) => {
+    if (item['class'] === 'STAR') return starColumns(item, scope)
+    const name = String(item['alias']) || textsOf(item, 'column_names').at(-1)
+    return [{ name, role: roleOf(scope, item) }]
+  })
+}
+
+/** Changes a `*` so that it leaves out the columns that the engine has added. */
+export function hideColumns(star: SyntaxNode, scope: Scope): void {
+  const items = star['relation_name']
+    ? [itemNamed(scope, String(star['relation_name']))]
+    : scope.items
+  const hidden = items.flatMap((item) => item?.hidden ?? [])
+  star['exclude_list'] = [...new Set([...textsOf(star, 'exclude_list'), ...hidden])]
+}
+
+/**
+ * Throws `SqlError` if a SELECT over a stream puts rows together that do not arrive together.
+ * Otherwise returns whether it puts any together.
+ */
+export function checkGrouping(
+  sql: SqlText,
+  select: SyntaxNode,
+  scope: Scope,
+  aggregates: ReadonlySet<string>,
+): boolean {
+  const refuse = (node: SyntaxNode | undefined, what: string, clause: string) => {
+    const reason =
+      scope.kind === 'rows'
+        ? `${what} without a window needs endless state. ${ADVICE} ${clause}`
+        : `${what} across windows needs endless state. Keep each window apart: ${clause}`
+    return endlessState(sql, placeOf(sql, node ?? select), `${reason} window_start, window_end`)
+  }
+  const items = childrenOf(select, 'select_list')
+  const columns = selectedColumns(select, scope)
+  const isBoundKey = (key: SyntaxNode | undefined) => {
+    const position = Number(childOf(key, 'literal')?.['text'])
+    const [name = '', more] = textsOf(key, 'column_names')
+    const isOutput = more === undefined && columnOf(scope, key) === undefined
+    const output = columns[position - 1] ?? (isOutput ? columnNamed(columns, name) : undefined)
+    return isBound(output?.role ?? roleOf(scope, key))
+  }
+  const expressions = expressionsOf(select)
+  const overs = expressions.filter((node) => node['class'] === 'WINDOW')
+  const loose = overs.find((over) => !childrenOf(over, 'partitions').some(isBoundKey))
+  if (loose !== undefined) throw refuse(loose, 'OVER', 'PARTITION BY')
+  const hasBound = columns.some(({ role }) => isBound(role))
+  const distinct = modifierOf(select, 'DISTINCT_MODIFIER')
+  const targets = childrenOf(distinct, 'distinct_on_targets')
+  if (distinct && !(targets.length > 0 ? targets.some(isBoundKey) : hasBound)) {
+    throw refuse(items[0], 'DISTINCT', 'select')
+  }
+  const keys = childrenOf(select, 'group_expressions')
+  const isByAll = select['aggregate_handling'] === 'FORCE_AGGREGATES'
+  const aggregate = expressions.find(
+    (node) =>
+      node['class'] === 'FUNCTION' && aggregates.has(foldName(String(node['function_name']))),
+  )
+  const having = childOf(select, 'having')
+  const isGrouped = isByAll || (aggregate ?? keys[0] ?? having) !== undefined
+  const sets: unknown[] = Array.isArray(select['group_sets']) ? select['group_sets'] : []
+  const isApart = (set: unknown) => Array.isArray(set) && set.some((at) => isBoundKey(keys[at]))
+  if (isGrouped && !(isByAll ? hasBound : sets.length > 0 && sets.every(isApart))) {
+    const what = keys.length > 0 || isByAll ? 'GROUP BY' : 'an aggregate'
+    throw refuse(keys[0] ?? aggregate ?? having, what, 'GROUP BY')
+  }
+  return isGrouped || distinct !== undefined || overs.length > 0
+}
+
+/** Throws `SqlError` for a LIMIT over a stream, and for an ORDER BY that is not by window. */
+export function checkOrder(sql: SqlText, query: SyntaxNode, { columns }: Relation): void {
+  const order = modifierOf(query, 'ORDER_MODIFIER')
+  const [first] = childrenOf(order, 'orders')
+  const key = childOf(first, 'expression')
+  const column =
+    columns[Number(childOf(key, 'literal')?.['text']) - 1] ??
+    columnNamed(columns, textsOf(key, 'column_names').at(-1) ?? '')
+  const advice = 'For the first rows of each window, filter by ROW_NUMBER() OVER'
+  const topN = `${advice} (PARTITION BY window_start, window_end ORDER BY …)`
+  if (order !== undefined && (first?.['type'] === 'DESCENDING' || !isBound(column?.role))) {
+    throw endlessState(
+      sql,
+      placeOf(sql, order),
+      `ORDER BY of a stream needs endless state. ${topN}`,
+    )
+  }
+  const limit = childrenOf(query, 'modifiers').find(({ type }) => /^LIMIT/.test(String(type)))
+  if (limit !== undefined) {
+    throw endlessState(sql, placeOf(sql, limit), `LIMIT of a stream is not supported. ${topN}`)
+  }
+}
+
+function modifierOf(query: SyntaxNode, type: string): SyntaxNode | undefined {
+  return childrenOf(query, 'modifiers').find((each) => each['type'] === type)
+}
+
+function starColumns(star: SyntaxNode, scope: Scope): PlannedColumn[] {
+  const alias = String(star['relation_name'])
+  const { columns = [] } = (alias ? itemNamed(scope, alias) : scope) ?? {}
+  const qualified = childrenOf(star, 'qualified_exclude_list').map(({ column }) => String(column))
+  const excluded = [...textsOf(star, 'exclude_list'), ...qualified].map(foldName)
+  const replaced = childrenOf(star, 'replace_list').map(({ key }) => foldName(String(key)))
+  // What a pattern or RENAME selects is not worked out here, so no column keeps its role.
+  const isKnown = !childOf(star, 'expr') && childrenOf(star, 'rename_list').length === 0
+  return columns
+    .filter(({ name = '' }) => !excluded.includes(foldName(name)))
+    .map(({ name, role }) => ({
+      name,
+      role: isKnown && !replaced.includes(foldName(name ?? '')) ? role : undefined,
+    }))
+}

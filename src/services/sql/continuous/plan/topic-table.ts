@@ -1,0 +1,194 @@
+import { didYouMean } from '../../../../base/nearest.ts'
+import type { SqlText } from '../../engine/sql-text.ts'
+import type { ColumnType } from '../script/column-type.ts'
+import type { MetadataColumn, PhysicalColumn, Table } from '../script/script.ts'
+import { isTopicName, Options, type Settings } from './settings.ts'
+
+/** A declared table, with what its options mean. */
+export interface TopicTable extends Table {
+  readonly value: Encoding
+  readonly key: Encoding
+  readonly start: Bound
+  /** Undefined for a stream without an end. */
+  readonly end: Bound | undefined
+  /** 0 if partitions never count as idle. */
+  readonly idleMs: number
+  /** The `fixed` partitioner of Flink, with one task. */
+  readonly writesFirstPartition: boolean
+}
+
+/** How the key or the value of a record holds columns. */
+export interface Encoding {
+  /** Undefined if none is declared: JSON, or the Schema Registry's wire format. */
+  readonly format: 'json' | 'raw' | 'avro-confluent' | 'protobuf' | undefined
+  readonly fields: readonly { readonly name: string; readonly column: PhysicalColumn }[]
+  /** Whether timestamps are written with a T. */
+  readonly isIso: boolean
+  /** Whether a field of the wrong type is NULL. Otherwise its record is unreadable. */
+  readonly ignoresErrors: boolean
+}
+
+export type Bound =
+  | { readonly mode: 'earliest-offset' | 'latest-offset' }
+  | { readonly mode: 'timestamp'; readonly timestampMs: number }
+  | { readonly mode: 'specific-offsets'; readonly offsets: ReadonlyMap<number, number> }
+  | { readonly mode: 'group-offsets'; readonly groupId: string; readonly orLatest: boolean }
+
+/** Begins the names of the tables and columns that a running query makes for itself. */
+export const OWN_PREFIX = '__ottla'
+
+const FORMATS = ['json', 'raw', 'avro-confluent', 'protobuf'] as const
+const MODES = ['latest-offset', 'group-offsets', 'timestamp', 'specific-offsets'] as const
+/** They say how Flink connects, or tune it, and change no result. */
+const OF_FLINK = new RegExp(
+  [
+    /^properties\./,
+    /^sink\.(delivery-guarantee|semantic|transaction|parallelism|buffer-flush)/,
+    /^scan\.(parallelism|topic-partition-discovery\.interval|watermark\.(emit|alignment)\.)/,
+    /^((key|value)\.)?(avro-confluent|protobuf)\./,
+    /^((key|value)\.)?json\.(encode\.decimal-as-plain-number|map-null-key\.|decode\.json-parser)/,
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+)
+
+const METADATA: ReadonlyMap<string, readonly [ColumnType['kind'], example: string]> = new Map([
+  ['timestamp', ['timestamp', 'TIMESTAMP_LTZ(3)']],
+  ['partition', ['integer', 'INT']],
+  ['offset', ['integer', 'BIGINT']],
+  ['topic', ['string', 'STRING']],
+  ['headers', ['map', 'MAP<STRING, BYTES>']],
+])
+
+/** Throws `SqlError`. */
+export function topicTable(sql: SqlText, table: Table, settings: Settings): TopicTable {
+  const options = new Options(sql, table.options)
+  const connector = options.oneOf('connector', 'kafka', 'upsert-kafka')
+  if (options.topic('topic') === undefined && !isTopicName(table.name)) {
+    const advice = "name one in WITH ('topic' = '…')"
+    throw sql.errorAt(table.at, `${table.name} cannot be the name of a topic; ${advice}`)
+  }
+  if (connector === 'upsert-kafka' && table.primaryKey.length === 0) {
+    throw sql.errorAt(table.at, 'a table of upsert-kafka needs a PRIMARY KEY')
+  }
+  for (const column of table.columns) {
+    if (column.name.toLowerCase().startsWith(OWN_PREFIX)) {
+      throw sql.errorAt(column.at, `names that begin with ${OWN_PREFIX} are reserved`)
+    }
+    if (column.kind === 'metadata') checkMetadata(sql, column)
+  }
+  const physical = table.columns.filter((column) => column.kind === 'physical')
+  const keyed = keyColumns(sql, table, physical, options)
+  const prefix = options.find('key.fields-prefix')?.value ?? ''
+  const isApart = options.oneOf('value.fields-include', 'ALL', 'EXCEPT_KEY') === 'EXCEPT_KEY'
+  const valueFields = physical
+    .filter((column) => !isApart || !keyed.includes(column))
+    .map((column) => ({ name: column.name, column }))
+  const keyFields = keyed.map((column) => ({
+    name: column.name.slice(column.name.startsWith(prefix) ? prefix.length : 0),
+    column,
+  }))
+  const valuePrefix = options.find('value.format') === undefined ? '' : 'value.'
+  const result = {
+    ...table,
+    value: encodingOf(sql, options, valuePrefix, valueFields),
+    key: encodingOf(sql, options, 'key.', keyFields),
+    start: startOf(sql, options),
+    end: boundOf(sql, options, 'scan.bounded', options.oneOf('scan.bounded.mode', ...ENDS)),
+    idleMs: options.duration('scan.watermark.idle-timeout') ?? settings.idleMs,
+    writesFirstPartition: options.oneOf('sink.partitioner', 'default', 'fixed') === 'fixed',
+  }
+  options.refuseOthers('option', OF_FLINK)
+  return result
+}
+
+const ENDS = ['unbounded', ...MODES] as const
+
+function checkMetadata(sql: SqlText, { key, type, at }: MetadataColumn): void {
+  const [kind, example] = METADATA.get(key) ?? []
+  if (kind === undefined) {
+    const known = [...METADATA.keys()]
+    const advice = didYouMean(key, known, `; there are ${known.join(', ')}`)
+    throw sql.errorAt(at, `there is no metadata '${key}'${advice}`)
+  }
+  const hasTexts =
+    type.kind !== 'map' || (type.key.kind === 'string' && /string|bytes/.test(type.value.kind))
+  if (type.kind !== kind || !hasTexts) {
+    throw sql.errorAt(at, `the metadata '${key}' needs a type such as ${example}`)
+  }
+}
+
+function keyColumns(
+  sql: SqlText,
+  table: Table,
+  physical: readonly PhysicalColumn[],
+  options: Options,
+): PhysicalColumn[] {
+  const option = options.find('key.fields')
+  const names = option?.value.split(';').map((name) => name.trim()) ?? table.primaryKey
+  return names.map((name) => {
+    const column = physical.find((each) => each.name === name)
+    if (column !== undefined) return column
+    const reason = `${name} cannot be in the key: ${table.name} has no such physical column`
+    throw sql.errorAt(option?.at ?? table.at, reason)
+  })
+}
+
+function encodingOf(
+  sql: SqlText,
+  options: Options,
+  prefix: string,
+  fields: Encoding['fields'],
+): Encoding {
+  const format = options.oneOf(`${prefix}format`, ...FORMATS)
+  const [only, another] = fields
+  const isPlain = /string|bytes|integer/.test(only?.column.type.kind ?? '')
+  if (format === 'raw' && (another !== undefined || !isPlain)) {
+    const reason = 'the format raw needs exactly one column, of STRING, BYTES or an integer type'
+    throw sql.errorAt(options.find(`${prefix}format`)?.at ?? 0, reason)
+  }
+  options.oneOf(`${prefix}json.fail-on-missing-field`, 'false')
+  options.oneOf(`${prefix}raw.charset`, 'UTF-8')
+  options.oneOf(`${prefix}raw.endianness`, 'big-endian')
+  const standard = options.oneOf(`${prefix}json.timestamp-format.standard`, 'SQL', 'ISO-8601')
+  const ignoresErrors = options.flag(`${prefix}json.ignore-parse-errors`) ?? false
+  return { format, fields, isIso: standard === 'ISO-8601', ignoresErrors }
+}
+
+function startOf(sql: SqlText, options: Options): Bound {
+  const usual = options.find('properties.group.id') ? 'group-offsets' : undefined
+  const mode = options.oneOf('scan.startup.mode', 'earliest-offset', ...MODES) ?? usual
+  return boundOf(sql, options, 'scan.startup', mode) ?? { mode: 'earliest-offset' }
+}
+
+function boundOf(
+  sql: SqlText,
+  options: Options,
+  prefix: string,
+  mode: Bound['mode'] | 'unbounded' | undefined,
+): Bound | undefined {
+  const needed = <Value>(key: string, expected: string, parse: (text: string) => Value) => {
+    const value = options.parsed(key, expected, parse)
+    if (value !== undefined) return value
+    throw sql.errorAt(options.find(`${prefix}.mode`)?.at ?? 0, `'${mode}' needs '${key}'`)
+  }
+  if (mode === 'timestamp') {
+    const parse = (text: string) => (/^\d{1,15}$/.test(text) ? Number(text) : undefined)
+    return { mode, timestampMs: needed(`${prefix}.timestamp-millis`, 'a number', parse) }
+  }
+  if (mode === 'specific-offsets') {
+    const example = "like 'partition:0,offset:42;partition:1,offset:7'"
+    return { mode, offsets: needed(`${prefix}.specific-offsets`, example, offsetsIn) }
+  }
+  if (mode === 'group-offsets') {
+    const orLatest = options.find('properties.auto.offset.reset')?.value === 'latest'
+    return { mode, groupId: needed('properties.group.id', 'a name', (text) => text), orLatest }
+  }
+  return mode === undefined || mode === 'unbounded' ? undefined : { mode }
+}
+
+function offsetsIn(text: string): Map<number, number> | undefined {
+  const pairs = text.split(';').map((pair) => /^partition:(\d+),offset:(\d{1,15})$/.exec(pair))
+  if (pairs.includes(null)) return undefined
+  return new Map(pairs.map((pair) => [Number(pair?.[1]), Number(pair?.[2])]))
+}

@@ -1,0 +1,103 @@
+import type { SqlText } from '../../engine/sql-text.ts'
+import { isOneOf } from '../../engine/tokens.ts'
+import { readIntervalMs } from '../script/durations.ts'
+import type { Name } from '../script/script.ts'
+import type { TokenReader } from '../script/token-reader.ts'
+import type { WindowSpec } from './window-spec.ts'
+
+/** TUMBLE, HOP or SESSION in a FROM. */
+export interface WindowCall {
+  readonly spec: WindowSpec
+  readonly time: Name
+  readonly keys: readonly Name[]
+  /** For errors: the places of `time` and `keys`, and `at`, are in this text. */
+  readonly sql: SqlText
+  readonly at: number
+}
+
+/** A record is copied into each of its windows. */
+const MAX_WINDOWS_PER_RECORD = 10_000
+
+const INTERVALS: ReadonlyMap<string, readonly string[]> = new Map([
+  ['tumble', ['size', 'offset']],
+  ['hop', ['slide', 'size', 'offset']],
+  ['session', ['gap']],
+])
+
+/**
+ * Reads a window function from its name to its `)`. Also returns the indexes of the first token of
+ * its input, and of the token after that input.
+ */
+export function readWindowCall(reader: TokenReader) {
+  const { sql, at } = reader
+  const kind = reader.name('a window function').name.toLowerCase()
+  reader.expect('(')
+  reader.takes('data', '=', '>')
+  reader.takes('table')
+  const inputStart = reader.index
+  if (reader.takes('(')) {
+    reader.until('a query', ')')
+    reader.expect(')')
+  } else reader.name('the name of a table')
+  const inputEnd = reader.index
+  const keys = kind === 'session' && reader.takes('partition', 'by') ? readKeys(reader) : []
+  reader.expect(',')
+  reader.takes('timecol', '=', '>')
+  reader.expect('descriptor', '(')
+  const time = reader.name('the column with the time')
+  reader.expect(')')
+  const names = INTERVALS.get(kind) ?? []
+  const given = new Map<string, number>()
+  for (const usual of names) {
+    if (usual === 'offset' && reader.sees(')')) break
+    if (!reader.takes(',')) throw reader.expected(`a comma and the ${usual}`)
+    const name = names.find((each) => takesLabel(reader, each)) ?? usual
+    const { at: start } = reader
+    const ms = readIntervalMs(reader)
+    if (ms <= 0 && name !== 'offset') throw sql.errorAt(start, `the ${name} must be above zero`)
+    given.set(name, ms)
+  }
+  reader.expect(')')
+  const needed = (name: string) => {
+    const ms = given.get(name)
+    if (ms === undefined) throw sql.errorAt(at, `${kind.toUpperCase()} needs a ${name}`)
+    return ms
+  }
+  const spec: WindowSpec =
+    kind === 'session'
+      ? { kind, gapMs: needed('gap'), keys: keys.map(({ name }) => name) }
+      : {
+          kind: 'fixed',
+          sizeMs: needed('size'),
+          slideMs: needed(kind === 'hop' ? 'slide' : 'size'),
+          offsetMs: given.get('offset') ?? 0,
+        }
+  if (spec.kind === 'fixed' && spec.sizeMs % spec.slideMs !== 0) {
+    throw sql.errorAt(at, 'HOP takes the slide and then the size, which must be a multiple of it')
+  }
+  if (spec.kind === 'fixed' && spec.sizeMs / spec.slideMs > MAX_WINDOWS_PER_RECORD) {
+    throw sql.errorAt(at, `the size of HOP can be ${MAX_WINDOWS_PER_RECORD} slides at most`)
+  }
+  const call: WindowCall = { spec, time, keys, sql, at }
+  return { call, inputStart, inputEnd }
+}
+
+export function isWindowFunction(name: string): boolean {
+  return INTERVALS.has(name)
+}
+
+function takesLabel(reader: TokenReader, name: string): boolean {
+  const isThere = reader.peek()?.text.toLowerCase() === name && isOneOf(reader.peek(1), '=')
+  if (isThere) reader.index++
+  return isThere && reader.takes('=', '>')
+}
+
+function readKeys(reader: TokenReader): Name[] {
+  const key = () => reader.name('a column')
+  if (reader.sees('(')) return reader.inParentheses(key)
+  const keys = [key()]
+  while (!reader.sees(',', 'descriptor') && !reader.sees(',', 'timecol') && reader.takes(',')) {
+    keys.push(key())
+  }
+  return keys
+}

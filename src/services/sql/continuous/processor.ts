@@ -1,0 +1,198 @@
+import { pushAll } from '../../../base/push-all.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
+import { timestampText } from '../topics/scalar-texts.ts'
+import type { Dataflow } from './dataflow.ts'
+import { aroundFailingRecords } from './failing-records.ts'
+import { Batch } from './input/batch.ts'
+import { shapeOfTopic, type TopicShape } from './input/bounds.ts'
+import type { Feed } from './input/feed.ts'
+import type { Stream } from './input/stream.ts'
+import type { Results } from './output/results.ts'
+import type { StatementPlan } from './plan/plan.ts'
+import type { TopicTable } from './plan/topic-table.ts'
+import { LAST_WATERMARK, NO_WATERMARK } from './plan/window-spec.ts'
+import type { Progress } from './state/checkpoint.ts'
+import { progressOf } from './windows/watermarks.ts'
+import type { RecordPlace } from './windows/window-rows.ts'
+import type { WindowedStatement } from './windows/windowed-statement.ts'
+import { valueFailure } from './workspace.ts'
+
+/** For late records: how long a replaced version of a keyed table outlasts the watermarks. */
+const KEPT_VERSIONS_MS = 3_600_000
+
+/** Takes the records that are fetched through the statements of a script. */
+export class Processor {
+  readonly #client: KafkaClient
+  readonly #flow: Dataflow
+  readonly #results: Results
+  readonly #onFeed: (feed: Feed) => void
+
+  /** `onFeed` gets the feeds of new partitions. */
+  constructor(client: KafkaClient, flow: Dataflow, results: Results, onFeed: (feed: Feed) => void) {
+    this.#client = client
+    this.#flow = flow
+    this.#results = results
+    this.#onFeed = onFeed
+  }
+
+  async shapeOf({ topic, at }: TopicTable): Promise<TopicShape> {
+    const shape = await shapeOfTopic(this.#client, topic)
+    if (shape === undefined) throw this.#flow.plan.sql.errorAt(at, `there is no topic ${topic}`)
+    return shape
+  }
+
+  async findPartitions(): Promise<void> {
+    for (const stream of this.#flow.streams) {
+      const added = await stream.grow(this.#client, await this.shapeOf(stream.table))
+      for (const { feed } of added) this.#onFeed(feed)
+    }
+  }
+
+  /** Reads the keyed tables to their ends, so that they have all that was written before now. */
+  async readTables(): Promise<void> {
+    const { tables, streams, windowed } = this.#flow
+    const watermarks = streams.flatMap(({ partitions }) =>
+      partitions.map(({ watermark }) => watermark),
+    )
+    const behind = [
+      ...watermarks.filter((each) => each !== NO_WATERMARK),
+      ...windowed.flatMap((each) => streams.map((stream) => each.openFrom(stream))),
+    ]
+    const earliest = behind.reduce((least, each) => Math.min(least, each), LAST_WATERMARK)
+    const keptFromMs = earliest === LAST_WATERMARK ? NO_WATERMARK : earliest - KEPT_VERSIONS_MS
+    for (const keyed of tables) {
+      const unreadable = (batch: Batch) => this.#results.unreadable(keyed.table, batch)
+      await keyed.catchUp(this.#client, await this.shapeOf(keyed.table), keptFromMs, unreadable)
+    }
+  }
+
+  async runConstants(): Promise<void> {
+    for (const statement of this.#flow.plan.statements) {
+      if (statement.kind === 'constant')
+        await this.#explained(statement, () => this.#emit(statement))
+    }
+  }
+
+  /** Puts records that an earlier run has read into the windows that are rebuilt from them. */
+  async replay(stream: Stream): Promise<void> {
+    const batch = this.#take(stream, false)
+    if (batch.count === 0) return
+    await this.#load(stream, batch)
+    await this.#fillWindows(stream, batch, true)
+    await stream.unload()
+  }
+
+  /** Processes a batch of each stream, and closes windows. Resolves to whether anything changed. */
+  async step(onTaken: () => void): Promise<boolean> {
+    const { streams, windowed, plan } = this.#flow
+    const hasLetters = (plan.settings.lateTopic ?? plan.settings.unreadableTopic) !== undefined
+    const batches = streams.map((stream) => this.#take(stream, hasLetters))
+    onTaken()
+    const hasRecords = batches.some(({ count }) => count > 0)
+    if (hasRecords) await this.readTables()
+    const late: RecordPlace[] = []
+    for (const [index, stream] of streams.entries()) {
+      const batch = batches[index]
+      if (batch !== undefined && batch.count > 0) pushAll(late, await this.#process(stream, batch))
+    }
+    const next = (statement: WindowedStatement) =>
+      progressOf(statement.partitions, statement.progress)
+    const moving = windowed.filter((statement) => next(statement) !== statement.progress)
+    if (!hasRecords && moving.length === 0) return false
+    if (moving.some((statement) => statement.changesAt(next(statement)))) {
+      await this.#lookForStragglers()
+      if (!hasRecords) await this.readTables()
+    }
+    for (const statement of windowed) {
+      const to = next(statement)
+      const advance = () => statement.advance(to, () => this.#emit(statement.plan))
+      await this.#explained(statement.plan, advance, to)
+      for (const window of statement.windows) pushAll(late, await window.takeLate(false))
+    }
+    await this.#results.late(late, batches)
+    return true
+  }
+
+  #take(stream: Stream, keepsRecords: boolean): Batch {
+    const feeds = stream.partitions.map(({ feed }) => feed)
+    return new Batch(
+      feeds,
+      this.#flow.workspace.batchBytes,
+      keepsRecords || stream.parser.needsRecords,
+    )
+  }
+
+  #load(stream: Stream, batch: Batch): Promise<void> {
+    return stream.load(batch, this.#client.world.clock.now(), this.#flow.plan.settings.maxFutureMs)
+  }
+
+  async #process(stream: Stream, batch: Batch): Promise<RecordPlace[]> {
+    const { plan, texts } = this.#flow
+    this.#results.counts.read += batch.count
+    await this.#load(stream, batch)
+    for (const { kind, streams, sink, query, at } of plan.statements) {
+      if (kind !== 'rows' || !streams.has(stream.table)) continue
+      await aroundFailingRecords(stream, batch, [plan.sql, at], () => texts.add(sink.select(query)))
+      await this.#results.rows(sink)
+    }
+    const late = await this.#fillWindows(stream, batch, false)
+    await stream.unload()
+    await this.#results.unreadable(stream.table, batch)
+    return late
+  }
+
+  async #fillWindows(stream: Stream, batch: Batch, isReplay: boolean): Promise<RecordPlace[]> {
+    const late: RecordPlace[] = []
+    for (const { windows, progress, plan } of this.#flow.windowed) {
+      for (const window of windows) {
+        if (!window.plan.reads.streams.has(stream.table) || (isReplay && window.stored)) continue
+        const place = [this.#flow.plan.sql, plan.at] as const
+        await aroundFailingRecords(stream, batch, place, () => window.add(progress))
+        const isBehind = stream.isDisordered || stream.earliestTime <= progress.watermark
+        pushAll(late, await window.takeLate(isBehind && !isReplay))
+      }
+    }
+    return late
+  }
+
+  /** Before windows close: new partitions, and idle ones that have records again, hold them open. */
+  async #lookForStragglers(): Promise<void> {
+    await this.findPartitions()
+    for (const { partitions } of this.#flow.streams) {
+      const idle = partitions.filter(({ isIdle }) => isIdle).map(({ feed }) => feed)
+      const questions = idle.map(({ topic, partition }) => ({
+        topic,
+        partition,
+        time: OffsetTime.latest,
+      }))
+      for (const [index, { offset }] of (await listOffsets(this.#client, questions)).entries()) {
+        const feed = idle[index]
+        if (feed !== undefined && offset > feed.fetchOffset) feed.stir()
+      }
+    }
+  }
+
+  async #emit({ sink, query }: StatementPlan): Promise<void> {
+    await this.#flow.texts.add(sink.select(query))
+    await this.#results.rows(sink)
+  }
+
+  /** No record is at fault if an aggregate fails, and leaving a window out would hide the fault. */
+  async #explained({ at }: StatementPlan, work: () => Promise<void>, to?: Progress): Promise<void> {
+    try {
+      await work()
+    } catch (cause) {
+      const reason = valueFailure(cause)
+      if (reason === undefined) throw cause
+      if (to === undefined) throw this.#flow.plan.sql.errorAt(at, reason, { cause })
+      const time =
+        to.watermark === LAST_WATERMARK ? 'the end' : timestampText(BigInt(to.watermark), 3, 'Z')
+      const advice = 'Guard the expression, as with TRY_CAST or TRY(…); the query then goes on here'
+      const what = `the statement fails for the windows that close at ${time}`
+      throw this.#flow.plan.sql.errorAt(at, `${what}: ${reason.replace(/\.$/, '')}. ${advice}`, {
+        cause,
+      })
+    }
+  }
+}

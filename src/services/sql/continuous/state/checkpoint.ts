@@ -1,0 +1,79 @@
+import { isObject, parsedJson } from '../../../registry/json.ts'
+import { type Counts, QueryError } from '../contract.ts'
+
+/** Of all records of a state topic: docs/reference/query-state-format.md. */
+export const STATE_VERSION = 1
+export const CHECKPOINT_KEY = 'checkpoint'
+
+export interface PartitionCheckpoint {
+  /** Of the next record. */
+  readonly offset: number
+  /** The largest event time before it. */
+  readonly time: number
+  /** The same two for the first record that may be in an open window. */
+  readonly replayOffset: number
+  readonly replayTime: number
+  /** Up to each of these offsets, times after the other number were too far in the future. */
+  readonly refused: readonly (readonly [offset: number, latestMs: number])[]
+  /** Of a bounded stream. */
+  readonly endOffset: number | undefined
+}
+
+export interface StreamCheckpoint {
+  readonly topicId: string
+  readonly partitions: readonly PartitionCheckpoint[]
+}
+
+/** How far a statement with windows is. */
+export interface Progress {
+  readonly watermark: number
+  /** Of the records with this very watermark, those up to this slot have their sessions. */
+  readonly turn: number
+}
+
+/** Is committed with each transaction of a query. */
+export interface Checkpoint {
+  /** What the rest depends on: the streams and the windows of the script, in words. */
+  readonly layout: readonly string[]
+  readonly counts: Counts
+  readonly isFinished: boolean
+  readonly streams: readonly StreamCheckpoint[]
+  readonly progress: readonly Progress[]
+  /** For the topic of each keyed table, the offsets before which it was read once. */
+  readonly tables: readonly { readonly topic: string; readonly offsets: readonly number[] }[]
+}
+
+export function encodeCheckpoint(checkpoint: Checkpoint): Buffer {
+  return Buffer.from(JSON.stringify({ version: STATE_VERSION, ...checkpoint }))
+}
+
+/** Throws `QueryError`. */
+export function decodeCheckpoint(bytes: Buffer, topic: string): Checkpoint {
+  const json = parsedJson(bytes.toString())
+  const fields = isObject(json) ? json : {}
+  const { version } = fields
+  if (typeof version === 'number' && version > STATE_VERSION) {
+    const versions = `version ${version}, and this release reads up to ${STATE_VERSION}`
+    throw new QueryError(`the state in ${topic} is of a later release of Ottla: it has ${versions}`)
+  }
+  const hasLists = ['layout', 'streams', 'progress', 'tables'].every((key) =>
+    Array.isArray(fields[key]),
+  )
+  if (version !== STATE_VERSION || !hasLists || !isObject(fields['counts'])) {
+    throw new QueryError(`the state in ${topic} is damaged. Reset the query, or give it a new name`)
+  }
+  // Only `encodeCheckpoint` writes this version.
+  const checkpoint: Checkpoint = JSON.parse(bytes.toString())
+  return checkpoint
+}
+
+/** Throws `QueryError` if the stored state does not fit the script. */
+export function checkLayout(stored: readonly string[], planned: readonly string[]): void {
+  const at = [...stored, ...planned].findIndex((_, index) => stored[index] !== planned[index])
+  if (at < 0) return
+  const change = `it had ${stored[at] ?? 'nothing'} where it now has ${planned[at] ?? 'nothing'}`
+  const advice = 'Undo the change, reset the query, or give it a new name'
+  throw new QueryError(
+    `the script has changed too much for the query to go on: ${change}. ${advice}`,
+  )
+}

@@ -1,0 +1,25 @@
+import { ErrorCode } from '#protocol'
+import { BrokerError } from '../../../../client/broker-error.ts'
+import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { deleteTopics } from '../../../../client/topics.ts'
+import { resourcesOf } from '../contract.ts'
+import { shapeOfTopic } from '../input/bounds.ts'
+import { Writer } from '../output/writer.ts'
+
+/**
+ * Fences the run of this name, and deletes its positions and open windows. Its output stays.
+ * Resolves to false if it had no state.
+ */
+export async function removeState(client: KafkaClient, name: string): Promise<boolean> {
+  const { stateTopic } = resourcesOf(name)
+  const shape = await shapeOfTopic(client, stateTopic)
+  if (shape === undefined) return false
+  await Writer.takeOver(client, name)
+  await deleteTopics(client, [stateTopic])
+  // A run that follows must not find it in the metadata of a broker that lags.
+  await client.withRetries(async () => {
+    const isThere = (await shapeOfTopic(client, stateTopic))?.topicId === shape.topicId
+    if (isThere) throw new BrokerError(ErrorCode.REQUEST_TIMED_OUT, `${stateTopic} is still there`)
+  })
+  return true
+}

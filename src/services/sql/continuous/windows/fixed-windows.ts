@@ -1,0 +1,96 @@
+import { quoteName } from '../../engine/quoting.ts'
+import type { WindowPlan } from '../plan/plan.ts'
+import { RECORD } from '../plan/relation.ts'
+import { OWN_PREFIX } from '../plan/topic-table.ts'
+import {
+  type FixedSpec,
+  firstOpenStart,
+  lastStartSql,
+  startsSql,
+  windowColumnsSql,
+} from '../plan/window-spec.ts'
+import type { Progress } from '../state/checkpoint.ts'
+import {
+  ID,
+  OFFSET,
+  type RecordPlace,
+  SLOT,
+  TIME,
+  WATERMARK,
+  WindowRows,
+  type WindowSetting,
+} from './window-rows.ts'
+
+/** The watermark that decides which windows a row is too late for. */
+const CLOSED_TO = `${OWN_PREFIX}_closed_to`
+const START = `${OWN_PREFIX}_start`
+
+/** The open windows of TUMBLE or HOP. A row is kept once, for all its windows. */
+export class FixedWindows extends WindowRows {
+  readonly spec: FixedSpec
+  /** Rows before this id were looked at for late ones. */
+  #checkedTo = 0
+
+  constructor(setting: WindowSetting, spec: FixedSpec) {
+    super(setting)
+    this.spec = spec
+  }
+
+  async defineView(isSorted: boolean): Promise<void> {
+    const { name } = this.plan
+    const { sizeMs, slideMs } = this.spec
+    const [first, end] = ['first', 'end'].map((bound) => `getvariable('${name}_${bound}')::BIGINT`)
+    const order = isSorted || this.stored ? `ORDER BY ${WATERMARK}, ${SLOT}, ${OFFSET}` : ''
+    // OFFSET keeps the expressions of the query away from the rows that are left out here.
+    await this.workspace.run(`
+      CREATE OR REPLACE VIEW ${name} AS
+      SELECT ${this.visible}, ${windowColumnsSql(START, `${START} + ${sizeMs}`)} FROM (
+        SELECT *, ${startsSql(this.spec, TIME, first, `${end} - ${slideMs}`)} AS ${START} FROM (
+          SELECT * FROM ${this.table}
+          WHERE ${TIME} >= ${first} AND ${TIME} < ${end} + ${sizeMs - slideMs} ${order}))
+      WHERE ${START} + ${sizeMs - 1} > ${CLOSED_TO}
+      OFFSET 0`)
+  }
+
+  async takeLate(mayHaveAny: boolean): Promise<RecordPlace[]> {
+    const from = this.#checkedTo
+    this.#checkedTo = this.nextId
+    if (!mayHaveAny || from === this.nextId) return []
+    const [slots = [], offsets = []] = await this.workspace.numbers(`
+      SELECT ${SLOT}::DOUBLE, ${OFFSET} FROM ${this.table}
+      WHERE ${ID} >= ${from} AND ${lastStartSql(this.spec, TIME)} + ${this.spec.sizeMs - 1} <= ${CLOSED_TO}`)
+    return slots.map((slot, index) => [slot, offsets[index] ?? 0])
+  }
+
+  async close(from: Progress, to: Progress): Promise<boolean> {
+    const [first, end] = [from, to].map(({ watermark }) => firstOpenStart(this.spec, watermark))
+    if (first === end || this.rowCount === 0) return false
+    await this.#show(first, end)
+    return true
+  }
+
+  async release({ watermark }: Progress): Promise<void> {
+    await this.delete(`${TIME} < ${firstOpenStart(this.spec, watermark)}`)
+    await this.#show(undefined, undefined)
+  }
+
+  protected ownColumns({ watermark }: Progress): string {
+    return `greatest(${WATERMARK}, ${watermark}) AS ${CLOSED_TO}`
+  }
+
+  /** Shows the windows that start from `first` to before `end`. */
+  async #show(first: number | undefined, end: number | undefined): Promise<void> {
+    const { name } = this.plan
+    await this.workspace.run(
+      `SET VARIABLE ${name}_first = ${first ?? 'NULL'}; SET VARIABLE ${name}_end = ${end ?? 'NULL'}`,
+    )
+  }
+}
+
+/** As in Flink, windows whose rows nothing puts together add their bounds to each row at once. */
+export function immediateViewSql({ name, call, inputSql }: WindowPlan, spec: FixedSpec): string {
+  const starts = startsSql(spec, `epoch_ms(${quoteName(call.time.name)})`)
+  return `CREATE VIEW ${name} AS
+    SELECT * EXCLUDE (${RECORD}, ${START}), ${windowColumnsSql(START, `${START} + ${spec.sizeMs}`)}
+    FROM (SELECT *, ${starts} AS ${START} FROM (${inputSql}))`
+}

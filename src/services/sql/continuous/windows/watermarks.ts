@@ -1,0 +1,44 @@
+import type { StreamPartition } from '../input/stream-partition.ts'
+import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
+import type { Progress } from '../state/checkpoint.ts'
+
+export const NO_PROGRESS: Progress = { watermark: NO_WATERMARK, turn: 0 }
+/** After all slots. */
+const LAST_TURN = 2 ** 31 - 1
+
+/**
+ * Returns the smallest watermark of the partitions that may have more records now, and the first of
+ * them with that watermark. If all are idle it is the largest, and after their ends the last.
+ */
+export function progressOf(partitions: readonly StreamPartition[], before: Progress): Progress {
+  if (partitions.every(({ feed }) => feed.isAtEnd))
+    return { watermark: LAST_WATERMARK, turn: LAST_TURN }
+  const first = slowest(partitions)
+  const latest = partitions.reduce((most, { watermark }) => Math.max(most, watermark), NO_WATERMARK)
+  const { watermark, slot: turn } = first ?? { watermark: latest, slot: LAST_TURN }
+  const isAhead =
+    watermark > before.watermark || (watermark === before.watermark && turn > before.turn)
+  return isAhead ? { watermark, turn } : before
+}
+
+/** The partition that holds the watermark back. `partitions` are in the order of their slots. */
+export function slowest(partitions: readonly StreamPartition[]): StreamPartition | undefined {
+  let found: StreamPartition | undefined
+  for (const partition of partitions) {
+    if (partition.feed.isAtEnd || partition.isIdle) continue
+    if (found === undefined || partition.watermark < found.watermark) found = partition
+  }
+  return found
+}
+
+/**
+ * Pauses the partitions that are more than a batch ahead of one with a backlog, since their rows
+ * would only wait in the state. `groups` are the partitions of each statement with windows.
+ */
+export function alignWatermarks(groups: readonly (readonly StreamPartition[])[]): void {
+  for (const { feed } of groups.flat()) feed.isPaused = false
+  for (const partitions of groups) {
+    const behind = slowest(partitions.filter(({ feed }) => feed.lag !== 0))?.watermark ?? Infinity
+    for (const { feed, earlierWatermark } of partitions) feed.isPaused ||= earlierWatermark > behind
+  }
+}

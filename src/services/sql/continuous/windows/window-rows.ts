@@ -1,0 +1,133 @@
+import { foldName, quoteName } from '../../engine/quoting.ts'
+import type { TextTable } from '../output/text-table.ts'
+import type { WindowPlan } from '../plan/plan.ts'
+import { RECORD } from '../plan/relation.ts'
+import { OWN_PREFIX } from '../plan/topic-table.ts'
+import { describeWindows } from '../plan/window-spec.ts'
+import type { Progress } from '../state/checkpoint.ts'
+import { type Store, StoredRows } from '../state/stored-rows.ts'
+import type { Workspace } from '../workspace.ts'
+
+export const ID = `${OWN_PREFIX}_id`
+export const TIME = `${OWN_PREFIX}_time`
+export const SLOT = `${OWN_PREFIX}_slot`
+export const OFFSET = `${OWN_PREFIX}_offset`
+/** That of the row's partition before its record. */
+export const WATERMARK = `${OWN_PREFIX}_watermark`
+
+/** A record, by its slot and offset. */
+export type RecordPlace = readonly [slot: number, offset: number]
+
+export interface WindowSetting {
+  readonly workspace: Workspace
+  readonly texts: TextTable
+  readonly plan: WindowPlan
+  /** The folded names of the columns that the query may use. Undefined for all. */
+  readonly mentioned: ReadonlySet<string> | undefined
+  /** Begins its keys in the state topic. */
+  readonly keyPrefix: string
+}
+
+/**
+ * The rows in the open windows of one window function. Its view has those of the windows that are
+ * closing, with their bounds.
+ */
+export abstract class WindowRows {
+  readonly plan: WindowPlan
+  rowCount = 0
+  /** Undefined if a restart reads the rows from their topics again. */
+  readonly stored: StoredRows | undefined
+  protected readonly workspace: Workspace
+  protected readonly table: string
+  protected nextId = 0
+  /** The columns of the input, for the view. Those that the query does not use are NULL. */
+  protected visible = ''
+  readonly #mentioned: ReadonlySet<string> | undefined
+  #kept: { readonly name: string; readonly type: string }[] = []
+
+  constructor({ workspace, texts, plan, mentioned, keyPrefix }: WindowSetting) {
+    this.workspace = workspace
+    this.plan = plan
+    this.table = `${plan.name}_rows`
+    this.#mentioned = mentioned
+    // A session may outlast the retention, and a table or other windows cannot be read as they were.
+    const isStored =
+      plan.call.spec.kind === 'session' || plan.isOfWindows || plan.reads.tables.size > 0
+    this.stored = isStored ? new StoredRows(workspace, texts, this.table, ID, keyPrefix) : undefined
+  }
+
+  async create(start: Progress): Promise<void> {
+    const columns = (await this.workspace.columnsOf(`FROM (${this.plan.inputSql})`))
+      .filter(({ name }) => name !== RECORD)
+      .map(({ name, type }) => ({ name, type: type.alias ?? String(type) }))
+    this.#kept = columns.filter(({ name }) => this.#mentioned?.has(foldName(name)) ?? true)
+    this.visible = columns
+      .map((column) => `${this.#kept.includes(column) ? '' : 'NULL AS '}${quoteName(column.name)}`)
+      .join(', ')
+    await this.workspace.run(`CREATE TABLE ${this.table} AS ${this.#select(start)} LIMIT 0`)
+  }
+
+  /** What a stored state depends on. */
+  get layout(): string {
+    const windows = describeWindows(this.plan.call.spec)
+    const columns = this.#kept.map(({ name, type }) => `${name} ${type}`).join(', ')
+    return this.stored === undefined ? windows : `${windows} with ${columns}`
+  }
+
+  /** Adds the rows of the input: of the current batch, or of the windows that are closing. */
+  async add(progress: Progress): Promise<void> {
+    const count = await this.workspace.run(`INSERT INTO ${this.table} ${this.#select(progress)}`)
+    this.nextId += count
+    this.rowCount += count
+  }
+
+  async restore(key: string, value: Buffer): Promise<void> {
+    if (this.stored === undefined) return
+    this.rowCount += await this.stored.restore(key, value)
+    this.nextId = this.stored.nextId
+  }
+
+  async save(store: Store): Promise<void> {
+    await this.stored?.save(this.nextId, store)
+  }
+
+  /** Defines the view. With `isSorted`, its order does not depend on the order of the fetches. */
+  abstract defineView(isSorted: boolean): Promise<void>
+
+  /** Returns the records that have turned out to be late since the last call. */
+  abstract takeLate(mayHaveAny: boolean): Promise<RecordPlace[]>
+
+  /** Lets the view show the windows that close between these two. Resolves to false for none. */
+  abstract close(from: Progress, to: Progress): Promise<boolean>
+
+  /** Deletes the rows that are in no open window, and empties the view. */
+  abstract release(to: Progress): Promise<void>
+
+  /** More columns of the table, from the others and those of the input. */
+  protected abstract ownColumns(progress: Progress): string
+
+  protected async delete(condition: string): Promise<void> {
+    const sql = `DELETE FROM ${this.table} WHERE ${condition}`
+    if (this.stored === undefined) {
+      this.rowCount -= await this.workspace.run(sql)
+      return
+    }
+    const [ids = []] = await this.workspace.numbers(`${sql} RETURNING ${ID}::DOUBLE`)
+    this.rowCount -= ids.length
+    this.stored.forget(ids)
+  }
+
+  #select(progress: Progress): string {
+    const { inputSql, isOfWindows, call } = this.plan
+    const time = `epoch_ms(${quoteName(call.time.name)})`
+    // A window's rows arrive just before the watermark reaches its `window_time`.
+    const [slot, offset, watermark] = isOfWindows
+      ? ['0', '0', `${time} - 1`]
+      : ['slot', '"offset"', 'watermark'].map((field) => `${RECORD}.${field}`)
+    const kept = this.#kept.map(({ name }) => quoteName(name)).join(', ')
+    return `SELECT *, ${this.ownColumns(progress)} FROM (
+      SELECT ${kept}, row_number() OVER () + ${this.nextId - 1} AS ${ID}, ${time} AS ${TIME},
+        (${slot})::INTEGER AS ${SLOT}, (${offset})::DOUBLE AS ${OFFSET}, (${watermark})::DOUBLE AS ${WATERMARK}
+      FROM (${inputSql}))`
+  }
+}

@@ -1,0 +1,194 @@
+import type {
+  DuckDBDataChunk,
+  DuckDBPreparedStatement,
+  DuckDBResult,
+  DuckDBType,
+} from '@duckdb/node-api'
+import type { Clock } from '../../../env/env.ts'
+import { Database } from '../engine/database.ts'
+import { duckDbFailure } from '../engine/sql-error.ts'
+import { QueryError, type QueryLimits } from './contract.ts'
+import { FLINK_SETTINGS } from './plan/flink-functions.ts'
+
+export interface ResultColumn {
+  readonly name: string
+  readonly type: DuckDBType
+}
+
+const MIB = 1024 * 1024
+export const DEFAULT_LIMITS = { memoryBytes: 256 * MIB, spillBytes: 10 * 1024 * MIB }
+const MAX_BATCH_BYTES = 8 * MIB
+/** A batch is there several times while it is parsed, and cannot spill. */
+const BATCHES_PER_MEMORY = 32
+/** Of DuckDB's vectors. */
+const CHUNK_ROWS = 2048
+
+/** The database of one run. It runs one statement at a time, and can open no file. */
+export class Workspace {
+  readonly database: Database
+  /** The size of the records that are processed together. */
+  readonly batchBytes: number
+  readonly #limits: QueryLimits
+  readonly #clock: Pick<Clock, 'after'> | undefined
+  readonly #prepared = new Map<string, DuckDBPreparedStatement>()
+  readonly #chunks = new Map<string, DuckDBDataChunk>()
+
+  private constructor(database: Database, limits: QueryLimits, clock?: Pick<Clock, 'after'>) {
+    this.database = database
+    this.#limits = limits
+    this.#clock = clock
+    const { memoryBytes = DEFAULT_LIMITS.memoryBytes } = limits
+    this.batchBytes = Math.min(MAX_BATCH_BYTES, Math.ceil(memoryBytes / BATCHES_PER_MEMORY))
+  }
+
+  static async open(limits: QueryLimits = {}, clock?: Pick<Clock, 'after'>): Promise<Workspace> {
+    const database = await Database.open({
+      memoryBytes: limits.memoryBytes ?? DEFAULT_LIMITS.memoryBytes,
+      spillBytes: limits.spillBytes ?? DEFAULT_LIMITS.spillBytes,
+      spillDirectory: limits.spillDirectory,
+      // Rows keep their order, and sums of floating-point numbers are the same in each run.
+      threads: 1,
+      isSandboxed: true,
+      settings: FLINK_SETTINGS,
+    })
+    return new Workspace(database, limits, clock)
+  }
+
+  /** Resolves to the number of rows that the last of the statements has changed. */
+  run(sql: string): Promise<number> {
+    return this.#finish(this.database.connection.run(sql), async (result) => result.rowsChanged)
+  }
+
+  /** As `run`, with BLOBs for `$1`, `$2` and so on. The statement stays prepared. */
+  async runWith(sql: string, blobs: readonly Buffer[]): Promise<number> {
+    const statement = this.#prepared.get(sql) ?? (await this.database.connection.prepare(sql))
+    this.#prepared.set(sql, statement)
+    for (const [index, blob] of blobs.entries()) statement.bindBlob(index + 1, blob)
+    try {
+      return await this.#finish(statement.run(), async (result) => result.rowsChanged)
+    } finally {
+      statement.clearBindings()
+    }
+  }
+
+  /** Binds a query without running it. */
+  async columnsOf(sql: string): Promise<ResultColumn[]> {
+    const statement = await this.database.connection.prepare(sql)
+    try {
+      return Array.from({ length: statement.columnCount }, (_, index) => ({
+        name: statement.columnName(index),
+        type: statement.columnType(index),
+      }))
+    } finally {
+      statement.destroySync()
+    }
+  }
+
+  /** Runs a statement whose result has columns of DOUBLE. NULL becomes NaN. */
+  async numbers(sql: string): Promise<number[][]> {
+    const columns: number[][] = []
+    await this.eachChunk(sql, (chunk) => {
+      for (let index = 0; index < chunk.columnCount; index++) {
+        const vector = chunk.getColumnVector(index)
+        const column = columns[index] ?? []
+        columns[index] = column
+        for (let row = 0, count = vector.itemCount; row < count; row++) {
+          const value = vector.getItem(row)
+          column.push(typeof value === 'number' ? value : Number.NaN)
+        }
+      }
+    })
+    return columns
+  }
+
+  /** `visit` must not use the database. */
+  eachChunk(sql: string, visit: (chunk: DuckDBDataChunk) => void): Promise<void> {
+    return this.#finish(this.database.connection.run(sql), async (result) => {
+      for await (const chunk of result) visit(chunk)
+    })
+  }
+
+  /** Replaces the rows of a table whose columns are DOUBLE. */
+  async fill(table: string, columns: readonly ArrayLike<number>[]): Promise<void> {
+    await this.run(`TRUNCATE ${table}`)
+    const { connection, duckdb } = this.database
+    const chunk =
+      this.#chunks.get(table) ?? duckdb.DuckDBDataChunk.create(columns.map(() => duckdb.DOUBLE))
+    this.#chunks.set(table, chunk)
+    const appender = await connection.createAppender(table)
+    try {
+      for (let first = 0, total = columns[0]?.length ?? 0; first < total; first += CHUNK_ROWS) {
+        const count = Math.min(CHUNK_ROWS, total - first)
+        chunk.rowCount = count
+        for (const [index, column] of columns.entries()) {
+          const vector = chunk.getColumnVector(index)
+          for (let row = 0; row < count; row++) vector.setItem(row, column[first + row] ?? 0)
+          vector.flush()
+        }
+        appender.appendDataChunk(chunk)
+      }
+      appender.flushSync()
+    } catch (error) {
+      appender.clear()
+      throw this.#explained(error)
+    } finally {
+      appender.closeSync()
+    }
+  }
+
+  async size(): Promise<{ memoryBytes: number; spilledBytes: number }> {
+    const [[memoryBytes = 0] = [], [spilledBytes = 0] = []] = await this.numbers(
+      'SELECT sum(memory_usage_bytes)::DOUBLE, sum(temporary_storage_bytes)::DOUBLE FROM duckdb_memory()',
+    )
+    return { memoryBytes, spilledBytes }
+  }
+
+  close(): void {
+    for (const statement of this.#prepared.values()) statement.destroySync()
+    this.database.close()
+  }
+
+  async #finish<Value>(
+    running: Promise<DuckDBResult>,
+    read: (result: DuckDBResult) => Promise<Value>,
+  ): Promise<Value> {
+    const { statementMs } = this.#limits
+    const interrupt = () => this.database.connection.interrupt()
+    const timer = statementMs === undefined ? undefined : this.#clock?.after(statementMs, interrupt)
+    let result: DuckDBResult | undefined
+    try {
+      result = await running
+      return await read(result)
+    } catch (error) {
+      throw this.#explained(error)
+    } finally {
+      timer?.cancel()
+      result?.closeSync()
+    }
+  }
+
+  #explained(cause: unknown): unknown {
+    const { kind = '', reason = '' } = duckDbFailure(cause) ?? {}
+    const { memoryBytes = DEFAULT_LIMITS.memoryBytes, spillBytes = DEFAULT_LIMITS.spillBytes } =
+      this.#limits
+    if (/^interrupt/i.test(kind)) {
+      const limit = `${this.#limits.statementMs} ms, the limit`
+      return new QueryError(`one step of the query took longer than ${limit}`, { cause })
+    }
+    if (kind === 'IO') return new QueryError(`the state cannot spill to disk: ${reason}`, { cause })
+    if (kind !== 'Out of Memory') return cause
+    const limit = /temp_directory_size|offload/.test(reason)
+      ? `${Math.round(spillBytes / MIB)} MiB on disk`
+      : `${Math.round(memoryBytes / MIB)} MiB of memory, for what cannot spill to disk`
+    const advice = 'Raise the limit, use shorter windows, or move to Flink (ottla sql --for flink)'
+    return new QueryError(`the query needs more than its ${limit}. ${advice}`, { cause })
+  }
+}
+
+/** Returns the reason if a statement has failed because of the values in its rows. */
+export function valueFailure(error: unknown): string | undefined {
+  const { kind = '', reason } = (error instanceof QueryError ? {} : duckDbFailure(error)) ?? {}
+  return /^(Conversion|Invalid Input|Out of Range|Divide by Zero|Decimal|Invalid)$/.test(kind)
+    ? reason
+    : undefined
+}
