@@ -25,13 +25,6 @@ export interface Ending {
   readonly stderr: string
 }
 
-/** The other end, in the process of the job. */
-export interface JobParent {
-  /** For temporary files. It does not exist yet, and is removed with the process. */
-  readonly folder: string
-  tell(message: object): void
-}
-
 interface Arguments {
   readonly parent: number
   readonly folder: string
@@ -44,7 +37,10 @@ const MAX_STDERR_CHARACTERS = 2_000
 const INHERITED = /^(SystemRoot|NODE_PATH|(DY)?LD_LIBRARY_PATH)$/i
 const REMOVAL = { recursive: true, force: true, maxRetries: 3 }
 
-/** Starts one of the scripts in the package, which must call `joinParent`. */
+/**
+ * Starts one of the scripts in the package, which must call `joinParent`. Its temporary directory
+ * is its own, and does not exist yet.
+ */
 export function startJobProcess(
   script: string,
   { title, maxMemoryBytes, heard }: JobProcessOptions,
@@ -59,7 +55,13 @@ export function startJobProcess(
   const heap = `--max-old-space-size=${Math.floor(maxMemoryBytes / 2 ** 21)}`
   const inherited = Object.entries(process.env).filter(([name]) => INHERITED.test(name))
   const child = spawn(process.execPath, [heap, bundledScript(script), title, JSON.stringify(own)], {
-    env: { ...Object.fromEntries(inherited), TZ: 'UTC', ELECTRON_RUN_AS_NODE: '1' },
+    env: {
+      ...Object.fromEntries(inherited),
+      TMPDIR: folder,
+      TEMP: folder,
+      TZ: 'UTC',
+      ELECTRON_RUN_AS_NODE: '1',
+    },
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     serialization: 'advanced',
     windowsHide: true,
@@ -103,8 +105,11 @@ setInterval(() => {
   if (process.memoryUsage.rss() > maxMemoryBytes) endAfter(() => fs.writeSync(2, 'out of memory'))
 }, 25)`
 
-/** For the script of a job. From now on the process ends with its parent, and at its limit. */
-export function joinParent(heard: (message: unknown) => void): JobParent {
+/**
+ * For the script of a job. From now on the process ends with its parent, and at its limit. Returns
+ * the function that sends a message.
+ */
+export function joinParent(heard: (message: unknown) => void): (message: object) => void {
   const { Worker } = process.getBuiltinModule('node:worker_threads')
   const { writeFile } = process.getBuiltinModule('node:fs')
   const own: Arguments = JSON.parse(process.argv.at(-1) ?? '')
@@ -116,8 +121,5 @@ export function joinParent(heard: (message: unknown) => void): JobParent {
   // A terminal sends it to the parent too, which stops its jobs in order.
   process.on('SIGINT', () => undefined)
   process.on('message', heard)
-  return {
-    folder: own.folder,
-    tell: (message) => void process.send?.(message, undefined, {}, () => undefined),
-  }
+  return (message) => void process.send?.(message, undefined, {}, () => undefined)
 }

@@ -1,9 +1,9 @@
 import type { Principal } from '../../security/principal.ts'
 import { isObject, type Json, type JsonObject, parsedJson } from '../registry/json.ts'
-import type { Topics } from './rights.ts'
+import type { Resources } from './rights.ts'
 
 /** Work that the cluster keeps running. docs/reference/query-format.md has its stored form. */
-export interface Job extends Topics {
+export interface Job extends Resources {
   /** Another job of the same name, created later, has another one. */
   readonly id: string
   readonly name: string
@@ -67,6 +67,7 @@ const JOB: Checks<Job> = {
   changedAt: isNumber,
   reads: isTexts,
   writes: isTexts,
+  groups: isTexts,
   definition: isObject,
 }
 

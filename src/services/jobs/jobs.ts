@@ -13,7 +13,7 @@ import {
   maySee,
 } from './description.ts'
 import { type Job, UnreadableRecord } from './job.ts'
-import { Rights, type Topics } from './rights.ts'
+import { type Resources, Rights } from './rights.ts'
 import type { JobKind } from './runner.ts'
 import { JobStore } from './store.ts'
 import { Supervisor } from './supervisor.ts'
@@ -24,8 +24,8 @@ export interface NewJob {
   readonly user: EndUser
   /** Of the user, for ACLs that name a host. */
   readonly address: string
-  /** Finds the topics of the definition, or rejects. Not called for a job that exists already. */
-  readonly check: () => Promise<Topics>
+  /** Finds what the definition uses, or rejects. Not called for a job that exists already. */
+  readonly check: () => Promise<Resources>
 }
 
 /** The limits of a kind, with the keys that set them. */
@@ -90,8 +90,8 @@ export class Jobs {
     const existing = this.#sameAs(wish)
     if (existing !== undefined) return { isNew: false, job: this.#described(existing) }
     this.#checkRoom(user)
-    const { reads, writes } = await wish.check()
-    const rights = new Rights(user, { reads, writes })
+    const resources = await wish.check()
+    const rights = new Rights(user, resources)
     rights.check()
     await rights.checkMissing(this.#client)
     const { clock, random } = this.#client.world
@@ -105,8 +105,7 @@ export class Jobs {
       creator: this.#context.isStandalone === true ? null : creator,
       createdAt: clock.now(),
       changedAt: clock.now(),
-      reads,
-      writes,
+      ...resources,
       definition,
     }
     const job = await this.#change(() => {

@@ -6,25 +6,29 @@ import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.t
 import { printPrincipal } from '../../security/principal.ts'
 import { JobError } from './messages.ts'
 
-/** The topics that a job uses. */
-export interface Topics {
+/** The topics that a job reads and writes, and the groups whose offsets it reads. */
+export interface Resources {
   readonly reads: readonly string[]
   readonly writes: readonly string[]
+  readonly groups: readonly string[]
 }
 
 /** Services keep their state there, secrets among it. */
 const SERVICES_PREFIX = '_ottla_'
+const FEW_TOPICS = 100
 
 /** The rights of the user for whom a worker acts. Its connections have those of the node. */
 export class Rights {
   readonly user: EndUser
   readonly #reads: Set<string>
   readonly #writes: readonly string[]
+  readonly #groups: readonly string[]
 
-  constructor(user: EndUser, { reads, writes }: Topics = { reads: [], writes: [] }) {
+  constructor(user: EndUser, { reads = [], writes = [], groups = [] }: Partial<Resources> = {}) {
     this.user = user
     this.#reads = new Set(reads)
     this.#writes = writes
+    this.#groups = groups
   }
 
   /** A topic that is allowed counts as in use from now on. */
@@ -34,10 +38,19 @@ export class Rights {
     return isAllowed
   }
 
+  /** Whether `check` is cheap enough for every message. A query may have listed all topics. */
+  get areFew(): boolean {
+    return this.#reads.size <= FEW_TOPICS
+  }
+
   /** Throws `JobError` unless the ACLs of this moment allow all that is in use. */
   check(): void {
     for (const topic of this.#reads) deny(this.#refusal('READ', topic))
     for (const topic of this.#writes) deny(this.#refusal('WRITE', topic))
+    for (const group of this.#groups) {
+      if (this.user.may(Operation.DESCRIBE, ResourceType.GROUP, group)) continue
+      deny(`${printPrincipal(this.user.principal)} may not describe the group ${group}`)
+    }
   }
 
   /** Rejects with `JobError` if writing would create a topic that the user may not create. */

@@ -13,16 +13,8 @@ import type { Worker } from './worker.ts'
 export interface JobKind extends JobNames {
   /** Why this node cannot run any, such as a missing package. Others then take its share. */
   whyUnable(): string | undefined
-  /**
-   * Starts the worker, which must first fence any earlier one of this job. `progress` is the last
-   * that one has reported.
-   */
-  start(
-    job: Job,
-    rights: Rights,
-    progress: JsonObject,
-    reported: (progress: JsonObject) => void,
-  ): RunningWorker
+  /** Starts the worker, which must first fence any earlier one of this job. */
+  start(job: Job, rights: Rights, reported: (progress: JsonObject) => void): RunningWorker
   /** Removes what the workers have stored for themselves. May be called more than once. */
   cleanUp(job: Job): Promise<void>
 }
@@ -43,7 +35,7 @@ export interface RunnerOptions {
 
 const FIRST_PAUSE_MS = 250
 /** Longer for what does not pass by itself. */
-const MAX_PAUSES_MS = { unavailable: 5_000, denied: 5_000, invalid: 60_000, limit: 60_000 }
+const MAX_PAUSES_MS = { unavailable: 5_000, denied: 5_000, invalid: 30_000, limit: 30_000 }
 /** After so long a run, the pauses begin anew. */
 const HEALTHY_MS = 60_000
 const MAX_ERROR_CHARACTERS = 2_000
@@ -125,7 +117,7 @@ export class Runner {
       rights.check()
       await rights.checkMissing(client)
       if (!isWanted()) return
-      this.#worker = kind.start(job, rights, this.#status.progress, (progress) => {
+      this.#worker = kind.start(job, rights, (progress) => {
         const isFirst = this.#status.state !== 'running'
         this.#set({ state: 'running', progress })
         if (isFirst) this.#options.changed()

@@ -11,8 +11,6 @@ import { RelayedDial } from './relayed-dial.ts'
 export interface Workplace<Types extends JobTypes> {
   /** It may do more than the user, so the task must keep to the topics of its `Rights`. */
   readonly client: KafkaClient
-  /** For temporary files. It does not exist yet, and is removed with the process. */
-  readonly folder: string
   /** Aborted when the task shall end in order. */
   readonly signal: AbortSignal
   /** For topics that were not known at the start. */
@@ -33,8 +31,9 @@ const BOOTSTRAP = [{ host: 'cluster', port: 1 }]
 /** For the script of a `Worker`: does the task that the parent sends. */
 export function serveParent<Types extends JobTypes>(world: ClientWorld, work: Work<Types>): void {
   // The parent is of this package.
-  const parent = joinParent((message) => heard(message as ToWorker<Types>))
-  const tell = (message: ToParent<Types>) => parent.tell(message)
+  const tell: (message: ToParent<Types>) => void = joinParent((message) =>
+    heard(message as ToWorker<Types>),
+  )
   const relayed = new RelayedDial(world.clock, tell)
   const stopping = new AbortController()
   const answers = new Map<string, Promise<boolean>>()
@@ -59,7 +58,6 @@ export function serveParent<Types extends JobTypes>(world: ClientWorld, work: Wo
     try {
       const result = await work(task, {
         client: new KafkaClient({ world, settings, dial: relayed.dial }),
-        folder: parent.folder,
         signal: stopping.signal,
         mayRead: (topic) => getOrMake(answers, topic, () => ask(topic)),
         report: (report) => tell({ type: 'report', report }),

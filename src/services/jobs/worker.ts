@@ -49,7 +49,7 @@ export class Worker<Types extends JobTypes> {
     const { script, title, task, client, rights, maxMemoryBytes } = options
     this.#options = options
     this.#relay = new Relay(client, rights.user, (message) => {
-      if (this.#isAllowed()) this.#tell(message)
+      if (!rights.areFew || this.#isAllowed()) this.#tell(message)
     })
     // The script is of this package.
     const heard = (message: unknown) => this.#heard(message as ToParent<Types>)
@@ -97,7 +97,8 @@ export class Worker<Types extends JobTypes> {
   #heard(message: ToParent<Types>): void {
     if (this.#outcome !== undefined) return
     this.#missedHeartbeats = 0
-    if (!this.#isAllowed()) return
+    const isDue = this.#options.rights.areFew || message.type === 'alive' || message.type === 'done'
+    if (isDue && !this.#isAllowed()) return
     switch (message.type) {
       case 'alive':
         break
