@@ -67,6 +67,18 @@ export async function checkActing(browser: Browser, shop: Shop): Promise<void> {
     },
   )
 
+  await scene('admin', 'a dialog spares a later topic of the same name', 'topics', async (page) => {
+    const topics = [{ topic: 'reborn', numPartitions: 1 }]
+    await admin.createTopics({ topics })
+    await page.goto(`${shop.url}/#/topics/reborn`)
+    await press(page, 'Delete')
+    await admin.deleteTopics({ topics: ['reborn'] })
+    await admin.createTopics({ topics })
+    await page.keyboard.type('reborn\n')
+    await page.getByText('deleted and created again').waitFor()
+    ok((await admin.listTopics()).includes('reborn'))
+  })
+
   await scene('admin', 'a setting changes after a review', 'topics/jobs/settings', async (page) => {
     await press(page, 'Change retention.ms')
     await fieldOf(page, 'Value').fill('86400000')

@@ -11,6 +11,7 @@ import { checkActing } from './acting.ts'
 import { checkLooks } from './looks.ts'
 import { checkOrigins } from './origins.ts'
 import { startShop } from './shop.ts'
+import { checkSql } from './sql.ts'
 import { rowOf, visiting } from './visit.ts'
 
 /** The web console as a person uses it, beside a stock client. */
@@ -125,6 +126,7 @@ await checkOrigins(browser)
 
 const shop = await startShop()
 await checkLooks(browser, shop)
+await checkSql(browser, shop)
 await checkActing(browser, shop)
 await shop.close()
 

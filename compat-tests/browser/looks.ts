@@ -8,6 +8,11 @@ import { press, rowOf, visiting } from './visit.ts'
 /** A folder for a picture of each scene, to look at after a change of the page. */
 const PICTURES = process.env['OTTLA_SCREENSHOTS']
 
+const PER_COUNTRY = `SELECT time_bucket(INTERVAL 5 MINUTE, timestamp) AS time, customer.country, sum(total) AS sum
+FROM orders GROUP BY ALL ORDER BY ALL`
+
+const sqlPlace = (sql: string) => `sql?${new URLSearchParams({ sql })}`
+
 /** A name, the address, a text that is there once it has loaded, and buttons to press then. */
 const SCENES: readonly (readonly [string, string, string, ...string[]])[] = [
   ['topics', 'topics', ' KB'],
@@ -30,6 +35,17 @@ const SCENES: readonly (readonly [string, string, string, ...string[]])[] = [
   ['groups', 'groups', 'billing'],
   ['group', 'groups/billing', 'Progress'],
   ['reset', 'groups/billing', 'Progress', 'Reset offsets', 'Preview'],
+  ['sql', 'sql', 'Ctrl-Enter'],
+  [
+    'sql-bars',
+    sqlPlace('SELECT key, sum(total) AS sum FROM orders GROUP BY 1 LIMIT 6'),
+    'Run',
+    'Run',
+  ],
+  ['sql-lines', sqlPlace(PER_COUNTRY), 'Run', 'Run'],
+  ['sql-mistake', sqlPlace('SELECT id,\n  totl FROM orders'), 'Run', 'Run'],
+  ['queries', 'sql/queries', 'running'],
+  ['query', 'sql/queries/big-orders', 'INSERT INTO'],
   ['schemas', 'schemas', 'payments-value'],
   ['schema', 'schemas/payments-value', '"Payment"'],
   ['comparison', 'schemas/payments-value?version=2&with=1', 'lines added'],
@@ -45,6 +61,9 @@ const LATE: ReadonlyMap<string, string | RegExp> = new Map<string, string | RegE
   ['produce', 'for version 2'],
   ['redrive', 'letters of webhooks'],
   ['group', /^at \d/],
+  ['sql-bars', '6 rows'],
+  ['sql-lines', /^\d+ rows$/],
+  ['sql-mistake', 'line 2, column 3'],
   ['reset', 'The group will read'],
 ])
 

@@ -10,6 +10,8 @@ export const ORDERS = 600
 export const MARKUP = '<img src=x onerror="throw 1">'
 
 const PASSWORD = 'secret'
+const QUERY = `CREATE TABLE orders (id INT, total INT);
+INSERT INTO large SELECT id, total FROM orders WHERE total > 480;`
 const SETTINGS = [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users=User:admin',
@@ -25,7 +27,7 @@ export async function startShop() {
       '--memory',
       '--host=127.0.0.1',
       '--port=0',
-      '--with=registry,console',
+      '--with=registry,console,sql',
       '--write',
     ],
     ...['admin', 'ann'].map((user) => `--user=${user}:${PASSWORD}`),
@@ -35,7 +37,7 @@ export async function startShop() {
     ...SETTINGS.map((setting) => `--set=${setting}`),
   ])
   const ready = await until('the broker is ready', () => /^.*"ready"\}$/m.exec(broker.printed)?.[0])
-  const { addresses, schemaRegistry, console: url } = JSON.parse(ready)
+  const { addresses, schemaRegistry, console: url, sql } = JSON.parse(ready)
   const sasl = { mechanism: 'plain', username: 'admin', password: PASSWORD } as const
   const kafka = new Kafka({ brokers: addresses, sasl, logLevel: logLevel.NOTHING })
   const admin = kafka.admin()
@@ -66,6 +68,11 @@ export async function startShop() {
     { name: 'total', type: 'long' },
     { name: 'note', type: 'string', default: '' },
   ])
+  const headers = { authorization: `Basic ${btoa(`admin:${PASSWORD}`)}` }
+  equal(
+    (await fetch(`${sql}/queries/big-orders`, { method: 'PUT', headers, body: QUERY })).status,
+    201,
+  )
   const login = [
     'security.protocol=SASL_PLAINTEXT',
     'sasl.username=admin',

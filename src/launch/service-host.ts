@@ -8,7 +8,8 @@ import { startWorker } from '../env/node/worker-process.ts'
 import type { Metric, RunningService, ServiceContext } from '../services/service.ts'
 import { type LocalNode, nodeClientOptions } from './node-client.ts'
 import { type Standalone, standaloneContext } from './standalone.ts'
-import { SERVICES, type Service, type ServiceUrls } from './table.ts'
+import { openMetricsPort } from './standalone-metrics.ts'
+import { SERVICES, type Service, type ServiceUrls, serviceNamed } from './table.ts'
 
 // For the library, whose bundle has no client.
 export { registerSchema } from './register-schema.ts'
@@ -51,11 +52,22 @@ export function startBesideBroker(
  * Starts one service for any cluster, without a broker. Rejects with `NetworkError` if its port is
  * not available, and with `ConfigError`.
  */
-export function startStandalone(
+export async function startStandalone(
   name: Service['name'],
   options: Standalone,
-): Promise<RunningServices> {
-  return startAll([name], (service) => startOne(service, standaloneContext(service, options)))
+): Promise<RunningServices & { readonly metricsUrl?: string }> {
+  const row = serviceNamed(name)
+  const context = standaloneContext(row, options)
+  const running = await startAll([name], () => startOne(row, context))
+  const { host, metricsPort: port } = options
+  if (port === undefined) return running
+  try {
+    const { url, close } = await openMetricsPort(context, { host, port }, running.metrics)
+    return { ...running, metricsUrl: `${url}/metrics`, close: () => close().finally(running.close) }
+  } catch (error) {
+    await running.close()
+    throw error
+  }
 }
 
 async function startAll(

@@ -21,6 +21,8 @@ export interface Standalone {
   readonly host: string
   /** 0 for any free port. */
   readonly port: number
+  /** Serves the metrics of the service, on the same address. */
+  readonly metricsPort?: number | undefined
   /** Whether the port has TLS, with the `ssl.…` keys of `settings`. */
   readonly hasTls?: boolean
   /** Whoever reaches the port has the rights of this login. */

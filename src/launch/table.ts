@@ -54,12 +54,27 @@ export const SERVICES = [
     urlVariable: 'OTTLA_HTTP_URL',
     load: () => import('../gateways/http/service.ts'),
   },
+  {
+    name: 'sql',
+    portKey: 'ottla.sql.port',
+    usualPort: 8084,
+    listenerKey: 'ottla.sql.listener',
+    option: 'sql',
+    urlVariable: 'OTTLA_SQL_URL',
+    load: () => import('../services/sql/service.ts'),
+  },
 ] as const satisfies readonly ServiceRow[]
 
 export type Service = (typeof SERVICES)[number]
 
 /** The addresses of the services that run. */
 export type ServiceUrls = { readonly [Name in Service['name']]?: string }
+
+export function serviceNamed(name: Service['name']): Service {
+  const service = SERVICES.find((each) => each.name === name)
+  if (service === undefined) throw new RangeError(`${name} is not a service`)
+  return service
+}
 
 export function enabledServices(config: BrokerConfig): readonly Service[] {
   return SERVICES.filter(({ portKey }) => config.get(portKey) !== null)

@@ -57,6 +57,11 @@ export interface RateData {
   readonly points: readonly Point[]
 }
 
+export interface SqlData {
+  /** What to install, if the server lacks DuckDB. */
+  readonly whyNot?: string
+}
+
 export interface TopicDetails {
   readonly name: string
   readonly topicId: string
@@ -173,6 +178,8 @@ export interface RedriveResult extends RedriveStep {
 
 /** Where a reset would move a group, or a trim the start of a partition. */
 export interface OffsetChange extends PositionData {
+  /** The change is refused if the topic has another one by then. */
+  readonly topicId: string | undefined
   /** Undefined if the group has not read the partition. */
   readonly current: number | undefined
   readonly endOffset: number

@@ -11,9 +11,9 @@ import { partitionKey, type TopicPartition } from '../../client/topic-partition.
 import { eachInChunks } from '../../env/time-budget.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
+import { ifAllowed } from '../refusals.ts'
 import type { GroupData, GroupDetails } from './data.ts'
 import { recordsAt } from './record-scan.ts'
-import { ifAllowed } from './refusals.ts'
 import { authorize, type ConsoleRequest } from './request.ts'
 import { chosenPartitions } from './topics.ts'
 

@@ -6,13 +6,15 @@ import { readText } from '../../http/request-body.ts'
 import { jsonResponse, response, withHeaders } from '../../http/responses.ts'
 import type { PathParameters, Route } from '../../http/router.ts'
 import { ANONYMOUS, printPrincipal } from '../../security/principal.ts'
+import { refusalFor } from '../refusals.ts'
 import type { RecordDecoder } from '../registry/record-decoder.ts'
 import type { SchemaEncoder } from '../registry/schema-encoder.ts'
+import type { RequestedTasks } from '../sql/requested-tasks.ts'
 import { Body } from './body.ts'
 import type { ProblemData, SessionData } from './data.ts'
 import { ExportSlots } from './export-slots.ts'
 import { PAGES } from './pages.ts'
-import { refusalFor } from './refusals.ts'
+import type { QueryStores } from './query-stores.ts'
 import { type Action, type ConsoleRequest, Download, forLog, type View } from './request.ts'
 import type { Visitors } from './visitors.ts'
 import { isForeign } from './write-access.ts'
@@ -25,6 +27,8 @@ export interface ConsoleOptions {
   readonly decoder: RecordDecoder
   readonly strictDecoder: RecordDecoder
   readonly encoder: SchemaEncoder
+  readonly tasks: RequestedTasks
+  readonly queryStores: QueryStores
   readonly logger: Pick<Logger, 'info'>
 }
 
@@ -36,12 +40,12 @@ const NO_FRAMES = { 'content-security-policy': "frame-ancestors 'none'", 'x-fram
 
 /** The routes that every console serves. */
 export const routes: readonly Route<View[1]>[] = PAGES.flatMap(({ views }) =>
-  views.map(([path, show]) => ['GET', `/api/${path}`, show] as const),
+  views.map(([path, show, method]) => [method ?? 'GET', `/api/${path}`, show] as const),
 )
 
 /** Serves the page, and the routes of its table. */
 export function consoleApi(options: ConsoleOptions): HttpApi {
-  const { page, writes, visitors, decoder, strictDecoder, encoder } = options
+  const { page, writes, visitors, decoder, strictDecoder, encoder, tasks, queryStores } = options
   const exportSlots = new ExportSlots()
   const requestOf = async (request: HttpRequest, parameters: PathParameters) => {
     const visitor = await visitors.of(request)
@@ -56,6 +60,9 @@ export function consoleApi(options: ConsoleOptions): HttpApi {
       strictDecoder,
       encoder,
       exportSlots,
+      tasks,
+      queryStores,
+      http: request,
       parameters,
       ...own,
       ...visitor,
@@ -69,7 +76,7 @@ export function consoleApi(options: ConsoleOptions): HttpApi {
       // Before the login, for which the browser would ask on behalf of that page.
       if (isForeign(request))
         throw new HttpError(403, 'only pages of the console may change things')
-      return run(action, request, await requestOf(request, parameters), options.logger)
+      return run(action, await requestOf(request, parameters), options.logger)
     })
   const html = withHeaders(response(200, 'text/html; charset=utf-8', page), writes ? NO_FRAMES : {})
   return {
@@ -103,10 +110,10 @@ function handlerOf(handle: (...given: Parameters<Handler>) => Promise<unknown>):
 /** Logs also what has failed, since a part of it may have been done. */
 async function run(
   [, , what, act]: Action,
-  http: HttpRequest,
   request: ConsoleRequest,
   logger: ConsoleOptions['logger'],
 ): Promise<unknown> {
+  const { http } = request
   const fields = { user: printPrincipal(request.user.principal), address: http.remoteAddress }
   const note = (more: object) => void Object.assign(fields, more)
   for (const [name, text] of Object.entries(request.parameters)) note({ [name]: forLog(text) })

@@ -6,6 +6,7 @@ import { HttpError } from '../../http/http-error.ts'
 import type { OffsetChange } from './data.ts'
 import { progressOf } from './groups.ts'
 import { type ActionRequest, authorize, type ConsoleRequest, numberIn } from './request.ts'
+import { requirePlannedTopics, topicIds } from './same-topic.ts'
 import { bordersOf } from './sizes.ts'
 import { allChosen } from './topics.ts'
 
@@ -35,6 +36,7 @@ export async function planReset(request: ConsoleRequest): Promise<OffsetChange[]
   // Offsets may outlive their topic.
   const alive = read.filter(({ endOffset }) => endOffset !== undefined)
   const topics = only === null ? [...new Set(alive.map(({ topic }) => topic))].sort() : [only]
+  const ids = await topicIds(client, topics)
   const chosen = topics.map((topic) => allChosen(client, topic, only && query.get('partition')))
   const isShift = typeof destination === 'object' && 'shiftBy' in destination
   const partitions = (await Promise.all(chosen))
@@ -46,16 +48,16 @@ export async function planReset(request: ConsoleRequest): Promise<OffsetChange[]
   const borders = await bordersOf(client, partitions)
   return planned.map((each) => {
     const key = partitionKey(each)
-    return { current: current.get(key), endOffset: borders.get(key)?.endOffset ?? 0, ...each }
+    const endOffset = borders.get(key)?.endOffset ?? 0
+    return { topicId: ids.get(each.topic), current: current.get(key), endOffset, ...each }
   })
 }
 
 /** Commits the `offsets` of the plan. */
 export async function resetOffsets(request: ActionRequest): Promise<void> {
   const { client, user, name, body, note } = request
-  const offsets = body
-    .offsets('offsets')
-    .map(([place, each]) => ({ topic: each.text('topic'), ...place }))
+  const planned = body.offsets('offsets')
+  const offsets = planned.map(([place, each]) => ({ topic: each.text('topic'), ...place }))
   authorize(user, 'READ', 'GROUP', name)
   for (const { topic } of offsets) authorize(user, 'READ', 'TOPIC', topic)
   note({ offsets })
@@ -63,6 +65,10 @@ export async function resetOffsets(request: ActionRequest): Promise<void> {
   if (group.members.length > 0) {
     throw new HttpError(409, `the group ${name} has members; stop them first`)
   }
+  await requirePlannedTopics(
+    client,
+    planned.map(([, each]) => [each.text('topic'), each]),
+  )
   if (group.kind === 'share') await moveShareGroup(client, name, offsets)
   else await commitOffsets(client, { groupId: name }, offsets)
 }

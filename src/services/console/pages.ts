@@ -9,6 +9,7 @@ import { planRedrive, redrive } from './redrive.ts'
 import type { Action, View } from './request.ts'
 import { schemaData, subjectDetails, subjectsData } from './schemas.ts'
 import { produce, resend } from './sending.ts'
+import { queriesData, runSql, sqlData } from './sql.ts'
 import { addPartitions, configure, create, planTrim, remove, trim } from './topic-changes.ts'
 import { topicDetails, topicSizes, topicsData } from './topics.ts'
 
@@ -60,6 +61,15 @@ export const PAGES: readonly PageRow[] = [
       ['groups/:name/reset', planReset],
     ],
     actions: [['POST', 'groups/:name/reset', 'reset offsets', resetOffsets]],
+  },
+  {
+    name: 'sql',
+    title: 'SQL',
+    views: [
+      ['sql', sqlData],
+      ['sql', runSql, 'POST'],
+      ['queries', queriesData],
+    ],
   },
   {
     name: 'schemas',

@@ -5,12 +5,12 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
 import type { Position } from '../../client/topic-partition.ts'
 import { describeTopics } from '../../client/topics.ts'
 import { HttpError } from '../../http/http-error.ts'
+import { refusalFor } from '../refusals.ts'
 import type { RedrivePlan, RedriveResult, RedriveStep } from './data.ts'
 import { hasCopy, originOf, ownHeadersOf, subscriptionOf } from './dead-letters.ts'
 import { committedRanges, cursorAt, offsetsIn } from './ranges.ts'
 import { recordsAt, scan } from './record-scan.ts'
 import { selectionOf } from './record-search.ts'
-import { refusalFor } from './refusals.ts'
 import {
   type ActionRequest,
   authorize,
@@ -18,6 +18,7 @@ import {
   chargeReading,
   strictDecodingFor,
 } from './request.ts'
+import { requireShownTopic } from './same-topic.ts'
 import { authorizeWriting, chargeWriting, publish, sizeOf } from './sending.ts'
 
 interface Letter {
@@ -57,6 +58,7 @@ export async function redrive(request: ActionRequest): Promise<RedriveResult> {
   // Not only at the step that comes to them, when a part has been sent.
   for (const topic of confirmed) authorizeWriting(request, topic)
   const { letters, step } = await nextLetters(request, SENT_LETTERS)
+  await requireShownTopic(request)
   const byTopic = [...groupBy(letters, ({ origin }) => origin.topic)]
   request.note({ topics: byTopic.map(([topic]) => topic) })
   const prepared = new Map<Letter, Prepared>()

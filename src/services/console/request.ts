@@ -1,17 +1,19 @@
 import { loggable } from '../../base/loggable.ts'
 import { isInternalTopic } from '../../config/internal-topics.ts'
-import type { HttpResponse } from '../../env/env.ts'
+import type { HttpRequest, HttpResponse } from '../../env/env.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { EndUser, Quota } from '../../http/listener-security.ts'
 import type { Method, PathParameters } from '../../http/router.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import { SUBSCRIPTIONS_TOPIC } from '../push/webhooks/settings.ts'
+import { refusalFor } from '../refusals.ts'
 import type { RecordDecoder } from '../registry/record-decoder.ts'
 import type { SchemaEncoder } from '../registry/schema-encoder.ts'
+import type { RequestedTasks } from '../sql/requested-tasks.ts'
 import type { Body } from './body.ts'
 import type { ExportSlots } from './export-slots.ts'
 import type { ToJson } from './fields.ts'
-import { refusalFor } from './refusals.ts'
+import type { QueryStores } from './query-stores.ts'
 import type { Visitor } from './visitors.ts'
 
 /** What the routes of all pages get. */
@@ -21,6 +23,9 @@ export interface ConsoleRequest extends Visitor {
   readonly strictDecoder: RecordDecoder
   readonly encoder: SchemaEncoder
   readonly exportSlots: ExportSlots
+  readonly tasks: RequestedTasks
+  readonly queryStores: QueryStores
+  readonly http: HttpRequest
   /** Tells the clients of the console apart. */
   readonly asker: string
   /** `:name` in the path; empty if there is none. */
@@ -47,7 +52,12 @@ export class Download {
 }
 
 /** Changes nothing. Resolves to what is sent as JSON, or to a `Download`. */
-export type View = readonly [path: string, show: (request: ConsoleRequest) => Promise<unknown>]
+export type View = readonly [
+  path: string,
+  show: (request: ConsoleRequest) => Promise<unknown>,
+  /** For one that takes a body. Default: GET. */
+  method?: 'POST',
+]
 
 /** Runs only for visitors who may write, and is logged as `what`. */
 export type Action = readonly [

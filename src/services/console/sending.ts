@@ -13,6 +13,7 @@ import {
   quotaOf,
   refuseInternal,
 } from './request.ts'
+import { requireShownTopic } from './same-topic.ts'
 
 /**
  * Stores one record. The body may have `key`, `value`, `headers` with `name` and `value`, and
@@ -40,6 +41,7 @@ export async function resend(request: ActionRequest): Promise<Position> {
   const topic = request.body.optionalText('topic') ?? request.name
   authorizeWriting(request, topic)
   const { key, value, headers, partition } = await recordIn(request)
+  await requireShownTopic(request)
   const place = topic === request.name ? { partition } : {}
   return sendOne(request, topic, { key, value, headers, ...place })
 }

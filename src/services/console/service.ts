@@ -4,9 +4,11 @@ import { RecordDecoder } from '../registry/record-decoder.ts'
 import { SchemaEncoder } from '../registry/schema-encoder.ts'
 import { SchemaWorkers } from '../registry/schema-workers.ts'
 import type { StartService } from '../service.ts'
+import { RequestedTasks } from '../sql/requested-tasks.ts'
 import { listenerForUsers } from '../user-listener.ts'
 import { consoleApi } from './http-api.ts'
 import page from './page/index.html'
+import { QueryStores } from './query-stores.ts'
 import { Visitors } from './visitors.ts'
 
 /** A web page with the topics, records and groups of the cluster. */
@@ -23,7 +25,10 @@ export const start: StartService = async (context) => {
   const decoders = { decoder: decoderThat(false), strictDecoder: decoderThat(true) }
   const encoder = new SchemaEncoder(client, schemasTopic, startWorker)
   const visitors = new Visitors({ client, security, schemasTopic, writes, isStandalone })
-  const api = consoleApi({ page, writes, visitors, encoder, logger: env.logger, ...decoders })
+  const tasks = new RequestedTasks(context)
+  const queryStores = new QueryStores()
+  const parts = { visitors, encoder, tasks, queryStores, ...decoders }
+  const api = consoleApi({ page, writes, logger: env.logger, ...parts })
   const { url, close } = await security.open((tls) =>
     openHttpPort(env, api, {
       host: security.host,
@@ -35,11 +40,12 @@ export const start: StartService = async (context) => {
   return {
     url,
     restored: () => {
-      for (const part of [visitors, encoder]) part.forget()
+      for (const part of [visitors, encoder, queryStores]) part.forget()
     },
     close: () =>
       close().finally(() => {
         for (const part of [visitors, workers, encoder]) part.close()
+        return tasks.close()
       }),
   }
 }

@@ -9,7 +9,7 @@ import {
 } from '../../client/topic-partition.ts'
 import type { EndUser } from '../../http/listener-security.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
-import { ifAllowed } from './refusals.ts'
+import { ifAllowed } from '../refusals.ts'
 
 export interface LedPartition extends TopicPartition {
   readonly leader: number

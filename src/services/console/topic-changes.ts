@@ -18,6 +18,7 @@ import {
   quotaOf,
   refuseInternal,
 } from './request.ts'
+import { requirePlannedTopics, requireShownTopic, topicIds } from './same-topic.ts'
 import { bordersOf } from './sizes.ts'
 import { allChosen } from './topics.ts'
 
@@ -66,11 +67,13 @@ export async function remove(request: ActionRequest): Promise<void> {
   if (!mayDelete) throw new HttpError(403, `you may not delete the topic ${name}`)
   refuseInternal(name)
   chargePartitions(request, await partitionCountOf(request))
+  await requireShownTopic(request)
   await deleteTopics(client, [name])
 }
 
 /** The body has `settings`, a list of `name` and `value`. Null restores the default. */
-export async function configure({ client, user, name, body, note }: ActionRequest): Promise<void> {
+export async function configure(request: ActionRequest): Promise<void> {
+  const { client, user, name, body, note } = request
   const changes = body.list('settings').map((each): ConfigChange => {
     const [setting, value] = [each.text('name'), each.optionalText('value')]
     return value === undefined
@@ -79,6 +82,7 @@ export async function configure({ client, user, name, body, note }: ActionReques
   })
   authorize(user, 'ALTER_CONFIGS', 'TOPIC', name)
   note({ changes })
+  await requireShownTopic(request)
   await alterConfigs(client, { type: ResourceType.topic, name }, changes)
 }
 
@@ -90,6 +94,7 @@ export async function addPartitions(request: ActionRequest): Promise<void> {
   note({ partitionCount })
   refuseInternal(name)
   chargePartitions(request, Math.max(0, partitionCount - (await partitionCountOf(request))))
+  await requireShownTopic(request)
   await createPartitions(client, [{ name, partitionCount }])
 }
 
@@ -103,6 +108,8 @@ export async function planTrim(request: ConsoleRequest): Promise<OffsetChange[]>
   if (typeof destination === 'object' && 'shiftBy' in destination) {
     throw new HttpError(400, 'a topic is trimmed to an offset, a time or its end')
   }
+  // First, so that offsets of an older topic never get the id of a newer one.
+  const ids = await topicIds(client, [name])
   const partitions = await allChosen(client, name, query.get('partition'))
   const borders = await bordersOf(client, partitions)
   const planned = await plannedOffsets(client, partitions, destination, async () => [])
@@ -111,6 +118,7 @@ export async function planTrim(request: ConsoleRequest): Promise<OffsetChange[]>
       borders.get(partitionKey({ topic, partition })) ?? {}
     return {
       topic,
+      topicId: ids.get(topic),
       partition,
       current: startOffset,
       offset,
@@ -120,11 +128,18 @@ export async function planTrim(request: ConsoleRequest): Promise<OffsetChange[]>
 }
 
 /** Deletes the records before the `offsets` of the plan, so that none is hit that came after it. */
-export async function trim({ client, user, name, body, note }: ActionRequest): Promise<void> {
-  const offsets = body.offsets('offsets').map(([place]) => place)
+export async function trim(request: ActionRequest): Promise<void> {
+  const { client, user, name, body, note } = request
+  const planned = body.offsets('offsets')
+  const offsets = planned.map(([place]) => place)
   authorize(user, 'DELETE', 'TOPIC', name)
   note({ offsets })
   refuseInternal(name)
+  await requireShownTopic(request)
+  await requirePlannedTopics(
+    client,
+    planned.map(([, each]) => [name, each]),
+  )
   const results = await deleteRecords(
     client,
     offsets.map((place) => ({ topic: name, ...place })),

@@ -80,7 +80,7 @@ export function Chart({ title, points, format, waiting = 'Measuring …' }: Char
   )
 }
 
-function roundedUp(value: number): number {
+export function roundedUp(value: number): number {
   if (value <= 0) return 1
   const power = 10 ** Math.floor(Math.log10(value))
   return (ROUND_NUMBERS.find((each) => each * power >= value) ?? 10) * power

@@ -76,15 +76,16 @@ export function send<Result>(path: string, body: object, method = 'POST'): Promi
   return request(path, { method, headers, body: JSON.stringify(body) })
 }
 
+/** Without the login that the address of the page may have in it, which fetch refuses. */
+export function apiUrl(path: string): URL {
+  return new URL(`api/${path}`, location.origin + location.pathname)
+}
+
 /** Rejects with `Problem`. */
 export async function request<Data>(path: string, options: RequestInit = {}): Promise<Data> {
   let answer: [Response, unknown]
   try {
-    // Without the login that the address of the page may have in it, which fetch refuses.
-    const response = await fetch(
-      new URL(`api/${path}`, location.origin + location.pathname),
-      options,
-    )
+    const response = await fetch(apiUrl(path), options)
     answer = [response, await response.json()]
   } catch {
     const doubt = options.method === undefined ? '' : ' The change may have been made.'

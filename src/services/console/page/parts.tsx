@@ -5,6 +5,8 @@ import { count } from './words.ts'
 
 interface Column<Row> {
   readonly head: string
+  /** Below the head. */
+  readonly hint?: string
   readonly cell: (row: Row) => ComponentChildren
   readonly isNumber?: boolean
   /** Has its head only for screen readers. */
@@ -59,9 +61,10 @@ export function Table<Row>({ rows, keyOf, columns, empty }: TableProps<Row>) {
         <table>
           <thead>
             <tr>
-              {columns.map(({ head, isNumber, isPlain }) => (
+              {columns.map(({ head, hint, isNumber, isPlain }) => (
                 <th class={isNumber ? 'number' : undefined}>
                   {isPlain ? <span class="unseen">{head}</span> : head}
+                  {hint !== undefined && <small title={hint}>{hint}</small>}
                 </th>
               ))}
             </tr>

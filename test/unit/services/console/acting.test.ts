@@ -82,8 +82,9 @@ describe('topics', () => {
   it('are trimmed as far as the preview said, whatever came since', async () => {
     await filled('trimmed', numbered(5))
     const offsets = await web.get('topics/trimmed/trim?to=latest&partition=0')
+    const { topicId } = await web.get('topics/trimmed')
     expect(offsets).toEqual([
-      { topic: 'trimmed', partition: 0, current: 0, offset: 5, endOffset: 5 },
+      { topic: 'trimmed', topicId, partition: 0, current: 0, offset: 5, endOffset: 5 },
     ])
     await add('trimmed', ['late'])
     await web.post('topics/trimmed/trim', { offsets })
@@ -93,6 +94,33 @@ describe('topics', () => {
       { name: 'trimmed', records: 1, bytes: expect.any(Number) },
       { name: 'absent' },
     ])
+  })
+
+  it('are not changed by what was confirmed for an earlier topic of their name', async () => {
+    await filled('reborn', numbered(3))
+    const shown = `topicId=${(await web.get('topics/reborn')).topicId}`
+    const trim = await web.get('topics/reborn/trim?to=latest')
+    await commitOffsets(cluster, { groupId: 'late' }, [
+      { topic: 'reborn', partition: 0, offset: 1 },
+    ])
+    const reset = await web.get('groups/late/reset?to=latest&topic=reborn')
+    expect(await web.delete(`topics/reborn?${shown}`)).toEqual({})
+    await filled('reborn', numbered(5))
+    await commitOffsets(cluster, { groupId: 'late' }, [
+      { topic: 'reborn', partition: 0, offset: 0 },
+    ])
+    const settings = [{ name: 'retention.ms', value: '1' }]
+    const answers = [
+      await web.post('topics/reborn/trim', { offsets: trim }),
+      await web.post('groups/late/reset', { offsets: reset }),
+      await web.post(`topics/reborn/settings?${shown}`, { settings }),
+      await web.post(`topics/reborn/partitions?${shown}`, { partitions: 3 }),
+      await web.post(`topics/reborn/records/0/0/resend?${shown}`),
+      await web.post(`topics/reborn/redrive?${shown}`),
+      await web.delete(`topics/reborn?${shown}`),
+    ]
+    for (const answer of answers) expect(answer).toMatch(/^409 .* deleted and created again/)
+    expect(await valuesOf('reborn')).toEqual(numbered(5))
   })
 
   it('say why a change is refused', async () => {

@@ -8,6 +8,7 @@ import { notify } from '../notices.tsx'
 import { Table } from '../parts.tsx'
 import { changed, pathOf, placeOf } from '../place.ts'
 import { count, counted, sumOf } from '../words.ts'
+import { useShownTopic } from './shown-topic.ts'
 
 export interface TopicDialogProps extends Closing {
   readonly topic: TopicDetails
@@ -67,8 +68,9 @@ export function CreateTopic({ close }: Closing) {
 export function DeleteTopic({ topic, close }: TopicDialogProps) {
   const { name } = topic
   const typed = useState('')
+  const shown = useShownTopic()
   const submit = async () => {
-    await change(pathOf('topics', name), {}, 'DELETE')
+    await change(shown(pathOf('topics', name)), {}, 'DELETE')
     notify(`The topic ${name} is deleted.`)
     location.hash = placeOf('topics')
   }
@@ -91,8 +93,9 @@ export function DeleteTopic({ topic, close }: TopicDialogProps) {
 
 export function AddPartitions({ topic: { name, partitions }, close }: TopicDialogProps) {
   const total = useState('')
+  const shown = useShownTopic()
   const submit = async () => {
-    await change(pathOf('topics', name, 'partitions'), { partitions: Number(total[0]) })
+    await change(shown(pathOf('topics', name, 'partitions')), { partitions: Number(total[0]) })
     notify(`${name} has ${counted(Number(total[0]), 'partition')} now.`)
     close()
   }

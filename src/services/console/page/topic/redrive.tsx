@@ -7,6 +7,7 @@ import { Table, Trouble } from '../parts.tsx'
 import { changed, pathOf } from '../place.ts'
 import { count, counted, sumOf } from '../words.ts'
 import { recordPlace } from './sending.tsx'
+import { useShownTopic } from './shown-topic.ts'
 
 interface RedriveProps extends Closing {
   readonly topic: string
@@ -25,6 +26,7 @@ function goingOn(query: URLSearchParams, step: RedriveStep | undefined): URLSear
 export function Redrive({ topic, query, close }: RedriveProps) {
   const path = pathOf('topics', topic, 'redrive')
   const { plan, problem } = usePlan(path, query)
+  const shown = useShownTopic()
   const [done, setDone] = useState<Done>()
   const hasLeft = useRef(false)
   useEffect(
@@ -40,7 +42,7 @@ export function Redrive({ topic, query, close }: RedriveProps) {
     let sum: Done = done ?? { sent: 0, failed: [] }
     setDone(sum)
     while (sum.step?.left !== 0 && !hasLeft.current) {
-      const step = await send<RedriveResult>(`${path}?${goingOn(chosen, sum.step)}`, {
+      const step = await send<RedriveResult>(shown(`${path}?${goingOn(chosen, sum.step)}`), {
         topics: plan?.topics,
       })
       sum = { step, sent: sum.sent + step.sent, failed: sum.failed.concat(step.failed) }

@@ -6,6 +6,7 @@ import { change, useView } from '../loading.ts'
 import { notify } from '../notices.tsx'
 import { pathOf, placeOf } from '../place.ts'
 import type { TopicDialogProps } from './changes.tsx'
+import { useShownTopic } from './shown-topic.ts'
 
 const SUBJECTS_REFRESH_MS = 60_000
 
@@ -93,9 +94,10 @@ export interface RecordDialogProps extends Closing {
 
 export function Resend({ topic, record, close }: RecordDialogProps) {
   const target = useState(topic)
+  const shown = useShownTopic()
   const submit = async () => {
     const path = pathOf('topics', topic, 'records', record.partition, record.offset, 'resend')
-    notifyStored(await change<PositionData>(path, { topic: target[0].trim() }))
+    notifyStored(await change<PositionData>(shown(path), { topic: target[0].trim() }))
     close()
   }
   return (

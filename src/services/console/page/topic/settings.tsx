@@ -7,6 +7,7 @@ import { notify } from '../notices.tsx'
 import { Table } from '../parts.tsx'
 import { pathOf } from '../place.ts'
 import { duration, size } from '../words.ts'
+import { useShownTopic } from './shown-topic.ts'
 
 /** Those that decide which records a topic keeps. */
 const DELETES_RECORDS = /retention|cleanup\.policy|compaction/
@@ -67,11 +68,12 @@ function Configure({ topic, setting, close }: ConfigureProps) {
   const { name, documentation } = setting
   const [value, setValue] = useState(setting.value ?? '')
   const [isDefault, setIsDefault] = useState(false)
+  const shown = useShownTopic()
   const [isReviewed, setIsReviewed] = useState(false)
   const submit = async () => {
     if (!isReviewed) return setIsReviewed(true)
     const settings = [{ name, value: isDefault ? null : value.trim() }]
-    await change(pathOf('topics', topic, 'settings'), { settings })
+    await change(shown(pathOf('topics', topic, 'settings')), { settings })
     notify(`${name} of ${topic} is changed.`)
     close()
   }

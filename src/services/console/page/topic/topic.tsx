@@ -7,11 +7,13 @@ import { type Options, Select } from '../inputs.tsx'
 import { useView } from '../loading.ts'
 import { Facts, Heading, Table, Trouble, WhenLoaded } from '../parts.tsx'
 import { ask, changed, pathOf, placeOf } from '../place.ts'
+import { sqlPlaceOf } from '../sql/first-look.ts'
 import { amount, count, size, sumOf } from '../words.ts'
 import { AddPartitions, DeleteTopic, recordsIn, Trim } from './changes.tsx'
 import { Records } from './records.tsx'
 import { Produce } from './sending.tsx'
 import { Settings } from './settings.tsx'
+import { ShownTopicId } from './shown-topic.ts'
 
 interface TopicProps {
   readonly name: string
@@ -42,8 +44,13 @@ export function Topic({ name, tab, query }: TopicProps) {
     )
   }
   return (
-    <>
+    <ShownTopicId.Provider value={topic?.topicId}>
       <Heading title={name}>
+        {topic?.isInternal === false && (
+          <a class="button" href={sqlPlaceOf(name)}>
+            Query with SQL
+          </a>
+        )}
         {topic?.isInternal === false && (
           <Buttons topic={topic} trimmed={() => setTrims(trims + 1)} />
         )}
@@ -76,7 +83,7 @@ export function Topic({ name, tab, query }: TopicProps) {
       {tab === 'groups' && <Groups name={name} />}
       {tab === 'partitions' && topic !== undefined && <Partitions topic={topic} />}
       {tab === 'settings' && topic !== undefined && <Settings topic={topic} />}
-    </>
+    </ShownTopicId.Provider>
   )
 }
 

@@ -1,9 +1,9 @@
 import { ErrorCode } from '#protocol'
-import { BrokerError } from '../../client/broker-error.ts'
-import { UnknownOutcome } from '../../client/publisher.ts'
-import { NetworkError } from '../../env/env.ts'
-import { HttpError } from '../../http/http-error.ts'
-import { RegistryError } from '../registry/registry-error.ts'
+import { BrokerError } from '../client/broker-error.ts'
+import { UnknownOutcome } from '../client/publisher.ts'
+import { NetworkError } from '../env/env.ts'
+import { HttpError } from '../http/http-error.ts'
+import { RegistryError } from './registry/registry-error.ts'
 
 const CODES_BY_STATUS: readonly (readonly [number, readonly number[]])[] = [
   [

@@ -1,0 +1,112 @@
+import type { QueryData } from '../../../sql/data.ts'
+import { useView } from '../loading.ts'
+import { Facts, Table, Trouble, WhenLoaded } from '../parts.tsx'
+import { placeOf } from '../place.ts'
+import { count, size, time } from '../words.ts'
+
+const MOODS: Readonly<Record<QueryData['state'], string>> = {
+  running: 'good',
+  starting: 'busy',
+  stopping: 'busy',
+  retrying: 'bad',
+  unassigned: 'bad',
+  stopped: '',
+  finished: '',
+}
+
+export function Queries() {
+  const counted = (head: string, name: keyof QueryData['counts']) => ({
+    head,
+    isNumber: true,
+    cell: ({ counts }: QueryData) => count(counts[name]),
+  })
+  return (
+    <WhenLoaded loaded={useView<readonly QueryData[]>('queries')}>
+      {(queries) => (
+        <Table
+          rows={queries}
+          keyOf={({ name }) => name}
+          empty={
+            <>
+              No continuous queries. <code>ottla query create NAME -f FILE</code> adds one.
+            </>
+          }
+          columns={[
+            {
+              head: 'Query',
+              cell: ({ name }) => <a href={placeOf('sql', 'queries', name)}>{name}</a>,
+            },
+            { head: 'State', cell: stateOf },
+            { head: 'Node', cell: ({ node }) => node ?? '–' },
+            { head: 'Watermark', cell: watermarkOf },
+            { head: 'Lag', isNumber: true, cell: ({ lag }) => count(lag ?? undefined) },
+            counted('Read', 'read'),
+            counted('Written', 'written'),
+            counted('Late', 'late'),
+            counted('Unreadable', 'unreadable'),
+          ]}
+        />
+      )}
+    </WhenLoaded>
+  )
+}
+
+export function Query({ name }: { readonly name: string }) {
+  return (
+    <WhenLoaded loaded={useView<readonly QueryData[]>('queries')}>
+      {(queries) => {
+        const query = queries.find((each) => each.name === name)
+        if (query === undefined) return <p class="empty">There is no query “{name}”.</p>
+        return <Details query={query} />
+      }}
+    </WhenLoaded>
+  )
+}
+
+function Details({ query }: { readonly query: QueryData }) {
+  const { state, lastError, counts, heldBy, lastUnreadable } = query
+  const links = (topics: readonly string[]) =>
+    topics.map((topic, at) => [at > 0 && ', ', <a href={placeOf('topics', topic)}>{topic}</a>])
+  return (
+    <>
+      <h2>{query.name}</h2>
+      <Trouble problem={state === 'retrying' ? lastError?.message : (query.problem ?? undefined)} />
+      <Facts
+        of={{
+          State: stateOf(query),
+          Node: query.node ?? '–',
+          Watermark: watermarkOf(query),
+          ...(heldBy === null ? {} : { 'Held back by': heldBy }),
+          Lag: count(query.lag ?? undefined),
+          'Size of its state': size(query.stateBytes ?? undefined),
+          Restarts: count(query.restarts),
+          Creator: query.creator ?? '–',
+        }}
+      />
+      <Facts
+        of={{
+          Read: [count(counts.read), ' from ', links(query.reads)],
+          Written: [count(counts.written), ' to ', links(query.writes)],
+          Late: count(counts.late),
+          Unreadable: count(counts.unreadable),
+        }}
+      />
+      {lastUnreadable !== null && <p class="warning">Last unreadable: {lastUnreadable}</p>}
+      {lastError !== null && state !== 'retrying' && (
+        <p class="warning">
+          Last error, at {time(lastError.time).slice(0, 19)}: {lastError.message}
+        </p>
+      )}
+      <pre class="schema">{query.sql}</pre>
+    </>
+  )
+}
+
+function stateOf({ state, problem }: QueryData) {
+  if (problem !== null) return <span class="tag busy">held up</span>
+  return <span class={`tag ${MOODS[state]}`}>{state}</span>
+}
+
+function watermarkOf({ watermark }: QueryData): string {
+  return watermark === null ? '–' : time(watermark).slice(0, 19)
+}

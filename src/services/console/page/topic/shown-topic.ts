@@ -1,0 +1,14 @@
+import { createContext } from 'preact'
+import { useContext, useState } from 'preact/hooks'
+
+export const ShownTopicId = createContext<string | undefined>(undefined)
+
+/**
+ * For a dialog: returns a function that adds to a path the id that the topic had when the dialog
+ * was opened. The server then refuses to change a later topic of the same name.
+ */
+export function useShownTopic(): (path: string) => string {
+  const [topicId] = useState(useContext(ShownTopicId))
+  if (!topicId) return (path) => path
+  return (path) => `${path}${path.includes('?') ? '&' : '?'}${new URLSearchParams({ topicId })}`
+}

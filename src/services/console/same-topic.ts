@@ -1,0 +1,47 @@
+import { ErrorCode } from '#protocol'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { HttpError } from '../../http/http-error.ts'
+import type { Body } from './body.ts'
+import type { ConsoleRequest } from './request.ts'
+
+// A topic may be deleted and created again while a dialog is open. So a change can name the id of
+// the topic that its visitor has seen: as `topicId` in the query, or in each offset of a plan.
+
+/** By name. Lacks the topics that do not exist. */
+export async function topicIds(client: KafkaClient, names: readonly string[]) {
+  const { topics } = await client.withRetries(() => client.metadata([...new Set(names)]))
+  const found = topics.filter(({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+  return new Map(found.map(({ name, topicId }) => [name, topicId]))
+}
+
+/** Rejects with `HttpError` if the topic of the path is not the one of the query. */
+export function requireShownTopic({ client, name, query }: ConsoleRequest): Promise<void> {
+  return requireIds(client, [[name, query.get('topicId') ?? undefined]])
+}
+
+/** The same for the offsets of a plan. */
+export function requirePlannedTopics(
+  client: KafkaClient,
+  planned: readonly (readonly [topic: string, offset: Body])[],
+): Promise<void> {
+  return requireIds(
+    client,
+    planned.map(([topic, offset]) => [topic, offset.optionalText('topicId')]),
+  )
+}
+
+async function requireIds(
+  client: KafkaClient,
+  expected: readonly (readonly [topic: string, id: string | undefined])[],
+): Promise<void> {
+  const known = expected.filter(([, id]) => id !== undefined)
+  if (known.length === 0) return
+  const ids = await topicIds(
+    client,
+    known.map(([topic]) => topic),
+  )
+  const [topic] = known.find(([name, id]) => (ids.get(name) ?? id) !== id) ?? []
+  if (topic === undefined) return
+  const reason = `the topic ${topic} was deleted and created again meanwhile`
+  throw new HttpError(409, `${reason}; nothing is changed, so look at the new one first`)
+}

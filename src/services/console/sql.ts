@@ -1,0 +1,30 @@
+import { descriptionOf, maySee } from '../jobs/description.ts'
+import type { QueryData } from '../sql/data.ts'
+import { queryDataFor } from '../sql/query-data.ts'
+import { sqlRefusalFor, whyNoSql } from '../sql/requests.ts'
+import type { SqlData } from './data.ts'
+import { type ConsoleRequest, Download } from './request.ts'
+
+export async function sqlData(): Promise<SqlData> {
+  const whyNot = whyNoSql()
+  return whyNot === undefined ? {} : { whyNot }
+}
+
+/** As `POST /sql` of the SQL service. */
+export async function runSql({ tasks, http, user, client }: ConsoleRequest): Promise<Download> {
+  try {
+    return new Download(await tasks.answer({ request: http, user, client }))
+  } catch (error) {
+    throw sqlRefusalFor(error) ?? error
+  }
+}
+
+export async function queriesData(request: ConsoleRequest): Promise<QueryData[]> {
+  const { client, user } = request
+  const store = request.queryStores.of(client)
+  await store.catchUp()
+  const nowMs = client.world.clock.now()
+  return store.listed
+    .filter((job) => maySee(user, job))
+    .map((job) => queryDataFor(user, descriptionOf(job, store.statusOf(job), nowMs)))
+}

@@ -1,0 +1,92 @@
+import type { EndUser } from '../../http/listener-security.ts'
+import { Operation, ResourceType } from '../../security/acls/acl.ts'
+import { printPrincipal } from '../../security/principal.ts'
+import type { JobDescription } from '../jobs/description.ts'
+import { isObject, type Json, type JsonObject } from '../registry/json.ts'
+import type { Metric } from '../service.ts'
+import type { Counts, QueryData } from './data.ts'
+
+export const QUERIES = { noun: 'query', plural: 'queries' } as const
+
+const COUNTS: Readonly<Record<keyof Counts, string>> = {
+  read: 'Records that a continuous query has read.',
+  written: 'Records that it has written as results.',
+  late: 'Records that came after their windows were closed.',
+  unreadable: 'Records that do not fit their table.',
+}
+
+export function sqlOf(definition: JsonObject): string {
+  return typeof definition['sql'] === 'string' ? definition['sql'] : ''
+}
+
+export function queryData(description: JobDescription): QueryData {
+  const { name, state, node, pid, progress, definition, ...more } = description
+  const current = state === 'running' ? progress : {}
+  const { counts } = progress
+  const count = (name: keyof Counts) => (isObject(counts) && numberIn(counts[name])) || 0
+  return {
+    name,
+    state,
+    node,
+    pid,
+    watermark: numberIn(progress['watermark']),
+    heldBy: textIn(current['heldBy']),
+    lag: numberIn(current['lag']),
+    counts: {
+      read: count('read'),
+      written: count('written'),
+      late: count('late'),
+      unreadable: count('unreadable'),
+    },
+    stateBytes: numberIn(current['stateBytes']),
+    problem: textIn(current['problem']),
+    lastUnreadable: textIn(progress['lastUnreadable']),
+    ...more,
+    sql: sqlOf(definition),
+  }
+}
+
+/** Errors may quote records, which not everybody who sees a query may read. */
+export function queryDataFor(user: EndUser, description: JobDescription): QueryData {
+  const query = queryData(description)
+  const { creator, reads, lastError } = query
+  const mayRead = (topic: string) => user.may(Operation.READ, ResourceType.TOPIC, topic)
+  if (creator === printPrincipal(user.principal) || reads.every(mayRead)) return query
+  const message = 'it is shown only to those who may read the topics of the query'
+  return { ...query, lastUnreadable: null, lastError: lastError && { ...lastError, message } }
+}
+
+/** For the queries of one node, so that a sum over all nodes has each once. */
+export function metricsOf(queries: readonly QueryData[]): Metric[] {
+  const metric = (name: string, help: string, of: (query: QueryData) => number | null) => ({
+    name: `ottla_query_${name}`,
+    type: name.endsWith('_total') ? ('counter' as const) : ('gauge' as const),
+    help,
+    samples: queries.flatMap((query) => {
+      const value = of(query)
+      return value === null ? [] : [{ value, labels: { query: query.name } }]
+    }),
+  })
+  const ofCount = (name: keyof Counts) =>
+    metric(`${name}_records_total`, COUNTS[name], ({ counts }) => counts[name])
+  return [
+    metric('running', '1 if it runs, 0 if it should but does not.', ({ state }) =>
+      state === 'stopped' || state === 'finished' ? null : Number(state === 'running'),
+    ),
+    metric('watermark_seconds', 'Its event time, since 1970.', ({ watermark }) =>
+      watermark === null ? null : watermark / 1_000,
+    ),
+    metric('lag_records', 'Records that it has not read yet.', ({ lag }) => lag),
+    ...(['read', 'written', 'late', 'unreadable'] as const).map(ofCount),
+    metric('state_bytes', 'Its open windows and joined tables.', ({ stateBytes }) => stateBytes),
+    metric('restarts_total', 'Failures of its worker.', ({ restarts }) => restarts),
+  ]
+}
+
+function numberIn(json: Json | undefined): number | null {
+  return typeof json === 'number' ? json : null
+}
+
+function textIn(json: Json | undefined): string | null {
+  return typeof json === 'string' ? json : null
+}

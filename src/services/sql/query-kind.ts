@@ -1,0 +1,44 @@
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { Job } from '../jobs/job.ts'
+import type { JobKind } from '../jobs/runner.ts'
+import type { ServiceContext } from '../service.ts'
+import { removeState } from './continuous/state/remove-state.ts'
+import { QUERIES, sqlOf } from './query-data.ts'
+import { whyNoSql } from './requests.ts'
+import { startTask } from './tasks.ts'
+
+/** Looking for a package takes calls to the file system, and the supervisor asks all the time. */
+const LOOK_MS = 5_000
+
+/** Continuous queries as jobs. */
+export function queryKind(context: ServiceContext, client: KafkaClient): JobKind {
+  const { clock } = client.world
+  let reason = whyNoSql()
+  let lookedMs = clock.monotonicMs()
+  return {
+    ...QUERIES,
+    whyUnable() {
+      if (reason !== undefined && clock.monotonicMs() - lookedMs > LOOK_MS) {
+        reason = whyNoSql()
+        lookedMs = clock.monotonicMs()
+      }
+      return reason
+    },
+    start: (job, rights, reported) =>
+      startTask(context, {
+        name: 'run',
+        sql: sqlOf(job.definition),
+        given: { stateName: stateNameOf(job) },
+        title: `query ${job.name}`,
+        client,
+        rights,
+        reported,
+      }),
+    cleanUp: async (job) => void (await removeState(client, stateNameOf(job))),
+  }
+}
+
+/** Neither a later query of the same name nor `ottla sql -f` finds its state. */
+function stateNameOf({ name, id }: Job): string {
+  return `${name}-${id}`
+}

@@ -1,0 +1,134 @@
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { HttpRequest, HttpResponse } from '../../env/env.ts'
+import { pause, within } from '../../env/pause.ts'
+import { HttpError } from '../../http/http-error.ts'
+import type { EndUser } from '../../http/listener-security.ts'
+import { response } from '../../http/responses.ts'
+import { Slots } from '../../http/slots.ts'
+import { type Resources, Rights } from '../jobs/rights.ts'
+import type { ServiceContext } from '../service.ts'
+import type { EventData, ReadingData } from './data.ts'
+import { askerOf, errorData, requireDuckDb, sqlIn, sqlRefusalFor } from './requests.ts'
+import { type Assignment, startTask, type Tasks } from './tasks.ts'
+
+/** Who has sent SQL, and the client that acts for them. */
+export interface Asker {
+  readonly request: HttpRequest
+  readonly user: EndUser
+  readonly client: KafkaClient
+}
+
+const DEFAULT_ROWS = 10_000
+const TIMEOUT_KEY = 'ottla.sql.adhoc.timeout.ms'
+const JSON_LINES = 'application/x-ndjson'
+const PROGRESS_MS = 250
+/** Both together are shorter than `ottla query` waits. */
+const CHECK_MS = 25_000
+const QUEUE_MS = 30_000
+const MAX_CHECKS = 4
+const MAX_CHECKS_OF_ONE = 2
+
+/**
+ * Runs SQL that a request waits for, each in a process that ends when its asker leaves. Methods
+ * reject with `HttpError` or `JobError`.
+ */
+export class RequestedTasks {
+  readonly #context: ServiceContext
+  readonly #questions: Slots
+  readonly #checks = new Slots('checks', MAX_CHECKS, MAX_CHECKS_OF_ONE)
+  readonly #running = new Set<Promise<unknown>>()
+
+  constructor(context: ServiceContext) {
+    const { config } = context
+    this.#context = context
+    this.#questions = new Slots(
+      'queries',
+      config.get('ottla.sql.adhoc.max.running'),
+      config.get('ottla.sql.adhoc.max.running.per.user'),
+    )
+  }
+
+  /** Answers an ad hoc query: with its result, or with lines of progress before it. */
+  async answer(asker: Asker): Promise<HttpResponse> {
+    const { config } = this.#context
+    const { sql, maxRows = DEFAULT_ROWS } = await sqlIn(asker.request)
+    if (typeof maxRows !== 'number' || !Number.isInteger(maxRows) || maxRows < 0) {
+      throw new HttpError(400, 'maxRows must be a whole number')
+    }
+    let progress: ReadingData | null = null
+    const reported = (reading: ReadingData) => {
+      progress = reading
+    }
+    const given = { maxRows, maxBytes: config.get('ottla.sql.adhoc.max.result.bytes') }
+    const limit = { ms: config.get(TIMEOUT_KEY), source: ` (${TIMEOUT_KEY})` }
+    const result = this.#run(asker, this.#questions, limit, { name: 'ask', sql, given, reported })
+    if (!asker.request.header('accept')?.includes(JSON_LINES)) {
+      return response(200, 'application/json', await result)
+    }
+    const { clock } = asker.client.world
+    const last = result.then((json) => ['{"result":', json, '}\n'], lineOfError)
+    async function* lines() {
+      for (;;) {
+        const end = await within(clock, PROGRESS_MS, last, () => undefined)
+        if (end !== undefined) return yield* end
+        yield lineOf({ progress })
+      }
+    }
+    return response(200, JSON_LINES, lines())
+  }
+
+  /** Checks the script of a continuous query. Waits for its turn, since scripts create several. */
+  async check(asker: Asker, sql: string): Promise<Resources> {
+    const { clock } = asker.client.world
+    const endMs = clock.monotonicMs() + QUEUE_MS
+    const name = askerOf(asker.user, asker.request)
+    while (!this.#checks.hasRoom(name) && clock.monotonicMs() < endMs) await pause(clock, 50)
+    const limit = { ms: CHECK_MS, source: '' }
+    return this.#run(asker, this.#checks, limit, { name: 'check', sql, given: {} })
+  }
+
+  /** Resolves when the processes are gone. The port must be closed before, which ends them. */
+  async close(): Promise<void> {
+    await Promise.allSettled(this.#running)
+  }
+
+  /** Throws `HttpError` before anything is started. */
+  #run<Name extends 'ask' | 'check'>(
+    { request, user, client }: Asker,
+    slots: Slots,
+    limit: { readonly ms: number; readonly source: string },
+    task: Omit<Assignment<Name>, 'title' | 'client' | 'rights'>,
+  ): Promise<Tasks[Name]['result']> {
+    requireDuckDb()
+    const asker = askerOf(user, request)
+    slots.mustHaveRoom(asker)
+    const own = { title: task.name, client, rights: new Rights(user) }
+    const worker = startTask(this.#context, { ...task, ...own })
+    const free = slots.take(asker)
+    const deadline = client.world.clock.after(limit.ms, () => {
+      const message = `it takes longer than ${limit.ms / 1_000} s${limit.source}`
+      worker.kill({ kind: 'limit', message })
+    })
+    const ended = Promise.allSettled([worker.result]).then(() => {
+      deadline.cancel()
+      this.#running.delete(ended)
+    })
+    this.#running.add(ended)
+    // A result that waits to be read takes memory, so it keeps its slot.
+    request.onClose(() => {
+      worker.kill({ kind: 'unavailable', message: 'it was cancelled' })
+      void ended.then(free)
+    })
+    return worker.result
+  }
+}
+
+function lineOf(event: EventData): string {
+  return `${JSON.stringify(event)}\n`
+}
+
+function lineOfError(error: unknown): string[] {
+  const refusal = sqlRefusalFor(error)
+  if (refusal === undefined) throw error
+  return [lineOf({ error: errorData(refusal) })]
+}

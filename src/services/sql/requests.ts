@@ -1,0 +1,61 @@
+import type { HttpRequest } from '../../env/env.ts'
+import { HttpError } from '../../http/http-error.ts'
+import { clientName, type EndUser } from '../../http/listener-security.ts'
+import { readText } from '../../http/request-body.ts'
+import { ANONYMOUS, printPrincipal } from '../../security/principal.ts'
+import { type Failure, JobError } from '../jobs/messages.ts'
+import { refusalFor } from '../refusals.ts'
+import { isObject, type JsonObject, parsedJson } from '../registry/json.ts'
+import type { ErrorData } from './data.ts'
+import { duckDbProblem } from './engine/duckdb.ts'
+
+const STATUSES = { invalid: 400, denied: 403, limit: 422, unavailable: 503 } as const
+
+/** The refusal of SQL, with the place of the mistake. */
+class FailedTask extends HttpError {
+  readonly failure: Failure
+
+  constructor(failure: Failure) {
+    super(STATUSES[failure.kind], failure.message)
+    this.failure = failure
+  }
+}
+
+/** Returns what to tell the user of an error; undefined for a bug. */
+export function sqlRefusalFor(error: unknown): HttpError | undefined {
+  return error instanceof JobError ? new FailedTask(error.failure) : refusalFor(error)
+}
+
+export function errorData(error: HttpError): ErrorData {
+  const { line, column } = error instanceof FailedTask ? error.failure : {}
+  return { error_code: error.status, message: error.message, line, column }
+}
+
+/** The body is SQL, or a JSON object with it. Rejects with `HttpError`. */
+export async function sqlIn(request: HttpRequest): Promise<JsonObject & { readonly sql: string }> {
+  const text = await readText(request)
+  const json = /^\s*\{/.test(text) ? parsedJson(text) : { sql: text }
+  if (!isObject(json) || typeof json['sql'] !== 'string') {
+    throw new HttpError(400, 'the body must be SQL, or a JSON object with the text sql')
+  }
+  if (json['sql'].trim() === '') throw new HttpError(400, 'there is no SQL')
+  return { ...json, sql: json['sql'] }
+}
+
+/** Those who have logged in have one share, wherever they connect from. */
+export function askerOf(user: EndUser, request: HttpRequest): string {
+  const { principal } = user
+  return principal.name === ANONYMOUS.name ? clientName(user, request) : printPrincipal(principal)
+}
+
+/** Looks anew each time, so that DuckDB can be installed while the server runs. */
+export function whyNoSql(): string | undefined {
+  const problem = duckDbProblem()
+  return problem && `${problem}\nRun that where the server is installed, or use the image with SQL.`
+}
+
+/** Throws `HttpError`. */
+export function requireDuckDb(): void {
+  const problem = whyNoSql()
+  if (problem !== undefined) throw new HttpError(501, problem)
+}

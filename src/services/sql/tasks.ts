@@ -1,0 +1,74 @@
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { Resources, Rights } from '../jobs/rights.ts'
+import { Worker } from '../jobs/worker.ts'
+import type { ServiceContext } from '../service.ts'
+import type { Progress, ReadingData } from './data.ts'
+
+/** What a worker can be asked, with what it reports meanwhile and what it answers. */
+export interface Tasks {
+  ask: {
+    given: { readonly maxRows: number; readonly maxBytes: number }
+    report: ReadingData
+    /** `ResultData` as JSON, so that the broker's process need not parse it. */
+    result: Buffer
+  }
+  check: { given: object; report: never; result: Resources }
+  run: {
+    given: { readonly stateName: string }
+    report: Progress
+    result: undefined
+  }
+}
+
+export type Task<Name extends keyof Tasks> = Tasks[Name]['given'] & {
+  readonly name: Name
+  readonly sql: string
+  readonly schemasTopic: string
+  /** For DuckDB. */
+  readonly memoryBytes: number
+  readonly diskBytes: number
+}
+
+export type TypesOf<Name extends keyof Tasks> = Pick<Tasks[Name], 'report' | 'result'> & {
+  readonly task: Task<Name>
+}
+
+export interface Assignment<Name extends keyof Tasks> {
+  readonly name: Name
+  readonly sql: string
+  readonly given: Tasks[Name]['given']
+  readonly title: string
+  readonly client: KafkaClient
+  readonly rights: Rights
+  readonly reported?: (report: Tasks[Name]['report']) => void
+}
+
+const MEMORY_KEY = 'ottla.sql.memory.bytes'
+/** What the process takes before it has any data. */
+const OWN_BYTES = 192 * 1024 * 1024
+/** Of the rest. DuckDB does not count all that it takes, and records on their way need room too. */
+const DUCKDB_SHARE = 0.5
+
+/** Starts a process with DuckDB, within the limits of the configuration. */
+export function startTask<Name extends keyof Tasks>(
+  { env, config }: Pick<ServiceContext, 'env' | 'config'>,
+  { name, sql, given, ...more }: Assignment<Name>,
+): Worker<TypesOf<Name>> {
+  const maxMemoryBytes = config.get(MEMORY_KEY)
+  const task: Task<Name> = {
+    ...given,
+    name,
+    sql,
+    schemasTopic: config.get('ottla.schema.registry.topic'),
+    memoryBytes: Math.floor((maxMemoryBytes - OWN_BYTES) * DUCKDB_SHARE),
+    diskBytes: config.get('ottla.sql.disk.bytes'),
+  }
+  const limits = { maxMemoryBytes, memoryKey: MEMORY_KEY }
+  return new Worker<TypesOf<Name>>({
+    script: 'sql-worker.js',
+    task,
+    logger: env.logger,
+    ...limits,
+    ...more,
+  })
+}

@@ -1,0 +1,127 @@
+import { ErrorCode } from '#protocol'
+import { BrokerError } from '../../client/broker-error.ts'
+import { JobError } from '../jobs/messages.ts'
+import type { Workplace } from '../jobs/serve-parent.ts'
+import { ask } from './adhoc/ask.ts'
+import { checkScript } from './continuous/check.ts'
+import { QueryError, QueryFencedError, type QueryStatus } from './continuous/contract.ts'
+import { runScript } from './continuous/run.ts'
+import type { Column, Progress } from './data.ts'
+import { SqlError } from './engine/sql-error.ts'
+import type { Task, Tasks, TypesOf } from './tasks.ts'
+
+type Doing<Name extends keyof Tasks> = (
+  task: Task<Name>,
+  workplace: Workplace<TypesOf<Name>>,
+) => Promise<Tasks[Name]['result']>
+
+/** More would take the cores from the broker. */
+const THREADS = 1
+const MAX_NOTICES = 100
+const MAX_TEXT_CHARACTERS = 500
+/** A query is stuck then, while its process still answers. */
+const MAX_STATEMENT_MS = 10 * 60_000
+
+const DOINGS: { readonly [Name in keyof Tasks]: Doing<Name> } = {
+  async ask({ sql, maxRows, maxBytes, ...task }, { client, mayRead, report }) {
+    let columns: readonly Column[] = []
+    const rows: string[] = []
+    const notices: string[] = []
+    let bytes = 0
+    let isTruncated = false
+    const full = new AbortController()
+    const options = {
+      isSandboxed: true,
+      threads: THREADS,
+      memoryBytes: task.memoryBytes,
+      spillBytes: task.diskBytes,
+      schemasTopic: task.schemasTopic,
+      signal: full.signal,
+      mayRead,
+      onProgress: report,
+      onNotice: (text: string) => void (notices.length < MAX_NOTICES && notices.push(text)),
+    }
+    await ask(client, sql, options, {
+      columns(given) {
+        columns = given
+      },
+      rows(some) {
+        for (const row of some) {
+          const json = JSON.stringify(row)
+          bytes += Buffer.byteLength(json) + 1
+          isTruncated ||= rows.length === maxRows || bytes > maxBytes
+          if (isTruncated) return full.abort()
+          rows.push(json)
+        }
+      },
+    }).catch((error: unknown) => {
+      if (!isTruncated) throw error
+    })
+    const rest = JSON.stringify({ columns, isTruncated, notices })
+    const result = Buffer.from(`${rest.slice(0, -1)},"rows":[${rows.join()}]}`)
+    if (result.length <= 2 * maxBytes) return result
+    throw new JobError({
+      kind: 'limit',
+      message: 'the names and types of the columns are too long',
+    })
+  },
+
+  async check({ sql }) {
+    const { reads, writes, groups, prints } = await checkScript(sql, { isSandboxed: true })
+    if (!prints) return { reads, writes, groups }
+    throw new SqlError('a query in the cluster cannot print rows; put INSERT INTO before SELECT')
+  },
+
+  async run({ sql, stateName, schemasTopic, ...task }, { client, signal, report }) {
+    const last = await runScript(sql, {
+      client,
+      name: stateName,
+      isSandboxed: true,
+      limits: {
+        memoryBytes: task.memoryBytes,
+        spillBytes: task.diskBytes,
+        statementMs: MAX_STATEMENT_MS,
+      },
+      signal,
+      schemasTopic,
+      onStatus: (status) => report(progressOf(status)),
+    })
+    report(progressOf(last))
+    return undefined
+  },
+}
+
+/** Does a task in the process of a worker. Rejects with `JobError` for what its user can mend. */
+export function work<Name extends keyof Tasks>(
+  ...[task, workplace]: Parameters<Doing<Name>>
+): Promise<Tasks[Name]['result']> {
+  const doing: Doing<Name> = DOINGS[task.name]
+  return doing(task, workplace).catch((error: unknown) => {
+    throw jobErrorOf(error) ?? error
+  })
+}
+
+function progressOf(status: QueryStatus): Progress {
+  const { read, written, late, unreadable, heldBy, lag } = status
+  return {
+    watermark: status.watermarkMs ?? null,
+    heldBy: heldBy === undefined ? null : `${heldBy.topic}-${heldBy.partition}`,
+    lag,
+    counts: { read, written, late, unreadable },
+    stateBytes: status.stateBytes,
+    problem: status.problem?.slice(0, MAX_TEXT_CHARACTERS) ?? null,
+    lastUnreadable: status.lastUnreadable?.slice(0, MAX_TEXT_CHARACTERS) ?? null,
+  }
+}
+
+function jobErrorOf(error: unknown): JobError | undefined {
+  if (error instanceof SqlError) {
+    const { message, line, column } = error
+    return new JobError({ kind: 'invalid', message, line, column })
+  }
+  if (error instanceof BrokerError && error.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
+    return new JobError({ kind: 'denied', message: error.message })
+  }
+  const lasts = error instanceof QueryError && !(error instanceof QueryFencedError)
+  return lasts ? new JobError({ kind: 'invalid', message: error.message }) : undefined
+}
