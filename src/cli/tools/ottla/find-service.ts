@@ -1,0 +1,98 @@
+import { ErrorCode } from '#protocol'
+import { hostPort } from '../../../base/host-port.ts'
+import { BrokerError } from '../../../client/broker-error.ts'
+import type { ClientSettings } from '../../../client/client-settings.ts'
+import { describeConfigs, ResourceType } from '../../../client/configs.ts'
+import type { KafkaClient, Node } from '../../../client/kafka-client.ts'
+import { type GatewayAccess, GatewayRefusal } from '../../../embed/gateway-call.ts'
+import { NetworkError } from '../../../env/env.ts'
+import { type Service, serviceNamed } from '../../../launch/table.ts'
+import type { ParsedOptions } from '../../parse-options.ts'
+import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
+import { ToolFailure } from '../tool-failure.ts'
+
+/** A service that a command talks to. */
+export interface Wanted {
+  readonly name: Service['name']
+  /** Such as `HTTP gateway`. */
+  readonly title: string
+  /** The option that names its URL. */
+  readonly option: string
+  /** What to do if no broker runs it. */
+  readonly ifMissing: string
+}
+
+/** Returns the URL of a service. Throws `ToolFailure` and `UsageError`. */
+export async function findService(
+  wanted: Wanted,
+  client: KafkaClient,
+  options: ParsedOptions,
+  { terminal }: ToolContext,
+): Promise<string> {
+  const { name, title, option, ifMissing } = wanted
+  const row = serviceNamed(name)
+  const inherited = terminal.variables[row.urlVariable] || undefined
+  // The variable may be that of another cluster than `--brokers` names.
+  const named = options.one(option) ?? (options.has('brokers') ? undefined : inherited)
+  const ofBrokers = named === undefined ? await serviceOfBrokers(client, row) : undefined
+  if (ofBrokers === 'none') throw new ToolFailure(ifMissing)
+  const found = named ?? (typeof ofBrokers === 'object' ? ofBrokers.url : inherited)
+  if (found === undefined) {
+    throw new ToolFailure(`the ${title} is on a free port; name it with --${option} URL`)
+  }
+  const url = URL.parse(found.includes('://') ? found : `http://${found}`)
+  if (url === null || !/^https?:$/.test(url.protocol)) {
+    const example = `http://localhost:${row.usualPort}`
+    throw new UsageError(`the ${option} must be a URL such as ${example}, not "${found}"`)
+  }
+  return url.origin + url.pathname.replace(/\/$/, '')
+}
+
+/** Takes the first broker that answers: one that has just died is still listed. */
+async function serviceOfBrokers(client: KafkaClient, row: Service) {
+  const scheme = client.settings.tls === undefined ? 'http' : 'https'
+  const nodes = await client.withRetries(() => client.nodes())
+  const ports = nodes.map((node) => portOf(client, node, row))
+  const urls = nodes.map(async ({ host }, at) => {
+    const port = await ports[at]
+    if (!port) throw new ToolFailure('it has no known port')
+    return { url: `${scheme}://${hostPort(host, port)}` }
+  })
+  return Promise.any(urls).catch(async () =>
+    (await Promise.all(ports)).includes(0) ? ('free port' as const) : ('none' as const),
+  )
+}
+
+async function portOf(client: KafkaClient, { id }: Node, { portKey, usualPort }: Service) {
+  try {
+    const [entries] = await describeConfigs(client, [{ type: ResourceType.broker, name: `${id}` }])
+    const value = entries?.find(({ name }) => name === portKey)?.value
+    return value ? Number(value) : undefined
+  } catch (error) {
+    // The service then says which right is missing.
+    const isDenied =
+      error instanceof BrokerError && error.code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+    if (isDenied) return usualPort
+    throw error
+  }
+}
+
+/** A service has the TLS and the users of a listener. */
+export function accessOf({ tls, verifiesHostName, sasl }: ClientSettings): GatewayAccess {
+  return { ca: tls?.trusted, identity: tls?.identity, verifiesHostName, user: sasl }
+}
+
+/** Converts the errors of a call to `ToolFailure`. */
+export function failureOf(error: unknown, { name, title, option }: Wanted, url: string): unknown {
+  if (error instanceof GatewayRefusal) {
+    const needsLogin = `the ${option} at ${url} needs a valid login; see --command-config`
+    return new ToolFailure(error.status === 401 ? needsLogin : error.message)
+  }
+  if (!(error instanceof NetworkError)) return error
+  return new ToolFailure(
+    error.code === 'ECONNREFUSED'
+      ? `no ${title} runs at ${url}; ottla serve --with ${name} starts one, --${option} names another`
+      : `cannot use the ${title} at ${url}: ${error.message}`,
+  )
+}

@@ -1,0 +1,34 @@
+import { errorText } from '../../../base/error-text.ts'
+import { escapeControls } from '../../../base/escape-controls.ts'
+import { dateAt } from '../../../env/node/date-at.ts'
+import type { RunningServices } from '../../../launch/service-host.ts'
+import type { Standalone } from '../../../launch/standalone.ts'
+import type { ToolContext } from '../context.ts'
+
+/** Puts the log of a service that a command runs on its terminal. */
+export function loggingTo({
+  terminal,
+  print,
+  world,
+}: ToolContext): Pick<Standalone, 'inform' | 'warn' | 'failed'> {
+  const inform = (fields: object, message: string) => {
+    const time = dateAt(world.clock.now()).toISOString()
+    const plain = (_: string, value: unknown) => (value instanceof Error ? value.message : value)
+    print(escapeControls(`${time} ${message} ${JSON.stringify(fields, plain)}`))
+  }
+  return {
+    inform,
+    warn: inform,
+    failed: (error) => terminal.complain(`ottla: unexpected failure: ${errorText(error)}\n`),
+  }
+}
+
+export async function serveUntilStopped(
+  server: RunningServices,
+  { terminal, print }: ToolContext,
+): Promise<undefined> {
+  print('Press Ctrl-C to stop.')
+  await new Promise<void>((resolve) => terminal.onStop(resolve))
+  await server.close()
+  return undefined
+}
