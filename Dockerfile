@@ -13,10 +13,14 @@ RUN npm run build \
         ln -s /opt/ottla/dist/main.js /links/$link; \
       done; \
     done
+# For the target `sql`: DuckDB for this C library, and the one package that it needs.
+RUN mkdir /duckdb \
+ && cp -a node_modules/@duckdb node_modules/detect-libc /duckdb/ \
+ && rm -rf /duckdb/@duckdb/*-musl
 # Leaves the optional native packages. All others are in the bundles.
 RUN npm prune --omit=dev --omit=peer --ignore-scripts --no-audit --no-fund && rm -rf node_modules/.cache
 
-FROM node:24-bookworm-slim
+FROM node:24-bookworm-slim AS broker
 LABEL org.opencontainers.image.title="Ottla" \
       org.opencontainers.image.description="A Kafka-wire-compatible event-streaming broker" \
       org.opencontainers.image.licenses="Apache-2.0"
@@ -59,3 +63,10 @@ RUN ottla run -- kafka-topics --list
 EXPOSE 9092
 HEALTHCHECK --interval=2s --timeout=3s --start-period=20s --retries=15 CMD ["healthcheck"]
 ENTRYPOINT ["/entrypoint.sh"]
+
+# `docker build --target sql` adds DuckDB.
+FROM broker AS sql
+COPY --from=build /duckdb/ /opt/ottla/node_modules/
+
+# The last stage is the default.
+FROM broker

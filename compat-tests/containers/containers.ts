@@ -4,9 +4,11 @@ import { codecs } from './codecs.ts'
 import { contracts } from './contracts.ts'
 import { ottlaContainer } from './ottla-container.ts'
 import { recipes } from './recipes.ts'
+import { sql } from './sql.ts'
 
 print({ client: 'container image', version: '' })
 await codecs()
 await contracts()
 await ottlaContainer()
 await recipes()
+await sql()
