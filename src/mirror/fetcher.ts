@@ -30,7 +30,7 @@ export interface FetcherOwner {
 
 const MAX_WAIT_MS = 500
 /** While other partitions are about to be ready again. */
-const BRIEF_WAIT_MS = 25
+const BRIEF_WAIT_MS = 50
 const RETRY_MS = 500
 const MAX_PARTITION_BYTES = 2 * 1024 * 1024
 const FIRST_VERSION_WITH_EPOCHS = 12
@@ -97,16 +97,21 @@ export class Fetcher {
       }
     }
     const isAll = due.length === this.copies.size
-    if (due.length > 0) await this.#fetch(connection, due, isAll ? MAX_WAIT_MS : BRIEF_WAIT_MS * 4)
-    else if (replicating.length === 0) await pause(clock, BRIEF_WAIT_MS)
-    else await within(clock, MAX_WAIT_MS, Promise.race(replicating), () => undefined)
+    const waitMs = isAll ? MAX_WAIT_MS : BRIEF_WAIT_MS
+    if (due.length > 0 && (await this.#fetch(connection, due, waitMs))) return
+    // A source may answer at once although it has nothing to send.
+    const leftMs = nowMs + BRIEF_WAIT_MS - clock.monotonicMs()
+    if (leftMs <= 0) return
+    if (replicating.length === 0) await pause(clock, leftMs)
+    else await within(clock, leftMs, Promise.race(replicating), () => undefined)
   }
 
+  /** Resolves to true if a copy has got further. */
   async #fetch(
     connection: BrokerConnection,
     due: readonly TrackedCopy[],
     maxWaitMs: number,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const version = versionFor(connection, due)
     const keyOf = (topic: string, topicId: string, partition: number) =>
       `${version >= FIRST_VERSION_WITH_IDS ? topicId : topic}/${partition}`
@@ -143,6 +148,7 @@ export class Fetcher {
         if (budget.isOver(hasRecords(fetched))) await budget.pause()
       }
     }
+    return [...asked.values()].some((one) => one.tracked.copy.fetchOffset > one.fetchOffset)
   }
 
   async #accept(

@@ -1,11 +1,11 @@
 import { ErrorCode, type Responses } from '#protocol'
 import { version } from '../base/version.ts'
 import type { MirrorImage } from '../broker/metadata/image.ts'
-import type { MirrorHost } from '../broker/mirror/mirrors.ts'
 import { BrokerError } from '../client/broker-error.ts'
 import { type ClientSettings, clientSettings } from '../client/client-settings.ts'
 import type { ClientWorld, Dial } from '../client/dial.ts'
 import { KafkaClient } from '../client/kafka-client.ts'
+import type { Clock, Env } from '../env/env.ts'
 import { authenticate, type SaltPassword } from '../security/sasl/sasl-client.ts'
 import { saltedPassword } from '../security/sasl/scram.ts'
 import { Targets } from '../services/push/webhooks/targets.ts'
@@ -46,7 +46,7 @@ export function refuseSourceAddress(address: string): string | undefined {
 
 /** Returns a client of the source, which has not connected yet. Rejects if a property is invalid. */
 export async function sourceClient(
-  { clock, env }: Pick<MirrorHost, 'clock' | 'env'>,
+  { clock, env }: { readonly clock: Clock; readonly env: Pick<Env, 'network' | 'random'> },
   { name, properties }: Pick<MirrorImage, 'name' | 'properties'>,
 ): Promise<KafkaClient> {
   const other = [...properties.keys()].find((key) => !PROPERTIES.has(key))

@@ -35,8 +35,8 @@ export async function stopAtOnce(
   name: string,
   { topics }: MirrorStop,
 ): Promise<StopProgress> {
-  if (topics.length === 0) await cluster.alter(name, { type: 'end' })
   const chosen = chosenTopics(cluster, name, topics)
+  if (topics.length === 0) await cluster.alter(name, { type: 'end' })
   await cluster.stopTopics(name, chosen)
   const unknown = { sourceEnd: null, lagRecords: null, undecided: [], warnings: [] }
   return { hasStopped: true, topics: chosen.map((topic) => topic.name), ...unknown }

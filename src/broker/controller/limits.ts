@@ -40,3 +40,6 @@ export const MAX_SCRAM_CREDENTIALS = 100_000
 export const MAX_GROUPS_WITH_CONFIGS = 100_000
 export const MAX_CLIENT_METRICS = 1_000
 export const MAX_CONFIGURED_NAME_LENGTH = 4_096
+
+/** Highest leader epoch of the source of a mirror. Those here are above it, and are int32. */
+export const MAX_SOURCE_EPOCH = 2 ** 30

@@ -15,6 +15,7 @@ import { decideAlterConfigs } from './alter-configs.ts'
 import { decideCreatePartitions } from './create-partitions.ts'
 import { decideCreateTopics, type TopicRules } from './create-topics.ts'
 import { type Decision, type Outcome, outcomeOf } from './decision.ts'
+import { MAX_SOURCE_EPOCH } from './limits.ts'
 import { cappedReplicas } from './replica-placement.ts'
 
 export type Copied = TopicImage & { readonly mirrored: MirroredTopicImage }
@@ -46,7 +47,8 @@ export function changed(
  */
 export function raisedAbove(topic: TopicImage, index: number, epoch: number): MetadataRecord[] {
   const own = topic.partitions[index]?.leaderEpoch
-  return own === undefined || own > epoch ? [] : [startingEpoch(topic, index, epoch)]
+  const isNeeded = own !== undefined && own <= epoch && epoch <= MAX_SOURCE_EPOCH
+  return isNeeded ? [startingEpoch(topic, index, epoch)] : []
 }
 
 /** Returns the record that starts an epoch above `epoch`, with the same leader. */

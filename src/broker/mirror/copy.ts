@@ -15,6 +15,7 @@ import {
 } from '../../records/batch.ts'
 import { buildProducerReset } from '../../records/producer-reset.ts'
 import { buildMarker } from '../../records/transaction-marker.ts'
+import { MAX_SOURCE_EPOCH } from '../controller/limits.ts'
 import type { Partition } from '../replica/partition.ts'
 
 export interface CopyWorld {
@@ -91,6 +92,7 @@ export class Copy {
 
   /** Why nothing can be stored now. */
   get hindrance(): string | undefined {
+    if (!this.#partition.isLeader) return 'this broker no longer leads it'
     if (this.#partition.log.failed !== undefined) return 'its log directory here has failed'
     if (this.#world.isFull()) return 'its log directory here is full'
     if (this.#partition.hasEnoughInSync) return undefined
@@ -102,12 +104,17 @@ export class Copy {
    * ahead of its followers until they drop out of sync.
    */
   get isReplicated(): boolean {
-    return this.highWatermark >= Math.min(this.#earlierEnd, this.endOffset)
+    return this.highWatermark >= this.#awaitedOffset
+  }
+
+  /** The log may have been truncated while another broker led. */
+  get #awaitedOffset(): number {
+    return Math.min(this.#earlierEnd, this.endOffset)
   }
 
   /** Resolves when `isReplicated` may have become true. */
   whenReplicated(): Promise<unknown> {
-    const committed = () => this.#partition.whenCommitted(this.#earlierEnd)
+    const committed = () => this.#partition.whenCommitted(this.#awaitedOffset)
     this.#replicating ??= succeeds(committed).finally(() => {
       this.#replicating = undefined
     })
@@ -165,6 +172,9 @@ export class Copy {
       return { passing: `the batch at offset ${baseOffset} is shorter than its header` }
     }
     if (lastOffsetOf(batch, 0) < this.endOffset) return undefined
+    if (lastOffsetOf(batch, 0) > MAX_OFFSET || leaderEpochOf(batch, 0) > MAX_SOURCE_EPOCH) {
+      return { lasting: `the batch at offset ${baseOffset} has too high an offset or epoch` }
+    }
     if (baseOffset < this.endOffset) {
       return { lasting: `the source has other records than the copy from offset ${baseOffset} on` }
     }
@@ -216,6 +226,7 @@ export class Copy {
    */
   async skipTo(sourceStart: number): Promise<boolean> {
     const { endOffset, fetchOffset } = this
+    if (!this.#isAt(fetchOffset)) return false
     this.#highestEpoch = Math.max(this.#highestEpoch, this.lastEpoch)
     const isDeleted = await succeeds(async () => {
       await this.#partition.whenCommitted(endOffset)
@@ -259,6 +270,9 @@ export class Copy {
     return this.endOffset === 0 ? [] : [...aborts, buildProducerReset(nowMs)]
   }
 }
+
+/** Leaves room below 2^53 for what clients write later. */
+const MAX_OFFSET = 2 ** 52
 
 /** After a batch of this size, the clock is looked at in any case. */
 const LARGE_BYTES = 64 * 1024

@@ -6,7 +6,7 @@ import type { ToolContext } from '../context.ts'
 import type { Output } from '../ottla/output.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { ask } from './ask.ts'
-import { lagText } from './views.ts'
+import { counted, lagText } from './views.ts'
 
 export interface StopPlan {
   readonly name: string
@@ -41,8 +41,8 @@ export async function stopMirror(
           state !== 'stopped' && (wanted.length === 0 || wanted.includes(topic)),
       )
       if (left === undefined || left.length === 0) break
-      const text = `${left.length} topics do not accept writes yet${problemText(described)}`
-      await waiting.goOn(text, 'the mirror is stopped, but')
+      const text = `waiting until ${left[0]?.topic} accepts writes${problemText(described)}`
+      await waiting.goOn(text, 'the mirror is stopped:')
     }
     return outputOf(plan, topics, [...warnings, ...lossIn(before, topics)])
   } finally {
@@ -77,7 +77,7 @@ async function untilStopped(
 }
 
 function progressText({ lagRecords, undecided }: StopProgress, isWritten: boolean): string {
-  const lag = `lag ${lagRecords} records`
+  const lag = `lag ${counted(lagRecords ?? 0, 'record')}`
   if (isWritten) return `${lag}; producers still write at the source`
   if (undecided.length > 0) return `${lag}; a transaction is open at the source in ${undecided[0]}`
   return lagRecords === 0 ? `${lag}; making sure that nobody writes at the source` : lag
@@ -129,7 +129,7 @@ class Waiting {
   async goOn(text: string, outcome: string): Promise<void> {
     const { terminal, world, complain } = this.#context
     const nowMs = world.clock.monotonicMs()
-    if (nowMs > this.#untilMs) throw new ToolFailure(`the time is over, and ${outcome} ${text}`)
+    if (nowMs > this.#untilMs) throw new ToolFailure(`the time is over; ${outcome} ${text}`)
     const kind = text.replace(/\d+/g, '')
     if (terminal.isWatched) {
       this.#isShown = true

@@ -6,7 +6,11 @@ import { facts, type Output, table } from '../ottla/output.ts'
 const MAX_NAMES = 5
 
 export function lagText({ lagRecords, lagMs }: Pick<CopyStatus, 'lagRecords' | 'lagMs'>): string {
-  return lagRecords === null ? '' : `${lagRecords} records, ${timeText(lagMs)}`
+  return lagRecords === null ? '' : `${counted(lagRecords, 'record')}, ${timeText(lagMs)}`
+}
+
+export function counted(count: number, thing: string): string {
+  return `${count} ${thing}${count === 1 ? '' : 's'}`
 }
 
 function timeText(ms: number | null): string {
@@ -30,7 +34,7 @@ export function listView(mirrors: readonly MirrorDescription[]): Output {
 export function mirrorView(mirror: MirrorDescription, nowMs: number, byPartition = false): Output {
   const { name, state, source, sourceClusterId, patterns, excludedPatterns, syncedAtMs } = mirror
   const isRunning = state === 'copying' || state === 'failing'
-  const counts = `${mirror.groupCount} groups, ${mirror.aclCount} ACLs`
+  const counts = `${counted(mirror.groupCount, 'group')}, ${counted(mirror.aclCount, 'ACL')}`
   const ago = syncedAtMs === null ? '' : `${timeText(Math.max(0, nowMs - syncedAtMs))} ago`
   const head = facts(`mirror ${name}`, [
     ['state', state],
