@@ -1,0 +1,173 @@
+import { describe, expect, it } from 'vitest'
+import { ErrorCode } from '#protocol'
+import { mirrorFamilies } from '../../../src/broker/metrics/mirror-families.ts'
+import { deleteRecords } from '../../../src/client/records-deletion.ts'
+import { createPartitions, deleteTopics } from '../../../src/client/topics.ts'
+import { replaces } from '../../../src/mirror/offset-sync.ts'
+import { eventually, oneBroker, untilSame } from './side.ts'
+
+const two = () => Promise.all([oneBroker(), oneBroker()])
+
+describe('a copy', () => {
+  it('has the offsets and bytes of the source, and takes no writes', async () => {
+    const [source, copy] = await two()
+    await source.create('orders')
+    await source.write('orders', ['a', 'b', 'c'])
+    await deleteRecords(source.client, [{ topic: 'orders', partition: 0, offset: 1 }])
+    await (await source.begin('one', 'orders', 'aborted')).abort()
+    await (await source.begin('two', 'orders', 'committed')).commit()
+    await eventually(() => source.range('orders')).toEqual([1, 7])
+    await source.begin('three', 'orders', 'open')
+    await copy.must(`mirror create m -s ${source.address}`)
+    await untilSame(source, copy, 'orders')
+    expect((await copy.read('orders', { committed: true })).values).toEqual(
+      (await source.read('orders', { committed: true })).values,
+    )
+    expect((await copy.read('orders', { committed: true })).values.join()).toMatch(
+      /^1:b,2:c,\d:committed$/,
+    )
+
+    await expect(copy.write('orders', ['x'])).rejects.toMatchObject({
+      code: ErrorCode.POLICY_VIOLATION,
+      isRetriable: false,
+      message: expect.stringContaining('ottla mirror stop m'),
+    })
+    const [deletion] = await deleteRecords(copy.client, [
+      { topic: 'orders', partition: 0, offset: 3 },
+    ])
+    expect(deletion?.refusal?.code).toBe(ErrorCode.POLICY_VIOLATION)
+    await expect(
+      createPartitions(copy.client, [{ name: 'orders', partitionCount: 2 }]),
+    ).rejects.toThrow('partitions of its source')
+    // The marker of this transaction would take an offset.
+    await expect(copy.begin('here', 'orders', 'x')).rejects.toThrow('read-only')
+    await copy.begin('here', 'orders')
+    await source.write('orders', ['later'])
+    await untilSame(source, copy, 'orders')
+    await eventually(() => copy.mirror()).toMatchObject({ state: 'copying', lagRecords: 0 })
+    expect(mirrorFamilies(copy.broker().context)[0]).toMatchObject({
+      name: 'ottla_mirror_lag_records',
+      samples: [{ value: 0, labels: { mirror: 'm', topic: 'orders', partition: 0 } }],
+    })
+  })
+
+  it('follows new topics, partitions and configs, and names those that it skips', async () => {
+    const [source, copy] = await Promise.all([oneBroker({ 'log.retention.ms': '-1' }), oneBroker()])
+    await source.create('shop.a', 1, {
+      'segment.ms': '60000',
+      'leader.replication.throttled.replicas': '*',
+    })
+    for (const name of ['shop.private', 'other', '_schemas']) await source.create(name)
+    await copy.create('shop.a')
+    const created = await copy.must(`mirror create m -s ${source.address} -p shop.* -x .*private`)
+    expect(created).toMatch(/shop\.a: configs .* leader\.replication\.throttled\.replicas/)
+    expect(await copy.configs('shop.a')).toEqual({ 'segment.ms': '60000', 'retention.ms': '-1' })
+
+    await copy.must('config set --topic shop.a retention.ms=999000000')
+    await source.must('config unset --topic shop.a segment.ms')
+    await source.create('shop.b')
+    await createPartitions(source.client, [{ name: 'shop.a', partitionCount: 2 }])
+    await source.write('shop.a', ['new'], { partition: 1 })
+    await untilSame(source, copy, 'shop.a', 1)
+    await eventually(() => copy.configs('shop.a')).toEqual({ 'retention.ms': '999000000' })
+    await eventually(async () => (await copy.mirror()).topics.map(({ topic }) => topic)).toEqual([
+      '_schemas',
+      'shop.a',
+      'shop.b',
+    ])
+  })
+
+  it('starts where the source does, also if that has passed it', async () => {
+    const [source, copy] = await two()
+    const deleteBelow = (topic: string, offset: number) =>
+      deleteRecords(source.client, [{ topic, partition: 0, offset }])
+    for (const topic of ['emptied', 'orders']) await source.create(topic)
+    await source.write('emptied', ['a', 'b'])
+    await deleteBelow('emptied', 2)
+    const producer = await source.begin('one', 'orders', 'open')
+    await copy.must(`mirror create m -s ${source.address}`)
+    await eventually(() => copy.range('emptied')).toEqual([2, 2])
+    await untilSame(source, copy, 'orders')
+
+    await copy.close()
+    await producer.commit()
+    await eventually(() => source.range('orders')).toEqual([0, 2])
+    await source.write('orders', ['gone'])
+    await source.write('orders', ['c', 'd'])
+    await deleteBelow('orders', 4)
+    await copy.start()
+    await untilSame(source, copy, 'orders')
+    expect((await copy.read('orders', { committed: true })).values).toEqual(['4:d'])
+    expect((await copy.mirror()).notes.join()).toContain('offsets 1 to 3 before they were copied')
+  })
+
+  it('fails if the topic is another one at the source, and can then be copied anew', async () => {
+    const [source, copy] = await two()
+    await source.create('orders')
+    await source.write('orders', ['old'])
+    await copy.must(`mirror create m orders -s ${source.address}`)
+    await untilSame(source, copy, 'orders')
+    await deleteTopics(source.client, ['orders'])
+    await source.create('orders')
+    await source.write('orders', ['new'])
+    await source.write('orders', ['newer'])
+    await eventually(() => copy.mirror()).toMatchObject({
+      state: 'failing',
+      topics: [{ state: 'failed' }],
+      problems: [{ topic: 'orders', message: expect.stringContaining('created again') }],
+    })
+    expect((await copy.read('orders')).values).toEqual(['0:old'])
+    await expect(copy.tryToStop()).rejects.toThrow(/created again.*--force/)
+
+    await deleteTopics(copy.client, ['orders'])
+    await untilSame(source, copy, 'orders')
+  })
+})
+
+describe('group offsets', () => {
+  it('follow the source within the copy, unless consumers here have gone on', async () => {
+    const [source, copy] = await two()
+    await source.create('orders')
+    await source.write('orders', ['a', 'b', 'c', 'd'])
+    await source.commit('app', 'orders', 2)
+    await source.commit('ahead', 'orders', 99)
+    await copy.must(`mirror create m -s ${source.address}`)
+    await eventually(() => copy.committed('app', 'orders')).toBe(2)
+    await eventually(() => copy.committed('ahead', 'orders')).toBe(4)
+    await source.commit('app', 'orders', 1)
+    await eventually(() => copy.committed('app', 'orders')).toBe(1)
+
+    await copy.synced()
+    await copy.commit('app', 'orders', 4)
+    await source.commit('app', 'orders', 3)
+    await copy.synced()
+    expect(await copy.committed('app', 'orders')).toBe(4)
+  })
+
+  it('are left alone while the group has members here', async () => {
+    const [source, copy] = await two()
+    await source.create('orders')
+    await source.write('orders', ['a', 'b'])
+    await copy.must(`mirror create m -s ${source.address}`)
+    const member = { groupId: 'app', memberId: 'one', memberEpoch: 0, rebalanceTimeoutMs: 60_000 }
+    await eventually(async () => {
+      const request = { ...member, subscribedTopicNames: ['orders'], topicPartitions: [] }
+      return (await copy.client.sendToCoordinator('app', 'ConsumerGroupHeartbeat', request))
+        .errorCode
+    }).toBe(ErrorCode.NONE)
+    await source.commit('app', 'orders', 2)
+    await eventually(async () => (await copy.mirror()).notes.join()).toMatch(/active here.*app/)
+    expect(await copy.committed('app', 'orders')).toBeUndefined()
+  })
+
+  it.each([
+    // source, here, last synced, has had members
+    [5, 9, undefined, true, false],
+    [5, 9, undefined, false, true],
+    [9, 5, undefined, true, true],
+    [9, 5, 9, true, false],
+    [9, 5, 7, true, true],
+  ])('of the source (%i) replace %i after %s, members %s: %s', (source, here, last, had, is) => {
+    expect(replaces(source, here, last, had)).toBe(is)
+  })
+})

@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest'
+import { ErrorCode } from '#protocol'
+import { describeTopics } from '../../../src/client/topics.ts'
+import { eventually, oneBroker, type Side, untilSame } from './side.ts'
+
+const epochOf = async ({ client }: Side) =>
+  (await describeTopics(client, ['orders']))[0]!.partitions[0]!.leaderEpoch
+
+const newProducerId = async ({ client }: Side) =>
+  (await client.send('InitProducerId', { transactionalId: null, transactionTimeoutMs: 1 }))
+    .producerId
+
+describe('a planned stop', () => {
+  it('waits for transactions, copies the last offsets, and can take single topics', async () => {
+    const [source, copy] = await Promise.all([
+      oneBroker(),
+      oneBroker({ 'ottla.mirror.sync.interval.ms': '600000' }),
+    ])
+    for (const topic of ['orders', 'others']) await source.create(topic)
+    const producer = await source.begin('one', 'orders', 'a')
+    await copy.must(`mirror create m -s ${source.address}`)
+    await untilSame(source, copy, 'orders')
+    expect(await copy.tryToStop()).toMatchObject({ hasStopped: false, undecided: ['orders-0'] })
+    expect((await copy.ottla('mirror delete m')).stderr).toContain('stop the mirror first')
+
+    await producer.commit()
+    await source.commit('app', 'orders', 2)
+    await eventually(async () => (await copy.tryToStop(['orders'])).hasStopped).toBe(true)
+    expect(await copy.committed('app', 'orders')).toBe(2)
+    await source.write('orders', ['too late'])
+    await copy.write('orders', ['b'])
+    expect((await copy.read('orders', { committed: true })).values).toEqual(['0:a', '3:b'])
+    await source.write('others', ['still copied'])
+    await untilSame(source, copy, 'others')
+    await expect(copy.write('others', ['x'])).rejects.toMatchObject({
+      code: ErrorCode.POLICY_VIOLATION,
+    })
+
+    expect(await copy.tryToStop()).toMatchObject({ hasStopped: true, topics: ['others'] })
+    await eventually(async () => (await copy.mirror()).state).toBe('stopped')
+    const { mirrors } = copy.broker().context.metadata.current
+    expect([...mirrors.get('m')!.properties.keys()]).toEqual(['bootstrap.servers'])
+    await copy.must('mirror delete m')
+    expect(await copy.must('mirror list')).toBe('no mirrors\n')
+  })
+})
+
+describe('a forced stop', () => {
+  it('aborts transactions and forgets producers, also for the next start', async () => {
+    const [source, copy] = await Promise.all([oneBroker(), oneBroker()])
+    const localId = await newProducerId(copy)
+    await source.create('orders')
+    const producerId = await newProducerId(source)
+    expect(producerId).toBe(localId)
+    const first = { producerId, producerEpoch: 0, baseSequence: 0 }
+    await source.write('orders', ['there'], first)
+    await source.begin('one', 'orders', 'open')
+    await copy.must(`mirror create m -s ${source.address}`)
+    await untilSame(source, copy, 'orders')
+    const [sourceEpoch, epoch] = [await epochOf(source), await epochOf(copy)]
+    expect(epoch).toBeGreaterThan(sourceEpoch)
+    await source.close()
+
+    expect(await copy.must('mirror stop m --force')).toMatch(
+      /accepts writes now\nwarning: what was/,
+    )
+    expect(await epochOf(copy)).toBeGreaterThan(epoch)
+    await copy.close()
+    await copy.start()
+    // It would be taken for a retry of the source's batch.
+    expect(await copy.write('orders', ['here'], first)).toBe(4)
+    // A producer of the source goes on with its sequence, and no new one gets its id.
+    await copy.write('orders', ['moved'], { ...first, producerId: 7, baseSequence: 41 })
+    expect(await newProducerId(copy)).toBeGreaterThanOrEqual(2 ** 32)
+    const { values } = await copy.read('orders', { committed: true })
+    expect(values).toEqual(['0:there', '4:here', '5:moved'])
+  })
+})
