@@ -334,6 +334,21 @@ export const suites: readonly Suite[] = [
     },
   },
   {
+    name: 'restore',
+    what: 'three nodes that lose all disks, and are restored from SeaweedFS under running clients',
+    limitMs: minutes(8),
+    lane: 'waiting',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      requireProgram('java')
+      requireProgram('kcat')
+      clientJars(kafkaVersion)
+      weed()
+      return typescript('restore/restore.ts')
+    },
+  },
+  {
     name: 'transactions',
     what: 'transactions and a live consumer on three nodes that are killed',
     limitMs: minutes(12),

@@ -15,7 +15,7 @@ export interface ClusterNode {
   readonly process: BrokerProcess
   /**
    * `host:port` of the TLS listener, which exists only if the settings contain
-   * `ssl.keystore.location`.
+   * `ssl.keystore.location`, or give its name SSL a protocol with SASL.
    */
   readonly tlsAddress: string
 }
@@ -63,7 +63,8 @@ export async function startCluster(
     return { id, port, controllerPort, tlsPort }
   })
   const copies = String(Math.min(count, 3))
-  const tls = 'ssl.keystore.location' in settings
+  const isMapped = /\bSSL:SASL_/.test(settings['listener.security.protocol.map'] ?? '')
+  const tls = 'ssl.keystore.location' in settings || isMapped
   const voters = places.map(({ id, controllerPort }) => `${id}@${HOST}:${controllerPort}`)
   const nodes = places.map(({ id, port, controllerPort, tlsPort }): ClusterNode => {
     const home = join(folder, `node-${id}`)
