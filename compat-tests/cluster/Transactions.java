@@ -24,20 +24,22 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * Transactions BOOTSTRAP TOPIC: writes transactions to three partitions until a line arrives on
- * standard input, while brokers fail, and then checks the committed records. Prints "committed
- * VALUE" or "aborted VALUE" for each transaction with a known outcome, "read VALUE PARTITION" for
- * each record of the final read, and results in the format of all suites.
+ * Transactions BOOTSTRAP TOPIC REQUEST_TIMEOUT_MS: writes transactions to three partitions until a
+ * line arrives on standard input, while brokers fail, and then checks the committed records. Prints
+ * "committed VALUE" or "aborted VALUE" for each transaction with a known outcome, "read VALUE
+ * PARTITION" for each record of the final read, and results in the format of all suites.
  */
 public final class Transactions {
   private static final int PARTITIONS = 3;
   private static final Duration PATIENCE = Duration.ofSeconds(120);
 
   private static String bootstrap;
+  private static String requestTimeoutMs;
   private static Admin admin;
 
   public static void main(String[] arguments) throws Exception {
     bootstrap = arguments[0];
+    requestTimeoutMs = arguments[2];
     admin = Admin.create(Map.of("bootstrap.servers", bootstrap));
     check("Java: the admin client lists and aborts transactions of all brokers", Transactions::administer);
     check("Java: while brokers die, no transaction is lost, duplicated or left open", () -> write(arguments[1]));
@@ -81,7 +83,7 @@ public final class Transactions {
             "transactional.id", transactionalId,
             "transaction.timeout.ms", "60000",
             // Spent once or twice on the suspended node: as a leader, and as the coordinator.
-            "request.timeout.ms", "15000",
+            "request.timeout.ms", requestTimeoutMs,
             "max.block.ms", "120000"),
         new StringSerializer(),
         new StringSerializer());

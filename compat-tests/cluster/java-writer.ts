@@ -11,8 +11,9 @@ export class JavaWriter implements Writer {
   readonly ended: Promise<void>
   readonly #child
 
-  constructor(bootstrap: string) {
-    this.#child = startJava('Transactions.java', [bootstrap, this.topic], (line) => this.#on(line))
+  constructor(bootstrap: string, requestTimeoutMs = 15_000) {
+    const parameters = [bootstrap, this.topic, String(requestTimeoutMs)]
+    this.#child = startJava('Transactions.java', parameters, (line) => this.#on(line))
     this.ended = new Promise((resolve) => this.#child.once('close', () => resolve()))
   }
 

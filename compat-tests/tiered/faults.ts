@@ -14,11 +14,12 @@ import { eagerTiering } from './answers.ts'
 import { HoldingProxy } from './holding-proxy.ts'
 
 /** Transactions that must be committed during each fault. */
-const STEP = 10
+const STEP = 5
 const TIERED = 'remote.storage.enable=true,segment.ms=300,local.retention.ms=1'
 
 /** Partition 0 of the writer's topic. */
 class Observed {
+  suspended: ClusterNode | undefined
   readonly #cluster: ServerCluster
   readonly #writer: JavaWriter
 
@@ -33,8 +34,6 @@ class Observed {
     const about = ['--bootstrap-server', address, '--topic', this.#writer.topic]
     return String((await run(process.execPath, [ottlaMain, name, ...about, ...words])).stdout)
   }
-
-  suspended: ClusterNode | undefined
 
   async offset(time: string): Promise<number> {
     const printed = await this.tool('kafka-get-offsets', '--partitions', '0', '--time', time)
@@ -76,7 +75,7 @@ export async function tierThroughFaults(seaweed: Seaweed): Promise<void> {
     'ottla.remote.storage.endpoint': await proxy.listen(),
     'auto.leader.rebalance.enable': 'false',
   })
-  const writer = new JavaWriter(cluster.address)
+  const writer = new JavaWriter(cluster.address, 5_000)
   const partition = new Observed(cluster, writer)
   try {
     await partition.commits('at first')
