@@ -51,9 +51,6 @@ export const AGGREGATES = rulesOf({
     'Flink has no APPROX_COUNT_DISTINCT for streams, so the count is exact',
     ({ first }) => ({ sql: `COUNT(DISTINCT ${first.sql})`, type: BIGINT }),
   ),
-  'arg_max arg_min max_by min_by mode corr covar_pop covar_samp bit_and bit_or bit_xor': () =>
-    undefined,
-  'product histogram entropy quantile quantile_disc approx_quantile mad': () => undefined,
 })
 
 /** Those that need OVER. */
@@ -61,4 +58,11 @@ export const RANKINGS = rulesOf({
   'row_number rank dense_rank': same(BIGINT),
   ntile: same(INT),
   'lag lead': same('first'),
+})
+
+/** Aggregates of DuckDB that Flink lacks. GROUP BY ALL must know them all the same. */
+export const OTHER_AGGREGATES = rulesOf({
+  'arg_max arg_min argmax argmin max_by min_by mode corr covar_pop covar_samp': () => undefined,
+  'bit_and bit_or bit_xor product histogram entropy mad skewness kurtosis': () => undefined,
+  'quantile quantile_disc approx_quantile regr_slope regr_intercept geomean': () => undefined,
 })

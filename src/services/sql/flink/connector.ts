@@ -58,10 +58,8 @@ export function topicOptions(table: Table, connection: Connection, warn: WarnAt)
       options.delete(key)
       options.set(`value.${key}`, value)
     }
-    fill(options, {
-      'key.format': table.primaryKey.length === 1 ? 'raw' : 'json',
-      'value.format': 'json',
-    })
+    for (const key of ['key.fields', 'sink.partitioner']) options.delete(key)
+    fill(options, { 'value.format': 'json' })
   } else if (!options.has('value.format')) fill(options, { format: 'json' })
   if (/^(avro|protobuf)/.test(formatOf(options).name)) {
     const advice = "it needs that format's jar, and for avro-confluent the registry's URL"
@@ -76,8 +74,24 @@ export function formatOf(options: Options): { name: string; prefix: string } {
   return { name, prefix: `${options.has('value.format') ? 'value.' : ''}${name}.` }
 }
 
-export function forReading(given: Options): Options {
+export function forReading(given: Options, table: Table, warn: WarnAt): Options {
   const options = without(given, /^sink\./)
+  const key = options.get('key.fields')?.split(';') ?? table.primaryKey
+  if (key.length > 0 && !options.has('key.format')) {
+    const isText =
+      key.length === 1 &&
+      table.columns.some(
+        (each) => each.name === key[0] && each.kind === 'physical' && each.type.kind === 'string',
+      )
+    options.set('key.format', isText ? 'raw' : 'json')
+    const assumed = isText ? 'plain texts' : 'JSON objects'
+    warn(
+      table.at,
+      `Flink must know the form of keys, and is told of ${assumed}; declare 'key.format'`,
+    )
+  }
+  // Flink would take the key's columns from the value, even if that lacks them.
+  if (table.primaryKey.length > 0) fill(options, { 'value.fields-include': 'EXCEPT_KEY' })
   const format = formatOf(options)
   if (format.name === 'json') fill(options, { [`${format.prefix}ignore-parse-errors`]: 'true' })
   if (options.get('connector') === 'upsert-kafka') options.delete('scan.startup.mode')
@@ -89,7 +103,12 @@ export function forReading(given: Options): Options {
 
 /** `id` must differ from those of all other sinks that write to the cluster. */
 export function forWriting(given: Options, id: string): Options {
-  const options = without(given, /^scan\./).set('sink.delivery-guarantee', 'exactly-once')
+  const options = without(given, /^scan\.|^sink\.semantic$/).set(
+    'sink.delivery-guarantee',
+    'exactly-once',
+  )
+  const hasKey = options.has('key.fields') || options.get('connector') === 'upsert-kafka'
+  if (hasKey) fill(options, { 'key.format': 'json' })
   const format = formatOf(options)
   if (format.name.endsWith('json')) {
     fill(options, { [`${format.prefix}encode.decimal-as-plain-number`]: 'true' })

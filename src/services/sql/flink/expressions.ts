@@ -2,7 +2,7 @@ import { durationMs } from '../continuous/script/durations.ts'
 import type { Name } from '../continuous/script/script.ts'
 import { foldName } from '../engine/quoting.ts'
 import type { SqlText } from '../engine/sql-text.ts'
-import { AGGREGATES, RANKINGS } from './aggregates.ts'
+import { AGGREGATES, OTHER_AGGREGATES, RANKINGS } from './aggregates.ts'
 import { castAsDuckDb, madeAlike } from './casts.ts'
 import { FUNCTIONS } from './functions.ts'
 import { operation } from './operators.ts'
@@ -87,7 +87,7 @@ export class ExpressionWriter {
   }
 
   #call(call: Call, warn: Warn): Value {
-    const aggregate = AGGREGATES.get(call.name)
+    const aggregate = AGGREGATES.get(call.name) ?? OTHER_AGGREGATES.get(call.name)
     const wasInAggregate = this.#isInAggregate
     if (aggregate !== undefined && call.over === undefined) {
       this.aggregates++

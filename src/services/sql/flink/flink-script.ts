@@ -23,6 +23,7 @@ export const MAX_WARNINGS = 200
 const OWN_SETTINGS: Readonly<Record<string, string>> = {
   'ottla.late.topic': 'Flink drops late records, and counts them in numLateRecordsDropped',
   'ottla.unreadable.topic': 'Flink skips unreadable records, and keeps no copy',
+  'ottla.fail-on-data-loss': "Flink follows 'properties.auto.offset.reset' if records are gone",
   'ottla.max-future': 'in Flink, one time far in the future closes all windows',
 }
 
@@ -176,7 +177,11 @@ class ScriptWriter {
       const source = new SourceTable({
         table,
         time,
-        options: forReading(topicOptions(table, this.#connection, this.#warnAt)),
+        options: forReading(
+          topicOptions(table, this.#connection, this.#warnAt),
+          table,
+          this.#warnAt,
+        ),
         name: this.#claim(table.name),
         recordsName: this.#claim(`${table.name}_records`),
         script: this.#script.sql,
@@ -205,7 +210,7 @@ class ScriptWriter {
       query,
       table,
       name: this.#claim(table.name),
-      optionsFor: (changed) => forWriting(changed(options), id),
+      optionsFor: (changed) => forWriting(changed(options), `${id}-${table.topic}`),
       script: this.#script.sql,
       warn: this.#warnAt,
     })

@@ -19,6 +19,8 @@ const WINDOW_COLUMNS: readonly Column[] = [
 export class FromClause {
   readonly lines: string[] = []
   isUpdating = false
+  /** Set if a join with a compacted topic has hidden the windows from Flink's planner. */
+  windowTime: Value | undefined
   readonly #context: QueryContext
   readonly #scope: Scope
   readonly #expressions: ExpressionWriter
@@ -47,7 +49,10 @@ export class FromClause {
     ]
     const missing = source.kind === 'unnest' ? [] : this.#missingBounds(conditions, lefts, right)
     if (versions !== undefined) {
-      if (this.#scope.withRole('window_start', lefts).length > 0) this.#loseWindows(lefts)
+      if (this.#scope.withRole('window_start', lefts).length > 0) {
+        this.windowTime = this.#scope.withRole('event_time', lefts)[0]
+        this.#loseWindows(lefts)
+      }
       this.#requireKey(source, right, conditions)
     } else if (missing === undefined) {
       this.isUpdating ||= !['JOIN', 'CROSS JOIN'].includes(operator)
@@ -72,7 +77,12 @@ export class FromClause {
       this.#context.warn(source.at, `Flink takes rows back when ${source.name} changes; ${advice}`)
       return undefined
     }
-    const table = this.#context.versionsOf(source, isAtEventTime)
+    const isAtLostTime = !isAtEventTime && given?.type?.kind === 'timestamp' && !given.type.hasZone
+    if (isAtLostTime) {
+      const advice = 'join in a view, and put the window function on that'
+      this.#context.warn(source.at, `Flink joins as of ${time.sql} instead; ${advice}`)
+    }
+    const table = this.#context.versionsOf(source, isAtEventTime || isAtLostTime)
     return { ...table, sql: `${table.sql} FOR SYSTEM_TIME AS OF ${time.sql}`, isUpdating: false }
   }
 
@@ -130,8 +140,8 @@ export class FromClause {
 
   #aliased(source: Source, relation: Relation, needsAlias: boolean): string {
     const { members } = this.#scope
-    const own =
-      source.kind === 'table' ? source.name : source.kind === 'window' ? source.table.name : 't'
+    const input = source.kind === 'window' ? source.table : source
+    const own = 'name' in input ? input.name : 't'
     const alias =
       source.alias ??
       freeName(
@@ -181,7 +191,9 @@ export class FromClause {
 
   #window(window: Extract<SourceBody, { kind: 'window' }> & { readonly at: number }): Relation {
     const { name, intervalsMs, at } = window
-    const input = this.#context.relation(window.table)
+    const { table } = window
+    const input =
+      'name' in table ? this.#context.relation(table) : this.#context.subquery(table, undefined)
     const spelled = (column: Name) =>
       flinkName(named(input.columns, column.name)?.name ?? column.name)
     const [slideMs = 1, sizeMs = 0] = intervalsMs
@@ -194,7 +206,7 @@ export class FromClause {
     const keys = window.partition.map(spelled)
     const partition = keys.length > 1 ? `(${keys.join(', ')})` : keys.join()
     const parameters = [
-      `TABLE ${input.sql}${partition && ` PARTITION BY ${partition}`}`,
+      `${'name' in table ? `TABLE ${input.sql}` : block([input.sql])}${partition && ` PARTITION BY ${partition}`}`,
       `DESCRIPTOR(${spelled(window.time)})`,
       ...intervalsMs.map(flinkInterval),
     ]

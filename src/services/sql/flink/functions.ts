@@ -51,14 +51,10 @@ export const FUNCTIONS = rulesOf({
   },
   trunc: same('first', 'TRUNCATE'),
   mod: same('common'),
-  'power sqrt exp ln log10 log2 pi degrees radians': same(DOUBLE),
+  'power sqrt exp ln log log10 log2 pi degrees radians': same(DOUBLE),
   'sin cos tan cot asin acos atan atan2 sinh cosh tanh': same(DOUBLE),
   pow: same(DOUBLE, 'POWER'),
-  log: (use) => {
-    if (use.parameters.length > 1) return same(DOUBLE)(use)
-    use.warn('LOG is the natural logarithm in Flink, so LOG10 stands for it')
-    return same(DOUBLE, 'LOG10')(use)
-  },
+  'rand random': same(DOUBLE, 'RAND'),
   'greatest least': extreme,
   'coalesce nullif': choice(),
   ifnull: choice('COALESCE'),
@@ -70,7 +66,7 @@ export const FUNCTIONS = rulesOf({
   },
 
   'upper lower ltrim rtrim replace reverse repeat translate lpad rpad': same(STRING),
-  'md5 sha1 sha256 hex split_index regexp_extract regexp_replace json_value': same(STRING),
+  'md5 sha1 sha256 hex split_index regexp_extract json_value': same(STRING),
   'char_length character_length instr ascii': same(INT),
   'concat concat_ws': ({ name, parameters, warn }) =>
     called(
@@ -99,7 +95,12 @@ export const FUNCTIONS = rulesOf({
   },
   starts_with: same(BOOLEAN, 'STARTSWITH'),
   ends_with: same(BOOLEAN, 'ENDSWITH'),
-  regexp_matches: (use) => (use.parameters.length === 2 ? same(BOOLEAN, 'REGEXP')(use) : undefined),
+  regexp_replace: ({ name, parameters }) =>
+    (parameters[3]?.literal ?? 'g') === 'g'
+      ? called(name, parameters.slice(0, 3), STRING)
+      : undefined,
+  'regexp regexp_matches': (use) =>
+    use.parameters.length === 2 ? same(BOOLEAN, 'REGEXP')(use) : undefined,
   split_part: splitPart,
   'string_split split': same(TEXTS, 'SPLIT'),
   chr: differing("Flink's CHR knows only the codes below 256", same(STRING)),

@@ -39,7 +39,10 @@ export function insertStatements(request: InsertRequest): string[] {
     return [`CREATE TABLE ${name} ${options} AS\n${converted(query, undeclared(request))}`]
   }
   const stored = table.columns.filter((column) => column.kind !== 'computed')
-  const written = stored.filter((column) => column.kind === 'physical' || !column.isVirtual)
+  const written = stored.filter(
+    (column) =>
+      column.kind === 'physical' || (!column.isVirtual && /^(timestamp|headers)$/.test(column.key)),
+  )
   const definitions = written.map((column) => declaration(column, column.type))
   const find = ({ name: wanted, at }: Name) => {
     const column = named(written, wanted)

@@ -103,7 +103,7 @@ export abstract class ExpressionParser extends TokenReader {
       at,
     })
     if (this.takes(':', ':'))
-      return { kind: 'cast', value: left, ...this.#type(), at, isTry: false }
+      return { kind: 'cast', value: left, ...this.#type(true), at, isTry: false }
     if (this.takes('.')) return { kind: 'field', row: left, name: this.name('a field').name, at }
     if (this.takes('[')) return this.#closed(made('[]', this.expression()), ']')
     const postfix = level < IS ? this.oneOf(POSTFIX) : undefined
@@ -177,8 +177,11 @@ export abstract class ExpressionParser extends TokenReader {
     )
   }
 
-  #type(): { type: ColumnType } {
-    const type = DUCKDB_TYPES.get(this.peek()?.text ?? '')
+  /** After `::`, a DECIMAL without digits is DuckDB's, and in CAST it is Flink's. */
+  #type(isShort = false): { type: ColumnType } {
+    const isBare =
+      isShort && isOneOf(this.peek(), 'decimal', 'numeric') && !isOneOf(this.peek(1), '(')
+    const type = isBare ? typeNamed('DECIMAL(18, 3)') : DUCKDB_TYPES.get(this.peek()?.text ?? '')
     if (type !== undefined) this.index++
     return { type: type ?? readType(this) }
   }

@@ -106,7 +106,7 @@ class QueryParser extends ExpressionParser {
   #names(isList: boolean): Name[] {
     if (this.sees('(')) return this.inParentheses(() => this.name('a column'))
     const names = [this.name('a column')]
-    while (isList && !this.sees(',', 'descriptor') && this.takes(',')) {
+    while (isList && !isOneOf(this.peek(1), 'descriptor', 'timecol') && this.takes(',')) {
       names.push(this.name('a column'))
     }
     return names
@@ -163,7 +163,7 @@ class QueryParser extends ExpressionParser {
   #window(name: string): SourceBody {
     this.#argumentName()
     this.takes('table')
-    const table = this.name('a table')
+    const table = this.sees('(') ? this.#subquery() : this.name('a table')
     const partition = this.takes('partition', 'by') ? this.#names(true) : []
     this.expect(',')
     this.#argumentName()

@@ -4,7 +4,7 @@ import { ExpressionWriter, fieldOf } from './expressions.ts'
 import { FromClause } from './from-clause.ts'
 import type { QueryContext } from './query-context.ts'
 import { type Column, named, type Relation, Scope } from './scope.ts'
-import { block, clause, flinkName, freeName } from './spelling.ts'
+import { block, clause, flinkInterval, flinkName, freeName } from './spelling.ts'
 import type { Expression, Item, Ordering, Select } from './tree.ts'
 import { hasBothBounds, type Value, withBothBounds } from './value.ts'
 
@@ -15,6 +15,7 @@ interface Output {
   readonly isAggregate: boolean
 }
 
+const MAX_COLUMNS = 2_000
 const STAR: Output = { name: '*', value: { sql: '*', type: undefined }, isAggregate: false }
 
 /** Writes one SELECT. Flink knows no aliases and no numbers of columns before ORDER BY. */
@@ -24,6 +25,7 @@ export class SelectWriter {
   readonly #scope: Scope
   readonly #expressions: ExpressionWriter
   readonly #outputs: Output[] = []
+  readonly #names = new Set<string>()
   /** After GROUP BY, an alias hides the column of its name. */
   #prefersAliases = false
   #hasSubquery = false
@@ -53,13 +55,17 @@ export class SelectWriter {
     for (const item of items) this.#add(item)
     if (where) lines.push(`WHERE ${expressions.write(where).sql}`)
     const keys = this.#keys()
+    const isByBound = keys.some(({ name }) => name === 'window_start' || name === 'window_end')
+    const lastMs = isByBound ? sources.windowTime : undefined
+    // This older form of window closes with the last millisecond of the user's.
+    if (lastMs) keys.push({ sql: `TUMBLE(${lastMs.sql}, ${flinkInterval(1)})`, type: undefined })
     if (keys.length > 0) lines.push(clause('GROUP BY', [...new Set(keys.map(({ sql }) => sql))]))
     this.#prefersAliases = true
     if (having) lines.push(`HAVING ${expressions.write(having).sql}`)
     const isGrouped = keys.length > 0 || expressions.aggregates > 0
     const sql = qualify ? this.#qualified(qualify, lines) : this.#joined(this.#outputs, lines)
     const isEndless =
-      (isGrouped && !hasBothBounds(keys)) ||
+      (isGrouped && !hasBothBounds(keys) && lastMs === undefined) ||
       (isDistinct && !hasBothBounds(this.#outputs.map(({ value }) => value))) ||
       expressions.ranksForEver ||
       this.#hasSubquery
@@ -111,8 +117,17 @@ export class SelectWriter {
   }
 
   #add(item: Item): void {
-    const add = (wanted: string, value: Value, isAggregate: boolean) =>
-      this.#outputs.push({ name: freeName(wanted, this.#outputs), value, isAggregate })
+    const add = (wanted: string, value: Value, isAggregate: boolean) => {
+      let name = wanted
+      for (let count = 0; this.#names.has(foldName(name)); count++) name = `${wanted}${count}`
+      if (this.#names.add(foldName(name)).size > MAX_COLUMNS) {
+        throw this.#context.sql.errorAt(
+          this.#select.at,
+          `a SELECT can have ${MAX_COLUMNS} columns at most`,
+        )
+      }
+      this.#outputs.push({ name, value, isAggregate })
+    }
     if ('expression' in item) {
       const before = this.#expressions.aggregates
       const value = this.#expressions.write(item.expression)

@@ -1,3 +1,4 @@
+import { timeFromText } from './columns.ts'
 import { type Rule, rulesOf, same, type Use } from './function-rule.ts'
 import { flinkText } from './spelling.ts'
 import { BIGINT, DATE, DOUBLE, STRING, TIMESTAMP, TIMESTAMP_LTZ } from './types.ts'
@@ -100,10 +101,13 @@ export const TIME_FUNCTIONS = rulesOf({
   },
   epoch_ms: ({ first }) =>
     first.type?.kind === 'integer' ? fromEpochMs(first.sql) : epochMs(first),
-  to_timestamp: (use) =>
-    use.first.type === undefined || use.first.type.kind === 'string'
-      ? same(TIMESTAMP)(use)
-      : fromEpochMs(`CAST(${operand(use.first, Level.product)} * 1000e0 AS BIGINT)`),
+  to_timestamp: (use) => {
+    const { first, parameters } = use
+    if (parameters.length > 1 || first.type === undefined) return same(TIMESTAMP)(use)
+    if (first.type.kind === 'string')
+      return { sql: timeFromText(first.sql, TIMESTAMP), type: TIMESTAMP }
+    return fromEpochMs(`CAST(${operand(first, Level.product)} * 1000e0 AS BIGINT)`)
+  },
   strftime,
   to_timestamp_ltz: same(TIMESTAMP_LTZ),
   to_date: same(DATE),

@@ -98,7 +98,7 @@ export type SourceBody =
   | {
       readonly kind: 'window'
       readonly name: string
-      readonly table: Name
+      readonly table: Name | Query
       readonly partition: readonly Name[]
       readonly time: Name
       readonly intervalsMs: readonly number[]
