@@ -308,6 +308,7 @@ const bundles = await Promise.all([
     entryPoints: ['src/services/registry/worker.ts'],
     outfile: 'dist/schema-worker.js',
   }),
+  build({ ...options, entryPoints: ['src/launch/sql-worker.ts'], outfile: 'dist/sql-worker.js' }),
   ...OF_TESTS.map((name) =>
     build({
       ...options,

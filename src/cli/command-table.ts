@@ -63,6 +63,7 @@ export const COMMANDS: readonly CommandRow[] = [
   { name: 'user', program: 'client', summary: 'manage users for SCRAM authentication' },
   { name: 'quota', program: 'client', summary: 'manage limits for clients' },
   { name: 'subscription', program: 'client', summary: 'manage webhooks' },
+  { name: 'query', program: 'client', summary: 'manage continuous queries in SQL' },
   { name: 'cluster info', program: 'client', summary: 'show brokers, controller and features' },
   { name: 'cluster rebalance', program: 'client', summary: 'spread partitions evenly over nodes' },
   {

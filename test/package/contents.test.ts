@@ -1,6 +1,13 @@
 import { generateKeyPairSync, sign } from 'node:crypto'
 import { once } from 'node:events'
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import {
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -102,6 +109,17 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
         const url = `${schemaRegistry}/subjects/${schemaType}/versions`
         expect(await (await fetch(url, { method: 'POST', body })).json()).toHaveProperty('id')
       }
+    },
+
+    async 'sql-worker.js'() {
+      const { sql } = await serve('--with=sql')
+      const ask = async () =>
+        (await fetch(`${sql}/sql`, { method: 'POST', body: 'SELECT 7' })).text()
+      expect(await ask()).toContain('npm install @duckdb/node-api@')
+      const installed = project.path('node_modules/@duckdb')
+      symlinkSync(`${root}/node_modules/@duckdb`, installed, 'junction')
+      onTestFinished(() => unlinkSync(installed))
+      expect(await ask()).toContain('"rows":[[7]]')
     },
 
     async 'record-schemas.js'() {

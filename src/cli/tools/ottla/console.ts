@@ -1,7 +1,5 @@
-import { errorText } from '../../../base/error-text.ts'
-import { escapeControls } from '../../../base/escape-controls.ts'
-import { dateAt } from '../../../env/node/date-at.ts'
 import type { Noun } from './command.ts'
+import { loggingTo, serveUntilStopped } from './standalone.ts'
 
 const DEFAULT_HOST = '127.0.0.1'
 const DEFAULT_PORT = 8080
@@ -27,7 +25,8 @@ export const command: Noun = {
         },
         'allowed-origins': { argument: 'URL,…', doc: 'other sites whose pages may read its data' },
       },
-      async run(client, options, { terminal, print, world }) {
+      async run(client, options, context) {
+        const { print } = context
         const { startStandalone } = await import('../../../launch/service-host.ts')
         const server = await startStandalone('console', {
           host: options.one('host') ?? DEFAULT_HOST,
@@ -41,19 +40,12 @@ export const command: Noun = {
             })),
             { key: 'ottla.console.write', value: String(options.has('write')), source: '--write' },
           ],
-          inform: (fields, message) => {
-            const time = dateAt(world.clock.now()).toISOString()
-            print(escapeControls(`${time} ${message} ${JSON.stringify(fields)}`))
-          },
-          failed: (error) => terminal.complain(`ottla: unexpected failure: ${errorText(error)}\n`),
+          ...loggingTo(context),
         })
         const [first] = client.settings.bootstrap
         print(`Console of ${first?.host}:${first?.port}: ${server.urls.console}`)
         if (options.has('write')) print('It can change the cluster, and lists each change here.')
-        print('Press Ctrl-C to stop.')
-        await new Promise<void>((resolve) => terminal.onStop(resolve))
-        await server.close()
-        return undefined
+        return serveUntilStopped(server, context)
       },
     },
   },

@@ -6,21 +6,26 @@ import {
   type Subscriptions,
   subscriptionsAt,
 } from '../../../embed/subscriptions.ts'
-import { NetworkError } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { counted } from '../input/text.ts'
 import { TIME_FORMS, timeOf } from '../moments.ts'
-import { ToolFailure } from '../tool-failure.ts'
 import type { Command, Noun } from './command.ts'
-import { accessOf, findGateway } from './find-gateway.ts'
+import { accessOf, failureOf, findService, type Wanted } from './find-service.ts'
 import { done, type Output } from './output.ts'
 import { descriptionOutput, listOutput, redriveText } from './subscription-output.ts'
 
 const LOOK_MS = 250
 const CLEAR_LINE = '\r\x1b[K'
+const GATEWAY: Wanted = {
+  name: 'http',
+  title: 'HTTP gateway',
+  option: 'gateway',
+  ifMissing:
+    'webhooks need the HTTP gateway, which no broker runs; ottla serve --with http starts it',
+}
 
 type Run = (
   subscriptions: Subscriptions,
@@ -88,26 +93,14 @@ function verb(words: string, summary: string, run: Run, own: OptionTable = {}): 
     summary,
     options: { ...own, gateway },
     async run(client, options, context) {
-      const url = await findGateway(client, options, context)
+      const url = await findService(GATEWAY, client, options, context)
       const subscriptions = subscriptionsAt(url, accessOf(client.settings))
       return run(subscriptions, options.words[0] ?? '', options, context).catch((error) => {
-        throw failureOf(error, url)
+        if (error instanceof GatewayRefusal) error.message = withOptionNames(error.message)
+        throw failureOf(error, GATEWAY, url)
       })
     },
   }
-}
-
-function failureOf(error: unknown, url: string): unknown {
-  if (error instanceof GatewayRefusal) {
-    const needsLogin = `the gateway at ${url} needs a valid login; see --command-config`
-    return new ToolFailure(error.status === 401 ? needsLogin : withOptionNames(error.message))
-  }
-  if (!(error instanceof NetworkError)) return error
-  return new ToolFailure(
-    error.code === 'ECONNREFUSED'
-      ? `no HTTP gateway runs at ${url}; ottla serve --with http starts one, --gateway names another`
-      : `cannot use the HTTP gateway at ${url}: ${error.message}`,
-  )
 }
 
 /** The gateway names the fields of its JSON, such as `timeoutMs` for `--timeout`. */
