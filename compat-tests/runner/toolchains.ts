@@ -12,7 +12,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { image, olderImage } from '../containers/images.ts'
+import { image, olderImage, sqlImage } from '../containers/images.ts'
 import { target } from '../servers/server.ts'
 import { download } from './download.ts'
 
@@ -177,8 +177,10 @@ export function containerImage(): void {
   if (built === undefined) {
     pullOnce('node:24-bookworm-slim')
     docker('build', '--tag', image, join(compatFolder, '..'))
+    docker('build', '--target', 'sql', '--tag', sqlImage, join(compatFolder, '..'))
   } else {
     docker('tag', built, image)
+    docker('tag', `${built}-sql`, sqlImage)
   }
   docker('tag', image, olderImage)
 }

@@ -54,6 +54,10 @@ services:
   http:
     enabled: false
     port: 8082
+  # Needs the image of `docker build --target sql`, and memory for the queries.
+  sql:
+    enabled: false
+    port: 8084
 
 # Further keys of the broker, such as log.retention.hours: 72. They go into a ConfigMap, so set
 # passwords through extraEnv.
