@@ -54,11 +54,7 @@ export function* restoredRecords(
       yield { type: 'PartitionRecord', topicId, partitionIndex, ...state }
     }
   }
-  const topicIds = new Set(topics.map(({ topicId }) => topicId))
-  for (const record of imageRecords(image)) {
-    const isOfOtherTopic = 'topicId' in record && !topicIds.has(record.topicId)
-    if (!isOfOtherTopic && isKept(record, brokerIds)) yield record
-  }
+  for (const record of imageRecords(image)) if (isKept(record, brokerIds)) yield record
   // Also without a backup of the metadata, the ids are above those of all earlier generations.
   const nextProducerId = Math.max(
     image.nextProducerId + PRODUCER_ID_JUMP,

@@ -2,7 +2,6 @@ import { pushAll } from '../../base/push-all.ts'
 import { sideBySide } from '../../base/side-by-side.ts'
 import { type KeyedRecord, keyedRecords, packed } from '../../broker/backup/batches.ts'
 import { isInBackup } from '../../broker/backup/log-part.ts'
-import { fileName } from '../../broker/log/file-names.ts'
 import type { Manifest } from '../../broker/tiered/manifest.ts'
 import { generationOf } from '../../broker/tiered/owner.ts'
 import {
@@ -85,10 +84,7 @@ export async function planRestore(options: RestoreOptions, clusterId: string): P
     const { found, index, leaderEpoch } = partition
     pushAll(damage.found, found?.damage.found ?? [])
     const manifest = found?.manifest ?? emptyManifest(clusterId, topic, index)
-    const planned = await planRestoredPartition(options.store, manifest, leaderEpoch, nowMs)
-    const { mirrored } = backup.image.topicsById.get(topic.topicId) ?? {}
-    const isSealed = mirrored?.state === 'stopping' && mirrored.confirmedPartitions.includes(index)
-    partition.tiered = mirrored === undefined || isSealed ? planned : withoutAborts(planned)
+    partition.tiered = await planRestoredPartition(options.store, manifest, leaderEpoch, nowMs)
     options.onProgress('ends of partitions read', ++done, tiered.length)
   })
   const restored = new Set(topics.map(({ topicId }) => topicId))
@@ -140,13 +136,6 @@ function emptyManifest(clusterId: string, topic: ChosenTopic, partition: number)
   const lists = { epochs: [], aborts: [], entries: [] }
   const place = { clusterId, topicId: topic.topicId, partition }
   return { ...place, ...numbers, ...lists, isDeleted: false, topic, completeMs: -1 }
-}
-
-/** A mirror goes on copying: the next offsets, and the ends of transactions, are the source's. */
-function withoutAborts({ manifest, files, aborted }: RestoredPartition): RestoredPartition {
-  const aborts = manifest.aborts.filter((abort) => !aborted.includes(abort))
-  const empty = new Map(files).set(fileName(manifest.endOffset, '.log'), Buffer.alloc(0))
-  return { manifest: { ...manifest, aborts }, files: empty, aborted: [] }
 }
 
 export function endOffsetOf({ tiered, copied }: PlannedPartition): number {
