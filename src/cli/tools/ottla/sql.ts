@@ -1,5 +1,6 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { SessionOptions } from '../../../services/sql/adhoc/session.ts'
+import { isContinuous } from '../../../services/sql/continuous/script/is-continuous.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
@@ -12,7 +13,7 @@ import { runQuestions } from '../sql/run-questions.ts'
 import { readScript } from '../sql/script-input.ts'
 import type { Noun } from './command.ts'
 
-const LEAST_MEMORY_BYTES = 32_000_000
+const LEAST_BYTES = 32_000_000
 
 export const command: Noun = {
   examples: [
@@ -21,6 +22,7 @@ export const command: Noun = {
     ['ottla sql "describe orders"', 'its columns'],
     ['ottla sql "from orders limit 5" -o json', 'five records, without reading all'],
     ['ottla sql -f report.sql -o csv', 'the statements of a file'],
+    ['ottla sql -f alerts.sql', 'continuous queries, until you interrupt them'],
     ['ottla sql --for flink alerts.sql', 'continuous queries, as Flink takes them'],
   ],
   commands: {
@@ -42,7 +44,16 @@ export const command: Noun = {
         },
         memory: {
           argument: 'SIZE',
-          doc: 'what DuckDB may use before it spills to the temporary directory (default: 512MiB)',
+          doc: 'what DuckDB may use before it spills to the temporary directory (default: 512MiB; 256MiB for continuous queries)',
+        },
+        name: {
+          argument: 'NAME',
+          doc: 'of a continuous query, which goes on where the last run of that name ended (default: that of the file)',
+        },
+        reset: { doc: 'forget the positions and open windows of a continuous query first' },
+        'max-state': {
+          argument: 'SIZE',
+          doc: 'what a continuous query may spill to disk (default: 10GiB)',
         },
         ...registryOptions,
         for: {
@@ -51,7 +62,7 @@ export const command: Noun = {
         },
       },
       async run(client, options, context) {
-        const memoryBytes = memoryOf(options.one('memory'))
+        const memoryBytes = sizeOf(options, 'memory')
         const isForFlink = options.choice('for', ['flink']) !== undefined
         const script = await scriptOf(options, context)
         if (isForFlink) return translate(script, options, context)
@@ -74,13 +85,20 @@ export const command: Noun = {
   },
 }
 
-function runScript(
+async function runScript(
   client: KafkaClient,
   script: Script | undefined,
   engine: SessionOptions,
   options: ParsedOptions,
   context: ToolContext,
 ): Promise<void> {
+  if (script !== undefined && (options.has('name') || isContinuous(script.text))) {
+    const { runContinuous } = await import('../sql/run-continuous.ts')
+    const limits = { memoryBytes: engine.memoryBytes, spillBytes: sizeOf(options, 'max-state') }
+    return runContinuous(client, { script, limits, schemas: engine.schemas }, options, context)
+  }
+  const other = ['name', 'reset', 'max-state'].find((name) => options.has(name))
+  if (other !== undefined) throw new UsageError(`--${other} is for continuous queries`)
   return runQuestions(client, { script, engine }, options, context)
 }
 
@@ -111,9 +129,10 @@ async function scriptOf(options: ParsedOptions, context: ToolContext): Promise<S
   return isFile ? readScript(terminal, word) : { text: word, file: undefined }
 }
 
-function memoryOf(text: string | undefined): number | undefined {
+function sizeOf(options: ParsedOptions, name: string): number | undefined {
+  const text = options.one(name)
   if (text === undefined) return undefined
   const bytes = bytesIn(text)
-  if (bytes >= LEAST_MEMORY_BYTES && Number.isSafeInteger(bytes)) return bytes
-  throw new UsageError(`--memory must be a size from 32MB on, such as 2GB, not "${text}"`)
+  if (bytes >= LEAST_BYTES && Number.isSafeInteger(bytes)) return bytes
+  throw new UsageError(`--${name} must be a size from 32MB on, such as 2GB, not "${text}"`)
 }

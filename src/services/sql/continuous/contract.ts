@@ -1,5 +1,6 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { TopicPartition } from '../../../client/topic-partition.ts'
+import type { SchemaFinder } from '../topics/schema-finder.ts'
 
 export interface CheckedScript {
   readonly reads: readonly string[]
@@ -41,6 +42,8 @@ export interface RunOptions extends CheckOptions {
   readonly signal?: AbortSignal | undefined
   /** Where the Schema Registry keeps its schemas. Default: `_schemas`. */
   readonly schemasTopic?: string | undefined
+  /** Replaces `schemasTopic`. */
+  readonly schemas?: SchemaFinder | undefined
   /** Called after each commit, and when the lag or the problem changes. */
   readonly onStatus?: ((status: QueryStatus) => void) | undefined
   /** Gets the rows of bare SELECTs, each as a JSON object. The query waits for it. */

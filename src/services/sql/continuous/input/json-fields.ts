@@ -38,7 +38,9 @@ export function valueSql(type: ColumnType, json: string, isBase64: string, depth
       return `CASE WHEN contains(${json}, '.') THEN TRY_CAST(trunc(TRY_CAST(${json} AS DOUBLE)) AS ${type.sql})
         ELSE TRY_CAST(${json} AS ${type.sql}) END`
     case 'timestamp':
-      return type.precision > 3 ? timestampSql(json) : `epoch_ms(epoch_ms(${timestampSql(json)}))`
+      return type.precision > 3
+        ? timestampSql(json)
+        : `date_trunc('millisecond', ${timestampSql(json)})`
     case 'array':
       return `list_transform(${json}, lambda ${item}: ${inner(type.element, item)})`
     case 'map': {
@@ -118,6 +120,11 @@ export function timestampSql(text: string): string {
   return `coalesce(CASE WHEN contains(${text}, '+') OR ${text} LIKE '%:%-%'
     THEN make_timestamp(epoch_us(TRY_CAST(${text} AS TIMESTAMPTZ)))
     ELSE TRY_CAST(${text} AS TIMESTAMP) END, try(epoch_ms(TRY_CAST(${text} AS BIGINT))))`
+}
+
+/** The milliseconds since 1970 of a timestamp. `epoch_ms` alone would round them. */
+export function millisSql(time: string): string {
+  return `epoch_ms(date_trunc('millisecond', ${time}))`
 }
 
 export function fieldSql(struct: string, name: string): string {

@@ -8,6 +8,7 @@ import { Batch } from './batch.ts'
 import { offsetsAt, type TopicShape } from './bounds.ts'
 import { Feed } from './feed.ts'
 import { untilEnd } from './fetcher.ts'
+import { millisSql } from './json-fields.ts'
 import { KEY_TEXT, type RecordParser } from './record-parser.ts'
 
 const ORDER = `${OWN_PREFIX}_order`
@@ -107,7 +108,7 @@ export class KeyedTable {
   /** A tombstone has no value to take a time from, so it may have that of its record. */
   get #parsedChanges(): string {
     const time = quoteName(this.table.watermark?.column ?? '')
-    const from = this.#versions.length > 0 ? `coalesce(epoch_ms(${time}), ${TIMESTAMP})` : ORDER
+    const from = this.#versions.length > 0 ? `coalesce(${millisSql(time)}, ${TIMESTAMP})` : ORDER
     return `SELECT ${this.#columns}, ${KEY_TEXT}, ${ORDER}, ${IS_DELETED} = 1 AS ${IS_DELETED}, ${from} AS ${FROM}
       FROM ${this.#parser.parsed} POSITIONAL JOIN ${this.#name}_marks WHERE ${ORDER} >= 0`
   }

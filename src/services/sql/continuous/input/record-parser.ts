@@ -5,7 +5,7 @@ import { type Encoding, OWN_PREFIX } from '../plan/topic-table.ts'
 import type { MetadataColumn, PhysicalColumn } from '../script/script.ts'
 import type { Workspace } from '../workspace.ts'
 import type { Batch } from './batch.ts'
-import { fieldSql, isLostSql, isMisshapenSql, shapeOf, valueSql } from './json-fields.ts'
+import { fieldSql, isLostSql, isMisshapenSql, millisSql, shapeOf, valueSql } from './json-fields.ts'
 import { DECODED, headerTexts, RecordTexts, SEPARATOR, TOMBSTONE } from './record-texts.ts'
 
 /** The text of the key, in the parsed rows of a table with a primary key. */
@@ -71,7 +71,7 @@ export class RecordParser {
       await this.#workspace.fill(this.#places, [batch.timestamps, batch.partitions, batch.offsets])
     }
     await this.#workspace.runWith(this.#insert, blobs)
-    const time = table.watermark ? `epoch_ms(${quoteName(table.watermark.column)})` : 'NULL'
+    const time = table.watermark ? `try(${millisSql(quoteName(table.watermark.column))})` : 'NULL'
     const [times = [], problems = []] = await this.#workspace.numbers(
       `SELECT ${time}::DOUBLE, ${PROBLEM}::DOUBLE FROM ${this.parsed}`,
     )

@@ -3,28 +3,13 @@ import { type Edit, SqlText } from '../../engine/sql-text.ts'
 import { isOneOf, tokensOf } from '../../engine/tokens.ts'
 import { typedSql } from '../../engine/typed-sql.ts'
 import { refuseDuplicates } from './column-type.ts'
+import { QUOTED } from './is-continuous.ts'
 import { readOption, readTable } from './parse-table.ts'
 import type { Name, Option, Script, Statement, Table, View } from './script.ts'
 import { TokenReader } from './token-reader.ts'
 
 const QUERY_STARTS = ['select', 'with', 'from', 'values', '(']
 const MAX_STATEMENTS = 200
-/** Strings, quoted names and comments. One that has no end takes the rest. */
-const QUOTED = /'[^']*'?|"[^"]*"?|--[^\n\r]*|\/\*[\s\S]*?(?:\*\/|$)|(?:`[^`]*`?)+/g
-
-/**
- * Whether a script is meant as a continuous query: it has a WATERMARK, a window function, a table
- * with WITH, or an INSERT … SELECT. It need not be valid.
- */
-export function isContinuous(text: string): boolean {
-  const bare = text.replace(QUOTED, (quoted) => (/^[-/]/.test(quoted) ? ' ' : ' _ '))
-  const signs = [
-    /\bwatermark\s+for\b|\bdescriptor\s*\(|\bfor\s+system_time\b|\bnot\s+enforced\b/i,
-    /\)\s*with\s*\(\s*_\s*=/i,
-    /\binsert\s+into\b[^;]{0,2000}?\bselect\b/i,
-  ]
-  return signs.some((sign) => sign.test(bare))
-}
 
 /**
  * Splits a script into its parts, without DuckDB. Options and queries are not checked: that is done

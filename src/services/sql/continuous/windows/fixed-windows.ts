@@ -1,4 +1,5 @@
 import { quoteName } from '../../engine/quoting.ts'
+import { millisSql } from '../input/json-fields.ts'
 import type { WindowPlan } from '../plan/plan.ts'
 import { RECORD } from '../plan/relation.ts'
 import { OWN_PREFIX } from '../plan/topic-table.ts'
@@ -89,7 +90,7 @@ export class FixedWindows extends WindowRows {
 
 /** As in Flink, windows whose rows nothing puts together add their bounds to each row at once. */
 export function immediateViewSql({ name, call, inputSql }: WindowPlan, spec: FixedSpec): string {
-  const starts = startsSql(spec, `epoch_ms(${quoteName(call.time.name)})`)
+  const starts = startsSql(spec, millisSql(quoteName(call.time.name)))
   return `CREATE VIEW ${name} AS
     SELECT * EXCLUDE (${RECORD}, ${START}), ${windowColumnsSql(START, `${START} + ${spec.sizeMs}`)}
     FROM (SELECT *, ${starts} AS ${START} FROM (${inputSql}))`

@@ -1,4 +1,5 @@
 import { foldName, quoteName } from '../../engine/quoting.ts'
+import { millisSql } from '../input/json-fields.ts'
 import type { TextTable } from '../output/text-table.ts'
 import type { WindowPlan } from '../plan/plan.ts'
 import { RECORD } from '../plan/relation.ts'
@@ -119,7 +120,7 @@ export abstract class WindowRows {
 
   #select(progress: Progress): string {
     const { inputSql, isOfWindows, call } = this.plan
-    const time = `epoch_ms(${quoteName(call.time.name)})`
+    const time = millisSql(quoteName(call.time.name))
     // A window's rows arrive just before the watermark reaches its `window_time`.
     const [slot, offset, watermark] = isOfWindows
       ? ['0', '0', `${time} - 1`]

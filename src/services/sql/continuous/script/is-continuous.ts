@@ -1,0 +1,30 @@
+/** Strings, quoted names and comments. One that has no end takes the rest. */
+export const QUOTED = /'[^']*'?|"[^"]*"?|--[^\n\r]*|\/\*[\s\S]*?(?:\*\/|$)|(?:`[^`]*`?)+/g
+
+const OF_FLINK = [
+  /\bwatermark\s+for\b|\bdescriptor\s*\(|\bfor\s+system_time\b|\bnot\s+enforced\b/,
+  /(\bwith\s*\(|(^|;)\s*set)\s*''\s*=/,
+]
+
+/**
+ * Whether a script is meant as a continuous query. It then has words of Flink's dialect, selects
+ * into a table that it does not create, or reads one that it declares and never fills. It need not
+ * be valid.
+ */
+export function isContinuous(text: string): boolean {
+  const bare = text.toLowerCase().replace(QUOTED, (quoted) => {
+    if (/^["`]/.test(quoted)) return ` ${quoted.slice(1, -1).replace(/\W/g, '_')} `
+    return quoted.startsWith("'") ? "''" : ' '
+  })
+  if (OF_FLINK.some((sign) => sign.test(bare))) return true
+  const namesIn = (pattern: RegExp) => new Set([...bare.matchAll(pattern)].map(([, name]) => name))
+  const created = namesIn(/\btable\s+(?:if\s+not\s+exists\s+)?([\w.]+)/g)
+  const declared = namesIn(/\btable\s+(?:if\s+not\s+exists\s+)?([\w.]+)\s*\(/g)
+  const filled = namesIn(/\b(?:into|copy)\s+([\w.]+)/g)
+  const read = namesIn(/\b(?:from|join)\s+([\w.]+)/g)
+  const selectedInto = namesIn(/\binsert\s+into\s+([\w.]+)(?=[^;]{0,2000}\bselect\b)/g)
+  return (
+    [...selectedInto].some((name) => !created.has(name)) ||
+    [...declared].some((name) => read.has(name) && !filled.has(name))
+  )
+}
