@@ -13,8 +13,9 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * Survivors BOOTSTRAP TOPIC USER PASSWORD: clients that outlive their cluster. Carries out one command
- * for each line of standard input, and answers with a line that begins with "ok" or "failed".
+ * Survivors BOOTSTRAP TOPIC USER PASSWORD: clients that outlive their cluster. Carries out a
+ * command for each line of standard input, and answers with a line that begins with "ok" or
+ * "failed".
  *
  * <pre>
  * commit|abort VALUE   a transaction with the value in each partition, by a new producer

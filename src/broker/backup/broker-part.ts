@@ -23,8 +23,8 @@ export interface BrokerSources {
 const KEEPING = /^(offsets\.retention\.minutes|ottla\.schema\.registry\.topic|remote\.log\..*)$/
 
 /**
- * How far the partitions that this broker leads have come, from which a restore tells what it lacks.
- * Also the settings without which a restored cluster would delete what this one keeps.
+ * How far the partitions that this broker leads have come, from which a restore tells what it
+ * lacks. Also the settings without which a restored cluster would delete what this one keeps.
  */
 export function brokerPart(key: string, sources: BrokerSources): Part {
   const { brokerId, config, metadata, replicas } = sources

@@ -109,17 +109,13 @@ function lackingOf(topic: PlannedTopic, partitions: readonly PartitionOutcome[])
     return [`${name}: all records, since it was ${why}${had}`]
   }
   const aborted = partitions.reduce((sum, { abortedFrom }) => sum + abortedFrom.length, 0)
-  const where = aborted === 1 ? 'the end of a partition, and is' : 'the ends of partitions, and are'
-  return [
-    ...(count === 0
-      ? []
-      : [`${name}: at least ${counted(count, 'offset')} that had not been uploaded`]),
-    ...(aborted === 0
-      ? []
-      : [
-          `${name}: ${counted(aborted, 'transaction')} that ${aborted === 1 ? 'was' : 'were'} open at ${where} aborted`,
-        ]),
-  ]
+  const strays = topic.partitions.flatMap(({ found }) => found?.strays ?? [])
+  const lacking = strays.map((key) => `the records of ${key}, which was set aside earlier`)
+  if (count > 0) lacking.push(`at least ${counted(count, 'offset')} that had not been uploaded`)
+  if (aborted > 0) {
+    lacking.push(`${counted(aborted, 'transaction')} whose end had not been uploaded, now aborted`)
+  }
+  return lacking.map((what) => `${name}: ${what}`)
 }
 
 export function counted(count: number, noun: string): string {

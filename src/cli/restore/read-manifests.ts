@@ -13,6 +13,7 @@ import {
   type PartitionPlace,
   parseObjectKey,
   partitionPrefix,
+  strayManifestPrefix,
 } from '../../broker/tiered/object-keys.ts'
 import { Pages } from '../../broker/tiered/pages.ts'
 import { readProducerSnapshot } from '../../broker/tiered/segment-index.ts'
@@ -38,6 +39,8 @@ export interface FoundPartition extends PartitionPlace {
   readonly lastEpoch: number
   /** The stored manifest, if it lists objects that `manifest` does not, or may do so. */
   readonly setAside: Buffer | undefined
+  /** Keys of manifests that were set aside earlier. Their records are not part of the log. */
+  readonly strays: readonly string[]
   /** Counts only if the topic is restored. */
   readonly damage: Damage
 }
@@ -92,7 +95,8 @@ async function examine(store: ObjectStore, place: PartitionPlace): Promise<Found
   const gaps = check?.gaps.filter(({ from }) => from < (manifest?.endOffset ?? 0)) ?? []
   const isReplaced = read === undefined ? damage.found.length > 0 : manifest !== read
   const setAside = isReplaced ? (stored?.body ?? Buffer.from('missing\n')) : undefined
-  return { etag: stored?.etag, manifest, gaps, lastEpoch, setAside, damage, ...place }
+  const strays = [...sizes.keys()].filter((each) => each.startsWith(strayManifestPrefix(place)))
+  return { etag: stored?.etag, manifest, gaps, lastEpoch, setAside, strays, damage, ...place }
 }
 
 async function sizesIn(store: ObjectStore, place: PartitionPlace): Promise<Map<string, number>> {

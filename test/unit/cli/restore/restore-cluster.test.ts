@@ -256,6 +256,14 @@ describe('a restore', () => {
     )
   })
 
+  it('names the records that an earlier one has skipped', async () => {
+    const site = await lost()
+    site.bucket.damage(site.keys(/manifest$/)[0]!)
+    await site.restore(new MemoryDisk(), { skipsDamaged: true })
+    const { lacking } = await site.restore(new MemoryDisk())
+    expect(lacking[0]).toMatch(/^events: the records of .*stray-manifest-0, which was set aside/)
+  })
+
   it('keeps the segments after one that is missing, and names the gap', async () => {
     const site = await lost()
     site.bucket.remove(site.keys(/0001-.*\.log$/)[0]!)
