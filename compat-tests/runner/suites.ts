@@ -318,6 +318,22 @@ export const suites: readonly Suite[] = [
     },
   },
   {
+    name: 'mirror',
+    what: 'a Java group and its producers that move from Apache Kafka over a mirror, under load',
+    limitMs: minutes(10),
+    lane: 'waiting',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      requireProgram('java')
+      kcat()
+      kafkaJars()
+      clientJars(kafkaVersion)
+      kafkaStoreJars()
+      return typescript('mirror/mirror.ts')
+    },
+  },
+  {
     name: 'tiered',
     what: "tiered storage in SeaweedFS: Kafka's answers, and leaders that die during uploads",
     limitMs: minutes(8),

@@ -17,7 +17,7 @@ export async function startOttla(settings: Settings): Promise<BrokerProcess> {
   return server
 }
 
-/** Returns a broker that is not started yet. */
+/** Returns a broker that is not started yet. If `settings` have listeners, one is at `port`. */
 export function ottlaProcess(settings: Settings, port: number): BrokerProcess {
   if (!existsSync(ottlaMain)) throw new Error(`${ottlaMain} is missing: npm run build`)
   const folder = mkdtempSync(join(tmpdir(), 'ottla-compat-'))
@@ -28,8 +28,7 @@ export function ottlaProcess(settings: Settings, port: number): BrokerProcess {
     arguments: [
       ottlaMain,
       'serve',
-      '--port',
-      String(port),
+      ...('listeners' in settings ? [] : ['--port', String(port)]),
       '--data-dir',
       dataDirectory,
       ...Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`]),

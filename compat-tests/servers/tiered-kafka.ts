@@ -14,9 +14,9 @@ export function kafkaStoreJars(): string {
   })
 }
 
-/** Starts Apache Kafka with tiered storage in `folder`. */
-export function startTieredKafka(folder: string, settings: Settings = {}): Promise<BrokerProcess> {
-  const tiering = {
+/** Returns Kafka's settings for tiered storage in `folder`. It needs `kafkaStoreJars`. */
+export function tieringIn(folder: string): Settings {
+  return {
     'remote.log.storage.system.enable': 'true',
     'remote.log.storage.manager.class.name':
       'org.apache.kafka.server.log.remote.storage.LocalTieredStorage',
@@ -26,5 +26,9 @@ export function startTieredKafka(folder: string, settings: Settings = {}): Promi
     'rlmm.config.remote.log.metadata.topic.replication.factor': '1',
     'rlmm.config.remote.log.metadata.topic.min.isr': '1',
   }
-  return startRealKafka({ ...tiering, ...settings }, join(kafkaStoreJars(), '*'))
+}
+
+/** Starts Apache Kafka with tiered storage in `folder`. */
+export function startTieredKafka(folder: string, settings: Settings = {}): Promise<BrokerProcess> {
+  return startRealKafka({ ...tieringIn(folder), ...settings }, join(kafkaStoreJars(), '*'))
 }
