@@ -1,5 +1,5 @@
 import { DuckDbUnavailable } from '../../../services/sql/engine/duckdb.ts'
-import { SqlError } from '../../../services/sql/engine/sql-error.ts'
+import { OUT_OF_MEMORY, SqlError } from '../../../services/sql/engine/sql-error.ts'
 import { ToolFailure } from '../tool-failure.ts'
 
 /** SQL, and the file that it is from. */
@@ -15,7 +15,8 @@ const SHOWN_CHARACTERS = 38
 export function sqlFailure(error: unknown, { text, file }: Script, showsLine: boolean): unknown {
   if (error instanceof DuckDbUnavailable) return new ToolFailure(error.message)
   if (!(error instanceof SqlError)) return error
-  const message = file === undefined ? error.message : `${file}, ${error.message}`
+  const advice = error.reason.startsWith(OUT_OF_MEMORY) ? '; --memory allows more' : ''
+  const message = `${file === undefined ? '' : `${file}, `}${error.message}${advice}`
   const { line, column } = error
   if (!showsLine || line === undefined || column === undefined) return new ToolFailure(message)
   const characters = [...(text.split(/\r\n?|\n/)[line - 1] ?? '').replaceAll('\t', ' ')]

@@ -6,6 +6,7 @@ import { isQuery } from '../../../services/sql/adhoc/statement-words.ts'
 import type { SqlText } from '../../../services/sql/engine/sql-text.ts'
 import { tokensOf } from '../../../services/sql/engine/tokens.ts'
 import { cellText } from '../../../services/sql/engine/values.ts'
+import { NO_SCHEMA } from '../../../services/sql/topics/topic-decoder.ts'
 import type { ToolContext } from '../context.ts'
 import { printable } from '../printable.ts'
 import { csvPrinter } from './csv-printer.ts'
@@ -96,6 +97,9 @@ export class Results {
     } finally {
       progress.stop()
       for (const notice of notices) complain(`ottla: ${notice}`)
+      if (notices.some((notice) => notice.includes(NO_SCHEMA))) {
+        complain('ottla: if the schemas are elsewhere, name their registry with --registry URL')
+      }
     }
   }
 

@@ -39,6 +39,18 @@ const SIDES: Readonly<Record<string, readonly [isLower: boolean, isUpper: boolea
   COMPARE_LESSTHANOREQUALTO: [false, true],
 }
 
+/** Compared with a FLOAT, an offset would be rounded. */
+const asNumber = (sql: string) => `SELECT (${sql})::DOUBLE WHERE typeof(${sql}) <> 'FLOAT'`
+const asTime = (sql: string) => `SELECT epoch((${sql})::TIMESTAMPTZ) * 1000`
+/** What may be compared with a constant, and the query that makes that an offset or a time. */
+const AS_NUMBER = {
+  offset: asNumber,
+  milliseconds: asNumber,
+  timestamp: asTime,
+  truncated: asTime,
+  date: (sql: string) => asTime(`(${sql})::DATE`),
+}
+
 /** `partitions` are all of the topic. */
 export function narrowingOf(
   database: Database,
@@ -111,14 +123,11 @@ class Analysis {
   ): Promise<Narrowing> {
     const measure = input && this.#measureOf(input)
     if (!measure || constant === undefined || !this.#dependsOnlyOn(constant)) return EVERYTHING
-    const isTime = measure === 'timestamp' || measure === 'rounded'
-    const [[value] = []] =
-      (await this.#rows(constant, (sql) =>
-        isTime ? `SELECT epoch((${sql})::TIMESTAMPTZ) * 1000` : `SELECT (${sql})::DOUBLE`,
-      )) ?? []
+    const [[value] = []] = (await this.#rows(constant, AS_NUMBER[measure])) ?? []
     if (typeof value !== 'number' || !(Math.abs(value) < Number.MAX_SAFE_INTEGER)) return EVERYTHING
-    // The clock moves on until the statement runs.
-    const hasEnd = isUpper && measure !== 'rounded' && !nodesIn(constant).some(readsClock)
+    // A rounded time is only never after the timestamp, and the clock moves on.
+    const isRounded = measure === 'truncated' || measure === 'date'
+    const hasEnd = isUpper && !isRounded && !nodesIn(constant).some(readsClock)
     const [from, to] = [
       isLower ? Math.floor(value) : -Infinity,
       hasEnd ? Math.ceil(value) : Infinity,
@@ -130,8 +139,7 @@ class Analysis {
     return () => bounds
   }
 
-  /** A `rounded` time is never after the timestamp. */
-  #measureOf(node: SyntaxNode): 'offset' | 'timestamp' | 'milliseconds' | 'rounded' | undefined {
+  #measureOf(node: SyntaxNode): keyof typeof AS_NUMBER | undefined {
     const column = this.#columnOf(node)
     if (column === 'offset' || column === 'timestamp') return column
     const last = childOf(childrenOf(node, 'arguments').at(-1), 'expression')
@@ -140,7 +148,8 @@ class Analysis {
       String(node['function_name'] ?? childOf(node, 'type_expr')?.['type_name']),
     )
     if (name === 'epoch_ms') return 'milliseconds'
-    return name === 'date' || name === 'date_trunc' ? 'rounded' : undefined
+    if (name === 'date_trunc') return 'truncated'
+    return name === 'date' ? name : undefined
   }
 
   /** The folded name, if the node is a column of the table. */

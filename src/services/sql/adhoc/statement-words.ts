@@ -19,7 +19,7 @@ const QUERY_STARTS = words(
 const BEFORE_TABLE = words('describe desc show summarize pivot unpivot table copy')
 const NOT_TABLES = words('select from with values table lateral tables all')
 const AFTER_FROM = words(
-  'select where group having window qualify order limit union except intersect to returning set',
+  'select where group having window qualify order limit values union except intersect to returning set',
 )
 const FUNCTIONS_WITH_FROM = words('extract substring trim overlay')
 const BEFORE_EXPRESSION = words(
@@ -68,24 +68,28 @@ export function tablePlaces(sql: string, tokens: readonly Token[]): TablePlace[]
   const outer: Level[] = []
   let level: Level = { isInFrom: false, isCall: false }
   let isExpected = false
+  // As in `FROM o: orders`.
+  let aliasAt = -2
   for (const [index, token] of tokens.entries()) {
     const [before, previous] = [tokens[index - 2], tokens[index - 1]]
     const place = isExpected ? placeAt(sql, tokens, index) : undefined
     if (place !== undefined) places.push(place)
     const wasExpected: boolean = isExpected
+    if (wasExpected) aliasAt = index
     isExpected = false
     if (token.start < (places.at(-1)?.end ?? 0) || isOneOf(previous, '.')) continue
     if (isOneOf(token, '(', '[', '{')) {
       outer.push(level)
-      level = { isInFrom: wasExpected, isCall: isOneOf(previous, ...FUNCTIONS_WITH_FROM) }
-      isExpected = wasExpected
+      isExpected = wasExpected && !isOneOf(tokens[index + 1], ...QUERY_STARTS)
+      level = { isInFrom: isExpected, isCall: isOneOf(previous, ...FUNCTIONS_WITH_FROM) }
     } else if (isOneOf(token, ')', ']', '}')) level = outer.pop() ?? level
     else if (isOneOf(token, 'from', 'join')) {
       const isComparison = isOneOf(previous, 'distinct') && isOneOf(before, 'is', 'not')
       isExpected = !level.isCall && !isComparison
       level.isInFrom ||= isExpected
     } else if (isOneOf(token, ...AFTER_FROM)) level.isInFrom = false
-    else if (isOneOf(token, ',', ':')) isExpected = level.isInFrom
+    else if (isOneOf(token, ',')) isExpected = level.isInFrom
+    else if (isOneOf(token, ':')) isExpected = aliasAt === index - 1
     else if (isOneOf(token, ...BEFORE_TABLE)) {
       isExpected = previous === undefined || isOneOf(previous, '(', 'as', ...BEFORE_TABLE)
     }

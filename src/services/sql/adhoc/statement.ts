@@ -1,6 +1,6 @@
 import type { DuckDBResult } from '@duckdb/node-api'
 import { foldName, quoteName, quoteText } from '../engine/quoting.ts'
-import { type DuckDbFailure, duckDbFailure, SqlError } from '../engine/sql-error.ts'
+import { type DuckDbFailure, duckDbFailure, OUT_OF_MEMORY, SqlError } from '../engine/sql-error.ts'
 import type { Edit, SqlText } from '../engine/sql-text.ts'
 import { parseQuery, printQuery, type SyntaxNode } from '../engine/syntax-tree.ts'
 import { isOneOf, tokensOf } from '../engine/tokens.ts'
@@ -73,10 +73,7 @@ export class Statement {
     if (failure === undefined) return error
     const [firstLine] = failure.reason.split('\n')
     if (failure.kind === 'Out of Memory') {
-      return this.#errorAt(
-        failure,
-        `the statement needs more memory than it may have: ${firstLine}`,
-      )
+      return this.#errorAt(failure, `${OUT_OF_MEMORY}: ${firstLine}`)
     }
     const needsExtension = /\bINSTALL \w+;/.test(failure.reason)
     if (needsExtension) return this.#errorAt(failure, `${firstLine} (${NO_EXTENSIONS})`)
@@ -114,6 +111,7 @@ export class Statement {
       )
     }
     const edits: Edit[] = []
+    let unknown: { name: string; start: number } | undefined
     for (const { name, start, end } of tablePlaces(sql.text, tokens)) {
       const alike = await like(name)
       const topic = alike.length === 1 ? alike[0] : alike.find((each) => each === name)
@@ -124,14 +122,17 @@ export class Statement {
       } else if (alike.length > 1) {
         throw sql.errorAt(start, `${name} may be the topic ${alike.join(' or ')}`)
       } else if (/^[^"]*[-`]/.test(sql.text.slice(start, end))) {
-        // DuckDB would only see a minus.
-        throw sql.errorAt(start, await topics.whyMissing(name))
+        unknown ??= { name, start }
       }
     }
     const offsets = quotedOffsets(tokens).filter(({ start }) =>
       edits.every((edit) => start < edit.start || start >= edit.end),
     )
     this.#sql = sql.edited([...edits, ...offsets])
+    // DuckDB would only complain of a minus.
+    if (unknown !== undefined && (await this.#parsed(this.#sql)) instanceof SqlError) {
+      throw sql.errorAt(unknown.start, await topics.whyMissing(unknown.name))
+    }
   }
 
   /** The ends of all topics are taken before the first is read. */
@@ -140,9 +141,12 @@ export class Statement {
     if (this.#named.size === 0) return []
     // A syntax error is found before anything is read.
     const whole = await parseQuery(database, this.#sql)
-    const parsed = whole ?? (await this.#innerTree())
+    const inner = whole ?? (await this.#parsed(innerQuery(this.#sql)))
+    const parsed = inner instanceof SqlError ? undefined : inner
     const tree = parsed && !hasHiddenUses && showsAllTables(parsed) ? parsed : undefined
-    const names = namesIn(this.#sql.text, tokensOf(this.#sql.text))
+    const tokens = tokensOf(this.#sql.text)
+    const names = namesIn(this.#sql.text, tokens)
+    const isOnlyDescribed = tree !== undefined && isOneOf(tokens[0], 'describe', 'desc')
     const isEnough = tree && (await this.#limitCheck(tree))
     if (isEnough) names.add('offset')
     const needs = { names, needsAll: tree === undefined || usesUnnamedColumns(tree) }
@@ -150,17 +154,16 @@ export class Statement {
     for (const [topic, schema] of this.#named) {
       const ranges = await rangesOf(client, topic)
       const narrowing = tree ? await this.#narrowing(tree, topic, ranges) : EVERYTHING
-      plans.push({ topic, schema, ranges, needs, narrowing, isEnough })
+      plans.push({ topic, schema, ranges, needs, narrowing, isEnough, isOnlyDescribed })
     }
     return plans
   }
 
-  async #innerTree(): Promise<SyntaxNode | undefined> {
+  async #parsed(sql: SqlText): Promise<SyntaxNode | SqlError | undefined> {
     try {
-      return await parseQuery(this.#surroundings.database, innerQuery(this.#sql))
+      return await parseQuery(this.#surroundings.database, sql)
     } catch (error) {
-      // The statement is valid, so this part was cut wrongly.
-      if (error instanceof SqlError) return undefined
+      if (error instanceof SqlError) return error
       throw error
     }
   }
@@ -200,8 +203,10 @@ export class Statement {
     } catch (error) {
       const failure = duckDbFailure(error)
       if (failure === undefined) throw error
+      const what =
+        failure.kind === 'Out of Memory' ? OUT_OF_MEMORY : `${plan.topic} cannot be loaded`
       // Its position is in other SQL.
-      throw this.#sql.errorAt(0, `${plan.topic} cannot be loaded: ${failure.reason.split('\n')[0]}`)
+      throw this.#sql.errorAt(0, `${what}: ${failure.reason.split('\n')[0]}`)
     }
   }
 

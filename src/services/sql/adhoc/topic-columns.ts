@@ -82,7 +82,7 @@ export class TopicColumns {
       key: bytesOf('"key"', hasBinaryKey),
       partition: '"partition"',
       offset: '"offset"',
-      timestamp: `CASE WHEN "timestamp" BETWEEN 0 AND ${MAX_TIMESTAMP_MS} THEN epoch_ms("timestamp")::TIMESTAMP AT TIME ZONE 'UTC' END`,
+      timestamp: `CASE WHEN "timestamp" BETWEEN 0 AND ${MAX_TIMESTAMP_MS} THEN make_timestamptz(1000 * "timestamp") END`,
       headers: fromJson(`'{' || "headers" || '}'`, 'MAP(VARCHAR, VARCHAR)'),
     }
     const columns = [

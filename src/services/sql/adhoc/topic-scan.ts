@@ -27,6 +27,10 @@ const TURN_MS = 200
 /** A broker that has lost the end of a partition answers without an error and without records. */
 const STALLED_MS = 60_000
 
+export function sizeOf(ranges: readonly Range[]): number {
+  return ranges.reduce((sum, { offset, endOffset }) => sum + endOffset - offset, 0)
+}
+
 /** Resolves to the committed records of each partition at this moment. */
 export async function rangesOf(client: KafkaClient, topic: string): Promise<Range[]> {
   const { partitions } = await client.withRetries(() => Leaders.of(client, [topic]))
@@ -113,7 +117,7 @@ export async function* scan(
     onReset: (position) =>
       onNotice(`records of ${partitionKey(position)} were deleted before they could be read`),
   })
-  const total = ranges.reduce((sum, { offset, endOffset }) => sum + endOffset - offset, 0)
+  const total = sizeOf(ranges)
   const reached = new Map(ranges.map(({ partition, offset }) => [partition, offset]))
   let [read, place, movedMs] = [0, '', clock.monotonicMs()]
   try {

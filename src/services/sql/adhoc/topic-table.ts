@@ -8,7 +8,7 @@ import { TopicDecoder } from '../topics/topic-decoder.ts'
 import { EVERYTHING, type Narrowing } from './bounds.ts'
 import { rowsOfLists, TopicColumns, tableDefinition } from './topic-columns.ts'
 import { type ColumnNeeds, TopicRows } from './topic-rows.ts'
-import { narrowed, type Range, scan } from './topic-scan.ts'
+import { narrowed, type Range, scan, sizeOf } from './topic-scan.ts'
 
 export interface ReadProgress {
   readonly topic: string
@@ -33,6 +33,8 @@ export interface TablePlan {
   readonly ranges: readonly Range[]
   readonly needs: ColumnNeeds
   readonly narrowing: Narrowing
+  /** Whether only the columns are needed, and no rows. */
+  readonly isOnlyDescribed?: boolean
   /** Asked now and then, with the view in place. Reading stops if it resolves to true. */
   readonly isEnough?: (() => Promise<boolean>) | undefined
 }
@@ -41,6 +43,8 @@ export interface TablePlan {
 const INSERT_BYTES = 2 * 1024 * 1024
 /** `isEnough` reads all rows, so it is asked when there are this many times as many. */
 const GROWTH = 4
+/** A first look at a topic must not take hours. */
+const MAX_DESCRIBED_RECORDS = 2_000_000
 
 /** The records of a topic in DuckDB for one statement, and a view with the name of the topic. */
 export class TopicTable {
@@ -54,7 +58,8 @@ export class TopicTable {
   readonly #table: string
   readonly #view: string
   readonly #notices: string[] = []
-  #hasSchemas = false
+  /** Undefined until it is known. */
+  #hasSchema: boolean | undefined
   /** Runs while the next records are converted. Resolves to its error. */
   #inserting: Promise<{ error: unknown } | undefined> = Promise.resolve(undefined)
 
@@ -76,11 +81,11 @@ export class TopicTable {
 
   async load(): Promise<void> {
     const { client, database } = this.#surroundings
-    const { ranges, narrowing, isEnough } = this.#plan
+    const { ranges, narrowing, isEnough, isOnlyDescribed } = this.#plan
     await database.run(`CREATE OR REPLACE TEMP TABLE ${this.#table} ${tableDefinition(this.#rows)}`)
     const wanted = await narrowed(client, ranges, narrowing)
     this.isNarrowed = narrowing !== EVERYTHING
-    await this.#read(wanted, narrowing, isEnough)
+    await this.#read(isOnlyDescribed ? this.#newest(wanted) : wanted, narrowing, isEnough)
     if (this.#rows.count === 0 && this.isNarrowed) {
       // Only for their columns: the statement leaves them out.
       const others = await narrowed(client, ranges, EVERYTHING)
@@ -95,7 +100,7 @@ export class TopicTable {
    */
   async assumeField(name: string): Promise<boolean> {
     const { count, scanner } = this.#rows
-    if (count > 0 || this.#hasSchemas || scanner.root.fields.has(name)) return false
+    if (count > 0 || this.#hasSchema || scanner.root.fields.has(name)) return false
     scanner.declare({ kind: 'struct', fields: [[name, UNKNOWN]] })
     await this.#createView()
     return true
@@ -108,6 +113,16 @@ export class TopicTable {
       ? `SCHEMA IF EXISTS memory.${quoteName(schema)} CASCADE`
       : `VIEW IF EXISTS ${this.#view}`
     await this.#surroundings.database.run(`DROP ${view}; DROP TABLE IF EXISTS ${this.#table}`)
+  }
+
+  #newest(ranges: readonly Range[]): readonly Range[] {
+    if (sizeOf(ranges) <= MAX_DESCRIBED_RECORDS) return ranges
+    const most = Math.ceil(MAX_DESCRIBED_RECORDS / ranges.length)
+    const advice = 'older ones may have more, which SUMMARIZE and any query find'
+    this.#notices.push(
+      `${this.topic}: these are the columns of the last ${most} records of each partition; ${advice}`,
+    )
+    return ranges.map((each) => ({ ...each, offset: Math.max(each.offset, each.endOffset - most) }))
   }
 
   async #read(ranges: readonly Range[], narrowing: Narrowing, isEnough: TablePlan['isEnough']) {
@@ -125,7 +140,7 @@ export class TopicTable {
         askedAt = rows.count
         await this.#createView()
         if (await isEnough()) return
-      } else if (rows.waitingBytes >= INSERT_BYTES) await this.#insert()
+      }
     }
   }
 
@@ -135,17 +150,24 @@ export class TopicTable {
     const encoded = this.#rows.encodedIn(records)
     if (encoded.length > 0) {
       await this.#decoder.prepare(encoded)
-      if (!this.#hasSchemas) await this.#declareLatest()
+      await this.#declareLatest()
     }
+    let uncheckedBytes = 0
     for (const record of records) {
       if (record.timestampMs >= fromMs && record.timestampMs <= toMs) this.#rows.add(record)
+      // One fetch may be very large when decompressed.
+      uncheckedBytes += 1 + (record.value?.length ?? 0)
+      if (uncheckedBytes < INSERT_BYTES && record !== records[records.length - 1]) continue
+      uncheckedBytes = 0
+      if (this.#rows.waitingBytes >= INSERT_BYTES) await this.#insert()
     }
   }
 
   /** So that the columns are those that the user knows, whichever versions the records have. */
   async #declareLatest(): Promise<void> {
+    if (this.#hasSchema !== undefined) return
     const type = await this.#decoder.latestType()
-    this.#hasSchemas = type !== undefined
+    this.#hasSchema = type !== undefined
     if (type !== undefined) this.#rows.scanner.declare(type)
   }
 
@@ -156,6 +178,7 @@ export class TopicTable {
     if (failure !== undefined) throw failure.error
     if (rows.waitingBytes === 0) return
     const values = [...rows.lists.values()].map((list) => database.duckdb.blobValue(list.take()))
+    if (this.#plan.isOnlyDescribed) return
     this.#inserting = database.run(`INSERT INTO ${this.#table} ${rowsOfLists(rows)}`, values).then(
       () => undefined,
       (error: unknown) => ({ error }),

@@ -31,6 +31,9 @@ const WITHOUT_EXTENSIONS = {
   allow_persistent_secrets: 'false',
 }
 
+/** In this order. The default of the proxy, which SQL can read, is from the environment. */
+const SANDBOX = { http_proxy: '', enable_external_access: 'false', lock_configuration: 'true' }
+
 /**
  * A database of DuckDB in memory, in UTC. Its errors are JSON: `SqlText.explain` converts them. It
  * must be closed.
@@ -73,7 +76,7 @@ export class Database {
         Calendar: 'gregorian',
         errors_as_json: 'true',
         ...options.settings,
-        ...(options.isSandboxed && { enable_external_access: 'false', lock_configuration: 'true' }),
+        ...(options.isSandboxed && SANDBOX),
       }
       const set = Object.entries(settings).map(([key, to]) => `SET GLOBAL ${key}=${quoteText(to)}`)
       await database.run(set.join(';'))

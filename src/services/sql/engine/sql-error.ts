@@ -23,6 +23,8 @@ export class SqlError extends Error {
   }
 }
 
+export const OUT_OF_MEMORY = 'the statement needs more memory than it may have'
+
 /** `at` is an index of the string. */
 export function placeIn(text: string, at: number): Place {
   const lines = text.slice(0, at).split(/\r\n?|\n/)

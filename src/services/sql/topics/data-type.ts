@@ -6,7 +6,7 @@ export type DataType =
 
 /** A schema that can read its records. */
 export interface ValueSchema {
-  /** Of Protobuf, that of the first message. */
+  /** Undefined for a Protobuf file with several messages: each record names its own. */
   readonly type: DataType | undefined
   /**
    * Takes the bytes behind the schema's id. DuckDB can cast each value of the JSON to its type.

@@ -39,9 +39,9 @@ export function protobufValues(compiled: CompiledFile): ValueSchema {
   const types = new Map<Message, DataType>()
   const typeOf = (message: Message) =>
     getOrMake(types, message, () => messageType(message, new TypeBudget()))
-  const [first] = compiled.file.messages
+  const [only, another] = compiled.file.messages
   return {
-    type: first && typeOf(first),
+    type: only === undefined || another !== undefined ? undefined : typeOf(only),
     decode(data) {
       const [message, bytes] = readIndexes(compiled, data)
       const json = messageJson(message, decoded(message, bytes, compiled.symbols))

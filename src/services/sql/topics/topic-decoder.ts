@@ -12,6 +12,8 @@ import type { FoundSchema, SchemaFinder } from './schema-finder.ts'
 
 export type { Unreadable }
 
+export const NO_SCHEMA = 'no schema has the id'
+
 /**
  * Converts the keys and values of one topic to JSON. It works in this process and without limits of
  * time, so it is for commands and workers, never for a broker's process.
@@ -54,7 +56,7 @@ export class TopicDecoder {
   decode(bytes: Buffer): Decoded | Unreadable | undefined {
     const id = schemaIdOf(bytes)
     if (id === undefined) return undefined
-    const schema = this.#schemas.get(id) ?? { reason: `no schema has the id ${id}` }
+    const schema = this.#schemas.get(id) ?? { reason: `${NO_SCHEMA} ${id}` }
     if ('reason' in schema) return schema
     try {
       return schema.decode(bytes.subarray(DATA_START))

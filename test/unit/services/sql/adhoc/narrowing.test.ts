@@ -31,6 +31,8 @@ it.each([
   [`where epoch_ms(timestamp) >= ${START_MS + 99 * MINUTE_MS}`, 3],
   [`where timestamp::date = '2024-01-01'`, 300],
   ['where timestamp > now() - interval 1 hour and n > 0', 100],
+  [`where timestamp::date = '2024-01-01 12:00'`, 300],
+  [`where date_trunc('hour', timestamp) = '2024-01-01 01:00'`, 120],
   ['where offset = 1 or n = 250', 300],
   ['where not offset < 98', 300],
   ['where offset = n', 300],

@@ -38,9 +38,20 @@ describe('on this machine', () => {
     ['select name from order union all select name from a.json', [['order'], ['a.json']]],
     ['select a.name, b.name from Twin a, twin b', [['Twin', 'twin']]],
     [`select extract(year from orders) from (select date '2020-01-01' as orders)`, [[2020]]],
+    [
+      'from (values (1, 2024), (-1, 3-1)) v(a, b) join o: orders on a::int-1 = o.offset select b',
+      [[2024]],
+    ],
+    ['select partition, max(offset) over (partition by partition) from orders limit 1', [[0, 2]]],
+    ['select count(*) from (order join orders on true)', [[3]]],
     ['select\u00a01 -- ; “\n;;', [[1]]],
   ])('%s', async (statement, rows) => {
     expect(await sql.rows(statement)).toEqual(rows)
+  })
+
+  it('describes a topic', async () => {
+    const columns = (await sql.rows('describe shop.v1-orders')).map(([name]) => name)
+    expect(columns).toEqual(['name', 'key', 'partition', 'offset', 'timestamp', 'headers'])
   })
 
   it('a table keeps its rows, and a view sees all that comes', async () => {

@@ -1,0 +1,119 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { ProgressLine } from '../../../../src/cli/tools/sql/read-progress.ts'
+import { type EmbeddedBroker, startBroker } from '../../../../src/embed/index.ts'
+import { ControllableClock } from '../../../../src/env/controllable/clock.ts'
+import { NodeClock } from '../../../../src/env/node/clock.ts'
+import { type ToolInput, tool } from './tool-run.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'ottla-sql-command-'))
+let broker: EmbeddedBroker
+const sql = (args: readonly string[], given?: ToolInput) =>
+  tool(['sql', ...args, '-b', broker.bootstrapServers], given)
+const QUERY = 'select id, note from notes'
+
+beforeAll(async () => {
+  broker = await startBroker({ schemaRegistry: true })
+  await broker.produce('notes', [
+    '{"id":9007199254740993,"note":"=1+1"}',
+    '{"id":-2,"note":"東\\u001b[2J\\n\\"a\\""}',
+    '{"id":3,"note":""}',
+    'oops',
+  ])
+})
+afterAll(async () => {
+  await broker.close()
+  rmSync(folder, { recursive: true })
+})
+
+describe('ottla sql', () => {
+  it('prints a table with a line for each row, and says what it could not read', async () => {
+    const { code, stdout, stderr } = await sql([QUERY])
+    expect([code, ...stdout.split('\n')]).toEqual([
+      0,
+      '              id  note',
+      '9007199254740993  =1+1',
+      '              -2  東\\u001b[2J\\u000a"a"',
+      '               3  ',
+      '            NULL  NULL',
+      '',
+    ])
+    expect(stderr).toMatch(/^ottla: notes: 1 record has a value that is not JSON .*offset 3/)
+  })
+
+  it('cuts long texts only on a terminal', async () => {
+    const terminal = { isTerminal: true, width: 30, variables: { NO_COLOR: '1' } }
+    const { stdout } = await sql([`select 1 as n, repeat('ab', 50) as text`], terminal)
+    expect(stdout).toBe(`n  text\n1  ${'ab'.repeat(13)}…\n1 row; -o json shows what is cut\n`)
+  })
+
+  it('prints JSON with all digits, and CSV without formulas', async () => {
+    const { stdout: json } = await sql([QUERY, '-o', 'json'])
+    expect(json).toContain('{"id":9007199254740993,"note":"=1+1"}')
+    expect(JSON.parse(json)).toHaveLength(4)
+    const { stdout: csv } = await sql([QUERY, '-o', 'csv'])
+    expect(csv).toBe(`id,note\n9007199254740993,'=1+1\n-2,"東\u001b[2J\n""a"""\n3,""\n,\n`)
+  })
+
+  it('writes Parquet, from a file of statements as Windows saves it', async () => {
+    const [script, file] = [join(folder, 'a.sql'), join(folder, `it's.parquet`)]
+    writeFileSync(script, `\ufeffcreate table t as ${QUERY};\r\nfrom t -- all`, 'utf16le')
+    const written = await sql(['-f', script, '-o', 'parquet', '--output-file', file])
+    expect(written.stdout).toBe(`wrote 4 rows to ${file}\n`)
+    const input = `select max(id) as id from '${file.replace("'", "''")}';\nselect\n nope`
+    expect(await sql(['-o', 'csv'], { input })).toMatchObject({
+      code: 1,
+      stdout: 'id\n9007199254740993\n',
+      stderr: expect.stringMatching(/^ottla: line 3, column 2: Referenced column "nope"/),
+    })
+  })
+
+  it('takes schemas and their references from the registry of another cluster', async () => {
+    const money = { type: 'record', name: 'Money', fields: [{ name: 'cents', type: 'long' }] }
+    await broker.produce('money', [{ value: { cents: 1 } }], { valueSchema: { schema: money } })
+    const schema = { type: 'record', name: 'Order', fields: [{ name: 'total', type: 'Money' }] }
+    const references = [{ name: 'Money', subject: 'money-value', version: 1 }]
+    await broker.produce('orders', [{ value: { total: { cents: 250 } } }], {
+      valueSchema: { schema, references },
+    })
+    await using other = await startBroker()
+    await other.produce(
+      'orders',
+      (await broker.records('orders')).map(({ value }) => ({ value })),
+    )
+    const args = [
+      'sql',
+      'select total.cents from orders',
+      '-o',
+      'csv',
+      '-b',
+      other.bootstrapServers,
+    ]
+    expect((await tool(args)).stderr).toMatch(/no schema has the id 2.*\n.*--registry URL/)
+    const { stdout } = await tool([...args, '--registry', broker.schemaRegistryUrl!])
+    expect(stdout).toBe('cents\n250\n')
+  })
+
+  it.each([
+    [['select 1', '-f', 'a.sql'], 'either a query or --file'],
+    [['select 1', '--memory', '1kB'], '--memory must be a size'],
+    [['select 1', '--output-file', 'a.csv'], '--output-file is for -o parquet'],
+    [[' ; '], 'has no statement'],
+  ])('refuses %j', async (args, message) => {
+    expect(await sql(args)).toMatchObject({ code: 2, stderr: expect.stringContaining(message) })
+  })
+
+  it('shows the progress of a long read, and takes it away', async () => {
+    const clock = new ControllableClock(new NodeClock())
+    clock.freeze()
+    const said: string[] = []
+    const line = new ProgressLine({ isWatched: true, complain: (text) => said.push(text) }, clock)
+    line.set({ topic: 'orders', read: 1_000, total: 4_000 })
+    await clock.advance(500)
+    line.stop()
+    await clock.advance(500)
+    expect(said).toEqual(['\r\x1b[Kreading orders: 25%, 1,000 of 4,000 records, 0 s', '\r\x1b[K'])
+  })
+})
