@@ -39,7 +39,8 @@ const fromAtLeast =
 const splitPart: Rule = ({ first, parameters: [, mark, place] }) => {
   const index = Number(place?.literal) - 1
   if (mark === undefined || !(index >= 0)) return undefined
-  return { sql: `COALESCE(SPLIT_INDEX(${first.sql}, ${mark.sql}, ${index}), '')`, type: STRING }
+  const part = `COALESCE(SPLIT_INDEX(${first.sql}, ${mark.sql}, ${index}), '')`
+  return { sql: `CASE WHEN ${operand(first)} IS NOT NULL THEN ${part} END`, type: STRING }
 }
 
 export const FUNCTIONS = rulesOf({

@@ -1,0 +1,33 @@
+import { type ChildProcess, execFile } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { ottlaMain } from '../servers/ottla.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'ottla-scripts-'))
+const running = new Set<ChildProcess>()
+process.on('exit', () => {
+  for (const child of running) child.kill('SIGKILL')
+  rmSync(folder, { recursive: true, force: true })
+})
+
+/** Saves a script, and returns its path. The name is also that of its query. */
+export function saved(name: string, script: string): string {
+  const path = join(folder, `${name}.sql`)
+  writeFileSync(path, script)
+  return path
+}
+
+/** Runs the command line. Rejects with its standard error if it fails. */
+export function ottla(servers: string, ...words: string[]) {
+  const run = promisify(execFile)(process.execPath, [ottlaMain, ...words, '-b', servers])
+  running.add(run.child)
+  run.child.once('exit', () => running.delete(run.child))
+  return run
+}
+
+export async function forFlink(servers: string, name: string, script: string) {
+  const { stdout, stderr } = await ottla(servers, 'sql', '--for', 'flink', saved(name, script))
+  return { script: stdout, warnings: stderr }
+}

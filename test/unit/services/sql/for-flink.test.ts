@@ -1,0 +1,170 @@
+// `compat-tests/run flink` checks against Flink itself that the printed scripts give the same rows.
+import { describe, expect, it } from 'vitest'
+import * as cases from '../../../../compat-tests/flink/expression-cases.ts'
+import { AGGREGATES } from '../../../../src/services/sql/flink/aggregates.ts'
+import type { Connection } from '../../../../src/services/sql/flink/connector.ts'
+import { flinkScript, MAX_WARNINGS } from '../../../../src/services/sql/flink/flink-script.ts'
+import { FUNCTIONS } from '../../../../src/services/sql/flink/functions.ts'
+import { flinkInterval } from '../../../../src/services/sql/flink/spelling.ts'
+import { TIME_FUNCTIONS } from '../../../../src/services/sql/flink/time-functions.ts'
+
+const TABLE = `CREATE TABLE t (k STRING, v INT, ts TIMESTAMP(3) METADATA FROM 'timestamp', WATERMARK FOR ts AS ts);`
+const TUMBLE = "TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' MINUTE)"
+
+function printed(script: string, connection: Partial<Connection> = {}) {
+  const defaults = { servers: undefined, defaultServers: 'localhost:9092', properties: new Map() }
+  return flinkScript(script, 'job', { ...defaults, ...connection })
+}
+
+/** The last statement on one line, for a query on the second line of its script. */
+function translated(query: string): string {
+  return printed(`${TABLE}\n${query}`).text.trim().split('\n\n').at(-1)!.replace(/\s+/g, ' ')
+}
+
+function warnings(query: string): string[] {
+  return printed(`${TABLE}\n${query}`).warnings.map(
+    ({ line, column, reason }) => `${line}:${column} ${reason}`,
+  )
+}
+
+describe('a script for Flink', () => {
+  it('has the connector, the zone, checkpoints and an exactly-once sink', () => {
+    const { text, warnings } = printed(`${TABLE} INSERT INTO "out.v1" SELECT k AS "user" FROM t`)
+    expect(warnings).toEqual([])
+    for (const part of [
+      "SET 'table.local-time-zone' = 'UTC';",
+      "SET 'execution.checkpointing.interval' = '1 s';",
+      "'properties.bootstrap.servers' = 'localhost:9092'",
+      "'scan.watermark.emit.strategy' = 'on-event'",
+      "'properties.isolation.level' = 'read_committed'",
+      "CREATE TABLE `out.v1` WITH (\n  'connector' = 'kafka',\n  'topic' = 'out.v1'",
+      "'sink.delivery-guarantee' = 'exactly-once'",
+      ') AS\nSELECT k AS `user`\nFROM t;\n',
+    ]) {
+      expect(text).toContain(part)
+    }
+  })
+
+  it('gives each INSERT into one table transactional ids of its own', () => {
+    const { text } = printed(
+      `${TABLE} INSERT INTO o SELECT k FROM t; INSERT INTO o SELECT k FROM t`,
+    )
+    expect(new Set(text.match(/'sink.transactional-id-prefix' = .*/g)).size).toBe(2)
+    expect(text.match(/'topic' = 'o'/g)).toHaveLength(2)
+  })
+
+  it('has no secrets, neither of the client nor of the script', () => {
+    const properties = new Map([
+      ['security.protocol', 'SASL_SSL'],
+      ['sasl.password', 'hidden-1'],
+      ['sasl.jaas.config', 'hidden-2'],
+      ['ssl.keystore.key', 'hidden-3'],
+    ])
+    const { text, warnings } = printed(
+      `SET 's3.secret-key' = 'hidden-4';
+      CREATE TABLE s (k STRING) WITH ('properties.sasl.jaas.config' = 'hidden-5',
+        'avro-confluent.url' = 'https://ann:hidden-6@registry.example',
+        'properties.bootstrap.servers' = 'old:9092');
+      SELECT * FROM s`,
+      { servers: 'new:9092', properties },
+    )
+    expect(text + JSON.stringify(warnings)).not.toMatch(/hidden|old:9092/)
+    expect(text).toContain("'properties.security.protocol' = 'SASL_SSL'")
+    expect(warnings.map(({ line }) => line)).toEqual([1, 2, 3])
+  })
+
+  it.each([
+    [
+      'SELECT V::text, (v + 1) * 2 AS a, a - 1 b FROM T WHERE b != 0',
+      'SELECT CAST(v AS STRING), (v + 1) * 2 AS a, (v + 1) * 2 - 1 AS b FROM t WHERE (v + 1) * 2 - 1 <> 0;',
+    ],
+    [
+      `SELECT window_end, sum(v) AS v FROM ${TUMBLE} GROUP BY 1 HAVING v > max(v)`,
+      `SELECT window_end, SUM(CAST(v AS BIGINT)) AS v FROM TABLE(${TUMBLE}) GROUP BY window_end, window_start HAVING SUM(CAST(v AS BIGINT)) > MAX(v);`,
+    ],
+    [
+      `SELECT a.k FROM ${TUMBLE} a JOIN ${TUMBLE} b USING (window_end)`,
+      `SELECT a.k FROM TABLE(${TUMBLE}) AS a JOIN TABLE(${TUMBLE}) AS b ON a.window_end = b.window_end AND a.window_start = b.window_start;`,
+    ],
+    [
+      'SELECT k FROM HOP(DATA => TABLE t, TIMECOL => DESCRIPTOR(TS), SIZE => INTERVAL 1 WEEK, SLIDE => INTERVAL 3600 SECOND)',
+      "SELECT k FROM TABLE(HOP(TABLE t, DESCRIPTOR(ts), INTERVAL '1' HOUR, INTERVAL '7' DAY));",
+    ],
+  ])('rewrites %s', (query, expected) => {
+    expect(translated(query)).toBe(expected)
+    expect(warnings(query)).toEqual([])
+  })
+
+  it('keeps line breaks in texts and names as they are', () => {
+    const { text } = printed(`${TABLE} SELECT * FROM (SELECT 'a\nb' AS "c\n\`d" FROM t)`)
+    expect(text).toContain("'a\nb' AS `c\n``d`")
+  })
+
+  it.each([
+    [500, "'0.5' SECOND"],
+    [120_000, "'2' MINUTE"],
+    [-150_000, "'-0 0:2:30' DAY TO SECOND"],
+    [365 * 86_400_000, "'365' DAY(3)"],
+  ])('writes %d ms as an interval with two digits in a field', (ms, expected) => {
+    expect(flinkInterval(ms)).toBe(`INTERVAL ${expected}`)
+  })
+})
+
+describe('warnings', () => {
+  it('have the line and column of what the user wrote', () => {
+    expect(warnings('SELECT `k`, /* é😀 */ chr(v),\r\n  CAST(2.7 AS INT) FROM t')).toEqual([
+      expect.stringMatching(/^2:22 .*CHR/),
+      expect.stringMatching(/^3:3 .*rounded/),
+    ])
+  })
+
+  it.each([
+    'SELECT k, count(*) FROM t GROUP BY k',
+    'SELECT DISTINCT k FROM t',
+    'SELECT a.k FROM t a LEFT JOIN t b ON a.k = b.k',
+    'SELECT k FROM t QUALIFY row_number() OVER (PARTITION BY k ORDER BY v) = 1',
+  ])('say that changes are written for %s', (query) => {
+    expect(warnings(`INSERT INTO o ${query}`)).toEqual([
+      expect.stringMatching(/^2:1 .*debezium-json/),
+    ])
+  })
+
+  it('say that a query in unknown syntax is copied', () => {
+    const query =
+      'SELECT "value" FROM t MATCH_RECOGNIZE (ORDER BY ts PATTERN (a) DEFINE a AS v > 1)'
+    expect(translated(query)).toBe(`${query.replaceAll('"', '`')};`)
+    expect(warnings(query)).toEqual([expect.stringMatching(/^2:1 .*copied/)])
+    expect(printed(`${TABLE} ${query}`).text).toContain('CREATE TABLE t')
+  })
+
+  it('are limited', () => {
+    expect(warnings(`SELECT ${Array(1_000).fill('chr(v)')} FROM t`)).toHaveLength(MAX_WARNINGS)
+  })
+})
+
+describe('a wrong script', () => {
+  it.each([
+    ['SELECT k FROM tt', 'line 2, column 15: there is no table tt'],
+    ['SELECT k, w FROM t', 'line 2, column 11: there is no column w'],
+    ['CREATE VIEW a AS SELECT * FROM a; SELECT * FROM a', 'line 2, column 13: a reads from itself'],
+    ['INSERT INTO t SELECT k FROM t', 'line 2, column 1: t takes 3 columns, and the query has 1'],
+    ['', 'there is no INSERT or SELECT'],
+    [`SELECT ${'greatest(v, '.repeat(40)}v${')'.repeat(40)} FROM t`, 'would have over'],
+  ])('is refused: %s', (query, message) => {
+    expect(() => translated(query)).toThrow(message)
+  })
+
+  it('that is nested too deeply is copied', () => {
+    expect(warnings(`SELECT ${'('.repeat(9_000)}v${')'.repeat(9_000)} FROM t`)).toEqual([
+      expect.stringContaining('500 levels'),
+    ])
+  })
+})
+
+it('each function that is translated has a case in the suite with Flink', () => {
+  const all = [cases.SCALARS, cases.AGGREGATES]
+    .flatMap((each) => Object.values(each).flat())
+    .join(' ')
+  const names = [FUNCTIONS, TIME_FUNCTIONS, AGGREGATES].flatMap((rules) => [...rules.keys()])
+  expect(names.filter((name) => !new RegExp(`\\b${name}\\(`).test(all))).toEqual([])
+})
