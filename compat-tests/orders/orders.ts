@@ -1,12 +1,8 @@
 // Installs the packed package into a copy of examples/orders, as its README says, and runs it.
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { basename, join } from 'node:path'
-import { pack, variablesForNpm } from '../../test/package/pack.ts'
 import { check, print } from '../runner/check.ts'
-import { compatFolder } from '../runner/toolchains.ts'
+import { installedExample } from '../runner/installed-example.ts'
 
 interface Report {
   readonly testResults: readonly {
@@ -19,17 +15,7 @@ interface Report {
   }[]
 }
 
-const folder = mkdtempSync(join(tmpdir(), 'ottla-orders-'))
-process.on('exit', () => rmSync(folder, { recursive: true }))
-const inFolder = { cwd: folder, env: variablesForNpm(), encoding: 'utf8' } as const
-const jsonIn = (path: string) => JSON.parse(readFileSync(join(folder, path), 'utf8'))
-
-cpSync(join(compatFolder, '../examples/orders'), folder, {
-  recursive: true,
-  filter: (path) => !['node_modules', 'package-lock.json'].includes(basename(path)),
-})
-const quiet = ['--prefer-offline', '--ignore-scripts', '--no-audit', '--no-fund']
-execFileSync('npm', ['install', '--no-save', await pack(folder), ...quiet], inFolder)
+const { inFolder, jsonIn } = await installedExample('orders')
 print({
   client: 'examples/orders on kafkajs',
   version: jsonIn('node_modules/kafkajs/package.json').version,

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { image, olderImage } from '../containers/images.ts'
+import { flinkClassPath } from '../flink/toolchain.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { weed } from '../servers/seaweed.ts'
 import { target } from '../servers/server.ts'
@@ -73,8 +74,8 @@ const minutes = (count: number) => count * 60_000
 const CODEC_CODE = 'src/records, compaction in src/broker/log, the optional packages'
 const tsx = ['--import', 'tsx']
 
-function typescript(path: string): Program {
-  return { command: process.execPath, parameters: [...tsx, join(compatFolder, path)] }
+function typescript(path: string, ...words: string[]): Program {
+  return { command: process.execPath, parameters: [...tsx, join(compatFolder, path), ...words] }
 }
 
 function requireOttla(): void {
@@ -116,6 +117,21 @@ function codecs(name: string, what: string, node: () => string): Suite {
       kcat()
       requireProgram('apt-cache')
       return { ...typescript('codecs/codecs.ts'), command: node() }
+    },
+  }
+}
+
+function flink(name: string, what: string, limitMs: number, ...words: string[]): Suite {
+  return {
+    name,
+    what,
+    limitMs,
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      flinkClassPath()
+      return typescript('flink/flink.ts', ...words)
     },
   }
 }
@@ -251,6 +267,29 @@ export const suites: readonly Suite[] = [
       requireOttla()
       return typescript('orders/orders.ts')
     },
+  },
+  {
+    name: 'fraud',
+    what: 'examples/fraud with the packed package',
+    limitMs: minutes(5),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      return typescript('fraud/fraud.ts')
+    },
+  },
+  flink('flink', "continuous queries beside Flink's, also while nodes are killed", minutes(15)),
+  {
+    ...flink(
+      'flink-seeds',
+      'the same with more seeds and kills',
+      minutes(40),
+      '--seeds=2,3,4',
+      '--kills=9',
+      '--thorough',
+    ),
+    guards: 'src/services/sql/{continuous,flink}',
   },
   {
     name: 'shells',

@@ -23,6 +23,8 @@ export interface ClusterNode {
 export interface ClusterOptions {
   readonly kind?: 'ottla' | 'kafka'
   readonly nodes?: number
+  /** Settings that differ between nodes, such as the port of a service. */
+  readonly settingsOf?: (id: number) => Settings
   /** Called with each node's new data directory before the node starts. */
   readonly prepare?: (dataDirectory: string) => void
 }
@@ -52,6 +54,7 @@ export async function startCluster(
   {
     kind = target() === 'real' ? 'kafka' : 'ottla',
     nodes: count = 3,
+    settingsOf,
     prepare,
   }: ClusterOptions = {},
 ): Promise<ServerCluster> {
@@ -94,6 +97,7 @@ export async function startCluster(
       'transaction.state.log.replication.factor': copies,
       'transaction.state.log.min.isr': count > 1 ? '2' : '1',
       ...settings,
+      ...settingsOf?.(id),
     }
     return {
       id,
