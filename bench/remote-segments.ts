@@ -4,9 +4,26 @@
  * its start until it serves clients and until it has sent the oldest record, and its memory after
  * reads from all over the log. Exits with 1 if many cost a fifth more.
  */
-import { rmSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
+import { encodeProducers } from '../src/broker/log/producer-snapshot.ts'
+import { ProducerState } from '../src/broker/log/producer-state.ts'
+import { fold } from '../src/broker/tiered/entry-tree.ts'
+import {
+  decodeManifest,
+  type Entry,
+  encodeManifest,
+  encodePage,
+  type Manifest,
+} from '../src/broker/tiered/manifest.ts'
+import { manifestKey, newObjectId, objectKey } from '../src/broker/tiered/object-keys.ts'
+import { planRestoredPartition } from '../src/broker/tiered/restored-partition.ts'
+import { uploadSegment } from '../src/broker/tiered/segment-upload.ts'
+import { NodeClock } from '../src/env/node/clock.ts'
+import { stampOffset } from '../src/records/batch.ts'
 import { BrokerClient } from '../test/broker-client.ts'
+import { SimulatedBucket } from '../test/sim/object-store.ts'
+import { SeededRandom } from '../test/sim/seeded-random.ts'
 import { recordBatch } from './frames.ts'
 import { median, pause, printLine, residentMegabytes, temporaryFolder } from './measuring.ts'
 import { startOttla } from './processes.ts'
@@ -20,55 +37,71 @@ const { values: options } = parseArgs({
 })
 const name = 'history'
 const batch = recordBatch(1, 100)
-/** Segments that are written before the bucket has to catch up. */
-const BURST = 500
 const READS = 100
 const MAX_RATIO = 1.2
 
-function start(folder: string, more: Record<string, string> = {}) {
-  const settings = { 'ottla.remote.storage.url': `file:${folder}/bucket`, ...more }
-  return startOttla({ folder, settings })
+function start(folder: string) {
+  return startOttla({ folder, settings: { 'ottla.remote.storage.url': `file:${folder}/bucket` } })
 }
 
-async function localStart(client: BrokerClient): Promise<number> {
-  const topics = [{ name, partitions: [{ partitionIndex: 0, timestamp: -4 }] }]
-  const response = await client.send('ListOffsets', 8, { replicaId: -1, topics })
-  return response.topics[0]?.partitions[0]?.offset ?? -1
-}
-
-/** Writes one record for each segment, and returns the folder. */
-async function fill(count: number): Promise<string> {
-  const folder = temporaryFolder('remote-segments')
-  const quick = { 'remote.log.manager.task.interval.ms': '20', 'ottla.flush.policy': 'os' }
-  const server = await start(folder, quick)
+/** Returns the empty manifest of the new topic. */
+async function createTopic(folder: string): Promise<Manifest> {
+  const server = await start(folder)
   const client = await BrokerClient.connect(server.port)
-  const configs = Object.entries({
-    'remote.storage.enable': 'true',
-    'segment.bytes': String(batch.length),
-    'retention.ms': '-1',
-    'local.retention.bytes': '1',
-    'file.delete.delay.ms': '0',
-  }).map(([key, value]) => ({ name: key, value }))
+  const configs = [
+    { name: 'remote.storage.enable', value: 'true' },
+    { name: 'retention.ms', value: '-1' },
+  ]
   const topics = [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs }]
-  await client.send('CreateTopics', 7, { topics, timeoutMs: 30_000 })
-  const topicData = [{ name, partitionData: [{ index: 0, records: batch }] }]
-  for (let offset = 0; offset <= count; offset++) {
-    await client.send('Produce', 9, {
-      transactionalId: null,
-      acks: 1,
-      timeoutMs: 30_000,
-      topicData,
-    })
-    if (offset % BURST !== 0 && offset !== count) continue
-    const deadlineMs = performance.now() + 120_000
-    while ((await localStart(client)) < offset) {
-      if (performance.now() > deadlineMs) throw new Error(`offset ${offset} stays on the disk`)
-      await pause(10)
-    }
-    process.stderr.write(`\r${offset} of ${count} segments${offset === count ? '\n' : ''}`)
+  const created = await client.send('CreateTopics', 7, { topics, timeoutMs: 30_000 })
+  const { clusterId } = await client.send('Metadata', 12, { topics: [] })
+  const place = {
+    clusterId: `${clusterId}`,
+    topicId: `${created.topics[0]?.topicId}`,
+    partition: 0,
   }
+  const path = `${folder}/bucket/${manifestKey(place)}`
+  while (!existsSync(path)) await pause(10)
   client.close()
   await server.stop()
+  return decodeManifest(place, readFileSync(path))
+}
+
+/**
+ * Returns a folder whose bucket has segments of one record. The broker's code makes the objects,
+ * but not a broker, whose syncs would take minutes.
+ */
+async function fill(count: number): Promise<string> {
+  const folder = temporaryFolder('remote-segments')
+  const empty = await createTopic(folder)
+  const random = new SeededRandom(1)
+  const bucket = new SimulatedBucket(new NodeClock(), random)
+  const store = bucket.connect()
+  const producers = encodeProducers(new ProducerState())
+  const segments: Entry[] = []
+  for (let baseOffset = 0; baseOffset < count; baseOffset++) {
+    const batches = (async function* () {
+      stampOffset(batch, baseOffset, 0)
+      yield batch
+    })()
+    const range = { baseOffset, endOffset: baseOffset + 1, sizeBytes: batch.length }
+    const content = { appendedMs: 0, aborted: [], producers, batches, ...range }
+    segments.push(
+      await uploadSegment(store, empty, newObjectId(0, random), content, async () => {}),
+    )
+  }
+  const entries = await fold(segments, async (content, baseOffset) => {
+    const id = newObjectId(0, random)
+    bucket.set(objectKey(empty, { baseOffset, id }, '.page'), encodePage(content))
+    return id
+  })
+  const manifest = { ...empty, endOffset: count, entries }
+  bucket.set(manifestKey(empty), encodeManifest(manifest))
+  for (const key of bucket.keys()) writeFileSync(`${folder}/bucket/${key}`, bucket.get(key)!.body)
+  const { files } = await planRestoredPartition(store, manifest, 0, Date.now())
+  for (const [file, content] of files) writeFileSync(`${folder}/data/${name}-0/${file}`, content)
+  // This start recovers the folder.
+  await measure(folder, count)
   return folder
 }
 

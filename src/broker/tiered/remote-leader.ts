@@ -130,22 +130,23 @@ export class RemoteLeader {
     // They may be listed by now, or deleted.
     if (this.#uploaded[0]?.segment.baseOffset !== startOffset) this.#uploaded = []
     const untilMs = bucket.clock.monotonicMs() + MS_PER_WRITE
+    const firstOffset = this.#uploaded.at(-1)?.segment.endOffset ?? startOffset
     do {
       const offset = this.#uploaded.at(-1)?.segment.endOffset ?? startOffset
       if (!isCopying(partition.config) || !isDueToUpload(partition.log, offset, this.#nowMs)) {
         return false
       }
       if (this.#uploaded.length >= SEGMENTS_PER_WRITE) break
-      if (!(await copies.run(() => this.#copy(offset)))) return false
+      if (!(await copies.run(() => this.#copy(offset, offset === firstOffset)))) return false
     } while (bucket.clock.monotonicMs() < untilMs)
     return true
   }
 
   /** Resolves to false if retention or DeleteRecords was faster. */
-  async #copy(offset: number): Promise<boolean> {
+  async #copy(offset: number, asksFirst: boolean): Promise<boolean> {
     const { partition } = this.#remote
     this.#requireCurrent()
-    await this.#writer.requireWritable()
+    if (asksFirst) await this.#writer.requireWritable()
     const { log } = partition
     const isGone = () => offset < log.localLogStartOffset || log !== partition.log
     try {
