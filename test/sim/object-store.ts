@@ -132,8 +132,8 @@ export class SimulatedBucket {
       if (['write', 'upload', 'delete'].includes(call.operation)) this.onChange(call)
       return result
     }
-    await this.#travel(this.#clock)
     if (fault === 'hang') await new Promise<void>((resume) => this.#hanging.push(resume))
+    await this.#travel(this.#clock)
     try {
       if (fault === 'refuse') throw new ObjectStoreError('settings', 'the bucket denies access')
       if (fault === 'late') this.#clock.after(this.lateMs, () => unheard(apply))
