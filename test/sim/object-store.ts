@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib'
+import { bigBuffers } from '../../src/base/big-buffers.ts'
 import type { Clock } from '../../src/env/env.ts'
 import {
   type ListOptions,
@@ -191,7 +192,10 @@ class SimulatedStore implements ObjectStore {
   readRange(key: string, position: number, length: number): Promise<Buffer | undefined> {
     return this.#call({ operation: 'readRange', key }, () => {
       const range = this.#bucket.get(key)?.body.subarray(position, position + length)
-      return range && Buffer.from(range)
+      if (range === undefined) return undefined
+      const copy = bigBuffers.take(range.length)
+      range.copy(copy)
+      return copy
     })
   }
 

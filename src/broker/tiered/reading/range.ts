@@ -1,3 +1,4 @@
+import { bigBuffers } from '../../../base/big-buffers.ts'
 import { othersTurn } from '../../../env/pause.ts'
 import { baseOffsetOf, lastOffsetOf, sizeOf } from '../../../records/batch.ts'
 import type { RemoteSegment } from '../manifest.ts'
@@ -89,9 +90,15 @@ export class Range implements Cached {
     this.endOffset = plan.endOffset
     this.#position = plan.position
     this.sizeBytes = plan.sizeBytes
+    // Pooled memory comes in powers of two.
+    const heldBytes = 2 ** Math.ceil(Math.log2(plan.sizeBytes))
     const indexBytes = INDEX_GROWTH * plan.segment.indexBytes
-    this.costBytes = Math.max(plan.sizeBytes + indexBytes, MIN_COST_BYTES)
-    this.evicted = () => evicted(this)
+    this.costBytes = Math.max(heldBytes + indexBytes, MIN_COST_BYTES)
+    this.evicted = () => {
+      if (this.#bytes !== undefined) bigBuffers.release(this.#bytes)
+      this.#bytes = undefined
+      evicted(this)
+    }
   }
 
   get isLoaded(): boolean {
@@ -136,7 +143,10 @@ export class Range implements Cached {
     this.#bytes = bytes.subarray(0, at)
   }
 
-  /** Returns a view of the wanted batches. `nextOffset` is `endOffset` if none is left. */
+  /**
+   * Returns a view of the wanted batches, valid until the range is evicted. `nextOffset` is
+   * `endOffset` if none is left.
+   */
   batches({ offset, upperOffset, maxBytes, maxFirstBytes }: Wanted): {
     readonly view: Buffer
     readonly nextOffset: number

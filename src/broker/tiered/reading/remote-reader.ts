@@ -69,6 +69,7 @@ export class RemoteReader {
     const { offset, upperOffset, maxBytes } = wanted
     if (offset < upperOffset && !this.prepare(offset)) return undefined
     const endOffset = Math.min(upperOffset, this.#remoteLog.partition.log.localLogStartOffset)
+    const used: Range[] = []
     const views: Buffer[] = []
     const aborted: AbortedRange[] = []
     let sizeBytes = 0
@@ -88,11 +89,13 @@ export class RemoteReader {
       views.push(found.view)
       sizeBytes += found.view.length
       nextOffset = found.nextOffset
-      this.#used(range, nextOffset >= range.endOffset)
+      used.push(range)
       if (nextOffset < range.endOffset) break
     }
     pushAll(aborted, overlapping(this.#remoteLog.aborts, offset, nextOffset))
     const chunks = sizeBytes === 0 ? [] : [copyOf(views, sizeBytes)]
+    // Only now, since this may evict them.
+    for (const range of used) this.#used(range, nextOffset >= range.endOffset)
     return { chunks, sizeBytes, nextOffset, aborted: inOrderOnce(aborted) }
   }
 

@@ -67,7 +67,8 @@ export class RemoteReads {
   /** The size of the next range. With many readers it shrinks, so that each has one in memory. */
   get rangeBytes(): number {
     const wanted = this.cache.unfinishedCount + this.#runningCount + this.#waiting.size
-    return Math.min(RANGE_BYTES, this.#cacheBytes / (2 * wanted), this.#bytesPerSecond)
+    const mostBytes = Math.min(RANGE_BYTES, this.#cacheBytes / (2 * wanted), this.#bytesPerSecond)
+    return 2 ** Math.floor(Math.log2(mostBytes))
   }
 
   /** True if reading ahead delays no read that somebody waits for. */

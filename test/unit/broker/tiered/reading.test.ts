@@ -400,6 +400,21 @@ test(
 )
 
 test(
+  'consumers that compete for the cache get their own records from reused memory',
+  simulated(
+    async (machine) => {
+      await machine.create(OLD.topic, 1, { 'segment.bytes': '100000' })
+      await fill(machine, OLD, 25, 30_000)
+      await machine.untilRemote(OLD, 24)
+      const starts = [0, 4, 9, 13, 20]
+      const read = starts.map((offset) => consume(machine.connect(), { offset, ...OLD }, 25))
+      expect(await Promise.all(read)).toEqual(starts.map((start) => ({ values: upTo(25, start) })))
+    },
+    { 'ottla.remote.fetch.cache.bytes': '300000' },
+  ),
+)
+
+test(
   'the quota limits what is read from the bucket',
   simulated(
     async (machine) => {
