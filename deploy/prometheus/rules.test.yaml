@@ -159,3 +159,21 @@ tests:
           - exp_labels: { job: ottla, consumergroup: stuck, topic: t, severity: warning }
             exp_annotations: { summary: stuck is 11m 0s behind on t. }
       - { alertname: OttlaConsumerLag, eval_time: 14m, exp_alerts: [] }
+
+  - name: uploads that fail for long, or are hours behind, raise an alert
+    interval: 1m
+    input_series:
+      - series: ottla_remote_failing_partitions{job="ottla",instance="a"}
+        values: 3x5 0x4 3x19 0x39
+      - series: ottla_remote_copy_lag_seconds{job="ottla",instance="b",topic="t"}
+        values: 3600x39 7300x30
+    alert_rule_test:
+      - { alertname: OttlaUploadsBehind, eval_time: 20m, exp_alerts: [] }
+      - alertname: OttlaUploadsBehind
+        eval_time: 28m
+        exp_alerts: &uploads
+          - exp_labels: { job: ottla, severity: warning }
+            exp_annotations:
+              summary: The bucket of ottla is behind, so disks fill up. The log says why.
+      - { alertname: OttlaUploadsBehind, eval_time: 38m, exp_alerts: [] }
+      - { alertname: OttlaUploadsBehind, eval_time: 60m, exp_alerts: *uploads }

@@ -86,6 +86,17 @@ groups:
         annotations:
           summary: A log directory of {{ $labels.instance }} has failed, and its replicas are offline.
 
+      # Two hours are twice the default of ottla.remote.roll.ms.
+      - alert: OttlaUploadsBehind
+        expr: |
+          sum by (job) (ottla_remote_failing_partitions{job="ottla"}) > 0
+            or max by (job) (ottla_remote_copy_lag_seconds{job="ottla"}) > 7200
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The bucket of {{ $labels.job }} is behind, so disks fill up. The log says why.
+
       # Without `instance`, since the coordinator of a group moves.
       - alert: OttlaConsumerLag
         expr: |
