@@ -12,7 +12,7 @@ export interface ObjectStore {
   read(key: string): Promise<StoredObject | undefined>
   /**
    * Resolves to undefined if there is no such object, and to fewer than `length` bytes only at the
-   * end of the object.
+   * end of the object. The caller may release them to `bigBuffers`.
    */
   readRange(key: string, position: number, length: number): Promise<Buffer | undefined>
   /** Replaces an object atomically and durably. Resolves to its new tag. */

@@ -1,6 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { mkdir, open, readFile, rename, rm, rmdir } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
+import { bigBuffers } from '../../../base/big-buffers.ts'
 import {
   type ListOptions,
   type ObjectPage,
@@ -41,7 +42,7 @@ export class FileStore implements ObjectStore {
       if (file === undefined) return undefined
       try {
         const { size } = await file.stat()
-        const target = Buffer.allocUnsafeSlow(Math.max(0, Math.min(length, size - position)))
+        const target = bigBuffers.take(Math.max(0, Math.min(length, size - position)))
         let at = 0
         while (at < target.length) {
           const { bytesRead } = await file.read(target, at, target.length - at, position + at)

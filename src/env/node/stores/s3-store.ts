@@ -12,6 +12,7 @@ import {
   PutObjectCommand,
   UploadPartCommand,
 } from '@aws-sdk/client-s3'
+import { bigBuffers } from '../../../base/big-buffers.ts'
 import { inChunks } from '../../../base/in-chunks.ts'
 import {
   type ListOptions,
@@ -250,7 +251,7 @@ async function collect(
   maxBytes: number,
   progressed: () => void,
 ): Promise<Buffer> {
-  let target = Buffer.allocUnsafeSlow(sizeBytes ?? 0)
+  let target = bigBuffers.take(sizeBytes ?? 0)
   let length = 0
   for await (const chunk of body as AsyncIterable<Buffer>) {
     const needed = length + chunk.length
