@@ -196,6 +196,7 @@ export class Statement {
   }
 
   async #load(plan: TablePlan): Promise<void> {
+    await this.#tables.get(plan.topic)?.table.drop()
     const table = new TopicTable(this.#surroundings, plan)
     this.#tables.set(plan.topic, { table, plan })
     try {

@@ -1,7 +1,6 @@
 // The columns of a topic, as SQL over the rows that `TopicRows` has made.
 import { groupBy } from '../../../base/group-by.ts'
 import { foldName, quoteName, quoteText } from '../engine/quoting.ts'
-import { SEPARATOR } from './byte-list.ts'
 import { MAX_COLUMNS } from './json-scanner.ts'
 import type { Field } from './shape.ts'
 import {
@@ -9,7 +8,6 @@ import {
   type ColumnNeeds,
   columnName,
   RECORD_COLUMNS,
-  type StoredName,
   type Tally,
   type TopicRows,
 } from './topic-rows.ts'
@@ -17,25 +15,6 @@ import {
 /** The last millisecond that DuckDB has. */
 const MAX_TIMESTAMP_MS = 9_223_372_036_854_774n
 const MAX_FIELD_NOTICES = 10
-
-const STORED_TYPES: Partial<Record<StoredName, string>> = {
-  partition: 'INTEGER',
-  offset: 'BIGINT',
-  timestamp: 'BIGINT',
-}
-
-export function tableDefinition({ lists }: TopicRows): string {
-  const columns = [...lists.keys()].map((name) => `"${name}" ${STORED_TYPES[name] ?? 'VARCHAR'}`)
-  return `(${columns})`
-}
-
-/** Selects the rows from parameters with the bytes of each list. */
-export function rowsOfLists({ lists }: TopicRows): string {
-  const names = [...lists.keys()]
-  const split = names.map((name) => `unnest(string_split(decode("${name}"), chr(${SEPARATOR})))`)
-  // As constants, they would be split while the statement is planned, which is slower.
-  return `SELECT ${split} FROM (SELECT ${names.map((name, at) => `$${at + 1}::BLOB AS "${name}"`)})`
-}
 
 /** The fields of the values, the value as a whole, and what every record has. */
 export class TopicColumns {

@@ -6,7 +6,8 @@ import { UNKNOWN } from '../topics/json-schema-values.ts'
 import type { SchemaFinder } from '../topics/schema-finder.ts'
 import { TopicDecoder } from '../topics/topic-decoder.ts'
 import { EVERYTHING, type Narrowing } from './bounds.ts'
-import { rowsOfLists, TopicColumns, tableDefinition } from './topic-columns.ts'
+import { StoredRows } from './stored-rows.ts'
+import { TopicColumns } from './topic-columns.ts'
 import { type ColumnNeeds, TopicRows } from './topic-rows.ts'
 import { narrowed, type Range, scan, sizeOf } from './topic-scan.ts'
 
@@ -55,13 +56,11 @@ export class TopicTable {
   readonly #plan: TablePlan
   readonly #decoder: TopicDecoder
   readonly #rows: TopicRows
-  readonly #table: string
+  readonly #stored: StoredRows
   readonly #view: string
   readonly #notices: string[] = []
   /** Undefined until it is known. */
   #hasSchema: boolean | undefined
-  /** Runs while the next records are converted. Resolves to its error. */
-  #inserting: Promise<{ error: unknown } | undefined> = Promise.resolve(undefined)
 
   constructor(surroundings: TableSurroundings, plan: TablePlan) {
     const { topic, schema, needs } = plan
@@ -70,7 +69,7 @@ export class TopicTable {
     this.#plan = plan
     this.#decoder = new TopicDecoder(surroundings.schemas, topic)
     this.#rows = new TopicRows(this.#decoder, needs)
-    this.#table = `temp.main.${quoteName(`records of ${schema ?? topic}`)}`
+    this.#stored = new StoredRows(surroundings.database, schema ?? topic, this.#rows)
     this.#view = viewName(topic, schema)
   }
 
@@ -80,9 +79,8 @@ export class TopicTable {
   }
 
   async load(): Promise<void> {
-    const { client, database } = this.#surroundings
+    const { client } = this.#surroundings
     const { ranges, narrowing, isEnough, isOnlyDescribed } = this.#plan
-    await database.run(`CREATE OR REPLACE TEMP TABLE ${this.#table} ${tableDefinition(this.#rows)}`)
     const wanted = await narrowed(client, ranges, narrowing)
     this.isNarrowed = narrowing !== EVERYTHING
     await this.#read(isOnlyDescribed ? this.#newest(wanted) : wanted, narrowing, isEnough)
@@ -107,12 +105,12 @@ export class TopicTable {
   }
 
   async drop(): Promise<void> {
-    await this.#inserting
+    await this.#stored.drop()
     const { schema } = this.#plan
     const view = schema
       ? `SCHEMA IF EXISTS memory.${quoteName(schema)} CASCADE`
       : `VIEW IF EXISTS ${this.#view}`
-    await this.#surroundings.database.run(`DROP ${view}; DROP TABLE IF EXISTS ${this.#table}`)
+    await this.#surroundings.database.run(`DROP ${view}`)
   }
 
   #newest(ranges: readonly Range[]): readonly Range[] {
@@ -172,26 +170,16 @@ export class TopicTable {
   }
 
   async #insert(): Promise<void> {
-    const { database } = this.#surroundings
-    const rows = this.#rows
-    const failure = await this.#inserting
-    if (failure !== undefined) throw failure.error
-    if (rows.waitingBytes === 0) return
-    const values = [...rows.lists.values()].map((list) => database.duckdb.blobValue(list.take()))
-    if (this.#plan.isOnlyDescribed) return
-    this.#inserting = database.run(`INSERT INTO ${this.#table} ${rowsOfLists(rows)}`, values).then(
-      () => undefined,
-      (error: unknown) => ({ error }),
-    )
+    if (!this.#plan.isOnlyDescribed) return this.#stored.insert()
+    for (const list of this.#rows.lists.values()) list.length = 0
   }
 
   async #createView(): Promise<void> {
-    // The second waits for the first.
     await this.#insert()
-    await this.#insert()
+    const source = await this.#stored.source()
     if (this.#rows.count === 0) await this.#declareLatest()
     const { schema, needs } = this.#plan
-    const select = new TopicColumns(this.#rows, needs).select(this.#table)
+    const select = new TopicColumns(this.#rows, needs).select(source)
     const create = schema
       ? `CREATE SCHEMA IF NOT EXISTS memory.${quoteName(schema)}; CREATE OR REPLACE`
       : 'CREATE OR REPLACE TEMP'
