@@ -2,7 +2,7 @@
 //   --seeds 1,2,…   default: 1
 //   --kills N       of workers and nodes, for each seed; default: 3
 //   --thorough      also checks that each warning of --for flink is deserved
-//   --only PART     windows, kills or expressions
+//   --parts A,B     of expressions, scripts, windows and kills; kills needs windows
 import { parseArgs } from 'node:util'
 import { check, print } from '../runner/check.ts'
 import { startOttla } from '../servers/ottla.ts'
@@ -21,31 +21,33 @@ const { values: options } = parseArgs({
     seeds: { type: 'string', default: '1' },
     kills: { type: 'string', default: '3' },
     thorough: { type: 'boolean', default: false },
-    only: { type: 'string' },
+    parts: { type: 'string', default: 'expressions,scripts,windows,kills' },
   },
 })
 
+const parts = options.parts.split(',')
 print({ client: 'Flink SQL', version: flinkVersion })
 const flink = new FlinkProcess()
 
-if (options.only === undefined || options.only === 'expressions') {
+if (parts.includes('expressions') || parts.includes('scripts')) {
   const broker = await startOttla({ ...testSettings, 'transaction.state.log.num.partitions': '4' })
   const engines = { flink, servers: broker.address, topics: await Topics.of(broker.address) }
-  await compareExpressions(engines, options.thorough)
-  await checkMovingUp(engines)
+  if (parts.includes('expressions')) await compareExpressions(engines, options.thorough)
+  if (parts.includes('scripts')) await checkMovingUp(engines)
   engines.topics.close()
   await broker.dispose()
 }
 
-for (const seed of options.only === 'expressions' ? [] : options.seeds.split(',').map(Number)) {
+for (const seed of parts.includes('windows') ? options.seeds.split(',').map(Number) : []) {
   const payments = paymentsOf(seed)
   let expected: Expected | undefined
   await check('transactions', `both engines run all queries (seed ${seed})`, async () => {
     expected = await compareWindows(flink, payments, seed)
   })
-  if (options.only === 'windows') continue
+  if (expected === undefined || !parts.includes('kills')) continue
+  const rows = expected
   await check('restart', `the cluster runs them while it is killed (seed ${seed})`, () =>
-    compareAfterKills(payments, expected ?? new Map(), seed, Number(options.kills)),
+    compareAfterKills(payments, rows, seed, Number(options.kills)),
   )
 }
 process.exit(0)
