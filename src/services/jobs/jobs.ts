@@ -37,6 +37,8 @@ const NAME = /^[A-Za-z0-9][\w.-]{0,99}$/
 /** How long a stop or a deletion waits for the node that has the job. */
 const PATIENCE_MS = 10_000
 const LOOK_MS = 100
+/** All requests are small, and one to a suspended node would hold up the standby. */
+const REQUEST_TIMEOUT_MS = 5_000
 
 /**
  * What users can do with the jobs of one kind, on any node. Methods reject with `HttpError`,
@@ -54,7 +56,7 @@ export class Jobs {
     this.#context = context
     this.#kind = kind
     this.#limits = limits
-    this.#client = context.client(`ottla-${kind.plural}`)
+    this.#client = context.client(`ottla-${kind.plural}`).fork(undefined, REQUEST_TIMEOUT_MS)
     this.#store = new JobStore(kind, this.#client.fork(), context.env.logger)
     this.#supervisor = new Supervisor(context, kind, this.#client, this.#store)
   }

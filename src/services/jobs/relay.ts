@@ -11,6 +11,10 @@ import type { RelayedToParent, RelayedToWorker } from './messages.ts'
 
 interface Line {
   readonly client: KafkaClient
+  /** Undefined for any broker. */
+  readonly nodeId: number | undefined
+  /** Requests without a response, and the opening. */
+  waiting: number
   readonly open: () => Promise<BrokerConnection>
   connection: Promise<BrokerConnection>
   /** Responses keep their order, though a quota delays some. */
@@ -52,10 +56,26 @@ export class Relay {
     work.catch((error: unknown) => {
       if (!this.#lines.has(id)) return
       this.#drop(id)
-      const isKnown = error instanceof NetworkError || error instanceof BrokerError
+      // To the worker, a cancellation here is a lost connection like any other.
+      const isKnown =
+        error instanceof BrokerError ||
+        (error instanceof NetworkError && error.code !== 'ECANCELED')
       const loss = { code: isKnown ? error.code : 'ECONNRESET', message: errorText(error) }
       this.#tell({ type: 'lost', connection: id, loss })
     })
+  }
+
+  /**
+   * Fails the requests to brokers that the cluster has fenced. One that is suspended or cut off
+   * closes no connection, and the worker would wait for its deadline.
+   */
+  async dropFenced(): Promise<void> {
+    const waiting = [...this.#lines.values()].filter((line) => line.waiting > 0)
+    if (waiting.length === 0) return
+    const alive = (await this.#client.nodes()).map(({ id }) => id)
+    for (const { nodeId, client } of waiting) {
+      if (nodeId !== undefined && !alive.includes(nodeId)) client.close()
+    }
   }
 
   close(): void {
@@ -70,8 +90,10 @@ export class Relay {
         ? client.anyBroker()
         : client.connectTo({ id: nodeId, host, port, rack: null })
     const connection = open()
-    this.#lines.set(id, { client, open, connection, turn: Promise.resolve() })
+    const line = { client, nodeId, waiting: 1, open, connection, turn: Promise.resolve() }
+    this.#lines.set(id, line)
     await connection
+    line.waiting--
     this.#tell({ type: 'connected', connection: id })
   }
 
@@ -79,6 +101,7 @@ export class Relay {
     const line = this.#lines.get(id)
     if (line === undefined) return
     const apiKey = request.readInt16BE(0)
+    line.waiting++
     // Brokers close idle connections, which the worker is not told.
     line.connection = line.connection.then((known) => (known.isOpen ? known : line.open()))
     const responding = line.connection.then((open) => open.forward(request, NO_DEADLINE_MS))
@@ -87,6 +110,7 @@ export class Relay {
       if (this.#lines.has(id)) this.#tell({ type: 'response', connection: id, frame })
     })
     await line.turn
+    line.waiting--
   }
 
   async #charge(id: number, apiKey: number, sentBytes: number, receivedBytes: number) {

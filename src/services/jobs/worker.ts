@@ -2,6 +2,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import { MIB } from '../../config/keys/row.ts'
 import type { Logger, Timer } from '../../env/env.ts'
 import { type Ending, type JobProcess, startJobProcess } from '../../env/node/job-process.ts'
+import { Chores } from './chores.ts'
 import {
   type Failure,
   HEARTBEAT_MS,
@@ -40,6 +41,7 @@ export class Worker<Types extends JobTypes> {
   readonly #options: WorkerOptions<Types>
   readonly #process: JobProcess
   readonly #relay: Relay
+  readonly #chores: Chores
   #outcome: { readonly result: Types['result'] } | { readonly failure: Failure } | undefined
   #missedHeartbeats = 0
   #watch: Timer | undefined
@@ -48,6 +50,7 @@ export class Worker<Types extends JobTypes> {
   constructor(options: WorkerOptions<Types>) {
     const { script, title, task, client, rights, maxMemoryBytes } = options
     this.#options = options
+    this.#chores = new Chores(client.world.clock, options.logger)
     this.#relay = new Relay(client, rights.user, (message) => {
       if (!rights.areFew || this.#isAllowed()) this.#tell(message)
     })
@@ -136,6 +139,7 @@ export class Worker<Types extends JobTypes> {
 
   #watchLater(): void {
     this.#watch = this.#options.client.world.clock.after(HEARTBEAT_MS, () => {
+      void this.#chores.begin('look for fenced brokers', () => this.#relay.dropFenced())
       if (++this.#missedHeartbeats < MAX_MISSED_HEARTBEATS) return this.#watchLater()
       const seconds = (MAX_MISSED_HEARTBEATS * HEARTBEAT_MS) / 1_000
       this.kill({ kind: 'unavailable', message: `the worker did not answer for ${seconds} s` })
