@@ -54,8 +54,12 @@ export class KafkaClient {
    * Returns a client of the same cluster with connections of its own. A broker handles the requests
    * of a connection in order, so a long poll would hold up all others. It closes with this client.
    */
-  fork(clientId = this.settings.clientId): KafkaClient {
-    const fork = new KafkaClient({ ...this.#options, settings: { ...this.settings, clientId } })
+  fork(
+    clientId = this.settings.clientId,
+    requestTimeoutMs = this.settings.requestTimeoutMs,
+  ): KafkaClient {
+    const settings = { ...this.settings, clientId, requestTimeoutMs }
+    const fork = new KafkaClient({ ...this.#options, settings })
     fork.#nodes = this.#nodes
     fork.#parent = this
     if (this.#isClosed) fork.close()
