@@ -139,7 +139,8 @@ export async function writeManifest(
     return { manifest, etag: await store.write(manifestKey(next), body, condition) }
   } catch (error) {
     // Only the answer may have been lost.
-    const stored = await store.read(manifestKey(next)).catch(() => undefined)
+    const [read] = await Promise.allSettled([store.read(manifestKey(next))])
+    const stored = read.status === 'fulfilled' ? read.value : undefined
     if (stored?.body.equals(body)) return { manifest, etag: stored.etag }
     throw error
   }

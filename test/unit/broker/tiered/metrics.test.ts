@@ -1,0 +1,35 @@
+import { readFileSync } from 'node:fs'
+import { expect, it } from 'vitest'
+import type { BrokerContext } from '../../../../src/broker/api/request-context.ts'
+import { remoteReadFamilies } from '../../../../src/broker/metrics/remote-read-families.ts'
+import { tieredFamilies } from '../../../../src/broker/metrics/tiered-families.ts'
+import { BATCH_BYTES, TieredCluster } from './tiered-cluster.ts'
+
+it('the metrics are those of the manual, and show how far uploads are behind', async () => {
+  const cluster = await TieredCluster.with([1])
+  await cluster.write(4)
+  await cluster.untilLocalStart(3)
+  cluster.bucket.outage = 'fail'
+  await cluster.write(6)
+  await cluster.settle()
+  // The other modules are not used.
+  const context = { replicas: cluster.node(1).process.replicas } as BrokerContext
+  const values = Object.fromEntries(
+    [...tieredFamilies(context), ...remoteReadFamilies(context)].map(({ name, samples }) => [
+      name.replace('kafka_server_brokertopicmetrics', '…'),
+      [...samples][0]?.value,
+    ]),
+  )
+  const page = new URL('../../../../docs/operating/tiered-storage.md', import.meta.url)
+  const [, table = ''] = readFileSync(page, 'utf8').split('## Metrics')
+  expect(Object.keys(values)).toEqual(table.match(/(?<=^\| `)[^`]+/gm))
+  expect(values).toMatchObject({
+    '…_remotecopylagbytes': 6 * BATCH_BYTES,
+    '…_remotecopylagsegments': 2,
+    '…_remotelogsizebytes': 3 * BATCH_BYTES,
+    '…_remotecopybytes_total': 3 * BATCH_BYTES,
+    '…_remotecopyerrors_total': 3,
+    ottla_remote_failing_partitions: 1,
+  })
+  expect(values['ottla_remote_copy_lag_seconds']).toBeGreaterThanOrEqual(3)
+})
