@@ -1,7 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { PassThrough } from 'node:stream'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ProgressLine } from '../../../../src/cli/tools/sql/read-progress.ts'
 import { type EmbeddedBroker, startBroker } from '../../../../src/embed/index.ts'
 import { ControllableClock } from '../../../../src/env/controllable/clock.ts'
@@ -103,6 +104,25 @@ describe('ottla sql', () => {
     [[' ; '], 'has no statement'],
   ])('refuses %j', async (args, message) => {
     expect(await sql(args)).toMatchObject({ code: 2, stderr: expect.stringContaining(message) })
+  })
+
+  it('has a prompt with several lines, Ctrl-C and a history', async () => {
+    const [keys, screen] = [new PassThrough(), Object.assign(new PassThrough(), { isTTY: true })]
+    const typed = ['select 6 * -- six\r', '7 as n;\r', 'select\r', 'x\x03', 'select nope;\r']
+    // Up twice is the first statement, and Ctrl-D ends the prompt.
+    typed.push('\x1b[A\x1b[A\r', '\x04')
+    screen.on('data', (text: Buffer) => {
+      if (/(sql|\.\.\.)> $/.test(text.toString()))
+        setImmediate(() => keys.write(typed.shift() ?? ''))
+    })
+    onTestFinished(() => void vi.restoreAllMocks())
+    vi.spyOn(process, 'stdin', 'get').mockReturnValue(keys as unknown as typeof process.stdin)
+    vi.spyOn(process, 'stdout', 'get').mockReturnValue(screen as unknown as typeof process.stdout)
+    const ended = await sql(['-o', 'csv'], { isTerminal: true, variables: { HOME: folder } })
+    expect(ended).toMatchObject({ code: 0, stdout: 'n\n42\nn\n42\n' })
+    expect(ended.stderr).toContain('line 1, column 8: Referenced column "nope"')
+    const history = readFileSync(join(folder, '.ottla_sql_history'), 'utf8')
+    expect(history).toBe('select nope;\nselect 6 * 7 as n;\n')
   })
 
   it('shows the progress of a long read, and takes it away', async () => {
