@@ -1,0 +1,19 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import type { AbortedTransaction, LogSlice } from '../../log/log.ts'
+
+export interface WholeSlice extends LogSlice {
+  /** The aborted transactions with records in the slice, ordered by first offset. */
+  readonly aborted: readonly AbortedTransaction[]
+}
+
+/** The reason is in the broker's log: clients need not know the bucket. */
+export function bucketIsAway(): KafkaError {
+  return new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, 'the bucket cannot be read at the moment')
+}
+
+/** Orders transactions by first offset, as kafkajs (2.2) needs them, and drops repetitions. */
+export function inOrderOnce(aborted: readonly AbortedTransaction[]): AbortedTransaction[] {
+  return aborted
+    .toSorted((a, b) => a.firstOffset - b.firstOffset)
+    .filter(({ firstOffset }, at, all) => firstOffset !== all[at - 1]?.firstOffset)
+}

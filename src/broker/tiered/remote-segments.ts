@@ -1,0 +1,47 @@
+import type { TopicConfig } from '../../config/topic-config.ts'
+import type { Clock } from '../../env/env.ts'
+import type { ObjectStore } from '../../env/object-store.ts'
+import type { Log } from '../log/log.ts'
+import type { MetadataView } from '../metadata/image.ts'
+import type { Entry, RemoteSegment, RestoreAbort, StoredManifest } from './manifest.ts'
+import type { PartitionPlace } from './object-keys.ts'
+import type { Pages } from './pages.ts'
+import type { RemoteReads } from './reading/remote-reads.ts'
+
+/** A replica as tiered storage sees it. */
+export interface TieredPartition {
+  readonly topic: string
+  readonly index: number
+  readonly topicId: string
+  readonly internal: boolean
+  /** Replaced when the replica moves to another log directory. */
+  readonly log: Log
+  readonly config: TopicConfig
+  readonly isLeader: boolean
+  readonly leaderEpoch: number
+  readonly leaderEpochStartOffset: number
+  readonly closed: boolean
+  wakeReaders(): void
+}
+
+/** What all partitions of a broker share. */
+export interface Bucket {
+  readonly store: ObjectStore
+  readonly pages: Pages
+  readonly clock: Clock
+  readonly metadata: MetadataView
+  readonly reads: RemoteReads
+}
+
+/** A `RemoteLog` as its reader sees it. */
+export interface RemoteSegments {
+  readonly place: PartitionPlace
+  readonly partition: TieredPartition
+  readonly bucket: Bucket
+  readonly store: ObjectStore
+  readonly stored: StoredManifest | undefined
+  readonly aborts: readonly RestoreAbort[]
+  refresh(): Promise<void>
+  segmentAt(offset: number): Promise<RemoteSegment>
+  segments(fromOffset: number, isWanted?: (entry: Entry) => boolean): AsyncGenerator<RemoteSegment>
+}
