@@ -168,6 +168,10 @@ export class SimBroker {
     this.#clock.wallOffsetMs += stepMs
   }
 
+  correctClock(): void {
+    this.#clock.wallOffsetMs = 0
+  }
+
   #endProcess(lateMs = 0): void {
     this.#life++
     this.#clock.stop()

@@ -134,6 +134,8 @@ export class Tiering {
     const partition = scene.partitions[0]!
     const hang = async () => {
       const invokedAtMs = world.nowMs
+      // A broker whose clock is a day behind refuses all records.
+      for (const broker of brokers) broker.correctClock()
       this.#bucket.outage = 'hang'
       await world.sleep(500)
       const victim = brokers.find((each) => each.replicaOf(partition)?.isLeader) ?? brokers[0]!
