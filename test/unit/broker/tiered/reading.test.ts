@@ -1,10 +1,15 @@
 import { expect, test } from 'vitest'
 import { ErrorCode, type FetchResponsePartitionData } from '#protocol'
+import { Reading, UnreadTimes } from '../../../../src/broker/replica/unread-times.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import type { Settings } from '../../../sim/broker.ts'
 import { only, type Partition } from '../../../sim/client.ts'
-import { EPOCH_MS } from '../../../sim/clock.ts'
-import { type DirectClient, TieredBroker } from '../../../sim/tiered-broker.ts'
+import { EPOCH_MS, SimClock } from '../../../sim/clock.ts'
+import { SimCluster } from '../../../sim/cluster.ts'
+import { SimInternet } from '../../../sim/network.ts'
+import { SimulatedBucket } from '../../../sim/object-store.ts'
+import { DirectClient, TieredBroker } from '../../../sim/tiered-broker.ts'
+import { TIERED_SETTINGS } from '../../../sim/tiering.ts'
 import { readBatches } from '../../../sim/workload/read-batches.ts'
 import { World } from '../../../sim/world.ts'
 
@@ -429,3 +434,54 @@ test(
     { 'remote.log.manager.fetch.max.bytes.per.second': '500' },
   ),
 )
+
+test(
+  'the time of an unread record comes from the bucket, and its hang spares local ones',
+  simulated(async (machine) => {
+    await withOldRecords(machine)
+    const clock = new SimClock(machine.world, 'scrape')
+    const times = new UnreadTimes(clock)
+    const at = (offsets: number[]) =>
+      times.at(machine.broker.replicaOf(OLD)!, offsets, new Reading(clock, 2_000))
+    expect(await at([4, 12])).toEqual([EPOCH_MS + 4, EPOCH_MS + 12])
+    machine.bucket.outage = 'hang'
+    await at([7])
+    expect(await at([8, 13])).toEqual([Number.NaN, EPOCH_MS + 13])
+  }),
+)
+
+test('a follower serves old records from the bucket to a consumer that names its rack', async () => {
+  const world = new World(1)
+  const internet = new SimInternet(world)
+  const bucket = new SimulatedBucket(new SimClock(world, 'bucket'), world.random.fork())
+  const cluster = new SimCluster(world, internet, TIERED_SETTINGS, (clock) => bucket.connect(clock))
+  const follower = () => cluster.brokers.find((each) => each.replicaOf(OLD)?.isFollower)!
+  const client = new DirectClient({
+    ...{ network: internet.networkOf('client'), clock: new SimClock(world, 'client') },
+    ...{ name: 'client', timeoutMs: 10_000, generation: 'new' },
+    ...{ isStale: false, seesUncommitted: false },
+    addressOf: (wanted) => (wanted ? cluster.leaderOf(OLD)! : (follower() ?? first)).address,
+  })
+  const first = cluster.brokers[0]!
+  for (const broker of cluster.brokers) broker.start()
+  await world.runUntil(() => cluster.isWhole, 60_000, 'the start')
+  const configs = [
+    { name: 'remote.storage.enable', value: 'true' },
+    { name: 'local.retention.ms', value: '1' },
+  ]
+  await world.finish(client.createTopic(OLD.topic, 1, configs), 60_000, 'the topic')
+  await world.runUntil(() => cluster.brokers.every((each) => each.replicaOf(OLD)), 60_000, 'logs')
+  const batch = buildBatch({ records: [recordOf(0)], timestampMs: EPOCH_MS })
+  await world.finish(client.produce(OLD, -1, batch), 60_000, 'the record')
+  const hasDeleted = () => follower().replicaOf(OLD)?.log.localLogStartOffset === 1
+  await world.runUntil(hasDeleted, 60_000, 'the deletion')
+  const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: MIB }]
+  const topics = [{ topic: OLD.topic, partitions }]
+  const request = { rackId: 'near', maxWaitMs: 1_000, minBytes: 1, maxBytes: MIB, topics }
+  const { responses } = await world.finish(
+    client.request('Fetch', 12, request),
+    60_000,
+    'the fetch',
+  )
+  expect(valuesIn(only(only(responses).partitions))).toEqual([0])
+})
