@@ -6,7 +6,7 @@ import { endOfTurn } from '../../env/pause.ts'
 import { Throttler } from '../log/throttler.ts'
 import type { Fence } from './fence.ts'
 import { requireConditions } from './probe.ts'
-import type { Bucket } from './remote-log.ts'
+import type { Bucket } from './remote-segments.ts'
 import { Slots } from './slots.ts'
 
 /** Partitions that read or write manifests, or delete objects, at the same time. */

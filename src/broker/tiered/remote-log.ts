@@ -1,10 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import type { TopicConfig } from '../../config/topic-config.ts'
-import type { Clock } from '../../env/env.ts'
 import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
-import type { Log } from '../log/log.ts'
 import type { RemoteHistory } from '../log/remote-part.ts'
-import type { MetadataView } from '../metadata/image.ts'
 import { divergenceOf } from './divergence.ts'
 import {
   type Entry,
@@ -16,35 +12,9 @@ import {
 } from './manifest.ts'
 import { manifestKey, type PartitionPlace } from './object-keys.ts'
 import { generationOf, UnreadableObject } from './owner.ts'
-import type { Pages } from './pages.ts'
 import { RemoteReader } from './reading/remote-reader.ts'
-import type { RemoteReads } from './reading/remote-reads.ts'
+import type { Bucket, RemoteSegments, TieredPartition } from './remote-segments.ts'
 import { readProducerSnapshot } from './segment-index.ts'
-
-/** A replica as tiered storage sees it. */
-export interface TieredPartition {
-  readonly topic: string
-  readonly index: number
-  readonly topicId: string
-  readonly internal: boolean
-  /** Replaced when the replica moves to another log directory. */
-  readonly log: Log
-  readonly config: TopicConfig
-  readonly isLeader: boolean
-  readonly leaderEpoch: number
-  readonly leaderEpochStartOffset: number
-  readonly closed: boolean
-  wakeReaders(): void
-}
-
-/** What all partitions of a broker share. */
-export interface Bucket {
-  readonly store: ObjectStore
-  readonly pages: Pages
-  readonly clock: Clock
-  readonly metadata: MetadataView
-  readonly reads: RemoteReads
-}
 
 /** Reports whether the bucket, and not this program, is at fault. The message is for operators. */
 export function isBucketError(error: unknown): error is ObjectStoreError | UnreadableObject {
@@ -56,7 +26,7 @@ export function isBucketError(error: unknown): error is ObjectStoreError | Unrea
  * the part that has the same history as the local log counts. Asynchronous calls read the manifest
  * if they need to, and reject with errors for which `isBucketError` holds.
  */
-export class RemoteLog {
+export class RemoteLog implements RemoteSegments {
   readonly place: PartitionPlace
   readonly partition: TieredPartition
   readonly bucket: Bucket

@@ -2,7 +2,7 @@ import { crc32c } from '../../../records/crc32c.ts'
 import type { RemoteSegment } from '../manifest.ts'
 import { objectKey } from '../object-keys.ts'
 import { UnreadableObject } from '../owner.ts'
-import type { RemoteLog } from '../remote-log.ts'
+import type { RemoteSegments } from '../remote-segments.ts'
 import type { Block } from '../segment-index.ts'
 
 /** Returns the index of the first block that ends above `offset`; the count if there is none. */
@@ -19,7 +19,7 @@ export function firstBlockFrom(blocks: readonly Block[], offset: number): number
 
 /** Reads bytes of a segment, which are yet to be verified. */
 export async function readBytes(
-  { store, place }: RemoteLog,
+  { store, place }: RemoteSegments,
   segment: RemoteSegment,
   { position, sizeBytes }: Pick<Block, 'position' | 'sizeBytes'>,
 ): Promise<Buffer> {
@@ -39,7 +39,7 @@ export function defectOf(block: Block, bytes: Buffer, at: number): string | unde
   return undefined
 }
 
-export function damaged({ place }: RemoteLog, segment: RemoteSegment, defect: string): Error {
+export function damaged({ place }: RemoteSegments, segment: RemoteSegment, defect: string): Error {
   return new UnreadableObject(objectKey(place, segment, '.log'), defect)
 }
 
@@ -48,7 +48,7 @@ export function damaged({ place }: RemoteLog, segment: RemoteSegment, defect: st
  * replaced it, or the damage may have happened on the way.
  */
 export async function withSecondTry<Result>(
-  remoteLog: RemoteLog,
+  remoteLog: RemoteSegments,
   work: () => Promise<Result>,
 ): Promise<Result> {
   try {

@@ -2,7 +2,7 @@ import { bigBuffers } from '../../../base/big-buffers.ts'
 import { othersTurn } from '../../../env/pause.ts'
 import { baseOffsetOf, lastOffsetOf, sizeOf } from '../../../records/batch.ts'
 import type { RemoteSegment } from '../manifest.ts'
-import type { RemoteLog } from '../remote-log.ts'
+import type { RemoteSegments } from '../remote-segments.ts'
 import {
   type AbortedRange,
   type Block,
@@ -113,7 +113,7 @@ export class Range implements Cached {
    * Keeps the blocks before the first damaged one, and rejects if there are none. Whoever reads on
    * meets the damage at the start of the next range.
    */
-  async load(remoteLog: RemoteLog): Promise<void> {
+  async load(remoteLog: RemoteSegments): Promise<void> {
     const { segment, sizeBytes } = this
     const position = this.#position
     const [index, bytes] = await Promise.all([

@@ -4,13 +4,13 @@ import { keepNewest } from '../../../base/keep-newest.ts'
 import { pushAll } from '../../../base/push-all.ts'
 import type { Timer } from '../../../env/env.ts'
 import { ObjectStoreError } from '../../../env/object-store.ts'
-import type { RemoteLog } from '../remote-log.ts'
+import type { RemoteSegments } from '../remote-segments.ts'
 import { type AbortedRange, readSegmentIndex } from '../segment-index.ts'
 import { withSecondTry } from './blocks.ts'
 import { overlapping, planRange, Range, type RangePlan, type Wanted } from './range.ts'
 import type { RemoteReads } from './remote-reads.ts'
 import { TimeLookup } from './time-lookup.ts'
-import { bucketIsAway, inOrderOnce, type WholeSlice } from './whole-log.ts'
+import { bucketIsAway, inOrderOnce, type WholeSlice } from './whole-slice.ts'
 
 interface Failure {
   readonly error: KafkaError
@@ -41,7 +41,7 @@ export class RemoteReader {
   readBytes = 0
   readCount = 0
   failedCount = 0
-  readonly #remoteLog: RemoteLog
+  readonly #remoteLog: RemoteSegments
   readonly #reads: RemoteReads
   readonly #ranges = new Set<Range>()
   /** By the offset that was asked for. */
@@ -50,7 +50,7 @@ export class RemoteReader {
   #retry: Timer | undefined
   #cutCount: number
 
-  constructor(remoteLog: RemoteLog) {
+  constructor(remoteLog: RemoteSegments) {
     this.#remoteLog = remoteLog
     this.#reads = remoteLog.bucket.reads
     this.#cutCount = remoteLog.partition.log.cutCount

@@ -6,7 +6,7 @@ import { ObjectStoreError } from '../../../env/object-store.ts'
 import { UnreadableObject } from '../owner.ts'
 import { RangeCache } from './range-cache.ts'
 import { ReadQuota } from './read-quota.ts'
-import { bucketIsAway } from './whole-log.ts'
+import { bucketIsAway } from './whole-slice.ts'
 
 export interface RemoteReadsOptions {
   readonly clock: Clock

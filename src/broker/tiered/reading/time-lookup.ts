@@ -9,7 +9,7 @@ import {
   type TimestampOffset,
 } from '../../log/timestamp-lookup.ts'
 import type { Entry, RemoteSegment } from '../manifest.ts'
-import type { RemoteLog } from '../remote-log.ts'
+import type { RemoteSegments } from '../remote-segments.ts'
 import { type Block, readSegmentIndex, type SegmentIndex } from '../segment-index.ts'
 import { damaged, defectOf, firstBlockFrom, readBytes, withSecondTry } from './blocks.ts'
 import { overlapping } from './range.ts'
@@ -28,10 +28,10 @@ type Timed = Pick<Entry, 'maxTimestampMs'>
  * past the cache. All calls reject with `KafkaError`.
  */
 export class TimeLookup {
-  readonly #remoteLog: RemoteLog
+  readonly #remoteLog: RemoteSegments
   readonly #reported: (error: unknown, offset: number) => KafkaError
 
-  constructor(remoteLog: RemoteLog, reported: (error: unknown, offset: number) => KafkaError) {
+  constructor(remoteLog: RemoteSegments, reported: (error: unknown, offset: number) => KafkaError) {
     this.#remoteLog = remoteLog
     this.#reported = reported
   }

@@ -1,10 +1,10 @@
-/** Reads a partition across both tiers. Every broker loads this file, and none of its neighbours. */
-import { ErrorCode, KafkaError } from '#protocol'
+/** Reads a partition across both tiers. Every broker loads this file, and few of its neighbours. */
 import { bigBuffers } from '../../../base/big-buffers.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../records/codecs/codec.ts'
-import type { AbortedTransaction, Log, LogSlice, TimestampOffset } from '../../log/log.ts'
+import type { Log, TimestampOffset } from '../../log/log.ts'
 import type { RemoteReader } from './remote-reader.ts'
 import type { Searched } from './time-lookup.ts'
+import { bucketIsAway, type WholeSlice } from './whole-slice.ts'
 
 type Starts = Pick<Log, 'logStartOffset' | 'localLogStartOffset'>
 
@@ -15,11 +15,6 @@ export interface WholeLog {
   readonly remoteLog: { readonly reader: RemoteReader } | undefined
 }
 
-export interface WholeSlice extends LogSlice {
-  /** The aborted transactions with records in the slice, ordered by first offset. */
-  readonly aborted: readonly AbortedTransaction[]
-}
-
 /**
  * Reports whether only the bucket has this offset. That may become true while a local read waits
  * for the disk, whose result must not be used then: it may lack batches or aborted transactions.
@@ -28,21 +23,9 @@ export function isRemote(log: Starts, offset: number): boolean {
   return offset < log.localLogStartOffset && offset >= log.logStartOffset
 }
 
-/** The reason is in the broker's log: clients need not know the bucket. */
-export function bucketIsAway(): KafkaError {
-  return new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, 'the bucket cannot be read at the moment')
-}
-
 export function readerOf({ remoteLog }: WholeLog): RemoteReader {
   if (remoteLog === undefined) throw bucketIsAway()
   return remoteLog.reader
-}
-
-/** Orders transactions by first offset, as kafkajs (2.2) needs them, and drops repetitions. */
-export function inOrderOnce(aborted: readonly AbortedTransaction[]): AbortedTransaction[] {
-  return aborted
-    .toSorted((a, b) => a.firstOffset - b.firstOffset)
-    .filter(({ firstOffset }, at, all) => firstOffset !== all[at - 1]?.firstOffset)
 }
 
 /**
