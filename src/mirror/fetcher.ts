@@ -2,17 +2,20 @@ import {
   clientCodecs,
   ErrorCode,
   errorName,
-  type FetchResponse,
   type FetchResponsePartitionData,
   ZERO_UUID,
 } from '#protocol'
-import { groupBy } from '../base/group-by.ts'
 import type { Obstacle } from '../broker/mirror/copy.ts'
 import type { BrokerConnection } from '../client/broker-connection.ts'
-import { accepted } from '../client/broker-error.ts'
 import type { KafkaClient, Node } from '../client/kafka-client.ts'
 import { pause, within } from '../env/pause.ts'
 import { TimeBudget } from '../env/time-budget.ts'
+import {
+  FetchSession,
+  FIRST_VERSION_WITH_EPOCHS,
+  FIRST_VERSION_WITH_IDS,
+  type Told,
+} from './fetch-session.ts'
 import { lacksPermission, problemOf } from './problems.ts'
 import type { TrackedCopy } from './tracked-copy.ts'
 
@@ -32,9 +35,7 @@ const MAX_WAIT_MS = 500
 /** While other partitions are about to be ready again. */
 const BRIEF_WAIT_MS = 50
 const RETRY_MS = 500
-const MAX_PARTITION_BYTES = 2 * 1024 * 1024
-const FIRST_VERSION_WITH_EPOCHS = 12
-const FIRST_VERSION_WITH_IDS = 13
+const REVIEW_MS = 400
 
 /** The errors after which another broker may be the leader, or the topic be another. */
 const MOVED: ReadonlySet<number> = new Set([
@@ -48,7 +49,7 @@ const MOVED: ReadonlySet<number> = new Set([
   ErrorCode.REPLICA_NOT_AVAILABLE,
 ])
 
-type Asked = ReadonlyMap<string, { readonly tracked: TrackedCopy; readonly fetchOffset: number }>
+const START_MOVES: Obstacle = { passing: 'the start of its log is being moved' }
 
 /**
  * Copies partitions from one broker of the source, over a connection of its own, as a consumer with
@@ -57,10 +58,12 @@ type Asked = ReadonlyMap<string, { readonly tracked: TrackedCopy; readonly fetch
  */
 export class Fetcher {
   readonly node: Node
-  /** Those that got records last are at the end, since a response is filled from the front. */
+  /** Those that got records last come last: without a session, responses fill in this order. */
   readonly copies = new Set<TrackedCopy>()
   readonly #client: KafkaClient
   readonly #owner: FetcherOwner
+  #session: FetchSession | undefined
+  #reviewedMs = Number.NEGATIVE_INFINITY
 
   constructor(source: KafkaClient, node: Node, owner: FetcherOwner) {
     this.node = node
@@ -96,7 +99,7 @@ export class Fetcher {
         else replicating.push(tracked.copy.whenReplicated())
       }
     }
-    const isAll = due.length === this.copies.size
+    const isAll = due.length === this.copies.size && !this.#session?.hasSpoiled
     const waitMs = isAll ? MAX_WAIT_MS : BRIEF_WAIT_MS
     if (due.length > 0 && (await this.#fetch(connection, due, waitMs))) return
     // A source may answer at once although it has nothing to send.
@@ -112,66 +115,66 @@ export class Fetcher {
     due: readonly TrackedCopy[],
     maxWaitMs: number,
   ): Promise<boolean> {
-    const version = versionFor(connection, due)
-    const keyOf = (topic: string, topicId: string, partition: number) =>
-      `${version >= FIRST_VERSION_WITH_IDS ? topicId : topic}/${partition}`
-    const asked: Asked = new Map(
-      due.map((tracked) => [
-        keyOf(tracked.topic, tracked.sourceTopicId, tracked.partition),
-        { tracked, fetchOffset: tracked.copy.fetchOffset },
-      ]),
-    )
-    const response: FetchResponse = await connection.requestIn(version, 'Fetch', {
-      maxWaitMs,
-      minBytes: 1,
-      maxBytes: this.#owner.maxBytes(),
-      topics: [...groupBy(due, ({ topic }) => topic)].map(([topic, own]) => ({
-        topic,
-        topicId: own[0]?.sourceTopicId ?? ZERO_UUID,
-        partitions: own.map(({ partition, sourceEpoch, copy }) => ({
-          partition,
-          currentLeaderEpoch: sourceEpoch,
-          fetchOffset: copy.fetchOffset,
-          lastFetchedEpoch: version >= FIRST_VERSION_WITH_EPOCHS ? copy.lastEpoch : -1,
-          partitionMaxBytes: MAX_PARTITION_BYTES,
-        })),
-      })),
-      forgottenTopicsData: [],
-    })
-    accepted(response)
+    const session = this.#session ?? new FetchSession(versionFor(connection, due))
+    this.#session = session
+    const maxBytes = this.#owner.maxBytes()
+    const request = { maxWaitMs, minBytes: 1, maxBytes, ...session.request(due) }
+    const response = await connection.requestIn(session.version, 'Fetch', request)
+    if (!session.continueWith(response)) return false
     const budget = new TimeBudget(this.#client.world.clock)
+    let hasAdvanced = false
     for (const { topic, topicId, partitions } of response.responses) {
       for (const fetched of partitions) {
-        const one = asked.get(keyOf(topic, topicId, fetched.partitionIndex))
-        if (one === undefined || one.tracked.isDropped) continue
-        await this.#accept(one.tracked, one.fetchOffset, fetched)
+        const told = session.find(topic, topicId, fetched.partitionIndex)
+        if (told === undefined || told.tracked.isDropped) continue
+        if (!(await this.#accept(told, fetched))) session.spoil(told)
+        hasAdvanced ||= told.tracked.copy.fetchOffset > told.fetchOffset
         if (budget.isOver(hasRecords(fetched))) await budget.pause()
       }
     }
-    return [...asked.values()].some((one) => one.tracked.copy.fetchOffset > one.fetchOffset)
+    // A response that is throttled leaves out partitions that have changed.
+    if (response.throttleTimeMs === 0) this.#reviewQuiet(session)
+    return hasAdvanced
   }
 
+  /** What a response does not name is as it was. */
+  #reviewQuiet(session: FetchSession): void {
+    const nowMs = this.#client.world.clock.monotonicMs()
+    if (nowMs - this.#reviewedMs < REVIEW_MS) return
+    this.#reviewedMs = nowMs
+    for (const { tracked, isSpoiled } of session.all) {
+      if (isSpoiled || tracked.isDropped) continue
+      tracked.sightedAgain()
+      tracked.copy.followStart(tracked.sourceStart)
+    }
+  }
+
+  /** Resolves to false if the answer could not be used. */
   async #accept(
-    tracked: TrackedCopy,
-    fetchOffset: number,
+    { tracked, fetchOffset }: Told,
     fetched: FetchResponsePartitionData,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const { errorCode, divergingEpoch, logStartOffset } = fetched
     const { copy } = tracked
-    if (errorCode !== ErrorCode.NONE) return this.#refused(tracked, errorCode)
-    if (fetchOffset !== copy.fetchOffset) return
-    if (divergingEpoch.endOffset >= 0 && logStartOffset < fetchOffset) {
+    if (errorCode !== ErrorCode.NONE) this.#refused(tracked, errorCode)
+    if (errorCode !== ErrorCode.NONE || fetchOffset !== copy.fetchOffset) return false
+    const diverges = divergingEpoch.endOffset >= 0
+    if (diverges && logStartOffset < fetchOffset) {
       const offset = Math.min(divergingEpoch.endOffset, fetchOffset)
-      return this.#owner.failed(tracked, truncated(tracked, offset))
+      this.#owner.failed(tracked, truncated(tracked, offset))
+      return false
     }
-    tracked.sighted(fetched.highWatermark)
-    const obstacle = await copy.append(fetchOffset, fetched)
+    tracked.sighted(logStartOffset, fetched.highWatermark)
+    // If it diverges, the logs have no record in common, and soon none is left here to compare.
+    const obstacle = diverges ? START_MOVES : await copy.append(fetchOffset, fetched)
     copy.followStart(logStartOffset)
-    if (obstacle !== undefined) return this.#obstructed(tracked, obstacle)
-    // The logs have no record in common to compare, and soon none here either.
-    if (divergingEpoch.endOffset >= 0) return tracked.hinder('its start is moving', BRIEF_WAIT_MS)
+    if (obstacle !== undefined) {
+      this.#obstructed(tracked, obstacle)
+      return false
+    }
     tracked.succeeded()
     if (hasRecords(fetched) && this.copies.delete(tracked)) this.copies.add(tracked)
+    return true
   }
 
   #obstructed(tracked: TrackedCopy, obstacle: Obstacle): void {

@@ -23,6 +23,7 @@ export class TrackedCopy {
   readonly copy: Copy
   /** The highest that the source has named. */
   sourceEpoch = -1
+  sourceStart = 0
   /** Whether a fetcher has it. If not, its leader must be looked up. */
   isRouted = false
   isDropped = false
@@ -46,7 +47,12 @@ export class TrackedCopy {
     this.copy = copy
   }
 
-  sighted(endOffset: number): void {
+  sightedAgain(): void {
+    if (this.#latest !== undefined) this.sighted(this.sourceStart, this.#latest.endOffset)
+  }
+
+  sighted(startOffset: number, endOffset: number): void {
+    this.sourceStart = startOffset
     this.#catchUp()
     this.#latest = { endOffset, atMs: this.#clock.now() }
     this.#awaited ??= this.#latest

@@ -42,6 +42,8 @@ export type Obstacle =
   /** The copy cannot go on. */
   | { readonly lasting: string }
 
+const OUTDATED: Obstacle = { passing: 'its leader or its state here has changed' }
+
 /** Of the source's batches, the first bytes, which all formats share. */
 const UP_TO_MAGIC_BYTES = 17
 
@@ -121,12 +123,12 @@ export class Copy {
     return this.#replicating
   }
 
-  /** Appends what the source has sent for `fetchOffset`. Does nothing if that is outdated. */
+  /** Appends what the source has sent for `fetchOffset`, unless that is outdated. */
   async append(fetchOffset: number, fetched: Fetched): Promise<Obstacle | undefined> {
     const budget = new TimeBudget(this.#world.clock)
     const batches = wholeBatches(fetched.records)
     let next = batches.next()
-    if (!this.#isAt(fetchOffset)) return undefined
+    if (!this.#isAt(fetchOffset)) return OUTDATED
     if (next.done && fetched.highWatermark > fetchOffset) return undefined
     const unbridged = this.#bridge(next.done ? fetchOffset : baseOffsetOf(next.value, 0))
     if (unbridged !== undefined || next.done) return unbridged
@@ -139,7 +141,7 @@ export class Copy {
       const { fetchOffset: reached } = this
       for (let wait = lagging; wait !== undefined; wait = this.#world.whenDisksKeepUp()) await wait
       await budget.pause()
-      if (!this.#isAt(reached)) return undefined
+      if (!this.#isAt(reached)) return OUTDATED
     }
     return undefined
   }
