@@ -83,7 +83,7 @@ it('copies a compacted topic with its gaps', async () => {
 it('lets the registry serve the schemas of the source, and add to them after the stop', async () => {
   const start = async () => {
     const broker = await startBroker({ schemaRegistry: true })
-    onTestFinished(() => broker.stop())
+    onTestFinished(() => broker.close())
     return { url: broker.schemaRegistryUrl, side: await Side.at(broker.bootstrapServers) }
   }
   const [source, copy] = await Promise.all([start(), start()])
