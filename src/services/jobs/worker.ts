@@ -39,7 +39,7 @@ export class Worker<Types extends JobTypes> {
   /** Settles when the process is gone. Rejects with `JobError`. */
   readonly result: Promise<Types['result']>
   readonly #options: WorkerOptions<Types>
-  readonly #process: JobProcess
+  readonly #child: JobProcess
   readonly #relay: Relay
   readonly #chores: Chores
   #outcome: { readonly result: Types['result'] } | { readonly failure: Failure } | undefined
@@ -56,10 +56,10 @@ export class Worker<Types extends JobTypes> {
     })
     // The script is of this package.
     const heard = (message: unknown) => this.#heard(message as ToParent<Types>)
-    this.#process = startJobProcess(script, { title, maxMemoryBytes, heard })
+    this.#child = startJobProcess(script, { title, maxMemoryBytes, heard })
     this.#tell({ type: 'start', task, timeoutMs: client.settings.timeoutMs })
     this.#watchLater()
-    this.result = this.#process.ended.then((ending) => {
+    this.result = this.#child.ended.then((ending) => {
       this.#outcome ??= { failure: this.#failureOf(ending) }
       this.#release()
       if ('failure' in this.#outcome) throw new JobError(this.#outcome.failure)
@@ -68,7 +68,7 @@ export class Worker<Types extends JobTypes> {
   }
 
   get pid(): number | undefined {
-    return this.#process.pid
+    return this.#child.pid
   }
 
   /** Asks it to end its task, and kills it if that takes long. */
@@ -90,11 +90,11 @@ export class Worker<Types extends JobTypes> {
     this.#watch?.cancel()
     this.#deadline?.cancel()
     this.#relay.close()
-    this.#process.kill()
+    this.#child.kill()
   }
 
   #tell(message: ToWorker<Types>): void {
-    this.#process.tell(message)
+    this.#child.tell(message)
   }
 
   #heard(message: ToParent<Types>): void {
