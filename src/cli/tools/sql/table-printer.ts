@@ -16,7 +16,7 @@ const WIDE =
   /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff01-\uff60\u{20000}-\u{3fffd}\p{Emoji_Presentation}]/u
 const WITHOUT_WIDTH = /[\p{Mn}\p{Me}\p{Cf}]/u
 
-/** Aligned columns, and a line for each row. Only on a terminal are long texts cut, and rows counted. */
+/** A line for each row. Only on a terminal are long texts cut, and the rows counted. */
 export class TablePrinter implements Printer {
   readonly #names: readonly string[]
   readonly #style: Style

@@ -52,7 +52,7 @@ export function usesUnnamedColumns(tree: SyntaxNode): boolean {
 /** A query whose result is complete as soon as it has `rows` rows. */
 export interface PlainLimit {
   readonly rows: number
-  /** Has as many rows as the query. It fails if that has an aggregate, which the tree cannot tell. */
+  /** Has as many rows as the query, but fails for an aggregate, which the tree cannot tell. */
   readonly probe: SyntaxNode
 }
 

@@ -93,7 +93,7 @@ export class TopicTable {
   }
 
   /**
-   * Nothing tells the fields of an empty topic without a schema, so it has those that are asked for.
+   * An empty topic without a schema has any field that is asked for.
    * Resolves to whether the field is new.
    */
   async assumeField(name: string): Promise<boolean> {

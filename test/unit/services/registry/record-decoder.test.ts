@@ -61,7 +61,7 @@ it('records are left as they are while the schemas cannot be read', async () => 
   expect(await decoder.toJson(withFirstSchema)).toBeUndefined()
 })
 
-/** Jobs for which `isSlow` is true exceed the limit at once. Values are Avro's ints from 0 to 63. */
+/** Jobs for which `isSlow` is true exceed the limit at once. Values are ints from 0 to 63. */
 async function withSlowJobs(isSlow: (values: number[]) => boolean) {
   const { clock, cluster, register } = await setUp()
   await register('int')
