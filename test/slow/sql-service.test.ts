@@ -71,6 +71,7 @@ describe('the SQL service of a broker with users', () => {
         'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
         'super.users': 'User:admin',
         'ottla.sql.memory.bytes': 384 * 2 ** 20,
+        'ottla.sql.disk.bytes': 1_000_000,
         'ottla.sql.adhoc.max.running.per.user': 1,
         'ottla.sql.adhoc.max.result.bytes': 2_000,
       },
@@ -136,6 +137,13 @@ describe('the SQL service of a broker with users', () => {
     const rows = Array.from({ length: 20 }, () => ['x'.repeat(95)])
     const many = "SELECT repeat('x', 95) FROM range(1e12::BIGINT)"
     expect(await answerOf('bob', many)).toMatchObject({ rows, isTruncated: true })
+  })
+
+  it('lets no query spill more than its limit', async () => {
+    const sql = "FROM (SELECT repeat('x', 1000) || range AS s FROM range(300000)) ORDER BY s"
+    expect(await answerOf('admin', sql)).toMatchObject({
+      message: expect.stringContaining('failed to offload'),
+    })
   })
 
   it('runs a query for its creator, as long as the creator may', async () => {

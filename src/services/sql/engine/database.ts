@@ -67,7 +67,6 @@ export class Database {
         memory_limit: `${Math.floor(memoryBytes)}B`,
         threads: String(threads),
         temp_directory: spill?.path ?? '',
-        ...(spillBytes === undefined ? {} : { max_temp_directory_size: `${spillBytes}B` }),
         ...WITHOUT_EXTENSIONS,
       })
       database = new Database(instance, await instance.connect(), spill)
@@ -75,6 +74,8 @@ export class Database {
         TimeZone: 'UTC',
         Calendar: 'gregorian',
         errors_as_json: 'true',
+        // As an option of the instance, DuckDB 2.0 shows this limit and does not apply it.
+        ...(spillBytes === undefined ? {} : { max_temp_directory_size: `${spillBytes}B` }),
         ...options.settings,
         ...(options.isSandboxed && SANDBOX),
       }
