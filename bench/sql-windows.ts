@@ -1,12 +1,14 @@
-// Continuous queries beside Flink with parallelism 1: records per processor second, and peak memory.
-// Both read JSON from one broker and write to it in transactions, and their rows must be the same.
+// Continuous queries beside Flink with parallelism 1: records per processor second, and peak
+// memory. Both read JSON from one broker and write to it in transactions, and their rows must be
+// the same.
 //   npx tsx bench/sql-windows.ts [--records 1000000] [--rounds 2] [--heap 512m]
 //   npx tsx bench/sql-windows.ts --nexmark [--records 300000] [--only q5,q11]
 //
-// Ottla is a new process for each query, and all of it counts, with its start. Flink is one JVM with
-// all its compilers. Its start does not count, nor does a first job, which warms it up; the planning
-// of each job does. It has its own parser for times, periodic watermarks and object reuse, which are
-// its fastest settings. Its memory is the JVM's peak, with the job manager, the planner and --heap.
+// Ottla is a new process for each query, and all of it counts, with its start. Flink is one JVM
+// with all its compilers. Its start does not count, nor does a first job, which warms it up; the
+// planning of each job does. It has its own parser for times, periodic watermarks and object reuse,
+// which are its fastest settings. Its memory is the JVM's peak, with the job manager, the planner
+// and --heap.
 import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { FlinkProcess } from '../compat-tests/flink/flink-process.ts'

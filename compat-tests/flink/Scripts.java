@@ -4,8 +4,9 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.flink.configuration.Configuration;
@@ -19,6 +20,7 @@ import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.node.Obje
 import org.apache.flink.table.api.EnvironmentSettings;
 import org.apache.flink.table.api.TableEnvironment;
 import org.apache.flink.table.api.TableResult;
+import org.apache.flink.table.api.internal.TableResultImpl;
 
 /**
  * Runs scripts of Flink SQL on one cluster in this JVM, which listens only on loopback.
@@ -56,6 +58,7 @@ public class Scripts {
       settings.setString(key, LOOPBACK);
     }
     settings.setString("rest.bind-port", "0");
+    settings.setString("taskmanager.memory.managed.size", 32 * slots + "m");
     settings.setString("heartbeat.timeout", "10 min");
     settings.setString("pekko.ask.timeout", "2 min");
     MiniCluster cluster = new MiniCluster(new MiniClusterConfiguration.Builder()
@@ -74,7 +77,7 @@ public class Scripts {
 
   private static ObjectNode run(int id, String script, Configuration client) {
     ObjectNode answer = JSON.createObjectNode().put("id", id);
-    List<JobClient> jobs = new java.util.concurrent.CopyOnWriteArrayList<>();
+    List<JobClient> jobs = new CopyOnWriteArrayList<>();
     JOBS.put(id, jobs);
     try {
       TableEnvironment tables = TableEnvironment.create(
@@ -110,7 +113,7 @@ public class Scripts {
     if (!set.matches()) return tables.executeSql(statement);
     // SET belongs to Flink's SQL client, which does the same.
     tables.getConfig().set(set.group(1), set.group(2));
-    return org.apache.flink.table.api.internal.TableResultImpl.TABLE_RESULT_OK;
+    return TableResultImpl.TABLE_RESULT_OK;
   }
 
   /** As in Flink's SQL client, only what ends with a semicolon is run. */

@@ -48,30 +48,29 @@ export interface Cases {
 
 export const SCALARS: Cases = {
   same: list(`
-    i / j; i // j; i % j; m % j; d / j; m * m; -i + 1; - -i; i - (j - 1); i != j; i == 7; i ** 2; i ^ 2;
-    1_000 + .5 + 1e2; NOT b AND i > 0 OR j = 3; (i > 0) = b; abs(i); sign(i); ceil(d); ceiling(m);
-    floor(d); round(d / 3, 2); round(m, 1); trunc(d); mod(i, j); power(i, 2); pow(i, 2); sqrt(j);
-    exp(d); ln(j); log(2, j); log10(j); log2(j); sin(d); cos(d); tan(d); cot(d); asin(d / 4);
-    acos(d / 4); atan(d); atan2(d, j); sinh(d); cosh(d); tanh(d); degrees(d); radians(d); pi();
-    i::double; CAST(i AS TEXT); CAST(s AS VARCHAR(3)); CAST(d AS REAL); CAST(b AS STRING);
-    CAST(m AS STRING); CAST(b AS INT); CAST(i AS BOOLEAN); t::date; CAST(m AS DECIMAL);
-    s || i; 'a' || i + 1; concat(s, 'x'); concat(s, i); concat_ws('-', s, 'x'); upper(s); lower(s);
-    length(s); len(s); char_length(s); character_length(s); trim(s); trim(BOTH 'H' FROM s);
-    trim(s, 'Hd'); trim(LEADING FROM s); ltrim(s, 'He'); rtrim(s); substring(s, 2, 3);
-    substring(s FROM 2 FOR 3); substr(s, 2); left(s, 3); right(s, 4); lpad(s, 14, '*');
-    rpad(s, 4, '*'); replace(s, 'o', '0'); reverse(s); repeat(s, 2); position('a' IN s);
-    instr(s, 'o'); strpos(s, 'o'); ascii(s); md5(s); sha1(s); sha256(s); hex(j);
+    i / j; i // j; i % j; m % j; d / j; m * m; -i + 1; - -i; i - (j - 1); i != j; i == 7; i ** 2;
+    i ^ 2; 1_000 + .5 + 1e2; NOT b AND i > 0 OR j = 3; (i > 0) = b; abs(i); sign(i); ceil(d);
+    ceiling(m); floor(d); round(d / 3, 2); round(m, 1); trunc(d); mod(i, j); power(i, 2); pow(i, 2);
+    sqrt(j); exp(d); ln(j); log(2, j); log10(j); log2(j); sin(d); cos(d); tan(d); cot(d);
+    asin(d / 4); acos(d / 4); atan(d); atan2(d, j); sinh(d); cosh(d); tanh(d); degrees(d);
+    radians(d); pi(); i::double; CAST(i AS TEXT); CAST(s AS VARCHAR(3)); CAST(d AS REAL);
+    CAST(b AS STRING); CAST(m AS STRING); CAST(b AS INT); CAST(i AS BOOLEAN); t::date;
+    CAST(m AS DECIMAL); s || i; 'a' || i + 1; concat(s, 'x'); concat(s, i); concat_ws('-', s, 'x');
+    upper(s); lower(s); length(s); len(s); char_length(s); character_length(s); trim(s);
+    trim(BOTH 'H' FROM s); trim(s, 'Hd'); trim(LEADING FROM s); ltrim(s, 'He'); rtrim(s);
+    substring(s, 2, 3); substring(s FROM 2 FOR 3); substr(s, 2); left(s, 3); right(s, 4);
+    lpad(s, 14, '*'); rpad(s, 4, '*'); replace(s, 'o', '0'); reverse(s); repeat(s, 2);
+    position('a' IN s); instr(s, 'o'); strpos(s, 'o'); ascii(s); md5(s); sha1(s); sha256(s); hex(j);
     translate(s, 'lo', '01'); starts_with(s, 'He'); ends_with(s, 'ld'); contains(s, 'lo');
     split_part(s, ',', 2); split_index(s, ',', 1); string_split(s, ','); split(s, ',');
     regexp_matches(s, 'l+'); regexp_extract(s, '(l+)o', 1); regexp_replace(s, 'o', '0');
-    s LIKE 'H_llo%'; s NOT ILIKE 'h%'; s || '%' LIKE 'H%!%' ESCAPE '!'; 'it''s';
-    coalesce(i, 0); ifnull(s, 'none'); nullif(i, 7); if(b, 'a', 'bcd');
-    CASE i WHEN 7 THEN 'a' ELSE 'bcd' END; i IN (7, 8); i NOT BETWEEN 1 AND 7;
-    i IS DISTINCT FROM 7; b IS NOT TRUE; i IS NULL; i = '7'; b = 'true'; m > '1.5';
-    t > '2024-06-01T00:00:00'; t > DATE '2024-06-01'; TIMESTAMP '2024-01-01 10:00';
-    year(t); quarter(t); month(t); week(t); day(t); dayofmonth(t); dayofyear(t); isodow(t);
-    hour(t); minute(t); second(t); extract(hour FROM t); date_part('month', t);
-    date_trunc('hour', t); date_trunc('quarter', t); floor(t TO MINUTE);
+    s LIKE 'H_llo%'; s NOT ILIKE 'h%'; s || '%' LIKE 'H%!%' ESCAPE '!'; 'it''s'; coalesce(i, 0);
+    ifnull(s, 'none'); nullif(i, 7); if(b, 'a', 'bcd'); CASE i WHEN 7 THEN 'a' ELSE 'bcd' END;
+    i IN (7, 8); i NOT BETWEEN 1 AND 7; i IS DISTINCT FROM 7; b IS NOT TRUE; i IS NULL; i = '7';
+    b = 'true'; m > '1.5'; t > '2024-06-01T00:00:00'; t > DATE '2024-06-01';
+    TIMESTAMP '2024-01-01 10:00'; year(t); quarter(t); month(t); week(t); day(t); dayofmonth(t);
+    dayofyear(t); isodow(t); hour(t); minute(t); second(t); extract(hour FROM t);
+    date_part('month', t); date_trunc('hour', t); date_trunc('quarter', t); floor(t TO MINUTE);
     t + INTERVAL 500 SECOND; t - INTERVAL '5 seconds'; t + INTERVAL '5' MILLISECOND;
     t + INTERVAL '1' WEEK; t + INTERVAL '2' MONTH; t + INTERVAL 10 YEAR; t + INTERVAL '200' DAY;
     t + INTERVAL (i) MINUTE; t + i * INTERVAL '1' SECOND; DATE '2024-01-01' + INTERVAL 1 HOUR;
@@ -80,11 +79,12 @@ export const SCALARS: Cases = {
     date_sub('hour', TIMESTAMP '2024-01-01 00:30:00', t);
     timestampdiff(MINUTE, TIMESTAMP '2024-01-01 00:30:00', t); timestampadd(HOUR, i, t);
     epoch_ms(t); epoch_ms(j); to_timestamp_ltz(j, 3); to_timestamp('2024-01-01 10:00:00');
-    to_date('2024-01-01'); from_unixtime(j); unix_timestamp('2024-01-01 10:00:00');
-    now() > t; proctime() > t; json_value(js, '$.a'); ar[1]; [i, j]; len(ar); array_length(ar); cardinality(mp);
-    array_contains(ar, 3); list_contains(ar, 3); array_reverse(ar); array_slice(ar, 1, 1);
-    r.inner; mp['a']; log(j); rand() < 1; random() < 1; regexp(s, 'l+'); m::numeric;
-    regexp_replace(s, 'o', '0', 'g'); to_timestamp(j); to_timestamp(strftime(t, '%Y-%m-%dT%H:%M:%SZ'))
+    to_date('2024-01-01'); from_unixtime(j); unix_timestamp('2024-01-01 10:00:00'); now() > t;
+    proctime() > t; json_value(js, '$.a'); ar[1]; [i, j]; len(ar); array_length(ar);
+    cardinality(mp); array_contains(ar, 3); list_contains(ar, 3); array_reverse(ar);
+    array_slice(ar, 1, 1); r.inner; mp['a']; log(j); rand() < 1; random() < 1; regexp(s, 'l+');
+    m::numeric; regexp_replace(s, 'o', '0', 'g'); to_timestamp(j);
+    to_timestamp(strftime(t, '%Y-%m-%dT%H:%M:%SZ'))
   `),
   rewritten: list(`
     CAST(m AS INT); CAST(d AS INT); CAST(2.7 AS INT); m / 7; greatest(i, 1); least(i, j, 1);
@@ -108,7 +108,7 @@ export const AGGREGATES: Cases = {
     median(d); quantile_cont(d, 0.9); string_agg(s, '-'); listagg(s); array_agg(n); list(n);
     first_value(i); last_value(i); any_value(i)
   `),
-  rewritten: list('avg(j); avg(m * m * m / 7 * 1.0); stddev_pop(j); approx_count_distinct(i)'),
+  rewritten: list('avg(j); avg(m * 0.0000001); stddev_pop(j); approx_count_distinct(i)'),
   different: list(`
     last(i); first(nullif(i, 7)); arg_max(s, i); corr(d, i); string_agg(s, '-' ORDER BY i)
   `),

@@ -1,4 +1,5 @@
 import { ok } from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { SeededRandom } from '../../test/sim/seeded-random.ts'
 import { check } from '../runner/check.ts'
 import { type ServerCluster, startCluster } from '../servers/cluster.ts'
@@ -59,13 +60,12 @@ export async function compareAfterKills(
       const half = random.below(records.length)
       const before = await working(ports, (now) => !killed.has(now.pid))
       await topics.send(records.slice(0, half))
-      const worker = await working(
-        ports,
-        (now) => half === 0 || now.counts.read > before.counts.read,
-      )
+      await working(ports, (now) => half === 0 || now.counts.read > before.counts.read)
       // The kill falls anywhere in the transaction for the rest.
       const sent = topics.send(records.slice(half))
       await new Promise((resolve) => setTimeout(resolve, random.below(400)))
+      // A description may be old, and only a child of a node is ours to end.
+      const worker = await working(ports, ({ pid }) => workersOf(cluster).includes(pid ?? 0))
       const victim = (['worker', 'its node', 'another node'] as const)[(first + part) % 3]!
       if (victim !== 'another node') killed.add(worker.pid)
       await Promise.all([sent, kill(cluster, worker, victim, random)])
@@ -97,6 +97,13 @@ async function kill(
   )
   await node.process.kill()
   await node.process.start()
+}
+
+function workersOf({ nodes }: ServerCluster): number[] {
+  const lists = nodes.map(({ process: { pid } }) =>
+    readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'),
+  )
+  return lists.join(' ').split(' ').filter(Boolean).map(Number)
 }
 
 /** Waits until the query runs, and its description satisfies `isWanted`. */

@@ -2,8 +2,8 @@ import { ok } from 'node:assert/strict'
 import type { Topics } from './topics.ts'
 
 /**
- * Returns each record as a line, in sorted order. Fractions get twelve digits, since the two engines
- * add in different orders. Everything else, also the order of fields, must be the same.
+ * Returns each record as a line, in sorted order. Fractions get twelve digits, since the two
+ * engines add in different orders. Everything else, also the order of fields, must be the same.
  */
 export async function rowsIn(topics: Topics, topic: string): Promise<string[]> {
   const rounded = (_: string, value: unknown) =>

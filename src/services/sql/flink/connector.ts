@@ -130,5 +130,6 @@ export function without(options: Options, keys: RegExp): Options {
 }
 
 export function withClause(options: Options): string {
-  return `WITH ${block([...options].map(([key, value]) => `${flinkText(key)} = ${flinkText(value)}`))}`
+  const lines = [...options].map(([key, value]) => `${flinkText(key)} = ${flinkText(value)}`)
+  return `WITH ${block(lines)}`
 }

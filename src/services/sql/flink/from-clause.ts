@@ -205,8 +205,9 @@ export class FromClause {
     }
     const keys = window.partition.map(spelled)
     const partition = keys.length > 1 ? `(${keys.join(', ')})` : keys.join()
+    const rows = 'name' in table ? `TABLE ${input.sql}` : block([input.sql])
     const parameters = [
-      `${'name' in table ? `TABLE ${input.sql}` : block([input.sql])}${partition && ` PARTITION BY ${partition}`}`,
+      partition === '' ? rows : `${rows} PARTITION BY ${partition}`,
       `DESCRIPTOR(${spelled(window.time)})`,
       ...intervalsMs.map(flinkInterval),
     ]

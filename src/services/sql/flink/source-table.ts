@@ -62,11 +62,13 @@ export class SourceTable {
     const where = isKeyed || required.length === 0 ? '' : `\nWHERE ${required.join(' AND ')}`
     const needsView = where !== '' || columns.some((column) => column.stored !== column.name)
     const own = flinkName(needsView ? recordsName : name)
-    const create = `CREATE TABLE ${own} ${block([...this.#definitions, ...keyDeclaration(table)])} ${withClause(options)}`
+    const definitions = block([...this.#definitions, ...keyDeclaration(table)])
+    const create = `CREATE TABLE ${own} ${definitions} ${withClause(options)}`
     const items = columns.map(({ stored, name: shown }) =>
       stored === shown ? flinkName(shown) : `${flinkName(stored)} AS ${flinkName(shown)}`,
     )
-    const view = `CREATE VIEW ${flinkName(name)} AS\n${clause('SELECT', items)}\nFROM ${own}${where}`
+    const select = clause('SELECT', items)
+    const view = `CREATE VIEW ${flinkName(name)} AS\n${select}\nFROM ${own}${where}`
     this.statements = needsView ? [create, view] : [create]
     this.relation = { sql: flinkName(name), columns, isUpdating: isKeyed }
   }
