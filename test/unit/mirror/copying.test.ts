@@ -59,8 +59,10 @@ describe('a copy', () => {
     })
     for (const name of ['shop.private', 'other', '_schemas']) await source.create(name)
     await copy.create('shop.a')
-    const created = await copy.must(`mirror create m -s ${source.address} -p shop.* -x .*private`)
-    expect(created).toMatch(/shop\.a: configs .* leader\.replication\.throttled\.replicas/)
+    await copy.must(`mirror create m -s ${source.address} -p shop.* -x .*private`)
+    await eventually(() => copy.must('mirror describe m')).toMatch(
+      /shop\.a: configs .* leader\.replication\.throttled\.replicas/,
+    )
     expect(await copy.configs('shop.a')).toEqual({ 'segment.ms': '60000', 'retention.ms': '-1' })
 
     await copy.must('config set --topic shop.a retention.ms=999000000')

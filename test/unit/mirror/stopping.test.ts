@@ -75,4 +75,22 @@ describe('a forced stop', () => {
     const { values } = await copy.read('orders', { committed: true })
     expect(values).toEqual(['0:there', '4:here', '5:moved'])
   })
+
+  it('is copied by a mirror of the copy, whose epoch rises above the new one', async () => {
+    const [first, second, third] = await Promise.all([
+      oneBroker(),
+      oneBroker(),
+      oneBroker({ 'ottla.mirror.sync.interval.ms': '600000' }),
+    ])
+    await first.create('orders')
+    await first.begin('one', 'orders', 'open')
+    await second.must(`mirror create m -s ${first.address}`)
+    await third.must(`mirror create m -s ${second.address}`)
+    await untilSame(first, third, 'orders')
+    await second.must('mirror stop m --force')
+    await second.write('orders', ['own'])
+    await untilSame(second, third, 'orders')
+    expect(await epochOf(third)).toBeGreaterThan(await epochOf(second))
+    expect((await third.read('orders', { committed: true })).values).toEqual(['3:own'])
+  })
 })
