@@ -14,15 +14,8 @@ export type Options = Map<string, string>
 export type WarnAt = (at: number, reason: string) => void
 
 const SECRET = /password|secret|jaas|token$|user[.-]info|credentials$|\.key(\.pem)?$/i
-const PUBLIC_PROPERTIES = [
-  'security.protocol',
-  'sasl.mechanism',
-  'ssl.endpoint.identification.algorithm',
-  'ssl.truststore.location',
-  'ssl.truststore.type',
-  'ssl.keystore.location',
-  'ssl.keystore.type',
-]
+const PUBLIC_PROPERTY =
+  /^(security\.protocol|sasl\.mechanism|ssl\.(endpoint\.[\w.]+|(trust|key)store\.(location|type)))$/
 /** Flink asks for an hour, and brokers allow a quarter by default. */
 const TRANSACTION_TIMEOUT_MS = '900000'
 
@@ -38,9 +31,8 @@ export function topicOptions(table: Table, connection: Connection, warn: WarnAt)
     ['topic', table.topic],
     ['properties.bootstrap.servers', connection.defaultServers],
   ])
-  for (const key of PUBLIC_PROPERTIES) {
-    const value = connection.properties.get(key)
-    if (value !== undefined) options.set(`properties.${key}`, value)
+  for (const [key, value] of connection.properties) {
+    if (PUBLIC_PROPERTY.test(key)) options.set(`properties.${key}`, value)
   }
   for (const option of table.options) {
     const { key, value, at } = option
