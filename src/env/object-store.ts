@@ -12,9 +12,15 @@ export interface ObjectStore {
   read(key: string): Promise<StoredObject | undefined>
   /**
    * Resolves to undefined if there is no such object, and to fewer than `length` bytes only at the
-   * end of the object. The caller may release them to `bigBuffers`.
+   * end of the object. With a `target` of at least that length, the result is a view of its start.
+   * A call that has rejected may still write to `target`, which must not be reused then.
    */
-  readRange(key: string, position: number, length: number): Promise<Buffer | undefined>
+  readRange(
+    key: string,
+    position: number,
+    length: number,
+    target?: Buffer,
+  ): Promise<Buffer | undefined>
   /** Replaces an object atomically and durably. Resolves to its new tag. */
   write(key: string, body: Buffer, condition?: WriteCondition): Promise<string>
   /**

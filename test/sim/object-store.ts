@@ -1,5 +1,4 @@
 import { crc32 } from 'node:zlib'
-import { bigBuffers } from '../../src/base/big-buffers.ts'
 import type { Clock } from '../../src/env/env.ts'
 import {
   type ListOptions,
@@ -189,13 +188,16 @@ class SimulatedStore implements ObjectStore {
     })
   }
 
-  readRange(key: string, position: number, length: number): Promise<Buffer | undefined> {
+  readRange(
+    key: string,
+    position: number,
+    length: number,
+    target?: Buffer,
+  ): Promise<Buffer | undefined> {
     return this.#call({ operation: 'readRange', key }, () => {
       const range = this.#bucket.get(key)?.body.subarray(position, position + length)
       if (range === undefined) return undefined
-      const copy = bigBuffers.take(range.length)
-      range.copy(copy)
-      return copy
+      return target?.subarray(0, range.copy(target)) ?? Buffer.from(range)
     })
   }
 

@@ -56,6 +56,10 @@ describe.each([
     expect(await store.readRange('a/b', 3, 9)).toEqual(text('lo'))
     expect(await store.readRange('a/b', 5, 1)).toEqual(text(''))
     expect(await store.readRange('a/b', 1, 0)).toEqual(text(''))
+    const target = text('.....')
+    expect(await store.readRange('a/b', 1, 2, target)).toEqual(text('el'))
+    expect(target).toEqual(text('el...'))
+    expect(await store.readRange('a/b', 3, 5, target)).toEqual(text('lo'))
     expect([await store.read('a/c'), await store.readRange('x/y', 0, 1)]).toEqual([
       undefined,
       undefined,

@@ -1,3 +1,4 @@
+import { bigBuffers } from '../../../base/big-buffers.ts'
 import { crc32c } from '../../../records/crc32c.ts'
 import type { RemoteSegment } from '../manifest.ts'
 import { objectKey } from '../object-keys.ts'
@@ -17,7 +18,7 @@ export function firstBlockFrom(blocks: readonly Block[], offset: number): number
   return low
 }
 
-/** Reads bytes of a segment, which are yet to be verified. */
+/** Reads bytes of a segment, which are yet to be verified. They may be released to `bigBuffers`. */
 export async function readBytes(
   { store, place }: RemoteSegments,
   segment: RemoteSegment,
@@ -25,7 +26,8 @@ export async function readBytes(
 ): Promise<Buffer> {
   if (sizeBytes === 0) return Buffer.alloc(0)
   const key = objectKey(place, segment, '.log')
-  const bytes = await store.readRange(key, position, sizeBytes)
+  // Not released after a failure: the store may still write to it.
+  const bytes = await store.readRange(key, position, sizeBytes, bigBuffers.take(sizeBytes))
   if (bytes === undefined) throw new UnreadableObject(key, 'it is missing')
   return bytes
 }

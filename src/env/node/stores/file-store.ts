@@ -1,7 +1,6 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { mkdir, open, readFile, rename, rm, rmdir } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { bigBuffers } from '../../../base/big-buffers.ts'
 import {
   type ListOptions,
   type ObjectPage,
@@ -36,20 +35,26 @@ export class FileStore implements ObjectStore {
     return body && { body, etag: etagOf(body) }
   }
 
-  readRange(key: string, position: number, length: number): Promise<Buffer | undefined> {
+  readRange(
+    key: string,
+    position: number,
+    length: number,
+    target?: Buffer,
+  ): Promise<Buffer | undefined> {
     return this.#calls.run(async () => {
       const file = await unlessMissing(open(this.#pathOf(key), 'r'))
       if (file === undefined) return undefined
       try {
-        const { size } = await file.stat()
-        const target = bigBuffers.take(Math.max(0, Math.min(length, size - position)))
+        const bytes =
+          target?.subarray(0, length) ??
+          Buffer.allocUnsafe(Math.max(0, Math.min(length, (await file.stat()).size - position)))
         let at = 0
-        while (at < target.length) {
-          const { bytesRead } = await file.read(target, at, target.length - at, position + at)
+        while (at < bytes.length) {
+          const { bytesRead } = await file.read(bytes, at, bytes.length - at, position + at)
           if (bytesRead === 0) break
           at += bytesRead
         }
-        return target.subarray(0, at)
+        return bytes.subarray(0, at)
       } finally {
         await file.close()
       }

@@ -12,7 +12,6 @@ import {
   PutObjectCommand,
   UploadPartCommand,
 } from '@aws-sdk/client-s3'
-import { bigBuffers } from '../../../base/big-buffers.ts'
 import { inChunks } from '../../../base/in-chunks.ts'
 import {
   type ListOptions,
@@ -59,10 +58,15 @@ export class S3Store implements ObjectStore {
     return this.#get(key, undefined, MAX_WHOLE_BYTES)
   }
 
-  async readRange(key: string, position: number, length: number): Promise<Buffer | undefined> {
+  async readRange(
+    key: string,
+    position: number,
+    length: number,
+    target?: Buffer,
+  ): Promise<Buffer | undefined> {
     // An empty range cannot be written down.
     const asked = Math.max(1, length)
-    const found = await this.#get(key, { position, last: position + asked - 1 }, asked)
+    const found = await this.#get(key, { position, last: position + asked - 1 }, asked, target)
     return found?.body.subarray(0, length)
   }
 
@@ -164,6 +168,7 @@ export class S3Store implements ObjectStore {
     key: string,
     range: { readonly position: number; readonly last: number } | undefined,
     maxBytes: number,
+    target?: Buffer,
   ): Promise<StoredObject | undefined> {
     const Range = range && `bytes=${range.position}-${range.last}`
     const command = new GetObjectCommand({ ...this.#placeOf(key), Range })
@@ -177,7 +182,10 @@ export class S3Store implements ObjectStore {
           const problem = range ? 'ignores the range of a read' : `has too large an object, ${key}`
           throw new ObjectStoreError('settings', `${this.url} ${problem}`)
         }
-        return { body: await collect(Body, ContentLength, maxBytes, progressed), etag: ETag }
+        const memory = target ?? Buffer.allocUnsafe(ContentLength ?? 0)
+        const body = await collect(Body, memory, maxBytes, progressed)
+        if (body.length < (ContentLength ?? 0)) throw new Error('the response is incomplete')
+        return { body, etag: ETag }
       } catch (error) {
         const { code, status } = answerOf(error)
         if (code === 'NoSuchKey') return undefined
@@ -247,11 +255,11 @@ async function md5Of(body: Buffer): Promise<string> {
 /** Copies each chunk as it comes, so that no turn of the event loop copies all. */
 async function collect(
   body: Readable,
-  sizeBytes: number | undefined,
+  memory: Buffer,
   maxBytes: number,
   progressed: () => void,
 ): Promise<Buffer> {
-  let target = bigBuffers.take(sizeBytes ?? 0)
+  let target = memory
   let length = 0
   for await (const chunk of body as AsyncIterable<Buffer>) {
     const needed = length + chunk.length
@@ -260,6 +268,5 @@ async function collect(
     length += chunk.copy(target, length)
     progressed()
   }
-  if (length < (sizeBytes ?? 0)) throw new Error('the response is incomplete')
   return target.subarray(0, length)
 }
