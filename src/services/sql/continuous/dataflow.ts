@@ -30,10 +30,18 @@ export async function createDataflow(
 ): Promise<Dataflow> {
   const texts = new TextTable(workspace)
   await texts.create()
+  const mentioned = plan.statements.every((statement) => statement.mentioned)
+    ? new Set(plan.statements.flatMap((statement) => [...(statement.mentioned ?? [])]))
+    : undefined
   const streams: Stream[] = []
   const tables: KeyedTable[] = []
   for (const [table, source] of plan.sources) {
-    const parser = new RecordParser(workspace, source, new TopicDecoder(schemas, table.topic))
+    const parser = new RecordParser(
+      workspace,
+      source,
+      new TopicDecoder(schemas, table.topic),
+      mentioned,
+    )
     const versions = plan.statements
       .flatMap((statement) => statement.versions)
       .flatMap((each) => (each.table === table ? [each.name] : []))

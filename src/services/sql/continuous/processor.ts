@@ -13,6 +13,7 @@ import type { StatementPlan } from './plan/plan.ts'
 import type { TopicTable } from './plan/topic-table.ts'
 import { LAST_WATERMARK, NO_WATERMARK } from './plan/window-spec.ts'
 import type { Progress } from './state/checkpoint.ts'
+import { SessionWindows } from './windows/session-windows.ts'
 import { progressOf } from './windows/watermarks.ts'
 import type { RecordPlace } from './windows/window-rows.ts'
 import type { WindowedStatement } from './windows/windowed-statement.ts'
@@ -111,6 +112,9 @@ export class Processor {
       for (const window of statement.windows) pushAll(late, await window.takeLate(false))
     }
     await this.#results.late(late, batches)
+    for (const window of windowed.flatMap(({ windows }) => windows)) {
+      if (late.length > 0 && window instanceof SessionWindows) await window.noteCounted(late)
+    }
     return true
   }
 

@@ -118,6 +118,7 @@ class Run {
       }
       execution = new Execution(client, flow, this.#writer, this.#options)
       await execution.run()
+      await this.#writer?.untilVisible()
       return execution.status
     } finally {
       this.#hasRun ||= execution?.isRestartable ?? false

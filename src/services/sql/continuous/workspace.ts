@@ -1,11 +1,12 @@
 import type {
   DuckDBDataChunk,
+  DuckDBMaterializedResult,
   DuckDBPreparedStatement,
-  DuckDBResult,
   DuckDBType,
 } from '@duckdb/node-api'
 import type { Clock } from '../../../env/env.ts'
 import { Database } from '../engine/database.ts'
+import { INSTALL_LINE } from '../engine/duckdb.ts'
 import { duckDbFailure } from '../engine/sql-error.ts'
 import { QueryError, type QueryLimits } from './contract.ts'
 import { FLINK_SETTINGS } from './plan/flink-functions.ts'
@@ -84,21 +85,18 @@ export class Workspace {
     }
   }
 
-  /** Runs a statement whose result has columns of DOUBLE. NULL becomes NaN. */
-  async numbers(sql: string): Promise<number[][]> {
-    const columns: number[][] = []
-    await this.eachChunk(sql, (chunk) => {
-      for (let index = 0; index < chunk.columnCount; index++) {
-        const vector = chunk.getColumnVector(index)
-        const column = columns[index] ?? []
-        columns[index] = column
-        for (let row = 0, count = vector.itemCount; row < count; row++) {
-          const value = vector.getItem(row)
-          column.push(typeof value === 'number' ? value : Number.NaN)
-        }
+  /** Runs a statement whose result has columns of DOUBLE, without NULL. */
+  numbers(sql: string): Promise<Float64Array[]> {
+    return this.#finish(this.database.connection.run(sql), async (result) => {
+      const { columnCount, rowCount, chunkCount } = result
+      const columns = Array.from({ length: columnCount }, () => new Float64Array(rowCount))
+      for (let index = 0, row = 0; index < chunkCount; index++) {
+        const chunk = result.getChunk(index)
+        for (const [at, column] of columns.entries()) column.set(itemsOf(chunk, at), row)
+        row += chunk.rowCount
       }
+      return columns
     })
-    return columns
   }
 
   /** `visit` must not use the database. */
@@ -109,7 +107,8 @@ export class Workspace {
   }
 
   /** Replaces the rows of a table whose columns are DOUBLE. */
-  async fill(table: string, columns: readonly ArrayLike<number>[]): Promise<void> {
+  async fill(table: string, numbers: readonly (Float64Array | number[])[]): Promise<void> {
+    const columns = numbers.map((each) => (Array.isArray(each) ? new Float64Array(each) : each))
     await this.run(`TRUNCATE ${table}`)
     const { connection, duckdb } = this.database
     const chunk =
@@ -121,9 +120,8 @@ export class Workspace {
         const count = Math.min(CHUNK_ROWS, total - first)
         chunk.rowCount = count
         for (const [index, column] of columns.entries()) {
-          const vector = chunk.getColumnVector(index)
-          for (let row = 0; row < count; row++) vector.setItem(row, column[first + row] ?? 0)
-          vector.flush()
+          itemsOf(chunk, index).set(column.subarray(first, first + count))
+          chunk.getColumnVector(index).flush()
         }
         appender.appendDataChunk(chunk)
       }
@@ -149,13 +147,13 @@ export class Workspace {
   }
 
   async #finish<Value>(
-    running: Promise<DuckDBResult>,
-    read: (result: DuckDBResult) => Promise<Value>,
+    running: Promise<DuckDBMaterializedResult>,
+    read: (result: DuckDBMaterializedResult) => Promise<Value>,
   ): Promise<Value> {
     const { statementMs } = this.#limits
     const interrupt = () => this.database.connection.interrupt()
     const timer = statementMs === undefined ? undefined : this.#clock?.after(statementMs, interrupt)
-    let result: DuckDBResult | undefined
+    let result: DuckDBMaterializedResult | undefined
     try {
       result = await running
       return await read(result)
@@ -183,6 +181,16 @@ export class Workspace {
     const advice = 'Raise the limit, use shorter windows, or move to Flink (ottla sql --for flink)'
     return new QueryError(`the query needs more than its ${limit}. ${advice}`, { cause })
   }
+}
+
+/**
+ * The array behind a column of DOUBLE. The client's own accessors take longer for each number than
+ * DuckDB takes to parse it.
+ */
+function itemsOf(chunk: DuckDBDataChunk, column: number): Float64Array {
+  const items: unknown = Reflect.get(chunk.getColumnVector(column), 'items')
+  if (items instanceof Float64Array) return items
+  throw new QueryError(`this release of DuckDB does not fit. This replaces it: ${INSTALL_LINE}`)
 }
 
 /** Returns the reason if a statement has failed because of the values in its rows. */

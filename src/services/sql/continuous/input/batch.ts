@@ -17,13 +17,14 @@ const NOTHING = Buffer.alloc(0)
 
 /** Records of one table that are processed together. The arrays have an entry for each. */
 export class Batch {
-  readonly partitions: number[] = []
-  readonly offsets: number[] = []
-  readonly timestamps: number[] = []
+  count = 0
+  readonly partitions: Float64Array
+  readonly offsets: Float64Array
+  readonly timestamps: Float64Array
   /** A value is `buffers[i]` from `starts[i]` to `ends[i]`. The start of null is -1. */
   readonly buffers: Buffer[] = []
-  readonly starts: number[] = []
-  readonly ends: number[] = []
+  readonly starts: Int32Array
+  readonly ends: Int32Array
   /** Empty unless they were asked for, since they take time. */
   readonly records: ReceivedRecord[] = []
   /** Why a record is unreadable, by its index. */
@@ -35,6 +36,15 @@ export class Batch {
   constructor(feeds: readonly Feed[], maxBytes: number, keepsRecords: boolean) {
     this.#keepsRecords = keepsRecords
     this.#leftBytes = maxBytes
+    const queued = feeds
+      .flatMap(({ batches }) => batches)
+      .reduce((sum, batch) => sum + Math.max(0, recordCountOf(batch, 0)), 0)
+    const most = Math.min(queued, Math.ceil(maxBytes / RECORD_OVERHEAD_BYTES))
+    this.partitions = new Float64Array(most)
+    this.offsets = new Float64Array(most)
+    this.timestamps = new Float64Array(most)
+    this.starts = new Int32Array(most)
+    this.ends = new Int32Array(most)
     for (const feed of feeds) {
       let used = 0
       for (const batch of feed.batches) {
@@ -43,10 +53,11 @@ export class Batch {
       }
       feed.drop(used)
     }
-  }
-
-  get count(): number {
-    return this.offsets.length
+    this.partitions = this.partitions.subarray(0, this.count)
+    this.offsets = this.offsets.subarray(0, this.count)
+    this.timestamps = this.timestamps.subarray(0, this.count)
+    this.starts = this.starts.subarray(0, this.count)
+    this.ends = this.ends.subarray(0, this.count)
   }
 
   value(index: number): Buffer | null {
@@ -74,6 +85,8 @@ export class Batch {
       const count = Math.min(recordCountOf(batch, 0), MAX_DAMAGED_RECORDS)
       const last = Math.min(nextOffset, baseOffset + count)
       for (let offset = Math.max(feed.offset, baseOffset); offset < last; offset++) {
+        if (this.#leftBytes <= 0) return false
+        this.#leftBytes -= RECORD_OVERHEAD_BYTES
         this.problems.set(this.count, `its batch cannot be read (${cursor.defect})`)
         this.#add(feed, offset, -1, NOTHING, -1, -1)
         if (this.#keepsRecords) this.records.push(missingRecord(topic, partition, offset))
@@ -84,12 +97,13 @@ export class Batch {
   }
 
   #add(feed: Feed, offset: number, timestampMs: number, bytes: Buffer, start: number, end: number) {
-    this.partitions.push(feed.partition)
-    this.offsets.push(offset)
-    this.timestamps.push(timestampMs)
+    const index = this.count++
+    this.partitions[index] = feed.partition
+    this.offsets[index] = offset
+    this.timestamps[index] = timestampMs
     this.buffers.push(bytes)
-    this.starts.push(start)
-    this.ends.push(end)
+    this.starts[index] = start
+    this.ends[index] = end
     feed.offset = offset + 1
   }
 }

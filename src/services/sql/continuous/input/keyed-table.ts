@@ -109,14 +109,16 @@ export class KeyedTable {
   get #parsedChanges(): string {
     const time = quoteName(this.table.watermark?.column ?? '')
     const from = this.#versions.length > 0 ? `coalesce(${millisSql(time)}, ${TIMESTAMP})` : ORDER
-    return `SELECT ${this.#columns}, ${KEY_TEXT}, ${ORDER}, ${IS_DELETED} = 1 AS ${IS_DELETED}, ${from} AS ${FROM}
+    return `SELECT ${this.#parser.columns}, ${KEY_TEXT}, ${ORDER}, ${IS_DELETED} = 1 AS ${IS_DELETED}, ${from} AS ${FROM}
       FROM ${this.#parser.parsed} POSITIONAL JOIN ${this.#name}_marks WHERE ${ORDER} >= 0`
   }
 
   async #load(batch: Batch): Promise<void> {
     await this.#parser.parse(batch)
-    const orders = batch.starts.map((_, index) => (batch.problems.has(index) ? -1 : this.#order++))
-    const deleted = batch.starts.map((start) => (start < 0 ? 1 : 0))
+    const orders = Array.from(batch.starts, (_, index) =>
+      batch.problems.has(index) ? -1 : this.#order++,
+    )
+    const deleted = Array.from(batch.starts, (start) => (start < 0 ? 1 : 0))
     this.#hasTombstones ||= deleted.includes(1)
     await this.#workspace.fill(`${this.#name}_marks`, [orders, deleted, batch.timestamps])
     this.#changes += await this.#workspace.run(

@@ -1,8 +1,8 @@
-import { quoteName, quoteText } from '../../engine/quoting.ts'
+import { foldName, quoteName, quoteText } from '../../engine/quoting.ts'
 import type { TopicDecoder } from '../../topics/topic-decoder.ts'
 import type { Source } from '../plan/declare-table.ts'
 import { type Encoding, OWN_PREFIX } from '../plan/topic-table.ts'
-import type { MetadataColumn, PhysicalColumn } from '../script/script.ts'
+import type { Column, MetadataColumn, PhysicalColumn } from '../script/script.ts'
 import type { Workspace } from '../workspace.ts'
 import type { Batch } from './batch.ts'
 import { fieldSql, isLostSql, isMisshapenSql, millisSql, shapeOf, valueSql } from './json-fields.ts'
@@ -21,6 +21,8 @@ const PROBLEM = `${OWN_PREFIX}_problem`
 export class RecordParser {
   /** The table with one row for each record of the last batch, in order. */
   readonly parsed: string
+  /** Selects the declared columns from it. Those that no query uses are NULL. */
+  readonly columns: string
   /** Whether a batch must keep its records. */
   readonly needsRecords: boolean
   readonly #workspace: Workspace
@@ -31,9 +33,18 @@ export class RecordParser {
   readonly #places: string | undefined
   /** Conditions that make a record unreadable. A row has the index of the first that is true. */
   readonly #checks: { readonly sql: string; readonly reason: string }[] = []
+  readonly #used: readonly Column[]
+  /** The columns of `parsed`. */
+  readonly #stored: string
   readonly #insert: string
 
-  constructor(workspace: Workspace, source: Source, decoder: TopicDecoder) {
+  /** `mentioned` are the folded names that the queries may use. Undefined for all. */
+  constructor(
+    workspace: Workspace,
+    source: Source,
+    decoder: TopicDecoder,
+    mentioned: ReadonlySet<string> | undefined,
+  ) {
     const { table, name } = source
     this.#workspace = workspace
     this.#source = source
@@ -44,15 +55,24 @@ export class RecordParser {
     this.#places = hasPlaces ? `${name}_places` : undefined
     this.parsed = `${name}_parsed`
     this.needsRecords = table.key.fields.length > 0 || this.#headers !== undefined
+    const needed = [table.watermark?.column, ...table.primaryKey]
+    this.#used = table.columns.filter(
+      ({ name }) => needed.includes(name) || (mentioned?.has(foldName(name)) ?? true),
+    )
+    const keyText = table.primaryKey.length > 0 ? [KEY_TEXT] : []
+    this.#stored = [PROBLEM, ...keyText, ...this.#used.map(({ name }) => quoteName(name))].join(
+      ', ',
+    )
+    this.columns = table.columns
+      .map((column) => `${this.#used.includes(column) ? '' : 'NULL AS '}${quoteName(column.name)}`)
+      .join(', ')
     this.#insert = `INSERT INTO ${this.parsed} ${this.#select()}`
   }
 
   async create(): Promise<void> {
     const { table } = this.#source
-    const key = table.primaryKey.length > 0 ? `, '' AS ${KEY_TEXT}` : ''
-    await this.#workspace.run(
-      `CREATE TABLE ${this.parsed} AS SELECT *, 0 AS ${PROBLEM}${key} FROM ${quoteName(table.name)}`,
-    )
+    await this.#workspace.run(`CREATE TABLE ${this.parsed} AS SELECT ${this.#stored}
+      FROM (SELECT *, 0 AS ${PROBLEM}, '' AS ${KEY_TEXT} FROM ${quoteName(table.name)})`)
     if (this.#places === undefined) return
     const columns = ['timestamp', 'partition', 'offset'].map((key) => `${OWN_PREFIX}_${key} DOUBLE`)
     await this.#workspace.run(`CREATE TABLE ${this.#places} (${columns.join(', ')})`)
@@ -62,7 +82,7 @@ export class RecordParser {
    * Fills `parsed`, which must be empty, and adds to the problems of the batch. Resolves to the
    * event time of each record, or NaN.
    */
-  async parse(batch: Batch): Promise<number[]> {
+  async parse(batch: Batch): Promise<Float64Array> {
     const { table } = this.#source
     const blobs = [await this.#texts.values(batch, table.value)]
     if (table.key.fields.length > 0) blobs.push(await this.#texts.keys(batch.records, table.key))
@@ -72,8 +92,8 @@ export class RecordParser {
     }
     await this.#workspace.runWith(this.#insert, blobs)
     const time = table.watermark ? `try(${millisSql(quoteName(table.watermark.column))})` : 'NULL'
-    const [times = [], problems = []] = await this.#workspace.numbers(
-      `SELECT ${time}::DOUBLE, ${PROBLEM}::DOUBLE FROM ${this.parsed}`,
+    const [times = new Float64Array(), problems = []] = await this.#workspace.numbers(
+      `SELECT coalesce(${time}::DOUBLE, 'NaN'), ${PROBLEM}::DOUBLE FROM ${this.parsed}`,
     )
     for (let index = 0; index < problems.length; index++) {
       const problem = problems[index]!
@@ -124,9 +144,7 @@ export class RecordParser {
     }
     const cases = this.#checks.map((check, index) => `WHEN ${check.sql} THEN ${index}`)
     const problem = `CASE WHEN ends_with(${TEXT}, ${quoteText(TOMBSTONE)}) THEN -1 ${cases.join(' ')} ELSE -1 END`
-    const names = table.columns.map((column) => quoteName(column.name))
-    const key = table.primaryKey.length > 0 ? [KEY_TEXT] : []
-    return `SELECT ${[...names, problem, ...key].join(', ')} FROM ${sql}`
+    return `SELECT ${this.#stored} FROM (SELECT *, ${problem} AS ${PROBLEM} FROM ${sql})`
   }
 
   /** The value wins over the key. */

@@ -14,6 +14,9 @@ export const DECODED = '\r\t\r'
 /** The text of a record without a value. */
 export const TOMBSTONE = '{}\t\r\t'
 
+const BLANK = 32
+/** Values are copied together if no more than this is between them. */
+const MAX_GAP_BYTES = 48
 const OPENING_BRACE = 123
 const NO_OBJECT: Unreadable = { reason: 'it is not a JSON object' }
 
@@ -65,10 +68,10 @@ export class RecordTexts {
 
   /** Copies the values, and converts those whose indexes are in `others`. */
   async #join(batch: Batch, encoding: Encoding, others: readonly number[]): Promise<Buffer> {
-    const { buffers, starts, ends, count, problems } = batch
+    const { starts, ends, count, problems } = batch
     const values = others.map((index) => batch.value(index))
     if (encoding.format !== 'raw') await this.#decoder.prepare(values)
-    let sizeBytes = count
+    let sizeBytes = count * MAX_GAP_BYTES
     for (let index = 0; index < count; index++)
       sizeBytes += starts[index]! < 0 ? 0 : ends[index]! - starts[index]!
     const texts = values.map((value, at) => {
@@ -81,9 +84,15 @@ export class RecordTexts {
       this.#buffer = Buffer.allocUnsafeSlow(Math.ceil(sizeBytes * 1.25))
     const target = this.#buffer
     let at = 0
-    for (let index = 0, other = 0; index < count; index++) {
-      if (index === others[other]) at += target.write(texts[other++]!, at)
-      else at += buffers[index]!.copy(target, at, starts[index], ends[index])
+    for (let index = 0, other = 0; index < count; ) {
+      if (index === others[other]) {
+        at += target.write(texts[other++]!, at)
+        index++
+      } else {
+        const end = endOfRun(batch, index, others[other] ?? count)
+        at = copyValues(batch, index, end, target, at)
+        index = end
+      }
       target[at++] = SEPARATOR
     }
     return target.subarray(0, at - 1)
@@ -96,6 +105,35 @@ export class RecordTexts {
     if (!/^[ \t\r\n]*\{/.test(text) || text.includes('\x1e')) return NO_OBJECT
     return schemaIdOf(value) === undefined ? text : text + DECODED
   }
+}
+
+/** Returns the index after the values that lie close behind that of `first`, up to `limit`. */
+function endOfRun({ buffers, starts, ends }: Batch, first: number, limit: number): number {
+  let end = first + 1
+  while (
+    end < limit &&
+    buffers[end] === buffers[first] &&
+    starts[end]! - ends[end - 1]! <= MAX_GAP_BYTES
+  )
+    end++
+  return end
+}
+
+/**
+ * Copies a run of values at once, which is much faster than one by one, and overwrites what is
+ * between them. Returns the position after the last.
+ */
+function copyValues(batch: Batch, first: number, end: number, target: Buffer, at: number): number {
+  const { buffers, starts, ends } = batch
+  const shift = at - starts[first]!
+  buffers[first]!.copy(target, at, starts[first], ends[end - 1])
+  for (let index = first + 1; index < end; index++) {
+    let gap = ends[index - 1]! + shift
+    target[gap++] = SEPARATOR
+    const next = starts[index]! + shift
+    while (gap < next) target[gap++] = BLANK
+  }
+  return ends[end - 1]! + shift
 }
 
 /** Of headers with the same name, the last counts. */

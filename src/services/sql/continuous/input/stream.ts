@@ -1,5 +1,4 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
-import { quoteName } from '../../engine/quoting.ts'
 import { QueryError } from '../contract.ts'
 import type { Source } from '../plan/declare-table.ts'
 import { RECORD } from '../plan/relation.ts'
@@ -53,13 +52,12 @@ export class Stream {
     await this.parser.create()
     const fields = ['index', 'slot', 'offset', 'watermark']
     const own = (field: string) => `${OWN_PREFIX}_${field}`
-    const columns = this.table.columns.map(({ name }) => quoteName(name))
     const record = fields.map((field) => `"${field}" := ${own(field)}`)
     // OFFSET keeps the conditions of a query away from the records that are left out here.
     await this.#workspace.run(`
       CREATE TABLE ${this.#name}_marks (${fields.map((field) => `${own(field)} DOUBLE`).join(', ')});
       CREATE VIEW ${this.#name} AS
-      SELECT ${columns.join(', ')}, struct_pack(${record.join(', ')}) AS ${RECORD}
+      SELECT ${this.parser.columns}, struct_pack(${record.join(', ')}) AS ${RECORD}
       FROM ${this.parser.parsed} POSITIONAL JOIN ${this.#name}_marks
       WHERE ${own('index')} >= coalesce(getvariable('${FIRST}'), 0)
         AND ${own('index')} < coalesce(getvariable('${END}'), 1e9)

@@ -64,6 +64,14 @@ export class Writer {
     }
   }
 
+  /** Resolves when readers can see the last commit, which is a moment after it has succeeded. */
+  async untilVisible(): Promise<void> {
+    await this.#client.withRetries(async () => {
+      const found = await describeTransaction(this.#client, this.#transactionalId)
+      if (found?.state === 'PrepareCommit') throw new BrokerError(ErrorCode.CONCURRENT_TRANSACTIONS)
+    })
+  }
+
   /** Ends the transaction that an error has interrupted. The state topic then tells its outcome. */
   async settle(): Promise<void> {
     if (this.#state === 'committing') await this.commit()

@@ -74,7 +74,7 @@ const WITH_PATTERN = /^(to_timestamp|to_date|date_format|from_unixtime|unix_time
 const PATTERN_LETTERS: ReadonlyMap<string, string> = new Map(
   [
     'yyyy=Y yy=y MMMM=B MMM=b MM=m M=-m dd=d d=-d DDD=j EEEE=A EEE=a E=a a=p',
-    'HH=H H=-H hh=I h=-I mm=M m=-M ss=S s=-S SSS=g SSSSSS=f X=z XXX=z Z=z',
+    'HH=H H=-H hh=I h=-I mm=M m=-M ss=S s=-S SSS=g SSSSSS=f Z=z',
   ]
     .flatMap((line) => line.split(' '))
     .map((pair) => pair.split('='))
@@ -132,7 +132,7 @@ function readArguments(reader: TokenReader, separator: string) {
 function strftimePattern({ sql }: TokenReader, { text, start }: Token): string {
   const java = text.slice(1, -1).replaceAll("''", "'").replaceAll('%', '%%')
   const converted = java.replace(/'([^']*)'|([a-zA-Z])\2*/g, (letters, quoted?: string) => {
-    const found = quoted === undefined ? PATTERN_LETTERS.get(letters) : quoted || "'"
+    const found = quoted === undefined ? PATTERN_LETTERS.get(letters.replace(/^x+$/i, 'Z')) : quoted || "'"
     if (found === undefined) throw sql.errorAt(start, `${letters} is not supported in a pattern`)
     return found
   })

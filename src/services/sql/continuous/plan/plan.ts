@@ -105,6 +105,15 @@ export async function planScript(
     const planner = new QueryPlanner(catalog, `${OWN_PREFIX}_query_${index}`)
     statements.push(await planStatement(binder, catalog, planner, statement, used))
   }
+  const circular = [...used].find(({ topic }) =>
+    [settings.lateTopic, settings.unreadableTopic].includes(topic),
+  )
+  if (circular !== undefined) {
+    throw sql.errorAt(
+      circular.at,
+      `${circular.topic} gets late or unreadable records, so it cannot be read`,
+    )
+  }
   return {
     sql,
     settings,

@@ -1,7 +1,6 @@
 import { didYouMean } from '../../../../base/nearest.ts'
 import { foldName, quoteName } from '../../engine/quoting.ts'
-import type { Name } from './script.ts'
-import type { TokenReader } from './token-reader.ts'
+import type { Name, TokenReader } from './token-reader.ts'
 
 type PlainKind = 'string' | 'boolean' | 'bytes' | 'integer' | 'float' | 'decimal' | 'date' | 'time'
 

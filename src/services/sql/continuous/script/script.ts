@@ -1,5 +1,6 @@
 import type { SqlText } from '../../engine/sql-text.ts'
 import type { ColumnType } from './column-type.ts'
+import type { Name } from './token-reader.ts'
 
 /**
  * A script in Flink's dialect, as it is written. Each `at` is an index of `sql.text`, for
@@ -15,10 +16,7 @@ export interface Script {
   readonly statements: readonly Statement[]
 }
 
-export interface Name {
-  readonly name: string
-  readonly at: number
-}
+export type { Name }
 
 /** Of SET or WITH. */
 export interface Option {

@@ -1,7 +1,11 @@
 import type { SqlError } from '../../engine/sql-error.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { isOneOf, type Token } from '../../engine/tokens.ts'
-import type { Name } from './script.ts'
+
+export interface Name {
+  readonly name: string
+  readonly at: number
+}
 
 const CLOSING: ReadonlyMap<string, string> = new Map([
   ['(', ')'],

@@ -78,7 +78,7 @@ export class StoredRows {
   }
 
   /** Notes that these rows were deleted from the table. */
-  forget(ids: readonly number[]): void {
+  forget(ids: Iterable<number>): void {
     let chunk: Chunk | undefined
     for (const id of ids) {
       if (id >= this.#unsavedFrom) continue

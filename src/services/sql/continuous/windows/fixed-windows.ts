@@ -60,7 +60,7 @@ export class FixedWindows extends WindowRows {
     const [slots = [], offsets = []] = await this.workspace.numbers(`
       SELECT ${SLOT}::DOUBLE, ${OFFSET} FROM ${this.table}
       WHERE ${ID} >= ${from} AND ${lastStartSql(this.spec, TIME)} + ${this.spec.sizeMs - 1} <= ${CLOSED_TO}`)
-    return slots.map((slot, index) => [slot, offsets[index] ?? 0])
+    return Array.from(slots, (slot, index) => [slot, offsets[index] ?? 0])
   }
 
   async close(from: Progress, to: Progress): Promise<boolean> {

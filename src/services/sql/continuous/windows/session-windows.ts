@@ -20,6 +20,8 @@ const CLOSED_TO = `${OWN_PREFIX}_closed_to`
 const TURN = `${OWN_PREFIX}_turn`
 /** NULL while the row waits for its turn. */
 const SESSION = `${OWN_PREFIX}_session`
+/** Whether the record has been counted as late, for other windows. */
+const IS_COUNTED = `${OWN_PREFIX}_is_counted`
 const START = `${OWN_PREFIX}_start`
 const END = `${OWN_PREFIX}_end`
 
@@ -48,6 +50,7 @@ export class SessionWindows extends WindowRows {
     await super.create(start)
     await this.workspace.run(`
       CREATE TABLE ${this.table}_assigned (id DOUBLE, session DOUBLE);
+      CREATE TABLE ${this.table}_late (slot DOUBLE, "offset" DOUBLE);
       CREATE TABLE ${this.table}_closed (${SESSION} DOUBLE, ${START} DOUBLE, ${END} DOUBLE)`)
   }
 
@@ -69,6 +72,19 @@ export class SessionWindows extends WindowRows {
     const late = this.#late
     this.#late = []
     return late
+  }
+
+  /** Takes records that were counted as late. Some may still wait for their turn here. */
+  async noteCounted(late: readonly RecordPlace[]): Promise<void> {
+    const { table } = this
+    if (this.rowCount === 0) return
+    await this.workspace.fill(`${table}_late`, [
+      late.map(([slot]) => slot),
+      late.map(([, at]) => at),
+    ])
+    await this.workspace.run(`
+      UPDATE ${table} SET ${IS_COUNTED} = true FROM ${table}_late AS late
+      WHERE ${SESSION} IS NULL AND ${SLOT} = late.slot AND ${OFFSET} = late.offset`)
   }
 
   async close(from: Progress, to: Progress): Promise<boolean> {
@@ -101,7 +117,7 @@ export class SessionWindows extends WindowRows {
   protected ownColumns({ watermark, turn }: Progress): string {
     return `greatest(${WATERMARK}, ${watermark}) AS ${CLOSED_TO},
       CASE WHEN ${WATERMARK} > ${watermark} THEN ${SLOT} ELSE greatest(${SLOT}, ${turn}) END::DOUBLE AS ${TURN},
-      NULL::DOUBLE AS ${SESSION}`
+      NULL::DOUBLE AS ${SESSION}, false AS ${IS_COUNTED}`
   }
 
   async #assign({ watermark, turn }: Progress): Promise<void> {
@@ -109,9 +125,9 @@ export class SessionWindows extends WindowRows {
     const text = `json_array(${this.#spec.keys.map(quoteName).join(', ')})::VARCHAR`
     const key = `CASE WHEN strlen(${text}) > ${MAX_KEY_BYTES} THEN sha256(${text}) ELSE ${text} END`
     const [ids, sessions]: [number[], number[]] = [[], []]
-    const lateBefore = this.#late.length
     await this.workspace.eachChunk(
-      `SELECT ${key}, ${TIME}::DOUBLE, ${CLOSED_TO}, ${ID}::DOUBLE, ${SLOT}, ${OFFSET} FROM ${table}
+      `SELECT ${key}, ${TIME}::DOUBLE, ${CLOSED_TO}, ${ID}::DOUBLE, ${SLOT}, ${OFFSET}, ${IS_COUNTED}
+      FROM ${table}
       WHERE ${SESSION} IS NULL
         AND (${CLOSED_TO} < ${watermark} OR ${CLOSED_TO} = ${watermark} AND ${TURN} <= ${turn})
       ORDER BY ${CLOSED_TO}, ${TURN}, ${ID}`,
@@ -129,7 +145,7 @@ export class SessionWindows extends WindowRows {
           sessions.push(session)
           if (session !== LATE) continue
           const at = (column: number) => Number(chunk.getColumnVector(column).getItem(row))
-          this.#late.push([at(4), at(5)])
+          if (!at(6)) this.#late.push([at(4), at(5)])
         }
       },
     )
@@ -139,6 +155,6 @@ export class SessionWindows extends WindowRows {
     await this.workspace.run(`
       UPDATE ${table} SET ${SESSION} = assigned.session FROM ${table}_assigned AS assigned
       WHERE ${ID} = assigned.id::BIGINT`)
-    if (this.#late.length > lateBefore) await this.delete(`${SESSION} = ${LATE}`)
+    if (sessions.includes(LATE)) await this.delete(`${SESSION} = ${LATE}`)
   }
 }

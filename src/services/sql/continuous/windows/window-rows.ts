@@ -125,9 +125,11 @@ export abstract class WindowRows {
     const [slot, offset, watermark] = isOfWindows
       ? ['0', '0', `${time} - 1`]
       : ['slot', '"offset"', 'watermark'].map((field) => `${RECORD}.${field}`)
+    // Only stored rows need an id of their own. The others share that of their batch.
+    const id = this.stored ? `row_number() OVER () + ${this.nextId - 1}` : `${this.nextId}::BIGINT`
     const kept = this.#kept.map(({ name }) => quoteName(name)).join(', ')
     return `SELECT *, ${this.ownColumns(progress)} FROM (
-      SELECT ${kept}, row_number() OVER () + ${this.nextId - 1} AS ${ID}, ${time} AS ${TIME},
+      SELECT ${kept}, ${id} AS ${ID}, ${time} AS ${TIME},
         (${slot})::INTEGER AS ${SLOT}, (${offset})::DOUBLE AS ${OFFSET}, (${watermark})::DOUBLE AS ${WATERMARK}
       FROM (${inputSql}))`
   }

@@ -1,0 +1,95 @@
+import { expect, it } from 'vitest'
+import { checkScript } from '../../../../../src/services/sql/continuous/check.ts'
+import { isContinuous } from '../../../../../src/services/sql/continuous/script/is-continuous.ts'
+import { placeIn } from '../../../../../src/services/sql/engine/sql-error.ts'
+
+const TABLES = `CREATE TABLE t (k STRING, n INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts);
+CREATE TABLE c (k STRING, PRIMARY KEY (k) NOT ENFORCED) WITH ('topic' = 'customers');
+`
+const TUMBLE = "TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' MINUTE)"
+const SESSION = "SESSION(TABLE t PARTITION BY k, DESCRIPTOR(ts), INTERVAL '1' MINUTE)"
+
+/** The error must be at the ▸. */
+async function expectRefusal(marked: string, reason: RegExp): Promise<void> {
+  const place = placeIn(marked, marked.indexOf('▸'))
+  await expect(checkScript(marked.replace('▸', ''), { isSandboxed: true })).rejects.toMatchObject({
+    name: 'SqlError',
+    reason: expect.stringMatching(reason),
+    ...place,
+  })
+}
+
+it('names the topics and groups of a script', async () => {
+  const script = `${TABLES} SET 'ottla.late.topic' = 'late'; SET 'parallelism.default' = '4';
+    CREATE TABLE unused (k STRING);
+    CREATE TABLE g (k STRING) WITH ('properties.group.id' = 'readers');
+    INSERT INTO \`a.b\` SELECT t.k FROM t JOIN c ON t.k = c.k; SELECT * FROM g`
+  expect(await checkScript(script)).toEqual({
+    reads: ['t', 'customers', 'g'],
+    writes: ['a.b', 'late'],
+    groups: ['readers'],
+    prints: true,
+    isBounded: false,
+    name: undefined,
+  })
+})
+
+it.each([
+  ['SELECT ▸COUNT(*) FROM t', 'an aggregate without a window'],
+  ['SELECT ▸geomean(n) FROM t', 'an aggregate without a window'],
+  ['SELECT k FROM t GROUP BY ▸k', 'GROUP BY without a window'],
+  ['SELECT DISTINCT ▸k FROM t', 'DISTINCT without'],
+  ['SELECT k FROM t ORDER BY ▸n', 'ORDER BY'],
+  ['SELECT ▸SUM(n) OVER (PARTITION BY k ORDER BY ts) FROM t', 'OVER without'],
+  ['SELECT a.k FROM t a ▸JOIN t b ON a.k = b.k', 'a join of streams'],
+  ['SELECT k FROM t WHERE n > ▸(SELECT n FROM t)', 'a subquery'],
+  ['SELECT c.k FROM c ▸LEFT JOIN t ON t.k = c.k', 'take rows back'],
+  ['▸SELECT * FROM c', 'PRIMARY KEY'],
+  [`SELECT k FROM ${TUMBLE} GROUP BY ▸k`, 'GROUP BY across windows'],
+  [`SELECT 1 FROM ${TUMBLE} GROUP BY ROLLUP (▸window_end, k)`, 'GROUP BY across windows'],
+  [`SELECT 1 FROM ${SESSION} GROUP BY ▸window_start`, 'GROUP BY across windows'],
+  [`SELECT 1 FROM ${TUMBLE} a ▸JOIN ${TUMBLE} b ON a.window_start = b.window_end`, 'a join across'],
+  ['CREATE VIEW v AS SELECT ▸MAX(n) AS m FROM t; SELECT m FROM v', 'an aggregate'],
+])('refers to Flink: %s', (query, reason) =>
+  expectRefusal(TABLES + query, new RegExp(`${reason}.* Flink can run`)),
+)
+
+it.each([
+  ['CREATE TABLE t (k ▸STRNG)', /did you mean STRING/],
+  ['CREATE TABLE t (`a"b` INT, ▸`A"B` INT)', /more than case/],
+  ['CREATE TABLE t (k INT) ▸SELECT 1', /expected ;/],
+  [
+    "CREATE TABLE t (k INT) WITH (▸'topik' = 'x'); SELECT 1",
+    /'topik' is not supported; did you mean topic/,
+  ],
+  ["CREATE TABLE t (k INT) WITH (▸'format' = 'csv'); SELECT 1", /'format' must be/],
+  ['CREATE TABLE t (k INT) WITH (▸‘topic’ = 1)', /typographic quote/],
+  ['CREATE TABLE t (k INT, WATERMARK FOR ▸k AS k); SELECT 1', /TO_TIMESTAMP_LTZ\(k, 3\)/],
+  ['CREATE TABLE t (k INT, x AS k + ▸nope); SELECT 1', /nope/],
+  ["SET ▸'ottla.late' = 'x'; SELECT 1", /not supported/],
+  [`${TABLES}SELECT 'é', \`k\`, ▸nope FROM ${TUMBLE}`, /nope/],
+  [`${TABLES}SELECT k FROM ${TUMBLE.replace('(ts)', '(▸n)')}`, /n has no watermark/],
+  [
+    `${TABLES}SELECT k FROM ${TUMBLE.replace('INTERVAL', '▸INTERVAL').replace('MINUTE', 'MONTH')}`,
+    /whole milliseconds/,
+  ],
+  [`${TABLES}SELECT 1 FROM t GROUP BY ▸TUMBLE(ts, INTERVAL '1' DAY)`, /takes a table/],
+  [`${TABLES}INSERT INTO ▸c SELECT k, n FROM t`, /has 2 columns, but c takes 1/],
+  ["SET 'ottla.late.topic' = 't'; CREATE TABLE ▸t (k INT); FROM t", /cannot be read/],
+  ['SELECT * FROM ▸orders', /orders is not declared/],
+  ["SELECT * FROM ▸read_text('notes.txt')", /read_text/],
+  ['SELECT * FROM ▸duckdb_tables()', /cannot read from duckdb_tables/],
+  [`${TABLES}SELECT * FROM ▸__ottla_0`, /reserved/],
+])('gives line and column: %s', expectRefusal)
+
+it.each([
+  [true, 'CREATE TABLE t (ts TIMESTAMP(3), WATERMARK FOR ts AS ts)'],
+  [true, "CREATE TABLE t (k INT) WITH ('topic' = 'x')"],
+  [true, 'INSERT INTO `big-ones` SELECT * FROM orders'],
+  [true, 'CREATE TABLE a (k INT); CREATE TABLE b (k INT); INSERT INTO b SELECT k FROM a'],
+  [false, 'CREATE TABLE t (k INT); INSERT INTO t SELECT k FROM orders; FROM t'],
+  [false, 'CREATE TABLE t AS FROM orders; INSERT INTO t SELECT * FROM others'],
+  [false, "SELECT 'WATERMARK FOR' FROM orders -- DESCRIPTOR(ts)"],
+])('is continuous (%s): %s', (expected, script) => {
+  expect(isContinuous(script)).toBe(expected)
+})

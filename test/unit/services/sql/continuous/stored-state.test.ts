@@ -1,0 +1,49 @@
+import { readFileSync } from 'node:fs'
+import { expect, it } from 'vitest'
+import { resourcesOf } from '../../../../../src/services/sql/continuous/contract.ts'
+import { shapeOfTopic } from '../../../../../src/services/sql/continuous/input/bounds.ts'
+import { BOUNDED, clusterWith, printed, recordOf, rowsIn, send, store } from './with-query.ts'
+
+const { stateTopic } = resourcesOf('test')
+const SCRIPT = `CREATE TABLE events (k STRING, n DECIMAL(20, 2), y BYTES, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) ${BOUNDED};
+  INSERT INTO tumbled SELECT SUM(n) AS total FROM TUMBLE(TABLE events, DESCRIPTOR(ts), INTERVAL '10' SECOND)
+  GROUP BY window_start, window_end;
+  INSERT INTO sessions SELECT k, SUM(n) AS total, MAX(y) AS y
+  FROM SESSION(TABLE events PARTITION BY k, DESCRIPTOR(ts), INTERVAL '10' SECOND) GROUP BY k, window_start, window_end`
+
+/** The keys and values that version 1 has stored for the first three `EVENTS`. */
+const SAMPLE = readFileSync(new URL('state-1.txt', import.meta.url), 'utf8')
+const EVENTS = [5, 11, 12, 13].map((second) => ({
+  k: 'a',
+  n: second + 0.25,
+  y: 'AP8=',
+  ts: second * 1_000,
+}))
+
+async function clusterWithState(sample: string) {
+  const client = await clusterWith({ events: 1, [stateTopic]: 1 })
+  await send(client, 'events', EVENTS)
+  const { topicId = '' } = (await shapeOfTopic(client, 'events')) ?? {}
+  const lines = sample
+    .replace(/(?<="topicId":")[^"]*/, topicId)
+    .trim()
+    .split('\n')
+  const pairs = lines.map((line) => line.split('\t'))
+  await store(
+    client,
+    pairs.map(([key, value]) => recordOf(stateTopic, value, 0, key)),
+  )
+  return client
+}
+
+it('goes on from a state of version 1', async () => {
+  const client = await clusterWithState(SAMPLE)
+  expect((await printed(client, SCRIPT)).status).toMatchObject({ read: 4, written: 3 })
+  expect(await rowsIn(client, 'tumbled')).toEqual([{ total: 36.75 }])
+  expect(await rowsIn(client, 'sessions')).toEqual([{ k: 'a', total: 42, y: 'AP8=' }])
+})
+
+it('refuses a state of a later version', async () => {
+  const client = await clusterWithState(SAMPLE.replaceAll('"version":1', '"version":2'))
+  await expect(printed(client, SCRIPT)).rejects.toThrow('is of a later release of Ottla')
+})
