@@ -87,7 +87,7 @@ export const SCALARS: Cases = {
     to_timestamp(strftime(t, '%Y-%m-%dT%H:%M:%SZ'))
   `),
   rewritten: list(`
-    CAST(m AS INT); CAST(d AS INT); CAST(2.7 AS INT); m / 7; greatest(i, 1); least(i, j, 1);
+    CAST(m AS INT); CAST(d AS INT); CAST(2.7 AS INT); m / 7.0; greatest(i, 1); least(i, j, 1);
     dayofweek(t); extract(dow FROM t); extract(epoch FROM t); epoch(t); millisecond(t)
   `),
   different: list(`
@@ -108,7 +108,7 @@ export const AGGREGATES: Cases = {
     median(d); quantile_cont(d, 0.9); string_agg(s, '-'); listagg(s); array_agg(n); list(n);
     first_value(i); last_value(i); any_value(i)
   `),
-  rewritten: list('avg(j); avg(m * 0.0000001); stddev_pop(j); approx_count_distinct(i)'),
+  rewritten: list('avg(j); avg(n * n * 1.0); stddev_pop(j); approx_count_distinct(i)'),
   different: list(`
     last(i); first(nullif(i, 7)); arg_max(s, i); corr(d, i); string_agg(s, '-' ORDER BY i)
   `),

@@ -1,4 +1,4 @@
-import { deepEqual, ok } from 'node:assert/strict'
+import { deepEqual, notDeepEqual, ok } from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
 import { check } from '../runner/check.ts'
 import { AGGREGATES, type Cases, COLUMNS, SAMPLES, SCALARS } from './expression-cases.ts'
@@ -76,7 +76,7 @@ async function compareKind(evaluator: Evaluator, kind: string, cases: Cases, isT
         return undefined
       })
       ok(ours.has(expression))
-      ok(!isDeepStrictEqual(flinks?.get(expression), ours.get(expression)))
+      notDeepEqual(flinks?.get(expression), ours.get(expression))
     })
   }
 }

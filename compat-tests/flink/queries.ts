@@ -85,10 +85,11 @@ export const AT_ONCE: readonly Query[] = [
   {
     name: 'enriched',
     what: 'sessions over a query that joins at the event time',
+    // No two records are this gap apart: Flink's join may hold the second until the session closes.
     sql: `SELECT country, MAX(card) AS card, ${BOUNDS}, COUNT(*) AS n FROM SESSION((
         SELECT p.card, p.ts, c.country FROM orderly p
         JOIN cards FOR SYSTEM_TIME AS OF p.ts c ON p.card = c.card
-      ) PARTITION BY country, DESCRIPTOR(ts), INTERVAL '2' SECOND) GROUP BY country, ${BOUNDS}`,
+      ) PARTITION BY country, DESCRIPTOR(ts), INTERVAL '2.1' SECOND) GROUP BY country, ${BOUNDS}`,
   },
   {
     name: 'versions',
