@@ -33,6 +33,8 @@ export interface Content {
   readonly topic?: TopicFacts | undefined
   /** Only in the object of a broker. */
   readonly settings?: Pairs | undefined
+  /** Only in the object of the metadata: names of the mirrors that it leaves out, if any. */
+  readonly mirrors?: readonly string[] | undefined
   readonly batches: readonly Buffer[]
 }
 
@@ -59,13 +61,22 @@ export async function sealed(
   return { ...content, writtenMs, sha256: await digestOf(content.batches, budget) }
 }
 
-export function encodeContent({ batches, ...header }: StoredContent): Buffer {
+export async function encodeContent(
+  { batches, ...header }: StoredContent,
+  budget: TimeBudget,
+): Promise<Buffer> {
   const head = Buffer.concat([Buffer.alloc(HEADER_AT), Buffer.from(JSON.stringify(header))])
   head.write(MAGIC, 'latin1')
   head.writeUInt16BE(VERSION, VERSION_AT)
   head.writeUInt32BE(head.length - HEADER_AT, LENGTH_AT)
   head.writeUInt32BE(crc32c(head, LENGTH_AT, head.length), CRC_AT)
-  return Buffer.concat([head, ...batches])
+  const bytes = Buffer.allocUnsafe(batches.reduce((sum, { length }) => sum + length, head.length))
+  let at = head.copy(bytes)
+  for (const batch of batches) {
+    at += batch.copy(bytes, at)
+    if (budget.isOver(true)) await budget.pause()
+  }
+  return bytes
 }
 
 /** Rejects with `UnreadableObject`. */

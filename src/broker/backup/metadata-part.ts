@@ -17,7 +17,10 @@ export function metadataPart(key: string, metadata: MetadataStore): Part {
     version: () => metadata.current.offset,
     content(budget) {
       const image = metadata.current
-      return metadataContent(imageRecords(image), image.offset, budget)
+      const mirrors = [...image.mirrors.values()].flatMap(({ name, isStopped }) =>
+        isStopped ? [] : name,
+      )
+      return metadataContent(imageRecords(image), image.offset, mirrors, budget)
     },
   }
 }
@@ -25,9 +28,11 @@ export function metadataPart(key: string, metadata: MetadataStore): Part {
 export async function metadataContent(
   records: Iterable<MetadataRecord>,
   offset: number,
+  mirrors: readonly string[],
   budget: TimeBudget,
 ): Promise<Content> {
-  return { epoch: 0, offset, batches: await packed('the metadata', lasting(records), budget) }
+  const batches = await packed('the metadata', lasting(records), budget)
+  return { epoch: 0, offset, mirrors: mirrors.length === 0 ? undefined : mirrors, batches }
 }
 
 /** Leaves out what describes the machines, and what changes with each follower that lags. */

@@ -66,7 +66,7 @@ export class Upload<Of extends Part = Part> {
     const isSame =
       stored.content !== undefined && identityOf(stored.content) === identityOf(content)
     if (!isSame) this.#yieldTo(stored.content, content)
-    const bytes = isSame ? undefined : encodeContent(content)
+    const bytes = isSame ? undefined : await encodeContent(content, budget)
     if (bytes === undefined) this.#stored = stored
     else {
       const condition =
@@ -104,6 +104,6 @@ export class Upload<Of extends Part = Part> {
 }
 
 /** Leaves out what changes although the content does not. */
-function identityOf({ sha256, settings, topic }: Omit<StoredContent, 'batches'>): string {
-  return JSON.stringify([sha256, settings, topic && { ...topic, metadataOffset: 0 }])
+function identityOf({ sha256, settings, mirrors, topic }: Omit<StoredContent, 'batches'>): string {
+  return JSON.stringify([sha256, settings, mirrors, topic && { ...topic, metadataOffset: 0 }])
 }

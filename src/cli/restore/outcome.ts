@@ -9,6 +9,7 @@ import {
   type PlannedTopic,
   type Source,
 } from './plan.ts'
+import type { Backup } from './read-backup.ts'
 import type { Gap } from './read-manifests.ts'
 
 /** What `-o json` prints. Times are ISO 8601, and null if they are unknown. */
@@ -24,6 +25,8 @@ export interface Outcome {
   /** Topics that were created after the last backup of the metadata. */
   readonly newerTopics: readonly string[]
   readonly movedOffsets: readonly MovedOffset[]
+  /** Names of the continuous queries that had read beyond what is restored. */
+  readonly movedQueries: readonly string[]
   readonly damaged: readonly Damaged[]
   /** Sentences about all that the new cluster does not have. */
   readonly lacking: readonly string[]
@@ -41,17 +44,19 @@ export interface PartitionOutcome {
   readonly lastRecordTime: string | null
   /** How many more offsets the old cluster had at its last backup. It may have got further. */
   readonly lackingOffsets: number | null
+  /** How many offsets are past `retention.ms`, so that the new cluster deletes them at its start. */
+  readonly expiredOffsets: number
   /** First offsets of the transactions that were open at the end. */
   readonly abortedFrom: readonly number[]
   readonly gaps: readonly Gap[]
 }
 
-export function outcomeOf({ clusterId, backup, topics, groups, damage }: Plan): Outcome {
+export function outcomeOf({ clusterId, backup, topics, groups, queries, damage }: Plan): Outcome {
   const { scramCredentials, acls, clientQuotas } = backup.image
   const shown = topics.filter(({ name }) => name !== TRANSACTIONS_TOPIC)
   const described = shown.map((topic) => ({
     topic,
-    partitions: topic.partitions.map((partition) => partitionOutcome(topic, partition)),
+    partitions: topic.partitions.map((partition) => partitionOutcome(topic, partition, backup)),
   }))
   const damaged = damage.sorted()
   return {
@@ -65,9 +70,13 @@ export function outcomeOf({ clusterId, backup, topics, groups, damage }: Plan): 
     partitions: described.flatMap(({ partitions }) => partitions),
     newerTopics: shown.flatMap(({ name, isNewer }) => (isNewer ? name : [])),
     movedOffsets: groups.moved,
+    movedQueries: queries.moved,
     damaged,
     lacking: [
       ...described.flatMap(({ topic, partitions }) => lackingOf(topic, partitions)),
+      ...backup.mirrors.map(
+        (name) => `the mirror ${name}: its topics are ordinary ones now, and copy no more`,
+      ),
       ...damaged.map(({ reason, consequence }) => `${reason}; ${consequence}`),
     ],
   }
@@ -76,8 +85,11 @@ export function outcomeOf({ clusterId, backup, topics, groups, damage }: Plan): 
 function partitionOutcome(
   { name, source }: PlannedTopic,
   planned: PlannedPartition,
+  { writtenMs = -1 }: Backup,
 ): PartitionOutcome {
-  const { index, tiered, copied, knownEnd, found } = planned
+  const { index, tiered, copied, knownEnd, found, keptFrom } = planned
+  const startOffset = tiered?.manifest.logStartOffset ?? 0
+  const gaps = tiered === undefined ? [] : (found?.gaps ?? [])
   const endOffset = endOffsetOf(planned)
   // A copy has other offsets than the log had.
   const reached = copied?.upTo ?? endOffset
@@ -86,17 +98,20 @@ function partitionOutcome(
   const lastRecordMs = Math.max(-1, ...entries.map(({ maxTimestampMs }) => maxTimestampMs))
   const checkedMs = knownEnd !== undefined && lackingOffsets === 0 ? knownEnd.atMs : -1
   const completeMs = Math.max(checkedMs, tiered?.manifest.completeMs ?? copied?.atMs ?? -1)
+  // Producers choose the timestamps, also future ones.
+  const guessedMs = lastRecordMs <= writtenMs ? lastRecordMs : -1
   return {
     topic: name,
     partition: index,
     source,
-    startOffset: tiered?.manifest.logStartOffset ?? 0,
+    startOffset,
     endOffset,
-    completeUntil: timeOf(completeMs < 0 ? lastRecordMs : completeMs),
+    completeUntil: gaps.length > 0 ? null : timeOf(completeMs < 0 ? guessedMs : completeMs),
     lastRecordTime: timeOf(lastRecordMs),
     lackingOffsets,
+    expiredOffsets: (keptFrom ?? startOffset) - startOffset,
     abortedFrom: tiered?.aborted.map(({ firstOffset }) => firstOffset) ?? [],
-    gaps: tiered === undefined ? [] : (found?.gaps ?? []),
+    gaps,
   }
 }
 
@@ -112,6 +127,9 @@ function lackingOf(topic: PlannedTopic, partitions: readonly PartitionOutcome[])
   const strays = topic.partitions.flatMap(({ found }) => found?.strays ?? [])
   const lacking = strays.map((key) => `the records of ${key}, which was set aside earlier`)
   if (count > 0) lacking.push(`at least ${counted(count, 'offset')} that had not been uploaded`)
+  else if (source === 'tiered' && partitions.some((each) => each.lackingOffsets === null)) {
+    lacking.push('all that had not been uploaded; how much that was is unknown')
+  }
   if (aborted > 0) {
     lacking.push(`${counted(aborted, 'transaction')} whose end had not been uploaded, now aborted`)
   }

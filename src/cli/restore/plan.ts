@@ -2,8 +2,10 @@ import { pushAll } from '../../base/push-all.ts'
 import { sideBySide } from '../../base/side-by-side.ts'
 import { type KeyedRecord, keyedRecords, packed } from '../../broker/backup/batches.ts'
 import { isInBackup } from '../../broker/backup/log-part.ts'
-import type { Manifest } from '../../broker/tiered/manifest.ts'
+import { expiredUpTo } from '../../broker/tiered/entry-tree.ts'
+import type { Entry, Manifest } from '../../broker/tiered/manifest.ts'
 import { generationOf } from '../../broker/tiered/owner.ts'
+import { Pages } from '../../broker/tiered/pages.ts'
 import {
   planRestoredPartition,
   type RestoredPartition,
@@ -13,6 +15,7 @@ import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../config/internal-topics.t
 import { TimeBudget } from '../../env/time-budget.ts'
 import { type ChosenTopic, chooseTopics } from './chosen-topics.ts'
 import { ClampedGroups } from './clamped-groups.ts'
+import { ClampedQueries, isQueryState } from './clamped-queries.ts'
 import { Damage } from './damage.ts'
 import { type Backup, type KnownEnd, partitionKey, readBackup } from './read-backup.ts'
 import { type FoundPartition, readManifests } from './read-manifests.ts'
@@ -34,6 +37,8 @@ export interface PlannedPartition {
   readonly found: FoundPartition | undefined
   /** For a tiered topic. */
   tiered?: RestoredPartition
+  /** Of a tiered topic: the records before it are past their retention time. */
+  keptFrom?: number
   /** For a topic whose records are in the backup. Their offsets begin at 0. */
   copied?: Copy
 }
@@ -49,6 +54,8 @@ interface Copy {
 export interface PlannedTopic extends ChosenTopic {
   readonly source: Source
   readonly isCompacted: boolean
+  /** Negative if records are not deleted for their age. */
+  readonly retentionMs: number
   readonly partitions: readonly PlannedPartition[]
 }
 
@@ -60,6 +67,7 @@ export interface Plan {
   readonly backup: Backup
   readonly topics: readonly PlannedTopic[]
   readonly groups: ClampedGroups
+  readonly queries: ClampedQueries
   readonly damage: Damage
 }
 
@@ -85,6 +93,9 @@ export async function planRestore(options: RestoreOptions, clusterId: string): P
     pushAll(damage.found, found?.damage.found ?? [])
     const manifest = found?.manifest ?? emptyManifest(clusterId, topic, index)
     partition.tiered = await planRestoredPartition(options.store, manifest, leaderEpoch, nowMs)
+    if (topic.retentionMs >= 0) {
+      partition.keptFrom = await firstKept(options, manifest, nowMs - topic.retentionMs)
+    }
     options.onProgress('ends of partitions read', ++done, tiered.length)
   })
   const restored = new Set(topics.map(({ topicId }) => topicId))
@@ -95,8 +106,17 @@ export async function planRestore(options: RestoreOptions, clusterId: string): P
     if (restored.has(topicId) || manifest !== undefined) continue
     for (const { reason } of own.found) damage.add(reason, 'its topic is unknown, and left out')
   }
-  const groups = await copyLogs(topics, backup, nowMs, new TimeBudget(options.env.clock))
-  return { clusterId, lastGeneration, backup, topics, groups, damage }
+  const readers = await copyLogs(topics, backup, nowMs, new TimeBudget(options.env.clock))
+  return { clusterId, lastGeneration, backup, topics, damage, ...readers }
+}
+
+async function firstKept({ store }: RestoreOptions, manifest: Manifest, beforeMs: number) {
+  const pages = new Pages(store)
+  // The damage of a page is known already.
+  const read = async (page: Entry) =>
+    (await new Damage().unless('', () => pages.entriesOf(manifest, page))) ?? []
+  const offset = await expiredUpTo(manifest.entries, { beforeMs, surplusBytes: -1 }, read)
+  return Math.max(offset, manifest.logStartOffset)
 }
 
 function planTopic(
@@ -121,7 +141,10 @@ function planTopic(
     partitions.some(({ index }) => logs.has(partitionKey(topicId, index)))
   const source = effective['remote.storage.enable'] ? 'tiered' : isCopied ? 'backup' : 'none'
   const isCompacted = effective['cleanup.policy'].includes('compact')
-  return { ...topic, source, isCompacted, partitions }
+  const retentionMs = effective['cleanup.policy'].includes('delete')
+    ? effective['retention.ms']
+    : -1
+  return { ...topic, source, isCompacted, retentionMs, partitions }
 }
 
 /** Stands for a partition that has uploaded nothing, so that the old cluster cannot begin to. */
@@ -148,7 +171,7 @@ async function copyLogs(
   { image, logs }: Backup,
   nowMs: number,
   budget: TimeBudget,
-): Promise<ClampedGroups> {
+): Promise<Pick<Plan, 'groups' | 'queries'>> {
   const copy = async (
     { name, topicId, partitions }: PlannedTopic,
     change: (records: KeyedRecord[]) => Iterable<KeyedRecord>,
@@ -164,7 +187,10 @@ async function copyLogs(
   }
   const copied = topics.filter(({ source }) => source === 'backup')
   const ofGroups = copied.filter(({ name }) => name === OFFSETS_TOPIC || name === SHARE_STATE_TOPIC)
-  for (const topic of copied) if (!ofGroups.includes(topic)) await copy(topic, (records) => records)
+  const ofQueries = copied.filter(({ name }) => isQueryState(name))
+  for (const topic of copied) {
+    if (!ofGroups.includes(topic) && !isQueryState(topic.name)) await copy(topic, (all) => all)
+  }
   const ends = topics.map(({ name, topicId, isNewer, partitions }) => {
     const replacesOther = isNewer && image.topicsByName.has(name)
     return { name, topicId, replacesOther, endOffsets: partitions.map(endOffsetOf) }
@@ -175,5 +201,7 @@ async function copyLogs(
       topic.name === OFFSETS_TOPIC ? groups.offsets(records) : groups.shareStates(records),
     )
   }
-  return groups
+  const queries = new ClampedQueries(ends)
+  for (const topic of ofQueries) await copy(topic, (records) => queries.state(topic.name, records))
+  return { groups, queries }
 }

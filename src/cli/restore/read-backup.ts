@@ -32,6 +32,8 @@ export interface Backup {
   /** When its latest object was written. */
   readonly writtenMs: number | undefined
   readonly settings: Pairs
+  /** Names of those that were copying. */
+  readonly mirrors: readonly string[]
   /** By `partitionKey`. */
   readonly ends: ReadonlyMap<string, KnownEnd>
   readonly logs: ReadonlyMap<string, BackedUpLog>
@@ -78,6 +80,7 @@ export async function readBackup(
     image: imageOf(clusterId, keys.metadata, contents.get(keys.metadata)),
     writtenMs: inOrder.at(-1)?.[1].writtenMs,
     settings: (brokers.at(-1)?.settings ?? []).filter(([key]) => isKeepingKey(key)),
+    mirrors: contents.get(keys.metadata)?.mirrors ?? [],
     ends: endsOf(brokers),
     logs,
   }

@@ -13,7 +13,9 @@ export interface Circumstances {
   readonly advice: readonly string[]
 }
 
-const MAX_NAMED_GROUPS = 10
+const MAX_NAMED = 10
+const BEYOND =
+  'What came after COMPLETE UNTIL may be lost. LACKING counts it up to the last backup.'
 
 export function report(outcome: Outcome, circumstances: Circumstances): Output {
   const { isDryRun, to, start } = circumstances
@@ -27,6 +29,7 @@ export function report(outcome: Outcome, circumstances: Circumstances): Output {
   const partitions = table(columns, rows, 'No topic has records in the bucket.')
   const lacking = outcome.lacking.map((what) => `  ${what}`)
   const after = [
+    ...(rows.length === 0 ? [] : ['', BEYOND]),
     ...(lacking.length === 0 ? [] : ['', 'Lacking:', ...lacking]),
     '',
     ...notesOf(outcome),
@@ -61,20 +64,34 @@ function summaryOf(outcome: Outcome, { isDryRun, to }: Circumstances): string[] 
   ]
 }
 
-function notesOf({ newerTopics, movedOffsets }: Outcome): string[] {
+function notesOf({ newerTopics, movedOffsets, movedQueries, partitions }: Outcome): string[] {
   const notes: string[] = []
   if (newerTopics.length > 0) {
     notes.push(
       `Newer than the backup of the metadata, so check their ACLs: ${newerTopics.join(', ')}`,
     )
   }
-  const groups = [...new Set(movedOffsets.map(({ group }) => group))].sort()
-  if (groups.length > 0) {
-    const rest = groups.length > MAX_NAMED_GROUPS ? ' and more; -o json lists all' : ''
-    const names = groups.slice(0, MAX_NAMED_GROUPS).join(', ')
-    notes.push(`Groups that had read further, and go on at the end: ${names}${rest}`)
+  const moved = { Groups: movedOffsets.map(({ group }) => group), Queries: movedQueries }
+  for (const [kind, names] of Object.entries(moved)) {
+    if (names.length > 0)
+      notes.push(`${kind} that had read further, and go on at the end: ${some(names)}`)
+  }
+  const expired = partitions.flatMap(({ topic, expiredOffsets }) =>
+    expiredOffsets > 0 ? topic : [],
+  )
+  if (expired.length > 0) {
+    notes.push(
+      `Topics with records past retention.ms, which the start deletes from the bucket: ${some(expired)}`,
+      '  To keep them, first start with --set remote.log.storage.system.enable=false, and raise it.',
+    )
   }
   return notes
+}
+
+function some(names: readonly string[]): string {
+  const all = [...new Set(names)].sort()
+  const rest = all.length > MAX_NAMED ? ' and more; -o json lists all' : ''
+  return all.slice(0, MAX_NAMED).join(', ') + rest
 }
 
 function nextSteps({ start, advice }: Circumstances): string[] {

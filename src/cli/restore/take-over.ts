@@ -121,7 +121,8 @@ export async function writeBackup(
   const metadataOffset = firstOffsetOf(generation)
   const budget = new TimeBudget(env.clock)
   const write = async (key: string, content: Content, atMs = backup.writtenMs) => {
-    await store.write(key, encodeContent(await sealed(content, atMs ?? env.clock.now(), budget)))
+    const stored = await sealed(content, atMs ?? env.clock.now(), budget)
+    await store.write(key, await encodeContent(stored, budget))
   }
   const lacking: Ends = new Map()
   const logs: (() => Promise<void>)[] = []
@@ -142,10 +143,10 @@ export async function writeBackup(
     await writeLog()
     onProgress('objects of the new backup written', ++done, logs.length)
   })
-  // The broker replaces it at its start. Until then, a repeated restore reports the same.
+  // The broker replaces these at its start. Until then, a repeated restore reports the same.
   const ofBroker = await brokerContent(0, backup.settings, lacking, budget)
   await write(keys.broker(layout.brokerIds[0] ?? 0), ofBroker)
-  await write(keys.metadata, await metadataContent(records, metadataOffset, budget))
+  await write(keys.metadata, await metadataContent(records, metadataOffset, backup.mirrors, budget))
 }
 
 function described(topic: TopicDescription): TopicDescription {

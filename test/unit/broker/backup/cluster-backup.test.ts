@@ -1,6 +1,7 @@
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { keyedRecords } from '../../../../src/broker/backup/batches.ts'
-import { decodeContent } from '../../../../src/broker/backup/format.ts'
+import { decodeContent, MAX_OBJECT_BYTES } from '../../../../src/broker/backup/format.ts'
+import { LatestRecords } from '../../../../src/broker/backup/latest-records.ts'
 import { Upload } from '../../../../src/broker/backup/upload.ts'
 import { backupFamilies } from '../../../../src/broker/metrics/backup-families.ts'
 import { TransactionalProducer } from '../../../../src/client/transactional-producer.ts'
@@ -80,6 +81,28 @@ it('has the latest committed record of each key of its own compacted topics', as
   await node.ask('topic delete _ottla_jobs')
   await after(MINUTE_MS)
   expect(site.keys(/\/logs\//)).toEqual([])
+})
+
+it('names a log that is too large, keeps its last version, and goes on with the rest', async () => {
+  const { node, after, logOf } = await setUp()
+  await node.ask('topic create _ottla_jobs -c cleanup.policy=compact')
+  await node.ask('produce _ottla_jobs -k a -v 1')
+  await after(3_000)
+  const { add } = LatestRecords.prototype
+  // Stands for the 256 MiB that were read before.
+  const spy = vi.spyOn(LatestRecords.prototype, 'add')
+  onTestFinished(() => spy.mockRestore())
+  spy.mockImplementation(function (this: LatestRecords, bytes, at) {
+    this.sizeBytes += MAX_OBJECT_BYTES
+    add.call(this, bytes, at)
+  })
+  await node.ask('produce _ottla_jobs -k b -v 1')
+  await node.ask('topic create orders')
+  expect(await after(2 * MINUTE_MS)).toEqual(['brokers', 'metadata'])
+  expect(await logOf('_ottla_jobs')).toEqual(['a=1'])
+  const reason = '_ottla_jobs-0 has more than 256 MiB, the limit for the backup'
+  expect(node.log.filter(({ level }) => level === 'error')).toMatchObject([{ fields: { reason } }])
+  expect(metricsOf(node)['ottla_backup_age_seconds']).toBeGreaterThan(120)
 })
 
 it('says once that the bucket is away, shows its age, and catches up', async () => {

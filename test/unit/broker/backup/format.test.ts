@@ -19,7 +19,7 @@ function* spoilt(bytes: Buffer): Generator<Buffer> {
 
 it('writes the format 1 as it was', async () => {
   const [metadata, owner] = [sample('backup/0/metadata'), sample('owner')]
-  expect(encodeContent(await decodeContent('k', metadata, budget))).toEqual(metadata)
+  expect(await encodeContent(await decodeContent('k', metadata, budget), budget)).toEqual(metadata)
   expect(encodeOwner(decodeOwner('k', owner))).toEqual(owner)
 })
 

@@ -11,6 +11,7 @@ import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { NodeNetwork } from '../../../../src/env/node/network.ts'
 import { NodeRandom } from '../../../../src/env/node/random.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
+import { startMirroring } from '../../../../src/launch/mirroring.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { HOST } from '../../../host.ts'
 import { noHttp } from '../../../no-http.ts'
@@ -29,6 +30,8 @@ type Settings = Partial<Record<BrokerKey, string>>
 interface NodeOptions {
   readonly disk?: MemoryDisk
   readonly directory?: string
+  /** Further log directories. */
+  readonly others?: readonly string[]
   readonly settings?: Settings
   /** The clock of the backup. */
   readonly clusterClock?: Clock
@@ -83,7 +86,13 @@ export class Site {
   readonly bucket = new SimulatedBucket(new NodeClock(), new SeededRandom(1))
 
   async start(options: NodeOptions = {}): Promise<SiteNode> {
-    const { disk = new MemoryDisk(), directory = '/data', settings, clusterClock } = options
+    const {
+      disk = new MemoryDisk(),
+      directory = '/data',
+      others = [],
+      settings,
+      clusterClock,
+    } = options
     const log: LogLine[] = []
     const network = new NodeNetwork({ logger: quietLogger })
     const logger = recordingLogger(log, ['info', 'warn', 'error'])
@@ -99,7 +108,8 @@ export class Site {
       clusterClock,
       lifecyclePollMs: 20,
       openObjectStore: this.bucket.open,
-      dataDirs: [directory],
+      startMirroring,
+      dataDirs: [directory, ...others],
       config: BrokerConfig.of({
         listeners: `PLAINTEXT://${HOST}:0`,
         'ottla.cluster.id': CLUSTER_ID,

@@ -268,6 +268,44 @@ describe('a restore', () => {
     const site = await lost()
     site.bucket.remove(site.keys(/0001-.*\.log$/)[0]!)
     const { partitions } = await site.restore(new MemoryDisk(), { skipsDamaged: true })
-    expect(partitions).toMatchObject([{ endOffset: 3, gaps: [{ from: 1, to: 2 }] }])
+    expect(partitions).toMatchObject([
+      { endOffset: 3, gaps: [{ from: 1, to: 2 }], completeUntil: null },
+    ])
+  })
+
+  it('says so if it is unknown how far a topic had come', async () => {
+    const site = new Site()
+    const old = await site.start()
+    await old.ask(`topic create events ${TIERED}`)
+    await old.write('events', 'a', 'b')
+    await old.tiered('events', 1)
+    await old.broker.stop()
+    // As if it was killed before its first list of partitions.
+    site.bucket.remove(`${CLUSTER_ID}/backup/0/brokers/1`)
+    expect((await site.restore(new MemoryDisk())).lacking).toEqual([
+      'events: all that had not been uploaded; how much that was is unknown',
+    ])
+  })
+
+  it('warns of records past their retention, and they can be kept as it says', async () => {
+    const { site, old } = await withEvents()
+    const settings = { 'remote.log.storage.system.enable': 'false' }
+    await old.broker.stop()
+    const first = new MemoryDisk()
+    await site.restore(first)
+    const reading = await site.start({ disk: first, settings })
+    await reading.ask('config set -t events retention.ms=1')
+    await reading.broker.stop()
+
+    const disk = new MemoryDisk()
+    const outcome = await site.restore(disk)
+    expect(outcome.partitions).toMatchObject([{ startOffset: 0, expiredOffsets: 3 }])
+    const careful = await site.start({ disk, settings })
+    await careful.ask('config set -t events retention.ms=-1')
+    await careful.broker.stop()
+    const node = await site.start({ disk })
+    await node.write('events', 'e', 'f')
+    await node.tiered('events', 4)
+    expect(await node.read('events')).toEqual(['a', 'b', 'c', 'e', 'f'])
   })
 })

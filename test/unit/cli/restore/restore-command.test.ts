@@ -41,6 +41,8 @@ it('restores the format 1, and says what there is and how to start it', async ()
     _schemas          0      0    1  2026-12-26T12:22:53Z        0
     events            0      0    2  2026-12-26T12:22:51Z        1
 
+    What came after COMPLETE UNTIL may be lost. LACKING counts it up to the last backup.
+
     Lacking:
       events: at least 1 offset that had not been uploaded
       local: all records, since it was not tiered
