@@ -1,5 +1,13 @@
 import { randomBytes } from 'node:crypto'
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -132,6 +140,33 @@ describe('a store in a folder', () => {
     utimesSync(join(folder, `${UNFINISHED}old`), 1, 1)
     expect(await listed(await inFolder(folder), '', true)).toEqual([])
     expect(readdirSync(folder)).toEqual([`${UNFINISHED}new`])
+  })
+
+  it.each(['moved', 'unmounted'])('is away while its folder is %s', async (how) => {
+    const parent = newFolder()
+    const [folder, away] = [join(parent, 'new', 'bucket'), join(parent, 'away')]
+    const [writer, reader] = [await inFolder(folder), await inFolder(folder)]
+    await writer.write('c/owner', text('.'))
+    await reader.read('c/owner')
+    renameSync(folder, away)
+    if (how === 'unmounted') mkdirSync(folder)
+    for (const store of [writer, reader]) {
+      const calls = [
+        ...[store.read('c/owner'), store.readRange('c/t/0', 0, 1), store.list('c/')],
+        ...[store.write('c/owner', text(''), { ifAbsent: true }), store.write('c/t/0', text(''))],
+        store.delete(['c/owner']),
+      ]
+      const reason = { failure: 'unavailable', message: expect.stringContaining('is gone') }
+      expect(await Promise.allSettled(calls)).toMatchObject(calls.map(() => ({ reason })))
+    }
+    const left = readdirSync(join(parent, 'new'), { recursive: true })
+    expect(left).toEqual(how === 'moved' ? [] : ['bucket'])
+    rmSync(folder, { recursive: true, force: true })
+    renameSync(away, folder)
+    await writer.write('c/t/0', text(''))
+    expect(await listed(reader, 'c/')).toEqual(['c/owner 1', 'c/t/0 0'])
+    await reader.delete(['c/owner', 'c/t/0'])
+    expect(await writer.read('c/owner')).toBeUndefined()
   })
 
   it('continues a listing inside a folder', async () => {

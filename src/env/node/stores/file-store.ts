@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { mkdir, open, readFile, rename, rm, rmdir } from 'node:fs/promises'
+import { open, readFile, rename, rm } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import {
   type ListOptions,
@@ -10,28 +10,29 @@ import {
   type StoredObject,
   type WriteCondition,
 } from '../../object-store.ts'
-import { codeOf, FileCalls, unlessMissing } from './file-calls.ts'
+import { FileCalls, unlessMissing } from './file-calls.ts'
+import { FileFolders, syncFolder } from './file-folders.ts'
 import { listFiles, UNFINISHED } from './file-listing.ts'
 import { replaceIf } from './file-replacement.ts'
 
 const PART_BYTES = 4 * 1024 * 1024
-/** A folder that is being removed, because it was empty, may be needed at the same moment. */
-const MAX_ATTEMPTS = 10
 
 /** Objects as the files of a folder, which several processes may share. */
 export class FileStore implements ObjectStore {
   readonly url: string
   readonly #root: string
   readonly #calls: FileCalls
+  readonly #folders: FileFolders
 
   constructor(url: string, folder: string) {
     this.url = url
     this.#root = resolve(folder)
     this.#calls = new FileCalls(url)
+    this.#folders = new FileFolders(url, this.#root)
   }
 
   async read(key: string): Promise<StoredObject | undefined> {
-    const body = await this.#calls.run(() => unlessMissing(readFile(this.#pathOf(key))))
+    const body = await this.#calls.run(() => this.#ifExists(key, readFile(this.#pathOf(key))))
     return body && { body, etag: etagOf(body) }
   }
 
@@ -42,7 +43,7 @@ export class FileStore implements ObjectStore {
     target?: Buffer,
   ): Promise<Buffer | undefined> {
     return this.#calls.run(async () => {
-      const file = await unlessMissing(open(this.#pathOf(key), 'r'))
+      const file = await this.#ifExists(key, open(this.#pathOf(key), 'r'))
       if (file === undefined) return undefined
       try {
         const bytes =
@@ -72,20 +73,27 @@ export class FileStore implements ObjectStore {
   }
 
   list(prefix: string, options: ListOptions = {}): Promise<ObjectPage> {
-    return this.#calls.run(() => {
+    return this.#calls.run(async () => {
       this.#pathOf(`${prefix}x`)
-      return listFiles(this.#root, prefix, options)
+      const page = await listFiles(this.#root, prefix, options)
+      await this.#folders.requireVolume(prefix)
+      return page
     })
   }
 
   async delete(keys: readonly string[]): Promise<void> {
-    const folders = new Set<string>()
+    const keysByFolder = new Map<string, string>()
     for (const key of keys) {
       const path = this.#pathOf(key)
       await this.#calls.run(() => rm(path, { force: true }))
-      folders.add(dirname(path))
+      keysByFolder.set(dirname(path), key)
     }
-    for (const folder of folders) await this.#calls.run(() => this.#removeEmpty(folder))
+    for (const key of keysByFolder.values()) {
+      await this.#calls.run(async () => {
+        await this.#folders.requireVolume(key)
+        await this.#folders.removeEmpty(key)
+      })
+    }
   }
 
   close(): void {
@@ -100,17 +108,24 @@ export class FileStore implements ObjectStore {
     return join(this.#root, ...parts)
   }
 
+  async #ifExists<T>(key: string, call: Promise<T>): Promise<T | undefined> {
+    const found = await unlessMissing(call)
+    if (found === undefined) await this.#folders.requireVolume(key)
+    else this.#folders.saw(key)
+    return found
+  }
+
   async #store(key: string, source: ObjectSource, condition?: WriteCondition): Promise<void> {
     const path = this.#pathOf(key)
     const name = randomUUID()
     const draft = join(dirname(path), `${UNFINISHED}${name}`)
-    await this.#calls.run(() => this.#makeFolder(draft))
+    await this.#calls.run(() => this.#folders.makeDraft(key, draft))
     try {
       await this.#fill(join(draft, name), source)
       if (condition === undefined) await this.#calls.run(() => rename(join(draft, name), path))
       else {
         const holds = async () => {
-          const body = await unlessMissing(readFile(path))
+          const body = await this.#ifExists(key, readFile(path))
           if ('ifAbsent' in condition) return body === undefined
           return body !== undefined && etagOf(body) === condition.ifMatch
         }
@@ -119,6 +134,7 @@ export class FileStore implements ObjectStore {
         }
       }
       await this.#calls.run(() => syncFolder(dirname(path)))
+      this.#folders.saw(key)
     } finally {
       await this.#calls.cleanUp(() => rm(draft, { recursive: true, force: true }))
     }
@@ -139,46 +155,8 @@ export class FileStore implements ObjectStore {
       await this.#calls.cleanUp(() => file.close())
     }
   }
-
-  /** Creates `draft`, and durably the folders above it. */
-  async #makeFolder(draft: string): Promise<void> {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        const first = (await mkdir(draft, { recursive: true })) ?? draft
-        for (let made = dirname(draft); made.length >= first.length; made = dirname(made)) {
-          await syncFolder(dirname(made))
-        }
-        return
-      } catch (error) {
-        if (codeOf(error) !== 'ENOENT' || attempt === MAX_ATTEMPTS) throw error
-      }
-    }
-  }
-
-  /** A bucket has no folders without objects. */
-  async #removeEmpty(lowest: string): Promise<void> {
-    for (let folder = lowest; folder.length > this.#root.length; folder = dirname(folder)) {
-      try {
-        await rmdir(folder)
-      } catch (error) {
-        if (/^(ENOTEMPTY|EEXIST|ENOENT|EBUSY)$/.test(codeOf(error))) return
-        throw error
-      }
-    }
-  }
 }
 
 function etagOf(body: Buffer): string {
   return createHash('sha256').update(body).digest('hex').slice(0, 32)
-}
-
-async function syncFolder(path: string): Promise<void> {
-  // Windows cannot open a folder, and needs no such sync.
-  if (process.platform === 'win32') return
-  const folder = await open(path, 'r')
-  try {
-    await folder.sync()
-  } finally {
-    await folder.close()
-  }
 }
