@@ -3,7 +3,7 @@ import type { TopicDecoder } from '../../topics/topic-decoder.ts'
 import type { Source } from '../plan/declare-table.ts'
 import { type Encoding, OWN_PREFIX } from '../plan/topic-table.ts'
 import type { Column, MetadataColumn, PhysicalColumn } from '../script/script.ts'
-import type { Workspace } from '../workspace.ts'
+import { valueFailure, type Workspace } from '../workspace.ts'
 import type { Batch } from './batch.ts'
 import { fieldSql, isLostSql, isMisshapenSql, millisSql, shapeOf, valueSql } from './json-fields.ts'
 import { DECODED, headerTexts, RecordTexts, SEPARATOR, TOMBSTONE } from './record-texts.ts'
@@ -32,11 +32,12 @@ export class RecordParser {
   readonly #headers: MetadataColumn | undefined
   readonly #places: string | undefined
   /** Conditions that make a record unreadable. A row has the index of the first that is true. */
-  readonly #checks: { readonly sql: string; readonly reason: string }[] = []
+  #checks: { readonly sql: string; readonly reason: string }[] = []
   readonly #used: readonly Column[]
   /** The columns of `parsed`. */
   readonly #stored: string
-  readonly #insert: string
+  #insert: string
+  #isCareful = false
 
   /** `mentioned` are the folded names that the queries may use. Undefined for all. */
   constructor(
@@ -66,7 +67,7 @@ export class RecordParser {
     this.columns = table.columns
       .map((column) => `${this.#used.includes(column) ? '' : 'NULL AS '}${quoteName(column.name)}`)
       .join(', ')
-    this.#insert = `INSERT INTO ${this.parsed} ${this.#select()}`
+    this.#insert = this.#insertSql()
   }
 
   async create(): Promise<void> {
@@ -90,7 +91,7 @@ export class RecordParser {
     if (this.#places !== undefined) {
       await this.#workspace.fill(this.#places, [batch.timestamps, batch.partitions, batch.offsets])
     }
-    await this.#workspace.runWith(this.#insert, blobs)
+    await this.#insertRows(blobs)
     const time = table.watermark ? `try(${millisSql(quoteName(table.watermark.column))})` : 'NULL'
     const [times = new Float64Array(), problems = []] = await this.#workspace.numbers(
       `SELECT coalesce(${time}::DOUBLE, 'NaN'), ${PROBLEM}::DOUBLE FROM ${this.parsed}`,
@@ -103,7 +104,20 @@ export class RecordParser {
     return times
   }
 
-  #select(): string {
+  /** TRY makes parsing slower, so it is used only once a record was not valid JSON. */
+  async #insertRows(blobs: readonly Buffer[]): Promise<void> {
+    try {
+      await this.#workspace.runWith(this.#insert, blobs)
+    } catch (error) {
+      if (this.#isCareful || valueFailure(error) === undefined) throw error
+      this.#isCareful = true
+      this.#insert = this.#insertSql()
+      await this.#workspace.runWith(this.#insert, blobs)
+    }
+  }
+
+  #insertSql(): string {
+    this.#checks = []
     const { table, computed } = this.#source
     const hasKey = table.key.fields.length > 0
     const texts = [TEXT, ...(hasKey ? [KEY_TEXT] : []), ...(this.#headers ? [HEADERS] : [])]
@@ -118,8 +132,8 @@ export class RecordParser {
       sql = `(SELECT *, ${columns.join(', ')} FROM ${sql})`
     }
     add([
-      `${objectSql(TEXT, table.value)} AS ${VALUE}`,
-      ...(hasKey ? [`${objectSql(KEY_TEXT, table.key)} AS ${KEY}`] : []),
+      `${this.#isCareful ? 'try' : ''}(${objectSql(TEXT, table.value)}) AS ${VALUE}`,
+      ...(hasKey ? [`try(${objectSql(KEY_TEXT, table.key)}) AS ${KEY}`] : []),
     ])
     this.#checks.push({ sql: `${VALUE} IS NULL`, reason: 'it is not valid JSON' })
     add(
@@ -144,7 +158,8 @@ export class RecordParser {
     }
     const cases = this.#checks.map((check, index) => `WHEN ${check.sql} THEN ${index}`)
     const problem = `CASE WHEN ends_with(${TEXT}, ${quoteText(TOMBSTONE)}) THEN -1 ${cases.join(' ')} ELSE -1 END`
-    return `SELECT ${this.#stored} FROM (SELECT *, ${problem} AS ${PROBLEM} FROM ${sql})`
+    return `INSERT INTO ${this.parsed}
+      SELECT ${this.#stored} FROM (SELECT *, ${problem} AS ${PROBLEM} FROM ${sql})`
   }
 
   /** The value wins over the key. */
@@ -176,5 +191,5 @@ export class RecordParser {
 function objectSql(text: string, { fields }: Encoding): string {
   const shapes = fields.map(({ name, column }) => [name, shapeOf(column.type)])
   const shape = JSON.stringify(Object.fromEntries(shapes.length > 0 ? shapes : [[TEXT, 'VARCHAR']]))
-  return `try(from_json(${text}, ${quoteText(shape)}))`
+  return `from_json(${text}, ${quoteText(shape)})`
 }

@@ -132,7 +132,8 @@ function readArguments(reader: TokenReader, separator: string) {
 function strftimePattern({ sql }: TokenReader, { text, start }: Token): string {
   const java = text.slice(1, -1).replaceAll("''", "'").replaceAll('%', '%%')
   const converted = java.replace(/'([^']*)'|([a-zA-Z])\2*/g, (letters, quoted?: string) => {
-    const found = quoted === undefined ? PATTERN_LETTERS.get(letters.replace(/^x+$/i, 'Z')) : quoted || "'"
+    const found =
+      quoted === undefined ? PATTERN_LETTERS.get(letters.replace(/^x+$/i, 'Z')) : quoted || "'"
     if (found === undefined) throw sql.errorAt(start, `${letters} is not supported in a pattern`)
     return found
   })

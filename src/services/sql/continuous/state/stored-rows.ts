@@ -1,4 +1,5 @@
-import { quoteText } from '../../engine/quoting.ts'
+import { quoteName, quoteText } from '../../engine/quoting.ts'
+import { typeText } from '../../engine/values.ts'
 import type { TextTable } from '../output/text-table.ts'
 import type { Workspace } from '../workspace.ts'
 import { STATE_VERSION } from './checkpoint.ts'
@@ -18,6 +19,8 @@ const CHUNK_BYTES = 256 * 1024
 /** A chunk of which this part is left is written again, so that a long session keeps little else. */
 const SPARSE = 1 / 8
 const MAX_REWRITES = 4
+/** `from_json` would not read what `to_json` writes of these. */
+const STORED_AS_TEXT = /\b(BLOB|JSON|BIT|UNION|VARIANT|ENUM)\b/
 const COMMA = Buffer.from(',')
 
 /**
@@ -34,7 +37,7 @@ export class StoredRows {
   /** In the order of their ids. */
   #chunks: Chunk[] = []
   #unsavedFrom = 0
-  #rowType = ''
+  #form: { readonly sql: string; readonly type: string } | undefined
 
   /** `id` is a column whose values ascend. `prefix` begins the keys of the records. */
   constructor(workspace: Workspace, texts: TextTable, table: string, id: string, prefix: string) {
@@ -54,10 +57,7 @@ export class StoredRows {
   async restore(key: string, value: Buffer): Promise<number> {
     if (!key.startsWith(this.#prefix)) return 0
     const table = this.#table
-    this.#rowType ||= String(
-      (await this.#workspace.columnsOf(`SELECT ${table} FROM ${table}`))[0]?.type,
-    )
-    const shape = quoteText(JSON.stringify({ rows: [this.#rowType] }))
+    const shape = quoteText(JSON.stringify({ rows: [(await this.#rowForm()).type] }))
     const count = await this.#workspace.runWith(
       `INSERT INTO ${table} SELECT row.* FROM (SELECT unnest(from_json(decode($1::BLOB), ${shape}).rows) AS row)`,
       [value],
@@ -113,10 +113,23 @@ export class StoredRows {
     this.#unsavedFrom = nextId
   }
 
+  /** A row as a struct, and the type of that. */
+  async #rowForm(): Promise<{ readonly sql: string; readonly type: string }> {
+    if (this.#form !== undefined) return this.#form
+    const columns = (await this.#workspace.columnsOf(`FROM ${this.#table}`)).map((column) => {
+      const type = typeText(column.type)
+      return { name: quoteName(column.name), type: STORED_AS_TEXT.test(type) ? 'VARCHAR' : type }
+    })
+    const values = columns.map(({ name, type }) => `${name} := CAST(${name} AS ${type})`)
+    const fields = columns.map(({ name, type }) => `${name} ${type}`)
+    this.#form = { sql: `struct_pack(${values.join(', ')})`, type: `STRUCT(${fields.join(', ')})` }
+    return this.#form
+  }
+
   async *#rows(from: number, to: number, maxBytes: number) {
     const [table, id] = [this.#table, this.#id]
     await this.#texts.add(
-      `SELECT to_json(${table}), ${id}::BIGINT, NULL, NULL FROM ${table}
+      `SELECT to_json(${(await this.#rowForm()).sql}), ${id}::BIGINT, NULL, NULL FROM ${table}
       WHERE ${id} BETWEEN ${from} AND ${to} ORDER BY ${id}`,
     )
     let rows: Buffer[] = []

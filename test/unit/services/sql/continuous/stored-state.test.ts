@@ -2,7 +2,16 @@ import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { resourcesOf } from '../../../../../src/services/sql/continuous/contract.ts'
 import { shapeOfTopic } from '../../../../../src/services/sql/continuous/input/bounds.ts'
-import { BOUNDED, clusterWith, printed, recordOf, rowsIn, send, store } from './with-query.ts'
+import {
+  BOUNDED,
+  clusterWith,
+  printed,
+  recordOf,
+  rowsIn,
+  send,
+  started,
+  store,
+} from './with-query.ts'
 
 const { stateTopic } = resourcesOf('test')
 const SCRIPT = `CREATE TABLE events (k STRING, n DECIMAL(20, 2), y BYTES, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) ${BOUNDED};
@@ -46,4 +55,27 @@ it('goes on from a state of version 1', async () => {
 it('refuses a state of a later version', async () => {
   const client = await clusterWithState(SAMPLE.replaceAll('"version":1', '"version":2'))
   await expect(printed(client, SCRIPT)).rejects.toThrow('is of a later release of Ottla')
+})
+
+it('the rows of a session have their values after a restart', async () => {
+  const client = await clusterWith({ events: 1 })
+  const bytes = 'ACcsXCL/XQ=='
+  const row = {
+    d: 'NaN',
+    f: 1.1,
+    a: [bytes, null],
+    m: { 'a, "b"': { s: " NULL'", y: bytes } },
+    s: '\0é',
+  }
+  await send(client, 'events', [{ ts: 1, ...row }])
+  const script = (
+    options: string,
+  ) => `CREATE TABLE events (d DOUBLE, f FLOAT, a ARRAY<BYTES>, s STRING,
+      m MAP<STRING, ROW<s STRING, y BYTES>>, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) ${options};
+    INSERT INTO out SELECT d, f, a, m, s FROM SESSION(TABLE events, DESCRIPTOR(ts), INTERVAL '1' DAY)`
+  const run = started(client, script(''))
+  await run.until(({ read }) => read === 1)
+  await run.stop()
+  await printed(client, script(BOUNDED))
+  expect(await rowsIn(client, 'out')).toEqual([row])
 })

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { type EmbeddedBroker, startBroker } from '../../../../src/embed/index.ts'
-import { type ToolInput, tool } from './tool-run.ts'
+import { type EmbeddedBroker, startBroker } from '../../../src/embed/index.ts'
+import { type ToolInput, tool } from '../../unit/cli/tools/tool-run.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'ottla-continuous-'))
 let broker: EmbeddedBroker
