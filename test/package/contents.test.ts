@@ -17,6 +17,7 @@ import { BrokerClient } from '../broker-client.ts'
 import { connected } from '../connected.ts'
 import { HOST } from '../host.ts'
 import { root } from '../repository/sources.ts'
+import { S3Server } from '../s3-server.ts'
 import { INSTALLS, Project, TIMEOUT_MS } from './project.ts'
 
 const MAX_INSTALLED_BYTES = 25_000_000
@@ -31,6 +32,17 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     const [line] = await broker.prints(/^\{.*"msg":"ready"\}$/m)
     const ready = JSON.parse(line)
     return { ...ready, address: ready.addresses[0], port: Number(ready.addresses[0].split(':')[1]) }
+  }
+
+  async function readsFromBucket(settings: string[]) {
+    const eager = ['remote.log.manager.task.interval.ms=50', 'log.initial.task.delay.ms=0']
+    const { address } = await serve(...[...settings, ...eager].map((each) => `--set=${each}`))
+    const ottla = (line: string) => project.ottla(`${line} -b ${address}`)
+    await ottla('topic create t -p 1 -c remote.storage.enable=true -c local.retention.ms=1')
+    await ottla('produce t -v old')
+    const localStart = `kafka-get-offsets --time earliest-local --topic t --bootstrap-server ${address}`
+    await expect.poll(() => project.ottla(localStart)).toBe('t:0:1\n')
+    expect(await ottla('consume t --from start --exit')).toBe('old\n')
   }
 
   /**
@@ -180,6 +192,16 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       const [source, copy] = await Promise.all([serve('-t', 'orders'), serve()])
       const created = await project.ottla(`mirror create m -s ${source.address} -b ${copy.address}`)
       expect(created).toMatch(/orders +copying/)
+    },
+
+    async 'file-store.js'() {
+      await readsFromBucket([`ottla.remote.storage.url=file:${project.path('bucket')}`])
+    },
+
+    async 's3-store.js'() {
+      const { endpoint } = await S3Server.start()
+      const keys = [`endpoint=${endpoint}`, 'url=s3://b', 'access.key.id=a', 'secret.access.key=b']
+      await readsFromBucket(keys.map((each) => `ottla.remote.storage.${each}`))
     },
 
     async 'tools.js'() {
