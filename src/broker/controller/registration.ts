@@ -92,7 +92,11 @@ export function decideRegistration(
   // If all log directories are new (wiped or not mounted), the broker has
   // lost everything; if one of several is missing, it has lost some of it.
   const kept = before?.directoryIds.filter((known) => directoryIds.includes(known)) ?? []
-  const isWhole = onSameDisks && kept.length === before.directoryIds.length && !mayHaveLost
+  // Only a restore or an import registers a broker without endpoints. It has written nothing since,
+  // and its other log directories are new.
+  const hasNeverRun = before?.endpoints.size === 0
+  const isWhole =
+    kept.length === before?.directoryIds.length && (hasNeverRun || (onSameDisks && !mayHaveLost))
   const loss = kept.length === 0 ? 'everything' : isWhole ? 'nothing' : 'some'
   const hasStayed = before === undefined && livesOn === true
   const records = [

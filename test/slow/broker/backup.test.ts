@@ -19,6 +19,8 @@ async function startNodes(site: Site, disk: MemoryDisk): Promise<SiteNode[]> {
     site.start({
       disk,
       directory: `/data/node-${id}/data`,
+      // A restore fills only the first, and the others must not count as a loss.
+      others: [`/second-${id}`],
       settings: {
         'node.id': String(id),
         'process.roles': id === CONTROLLER ? 'controller' : 'broker',
@@ -57,13 +59,33 @@ it('the backup goes on when its writers leave, and restores brokers with a separ
 
   const disk = new MemoryDisk()
   await site.restore(disk, { layout })
-  const [node] = await startNodes(site, disk)
+  const restored = await startNodes(site, disk)
+  const [node] = restored
   await node!.write('events', 'd')
   expect(await node!.read('events')).toEqual(['a', 'b', 'd'])
   expect(await committedOffsets(node!.client, 'shipping')).toMatchObject([{ offset: 2 }])
   const inSync = () =>
     node!.broker.context.metadata.current.topicsByName.get('events')?.partitions[0]?.inSyncReplicas
   await expect.poll(inSync, OFTEN).toHaveLength(3)
+  expect(
+    restored.flatMap(({ log }) => log).filter(({ message }) => /unclean/.test(message)),
+  ).toEqual([])
+})
+
+it('a restore names the mirrors that it lacks, and their topics take writes', async () => {
+  const site = new Site()
+  const source = await new Site().start({ settings: { 'ottla.cluster.id': 'source' } })
+  await source.ask(`topic create events ${TIERED}`)
+  await source.write('events', 'a', 'b')
+  const old = await site.start()
+  await old.ask(`mirror create west -s ${source.address}`)
+  await expect.poll(() => old.tiered('events', 1).then(() => true), OFTEN).toBe(true)
+  await old.broker.stop()
+
+  const { node, outcome } = await site.restored()
+  expect(outcome.lacking).toContainEqual(expect.stringContaining('the mirror west: '))
+  await node.write('events', 'own')
+  expect(await node.read('events')).toEqual(['a', 'own'])
 })
 
 it('refuses more than 256 MiB', async () => {
