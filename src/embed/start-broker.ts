@@ -1,8 +1,11 @@
 import { hostPort } from '../base/host-port.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
 import type { Setting } from '../config/config-error.ts'
-import { commandLineSetting } from '../config/settings.ts'
+import { fileText } from '../config/file-text.ts'
+import { applyingSettings, RESTORED_SETTINGS } from '../config/restored-settings.ts'
+import { commandLineSetting, fileSettings } from '../config/settings.ts'
 import { NodeClock } from '../env/node/clock.ts'
+import { NodeDisk } from '../env/node/disk.ts'
 import type { RunningServices } from '../launch/service-host.ts'
 import { serviceSettings } from '../launch/service-settings.ts'
 import { BYTES, COUNT, checkOptions, type OptionKinds } from './checked-options.ts'
@@ -67,5 +70,15 @@ function configOf(options: StartBrokerOptions, host: string, listener: ClientLis
   const given = Object.entries(properties).map(([key, value]) =>
     commandLineSetting(`${key}=${value}`, SOURCE),
   )
-  return new BrokerConfig(defaults, given)
+  const config = new BrokerConfig(defaults, given)
+  const restored = applyingSettings(restoredIn(options), config)
+  return restored.length === 0 ? config : new BrokerConfig(restored, defaults, given)
+}
+
+/** Returns what `ottla restore` has left in the directory. */
+function restoredIn({ storage = 'memory' }: StartBrokerOptions): Setting[] {
+  if (storage === 'memory') return []
+  const path = `${storage.dir}/${RESTORED_SETTINGS}`
+  const bytes = new NodeDisk().readWhole(path)
+  return bytes === undefined ? [] : fileSettings(fileText(bytes), path)
 }

@@ -7,6 +7,7 @@ import type { Variables } from '../../config/environment.ts'
 import { fileText } from '../../config/file-text.ts'
 import { listenersOf } from '../../config/listeners.ts'
 import { isAlone } from '../../config/node-roles.ts'
+import { applyingSettings, RESTORED_SETTINGS } from '../../config/restored-settings.ts'
 import type { EarlyPorts } from '../../env/node/early-ports.ts'
 import {
   type LoadedConfig,
@@ -15,7 +16,6 @@ import {
   readConfigFile,
 } from '../load-config.ts'
 import type { ServeOptions } from '../options.ts'
-import { applyingSettings, RESTORED_SETTINGS } from '../restored-settings.ts'
 import { UsageError } from '../usage-error.ts'
 import { earlyPorts } from './first-port.ts'
 

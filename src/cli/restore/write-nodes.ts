@@ -1,17 +1,15 @@
 import { type MetadataRecord, randomUuid } from '#protocol'
 import { sideBySide } from '../../base/side-by-side.ts'
-import { formatCheckpoint } from '../../broker/log/checkpoint-files.ts'
 import { fileName, folderName } from '../../broker/log/file-names.ts'
-import { CLEAN_SHUTDOWN, RECOVERY_POINTS } from '../../broker/log/log-directory.ts'
 import { formatPartitionMetadata, PARTITION_METADATA } from '../../broker/log/partition-metadata.ts'
 import { firstOffsetOf } from '../../broker/tiered/owner.ts'
 import { writeRestoredPartition } from '../../broker/tiered/restored-partition.ts'
 import { CLUSTER_METADATA_FOLDER } from '../../config/internal-topics.ts'
+import { formatRestoredSettings, RESTORED_SETTINGS } from '../../config/restored-settings.ts'
 import type { Disk } from '../../env/env.ts'
 import { baseOffsetOf, stampOffset } from '../../records/batch.ts'
 import { CLUSTER_FILE, type ClusterFile } from '../local-cluster/control.ts'
 import { beginDirectory, finishDirectory, registrationOf } from '../new-directory.ts'
-import { formatRestoredSettings, RESTORED_SETTINGS } from '../restored-settings.ts'
 import { Placement } from './new-metadata.ts'
 import { EPOCH_JUMP, type Plan, type PlannedPartition } from './plan.ts'
 import { AT_ONCE, type Layout, type RestoreOptions } from './restore-options.ts'
@@ -45,7 +43,6 @@ export async function writeNodes(
   await writeReplicas(options, plan)
   const endOffset = firstOffsetOf(generation)
   const brokers = nodes.slice(0, layout.brokerIds.length)
-  for (const { path } of nodes) await noteClean(disk, path)
   const records = [...brokers.map((node) => registrationOf(node, endOffset)), ...restored]
   // A controller of the old cluster that comes back must not win an election.
   const metadata = { clusterId, origin, endOffset, epoch: generation * EPOCH_JUMP, records }
@@ -55,15 +52,6 @@ export async function writeNodes(
   await disk.remove(`${to}/${CLUSTER_METADATA_FOLDER}`)
   const file: ClusterFile = { clusterId }
   await disk.replaceWhole(`${to}/${CLUSTER_FILE}`, Buffer.from(`${JSON.stringify(file)}\n`))
-}
-
-/**
- * Otherwise, with the flush policy `os`, the controller would take each replica for one that may
- * have lost records, and elect none. Logs without a recovery point are checked all the same.
- */
-async function noteClean(disk: Disk, path: string): Promise<void> {
-  await disk.replaceWhole(`${path}/${RECOVERY_POINTS}`, formatCheckpoint([]))
-  await disk.replaceWhole(`${path}/${CLEAN_SHUTDOWN}`, Buffer.from('{"version":0}'))
 }
 
 /** Partitions without records get their folders from the broker. */

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { configure } from '../../../../src/cli/commands/configuration.ts'
 import { parseServe } from '../../../../src/cli/parse-serve.ts'
+import { startBroker } from '../../../../src/embed/index.ts'
 import { tool } from '../tools/tool-run.ts'
 
 /** Written by a cluster with the format 1 of the backup. It must never be written again. */
@@ -70,6 +71,17 @@ it('serve remembers the bucket and the old retention, unless it is told otherwis
   )
   expect(told.get('log.retention.ms')).toBe(3_600_000)
   expect(told.get('ottla.remote.storage.region')).toBe(null)
+})
+
+it('startBroker remembers them too', async () => {
+  await restore()
+  const broker = await startBroker({ storage: { dir: data } })
+  try {
+    const words = ['consume', 'events', '--from', 'start', '--exit', '-b', broker.bootstrapServers]
+    expect(await tool(words)).toMatchObject({ code: 0, stdout: 'a\nb\n' })
+  } finally {
+    await broker.close()
+  }
 })
 
 it('prints a command for each machine', async () => {

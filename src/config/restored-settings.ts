@@ -1,7 +1,7 @@
-/** The settings that `ottla restore` leaves in a data directory, and `ottla serve` reads. */
-import type { BrokerConfig } from '../config/broker-config.ts'
-import type { Setting } from '../config/config-error.ts'
-import { isBrokerKey } from '../config/keys.ts'
+/** The settings that `ottla restore` leaves in a data directory, and a start reads. */
+import type { BrokerConfig } from './broker-config.ts'
+import type { Setting } from './config-error.ts'
+import { isBrokerKey } from './keys.ts'
 
 export const RESTORED_SETTINGS = 'restored.properties'
 const URL_KEY = 'ottla.remote.storage.url'
@@ -10,7 +10,7 @@ export function formatRestoredSettings(settings: Iterable<readonly [string, stri
   const escaped = (text: string) =>
     text.replace(/[^ -~]|\\/g, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`)
   const lines = [
-    '# Written by ottla restore. ottla serve uses these for the keys that are not set otherwise.',
+    '# Written by ottla restore. A start uses these for the keys that are not set otherwise.',
     ...[...settings].map(([key, value]) => `${key}=${escaped(value)}`),
   ]
   return Buffer.from(`${lines.join('\n')}\n`)
