@@ -160,6 +160,23 @@ tests:
             exp_annotations: { summary: stuck is 11m 0s behind on t. }
       - { alertname: OttlaConsumerLag, eval_time: 14m, exp_alerts: [] }
 
+  - name: a backup that is out of date raises an alert
+    interval: 1m
+    input_series:
+      - series: ottla_backup_age_seconds{job="ottla",instance="a"}
+        values: 30x40
+      - series: ottla_backup_age_seconds{job="ottla",instance="b"}
+        values: 0+60x30 30x9
+    alert_rule_test:
+      - { alertname: OttlaBackupBehind, eval_time: 20m, exp_alerts: [] }
+      - alertname: OttlaBackupBehind
+        eval_time: 22m
+        exp_alerts:
+          - exp_labels: { job: ottla, severity: warning }
+            exp_annotations:
+              summary: The backup of ottla in its bucket is out of date. The log says why.
+      - { alertname: OttlaBackupBehind, eval_time: 32m, exp_alerts: [] }
+
   - name: uploads that fail for long, or are hours behind, raise an alert
     interval: 1m
     input_series:

@@ -97,6 +97,15 @@ groups:
         annotations:
           summary: The bucket of {{ $labels.job }} is behind, so disks fill up. The log says why.
 
+      # It also rises while the cluster is fenced.
+      - alert: OttlaBackupBehind
+        expr: max by (job) (ottla_backup_age_seconds{job="ottla"}) > 900
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The backup of {{ $labels.job }} in its bucket is out of date. The log says why.
+
       # Without `instance`, since the coordinator of a group moves.
       - alert: OttlaConsumerLag
         expr: |
