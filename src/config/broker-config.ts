@@ -298,6 +298,7 @@ export class BrokerConfig {
   }
 
   #defaultOf(row: KeyRow): Value {
+    if (row.impliedBy !== undefined && this.#static.has(row.impliedBy)) return true
     return this.#ephemeral && row.ephemeralDefault !== undefined
       ? row.ephemeralDefault
       : row.default

@@ -546,6 +546,7 @@ export const logKeys = {
   'remote.log.storage.system.enable': {
     type: 'boolean',
     default: false,
+    impliedBy: 'ottla.remote.storage.url',
     doc: 'Whether closed segments can be moved to remote storage. Unless it is set to false, ottla.remote.storage.url is enough.',
   },
   'remote.log.manager.task.interval.ms': {

@@ -33,6 +33,8 @@ export interface KeyRow {
    * nothing to protect.
    */
   readonly ephemeralDefault?: Value
+  /** The default is true if this static key is set. */
+  readonly impliedBy?: string
   readonly min?: number
   readonly max?: number
   /**
