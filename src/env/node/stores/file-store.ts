@@ -1,4 +1,4 @@
-import { createHash, randomUUID } from 'node:crypto'
+import { randomUUID } from 'node:crypto'
 import { open, readFile, rename, rm } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import {
@@ -10,6 +10,7 @@ import {
   type StoredObject,
   type WriteCondition,
 } from '../../object-store.ts'
+import { digestOf } from './digest.ts'
 import { FileCalls, unlessMissing } from './file-calls.ts'
 import { FileFolders, syncFolder } from './file-folders.ts'
 import { listFiles, UNFINISHED } from './file-listing.ts'
@@ -33,7 +34,7 @@ export class FileStore implements ObjectStore {
 
   async read(key: string): Promise<StoredObject | undefined> {
     const body = await this.#calls.run(() => this.#ifExists(key, readFile(this.#pathOf(key))))
-    return body && { body, etag: etagOf(body) }
+    return body && { body, etag: await etagOf(body) }
   }
 
   readRange(
@@ -127,7 +128,7 @@ export class FileStore implements ObjectStore {
         const holds = async () => {
           const body = await this.#ifExists(key, readFile(path))
           if ('ifAbsent' in condition) return body === undefined
-          return body !== undefined && etagOf(body) === condition.ifMatch
+          return body !== undefined && (await etagOf(body)) === condition.ifMatch
         }
         if (!(await replaceIf(this.#calls, { path, draft, name, holds }))) {
           throw new ObjectStoreError('condition', `${key} in ${this.url} has another writer`)
@@ -157,6 +158,6 @@ export class FileStore implements ObjectStore {
   }
 }
 
-function etagOf(body: Buffer): string {
-  return createHash('sha256').update(body).digest('hex').slice(0, 32)
+async function etagOf(body: Buffer): Promise<string> {
+  return (await digestOf('sha256', body)).toString('hex').slice(0, 32)
 }

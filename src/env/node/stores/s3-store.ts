@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { Readable } from 'node:stream'
 import {
   AbortMultipartUploadCommand,
@@ -23,6 +22,7 @@ import {
   type StoredObject,
   type WriteCondition,
 } from '../../object-store.ts'
+import { digestOf } from './digest.ts'
 import { S3Calls, type S3Timeouts } from './s3-calls.ts'
 import { answerOf } from './s3-errors.ts'
 
@@ -33,7 +33,6 @@ const PARTS_AT_ONCE = 2
 const MAX_KEYS = 1_000
 /** For `read`, and far above all that is read whole. */
 const MAX_WHOLE_BYTES = 1024 * MIB
-const HASHED_PER_TURN = MIB / 2
 
 /** A bucket of Amazon S3, or of a store with its API. */
 export class S3Store implements ObjectStore {
@@ -242,14 +241,8 @@ export class S3Store implements ObjectStore {
   }
 }
 
-/** Lets other work run in between: a whole part would take 15 ms. */
 async function md5Of(body: Buffer): Promise<string> {
-  const hash = createHash('md5')
-  for (let at = 0; at < body.length; at += HASHED_PER_TURN) {
-    if (at > 0) await new Promise((resolve) => setImmediate(resolve))
-    hash.update(body.subarray(at, at + HASHED_PER_TURN))
-  }
-  return hash.digest('base64')
+  return (await digestOf('md5', body)).toString('base64')
 }
 
 /** Copies each chunk as it comes, so that no turn of the event loop copies all. */
