@@ -43,6 +43,10 @@ export interface StopProgress {
   readonly lagRecords: number | null
   /** Partitions of the source with a transaction that is still open. */
   readonly undecided: readonly string[]
+  /** Groups whose members at the source may still commit other offsets. */
+  readonly readingGroups: readonly string[]
+  /** Records that have reached the source while a planned stop took effect. */
+  readonly lateRecords: number
   readonly warnings: readonly string[]
 }
 
@@ -64,7 +68,6 @@ export interface CopyStatus {
   readonly lagMs: number | null
   /** Why it is not being copied. */
   readonly problem: string | null
-  readonly note: string | null
 }
 
 export interface MirrorStatus {
@@ -102,6 +105,8 @@ export interface MirroredTopicDescription {
   readonly partitionCount: number
   readonly lagRecords: number | null
   readonly lagMs: number | null
+  /** Offsets that the source has deleted before they were copied. */
+  readonly missedRecords: number
   /** Configs of the source that this cluster does not take. */
   readonly skippedConfigs: readonly string[]
   readonly partitions: readonly CopyStatus[]
@@ -143,6 +148,14 @@ export type MirrorChange =
   | {
       readonly type: 'raise'
       readonly partitions: readonly (CopiedPartitionId & { readonly sourceEpoch: number })[]
+    }
+  /** The source has deleted these offsets, up to the end (exclusive), before they were copied. */
+  | {
+      readonly type: 'miss'
+      readonly partitions: readonly (CopiedPartitionId & {
+        readonly startOffset: number
+        readonly endOffset: number
+      })[]
     }
   /** Their leaders have done what the state of the topic asks for. */
   | {

@@ -1,4 +1,5 @@
 import type { ottla } from './generated/proto/metadata.js'
+import { toNumber } from './protobuf-values.ts'
 
 // The records of the metadata log for mirrors. metadata.proto defines their encoding and meaning.
 
@@ -27,6 +28,13 @@ export interface RemoveMirrorRecord {
 export const MIRROR_STATES = ['checking', 'copying', 'failed', 'stopping'] as const
 export type MirrorState = (typeof MIRROR_STATES)[number]
 
+export interface MirrorGap {
+  readonly partition: number
+  readonly startOffset: number
+  readonly endOffset: number
+  readonly missedCount: number
+}
+
 export interface MirroredTopicRecord {
   readonly type: 'MirroredTopicRecord'
   readonly topicId: string
@@ -37,6 +45,7 @@ export interface MirroredTopicRecord {
   readonly confirmedPartitions: readonly number[]
   readonly sourceConfigs: ReadonlyMap<string, string>
   readonly skippedConfigs: readonly string[]
+  readonly gaps: readonly MirrorGap[]
   readonly unknownFields?: readonly Uint8Array[]
 }
 
@@ -91,6 +100,7 @@ export function mirroredTopicToWire(record: MirroredTopicRecord): WireTopic {
     confirmedPartitions: [...record.confirmedPartitions],
     sourceConfigs: settingsToWire(record.sourceConfigs),
     skippedConfigs: [...record.skippedConfigs],
+    gaps: [...record.gaps],
   }
 }
 
@@ -111,6 +121,12 @@ export function mirroredTopicFromWire(
     confirmedPartitions: wire.confirmedPartitions ?? [],
     sourceConfigs: settingsFromWire(wire.sourceConfigs),
     skippedConfigs: wire.skippedConfigs ?? [],
+    gaps: (wire.gaps ?? []).map((gap) => ({
+      partition: gap.partition ?? 0,
+      startOffset: toNumber(gap.startOffset ?? 0),
+      endOffset: toNumber(gap.endOffset ?? 0),
+      missedCount: toNumber(gap.missedCount ?? 0),
+    })),
   }
 }
 

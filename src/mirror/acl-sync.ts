@@ -32,10 +32,10 @@ export async function syncAcls(
   source: KafkaClient,
   name: string,
   topics: readonly string[],
-): Promise<{ aclCount: number; problems: MirrorProblem[] }> {
+): Promise<{ aclCount: number; clusterAclCount: number; problems: MirrorProblem[] }> {
   const problems: MirrorProblem[] = []
   const atSource = await sourceAcls(source)
-  if (atSource === undefined) return { aclCount: 0, problems }
+  if (atSource === undefined) return { aclCount: 0, clusterAclCount: 0, problems }
   const isWanted = aclFilter(topics)
   const wanted = new Map(atSource.filter(isWanted).map((acl) => [aclKey(acl), acl]))
   const aclCount = wanted.size
@@ -51,7 +51,8 @@ export async function syncAcls(
   for (const removedIds of inChunks(stale, ACLS_PER_CHANGE)) {
     await cluster.alter(name, { type: 'acls', added: [], removedIds })
   }
-  return { aclCount, problems }
+  const ofCluster = atSource.filter(({ resourceType }) => resourceType === ResourceType.CLUSTER)
+  return { aclCount, clusterAclCount: ofCluster.length, problems }
 }
 
 function aclFilter(topics: readonly string[]): (acl: Acl) => boolean {

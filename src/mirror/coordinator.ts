@@ -3,13 +3,13 @@ import type { KafkaClient } from '../client/kafka-client.ts'
 import type { Timer } from '../env/env.ts'
 import { syncAcls } from './acl-sync.ts'
 import { type Cluster, inChanges } from './cluster.ts'
-import { OffsetSync, type SyncedGroup } from './offset-sync.ts'
+import { OffsetSync, type SyncedOffsets } from './offset-sync.ts'
 import { problemOf, RECREATED, someOf, whileDoing } from './problems.ts'
 import { planTopics } from './topic-plan.ts'
 
-export interface Round {
-  readonly problems: readonly MirrorProblem[]
-  readonly groups: readonly SyncedGroup[]
+interface Round extends SyncedOffsets {
+  /** What the source has, and mirrors do not copy. */
+  readonly omissions: readonly string[]
 }
 
 export const NEVER_SYNCED: SyncStatus = {
@@ -40,6 +40,7 @@ export class Coordinator {
   #timer: Timer | undefined
   #isStopped = false
   #hasChangedTopics = false
+  #clusterAclCount = 0
 
   constructor(cluster: Cluster, name: string, source: KafkaClient) {
     this.#cluster = cluster
@@ -82,21 +83,21 @@ export class Coordinator {
       problems.push({ topic: null, message: problemOf(error) })
     }
     let { syncedAtMs, aclCount, groupCount } = this.status
-    let groups: readonly SyncedGroup[] = []
+    let synced: SyncedOffsets = { groups: [], shareGroupIds: [], problems: [] }
     this.#hasChangedTopics = false
     try {
       aclCount = await this.#syncTopics(problems, failed)
-      const synced = await whileDoing('group offsets are not copied', this.#offsets.run(isLast))
-      groups = synced.groups
-      groupCount = groups.length
+      synced = await whileDoing('group offsets are not copied', this.#offsets.run(isLast))
+      groupCount = synced.groups.length
       problems.push(...synced.problems)
       syncedAtMs = this.#cluster.host.clock.now()
     } catch (error) {
       failed(error)
     }
-    const notes = this.#notes(aclCount, groups)
+    const omissions = this.#omissions(synced)
+    const notes = [...this.#notes(aclCount, synced), ...omissions]
     this.status = { syncedAtMs, aclCount, groupCount, problems, notes }
-    return { problems, groups }
+    return { ...synced, problems, omissions }
   }
 
   /** Resolves to the number of ACLs. They come first, so that no topic is ever without them. */
@@ -115,10 +116,22 @@ export class Coordinator {
       this.#hasChangedTopics ||= refused.length < topics.length
       problems.push(...refused)
     }
+    this.#clusterAclCount = acls?.clusterAclCount ?? 0
     return acls?.aclCount ?? 0
   }
 
-  #notes(aclCount: number, groups: readonly SyncedGroup[]): string[] {
+  #omissions({ shareGroupIds }: SyncedOffsets): string[] {
+    const hasUsers = this.source.settings.sasl !== undefined
+    const acls = `ACLs on the cluster itself are not copied; the source has ${this.#clusterAclCount}`
+    const shares = `share groups are not copied; set their offsets here: ${someOf(shareGroupIds)}`
+    return [
+      ...(hasUsers ? ['users and quotas are not copied; create them here'] : []),
+      ...(this.#clusterAclCount > 0 ? [acls] : []),
+      ...(shareGroupIds.length > 0 ? [shares] : []),
+    ]
+  }
+
+  #notes(aclCount: number, { groups }: SyncedOffsets): string[] {
     const active = groups.filter(({ isActiveHere }) => isActiveHere).map(({ groupId }) => groupId)
     const isUnguarded = aclCount > 0 && !this.#cluster.host.config.get('authorizer.class.name')
     return [

@@ -9,6 +9,7 @@ import { groupBy } from '../base/group-by.ts'
 import type { MirrorImage } from '../broker/metadata/image.ts'
 import type { Cluster, MirroredTopic } from './cluster.ts'
 import { NEVER_SYNCED } from './coordinator.ts'
+import { gapTexts, missedIn } from './gaps.ts'
 import { failureText } from './topic-plan.ts'
 
 /** Puts together what the metadata and the brokers know of a mirror. It has no secrets. */
@@ -32,9 +33,6 @@ export function describeMirror(
     ),
     ...unanswered,
   ])
-  const notes = copies.flatMap(({ topic, partition, note }) =>
-    note === null ? [] : `${topic}-${partition}: ${note}`,
-  )
   const behind = running.filter(({ state }) => state !== 'stopping')
   const whenRunning = problems.length > 0 ? 'failing' : 'copying'
   const whenStopped = mirrored.length > 0 ? 'stopping' : 'stopped'
@@ -48,7 +46,7 @@ export function describeMirror(
     ...(isStopped ? UNKNOWN_LAG : lagOf(behind)),
     ...sync,
     problems,
-    notes: [...sync.notes, ...notes],
+    notes: [...gapTexts(mirrored), ...sync.notes],
     topics: [...running, ...stoppedTopics(cluster, mirror)].sort((one, other) =>
       one.topic < other.topic ? -1 : 1,
     ),
@@ -80,6 +78,7 @@ function describeTopic(
     state: mirrored.state,
     partitionCount: partitions.length,
     ...(own.length === partitions.length ? lagOf(own) : UNKNOWN_LAG),
+    missedRecords: missedIn({ mirrored }),
     skippedConfigs: mirrored.skippedConfigs,
     partitions: own.sort((one, other) => one.partition - other.partition),
   }
@@ -89,7 +88,7 @@ function stoppedTopics({ image }: Cluster, mirror: MirrorImage): MirroredTopicDe
   return mirror.stoppedTopics.flatMap((topic) => {
     const { mirrored, partitions = [] } = image.topicsByName.get(topic) ?? {}
     if (mirrored?.mirrorName === mirror.name) return []
-    const nothing = { ...UNKNOWN_LAG, skippedConfigs: [], partitions: [] }
+    const nothing = { ...UNKNOWN_LAG, missedRecords: 0, skippedConfigs: [], partitions: [] }
     return { topic, state: 'stopped', partitionCount: partitions.length, ...nothing }
   })
 }

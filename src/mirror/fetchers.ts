@@ -17,6 +17,12 @@ export interface LedPartition {
   readonly copy: Copy
 }
 
+/** A copy that ends before the start of the source's log. */
+interface Passed {
+  readonly tracked: TrackedCopy
+  readonly start: number
+}
+
 /** The fetchers of all mirrors of a broker, which share `ottla.mirror.fetch.max.bytes`. */
 export type AllFetchers = Set<Fetcher>
 
@@ -186,29 +192,38 @@ export class Fetchers implements FetcherOwner {
     const names = [...new Set(copies.map(({ topic }) => topic))]
     const { topics } = await sourceMetadata(this.#source, this.#mirror.sourceClusterId, names)
     const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]))
+    const passed: Passed[] = []
     for (const [index, tracked] of copies.entries()) {
       const [start = -1, end = -1] = [starts[index]?.offset, ends[index]?.offset]
       const { fetchOffset } = tracked.copy
       const isSame = ids.get(tracked.topic) === tracked.sourceTopicId
-      if (isSame && start > fetchOffset) void this.#skip(tracked, start)
+      if (isSame && start > fetchOffset) passed.push({ tracked, start })
       else if (isSame && end >= 0 && end < fetchOffset)
         this.failed(tracked, truncated(tracked, end))
       else tracked.hinder(`the source does not serve offset ${fetchOffset}`, MAX_PAUSE_MS)
     }
+    await this.#skip(passed)
   }
 
-  async #skip(tracked: TrackedCopy, start: number): Promise<void> {
-    const { topic, partition, copy } = tracked
-    const { endOffset } = copy
-    if (!(await copy.skipTo(start))) {
-      tracked.hinder('the start of its log here cannot be moved', MAX_PAUSE_MS)
-      return
+  /** The gaps are stored first, so that no crash can hide one. */
+  async #skip(passed: readonly Passed[]): Promise<void> {
+    const gaps = passed.filter(({ tracked }) => tracked.hasBegun)
+    const partitions = gaps.map(({ tracked: { topicId, partition, copy }, start }) => {
+      return { topicId, partition, startOffset: copy.endOffset, endOffset: start }
+    })
+    const { name: mirror } = this.#mirror
+    if (partitions.length > 0) await this.#cluster.alter(mirror, { type: 'miss', partitions })
+    for (const { tracked, start } of gaps) {
+      const { topic, partition, copy } = tracked
+      const fields = { mirror, topic, partition, endOffset: copy.endOffset, sourceStart: start }
+      this.#cluster.logger.warn(fields, 'the source deleted records before they were copied')
     }
-    tracked.resumeMs = 0
-    if (endOffset === 0) return
-    tracked.note = `the source deleted offsets ${endOffset} to ${start - 1} before they were copied, so the copy starts at ${start} too`
-    const fields = { mirror: this.#mirror.name, topic, partition, endOffset, sourceStart: start }
-    this.#cluster.logger.warn(fields, 'the source deleted records before they were copied')
+    for (const { tracked, start } of passed) {
+      void tracked.copy.skipTo(start).then((hasSkipped) => {
+        if (hasSkipped) tracked.resumeMs = 0
+        else tracked.hinder('the start of its log here cannot be moved', MAX_PAUSE_MS)
+      })
+    }
   }
 }
 

@@ -16,10 +16,17 @@ import { lacksPermission, problemOf, someOf } from './problems.ts'
 
 export interface SyncedGroup {
   readonly groupId: string
-  /** The copied topics for which it has offsets at the source. */
-  readonly topics: ReadonlySet<string>
+  /** As the source has them, for the copied topics. */
+  readonly offsets: readonly CommittedOffset[]
   readonly isActiveAtSource: boolean
   readonly isActiveHere: boolean
+}
+
+export interface SyncedOffsets {
+  readonly groups: readonly SyncedGroup[]
+  /** Those of the source, whose state is not copied. */
+  readonly shareGroupIds: readonly string[]
+  readonly problems: readonly MirrorProblem[]
 }
 
 interface SourceGroup {
@@ -48,13 +55,15 @@ export class OffsetSync {
   }
 
   /** The last round waits for the offsets of open transactions, and trusts no earlier one. */
-  async run(isLast: boolean): Promise<{ groups: SyncedGroup[]; problems: MirrorProblem[] }> {
+  async run(isLast: boolean): Promise<SyncedOffsets> {
     const nowMs = this.#cluster.host.clock.monotonicMs()
     const reviews = isLast || nowMs - this.#reviewedMs > REVIEW_MS
     if (reviews) this.#reviewedMs = nowMs
     const failures = new Failures()
-    const atSource = await this.#read(isLast, failures)
-    if (atSource.length === 0) return { groups: [], problems: failures.problems }
+    const listed = await listGroups(this.#source)
+    const shareGroupIds = listed.filter(isShareGroup).map(({ groupId }) => groupId)
+    const atSource = await this.#read(listed, isLast, failures)
+    if (atSource.length === 0) return { groups: [], shareGroupIds, problems: failures.problems }
     const clamp = await this.#clamping(atSource.flatMap(({ offsets }) => offsets))
     const here = new Map((await listGroups(this.#cluster.client)).map((one) => [one.groupId, one]))
     const before = this.#synced
@@ -68,22 +77,26 @@ export class OffsetSync {
       const isSame = targets.every((one) => last?.get(partitionKey(one)) === one.offset)
       const isActiveHere =
         isActive(own) || ((reviews || !isSame) && !(await this.#write(groupId, targets, own)))
-      const topics = new Set(offsets.map(({ topic }) => topic))
-      return { groupId, topics, isActiveAtSource: isActive(listing), isActiveHere }
+      return { groupId, offsets, isActiveAtSource: isActive(listing), isActiveHere }
     })
-    return { groups, problems: failures.problems }
+    return { groups, shareGroupIds, problems: failures.problems }
   }
 
-  async #read(requireStable: boolean, failures: Failures): Promise<SourceGroup[]> {
-    const listed = await listGroups(this.#source)
+  async #read(
+    listed: readonly GroupListing[],
+    isLast: boolean,
+    failures: Failures,
+  ): Promise<SourceGroup[]> {
     const candidates = listed
-      .filter(({ type }) => type.toLowerCase() !== 'share')
+      .filter((listing) => !isShareGroup(listing))
       .map((listing) => ({ listing }))
     const groups = await failures.each(candidates, async ({ listing }) => {
       const all = await committedOffsets(this.#source, listing.groupId, undefined, {
-        requireStable,
+        requireStable: isLast,
       })
-      return { listing, offsets: all.filter((one) => this.#isCopied(one)) }
+      // An election here must not make the last round leave out an offset.
+      const offsets = all.filter((one) => this.#isCopied(one) && (isLast || this.#hasLeader(one)))
+      return { listing, offsets }
     })
     return groups.filter(({ offsets }) => offsets.length > 0)
   }
@@ -91,7 +104,11 @@ export class OffsetSync {
   #isCopied({ topic, partition }: TopicPartition): boolean {
     const { mirrored, partitions } = this.#cluster.image.topicsByName.get(topic) ?? {}
     const isCopying = mirrored?.mirrorName === this.#name && mirrored.state === 'copying'
-    return isCopying && (partitions?.[partition]?.leaderId ?? -1) >= 0
+    return isCopying && partitions?.[partition] !== undefined
+  }
+
+  #hasLeader({ topic, partition }: TopicPartition): boolean {
+    return (this.#cluster.image.topicsByName.get(topic)?.partitions[partition]?.leaderId ?? -1) >= 0
   }
 
   /** An offset beyond the copy would make a consumer reset its position after a failover. */
@@ -123,14 +140,15 @@ export class OffsetSync {
   ): Promise<boolean> {
     const { client } = this.#cluster
     const committed = await committedOffsets(client, groupId)
-    const here = new Map(committed.map((one) => [partitionKey(one), one.offset]))
+    const here = new Map(committed.map((one) => [partitionKey(one), one]))
     const last = this.#synced.get(groupId)
     const hasHadMembers = (own?.protocolType ?? '') !== ''
     const due = targets.filter((one) => {
       const key = partitionKey(one)
-      return (
-        this.#isCopied(one) && replaces(one.offset, here.get(key), last?.get(key), hasHadMembers)
-      )
+      const { offset, leaderEpoch = -1 } = here.get(key) ?? {}
+      // A mirror commits without an epoch.
+      const isOfConsumer = hasHadMembers || leaderEpoch >= 0
+      return this.#isCopied(one) && replaces(one.offset, offset, last?.get(key), isOfConsumer)
     })
     try {
       await commitOffsets(client, { groupId }, due)
@@ -152,11 +170,15 @@ export function replaces(
   source: number,
   here: number | undefined,
   lastSynced: number | undefined,
-  hasHadMembers: boolean,
+  isOfConsumer: boolean,
 ): boolean {
   if (here === undefined || here === source) return here === undefined
-  if (lastSynced === undefined) return source > here || !hasHadMembers
+  if (lastSynced === undefined) return source > here || !isOfConsumer
   return here === lastSynced || (source > here && source !== lastSynced)
+}
+
+function isShareGroup({ type }: GroupListing): boolean {
+  return type.toLowerCase() === 'share'
 }
 
 function isActive(group: GroupListing | undefined): boolean {

@@ -1,15 +1,29 @@
-import type { MirrorStop, StopProgress } from '#protocol'
+import type { MirrorProblem, MirrorStop, StopProgress } from '#protocol'
 import { inChunks } from '../base/in-chunks.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from '../client/offsets.ts'
 import { partitionKey } from '../client/topic-partition.ts'
 import type { Cluster, MirroredTopic } from './cluster.ts'
-import { type Coordinator, leftAlone, type Round } from './coordinator.ts'
-import { problemOf, refusal, someOf, whileDoing } from './problems.ts'
+import { type Coordinator, leftAlone } from './coordinator.ts'
+import { gapTexts } from './gaps.ts'
+import type { SyncedGroup } from './offset-sync.ts'
+import { GONE_FROM_SOURCE, problemOf, refusal, someOf, whileDoing } from './problems.ts'
+import { readingGroups } from './reading-groups.ts'
 import { failureText } from './topic-plan.ts'
 
 const FORCE_ADVICE = '--force stops without the source, and gives up what has not been copied'
 const PARTITIONS_PER_REQUEST = 10_000
+
+const NO_PROGRESS: StopProgress = {
+  hasStopped: false,
+  topics: [],
+  sourceEnd: null,
+  lagRecords: null,
+  undecided: [],
+  readingGroups: [],
+  lateRecords: 0,
+  warnings: [],
+}
 
 /** Returns the topics that are still to be stopped. Throws if one is not of the mirror. */
 function chosenTopics(cluster: Cluster, name: string, wanted: readonly string[]): MirroredTopic[] {
@@ -38,13 +52,14 @@ export async function stopAtOnce(
   const chosen = chosenTopics(cluster, name, topics)
   if (topics.length === 0) await cluster.alter(name, { type: 'end' })
   await cluster.stopTopics(name, chosen)
-  const unknown = { sourceEnd: null, lagRecords: null, undecided: [], warnings: [] }
-  return { hasStopped: true, topics: chosen.map((topic) => topic.name), ...unknown }
+  const names = chosen.map((topic) => topic.name)
+  return { ...NO_PROGRESS, hasStopped: true, topics: names, warnings: gapTexts(chosen) }
 }
 
 /**
  * Makes one attempt at a planned stop. It succeeds if the copies are complete, no transaction is
- * open at the source, and nothing has been written there since the attempt that the client names.
+ * open at the source, no group has more to read there, and nothing has been written there since the
+ * attempt that the client names.
  */
 export async function stopAsPlanned(
   cluster: Cluster,
@@ -52,64 +67,82 @@ export async function stopAsPlanned(
   name: string,
   request: MirrorStop,
 ): Promise<StopProgress> {
-  const compare = () => compareEnds(cluster, coordinator.source, name, request)
+  const compare = () => compareEnds(cluster, coordinator, name, request)
   const first = await compare()
   if (!first.isComplete) return first.progress
   return coordinator.inTurn(async () => {
     const round = await coordinator.round(true)
-    requireNoProblem(round, request)
-    const { isComplete, progress, topics } = await compare()
+    requireNoProblem(name, round.problems, request)
+    const { isComplete, progress, topics, ends } = await compare()
     if (!isComplete) return progress
+    const names = new Set(progress.topics)
+    const groups = round.groups.filter(({ offsets }) =>
+      offsets.some(({ topic }) => names.has(topic)),
+    )
+    const reading = await readingGroups(coordinator.source, groups, ends)
+    if (reading.length > 0) return { ...progress, readingGroups: reading }
     await cluster.stopTopics(name, topics)
+    const late = await lateWrites(coordinator.source, topics, progress.sourceEnd)
     const warnings = [
-      ...(await lateWrites(coordinator.source, topics, progress.sourceEnd)),
-      ...groupWarnings(round, progress.topics),
+      ...late.warnings,
+      ...gapTexts(topics),
+      ...groupWarnings(groups),
+      ...round.omissions,
     ]
     if (request.topics.length === 0) await cluster.alter(name, { type: 'end' })
-    return { ...progress, hasStopped: true, warnings }
+    return { ...progress, hasStopped: true, lateRecords: late.lateRecords, warnings }
   })
 }
 
-function requireNoProblem({ problems }: Round, { topics }: MirrorStop): void {
+/** One topic that cannot be copied is no reason to give up the records of the others. */
+function requireNoProblem(
+  name: string,
+  problems: readonly MirrorProblem[],
+  { topics }: MirrorStop,
+): void {
   const found = problems.find(
     ({ topic }) => topic === null || topics.length === 0 || topics.includes(topic),
   )
   if (found === undefined) return
-  const subject = found.topic === null ? '' : `${found.topic}: `
-  throw refusal(`not stopped: ${subject}${found.message}; ${FORCE_ADVICE}`)
+  const { topic, message } = found
+  if (topic === null) throw refusal(`not stopped: ${message}; ${FORCE_ADVICE}`)
+  const advice = `; delete it here, or keep it with: ottla mirror stop ${name} ${topic} --force`
+  throw refusal(`not stopped: ${topic}: ${message}${message === GONE_FROM_SOURCE ? advice : ''}`)
 }
 
 async function compareEnds(
   cluster: Cluster,
-  source: KafkaClient,
+  coordinator: Coordinator,
   name: string,
   request: MirrorStop,
 ) {
+  const { source } = coordinator
   const topics = chosenTopics(cluster, name, request.topics)
   const failed = topics.find(({ mirrored }) => mirrored.state === 'failed')
   if (failed !== undefined) {
     throw refusal(`not stopped: ${failed.name}: ${failureText(name, failed.mirrored.failure)}`)
   }
   const asking = Promise.all([endsOf(source, topics), endsOf(source, topics, 'read_committed')])
-  const [ends, stable] = await asking.catch((error: unknown) =>
-    Promise.reject(refusal(`not stopped: the source: ${problemOf(error)}; ${FORCE_ADVICE}`)),
-  )
+  const [ends, stable] = await asking.catch((error: unknown) => {
+    const ofTopics = coordinator.status.problems.filter(({ topic }) => topic !== null)
+    requireNoProblem(name, ofTopics, request)
+    throw refusal(`not stopped: the source: ${problemOf(error)}; ${FORCE_ADVICE}`)
+  })
   const here = await whileDoing('not stopped: this cluster', endsOf(cluster.client, topics))
   const all = [...ends]
   const progress: StopProgress = {
-    hasStopped: false,
+    ...NO_PROGRESS,
     topics: topics.map((topic) => topic.name),
     sourceEnd: sumOf(ends.values()),
     lagRecords: sumOf(all.map(([key, end]) => Math.max(0, end - (here.get(key) ?? 0)))),
     undecided: all.filter(([key, end]) => (stable.get(key) ?? end) < end).map(([key]) => key),
-    warnings: [],
   }
   const isComplete =
     progress.sourceEnd === request.expectedSourceEnd &&
     progress.undecided.length === 0 &&
     all.every(([key, end]) => here.get(key) === end) &&
     topics.every(({ mirrored }) => mirrored.state === 'copying')
-  return { isComplete, progress, topics }
+  return { isComplete, progress, topics, ends }
 }
 
 async function endsOf(
@@ -140,17 +173,18 @@ async function lateWrites(
   source: KafkaClient,
   topics: readonly MirroredTopic[],
   sourceEnd: number | null,
-): Promise<string[]> {
+): Promise<Pick<StopProgress, 'lateRecords' | 'warnings'>> {
   try {
-    const count = sumOf((await endsOf(source, topics)).values()) - (sourceEnd ?? 0)
-    return count > 0 ? [`${count} records reached the source during the stop, and may be lost`] : []
+    const lateRecords = sumOf((await endsOf(source, topics)).values()) - (sourceEnd ?? 0)
+    const text = `producers wrote at the source during the stop; up to ${lateRecords} of their records are missing here`
+    return { lateRecords, warnings: lateRecords > 0 ? [text] : [] }
   } catch (error) {
-    return [`the source could not be checked after the stop: ${problemOf(error)}`]
+    const text = `the source could not be checked after the stop: ${problemOf(error)}`
+    return { lateRecords: 0, warnings: [text] }
   }
 }
 
-function groupWarnings({ groups }: Round, topics: readonly string[]): string[] {
-  const own = groups.filter((group) => topics.some((topic) => group.topics.has(topic)))
+function groupWarnings(own: readonly SyncedGroup[]): string[] {
   const here = own.filter(({ isActiveHere }) => isActiveHere).map(({ groupId }) => groupId)
   const there = own.filter(({ isActiveAtSource }) => isActiveAtSource).map(({ groupId }) => groupId)
   const stillThere = `groups still have members at the source, whose later commits are not copied: ${someOf(there.sort())}`

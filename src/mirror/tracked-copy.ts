@@ -29,7 +29,6 @@ export class TrackedCopy {
   isDropped = false
   /** It is not fetched before this time, which is infinite while something else is being done. */
   resumeMs = 0
-  note: string | null = null
   readonly #clock: Clock
   #trouble: { readonly text: string; readonly sinceMs: number } | undefined
   #latest: Sighting | undefined
@@ -45,6 +44,11 @@ export class TrackedCopy {
     this.sourceTopicId = topic.mirrored.sourceTopicId
     this.partition = partition
     this.copy = copy
+  }
+
+  /** False for a new copy, which starts wherever the source does. */
+  get hasBegun(): boolean {
+    return this.copy.endOffset > 0 || this.#latest !== undefined
   }
 
   sightedAgain(): void {
@@ -85,12 +89,12 @@ export class TrackedCopy {
   }
 
   get status(): CopyStatus {
-    const { topic, partition, problem, note } = this
+    const { topic, partition, problem } = this
     const endOffset = this.copy.highWatermark
     const sourceEndOffset = this.#latest?.endOffset ?? null
     const lagRecords = sourceEndOffset === null ? null : Math.max(0, sourceEndOffset - endOffset)
     const lagMs = this.#lagMs(lagRecords)
-    return { topic, partition, endOffset, sourceEndOffset, lagRecords, lagMs, problem, note }
+    return { topic, partition, endOffset, sourceEndOffset, lagRecords, lagMs, problem }
   }
 
   /** It also grows while the source does not answer, since nobody knows what it has got since. */

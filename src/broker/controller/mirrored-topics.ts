@@ -164,6 +164,7 @@ class CopyDraft {
       confirmedPartitions: [],
       sourceConfigs: new Map(),
       skippedConfigs: [],
+      gaps: [],
     }
     this.#add([changed({ topicId: this.#topic.topicId, mirrored })])
   }

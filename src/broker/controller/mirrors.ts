@@ -63,6 +63,11 @@ function recordsOf(
         const topic = copied(topicId)
         return topic?.mirrored.state === 'copying' ? raisedAbove(topic, partition, sourceEpoch) : []
       })
+    case 'miss':
+      return [...groupBy(change.partitions, ({ topicId }) => topicId)].flatMap(([id, own]) => {
+        const topic = copied(id)
+        return topic?.mirrored.state === 'copying' ? miss(topic, own) : []
+      })
     case 'confirm':
       return [...groupBy(change.partitions, ({ topicId }) => topicId)].flatMap(([id, own]) => {
         const topic = copied(id)
@@ -135,6 +140,20 @@ function define(
     records.push({ type: 'ProducerIdsRecord', brokerId: -1, brokerEpoch: -1, nextProducerId })
   }
   return records
+}
+
+/** Offsets that are reported again are counted once. */
+function miss(topic: Copied, ranges: Change<'miss'>['partitions']): MetadataRecord[] {
+  const gaps = new Map(topic.mirrored.gaps.map((gap) => [gap.partition, gap]))
+  for (const { partition, startOffset, endOffset } of ranges) {
+    const before = gaps.get(partition)
+    const added = endOffset - Math.max(startOffset, before?.endOffset ?? 0)
+    if (added <= 0) continue
+    const missedCount = (before?.missedCount ?? 0) + added
+    gaps.delete(partition)
+    gaps.set(partition, { partition, startOffset, endOffset, missedCount })
+  }
+  return [changed(topic, { gaps: [...gaps.values()] })]
 }
 
 function confirm(topic: Copied, partitions: readonly CopiedPartitionId[]): MetadataRecord[] {

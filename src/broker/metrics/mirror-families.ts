@@ -1,9 +1,10 @@
 import type { CopyStatus } from '#protocol'
+import { groupBy } from '../../base/group-by.ts'
 import type { BrokerContext } from '../api/request-context.ts'
 import { type Family, gauge } from './exposition.ts'
 
 /** Metrics of the mirrored partitions that this node leads, and of the mirrors it coordinates. */
-export function mirrorFamilies({ mirrors }: BrokerContext): readonly Family[] {
+export function mirrorFamilies({ mirrors, metadata }: BrokerContext): readonly Family[] {
   const statuses = [...(mirrors?.statuses() ?? [])]
   const ofCopies = (measure: (copy: CopyStatus) => number | null) =>
     statuses.flatMap(([mirror, { copies }]) =>
@@ -13,6 +14,17 @@ export function mirrorFamilies({ mirrors }: BrokerContext): readonly Family[] {
         return value === null ? [] : [{ value, labels }]
       }),
     )
+  const missed = statuses.flatMap(([mirror, { copies }]) =>
+    [...groupBy(copies, ({ topic }) => topic)].flatMap(([topic, own]) => {
+      const led = new Set(own.map(({ partition }) => partition))
+      return (metadata.current.topicsByName.get(topic)?.mirrored?.gaps ?? [])
+        .filter(({ partition }) => led.has(partition))
+        .map(({ partition, missedCount: value }) => ({
+          value,
+          labels: { mirror, topic, partition },
+        }))
+    }),
+  )
   return [
     gauge(
       'ottla_mirror_lag_records',
@@ -23,6 +35,11 @@ export function mirrorFamilies({ mirrors }: BrokerContext): readonly Family[] {
       'ottla_mirror_lag_seconds',
       'How long ago the source had nothing that the copy now lacks.',
       ofCopies(({ lagMs }) => (lagMs === null ? null : lagMs / 1_000)),
+    ),
+    gauge(
+      'ottla_mirror_missed_records',
+      'Offsets that the source has deleted before they were copied.',
+      missed,
     ),
     gauge(
       'ottla_mirror_problems',

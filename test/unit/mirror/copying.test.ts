@@ -100,7 +100,18 @@ describe('a copy', () => {
     await copy.start()
     await untilSame(source, copy, 'orders')
     expect((await copy.read('orders', { committed: true })).values).toEqual(['4:d'])
-    expect((await copy.mirror()).notes.join()).toContain('offsets 1 to 3 before they were copied')
+
+    await copy.close()
+    await copy.start()
+    const gap = /orders: the source deleted .*: 3 in all, last the offsets 1 to 3 of partition 0/
+    const described = await copy.must('mirror describe m')
+    expect(described).toMatch(/missed +3 records/)
+    expect(described).toMatch(gap)
+    await eventually(() => mirrorFamilies(copy.broker().context)[2]).toMatchObject({
+      name: 'ottla_mirror_missed_records',
+      samples: [{ value: 3, labels: { mirror: 'm', topic: 'orders', partition: 0 } }],
+    })
+    expect((await copy.tryToStop()).warnings).toEqual([expect.stringMatching(gap)])
   })
 
   it('fails if the topic is another one at the source, and can then be copied anew', async () => {
@@ -146,6 +157,25 @@ describe('group offsets', () => {
     expect(await copy.committed('app', 'orders')).toBe(4)
   })
 
+  it('are not moved back after a restart, if a consumer without a group has committed them', async () => {
+    const [source, copy] = await two()
+    await source.create('orders')
+    await source.write('orders', ['a', 'b', 'c'])
+    await source.commit('app', 'orders', 1)
+    await copy.must(`mirror create m -s ${source.address}`)
+    await eventually(() => copy.committed('app', 'orders')).toBe(1)
+    await copy.synced()
+    const partitions = [
+      { partitionIndex: 0, committedOffset: 3, committedLeaderEpoch: 0, committedMetadata: '' },
+    ]
+    const topics = [{ name: 'orders', partitions }]
+    await copy.client.sendToCoordinator('app', 'OffsetCommit', { groupId: 'app', topics })
+    await copy.close()
+    await copy.start()
+    await copy.synced()
+    expect(await copy.committed('app', 'orders')).toBe(3)
+  })
+
   it('are left alone while the group has members here', async () => {
     const [source, copy] = await two()
     await source.create('orders')
@@ -163,13 +193,16 @@ describe('group offsets', () => {
   })
 
   it.each([
-    // source, here, last synced, has had members
+    // source, here, last synced, of a consumer
     [5, 9, undefined, true, false],
     [5, 9, undefined, false, true],
     [9, 5, undefined, true, true],
     [9, 5, 9, true, false],
     [9, 5, 7, true, true],
-  ])('of the source (%i) replace %i after %s, members %s: %s', (source, here, last, had, is) => {
-    expect(replaces(source, here, last, had)).toBe(is)
-  })
+  ])(
+    'of the source (%i) replace %i after %s, of a consumer %s: %s',
+    (source, here, last, had, is) => {
+      expect(replaces(source, here, last, had)).toBe(is)
+    },
+  )
 })

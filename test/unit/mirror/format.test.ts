@@ -37,6 +37,7 @@ const RECORDS: readonly MetadataRecord[] = [
     confirmedPartitions: [0, 2],
     sourceConfigs: new Map([['retention.ms', '-1']]),
     skippedConfigs: ['x'],
+    gaps: [{ partition: 2, startOffset: 5, endOffset: 8, missedCount: 4 }],
   },
   { type: 'PartitionChangeRecord', topicId, partitionIndex: 0, leaderEpoch: 20 },
   { type: 'RemoveMirroredTopicRecord', topicId },

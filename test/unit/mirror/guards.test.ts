@@ -99,6 +99,9 @@ describe('creating a mirror', () => {
     await copy.must('acl create --allow bob --operation read --group app')
     const created = await create(copy, loginOf('ann'))
     expect(created.code, created.stderr).toBe(0)
+    expect(created.stdout).toMatch(
+      /note: users .* not copied.*\nnote: ACLs on the cluster .* has 1\n/,
+    )
 
     const acls = () =>
       [...copy.broker().context.metadata.current.acls.values()]

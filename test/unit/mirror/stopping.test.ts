@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
+import { commitOffsets } from '../../../src/client/committed-offsets.ts'
 import { describeTopics } from '../../../src/client/topics.ts'
 import { eventually, oneBroker, type Side, untilSame } from './side.ts'
 
@@ -42,6 +43,35 @@ describe('a planned stop', () => {
     expect([...mirrors.get('m')!.properties.keys()]).toEqual(['bootstrap.servers'])
     await copy.must('mirror delete m')
     expect(await copy.must('mirror list')).toBe('no mirrors\n')
+  })
+
+  it('waits for a group that has more to read at the source, if it reads the topic', async () => {
+    const [source, copy] = await Promise.all([oneBroker(), oneBroker()])
+    for (const topic of ['orders', 'formerly']) {
+      await source.create(topic)
+      await source.write(topic, ['a', 'b'])
+      await source.commit('app', topic, 1)
+    }
+    const member = { groupId: 'app', memberId: 'one' }
+    let memberEpoch = 0
+    await eventually(async () => {
+      const joining = { rebalanceTimeoutMs: 60_000, subscribedTopicNames: ['orders'] }
+      const request = { ...member, ...joining, memberEpoch, topicPartitions: [] }
+      const answer = await source.client.sendToCoordinator('app', 'ConsumerGroupHeartbeat', request)
+      memberEpoch = answer.memberEpoch
+      return answer.assignment?.topicPartitions.length
+    }).toBe(1)
+    await copy.must(`mirror create m -s ${source.address}`)
+    for (const topic of ['orders', 'formerly']) await untilSame(source, copy, topic)
+    expect(await copy.tryToStop()).toMatchObject({ hasStopped: false, readingGroups: ['app'] })
+
+    const position = { topic: 'orders', partition: 0, offset: 2 }
+    await commitOffsets(source.client, { ...member, generationId: memberEpoch }, [position])
+    expect(await copy.tryToStop()).toMatchObject({
+      hasStopped: true,
+      warnings: [expect.stringMatching(/still have members at the source.*app/)],
+    })
+    expect(await copy.committed('app', 'orders')).toBe(2)
   })
 })
 

@@ -33,7 +33,7 @@ export async function stopMirror(
   const describe = async () => (await ask(client, 'describe', name, null))[0]
   try {
     const before = isForced ? await describe() : undefined
-    const { topics, warnings } = await untilStopped(client, plan, waiting, describe)
+    const { topics, warnings, lateRecords } = await untilStopped(client, plan, waiting, describe)
     for (;;) {
       const described = await describe()
       const left = described?.topics.filter(
@@ -44,7 +44,8 @@ export async function stopMirror(
       const text = `waiting until ${left[0]?.topic} accepts writes${problemText(described)}`
       await waiting.goOn(text, 'the mirror is stopped:')
     }
-    return outputOf(plan, topics, [...warnings, ...lossIn(before, topics)])
+    const output = outputOf(plan, topics, [...warnings, ...lossIn(before, topics)])
+    return { ...output, isFailure: lateRecords > 0 }
   } finally {
     waiting.clear()
   }
@@ -76,10 +77,16 @@ async function untilStopped(
   }
 }
 
-function progressText({ lagRecords, undecided }: StopProgress, isWritten: boolean): string {
+function progressText(progress: StopProgress, isWritten: boolean): string {
+  const {
+    lagRecords,
+    undecided,
+    readingGroups: [group],
+  } = progress
   const lag = `lag ${counted(lagRecords ?? 0, 'record')}`
   if (isWritten) return `${lag}; producers still write at the source`
   if (undecided.length > 0) return `${lag}; a transaction is open at the source in ${undecided[0]}`
+  if (group !== undefined) return `${lag}; stop the consumers at the source of the group ${group}`
   return lagRecords === 0 ? `${lag}; making sure that nobody writes at the source` : lag
 }
 

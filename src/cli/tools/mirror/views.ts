@@ -36,12 +36,14 @@ export function mirrorView(mirror: MirrorDescription, nowMs: number, byPartition
   const isRunning = state === 'copying' || state === 'failing'
   const counts = `${counted(mirror.groupCount, 'group')}, ${counted(mirror.aclCount, 'ACL')}`
   const ago = syncedAtMs === null ? '' : `${timeText(Math.max(0, nowMs - syncedAtMs))} ago`
+  const missed = mirror.topics.reduce((sum, { missedRecords }) => sum + missedRecords, 0)
   const head = facts(`mirror ${name}`, [
     ['state', state],
     ['source', `${source} (cluster ${sourceClusterId})`],
     ...(patterns.length > 0 ? [['patterns', patterns.join(' ')] as const] : []),
     ...(excludedPatterns.length > 0 ? [['excluded', excludedPatterns.join(' ')] as const] : []),
     ...(isRunning ? [['lag', lagText(mirror)] as const] : []),
+    ...(missed > 0 ? [['missed', counted(missed, 'record')] as const] : []),
     ...(isRunning ? [['synced', ago && `${counts}, ${ago}`] as const] : []),
   ])
   const rows = byPartition ? partitionTable(mirror) : topicTable(mirror)
