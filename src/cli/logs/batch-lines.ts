@@ -14,9 +14,11 @@ import {
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../records/codecs/codec.ts'
 import { codecById } from '../../records/codecs/codecs.ts'
 import { recordsOrDefect } from '../../records/decompress.ts'
+import { isProducerReset } from '../../records/producer-reset.ts'
 import type { RecordCursor } from '../../records/record-cursor.ts'
 import { readMarker } from '../../records/transaction-marker.ts'
 import type { Style } from '../style.ts'
+import { withoutMirrorSecrets } from './mirror-secrets.ts'
 import type { Output } from './output.ts'
 import { counted } from './words.ts'
 
@@ -51,6 +53,11 @@ async function showRecords(out: Pick<Output, 'line'>, { bytes, at }: PlacedBatch
     const producer = `producer ${producerIdOf(bytes, at)}`
     return out.line(`      ${baseOffsetOf(bytes, at)}  the transaction of ${producer}: ${what}`)
   }
+  if (isProducerReset(bytes, at)) {
+    return out.line(
+      `      ${baseOffsetOf(bytes, at)}  the producers of a mirror's source are forgotten`,
+    )
+  }
   const cursor = recordsOrDefect(bytes, at, DEFAULT_DECOMPRESSION_LIMITS)
   while (cursor.next()) await out.line(`      ${recordText(bytes, at, cursor)}`)
   if (cursor.defect !== undefined) await out.line(`      unreadable: ${cursor.defect}`)
@@ -71,7 +78,7 @@ function recordText(bytes: Buffer, at: number, cursor: RecordCursor): string {
   const headers = cursor.headers().map(({ key, value }) => `${shown(key)}: ${shown(value)}`)
   return [
     `${baseOffsetOf(bytes, at) + cursor.offsetDelta}  ${timeText(timestampMs)}`,
-    `  ${shown(cursor.key())} = ${shown(cursor.value())}`,
+    `  ${shown(cursor.key())} = ${shown(withoutMirrorSecrets(cursor.value()))}`,
     ...(headers.length === 0 ? [] : [`  {${headers.join(', ')}}`]),
   ].join('')
 }

@@ -34,6 +34,7 @@ import type { RecordCursor } from '../../records/record-cursor.ts'
 import { readMarker } from '../../records/transaction-marker.ts'
 import { UsageError } from '../usage-error.ts'
 import { IndexDump } from './kafka-dump-index.ts'
+import { withoutMirrorSecrets } from './mirror-secrets.ts'
 import type { KafkaDumpOptions } from './options.ts'
 import type { Output } from './output.ts'
 
@@ -150,7 +151,7 @@ export class KafkaDump {
     if (control) return facts + controlText(walk, cursor)
     if (!printDataLog) return facts
     const key = cursor.key()
-    const value = cursor.value()
+    const value = withoutMirrorSecrets(cursor.value())
     return [
       facts,
       ...(key === null ? [] : [`key: ${key}`]),
