@@ -12,7 +12,12 @@ type Answer = { readonly id: number } & (
 )
 
 /** For short jobs on a busy machine. A benchmark passes its own options. */
-const CHEAP = ['-Xmx1g', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
+const CHEAP = [
+  '-Xmx1g',
+  '-XX:+UseSerialGC',
+  '-XX:TieredStopAtLevel=1',
+  '-XX:ReservedCodeCacheSize=512m',
+]
 const SLOTS = 32
 
 export interface RunningScript {
@@ -44,6 +49,11 @@ export class FlinkProcess {
     })
     process.on('exit', () => this.stop())
     createInterface({ input: this.#child.stdout }).on('line', (line) => {
+      // The JVM prints its own warnings here too.
+      if (!line.startsWith('{')) {
+        process.stderr.write(`${line}\n`)
+        return
+      }
       const answer: Answer = JSON.parse(line)
       this.#waiting.get(answer.id)?.(answer)
       this.#waiting.delete(answer.id)
