@@ -31,6 +31,9 @@ const REASONS: ReadonlyMap<number, string> = new Map([
   ],
 ])
 
+const STORAGE_IS_AWAY =
+  'the broker answered KAFKA_STORAGE_ERROR: its disk or its bucket fails, and its log says why'
+
 /**
  * Errors that Kafka also declares retriable, for clients that look up what they have just created.
  */
@@ -47,6 +50,7 @@ const STAYS: ReadonlySet<number> = new Set([
  * new leader may not have received the metadata yet.
  */
 export function errorOfLeader(errorCode: number, message?: string | null): BrokerError {
+  if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR) message ||= STORAGE_IS_AWAY
   const isNew = errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
   return new BrokerError(isNew ? ErrorCode.NOT_LEADER_OR_FOLLOWER : errorCode, message)
 }

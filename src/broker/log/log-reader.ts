@@ -409,7 +409,7 @@ export class LogReader {
 }
 
 /** Reports whether the slice has records; true for an empty slice. */
-function hasRecords({ chunks }: LogSlice): boolean {
+export function hasRecords({ chunks }: LogSlice): boolean {
   for (const chunk of chunks) {
     for (let at = 0; at < chunk.length; at += sizeOf(chunk, at)) {
       if (recordCountOf(chunk, at) > 0) return true

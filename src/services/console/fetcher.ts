@@ -3,7 +3,7 @@ import { accepted, BrokerError, errorOfLeader } from '../../client/broker-error.
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { connectToLeader, Leaders } from '../../client/leaders.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from '../../client/offsets.ts'
-import { byTopic, type Position } from '../../client/topic-partition.ts'
+import { byTopic, type Position, partitionKey } from '../../client/topic-partition.ts'
 import { pause } from '../../env/pause.ts'
 
 export type FetchedPartition = FetchResponse['responses'][number]['partitions'][number]
@@ -66,6 +66,7 @@ export class Fetcher {
     })
     accepted(reply)
     const moved: Position[] = []
+    let problem = 'the log has become shorter while it was read'
     for (const position of positions) {
       const fetched = reply.responses
         .flatMap(({ topic, partitions }) => (topic === position.topic ? partitions : []))
@@ -73,14 +74,12 @@ export class Fetcher {
       const offset =
         fetched === undefined ? position.offset : await this.#read(fetched, position, take)
       if (offset > position.offset) moved.push({ ...position, offset })
+      else if ((fetched?.lastStableOffset ?? -1) > offset) {
+        problem = `the records of ${partitionKey(position)} do not come; the bucket may be away`
+      }
     }
     if (moved.length > 0) return moved
-    if (reply.throttleTimeMs <= 0) {
-      throw new BrokerError(
-        ErrorCode.OFFSET_NOT_AVAILABLE,
-        'the log has become shorter while it was read',
-      )
-    }
+    if (reply.throttleTimeMs <= 0) throw new BrokerError(ErrorCode.OFFSET_NOT_AVAILABLE, problem)
     await pause(this.#client.world.clock, reply.throttleTimeMs)
     return moved
   }

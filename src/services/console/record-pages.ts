@@ -155,8 +155,6 @@ async function readRanges(
   select: Selection,
   onUnreadable: (batch: UnreadableBatch) => void,
 ): Promise<{ matching: ReceivedRecord[]; scanned: number; bytes: number }> {
-  const ends = new Map(ranges.map(({ partition, end }) => [partition, end]))
-  const endOf = (partition: number) => ends.get(partition) ?? 0
   const longest = ranges.reduce((most, { start, end }) => Math.max(most, end - start), -Infinity)
   const partitionMaxBytes = Math.min(longest * FETCHED_BYTES_PER_RECORD, MAX_FETCHED_BYTES)
   const reader = new Reader(client, {
@@ -165,13 +163,20 @@ async function readRanges(
     partitionMaxBytes,
     onUnreadable,
   })
-  reader.assign(ranges.map(({ partition, start }) => ({ topic, partition, offset: start })))
+  // Without an end, the others would be read on for as long as one partition waits for the bucket.
+  reader.assign(
+    ranges.map(({ partition, start, end }) => ({
+      topic,
+      partition,
+      offset: start,
+      endOffset: end,
+    })),
+  )
   const matching: ReceivedRecord[] = []
   let scanned = 0
   let bytes = 0
-  while (reader.undelivered.some(({ partition, offset }) => offset < endOf(partition))) {
-    const fetched = await reader.next(WAIT_MS)
-    const records = fetched.filter(({ partition, offset }) => offset < endOf(partition))
+  while (!reader.isAtEnd) {
+    const records = await reader.next(WAIT_MS)
     scanned += records.length
     for (const { value } of records) bytes += value?.length ?? 0
     pushAll(matching, await select(records))

@@ -65,7 +65,8 @@ export async function fetchPages(client: KafkaClient, fetch: PageFetch): Promise
   const connection = await connectToLeader(client, leader)
   const reply = await connection.requestIn(FETCH_VERSION, 'Fetch', {
     maxWaitMs,
-    minBytes: 1,
+    // With 0 the broker does not wait for the bucket either, which would hold up other subscribers.
+    minBytes: maxWaitMs > 0 ? 1 : 0,
     maxBytes,
     isolationLevel: 1,
     topics: [{ topicId: layout.topicId, partitions }],

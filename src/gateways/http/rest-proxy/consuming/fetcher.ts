@@ -132,7 +132,8 @@ async function fetchFrom(
   }))
   const request = {
     maxWaitMs,
-    minBytes: 1,
+    // With 0 the broker does not wait for the bucket either: the connection may be a shared one.
+    minBytes: maxWaitMs > 0 ? 1 : 0,
     maxBytes,
     isolationLevel: 1,
     topics,
