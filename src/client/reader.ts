@@ -4,7 +4,13 @@ import { accepted, errorOfLeader } from './broker-error.ts'
 import { isRetriable, type KafkaClient } from './kafka-client.ts'
 import { connectToLeader, Leaders } from './leaders.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from './offsets.ts'
-import { type ReceivedRecord, recordsFrom, type UnreadableBatch } from './received-records.ts'
+import { PackedRecords } from './packed-records.ts'
+import {
+  type ReceivedRecord,
+  recordsFrom,
+  refuseUnreadable,
+  type UnreadableBatch,
+} from './received-records.ts'
 import { byTopic, type Position, partitionKey } from './topic-partition.ts'
 
 export interface ReaderOptions {
@@ -23,6 +29,11 @@ export interface ReaderOptions {
   readonly partitionMaxBytes?: number
   /** The same for all partitions of a leader. Default: 50 MiB. */
   readonly maxBytes?: number
+  /**
+   * With this, `next` returns about so many bytes of records, and decompresses no others: a fetch
+   * may be a thousand times as large when decompressed.
+   */
+  readonly partBytes?: number
   /** Called when the log no longer contains a position, with the offset that replaces it. */
   readonly onReset?: (position: Position, offset: number) => void
   /** Reading goes on after such a batch. Without this, it fails there. */
@@ -54,7 +65,7 @@ export class Reader {
   readonly #positions = new Map<string, Assignment>()
   /** Fetches in flight, by leader. */
   readonly #fetches = new Map<number, Promise<void>>()
-  #received: (readonly ReceivedRecord[])[] = []
+  #received: (readonly ReceivedRecord[] | PackedRecords)[] = []
   #leaders: Leaders | undefined
   #failure: Error | undefined
   /** Time of the first failure since the last success. */
@@ -94,7 +105,8 @@ export class Reader {
   /** For each partition, the offset that `next` will return next. */
   get undelivered(): readonly Position[] {
     const first = new Map<string, number>()
-    for (const [record] of this.#received) {
+    for (const each of this.#received) {
+      const record = each instanceof PackedRecords ? each.position : each[0]
       if (record === undefined) continue
       const key = partitionKey(record)
       if (!first.has(key)) first.set(key, record.offset)
@@ -114,12 +126,26 @@ export class Reader {
     const endMs = clock.monotonicMs() + timeoutMs
     for (;;) {
       if (this.#failure !== undefined) throw this.#failure
-      if (this.#received.length < MAX_WAITING) await this.#fetchMore()
-      const records = this.#received.shift()
+      const wasFull = this.#received.length >= MAX_WAITING
+      if (!wasFull) await this.#fetchMore()
+      const records = this.#nextReceived()
       if (records !== undefined) return records
       const leftMs = endMs - clock.monotonicMs()
       if (leftMs <= 0 || this.isAtEnd) return []
-      await this.#oneFetch(leftMs)
+      if (!wasFull) await this.#oneFetch(leftMs)
+    }
+  }
+
+  #nextReceived(): readonly ReceivedRecord[] | undefined {
+    for (;;) {
+      const [first] = this.#received
+      if (!(first instanceof PackedRecords)) {
+        this.#received.shift()
+        return first
+      }
+      const records = first.take(this.#options.partBytes ?? Infinity)
+      if (records.length > 0) return records
+      this.#received.shift()
     }
   }
 
@@ -201,13 +227,22 @@ export class Reader {
         continue
       }
       if (fetched.errorCode !== ErrorCode.NONE) throw errorOfLeader(fetched.errorCode)
-      const { onUnreadable } = this.#options
+      const { onUnreadable, partBytes } = this.#options
       const { offset, endOffset = Number.POSITIVE_INFINITY } = position
+      const onFault =
+        onUnreadable &&
+        ((batch: UnreadableBatch) => batch.offset < endOffset && onUnreadable(batch))
+      if (partBytes !== undefined) {
+        const packed = new PackedRecords(fetched, position, endOffset, onFault ?? refuseUnreadable)
+        this.#move(position, packed.nextOffset)
+        if (packed.nextOffset > offset) this.#received.push(packed)
+        continue
+      }
       const { records, nextOffset } = recordsFrom(
         topic,
         fetched,
         offset,
-        onUnreadable && ((batch) => batch.offset < endOffset && onUnreadable(batch)),
+        onFault,
         (each) => each < endOffset,
       )
       this.#move(position, nextOffset)
