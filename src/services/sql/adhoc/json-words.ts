@@ -75,6 +75,19 @@ export class JsonWords {
   }
 }
 
+const ESCAPE = /\\(?:ud[89ab][\da-f]{2}\\ud[c-f][\da-f]{2}|(ud[89a-f][\da-f]{2})|.)/gi
+
+/**
+ * Replaces halves of surrogate pairs, which are left where a text was cut within an emoji, and
+ * which DuckDB refuses. Returns undefined if there are none.
+ */
+export function withWholeCharacters(json: Buffer): Buffer | undefined {
+  if (!json.includes('\\ud') && !json.includes('\\uD')) return undefined
+  const text = json.toString('latin1')
+  const whole = text.replace(ESCAPE, (written, half) => (half ? '\\ufffd' : written))
+  return whole === text ? undefined : Buffer.from(whole, 'latin1')
+}
+
 export function startsAt(bytes: Buffer, start: number, part: Buffer): boolean {
   const { length } = part
   if (start + length > bytes.length) return false

@@ -29,6 +29,8 @@ const SCALAR_KINDS: readonly (readonly [kind: number, type: string])[] = [
   [Kind.STRING, 'VARCHAR'],
   [Kind.JSON, 'JSON'],
 ]
+/** Can be compared with anything, whereas JSON would take a text for JSON. */
+const NULL_TYPE = '"NULL"'
 const INTEGERS = ['INTEGER', 'UINTEGER', 'BIGINT', 'UBIGINT', 'HUGEINT']
 const NUMBERS = [...INTEGERS, 'FLOAT', 'DOUBLE']
 const DECIMAL = /^DECIMAL\((\d+),(\d+)\)$/
@@ -79,6 +81,15 @@ export class Shape {
     return this.kinds === 0 && this.#declared.size === 0
   }
 
+  /** Whether a field with one of these folded names, at any depth, has had only `{}`. */
+  hasEmptyObjectIn(names: ReadonlySet<string>, isNamed = false): boolean {
+    if (this.kinds === Kind.OBJECT && this.fields.size === 0) return isNamed
+    if (this.items?.hasEmptyObjectIn(names, isNamed)) return true
+    return [...this.fields.values()].some(({ name, shape }) =>
+      shape.hasEmptyObjectIn(names, names.has(foldName(name))),
+    )
+  }
+
   /** The types that were found, if none of DuckDB has them all. */
   get conflict(): string[] | undefined {
     const types = this.#types
@@ -87,9 +98,10 @@ export class Shape {
 
   /** A type that has every value without loss, which at worst is JSON. */
   get sqlType(): string {
+    if (this.hasOnlyNulls) return NULL_TYPE
     const types = this.#types
     const type = types.length === 1 ? types[0] : this.#widest(types)
-    if (type === 'LIST') return `${this.items?.sqlType ?? 'JSON'}[]`
+    if (type === 'LIST') return `${this.items?.sqlType ?? NULL_TYPE}[]`
     if (type === 'MAP') return `MAP(VARCHAR, ${this.items?.sqlType ?? 'JSON'})`
     if (type !== 'STRUCT') return type ?? 'JSON'
     const fields = [...this.fields.values()]

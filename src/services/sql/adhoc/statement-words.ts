@@ -148,6 +148,15 @@ export function namesIn(sql: string, tokens: readonly Token[]): Set<string> {
   )
 }
 
+/** Those of `namesIn` of which a member or an item is taken. */
+export function openedNames(sql: string): Set<string> {
+  const tokens = tokensOf(sql)
+  return namesIn(
+    sql,
+    tokens.filter((_, index) => isOneOf(tokens[index + 1], '.', '[')),
+  )
+}
+
 function firstWord(tokens: readonly Token[]): Token | undefined {
   return tokens.find((token) => !isOneOf(token, '(', 'explain', 'analyze', 'analyse'))
 }

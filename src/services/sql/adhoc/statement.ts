@@ -11,6 +11,7 @@ import {
   innerQuery,
   NO_EXTENSIONS,
   namesIn,
+  openedNames,
   quotedOffsets,
   tablePlaces,
 } from './statement-words.ts'
@@ -26,6 +27,9 @@ export interface StatementSurroundings extends TableSurroundings {
   /** Whether views or macros may read topics that the statement does not show. */
   readonly hasHiddenUses: boolean
 }
+
+/** In `address.city`, DuckDB takes the first name for that of a table. */
+const MISSING_COLUMN = /(?:Referenced (?:column|table)|a column named|^Column) "(.*?)"/
 
 /** Runs one statement: reads the topics that it names, and drops them afterwards. */
 export class Statement {
@@ -48,7 +52,14 @@ export class Statement {
   /** With `parquetFile`, the rows are written there, and the result is their number. */
   async start(parquetFile?: string): Promise<DuckDBResult> {
     await this.#nameTopics()
-    for (const plan of await this.#plans()) await this.#load(plan)
+    const opened = openedNames(this.#sql.text)
+    for (const plan of await this.#plans()) {
+      const table = await this.#load(plan)
+      // Only the records that were left out can tell the types of its members.
+      if (table.isNarrowed && table.hasEmptyObjectIn(opened)) {
+        await this.#load({ ...plan, narrowing: EVERYTHING })
+      }
+    }
     if (parquetFile !== undefined) {
       const end = this.#sql.text.length
       this.#sql = this.#sql.edited([
@@ -195,12 +206,13 @@ export class Statement {
     }
   }
 
-  async #load(plan: TablePlan): Promise<void> {
+  async #load(plan: TablePlan): Promise<TopicTable> {
     await this.#tables.get(plan.topic)?.table.drop()
     const table = new TopicTable(this.#surroundings, plan)
     this.#tables.set(plan.topic, { table, plan })
     try {
       await table.load()
+      return table
     } catch (error) {
       const failure = duckDbFailure(error)
       if (failure === undefined) throw error
@@ -223,7 +235,7 @@ export class Statement {
     // The records that were left out may have the field, or tell its type.
     for (const { plan } of narrowed) await this.#load({ ...plan, narrowing: EVERYTHING })
     if (narrowed.length > 0) return true
-    const column = /(?:Referenced column|a column named) "(.*?)"/.exec(reason)?.[1]
+    const column = MISSING_COLUMN.exec(reason)?.[1]
     for (const { table } of all) if (column && (await table.assumeField(column))) return true
     return false
   }

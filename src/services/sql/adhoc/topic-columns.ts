@@ -98,10 +98,13 @@ export class TopicColumns {
   #noticesOf(field: Field): string[] {
     const [name, column] = [JSON.stringify(field.name), this.#names.get(field) ?? '']
     const { conflict } = field.shape
+    const asText = `(${quoteName(column)}->>'$') is its text`
     const isKnown = this.#needs.names.has(foldName(column))
     return [
       ...(column === field.name || isKnown ? [] : [`the field ${name} is the column ${column}`]),
-      ...(conflict ? [`the field ${name} has ${conflict.join(' and ')}, so it is JSON`] : []),
+      ...(conflict
+        ? [`the field ${name} has ${conflict.join(' and ')}, so it is JSON; ${asText}`]
+        : []),
     ]
   }
 

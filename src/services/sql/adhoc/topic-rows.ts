@@ -5,6 +5,7 @@ import { blobText } from '../topics/scalar-texts.ts'
 import type { TopicDecoder } from '../topics/topic-decoder.ts'
 import { ByteList, SEPARATOR } from './byte-list.ts'
 import { JsonScanner } from './json-scanner.ts'
+import { withWholeCharacters } from './json-words.ts'
 
 /** The columns that a statement may use. */
 export interface ColumnNeeds {
@@ -104,8 +105,13 @@ export class TopicRows {
       this.undecoded.add(record, decoded.reason)
       return record.value
     }
-    const bytes = decoded === undefined ? record.value : Buffer.from(decoded.json)
-    const kind = this.scanner.scan(bytes, decoded?.type)
+    let bytes = decoded === undefined ? record.value : Buffer.from(decoded.json)
+    let kind = this.scanner.scan(bytes, decoded?.type)
+    const mended = kind === undefined ? withWholeCharacters(bytes) : undefined
+    if (mended !== undefined) {
+      kind = this.scanner.scan(mended, decoded?.type)
+      if (kind !== undefined) bytes = mended
+    }
     if (kind === 'object') this.objects++
     else if (kind === 'other') this.others.add(record)
     else this.notJson.add(record)

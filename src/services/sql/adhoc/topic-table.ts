@@ -6,10 +6,11 @@ import { UNKNOWN } from '../topics/json-schema-values.ts'
 import type { SchemaFinder } from '../topics/schema-finder.ts'
 import { TopicDecoder } from '../topics/topic-decoder.ts'
 import { EVERYTHING, type Narrowing } from './bounds.ts'
+import { narrowed } from './narrowed-ranges.ts'
 import { StoredRows } from './stored-rows.ts'
 import { TopicColumns } from './topic-columns.ts'
 import { type ColumnNeeds, TopicRows } from './topic-rows.ts'
-import { narrowed, type Range, scan, sizeOf } from './topic-scan.ts'
+import { type Range, scan, sizeOf } from './topic-scan.ts'
 
 export interface ReadProgress {
   readonly topic: string
@@ -78,15 +79,19 @@ export class TopicTable {
     return [...this.#notices, ...columns.notices(this.topic)]
   }
 
+  hasEmptyObjectIn(names: ReadonlySet<string>): boolean {
+    return this.#rows.scanner.root.hasEmptyObjectIn(names)
+  }
+
   async load(): Promise<void> {
-    const { client } = this.#surroundings
+    const { client, signal } = this.#surroundings
     const { ranges, narrowing, isEnough, isOnlyDescribed } = this.#plan
-    const wanted = await narrowed(client, ranges, narrowing)
+    const wanted = await narrowed(client, ranges, narrowing, signal)
     this.isNarrowed = narrowing !== EVERYTHING
     await this.#read(isOnlyDescribed ? this.#newest(wanted) : wanted, narrowing, isEnough)
     if (this.#rows.count === 0 && this.isNarrowed) {
       // Only for their columns: the statement leaves them out.
-      const others = await narrowed(client, ranges, EVERYTHING)
+      const others = ranges.filter(({ offset, endOffset }) => offset < endOffset)
       await this.#read(others.slice(0, 1), EVERYTHING, async () => true)
     }
     await this.#createView()
@@ -150,15 +155,10 @@ export class TopicTable {
       await this.#decoder.prepare(encoded)
       await this.#declareLatest()
     }
-    let uncheckedBytes = 0
     for (const record of records) {
       if (record.timestampMs >= fromMs && record.timestampMs <= toMs) this.#rows.add(record)
-      // One fetch may be very large when decompressed.
-      uncheckedBytes += 1 + (record.value?.length ?? 0)
-      if (uncheckedBytes < INSERT_BYTES && record !== records[records.length - 1]) continue
-      uncheckedBytes = 0
-      if (this.#rows.waitingBytes >= INSERT_BYTES) await this.#insert()
     }
+    if (this.#rows.waitingBytes >= INSERT_BYTES) await this.#insert()
   }
 
   /** So that the columns are those that the user knows, whichever versions the records have. */

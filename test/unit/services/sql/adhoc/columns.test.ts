@@ -63,6 +63,11 @@ describe('JSON', () => {
     )
   })
 
+  it('has the fields of a value with a text that was cut within an emoji', async () => {
+    const value = JSON.stringify({ n: 1, text: `ä\\ud83d 😀${'😀'.slice(0, 1)}` })
+    expect((await fieldsOf(value)).rows).toEqual([[1, 'ä\\ud83d 😀\ufffd']])
+  })
+
   it('keeps fields apart, whatever their names', async () => {
     const value = String.raw`{"ID":1,"id":2,"id_1":3,"timestamp":4,"":5,"a\u0000":6,"x\"'); --":7,
       "__proto__":8,"value":9,"in":{"a":1,"A":2,"__proto__":3}}`
@@ -139,6 +144,8 @@ describe('JSON', () => {
     expect(await sql.rows('select count(*), sum(e.amount), max(city) from empty e')).toEqual([
       [0, null, null],
     ])
+    const joined = `select * exclude (a) from empty join (select 1 as id) using (id) where b.c = 'x'`
+    expect(await sql.rows(joined)).toEqual([])
   })
 })
 

@@ -14,6 +14,10 @@ beforeAll(async () => {
     return { partition: Math.floor(n / 100), timestamp, value: n === 299 ? { n, late: 1 } : { n } }
   })
   await sql.broker.produce('events', records)
+  await sql.broker.produce('sparse', [
+    { value: { id: 1, tags: [], address: { zip: null }, extra: {} } },
+    { value: { id: 2, tags: ['a'], address: { zip: 'a' }, extra: { kind: 'a' } } },
+  ])
   await sql.ask('create table whole as from events')
 })
 
@@ -61,4 +65,45 @@ it.each([
   const { rows, read } = await sql.ask(query)
   expect(rows).toHaveLength(length)
   expect(read).toBe(count)
+})
+
+it.each([
+  `tags[1] = 'a' or 'a' in tags`,
+  `address.zip = 'a'`,
+  `coalesce(address.zip, 'none') = 'none'`,
+  `extra.kind = 'a'`,
+])('a range with empty fields has the rows of a full read where %s', async (condition) => {
+  const query = `select id from sparse where offset = 0 and (${condition})`
+  const whole = query.replace('sparse', '(from sparse)')
+  expect(await sql.rows(query)).toEqual(await sql.rows(whole))
+})
+
+it('stops soon after a time if the broker has set the times', async () => {
+  const { broker } = sql
+  const setType = async (value: string) => {
+    const configs = [{ name: 'message.timestamp.type', configOperation: 0, value }]
+    const resources = [{ resourceType: 2, resourceName: 'stamped', configs }]
+    await sql.client.send('IncrementalAlterConfigs', { resources, validateOnly: false })
+  }
+  const upTo = async (ms: number) => {
+    const { rows, read } = await sql.ask(
+      `select n from stamped where epoch_ms(timestamp) <= ${ms} order by n`,
+    )
+    return [rows.flat(), read]
+  }
+  const startMs = broker.clock.now()
+  await broker.produce('stamped', [
+    { value: { n: 0 }, timestamp: startMs - 10 * MINUTE_MS },
+    { value: { n: 1 }, timestamp: startMs - 30 * MINUTE_MS },
+  ])
+  await setType('LogAppendTime')
+  for (const n of [2, 3, 4, 5]) {
+    await broker.produce('stamped', [{ value: { n } }])
+    await broker.clock.advance(60 * MINUTE_MS)
+  }
+  expect(await upTo(startMs + 90 * MINUTE_MS)).toEqual([[0, 1, 2, 3], 4])
+  expect(await upTo(startMs - 20 * MINUTE_MS)).toEqual([[1], 6])
+  await setType('CreateTime')
+  await broker.produce('stamped', [{ value: { n: 6 }, timestamp: startMs }])
+  expect(await upTo(startMs + 90 * MINUTE_MS)).toEqual([[0, 1, 2, 3, 6], 7])
 })
