@@ -166,7 +166,7 @@ try {
     async () => {
       assert.match(
         await must(ottla, 'mirror stop old'),
-        /^stopped the mirror old: 4 topics [^\n]*\n$/,
+        /^stopped the mirror old: 4 topics .*\nwarning: users .*\nwarning: ACLs on the cluster .*\n$/,
       )
       moveName()
       await kafka.kill()
