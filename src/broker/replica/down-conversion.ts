@@ -1,7 +1,6 @@
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { MessageSetWriter } from '../../records/message-set-writer.ts'
-import type { LogSlice } from '../log/log.ts'
-import { isRemote } from '../tiered/reading/whole-log.ts'
+import { readIfLocal } from '../tiered/reading/whole-log.ts'
 import type { MessageFormat } from './fetch-options.ts'
 import { type FetchResponseBuilder, readFailure } from './fetch-response-builder.ts'
 import type { Partition } from './partition.ts'
@@ -33,12 +32,10 @@ export async function readMessages(
     while (nextOffset < readUpTo && !set.isFull) {
       if (fetch.turnBytes >= MESSAGES_TURN_BYTES) await fetch.yieldTurn()
       if (set.sizeBytes > 0 && fetch.mustGiveWay()) break
-      let slice: LogSlice | undefined
-      if (!isRemote(partition.log, nextOffset)) {
-        slice = await partition.reads.read(nextOffset, MESSAGES_TURN_BYTES, readUpTo, true)
-      }
-      if (isRemote(partition.log, nextOffset)) {
-        bigBuffers.releaseAll(slice?.chunks ?? [])
+      let slice = await readIfLocal(partition.log, nextOffset, () =>
+        partition.reads.read(nextOffset, MESSAGES_TURN_BYTES, readUpTo, true),
+      )
+      if (slice === undefined) {
         const limits = { maxBytes: MESSAGES_TURN_BYTES, maxFirstBytes: Infinity }
         const wanted = { offset: nextOffset, upperOffset: readUpTo, ...limits }
         slice = partition.remoteLog?.reader.take(wanted)

@@ -74,7 +74,8 @@ export class FetchResponseBuilder {
   #gaveWay = false
   /**
    * True if the client should get its response at once: there is an error, a diverging epoch or a
-   * nearer broker to report.
+   * nearer broker to report, or it has records from the bucket, which another round might have to
+   * download again.
    */
   #urgent = false
   /** How long the fetch may wait for records that are on their way from the bucket; 0 if none is. */
@@ -171,6 +172,7 @@ export class FetchResponseBuilder {
       this.addWithoutRecords(target, partition)
       return undefined
     }
+    if (isRemote(partition.log, target.fetchOffset)) this.#urgent = true
     this.bytes += slice.sizeBytes
     target.readyBytes = slice.sizeBytes
     const response = this.#partitionResponse(target, partition, undefined)

@@ -1,6 +1,8 @@
 import { ErrorCode } from '#protocol'
+import { bigBuffers } from '../../base/big-buffers.ts'
 import { pushAll } from '../../base/push-all.ts'
 import type { AbortedTransaction } from '../log/log.ts'
+import { hasRecords } from '../log/log-reader.ts'
 import { isRemote } from '../tiered/reading/whole-log.ts'
 import { inOrderOnce } from '../tiered/reading/whole-slice.ts'
 import { type FetchResponseBuilder, TURN_BYTES } from './fetch-response-builder.ts'
@@ -29,15 +31,21 @@ export async function readRemote(
     const slice = partition.remoteLog?.reader.take({ offset, upperOffset, maxBytes, maxFirstBytes })
     if (slice === undefined) {
       if (sizeBytes > 0) break
+      target.fetchOffset = offset
       awaitBucket(fetch, target, partition, offset)
       return true
     }
     if (slice.nextOffset === offset) break
-    pushAll(chunks, slice.chunks)
-    pushAll(aborted, slice.aborted)
-    sizeBytes += slice.sizeBytes
     offset = slice.nextOffset
     fetch.countRead(slice.sizeBytes)
+    if (sizeBytes === 0 && offset < upperOffset && !hasRecords(slice)) {
+      // kafkajs (2.2) would take these empty batches for the end of the log, and skip the rest.
+      bigBuffers.releaseAll(slice.chunks)
+    } else {
+      pushAll(chunks, slice.chunks)
+      pushAll(aborted, slice.aborted)
+      sizeBytes += slice.sizeBytes
+    }
     if (sizeBytes > 0 && (limit <= TURN_BYTES || fetch.mustGiveWay())) break
     if (fetch.turnBytes >= TURN_BYTES) await fetch.yieldTurn()
   }

@@ -1,7 +1,7 @@
 /** Reads a partition across both tiers. Every broker loads this file, and few of its neighbours. */
 import { bigBuffers } from '../../../base/big-buffers.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../records/codecs/codec.ts'
-import type { Log, TimestampOffset } from '../../log/log.ts'
+import type { Log, LogSlice, TimestampOffset } from '../../log/log.ts'
 import type { RemoteReader } from './remote-reader.ts'
 import type { Searched } from './time-lookup.ts'
 import { bucketIsAway, type WholeSlice } from './whole-slice.ts'
@@ -21,6 +21,26 @@ export interface WholeLog {
  */
 export function isRemote(log: Starts, offset: number): boolean {
   return offset < log.localLogStartOffset && offset >= log.logStartOffset
+}
+
+/**
+ * Runs a local read at `offset`. Resolves to undefined if only the bucket has that offset, also if
+ * its segment has left the disk during the read, whether that has failed or not.
+ */
+export async function readIfLocal<Slice extends LogSlice>(
+  log: Starts,
+  offset: number,
+  read: () => Slice | Promise<Slice>,
+): Promise<Slice | undefined> {
+  if (isRemote(log, offset)) return undefined
+  try {
+    const slice = await read()
+    if (!isRemote(log, offset)) return slice
+    bigBuffers.releaseAll(slice.chunks)
+  } catch (error) {
+    if (!isRemote(log, offset)) throw error
+  }
+  return undefined
 }
 
 export function readerOf({ remoteLog }: WholeLog): RemoteReader {
@@ -46,10 +66,12 @@ export async function readWhole(
       if (!isGap) return readCommitted ? slice : { ...slice, aborted: [] }
       from = slice.nextOffset
     } else {
-      const slice = await log.read(from, maxBytes, upperOffset, true)
-      const aborted = readCommitted ? await log.abortedTransactions(from, slice.nextOffset) : []
-      if (!isRemote(log, from)) return { aborted, ...slice }
-      bigBuffers.releaseAll(slice.chunks)
+      const local = await readIfLocal(log, from, async () => {
+        const slice = await log.read(from, maxBytes, upperOffset, true)
+        const aborted = readCommitted ? await log.abortedTransactions(from, slice.nextOffset) : []
+        return { aborted, ...slice }
+      })
+      if (local !== undefined) return local
     }
   }
 }

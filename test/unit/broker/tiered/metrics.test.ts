@@ -9,6 +9,7 @@ it('the metrics are those of the manual, and show how far uploads are behind', a
   const cluster = await TieredCluster.with([1])
   await cluster.write(4)
   await cluster.untilLocalStart(3)
+  expect(await cluster.letters()).toBe('aaaa')
   cluster.bucket.outage = 'fail'
   await cluster.write(6)
   await cluster.settle()
@@ -30,6 +31,10 @@ it('the metrics are those of the manual, and show how far uploads are behind', a
     '…_remotecopybytes_total': 3 * BATCH_BYTES,
     '…_remotecopyerrors_total': 3,
     ottla_remote_failing_partitions: 1,
+    '…_remotefetchbytes_total': 3 * BATCH_BYTES,
+    '…_remotefetchrequests_total': 1,
+    '…_remotefetcherrors_total': 0,
+    ottla_remote_fetch_cache_bytes: 65_536,
   })
   expect(values['ottla_remote_copy_lag_seconds']).toBeGreaterThanOrEqual(3)
 })

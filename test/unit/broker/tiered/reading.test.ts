@@ -1,6 +1,7 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { ErrorCode, type FetchResponsePartitionData } from '#protocol'
 import { Reading, UnreadTimes } from '../../../../src/broker/replica/unread-times.ts'
+import { readWhole } from '../../../../src/broker/tiered/reading/whole-log.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import type { Settings } from '../../../sim/broker.ts'
 import { only, type Partition } from '../../../sim/client.ts'
@@ -20,6 +21,8 @@ const SMALL_INTERNAL_TOPICS: Settings = {
   'transaction.state.log.num.partitions': '1',
   'share.coordinator.state.topic.num.partitions': '1',
 }
+
+const ONE_RANGE: Settings = { 'ottla.remote.fetch.cache.bytes': '65536' }
 
 /** Runs `script` against a broker in virtual time. */
 function simulated(script: (machine: TieredBroker) => Promise<void>, settings: Settings = {}) {
@@ -62,13 +65,19 @@ interface Ask extends Partition {
 async function fetchAll(
   client: DirectClient,
   asks: readonly Ask[],
-  { maxWaitMs = 1_000, version = 12, partitionMaxBytes = MIB, isolationLevel = 0 } = {},
+  {
+    maxWaitMs = 1_000,
+    version = 12,
+    partitionMaxBytes = MIB,
+    isolationLevel = 0,
+    minBytes = 1,
+  } = {},
 ): Promise<FetchResponsePartitionData[]> {
   const topics = asks.map(({ topic, index: partition, offset: fetchOffset }) => ({
     topic,
     partitions: [{ partition, fetchOffset, partitionMaxBytes }],
   }))
-  const request = { maxWaitMs, minBytes: 1, maxBytes: 50 * MIB, isolationLevel, topics }
+  const request = { maxWaitMs, minBytes, maxBytes: 50 * MIB, isolationLevel, topics }
   const { responses } = await client.request('Fetch', version, request)
   return responses.flatMap(({ partitions }) => partitions)
 }
@@ -152,6 +161,8 @@ test.each(['fail', 'hang', 'refuse'] as const)(
       bucket.outage = outage
       const failed = await consume(client, { offset: 0, ...OLD }, 14)
       expect(failed).toEqual({ values: [], errorCode: ErrorCode.KAFKA_STORAGE_ERROR })
+      const { failedCount } = machine.broker.replicaOf(OLD)!.remoteLog!.reader
+      expect(failedCount > 0).toBe(outage !== 'hang')
       const old = await fetchOld(machine, 0, { version: 3 })
       expect(old.errorCode).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER)
 
@@ -417,6 +428,107 @@ test(
     },
     { 'ottla.remote.fetch.cache.bytes': '300000' },
   ),
+)
+
+test(
+  'a cache of one range serves a consumer of many partitions, and many consumers, without a pause',
+  simulated(async (machine) => {
+    await machine.create(OLD.topic, 6)
+    const asks = upTo(6).map((index) => ({ topic: OLD.topic, index, offset: 0 }))
+    for (const ask of asks) await fill(machine, ask, 7)
+    for (const ask of asks) await machine.untilRemote(ask, 6)
+    const startMs = machine.world.nowMs
+    const values = asks.map((): number[] => [])
+    await machine.until('one has all', async () => {
+      const next = asks.map((ask) => ({ ...ask, offset: values[ask.index]!.length }))
+      for (const each of await fetchAll(machine.client, next, { partitionMaxBytes: 1 })) {
+        const own = values[each.partitionIndex]!
+        own.push(...valuesIn(each, own.length))
+      }
+      return values.flat().length >= 42
+    })
+    expect(values).toEqual(asks.map(() => upTo(7)))
+    const read = asks.map((ask) => consume(machine.connect(), ask, 7, { partitionMaxBytes: 1 }))
+    expect(await Promise.all(read)).toEqual(asks.map(() => ({ values: upTo(7) })))
+    expect(machine.world.nowMs - startMs).toBeLessThan(4_000)
+  }, ONE_RANGE),
+)
+
+test(
+  'a fetch that waits for more bytes keeps its records, although others want the memory',
+  simulated(async (machine) => {
+    await machine.create(OLD.topic, 2)
+    const asks = upTo(2).map((index) => ({ topic: OLD.topic, index, offset: 0 }))
+    for (const ask of asks) await fill(machine, ask, 7)
+    for (const ask of asks) await machine.untilRemote(ask, 6)
+    const fetched = await fetchAll(machine.client, asks, { minBytes: 10 * MIB })
+    expect(fetched.flatMap((each) => valuesIn(each))).toContain(0)
+    expect(rangesRead(machine)).toBeLessThanOrEqual(4)
+  }, ONE_RANGE),
+)
+
+test.each([
+  ['the usual cache', {}],
+  ['a cache of one range', ONE_RANGE],
+])('consumers pass the gaps of a topic that was once compacted, with %s', (_, settings) =>
+  simulated(
+    async (machine) => {
+      const { client } = machine
+      await machine.create(OLD.topic, 1, {
+        ...{ 'remote.storage.enable': 'false', 'local.retention.bytes': '-2' },
+        ...{ 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': '0' },
+      })
+      const kept = [1, 9, 10, 16, 17, 18]
+      for (const offset of upTo(19)) {
+        const key = Buffer.from(kept.includes(offset) && offset !== 17 ? `${offset}` : 'replaced')
+        const records = [{ ...recordOf(offset), key }]
+        await machine.append(OLD, buildBatch({ records, timestampMs: EPOCH_MS + offset }))
+      }
+      const read = (offset: number, options = {}) =>
+        consume(client, { offset, ...OLD }, 19, options)
+      await machine.until('it is compacted', async () => (await read(0)).values.length === 6)
+      await client.configure('topic', OLD.topic, { 'cleanup.policy': 'delete' })
+      const tiered = { 'remote.storage.enable': 'true', 'local.retention.bytes': '1' }
+      await client.configure('topic', OLD.topic, tiered)
+      await machine.untilRemote(OLD, 18)
+      // What one fetch leaves unread is kept for a while.
+      const maxWaitMs = 10_000
+      for (const offset of upTo(19)) {
+        const values = kept.filter((each) => each >= offset)
+        expect(await read(offset, { partitionMaxBytes: 1 })).toEqual({ values })
+        const old = Buffer.concat(
+          (await fetchOld(machine, offset, { version: 2, maxWaitMs })).records ?? [],
+        )
+        expect(Number(old.readBigInt64BE(0))).toBe(values[0])
+        expect((await listOffset(machine, EPOCH_MS + offset)).offset).toBe(values[0])
+        // kafkajs takes a response with only empty batches for the end of the log.
+        const first = await fetchOld(machine, offset, { partitionMaxBytes: 1, maxWaitMs })
+        expect(valuesIn(first, offset)).toEqual(values.slice(0, 1))
+        const wanted = { offset, maxBytes: 1, upperOffset: 19 }
+        const slice = await readWhole(machine.broker.replicaOf(OLD)!, wanted, true)
+        expect(slice.sizeBytes).toBeGreaterThan(0)
+      }
+    },
+    { 'log.cleaner.backoff.ms': '100', ...settings },
+  )(),
+)
+
+test.each([12, 2])('a fetch of version %i whose segment leaves the disk skips nothing', (version) =>
+  simulated(async (machine) => {
+    await machine.create(OLD.topic, 1, { 'local.retention.bytes': '-2' })
+    await fill(machine, OLD, 7)
+    const log = machine.logOf(OLD)
+    const read = log.read.bind(log)
+    vi.spyOn(log, 'locate').mockReturnValue(undefined)
+    await machine.until('the bucket has it', () => segmentKeys(machine, '.index').length === 2)
+    vi.spyOn(log, 'read').mockImplementationOnce(async (...request) => {
+      await machine.connect().configure('topic', OLD.topic, { 'local.retention.bytes': '1' })
+      await machine.untilRemote(OLD, 6)
+      return read(...request)
+    })
+    const bytes = Buffer.concat((await fetchOld(machine, 1, { version })).records ?? [])
+    expect([log.localLogStartOffset, Number(bytes.readBigInt64BE(0))]).toEqual([6, 1])
+  })(),
 )
 
 test(
