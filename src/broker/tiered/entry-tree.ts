@@ -76,6 +76,11 @@ export interface RemoteRetention {
   readonly surplusBytes: number
 }
 
+/** Reports whether retention deletes all of an entry that is the oldest. */
+export function isExpired(entry: Entry, { beforeMs, surplusBytes }: RemoteRetention): boolean {
+  return entry.newestMs < beforeMs || entry.sizeBytes <= surplusBytes
+}
+
 /** Returns the end of the oldest segments that retention deletes, or -1. */
 export async function expiredUpTo(
   entries: readonly Entry[],
@@ -86,7 +91,7 @@ export async function expiredUpTo(
   let offset = -1
   const passes = async (level: readonly Entry[]): Promise<boolean> => {
     for (const entry of level) {
-      if (entry.newestMs < beforeMs || entry.sizeBytes <= left) {
+      if (isExpired(entry, { beforeMs, surplusBytes: left })) {
         left -= entry.sizeBytes
         offset = entry.endOffset
       } else if (entry.level === 0 || !(await passes(await read(entry)))) return false

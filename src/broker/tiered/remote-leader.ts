@@ -1,9 +1,9 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import { DAY_MS } from '../../config/keys/row.ts'
+import { DAY_MS, HOUR_MS } from '../../config/keys/row.ts'
 import { ObjectStoreError } from '../../env/object-store.ts'
 import type { SealedRange } from '../log/sealed-range.ts'
 import type { BucketWriter } from './bucket-writer.ts'
-import { expiredUpTo, fold, splitAt } from './entry-tree.ts'
+import { expiredUpTo, fold, isExpired, splitAt } from './entry-tree.ts'
 import {
   type Entry,
   encodePage,
@@ -50,6 +50,10 @@ export class RemoteLeader {
   /** Segments that the manifest does not list yet. They survive a write that fails. */
   #uploaded: Uploaded[] = []
   #sweepAtMs: number
+  /** Since when this leader has had nothing to upload. */
+  #idleSinceMs: number
+  /** The first segment of the entry with this id, so that retention need not read its pages. */
+  #oldest: { readonly id: string; readonly segment: Entry } | undefined
 
   constructor(writer: BucketWriter, remote: RemoteLog, intervalMs: () => number) {
     this.leaderEpoch = remote.partition.leaderEpoch
@@ -58,6 +62,7 @@ export class RemoteLeader {
     this.#intervalMs = intervalMs
     this.#knownEnd = remote.partition.leaderEpochStartOffset
     this.#sweepAtMs = this.#soonMs
+    this.#idleSinceMs = this.#nowMs
   }
 
   get isCurrent(): boolean {
@@ -191,17 +196,24 @@ export class RemoteLeader {
     await this.#expire(isAdjacent ? entries : added)
     const { log, config } = partition
     const isOff = !config['remote.storage.enable'] && log.remotePart === undefined
-    const maxMs = config['ottla.remote.roll.ms']
     const isAllThere = (entries.at(-1)?.endOffset ?? 0) >= log.logEndOffset
     const isComplete = !isOff && (isAllThere || log.logStartOffset === log.logEndOffset)
     const isUnchanged =
       added.length === 0 &&
       (isOff ? entries.length === 0 : log.logStartOffset === manifest.logStartOffset) &&
-      !(isComplete && maxMs >= 0 && this.#nowMs - manifest.completeMs >= maxMs) &&
+      !(isComplete && this.#isDueToConfirm(manifest)) &&
       JSON.stringify(this.#describeTopic()) === JSON.stringify(manifest.topic)
     if (isUnchanged) return
+    if (added.length > 0) this.#idleSinceMs = this.#nowMs
     const uploadedMs = Math.max(manifest.completeMs, this.#uploaded.at(-1)?.completeMs ?? -1)
     await this.#replace(stored, entries, isComplete ? this.#nowMs : uploadedMs, isOff)
+  }
+
+  /** An idle partition says that it is still complete: at intervals that double, up to an hour. */
+  #isDueToConfirm({ completeMs }: Manifest): boolean {
+    const rollMs = this.#remote.partition.config['ottla.remote.roll.ms']
+    const idleMs = Math.min(completeMs - this.#idleSinceMs, HOUR_MS)
+    return rollMs >= 0 && this.#nowMs - completeMs >= Math.max(rollMs, idleMs)
   }
 
   /** Moves the log start past the segments that exceed the topic's retention. */
@@ -217,9 +229,19 @@ export class RemoteLeader {
       surplusBytes: bytes < 0 ? -1 : bytesOf(entries) + bytesOf(local) - bytes,
     }
     if (ms < 0 && retention.surplusBytes < 0) return
+    const oldest = await this.#oldestOf(entries)
+    if (oldest === undefined || !isExpired(oldest, retention)) return
     const offset = await expiredUpTo(entries, retention, this.#readPage)
     this.#requireCurrent()
     await log.advanceLogStart(Math.min(offset, log.highWatermark))
+  }
+
+  async #oldestOf(entries: readonly Entry[]): Promise<Entry | undefined> {
+    const [first] = entries
+    if (first !== undefined && first.id === this.#oldest?.id) return this.#oldest.segment
+    const segment = await this.#writer.bucket.pages.first(this.#remote.place, entries, () => true)
+    this.#oldest = first && segment && { id: first.id, segment }
+    return segment
   }
 
   readonly #readPage = (page: Entry) => {
