@@ -14,7 +14,7 @@ export const loadTiering = once(() => import('./tiered/remote-log-manager.ts'))
  * `ConfigError` if the settings are invalid.
  */
 export async function openRemoteStorage(
-  { env, config, openObjectStore }: BrokerOptions,
+  { env, config, openObjectStore, connectionClock }: BrokerOptions,
   { metadata, metadataLog, replicas }: ReturnType<typeof makeNode>,
 ): Promise<void> {
   if (!hasRole(config, 'broker')) return
@@ -34,8 +34,8 @@ export async function openRemoteStorage(
   try {
     const store = await openObjectStore(settings)
     const origin = () => metadataLog.origin
-    const options = { store, clock, random, logger, config, metadata, origin }
-    replicas.remoteLogs = new RemoteLogManager(options)
+    const options = { store, clock, random, logger, config, metadata, replicas, origin }
+    replicas.remoteLogs = new RemoteLogManager({ ...options, connectionClock })
   } catch (error) {
     throw error instanceof ObjectStoreError ? refusal(`cannot be used: ${error.message}`) : error
   }

@@ -57,6 +57,7 @@ export class BucketWriter {
    */
   async requireWritable(): Promise<void> {
     const { store, metadata } = this.bucket
+    await this.#fence.require(store)
     const key = `${metadata.current.clusterId}/probe-${this.#config.get('node.id')}`
     const unique = () => this.random.bytes(8).toString('hex')
     this.#probe ??= requireConditions(store, key, unique()).catch((error: unknown) => {
@@ -64,7 +65,6 @@ export class BucketWriter {
       throw error
     })
     await this.#probe
-    await this.#fence.require(store)
   }
 
   /** Lets others run between the steps of an upload, and keeps to the quota. */

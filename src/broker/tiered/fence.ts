@@ -2,6 +2,7 @@ import type { Clock, Logger } from '../../env/env.ts'
 import { dateAt } from '../../env/node/date-at.ts'
 import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
 import type { MetadataView } from '../metadata/image.ts'
+import { listTopicIds } from './object-keys.ts'
 import {
   decodeOwner,
   encodeOwner,
@@ -10,11 +11,13 @@ import {
   ownerKey,
   UnreadableObject,
 } from './owner.ts'
+import type { TieredPartition } from './remote-segments.ts'
 
 export interface FenceOptions {
   readonly clock: Clock
   readonly logger: Logger
   readonly metadata: MetadataView
+  readonly replicas: { partitions(): Iterable<TieredPartition> }
   /** Of the metadata log. */
   readonly origin: () => string | undefined
 }
@@ -59,6 +62,7 @@ export class Fence {
     try {
       const stored = await store.read(key)
       if (stored !== undefined) return decodeOwner(key, stored.body)
+      await this.#requireNoOther(store)
       const generation = generationOf(offset)
       const own = { generation, origin: origin() ?? null, sinceMs: clock.now() }
       await store.write(key, encodeOwner(own), { ifAbsent: true })
@@ -71,6 +75,22 @@ export class Fence {
       if (stored !== undefined) return this.#owner(store)
       throw new ObjectStoreError('unavailable', `${key} could not be created`, { cause: error })
     }
+  }
+
+  /**
+   * An empty bucket is the wrong one for a node that has left records to a bucket. Other partitions
+   * must not begin to do so here, or no bucket would have all.
+   */
+  async #requireNoOther(store: ObjectStore): Promise<void> {
+    const { metadata, replicas } = this.#options
+    const tiered = [...replicas.partitions()].find(({ log }) => log.remotePart !== undefined)
+    if (tiered === undefined) return
+    if ((await listTopicIds(store, metadata.current.clusterId)).length > 0) return
+    const { topic, index, log } = tiered
+    throw new ObjectStoreError(
+      'settings',
+      `${store.url} has nothing of this cluster, so it lacks the offsets ${log.logStartOffset} to ${log.localLogStartOffset - 1} of ${topic}-${index}, which are not on this disk. Is it the right bucket?`,
+    )
   }
 
   #objection(owner: Owner): string | undefined {

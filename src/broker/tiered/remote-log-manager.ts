@@ -1,13 +1,13 @@
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { HOUR_MS } from '../../config/keys/row.ts'
 import { isTiering } from '../../config/tiering.ts'
-import type { Clock, Logger, Random, Timer } from '../../env/env.ts'
+import type { Clock, Random, Timer } from '../../env/env.ts'
 import type { ObjectStore } from '../../env/object-store.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
-import type { ImageDelta, MetadataView } from '../metadata/image.ts'
+import type { ImageDelta } from '../metadata/image.ts'
 import { BucketWriter } from './bucket-writer.ts'
 import { deleteTopic, unknownTopicIds } from './deleted-topics.ts'
-import { Fence } from './fence.ts'
+import { Fence, type FenceOptions } from './fence.ts'
 import { Pages } from './pages.ts'
 import { RemoteReads } from './reading/remote-reads.ts'
 import { isBucketError, RemoteLog } from './remote-log.ts'
@@ -19,15 +19,12 @@ const MIN_INTERVAL_MS = 10
 /** How often the bucket is searched for topics whose deletion no node has completed. */
 const SEARCH_MS = HOUR_MS
 
-export interface RemoteLogManagerOptions {
+export interface RemoteLogManagerOptions extends FenceOptions {
   readonly store: ObjectStore
-  readonly clock: Clock
+  /** Measures how long uploads take, if a test can move `clock`. */
+  readonly connectionClock?: Clock | undefined
   readonly random: Random
-  readonly logger: Logger
   readonly config: BrokerConfig
-  readonly metadata: MetadataView
-  /** Of the metadata log; see `Fence`. */
-  readonly origin: () => string | undefined
 }
 
 /**
@@ -53,16 +50,17 @@ export class RemoteLogManager {
   #state: 'new' | 'running' | 'stopped' = 'new'
 
   constructor(options: RemoteLogManagerOptions) {
-    const { store, clock, random, logger, config, metadata } = options
+    const { store, clock, random, logger, config, metadata, connectionClock = clock } = options
     this.reads = new RemoteReads({ clock, config, logger })
     const bucket = { store, clock, metadata, pages: new Pages(store), reads: this.reads }
     const writer = new BucketWriter({ bucket, config, logger, random, fence: new Fence(options) })
     this.bucket = bucket
     this.isTiering = isTiering(config)
     this.#config = config
-    this.#report = new UploadReport(clock, logger, () => this.tasks())
+    this.#report = new UploadReport(connectionClock, logger, () => this.tasks())
     this.#host = {
       writer,
+      connectionClock,
       intervalMs: () => this.#intervalMs,
       onFailure: ({ remote: { partition } }, error) => {
         if (partition.isLeader) writer.totals.copyErrors++

@@ -1,4 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import type { Clock } from '../../env/env.ts'
 import type { BucketWriter } from './bucket-writer.ts'
 import { RemoteLeader } from './remote-leader.ts'
 import { isBucketError, type RemoteLog } from './remote-log.ts'
@@ -6,6 +7,7 @@ import { isCopying, isDueToSeal, isDueToUpload, lagOf, type UploadLag } from './
 
 export interface TaskHost {
   readonly writer: BucketWriter
+  readonly connectionClock: Clock
   readonly intervalMs: () => number
   /** Called after each run that has failed. */
   readonly onFailure: (task: TieringTask, error: Error) => void
@@ -16,7 +18,7 @@ export class TieringTask {
   readonly remote: RemoteLog
   /** Why the last run failed. */
   failure: Error | undefined
-  /** Since when, in monotonic time, segments have been due without a break. */
+  /** Since when, by `connectionClock`, segments have been due without a break. */
   dueSinceMs: number | undefined
   readonly #host: TaskHost
   #leader: RemoteLeader | undefined
@@ -96,7 +98,9 @@ export class TieringTask {
       partition.isLeader &&
       isCopying(partition.config) &&
       isDueToUpload(partition.log, this.#uploadedUpTo, bucket.clock.now())
-    this.dueSinceMs = isDue ? (this.dueSinceMs ?? bucket.clock.monotonicMs()) : undefined
+    this.dueSinceMs = isDue
+      ? (this.dueSinceMs ?? this.#host.connectionClock.monotonicMs())
+      : undefined
   }
 
   /** Leaders and followers alike believe only a manifest that they have just read. */

@@ -203,7 +203,8 @@ export class ReplicaNode {
     })
     const store = this.#cluster.bucket?.connect(clock)
     const origin = () => 'origin'
-    replicas.remoteLogs = store && new RemoteLogManager({ ...env, store, config, metadata, origin })
+    replicas.remoteLogs =
+      store && new RemoteLogManager({ ...env, store, config, metadata, replicas, origin })
     replicas.start()
     const sessions = new FetchSessions(config, clock, random)
     controller.register(this.id, { unclean })

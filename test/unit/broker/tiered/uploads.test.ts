@@ -1,6 +1,8 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
+import { fileName, LEADER_EPOCH_CHECKPOINT } from '../../../../src/broker/log/file-names.ts'
 import { reportPartition } from '../../../../src/broker/log/inspection/partition-report.ts'
+import { repairPartition } from '../../../../src/broker/log/inspection/repair.ts'
 import { REMOTE_PART } from '../../../../src/broker/log/remote-part.ts'
 import { PAGE_ENTRIES } from '../../../../src/broker/tiered/entry-tree.ts'
 import { encodeManifest } from '../../../../src/broker/tiered/manifest.ts'
@@ -42,6 +44,56 @@ describe('uploads', () => {
     const { length } = cluster.bucket.calls
     await cluster.pass(10 * INTERVAL_MS)
     expect(cluster.bucket.calls.slice(length)).toEqual([])
+  })
+
+  it('read no page to find that nothing has expired: the cache cannot hold one of each', async () => {
+    const cluster = await TieredCluster.with([1], { 'segment.bytes': `${BATCH_BYTES}` })
+    await cluster.write(PAGE_ENTRIES + 2)
+    await cluster.untilLocalStart(PAGE_ENTRIES + 1)
+    await cluster.pass(15 * INTERVAL_MS)
+    expect(cluster.manifest?.entries[0]?.level).toBe(1)
+    const reads = vi.spyOn(cluster.replica().remoteLog!.bucket.pages, 'entriesOf')
+    await cluster.settle()
+    expect(reads).not.toHaveBeenCalled()
+  })
+
+  it('write ever less for an idle partition whose segments close early', async () => {
+    const cluster = await TieredCluster.with([1], { 'ottla.remote.roll.ms': `${INTERVAL_MS}` })
+    await cluster.write(1)
+    await cluster.pass(20 * INTERVAL_MS)
+    const { sequence } = cluster.manifest!
+    await cluster.pass(40 * INTERVAL_MS)
+    expect([1, 2]).toContain(cluster.manifest!.sequence - sequence)
+  })
+
+  it('free a disk that is too full for the checkpoints', async () => {
+    const cluster = await tiered()
+    cluster.bucket.outage = 'fail'
+    await cluster.write(9, 'b')
+    await cluster.finish(cluster.replica().log.flush(), 'a sync')
+    const { disk } = cluster.node(1)
+    const mend = disk.inject({ operation: 'write', path: /checkpoint/, code: 'ENOSPC' })
+    cluster.bucket.release()
+    await cluster.untilLocalStart(18)
+    mend()
+    await cluster.restart(1)
+    expect([cluster.offsets()[0], await cluster.letters()]).toEqual([0, 'aaaaaaaaaabbbbbbbbb'])
+  })
+
+  it('copy an old topic with the gaps that compaction has left', async () => {
+    const configs = { 'remote.storage.enable': 'false', 'cleanup.policy': 'compact' }
+    const settings = { 'log.cleaner.backoff.ms': '100' }
+    const cluster = await TieredCluster.with([1], configs, { settings })
+    for (const letter of 'abbbbbbbbbbcd') {
+      const records = [{ key: Buffer.from(letter), value: Buffer.alloc(99, letter) }]
+      await cluster.write(1, letter, { records })
+    }
+    await cluster.settle()
+    const compacted = await cluster.letters()
+    expect(compacted.length).toBeLessThan(8)
+    cluster.alter({ 'cleanup.policy': 'delete', 'remote.storage.enable': 'true' })
+    await cluster.untilLocalStart(12)
+    expect([cluster.offsets(), await cluster.letters()]).toEqual([[0, 12, 13], compacted])
   })
 
   it('close a slow segment at its largest age, and say up to when the bucket is complete', async () => {
@@ -255,15 +307,27 @@ describe('a start', () => {
     const { bucket } = cluster
     cluster.bucket = cluster.newBucket()
     await cluster.restart(1)
+    cluster.controller.create('new', [[1]], { 'remote.storage.enable': 'true' })
     await cluster.write(6)
     await cluster.settle()
-    expect([cluster.offsets(), cluster.objects()]).toEqual([[0, 9, 16], []])
+    expect([cluster.offsets(), cluster.bucket.keys()]).toEqual([[0, 9, 16], []])
     expect(cluster.logged(' error ')).toEqual([expect.stringContaining('lacks the offsets 0 to 8')])
     await expect(cluster.letters()).rejects.toMatchObject({ code: ErrorCode.KAFKA_STORAGE_ERROR })
     cluster.bucket = bucket
     await cluster.restart(1)
     await cluster.untilLocalStart(15)
     expect(await cluster.letters()).toHaveLength(16)
+  })
+
+  it('with an empty bucket goes on once the records are given up', async () => {
+    const cluster = await tiered()
+    cluster.bucket = cluster.newBucket()
+    await cluster.restart(1)
+    await cluster.write(3, 'b')
+    await cluster.settle()
+    await cluster.finish(cluster.node(1).deleteRecords('t', 9), 'DeleteRecords')
+    await cluster.untilLocalStart(12)
+    expect(await cluster.letters()).toBe('abbb')
   })
 
   it('with an outdated or damaged manifest replaces nothing', async () => {
@@ -333,6 +397,32 @@ describe('a start', () => {
     await cluster.restart(1)
     await cluster.settle()
     expect([cluster.offsets(), cluster.replica().log.epochAt(4)]).toEqual([[4, 9, 10], 0])
+  })
+
+  it('after `logs repair` uploads the rest of a damaged segment, and keeps the log start', async () => {
+    const cluster = await tiered()
+    await cluster.restart(1)
+    cluster.bucket.outage = 'fail'
+    await cluster.write(6, 'b')
+    const { directory, epochs } = cluster.replica().log
+    const { disk } = cluster.node(1)
+    await cluster.finish(cluster.node(1).stop(), 'a stop')
+    disk.flipBit(`${directory}/${fileName(9, '.log')}`, BATCH_BYTES + 100, 1)
+    const damage = disk.replaceWhole(`${directory}/${LEADER_EPOCH_CHECKPOINT}`, Buffer.alloc(9))
+    await cluster.finish(damage, 'damage')
+    cluster.bucket.release()
+    await cluster.restart(1)
+    await cluster.settle()
+    expect(cluster.offsets()).toEqual([0, 9, 16])
+    expect(cluster.logged('has failed').at(-1)).toContain('damaged batch in')
+    await cluster.finish(cluster.node(1).stop(), 'a stop')
+    const report = await cluster.finish(reportPartition(disk, directory, true), 'a report')
+    const options = { disk, giveUpDamaged: true, indexIntervalBytes: 4096 }
+    await cluster.finish(repairPartition(report, options), 'the repair')
+    await cluster.restart(1)
+    await cluster.untilLocalStart(15)
+    expect([cluster.offsets(), await cluster.letters()]).toEqual([[0, 15, 16], 'aaaaaaaaaabbbbb'])
+    expect(cluster.replica().log.epochs[0]).toEqual(epochs[0])
   })
 
   it.each([true, false])(
