@@ -1,0 +1,39 @@
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { built, OttlaProcess } from '../unit/cli/process.ts'
+import { extract } from './archives.ts'
+import { beginsAt, GROUP, startOn, TOPIC, VALUES } from './tiered.ts'
+
+function extracted(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-release-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  extract('format-4', 'tiered', folder)
+  return folder
+}
+
+/** The node must have all that was recorded, and add to the manifest. */
+async function expectWhole(folder: string, node: string): Promise<void> {
+  const broker = await startOn(built, folder, node)
+  onTestFinished(() => broker.close())
+  await broker.caughtUp(GROUP.groupId, { topic: TOPIC })
+  await broker.produce(TOPIC, ['new'])
+  const names = () => readdirSync(join(folder, node, `${TOPIC}-0`))
+  await expect.poll(() => beginsAt(names(), VALUES.length + 1)).toBe(true)
+  const records = await broker.records(TOPIC)
+  expect(records.map(({ offset, value }) => [offset, String(value)])).toEqual([
+    ...[...VALUES, 'new'].entries(),
+  ])
+}
+
+it('format 4 opens with the records that only its bucket has', () => {
+  return expectWhole(extracted(), 'data')
+})
+
+it('format 4 is restored from its bucket alone', async () => {
+  const folder = extracted()
+  const restore = new OttlaProcess(['restore', 'file:bucket', '--data-dir', 'restored'], folder)
+  expect(await restore.end()).toMatchObject({ code: 0 })
+  await expectWhole(folder, 'restored')
+})
