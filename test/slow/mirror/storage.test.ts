@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { listOffsets, OffsetTime } from '../../../src/client/offsets.ts'
+import { ShareConsumer } from '../../../src/client/share-consumer.ts'
 import { startBroker } from '../../../src/embed/index.ts'
 import { eventually, oneBroker, Side, untilSame } from '../../unit/mirror/side.ts'
 
@@ -78,6 +79,45 @@ it('copies a compacted topic with its gaps', async () => {
   await copy.close()
   await copy.start()
   expect((await copy.read('orders')).values).toEqual(left)
+})
+
+it('leaves a log that share groups and the cleaner can work on, and names share groups', async () => {
+  const [source, copy] = await Promise.all([
+    oneBroker({ 'share.coordinator.state.topic.num.partitions': '1' }),
+    oneBroker({
+      'share.coordinator.state.topic.num.partitions': '1',
+      'log.cleaner.backoff.ms': '20',
+    }),
+  ])
+  const sharedAt = async (side: Side, count: number) => {
+    await side.must('config set --group jobs share.auto.offset.reset=earliest')
+    const options = { groupId: 'jobs', topics: ['orders'], maxWaitMs: 10 }
+    const consumer = new ShareConsumer(side.client, options)
+    const offsets: number[] = []
+    while (offsets.length < count) {
+      for (const record of await consumer.next(100)) {
+        offsets.push(record.offset)
+        await consumer.acknowledge(record)
+      }
+    }
+    await consumer.close()
+    return offsets
+  }
+  await source.create('orders')
+  const startMs = Date.now() - 60_000
+  await source.write('orders', ['a=1', 'b=1'], { timestampMs: startMs })
+  await sharedAt(source, 2)
+  await copy.must(`mirror create m -s ${source.address}`)
+  await untilSame(source, copy, 'orders')
+  const { warnings } = await copy.tryToStop()
+  expect(warnings).toEqual([expect.stringMatching(/^share groups are not copied.*jobs$/)])
+  await copy.write('orders', ['a=2'])
+  expect(await sharedAt(copy, 3)).toEqual([0, 1, 3])
+
+  const compacted = 'cleanup.policy=compact min.cleanable.dirty.ratio=0 segment.ms=1'
+  await copy.must(`config set --topic orders ${compacted}`)
+  await copy.write('orders', ['c=1'], { timestampMs: Date.now() + 100 })
+  await eventually(async () => (await copy.read('orders')).values).toEqual(['1:1', '3:2', '4:1'])
 })
 
 it('lets the registry serve the schemas of the source, and add to them after the stop', async () => {
