@@ -71,6 +71,9 @@ export class Authorizer {
 /** Maximum number of cached decisions per connection. At the limit the cache is cleared. */
 const MAX_CACHED_DECISIONS = 4_096
 const OPERATION_CODES = 16
+/** Its records say with whose rights a query runs, so whoever writes there can act as anybody. */
+const QUERIES_TOPIC = '_ottla_queries'
+const OWN_PREFIX = '_ottla_'
 
 /** Permissions of one principal from one host, under one set of ACLs. */
 export class Access {
@@ -158,9 +161,15 @@ export class Access {
 
   /**
    * Decides by the ACLs that match the resource. DENY takes precedence over ALLOW. If no ACL
-   * matches the resource, `allow.everyone.if.no.acl.found` decides.
+   * matches the resource, `allow.everyone.if.no.acl.found` decides. The topic of the queries is
+   * written only by nodes, and by those whose ACL names Ottla's own topics.
    */
   #decide(operation: Operation, resourceType: ResourceType, name: string): boolean {
+    const isGuarded =
+      name === QUERIES_TOPIC &&
+      resourceType === ResourceType.TOPIC &&
+      operation === Operation.WRITE &&
+      !this.mayOnCluster(Operation.CLUSTER_ACTION)
     let covered = false
     let allowed = false
     for (const byPrincipal of this.#index.matching(resourceType, name)) {
@@ -169,11 +178,11 @@ export class Access {
         for (const acl of byPrincipal.get(principal) ?? []) {
           if (!this.#isMeant(acl) || !speaksOf(acl, operation)) continue
           if (acl.permissionType === Permission.DENY) return false
-          allowed = true
+          allowed ||= !isGuarded || acl.resourceName.startsWith(OWN_PREFIX)
         }
       }
     }
-    return allowed || (!covered && this.#allowWithoutAcls)
+    return allowed || (!covered && !isGuarded && this.#allowWithoutAcls)
   }
 
   #isMeant({ principal, host }: Acl): boolean {

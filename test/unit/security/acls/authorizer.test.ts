@@ -54,6 +54,20 @@ describe('the authorizer', () => {
     expect(access([allow()], { name: 'zoe' }).may(READ, TOPIC, 'orders')).toBe(false)
   })
 
+  it('lets only nodes, and those with an ACL for it, write to the topic of the queries', () => {
+    const mayWrite = (acls: Acl[], allowWithoutAcls = false) =>
+      access(acls, { allowWithoutAcls }).may(WRITE, TOPIC, '_ottla_queries')
+    const all = allow({ operation: ALL, resourceName: '*' })
+    const under = (resourceName: string) =>
+      allow({ operation: WRITE, patternType: PatternType.PREFIXED, resourceName })
+    const ofNode = allow({ operation: ALL, resourceType: CLUSTER, resourceName: 'kafka-cluster' })
+    expect(mayWrite([all, under('_')])).toBe(false)
+    expect(mayWrite([{ ...ofNode, principal: 'User:node' }], true)).toBe(false)
+    expect(mayWrite([all, under('_ottla_quer')])).toBe(true)
+    expect(mayWrite([all, ofNode])).toBe(true)
+    expect(mayWrite([ofNode])).toBe(false)
+  })
+
   it('does not look at the ACLs of a thousand other users for the same topics', () => {
     let looks = 0
     const others = Array.from({ length: 1_000 }, (_, index) => ({
