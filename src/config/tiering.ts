@@ -42,7 +42,10 @@ export function validateTiering(
   }
   // A topic that is tiered already can still be changed on a broker that has lost its URL.
   const why = before?.[key] ? undefined : whyNotTiering(broker)
-  if (why !== undefined) return { key, reason: `must be false: ${why}` }
+  if (why !== undefined) {
+    const where = broker.get('process.roles').includes('broker') ? '' : ' on the controller'
+    return { key, reason: `must be false: ${why}${where}` }
+  }
   if (config['cleanup.policy'].includes('compact')) {
     return { key: 'cleanup.policy', reason: 'must not contain compact if the topic is tiered' }
   }

@@ -43,12 +43,19 @@ describe('validateTiering', () => {
   it.each([
     [{}, 'ottla.remote.storage.url is not set'],
     [{ 'remote.log.storage.system.enable': 'true' }, 'ottla.remote.storage.url is not set'],
+    [{ 'process.roles': 'controller' }, 'url is not set on the controller'],
     [{ ...URL, 'remote.log.storage.system.enable': 'false' }, 'system.enable is false'],
   ])('names what %j lacks, but lets a tiered topic be changed', (settings, reason) => {
     const config = BrokerConfig.of(settings)
     expect(validateTiering(config, topic(''))?.reason).toMatch(reason)
     expect(validateTiering(config, topic('retention.ms=5'), topic(''))).toBeUndefined()
   })
+})
+
+it("Kafka's switch is described as on if the URL alone is set", () => {
+  const key = 'remote.log.storage.system.enable'
+  expect([BrokerConfig.of(URL).get(key), BrokerConfig.of({}).get(key)]).toEqual([true, false])
+  expect(BrokerConfig.of(URL).layersOf(key)).toMatchObject([{ text: 'true' }])
 })
 
 it('half a credential is refused, and not shown', () => {
