@@ -1,0 +1,29 @@
+import { getHeapStatistics, setFlagsFromString } from 'node:v8'
+
+/** Above this size, the room that V8 leaves by itself is enough. */
+const SMALL_HEAP_BYTES = 128 * 1024 * 1024
+const GROWING_PERCENT = 300
+const AS_V8_CHOOSES = 0
+/** The first look comes after the compile cache is written, which is only valid for equal flags. */
+const LOOK_MS = 3_000
+
+let isLooking = false
+
+/**
+ * Lets a small heap grow further between two full collections. V8 counts dead buffers as heap, and
+ * lets 32 MiB of them gather before it collects young objects. With less room than that, the bodies
+ * of HTTP responses and the parts of uploads cause one full collection after the other, which
+ * doubles the processor time of a replay. It affects the whole process, so no library may call it.
+ */
+export function keepHeapRoom(): void {
+  if (isLooking) return
+  isLooking = true
+  let current = AS_V8_CHOOSES
+  const look = () => {
+    const isSmall = getHeapStatistics().used_heap_size < SMALL_HEAP_BYTES
+    const percent = isSmall ? GROWING_PERCENT : AS_V8_CHOOSES
+    if (percent !== current) setFlagsFromString(`--heap-growing-percent=${percent}`)
+    current = percent
+  }
+  setInterval(look, LOOK_MS).unref()
+}
