@@ -196,7 +196,11 @@ function machineFor(config: BrokerConfig) {
     startChecker: hasThreads ? bundledThreads('checker-thread.js') : undefined,
     cores: availableParallelism(),
     httpGet: nodeHttp.get,
-    openObjectStore,
+    openObjectStore: async (settings) => {
+      const { keepHeapRoom } = await import('../../env/node/heap-room.ts')
+      keepHeapRoom()
+      return openObjectStore(settings)
+    },
     startMirroring,
   } satisfies Partial<BrokerOptions>
 }
