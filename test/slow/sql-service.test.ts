@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { createAcls, deleteAcls } from '../../src/client/acls.ts'
 import type { KafkaClient } from '../../src/client/kafka-client.ts'
-import { listTopics } from '../../src/client/topics.ts'
+import { createTopic, deleteTopics, listTopics } from '../../src/client/topics.ts'
 import { type EmbeddedBroker, startBroker, startCluster } from '../../src/embed/index.ts'
 import { quietLogger } from '../../src/env/quiet-logger.ts'
 import { ANYBODY } from '../../src/http/listener-security.ts'
@@ -66,7 +66,7 @@ describe('the SQL service of a broker with users', () => {
     broker = await startBroker({
       sql: true,
       users: ['admin', 'ann', 'bob'].map((username) => ({ username, password: 'secret' })),
-      topics: ['orders', 'copies', 'hidden'],
+      topics: ['orders', 'copies', 'hidden', 'typed', '_schemas'],
       properties: {
         'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
         'super.users': 'User:admin',
@@ -190,6 +190,34 @@ describe('the SQL service of a broker with users', () => {
     expect(await ottla('ann', 'delete copy')).toBe('deleted copy\n')
     const names = async () => (await listTopics(admin)).map(({ name }) => name).join()
     await expect.poll(names).not.toContain('_ottla_query_state')
+  })
+
+  it('says why a query fails: schemas that it may not read, and a topic that is replaced', async () => {
+    const schema = JSON.stringify({
+      type: 'record',
+      name: 'a',
+      fields: [{ name: 'id', type: 'int' }],
+    })
+    const version = { subject: 'typed-value', version: 1 }
+    await broker.produce('_schemas', [
+      {
+        key: JSON.stringify({ keytype: 'SCHEMA', ...version, magic: 1 }),
+        value: JSON.stringify({ ...version, id: 1, schema, deleted: false }),
+      },
+    ])
+    await broker.produce('typed', [Buffer.from([0, 0, 0, 0, 1, 14])])
+    await createAcls(admin, [ofAnn('typed', Operation.READ)])
+    await as('ann').call('PUT', '/queries/typed', COPY.replaceAll('orders', 'typed'))
+    const described = () => as('ann').call('GET', '/queries/typed')
+    const lastError = { message: expect.stringContaining('may not read the topic _schemas') }
+    await expect.poll(described).toMatchObject({ lastError, counts: { read: 0 } })
+    await createAcls(admin, [ofAnn('_schemas', Operation.READ)])
+    await expect.poll(described).toMatchObject({ counts: { written: 1, unreadable: 0 } })
+    await deleteTopics(admin, ['typed'])
+    await createTopic(admin, { name: 'typed' })
+    const message = expect.stringMatching(/created again.*delete it and create it again$/)
+    await expect.poll(described).toMatchObject({ lastError: { message } })
+    await as('ann').call('DELETE', '/queries/typed')
   })
 
   it('kills a worker that stands still', async () => {

@@ -14,10 +14,13 @@ export interface JobKind extends JobNames {
   /** Why this node cannot run any, such as a missing package. Others then take its share. */
   whyUnable(): string | undefined
   /** Starts the worker, which must first fence any earlier one of this job. */
-  start(job: Job, rights: Rights, reported: (progress: JsonObject) => void): RunningWorker
+  start(job: Job, rights: Rights, reported: Reported): RunningWorker
   /** Removes what the workers have stored for themselves. May be called more than once. */
   cleanUp(job: Job): Promise<void>
 }
+
+/** A worker is `starting` while it rebuilds what an earlier one had. */
+type Reported = (progress: JsonObject, state: 'starting' | 'running') => void
 
 type RunningWorker = Pick<Worker<never>, 'pid' | 'stop' | 'kill'> & {
   readonly result: Promise<unknown>
@@ -117,10 +120,10 @@ export class Runner {
       rights.check()
       await rights.checkMissing(client)
       if (!isWanted()) return
-      this.#worker = kind.start(job, rights, (progress) => {
-        const isFirst = this.#status.state !== 'running'
-        this.#set({ state: 'running', progress })
-        if (isFirst) this.#options.changed()
+      this.#worker = kind.start(job, rights, (progress, state) => {
+        const isChanged = this.#status.state !== state
+        this.#set({ state, progress })
+        if (isChanged) this.#options.changed()
       })
       this.#set({ pid: this.#worker.pid ?? null })
       await this.#worker.result

@@ -32,7 +32,8 @@ export function queryKind(context: ServiceContext, client: KafkaClient): JobKind
         title: `query ${job.name}`,
         client,
         rights,
-        reported,
+        reported: ({ isRestoring, ...progress }) =>
+          reported(progress, isRestoring && progress.problem === null ? 'starting' : 'running'),
       }),
     cleanUp: async (job) => void (await removeState(client, stateNameOf(job))),
   }

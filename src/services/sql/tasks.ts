@@ -15,7 +15,7 @@ export interface Tasks {
   check: { given: object; report: never; result: Resources }
   run: {
     given: { readonly stateName: string }
-    report: Progress
+    report: Progress & { readonly isRestoring: boolean }
     result: undefined
   }
 }

@@ -6,9 +6,10 @@ import { ask } from './adhoc/ask.ts'
 import { checkScript } from './continuous/check.ts'
 import { QueryError, QueryFencedError, type QueryStatus } from './continuous/contract.ts'
 import { runScript } from './continuous/run.ts'
-import type { Column, Progress } from './data.ts'
+import type { Column } from './data.ts'
 import { SqlError } from './engine/sql-error.ts'
 import type { Task, Tasks, TypesOf } from './tasks.ts'
+import { type SchemaFinder, schemasInCluster } from './topics/schema-finder.ts'
 
 type Doing<Name extends keyof Tasks> = (
   task: Task<Name>,
@@ -21,6 +22,7 @@ const MAX_NOTICES = 100
 const MAX_TEXT_CHARACTERS = 500
 /** A query is stuck then, while its process still answers. */
 const MAX_STATEMENT_MS = 10 * 60_000
+const HOW_TO_RESET = 'To reset a query in the cluster, delete it and create it again'
 
 const DOINGS: { readonly [Name in keyof Tasks]: Doing<Name> } = {
   async ask({ sql, maxRows, maxBytes, ...task }, { client, mayRead, report }) {
@@ -72,7 +74,7 @@ const DOINGS: { readonly [Name in keyof Tasks]: Doing<Name> } = {
     throw new SqlError('a query in the cluster cannot print rows; put INSERT INTO before SELECT')
   },
 
-  async run({ sql, stateName, schemasTopic, ...task }, { client, signal, report }) {
+  async run({ sql, stateName, schemasTopic, ...task }, { client, signal, mayRead, report }) {
     const last = await runScript(sql, {
       client,
       name: stateName,
@@ -83,7 +85,7 @@ const DOINGS: { readonly [Name in keyof Tasks]: Doing<Name> } = {
         statementMs: MAX_STATEMENT_MS,
       },
       signal,
-      schemasTopic,
+      schemas: guarded(schemasInCluster(client, schemasTopic), schemasTopic, mayRead),
       onStatus: (status) => report(progressOf(status)),
     })
     report(progressOf(last))
@@ -101,9 +103,31 @@ export function work<Name extends keyof Tasks>(
   })
 }
 
-function progressOf(status: QueryStatus): Progress {
+/**
+ * Fails where a record needs a schema that the user may not read, since it would be lost as
+ * unreadable. Bytes that only look like the id of a schema need no right.
+ */
+function guarded(
+  schemas: SchemaFinder,
+  topic: string,
+  mayRead: (topic: string) => Promise<boolean>,
+): SchemaFinder {
+  const allowed = async <Found>(found: Found) => {
+    if (found === undefined || (await mayRead(topic))) return found
+    const message = `its records have schemas, and its creator may not read the topic ${topic}`
+    throw new JobError({ kind: 'denied', message })
+  }
+  return {
+    refresh: () => schemas.refresh(),
+    withId: (id, ofTopic) => schemas.withId(id, ofTopic).then(allowed),
+    latest: (subject) => schemas.latest(subject).then(allowed),
+  }
+}
+
+function progressOf(status: QueryStatus): Tasks['run']['report'] {
   const { read, written, late, unreadable, heldBy, lag } = status
   return {
+    isRestoring: status.phase === 'restoring',
     watermark: status.watermarkMs ?? null,
     heldBy: heldBy === undefined ? null : `${heldBy.topic}-${heldBy.partition}`,
     lag,
@@ -122,6 +146,8 @@ function jobErrorOf(error: unknown): JobError | undefined {
   if (error instanceof BrokerError && error.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
     return new JobError({ kind: 'denied', message: error.message })
   }
-  const lasts = error instanceof QueryError && !(error instanceof QueryFencedError)
-  return lasts ? new JobError({ kind: 'invalid', message: error.message }) : undefined
+  if (!(error instanceof QueryError) || error instanceof QueryFencedError) return undefined
+  const { message } = error
+  const how = /\breset (it|the query)\b/i.test(message) ? `. ${HOW_TO_RESET}` : ''
+  return new JobError({ kind: 'invalid', message: message + how })
 }

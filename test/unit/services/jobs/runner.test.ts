@@ -18,10 +18,12 @@ const JOB: Job = {
 async function running(stored?: Status) {
   const clock = new SettlingClock()
   const starts: number[] = []
+  const reports: Parameters<JobKind['start']>[2][] = []
   let end: (failure?: Failure) => void = () => undefined
   const kind: JobKind = {
     ...{ noun: 'copy', plural: 'copies', whyUnable: () => undefined, cleanUp: async () => {} },
-    start: () => {
+    start: (_job, _rights, reported) => {
+      reports.push(reported)
       starts.push(clock.monotonicMs())
       const result = new Promise<void>((resolve, reject) => {
         end = (failure) => (failure === undefined ? resolve() : reject(new JobError(failure)))
@@ -48,7 +50,7 @@ async function running(stored?: Status) {
     while (starts.length === count) await clock.advance(250)
     return (starts.at(-1) ?? 0) - failedMs
   }
-  return { clock, starts, runner, follow, ended, pauseAfter }
+  return { clock, starts, reports, runner, follow, ended, pauseAfter }
 }
 
 describe('a runner', () => {
@@ -72,6 +74,15 @@ describe('a runner', () => {
     await follow({ generation: 3, wanted: 'stopped' })
     await clock.advance(120_000)
     expect([starts.length, runner.status.state, runner.status.node]).toEqual([2, 'stopped', null])
+  })
+
+  it('is starting while the next worker restores', async () => {
+    const { runner, reports, pauseAfter } = await running()
+    await pauseAfter('unavailable')
+    reports[1]?.({ lag: 5 }, 'starting')
+    expect(runner.status).toMatchObject({ state: 'starting', progress: { lag: 5 } })
+    reports[1]?.({ lag: 0 }, 'running')
+    expect(runner.status.state).toBe('running')
   })
 
   it('does not take a stop for the end of the work', async () => {
