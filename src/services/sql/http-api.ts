@@ -1,6 +1,5 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { HttpResponse, Logger } from '../../env/env.ts'
-import { HttpError } from '../../http/http-error.ts'
 import type { Handler, HttpApi } from '../../http/http-port.ts'
 import { type ListenerSecurity, logIn } from '../../http/listener-security.ts'
 import { jsonResponse } from '../../http/responses.ts'
@@ -9,6 +8,7 @@ import type { Jobs } from '../jobs/jobs.ts'
 import { queryDataFor } from './query-data.ts'
 import type { Asker, RequestedTasks } from './requested-tasks.ts'
 import { errorData, sqlIn, sqlRefusalFor } from './requests.ts'
+import { storedScript } from './stored-script.ts'
 
 export interface SqlApiOptions {
   readonly client: KafkaClient
@@ -19,9 +19,6 @@ export interface SqlApiOptions {
 }
 
 type Handle = (asker: Asker, name: string) => Promise<HttpResponse>
-
-/** A script is one record of a topic, and every node keeps it in memory. */
-const MAX_SCRIPT_BYTES = 256 * 1024
 
 export function sqlApi({ client, security, tasks, queries, logger }: SqlApiOptions): HttpApi {
   const route =
@@ -51,7 +48,7 @@ export function sqlApi({ client, security, tasks, queries, logger }: SqlApiOptio
     jsonResponse(200, { queries: (await queries.list(user)).map((job) => queryDataFor(user, job)) })
   const create: Handle = async (asker, name) => {
     const { user, request } = asker
-    const sql = scriptOf((await sqlIn(request)).sql)
+    const sql = storedScript((await sqlIn(request)).sql)
     const check = () => tasks.check(asker, sql)
     const wish = { name, definition: { sql }, user, address: request.remoteAddress, check }
     const { isNew, job } = await queries.create(wish)
@@ -75,15 +72,4 @@ export function sqlApi({ client, security, tasks, queries, logger }: SqlApiOptio
     ],
     errorResponse: (error) => jsonResponse(error.status, errorData(error)),
   }
-}
-
-/** A file is the same script, however its lines end. */
-function scriptOf(text: string): string {
-  if (Buffer.byteLength(text) > MAX_SCRIPT_BYTES) {
-    throw new HttpError(413, `the script of a query has at most ${MAX_SCRIPT_BYTES} bytes`)
-  }
-  return text
-    .replace(/^\ufeff/, '')
-    .replace(/\r\n?/g, '\n')
-    .trimEnd()
 }

@@ -1,0 +1,29 @@
+import { HttpError } from '../../http/http-error.ts'
+import { tokensOf } from './engine/tokens.ts'
+
+/** A script is one record of a topic, and every node keeps it in memory. */
+const MAX_SCRIPT_BYTES = 256 * 1024
+
+/**
+ * A file is the same script, however its lines end. Only blanks in quotes count there, and each
+ * token keeps its line and column. Throws `HttpError`.
+ */
+export function storedScript(text: string): string {
+  if (Buffer.byteLength(text) > MAX_SCRIPT_BYTES) {
+    throw new HttpError(413, `the script of a query has at most ${MAX_SCRIPT_BYTES} bytes`)
+  }
+  const sql = text.replace(/^\ufeff/, '').replace(/\r\n?/g, '\n')
+  const parts: string[] = []
+  let at = 0
+  for (const { kind, start, end } of tokensOf(sql)) {
+    if (kind !== 'string' && kind !== 'name') continue
+    parts.push(withoutTrailingBlanks(sql.slice(at, start)), sql.slice(start, end))
+    at = end
+  }
+  return [...parts, withoutTrailingBlanks(sql.slice(at))].join('').trimEnd()
+}
+
+function withoutTrailingBlanks(text: string): string {
+  // Takes each run of blanks whole, so that a long one is not tried from each of its places.
+  return text.replace(/[ \t]+(\n)?/g, (blanks, lineEnd?: string) => lineEnd ?? blanks)
+}
