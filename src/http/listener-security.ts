@@ -35,6 +35,8 @@ export interface Quota {
   produced(bytes: number): void
   /** Returns false, and charges nothing, if the response must not be sent now. */
   fetched(bytes: number): boolean
+  /** A larger response passes only while the user reads nothing else. */
+  readonly maxFetchedBytes: number
   /** Charges partitions that are created on demand. Returns false if the quota is used up. */
   mayCreate(partitions: number): boolean
   /** How long the user should pause. */

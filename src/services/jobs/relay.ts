@@ -25,6 +25,8 @@ interface Line {
 const NO_DEADLINE_MS = 3_600_000
 /** Shorter than those deadlines. */
 const MAX_PAUSE_MS = 10_000
+/** Of the quota's window, for one response. More would hardly pass while the user reads elsewhere. */
+const FETCH_SHARE = 0.25
 
 /**
  * Gives a worker connections of the parent's client, which are logged in already. So the worker
@@ -101,6 +103,10 @@ export class Relay {
     const line = this.#lines.get(id)
     if (line === undefined) return
     const apiKey = request.readInt16BE(0)
+    if (apiKey === clientCodecs.Fetch.apiKey) {
+      const quota = this.#user.quota(this.#client.settings.clientId)
+      if (quota !== undefined) limitFetch(request, quota.maxFetchedBytes * FETCH_SHARE)
+    }
     line.waiting++
     // Brokers close idle connections, which the worker is not told.
     line.connection = line.connection.then((known) => (known.isOpen ? known : line.open()))
@@ -133,4 +139,13 @@ export class Relay {
     this.#lines.get(id)?.client.close()
     this.#lines.delete(id)
   }
+}
+
+/** Lowers `maxBytes` in a Fetch request of this package's client, whose header has no tags. */
+function limitFetch(request: Buffer, maxBytes: number): void {
+  const version = request.readInt16BE(2)
+  const headerBytes = 10 + Math.max(0, request.readInt16BE(8)) + (version >= 12 ? 1 : 0)
+  // After `replicaId`, which ends with version 14, `maxWaitMs` and `minBytes`.
+  const at = headerBytes + (version <= 14 ? 12 : 8)
+  request.writeInt32BE(Math.min(request.readInt32BE(at), Math.ceil(maxBytes)), at)
 }
