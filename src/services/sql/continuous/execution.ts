@@ -3,7 +3,7 @@ import { partitionKey } from '../../../client/topic-partition.ts'
 import { QueryError, type QueryStatus, type RunOptions } from './contract.ts'
 import type { Dataflow } from './dataflow.ts'
 import type { Feed } from './input/feed.ts'
-import { Fetcher, untilEnd } from './input/fetcher.ts'
+import { Fetcher, type OnGap, untilEnd } from './input/fetcher.ts'
 import { Results } from './output/results.ts'
 import type { Writer } from './output/writer.ts'
 import { LAST_WATERMARK, NO_WATERMARK } from './plan/window-spec.ts'
@@ -64,7 +64,7 @@ export class Execution {
     this.#fetcher = new Fetcher(client, {
       maxBytes: flow.workspace.batchBytes,
       maxWaitMs: Math.max(STEP_MS / 2, Math.min(MAX_WAIT_MS, ...idleTimes)),
-      onGap: (feed, startOffset) => this.#refuseGap(feed, startOffset),
+      onGap: this.#refuseGap,
     })
     this.#processor = new Processor(client, flow, this.#results, (feed) => this.#fetcher.add(feed))
   }
@@ -138,17 +138,16 @@ export class Execution {
     for (const [index, stream] of streams.entries()) {
       const shape = await this.#processor.shapeOf(stream.table)
       const hasNewEnd = stored?.isFinished === true && windowed.length === 0
-      await stream.start(this.#client, shape, stored?.streams[index], hasNewEnd)
+      await stream.start(this.#client, shape, stored?.streams[index], hasNewEnd, this.#refuseGap)
     }
     for await (const { key, value } of this.#state?.liveRecords() ?? []) {
       for (const window of windowed.flatMap(({ windows }) => windows))
         await window.restore(key, value)
       if (this.#isStopped) return false
     }
-    const onGap = (feed: Feed, startOffset: number) => this.#refuseGap(feed, startOffset)
     for await (const _ of untilEnd(this.#client, this.#feeds, {
       maxBytes: workspace.batchBytes,
-      onGap,
+      onGap: this.#refuseGap,
     })) {
       for (const stream of streams) await this.#processor.replay(stream)
       if (this.#isStopped) return false
@@ -268,7 +267,7 @@ export class Execution {
     return undefined
   }
 
-  #refuseGap(feed: Feed, startOffset: number): void {
+  readonly #refuseGap: OnGap = (feed, startOffset) => {
     if (!this.#flow.plan.settings.failsOnDataLoss) return
     const [name, needed] = [partitionKey(feed), feed.fetchOffset]
     const reason =

@@ -8,13 +8,18 @@ import { pause, within } from '../../../../env/pause.ts'
 import { isTemporary } from '../temporary-errors.ts'
 import type { Feed } from './feed.ts'
 
+/** The log lacks the offset of a feed. Unless this throws, it goes on at the nearest that is there. */
+export type OnGap = (
+  feed: Pick<Feed, 'topic' | 'partition' | 'fetchOffset'>,
+  startOffset: number,
+) => void
+
 export interface FetcherOptions {
   /** Fetching pauses while this much is waiting to be used. */
   readonly maxBytes: number
   /** How long a broker waits for records. Unless 0, the fetcher has connections of its own. */
   readonly maxWaitMs: number
-  /** The log no longer has the offset of a feed. Unless this throws, it goes on at `startOffset`. */
-  readonly onGap?: (feed: Feed, startOffset: number) => void
+  readonly onGap?: OnGap
 }
 
 const MIN_PARTITION_BYTES = 1024 * 1024

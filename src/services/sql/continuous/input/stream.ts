@@ -1,4 +1,5 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
 import { QueryError } from '../contract.ts'
 import type { Source } from '../plan/declare-table.ts'
 import { RECORD } from '../plan/relation.ts'
@@ -8,6 +9,7 @@ import type { PartitionCheckpoint, StreamCheckpoint } from '../state/checkpoint.
 import type { Workspace } from '../workspace.ts'
 import type { Batch } from './batch.ts'
 import { offsetsAt, type TopicShape } from './bounds.ts'
+import type { OnGap } from './fetcher.ts'
 import type { RecordParser } from './record-parser.ts'
 import { type StreamClock, StreamPartition } from './stream-partition.ts'
 
@@ -70,13 +72,15 @@ export class Stream {
     shape: TopicShape,
     stored: StreamCheckpoint | undefined,
     hasNewEnd: boolean,
+    onGap: OnGap,
   ) {
     const { topic, start, end } = this.table
     this.#topicId = stored?.topicId ?? shape.topicId
     this.#checkTopic(shape)
     const count = shape.partitionCount
-    const starts =
-      stored?.partitions ?? (await offsetsAt(client, topic, count, start)).map(startingAt)
+    const starts = stored
+      ? await this.#withinLog(client, shape, stored.partitions, onGap)
+      : (await offsetsAt(client, topic, count, start)).map(startingAt)
     const needsEnd = hasNewEnd || starts.some(({ endOffset }) => endOffset === undefined)
     const ends = end && needsEnd ? await offsetsAt(client, topic, count, end, 'latest') : undefined
     for (const [partition, each] of starts.entries()) {
@@ -145,6 +149,33 @@ export class Stream {
   checkpoint(openFromMs: number): StreamCheckpoint {
     const partitions = this.partitions.map((partition) => partition.checkpoint(openFromMs))
     return { topicId: this.#topicId, partitions }
+  }
+
+  /** A log is shorter than it was after a restore or an unclean election. A replay would not end. */
+  async #withinLog(
+    client: KafkaClient,
+    { partitionCount }: TopicShape,
+    stored: readonly PartitionCheckpoint[],
+    onGap: OnGap,
+  ): Promise<PartitionCheckpoint[]> {
+    const { topic } = this.table
+    const kept = stored.slice(0, partitionCount)
+    const questions = kept.map((_, partition) => ({ topic, partition, time: OffsetTime.latest }))
+    const ends = await listOffsets(client, questions)
+    for (const [partition, { offset: fetchOffset }] of stored.entries()) {
+      if (fetchOffset > (ends[partition]?.offset ?? 0)) onGap({ topic, partition, fetchOffset }, 0)
+    }
+    return kept.map((each, partition) => {
+      const offset = ends[partition]?.offset ?? 0
+      if (each.offset <= offset) return each
+      return {
+        ...each,
+        offset,
+        replayOffset: Math.min(each.replayOffset, offset),
+        refused: each.refused.map(([until, latestMs]) => [Math.min(until, offset - 1), latestMs]),
+        endOffset: undefined,
+      }
+    })
   }
 
   #checkTopic({ topicId }: TopicShape): void {

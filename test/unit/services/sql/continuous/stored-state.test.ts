@@ -29,9 +29,9 @@ const EVENTS = [5, 11, 12, 13].map((second) => ({
   ts: second * 1_000,
 }))
 
-async function clusterWithState(sample: string) {
+async function clusterWithState(sample: string, events = EVENTS) {
   const client = await clusterWith({ events: 1, [stateTopic]: 1 })
-  await send(client, 'events', EVENTS)
+  await send(client, 'events', events)
   const { topicId = '' } = (await shapeOfTopic(client, 'events')) ?? {}
   const lines = sample
     .replace(/(?<="topicId":")[^"]*/, topicId)
@@ -50,6 +50,15 @@ it('goes on from a state of version 1', async () => {
   expect((await printed(client, SCRIPT)).status).toMatchObject({ read: 4, written: 3 })
   expect(await rowsIn(client, 'tumbled')).toEqual([{ total: 36.75 }])
   expect(await rowsIn(client, 'sessions')).toEqual([{ k: 'a', total: 42, y: 'AP8=' }])
+})
+
+it('a state beyond the end of the input is refused, or goes on at that end', async () => {
+  const client = await clusterWithState(SAMPLE, EVENTS.slice(0, 2))
+  await expect(printed(client, SCRIPT)).rejects.toThrow(
+    'the query is at offset 3 of events-0, but the partition is shorter',
+  )
+  await printed(client, `SET 'ottla.fail-on-data-loss' = 'false'; ${SCRIPT}`)
+  expect(await rowsIn(client, 'tumbled')).toEqual([{ total: 11.25 }])
 })
 
 it('refuses a state of a later version', async () => {
