@@ -6,6 +6,31 @@ import { valueFailure } from './workspace.ts'
 
 /** Each takes several statements to find. So many mean that the query is wrong, not its input. */
 const MAX_FAILING_RECORDS = 1_000
+const LEAST_BATCH_BYTES = 256 * 1024
+const FEW_FAILING_RECORDS = 10
+const GROWTH = 4
+
+/**
+ * The size of the next batch. It starts small, and grows only while few records fail. So a backlog
+ * in which some do stays below the limit, as the same records would if they came one by one.
+ */
+export class BatchSize {
+  bytes: number
+  readonly #maxBytes: number
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes
+    this.bytes = Math.min(LEAST_BATCH_BYTES, maxBytes)
+  }
+
+  adapt(batches: readonly Pick<Batch, 'failing' | 'isFull'>[]): void {
+    const failing = batches.reduce((sum, batch) => sum + batch.failing, 0)
+    let { bytes } = this
+    if (failing > FEW_FAILING_RECORDS * GROWTH) bytes = Math.max(LEAST_BATCH_BYTES, bytes / GROWTH)
+    else if (failing <= FEW_FAILING_RECORDS && batches.some(({ isFull }) => isFull)) bytes *= GROWTH
+    this.bytes = Math.min(Math.ceil(bytes), this.#maxBytes)
+  }
+}
 
 /**
  * Runs `work` over the batch of a stream. If an expression fails, it halves the batch until it has
@@ -33,7 +58,8 @@ export async function aroundFailingRecords(
         await attempt(middle, end)
       } else if (++failing > MAX_FAILING_RECORDS) {
         const what = `the statement fails for more than ${MAX_FAILING_RECORDS} records of one batch`
-        throw sql.errorAt(at, `${what}: ${reason}`, { cause })
+        const advice = 'Guard the expression, as with TRY_CAST or TRY(…)'
+        throw sql.errorAt(at, `${what}: ${reason.replace(/\.$/, '')}. ${advice}`, { cause })
       } else if (!batch.problems.has(first)) {
         batch.problems.set(
           first,
@@ -43,5 +69,6 @@ export async function aroundFailingRecords(
     }
   }
   await attempt(0, batch.count)
+  batch.failing += failing
   if (isNarrowed) await stream.narrow()
 }

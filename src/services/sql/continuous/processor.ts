@@ -3,7 +3,7 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import { timestampText } from '../topics/scalar-texts.ts'
 import type { Dataflow } from './dataflow.ts'
-import { aroundFailingRecords } from './failing-records.ts'
+import { aroundFailingRecords, BatchSize } from './failing-records.ts'
 import { Batch } from './input/batch.ts'
 import { shapeOfTopic, type TopicShape } from './input/bounds.ts'
 import type { Feed } from './input/feed.ts'
@@ -28,6 +28,7 @@ export class Processor {
   readonly #flow: Dataflow
   readonly #results: Results
   readonly #onFeed: (feed: Feed) => void
+  readonly #batchSize: BatchSize
 
   /** `onFeed` gets the feeds of new partitions. */
   constructor(client: KafkaClient, flow: Dataflow, results: Results, onFeed: (feed: Feed) => void) {
@@ -35,6 +36,7 @@ export class Processor {
     this.#flow = flow
     this.#results = results
     this.#onFeed = onFeed
+    this.#batchSize = new BatchSize(flow.workspace.batchBytes)
   }
 
   async shapeOf({ topic, at }: TopicTable): Promise<TopicShape> {
@@ -82,6 +84,7 @@ export class Processor {
     await this.#load(stream, batch)
     await this.#fillWindows(stream, batch, true)
     await stream.unload()
+    this.#batchSize.adapt([batch])
   }
 
   /** Processes a batch of each stream, and closes windows. Resolves to whether anything changed. */
@@ -97,6 +100,7 @@ export class Processor {
       const batch = batches[index]
       if (batch !== undefined && batch.count > 0) pushAll(late, await this.#process(stream, batch))
     }
+    this.#batchSize.adapt(batches)
     const next = (statement: WindowedStatement) =>
       progressOf(statement.partitions, statement.progress)
     const moving = windowed.filter((statement) => next(statement) !== statement.progress)
@@ -120,11 +124,7 @@ export class Processor {
 
   #take(stream: Stream, keepsRecords: boolean): Batch {
     const feeds = stream.partitions.map(({ feed }) => feed)
-    return new Batch(
-      feeds,
-      this.#flow.workspace.batchBytes,
-      keepsRecords || stream.parser.needsRecords,
-    )
+    return new Batch(feeds, this.#batchSize.bytes, keepsRecords || stream.parser.needsRecords)
   }
 
   #load(stream: Stream, batch: Batch): Promise<void> {

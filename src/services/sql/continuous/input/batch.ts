@@ -29,6 +29,8 @@ export class Batch {
   readonly records: ReceivedRecord[] = []
   /** Why a record is unreadable, by its index. */
   readonly problems = new Map<number, string>()
+  /** How often a statement has failed for one of its records. */
+  failing = 0
   readonly #keepsRecords: boolean
   #leftBytes: number
 
@@ -58,6 +60,10 @@ export class Batch {
     this.timestamps = this.timestamps.subarray(0, this.count)
     this.starts = this.starts.subarray(0, this.count)
     this.ends = this.ends.subarray(0, this.count)
+  }
+
+  get isFull(): boolean {
+    return this.#leftBytes <= 0
   }
 
   value(index: number): Buffer | null {
