@@ -116,8 +116,8 @@ export function isMisshapenSql(
 
 /** Reads a text in SQL's or ISO's form, with or without a zone, or milliseconds since 1970. */
 export function timestampSql(text: string): string {
-  // A cast to TIMESTAMP ignores the zone, and one to TIMESTAMPTZ is slow.
-  return `coalesce(CASE WHEN contains(${text}, '+') OR ${text} LIKE '%:%-%'
+  // A cast to TIMESTAMP ignores the zone, also a name, and one to TIMESTAMPTZ is slow.
+  return `coalesce(CASE WHEN contains(${text}, '+') OR ${text} LIKE '%:%-%' OR ${text} LIKE '%:% %'
     THEN make_timestamp(epoch_us(TRY_CAST(${text} AS TIMESTAMPTZ)))
     ELSE TRY_CAST(${text} AS TIMESTAMP) END, try(epoch_ms(TRY_CAST(${text} AS BIGINT))))`
 }

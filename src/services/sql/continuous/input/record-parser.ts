@@ -64,9 +64,9 @@ export class RecordParser {
     this.#stored = [PROBLEM, ...keyText, ...this.#used.map(({ name }) => quoteName(name))].join(
       ', ',
     )
-    this.columns = table.columns
-      .map((column) => `${this.#used.includes(column) ? '' : 'NULL AS '}${quoteName(column.name)}`)
-      .join(', ')
+    // With the table, since a field may be called rowid, as a hidden column of each table is.
+    const from = (column: Column) => (this.#used.includes(column) ? `${this.parsed}.` : 'NULL AS ')
+    this.columns = table.columns.map((column) => from(column) + quoteName(column.name)).join(', ')
     this.#insert = this.#insertSql()
   }
 

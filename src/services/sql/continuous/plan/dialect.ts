@@ -60,7 +60,7 @@ export class Dialect {
     if (text === 'match_recognize')
       throw endlessState(sql, start, 'MATCH_RECOGNIZE is not supported')
     if (text === 'cumulate') throw endlessState(sql, start, 'CUMULATE is not supported')
-    if (text === 'cast' || text === 'try_cast') return castEdits(reader)
+    if (text === 'cast' || text === 'try_cast') return castEdits(reader, text)
     const isInFrom = isOneOf(reader.peek(-1), 'from', 'join', ',')
     if (text === 'table' && isInFrom) return unwrapped(reader)
     const isOld = /^(tumble|hop|session)_(start|end|rowtime)$/.test(text)
@@ -70,7 +70,7 @@ export class Dialect {
     if (isTable && !isOld) return this.#window(reader)
     const example = "FROM TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' MINUTE)"
     const advice = `write it as in ${example} GROUP BY window_start, window_end`
-    throw sql.errorAt(start, `a window function takes a table; ${advice}`)
+    throw endlessState(sql, start, `a window function takes a table; ${advice}`)
   }
 
   #window(reader: TokenReader): Edit[] {
@@ -126,14 +126,22 @@ function withoutPrecision(reader: TokenReader): Edit[] {
 }
 
 /** A type that is not one of Flink's is left to DuckDB. */
-function castEdits(reader: TokenReader): Edit[] {
+function castEdits(reader: TokenReader, name: string): Edit[] {
+  const { at } = reader
   reader.index += 2
   reader.until('an expression', 'as', ')')
   if (!reader.takes('as')) return []
   const { at: start } = reader
   try {
-    const { sql: text } = readType(reader)
-    return reader.sees(')') ? [{ start, end: reader.at, text }] : []
+    const type = readType(reader)
+    if (!reader.sees(')')) return []
+    const end = reader.at
+    if (type.kind !== 'timestamp' || !type.hasZone) return [{ start, end, text: type.sql }]
+    // A cast to TIMESTAMP alone would drop the offset of a text.
+    return [
+      { start: at, end: at + name.length, text: `CAST(${name}` },
+      { start, end, text: 'TIMESTAMPTZ) AS TIMESTAMP' },
+    ]
   } catch (error) {
     if (error instanceof SqlError) return []
     throw error

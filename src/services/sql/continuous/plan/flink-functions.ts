@@ -24,7 +24,9 @@ const MACROS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     // DuckDB's takes seconds.
     x: `CASE WHEN typeof(x) = 'VARCHAR' THEN ${timestampSql(TEXT)}
       ELSE make_timestamp(CAST(TRY_CAST(${TEXT} AS DOUBLE) * 1e6 AS BIGINT)) END`,
-    'x, pattern': 'CAST(try_strptime(x, pattern) AS TIMESTAMP)',
+    // Java's X also takes a Z.
+    'x, pattern': `coalesce(CAST(try_strptime(x, pattern) AS TIMESTAMP),
+      CAST(try_strptime(x, replace(pattern, '%z', 'Z')) AS TIMESTAMP))`,
   },
   to_date: { x: 'TRY_CAST(x AS DATE)', 'x, pattern': 'CAST(try_strptime(x, pattern) AS DATE)' },
   date_format: { 'x, pattern': 'strftime(CAST(x AS TIMESTAMP), pattern)' },

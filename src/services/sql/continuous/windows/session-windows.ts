@@ -58,7 +58,7 @@ export class SessionWindows extends WindowRows {
     await this.workspace.run(`
       CREATE OR REPLACE VIEW ${this.plan.name} AS
       SELECT ${this.visible}, ${windowColumnsSql(`${START}::BIGINT`, `${END}::BIGINT`)}
-      FROM ${this.table} JOIN ${this.table}_closed USING (${SESSION})
+      FROM ${this.table} JOIN (FROM ${this.table}_closed) USING (${SESSION})
       ORDER BY ${CLOSED_TO}, ${TURN}, ${ID} OFFSET 0`)
   }
 

@@ -73,7 +73,10 @@ it.each([
     `${TABLES}SELECT k FROM ${TUMBLE.replace('INTERVAL', '▸INTERVAL').replace('MINUTE', 'MONTH')}`,
     /whole milliseconds/,
   ],
-  [`${TABLES}SELECT 1 FROM t GROUP BY ▸TUMBLE(ts, INTERVAL '1' DAY)`, /takes a table/],
+  [
+    `${TABLES}SELECT 1 FROM t GROUP BY ▸TUMBLE(ts, INTERVAL '1' DAY)`,
+    /takes a table.* Flink can run/,
+  ],
   [`${TABLES}INSERT INTO ▸c SELECT k, n FROM t`, /has 2 columns, but c takes 1/],
   ["SET 'ottla.late.topic' = 't'; CREATE TABLE ▸t (k INT); FROM t", /cannot be read/],
   ['SELECT * FROM ▸orders', /orders is not declared/],

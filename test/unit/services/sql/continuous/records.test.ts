@@ -26,6 +26,27 @@ it('reads and writes all types as Flink does', async () => {
   expect(record).toMatchObject({ key: Buffer.from([0, 0, 0, 7]), headers })
 })
 
+it('a time keeps its zone, however it is written, and a field may be called rowid', async () => {
+  const client = await clusterWith({ events: 1, names: 1 })
+  const times = ['03:00:00Z', '05:00:00+02:00', '01:00:00-0200', '03:00:00 UTC', '04:00:00 CET']
+  const all = [...times, '04:00:00 Europe/Berlin', '03:00:00 Nowhere']
+  await send(client, 'names', [{ rowid: 1 }])
+  await send(
+    client,
+    'events',
+    all.map((time) => ({ rowid: 1, ts: `2026-01-02 ${time}` })),
+  )
+  const { rows, status } = await printed(
+    client,
+    `CREATE TABLE events (rowid INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) ${BOUNDED};
+    CREATE TABLE names (rowid INT PRIMARY KEY NOT ENFORCED);
+    SELECT MAX(e.ts) AS ts, SUM(n.rowid) AS n
+    FROM SESSION(TABLE events, DESCRIPTOR(ts), INTERVAL '1' DAY) e JOIN names n ON e.rowid = n.rowid
+    GROUP BY window_start, window_end`,
+  )
+  expect([rows, status.unreadable]).toEqual([[{ ts: '2026-01-02 03:00:00', n: 6 }], 1])
+})
+
 it('unreadable records go to their topic with the reason, and the others go on', async () => {
   const client = await clusterWith({ events: 1 })
   const bad: [unknown, RegExp][] = [
@@ -79,6 +100,9 @@ it("expressions have Flink's meaning", async () => {
     'TO_TIMESTAMP(FROM_UNIXTIME(60))': '1970-01-01 00:01:00',
     "TO_TIMESTAMP('02.01.2026', 'dd.MM.yyyy')": '2026-01-02 00:00:00',
     [`DATE_FORMAT(${time}, 'yyyy-MM-dd''T''HH:mm:ss.SSS %')`]: '2026-01-02T03:04:05.678 %',
+    "TO_TIMESTAMP('2026-01-02T03:04Z', 'yyyy-MM-dd''T''HH:mmX')": '2026-01-02 03:04:00',
+    "CAST('2026-01-02T05:04:05+02:00' AS TIMESTAMP_LTZ(3))": '2026-01-02 03:04:05',
+    "TRY_CAST(CONCAT('x', 'y') AS TIMESTAMP_LTZ(3))": null,
     "UNIX_TIMESTAMP('1970-01-01 00:01:00')": 60,
     [`TIMESTAMPDIFF(MINUTE, ${time}, TIMESTAMPADD(HOUR, 2, ${time}))`]: 120,
     [`FLOOR(${time} TO HOUR) + INTERVAL '120' MINUTE(3)`]: '2026-01-02 05:00:00',
