@@ -165,9 +165,12 @@ const removal = step('RemoveRaftVoter', {
   voterDirectoryId: ZERO_UUID,
 })
 
-/** Excludes the APIs of the quorum, which is not real in this test. */
+/**
+ * Excludes the APIs of the quorum, which is not real in this test, and that of mirrors, which is
+ * forwarded for nodes only.
+ */
 const forwardable = Object.entries(apis).filter(
-  ([name, row]) => row.forwarding !== undefined && !/Quorum|RaftVoter/.test(name),
+  ([name, row]) => row.forwarding !== undefined && !/Quorum|RaftVoter|OttlaMirror/.test(name),
 )
 
 async function responsesOf(
