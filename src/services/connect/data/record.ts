@@ -1,0 +1,29 @@
+import type { Data } from './schema.ts'
+
+export interface Header {
+  readonly key: string
+  /** A sink gets the bytes of a header, with the schema `bytes`. */
+  readonly data: Data
+}
+
+export interface ConnectRecord {
+  readonly topic: string
+  readonly key: Data
+  readonly value: Data
+  readonly headers: readonly Header[]
+  readonly timestampMs?: number | undefined
+  /** Of a source's record: undefined to choose it by the key. */
+  readonly partition?: number | undefined
+}
+
+/** Where a record was read. Transforms do not change it. */
+export interface Origin {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+}
+
+export interface SinkRecord extends ConnectRecord {
+  readonly origin: Origin
+  readonly timestampMs: number
+}

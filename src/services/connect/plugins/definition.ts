@@ -1,0 +1,50 @@
+/** What the REST API knows of a plugin. Definitions load no driver, and open nothing. */
+
+export type Config = Readonly<Record<string, string>>
+
+/** As in Kafka's `ConfigDef`. */
+export interface ConfigKey {
+  readonly name: string
+  readonly type: 'STRING' | 'PASSWORD' | 'BOOLEAN' | 'INT' | 'LONG' | 'LIST' | 'CLASS'
+  /** Null if it may be missing. Undefined if it is required. */
+  readonly defaultValue?: string | null
+  readonly documentation: string
+  /** All that are supported, compared without regard to case. */
+  readonly values?: readonly string[]
+  readonly min?: number
+  readonly max?: number
+}
+
+export interface Problem {
+  readonly key: string
+  /** Says what to do. */
+  readonly message: string
+}
+
+export interface PluginDefinition {
+  /** Of the Java class that it stands for. The name without its package is accepted too. */
+  readonly className: string
+  readonly aliases?: readonly string[]
+  readonly type: 'source' | 'sink' | 'converter' | 'transformation'
+  /** Any other key is refused by name. */
+  readonly keys: readonly ConfigKey[]
+  /**
+   * Keys of the Java class that are not supported, with what to do instead. Each is accepted with
+   * the value that means what this plugin does anyway, if it has one.
+   */
+  readonly unsupported?: Readonly<Record<string, { only?: string; advice?: string }>>
+  /** Rules that `keys` cannot express. It gets valid values, with their defaults. */
+  check?(config: Config): readonly Problem[]
+}
+
+export interface ConnectorDefinition extends PluginDefinition {
+  readonly type: 'source' | 'sink'
+  /** What it would open, for the operator's limits. It gets values that have passed `check`. */
+  reaches(config: Config): readonly Place[]
+  /** Of a source: all topics that it writes begin with one of these, before transforms. */
+  topicPrefixes?(config: Config): readonly string[]
+}
+
+export type Place =
+  | { readonly key: string; readonly host: string; readonly port: number }
+  | { readonly key: string; readonly folder: string }

@@ -1,0 +1,105 @@
+/** What the process of a connector and a plugin expect of each other. Errors are in ../errors.ts. */
+import type { Position, TopicPartition } from '../../../client/topic-partition.ts'
+import type { Clock, Logger } from '../../../env/env.ts'
+import type { OpenObjectStore } from '../../../env/object-store.ts'
+import type { JsonObject } from '../../registry/json.ts'
+import type { ConnectRecord, SinkRecord } from '../data/record.ts'
+import type { Data } from '../data/schema.ts'
+import type { DataError } from '../errors.ts'
+import type { Config } from './definition.ts'
+
+export interface TaskContext {
+  readonly name: string
+  /** Valid, with defaults, and with the values of `${env:…}` and `${file:…}`. */
+  readonly config: Config
+  readonly clock: Clock
+  readonly logger: Logger
+  /** Aborted when the task shall end. */
+  readonly signal: AbortSignal
+  /** Returns why an IP address must not be dialled. To be asked at each connection. */
+  refuseAddress(host: string, address: string): string | undefined
+  /** Keeps to the operator's hosts and folders. */
+  readonly openStore: OpenObjectStore
+  /** Replaces what the status and the metrics show of the task, such as a snapshot's rows. */
+  report(progress: JsonObject): void
+}
+
+/** As in Connect's REST API. */
+export interface SourceOffset {
+  readonly partition: JsonObject
+  readonly offset: JsonObject
+}
+
+export interface SourceBatch {
+  /** May be empty, to move the offset alone. Limited in number and bytes. */
+  readonly records: readonly ConnectRecord[]
+  /** From which a new task would send exactly the records that follow these. */
+  readonly offset: SourceOffset
+}
+
+export interface SourceTask {
+  /**
+   * Resolves when there is something to store, or to undefined when it has ended or `signal` is
+   * aborted. It may be called again before the previous batch is committed.
+   */
+  poll(): Promise<SourceBatch | undefined>
+  /** The batches up to this one are stored, with their offset in the same transaction. */
+  committed(offset: SourceOffset): Promise<void>
+  close(): Promise<void>
+}
+
+/** Called once earlier workers are fenced. */
+export type StartSource = (
+  context: TaskContext,
+  offsets: readonly SourceOffset[],
+) => Promise<SourceTask>
+
+export interface SinkContext extends TaskContext {
+  /** Resolves when the record is skipped or among the dead letters. Else it rejects with `error`. */
+  reject(record: SinkRecord, error: DataError): Promise<void>
+  /**
+   * A small state in the cluster, for a sink whose target cannot keep one. It is removed when a user
+   * changes the offsets. `write` rejects with `FencedError` after a takeover.
+   */
+  readonly state: {
+    read(partition: TopicPartition): JsonObject | undefined
+    write(entries: readonly (readonly [TopicPartition, JsonObject | null])[]): Promise<void>
+  }
+}
+
+export interface SinkBatch {
+  /** Committed ones, in order for each partition. */
+  readonly records: readonly SinkRecord[]
+  /** The next offset of each partition that has advanced, also over what was skipped. */
+  readonly positions: readonly Position[]
+}
+
+export interface SinkTask {
+  /**
+   * Called before the first records of these partitions, with the offsets of the connector's group.
+   * Resolves to where reading begins; a partition that it leaves out begins at the group's offset.
+   * `offsetsVersion` changes whenever a user changes the offsets, or creates the connector anew.
+   */
+  open(
+    partitions: readonly TopicPartition[],
+    committed: readonly Position[],
+    offsetsVersion: string,
+  ): Promise<readonly Position[]>
+  /**
+   * Called about once a second without records too, and never twice at a time. Resolves to the
+   * positions below which all is stored, which the group then gets.
+   */
+  put(batch: SinkBatch): Promise<readonly Position[]>
+  close(): Promise<void>
+}
+
+export type StartSink = (context: SinkContext) => Promise<SinkTask>
+
+/** Both reject or throw `DataError`. They return a promise only if they must ask a registry. */
+export interface Converter {
+  toBytes(topic: string, data: Data): Buffer | null | Promise<Buffer | null>
+  fromBytes(topic: string, bytes: Buffer | null): Data | Promise<Data>
+}
+
+/** Returns undefined to drop the record. Throws `DataError`. */
+export type Transform = <Kind extends ConnectRecord>(record: Kind) => Kind | undefined
