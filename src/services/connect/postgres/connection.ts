@@ -1,0 +1,205 @@
+import pg from 'pg'
+import { NetworkError } from '../../../env/env.ts'
+import { driverSocket } from '../../../env/node/driver-socket.ts'
+import { ConnectError, RetriableError } from '../errors.ts'
+import type { TaskContext } from '../plugins/task.ts'
+import { explained, NO_TLS, sqlStateOf } from './failures.ts'
+import type { Server } from './server.ts'
+import { type TlsOptions, tlsOptionsOf } from './tls-options.ts'
+
+export type ConnectionContext = Pick<
+  TaskContext,
+  'name' | 'clock' | 'signal' | 'refuseAddress' | 'openStore'
+>
+
+export interface ConnectionOptions {
+  /** For the commands of logical replication. Its queries take no parameters. */
+  readonly isReplication?: boolean
+  /** Of the session, in addition to ours. Those that the server does not know are left out. */
+  readonly settings?: Readonly<Record<string, string>>
+}
+
+/** Every value is in the text form of the server. */
+export type TextRow = Readonly<Record<string, string | null>>
+
+const LOGIN_TIMEOUT_MS = 30_000
+const GOODBYE_TIMEOUT_MS = 1_000
+
+/** Whatever the server, the database or the role have set, values are written in one way. */
+const SESSION = {
+  DateStyle: 'ISO, MDY',
+  TimeZone: 'UTC',
+  IntervalStyle: 'iso_8601',
+  bytea_output: 'hex',
+  extra_float_digits: '3',
+  standard_conforming_strings: 'on',
+  idle_session_timeout: '0',
+  // So that the server ends the session of a machine that has vanished, and frees its locks.
+  tcp_keepalives_idle: '30',
+  tcp_keepalives_interval: '10',
+  tcp_keepalives_count: '3',
+}
+
+const AS_TEXT = { getTypeParser: () => (text: string) => text }
+
+/** One session. It ends with the task's `signal`. All errors are `ConnectError`. */
+export class Connection {
+  /** For COPY and replication. Pass its errors through `explain`. */
+  readonly client: pg.Client
+  readonly server: Server
+  readonly #context: ConnectionContext
+  /** Why the session has ended, which later queries would not tell. */
+  #failure: unknown
+
+  constructor(context: ConnectionContext, server: Server, client: pg.Client) {
+    this.client = client
+    this.server = server
+    this.#context = context
+    client.on('error', (error) => {
+      this.#failure ??= error
+    })
+    context.signal.addEventListener('abort', this.destroy)
+    client.once('end', () => context.signal.removeEventListener('abort', this.destroy))
+  }
+
+  /** Returns the rows of one statement. */
+  async query<Row = TextRow>(text: string, values: readonly unknown[] = []): Promise<Row[]> {
+    const { rows } = await this.run({ text, values: [...values] })
+    return rows ?? []
+  }
+
+  /** For the count of rows, or a prepared statement. */
+  async run(query: pg.QueryConfig): Promise<pg.QueryResult> {
+    try {
+      return await this.client.query(query)
+    } catch (error) {
+      throw this.explain(error)
+    }
+  }
+
+  explain(error: unknown): ConnectError {
+    return explained(this.#failure ?? error, this.server)
+  }
+
+  /** Never rejects, and does not wait for a server that hangs. */
+  async close(): Promise<void> {
+    const timer = this.#context.clock.after(GOODBYE_TIMEOUT_MS, this.destroy)
+    await Promise.allSettled([this.client.end()])
+    timer.cancel()
+  }
+
+  /** Queries in progress reject with `RetriableError`. */
+  readonly destroy = (): void => {
+    this.client.connection.stream.destroy()
+  }
+}
+
+export async function connect(
+  context: ConnectionContext,
+  server: Server,
+  options: ConnectionOptions = {},
+): Promise<Connection> {
+  const { sslMode } = server
+  const tls = sslMode === 'disable' ? false : await tlsOptionsOf(context, server)
+  const attempt = (ssl: TlsOptions | false) => logIn(context, server, options, ssl)
+  try {
+    return await attempt(sslMode === 'allow' ? false : tls)
+  } catch (error) {
+    if (!(sslMode === 'allow' || sslMode === 'prefer') || !refusesThatWay(error)) throw error
+    return attempt(sslMode === 'allow' ? tls : false).catch((second: unknown) => {
+      throw lacksTls(second) ? error : second
+    })
+  }
+}
+
+function lacksTls(error: unknown): boolean {
+  return error instanceof Error && error.cause instanceof Error && error.cause.message === NO_TLS
+}
+
+/** pg_hba.conf may have a line only for connections with TLS, or only for those without. */
+function refusesThatWay(error: unknown): boolean {
+  return lacksTls(error) || sqlStateOf(error) === '28000'
+}
+
+async function logIn(
+  context: ConnectionContext,
+  server: Server,
+  { isReplication = false, settings }: ConnectionOptions,
+  ssl: TlsOptions | false,
+): Promise<Connection> {
+  const socket = await socketFor(context, server)
+  if (context.signal.aborted) throw new RetriableError('The task is ending')
+  const startup = {
+    user: server.user,
+    database: server.database,
+    application_name: `ottla ${context.name}`.replace(/[^ -~]/g, '?'),
+    ...(isReplication ? { replication: 'database' } : {}),
+  }
+  const client = new Client(startup, {
+    stream: () => socket,
+    host: server.host,
+    port: server.port,
+    user: server.user,
+    // Without a function, `pg` would look at PGPASSWORD and ~/.pgpass.
+    password: () => {
+      if (server.password) return server.password
+      throw new ConnectError(`PostgreSQL asks for a password. Set ${server.keys.password}.`)
+    },
+    ssl,
+    sslnegotiation: 'postgres',
+    enableChannelBinding: ssl !== false,
+    client_encoding: 'utf8',
+    types: AS_TEXT,
+    keepAlive: true,
+    keepAliveInitialDelayMillis: 10_000,
+  })
+  const connection = new Connection(context, server, client)
+  const timer = context.clock.after(LOGIN_TIMEOUT_MS, () => {
+    socket.destroy(new Error(`no answer in ${LOGIN_TIMEOUT_MS / 1000} seconds`))
+  })
+  try {
+    await client.connect()
+    await connection.query(settingsQuery({ ...SESSION, ...settings }))
+    return connection
+  } catch (error) {
+    const failure = connection.explain(error)
+    connection.destroy()
+    throw failure
+  } finally {
+    timer.cancel()
+  }
+}
+
+async function socketFor(context: ConnectionContext, server: Server) {
+  const { host, keys } = server
+  if (host === '' || host.startsWith('/')) throw new ConnectError(`${keys.host} must name a host`)
+  try {
+    return await driverSocket(host, (address) => context.refuseAddress(host, address))
+  } catch (error) {
+    if (error instanceof NetworkError && error.code === 'EACCES') {
+      throw new ConnectError(`${keys.host}: ${error.message}`)
+    }
+    throw explained(error, server)
+  }
+}
+
+function settingsQuery(settings: Readonly<Record<string, string>>): string {
+  const rows = Object.entries(settings).map((row) => `(${row.map(pg.escapeLiteral).join(', ')})`)
+  return `select pg_catalog.set_config(name, value, false)
+    from (values ${rows.join(', ')}) as wanted (name, value)
+    where pg_catalog.current_setting(name, true) is not null`
+}
+
+/** Sends these parameters and no others. `pg` would add those of PGOPTIONS and its like. */
+class Client extends pg.Client {
+  readonly #startup: Readonly<Record<string, string>>
+
+  constructor(startup: Readonly<Record<string, string>>, config: pg.ClientConfig) {
+    super(config)
+    this.#startup = startup
+  }
+
+  getStartupConf(): Readonly<Record<string, string>> {
+    return this.#startup
+  }
+}

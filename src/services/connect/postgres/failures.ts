@@ -1,0 +1,59 @@
+import pg from 'pg'
+import { errorText } from '../../../base/error-text.ts'
+import { ConnectError, RetriableError } from '../errors.ts'
+import type { Server } from './server.ts'
+
+/**
+ * Classes and codes of SQLSTATE that pass by themselves: connections, conflicts between
+ * transactions, resources, shutdowns and cancelled statements, locks, a standby after a failover.
+ */
+const PASSING = /^(08(?!P01)|40|53(?!400)|57(?!P04)|58030|55P03|55006|25006|25P0[34])/
+const BAD_CERTIFICATE = /CERT|SELF_SIGNED|UNABLE_TO_(GET|VERIFY)|^ERR_(SSL|OSSL)_/
+/** `pg` has no codes for these. */
+export const NO_TLS = 'The server does not support SSL connections'
+const NOT_POSTGRES = 'There was an error establishing an SSL connection'
+
+/** Returns the SQLSTATE of an error of the server, also of one that `explained` has made. */
+export function sqlStateOf(error: unknown): string | undefined {
+  return serverErrorOf(error)?.code
+}
+
+export function serverErrorOf(error: unknown): pg.DatabaseError | undefined {
+  if (error instanceof pg.DatabaseError) return error
+  return error instanceof ConnectError ? serverErrorOf(error.cause) : undefined
+}
+
+/** Turns an error of the driver into one that says what to do. Its `cause` is the original. */
+export function explained(error: unknown, server: Server): ConnectError {
+  if (error instanceof ConnectError) return error
+  const text = errorText(error)
+  const where = `PostgreSQL at ${server.host}:${server.port}`
+  const advice = adviceOf(error, server)
+  const options = { cause: error }
+  if (advice !== undefined) return new ConnectError(`${where}: ${text}. ${advice}`, options)
+  if (!(error instanceof pg.DatabaseError)) {
+    return new RetriableError(`No connection to ${where}: ${text}`, options)
+  }
+  const message = `${where}: ${text}${error.hint === undefined ? '' : `. ${error.hint}`}`
+  const Kind = PASSING.test(error.code ?? '') ? RetriableError : ConnectError
+  return new Kind(message, options)
+}
+
+function adviceOf(error: unknown, { keys, user }: Server): string | undefined {
+  if (!(error instanceof Error)) return undefined
+  const code = 'code' in error ? String(error.code) : ''
+  if (code === '28P01') return `Correct ${keys.user} or ${keys.password}.`
+  if (code === '28000') {
+    return `Check ${keys.user} and ${keys.sslMode}, and that pg_hba.conf lets ${user} log in.`
+  }
+  if (code === '3D000') return `Create the database, or correct ${keys.database}.`
+  if (code === '42501') return `Grant that right to ${user}, or change ${keys.user}.`
+  if (error instanceof pg.DatabaseError) return undefined
+  if (error.message === NO_TLS) return `Turn on ssl in the server, or change ${keys.sslMode}.`
+  if (error.message === NOT_POSTGRES) return `Check that ${keys.host} and the port are its own.`
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return `Set ${keys.host} to a name that it has.`
+  if (BAD_CERTIFICATE.test(code)) {
+    return `Check ${keys.rootCertificate}, ${keys.certificate} and ${keys.sslMode}.`
+  }
+  return undefined
+}
