@@ -1,0 +1,69 @@
+import { parseNetwork } from '../../base/ip-network.ts'
+import { GIB, type KeyRows, MIB } from './row.ts'
+
+const HOST_NAME = /^(\*\.)?[\w-]+(\.[\w-]+)*$/
+
+/** Keys of the Connect service, with the operator's limits for what connectors open. */
+export const connectKeys = {
+  'ottla.connect.port': {
+    type: 'int',
+    default: null,
+    min: 0,
+    max: 65_535,
+    doc: "Port of Kafka Connect's REST API, on the address of ottla.connect.listener; 0 for any free port. Nodes with it run the connectors. Unset: none.",
+  },
+  'ottla.connect.listener': {
+    type: 'string',
+    default: null,
+    doc: 'Name of the listener whose address, TLS settings, users, ACLs and quotas the Connect service shares. Unset: the first listener that is not reserved for other brokers.',
+  },
+  'ottla.connect.allowed.hosts': {
+    type: 'list',
+    default: null,
+    check: (value) => {
+      const isKnown = (each: string) => each === '' || HOST_NAME.test(each) || parseNetwork(each)
+      const unknown = value.split(',').find((each) => !isKnown(each.trim()))
+      return unknown && `has "${unknown}", which is neither a host's name nor like 10.1.0.0/16`
+    },
+    doc: 'Where connectors may connect: public, private, loopback, networks such as 10.1.0.0/16, and names such as db or *.example.com. Unset: public; on a node that listens only on loopback, all three kinds. Link-local and metadata addresses are always refused.',
+  },
+  'ottla.connect.allowed.folders': {
+    type: 'list',
+    default: null,
+    doc: 'Folders in which connectors may write files. Unset: none; on a node that listens only on loopback, any. Its log.dirs are always refused.',
+  },
+  'ottla.connect.allowed.variables': {
+    type: 'list',
+    default: [],
+    doc: 'Environment variables that the configuration of a connector may name with the provider env. A * at the end stands for any text. Whoever may create connectors can learn their values.',
+  },
+  'ottla.connect.allowed.files': {
+    type: 'list',
+    default: [],
+    doc: 'Properties files, or folders with such files, that the configuration of a connector may name with the provider file. Whoever may create connectors can learn their values.',
+  },
+  'ottla.connect.lend.aws.credentials': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether a connector without an access key of its own gets the credentials that the AWS SDK finds on this node: in its variables, its files, or the role of the pod or the machine.',
+  },
+  'ottla.connect.memory.bytes': {
+    type: 'long',
+    default: GIB,
+    min: 192 * MIB,
+    doc: 'Memory of the process of one connector, which fails beyond it.',
+  },
+  'ottla.connect.max.connectors': {
+    type: 'int',
+    default: 200,
+    min: 0,
+    max: 10_000,
+    doc: 'Connectors that the cluster may have. Each that runs is a process on one node.',
+  },
+  'ottla.connect.max.connectors.per.user': {
+    type: 'int',
+    default: 50,
+    min: 0,
+    doc: 'Connectors of one creator, unless that one has ALTER_CONFIGS on the cluster.',
+  },
+} as const satisfies KeyRows
