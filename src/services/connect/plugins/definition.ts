@@ -21,6 +21,11 @@ export interface Problem {
   readonly message: string
 }
 
+export interface Unsupported {
+  readonly only?: string
+  readonly advice?: string
+}
+
 export interface PluginDefinition {
   /** Of the Java class that it stands for. The name without its package is accepted too. */
   readonly className: string
@@ -30,9 +35,11 @@ export interface PluginDefinition {
   readonly keys: readonly ConfigKey[]
   /**
    * Keys of the Java class that are not supported, with what to do instead. Each is accepted with
-   * the value that means what this plugin does anyway, if it has one.
+   * the value that means what this plugin does anyway, if it has one. `prefix.*` stands for many.
    */
-  readonly unsupported?: Readonly<Record<string, { only?: string; advice?: string }>>
+  readonly unsupported?: Readonly<Record<string, Unsupported>>
+  /** Keys that are accepted with any value, as they change no result of the Java class either. */
+  readonly ignored?: readonly string[]
   /** Rules that `keys` cannot express. It gets valid values, with their defaults. */
   check?(config: Config): readonly Problem[]
 }
